@@ -11,6 +11,7 @@ import { openStateFolder, type StateFolder } from '../../local/state-folder.ts';
 import { type OriginSpec, type RunningOrigin, startOrigins } from '../../origin-mock/start-origin.ts';
 import { type Network, type NetworkOptions, startNetwork } from './network/network.ts';
 import { CLIENT_FIELD } from './network/side-fields.ts';
+import { startStalls } from './stalls.ts';
 import { waitUntil } from './wait-until.ts';
 
 /** "plain": workerd on the network of this machine. "cloudflare": as on Cloudflare's, by its documents. */
@@ -24,6 +25,9 @@ export const defaultWorld: World = process.env.ROUNDEL_TEST_WORLD === 'cloudflar
  * counts.
  */
 const PROCESSES = Number(process.env.ROUNDEL_TEST_PROCESSES ?? 1);
+
+/** With a seed, products stand still now and then. */
+const STALLS_SEED = process.env.ROUNDEL_TEST_STALLS;
 
 /** Request fields that tell the edge of the default world where its client is. */
 export const fromClient = (ip: string): Record<string, string> =>
@@ -103,6 +107,7 @@ export async function startProduct(options: ProductOptions = {}): Promise<Produc
   let state: StateFolder | null = null;
   let edge: ServedEdge | null = null;
   let ports: readonly number[] = Array.from({ length: edges }, () => 0);
+  let endWatch = (): void => {};
 
   const up = async (prepared: ConfigDocument | undefined) => {
     state = await openStateFolder(stateDir);
@@ -125,8 +130,10 @@ export async function startProduct(options: ProductOptions = {}): Promise<Produc
     });
     ports = edge.ports;
     await network?.leadTo(ports);
+    endWatch = watchWorkerd(edge, log);
   };
   const stopAll = async () => {
+    endWatch();
     await edge?.workerd.stop();
     state?.release();
     await network?.stop();
@@ -193,12 +200,31 @@ export async function startProduct(options: ProductOptions = {}): Promise<Produc
       const text = body === undefined ? '' : JSON.stringify(body);
       return (await callEdge({ ...address, path: '/__test/faults', method, body: text })).status;
     },
-    kill9: () => running().workerd.kill9(),
+    kill9() {
+      endWatch();
+      return running().workerd.kill9();
+    },
     async restart() {
+      endWatch();
       await running().workerd.stop();
       await up(undefined);
     },
     stop: stopAll,
+  };
+}
+
+/** Until the returned function is called, says why a workerd ends: tests would only see connections that break. */
+function watchWorkerd({ processes, workerd }: ServedEdge, log: readonly string[]): () => void {
+  const endStalls = STALLS_SEED ? startStalls(Number(STALLS_SEED), workerd.pid) : null;
+  let isWatching = true;
+  void Promise.race(processes.map(({ first }) => first.exited)).then((why) => {
+    if (!isWatching) return;
+    endStalls?.();
+    process.stderr.write(`workerd ended during a test: ${why}\n${log.slice(-20).join('\n')}\n`);
+  });
+  return () => {
+    isWatching = false;
+    endStalls?.();
   };
 }
 
