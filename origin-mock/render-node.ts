@@ -1,6 +1,7 @@
 // Sends a reply on a Node socket, including faults. Only this file breaks HTTP on purpose.
 import type { ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
+import type { Hold } from './holds.ts';
 import { fieldValue, type Reply } from './reply.ts';
 
 export type Outcome = 'answered' | 'fault' | 'client-left';
@@ -8,7 +9,12 @@ export type Outcome = 'answered' | 'fault' | 'client-left';
 const GARBAGE = '\u0000\u0016\u0003 this is not HTTP\r\n\r\n';
 
 /** Resolves when the reply is sent or the connection is closed. Never rejects. */
-export async function renderOnNode(reply: Reply, method: string, response: ServerResponse): Promise<Outcome> {
+export async function renderOnNode(
+  reply: Reply,
+  method: string,
+  response: ServerResponse,
+  hold: Hold | null,
+): Promise<Outcome> {
   const socket = response.socket;
   if (!socket) return 'client-left';
   // This is the response's event, not the socket's, because one connection serves many responses.
@@ -16,6 +22,8 @@ export async function renderOnNode(reply: Reply, method: string, response: Serve
     if (socket.destroyed) resolve('closed');
     response.once('close', () => resolve('closed'));
   });
+  if (hold?.part === 'answer' && (await Promise.race([hold.released, closed])) === 'closed')
+    return 'client-left';
   if (reply.delayMs > 0 && (await pause(reply.delayMs, closed)) === 'closed') return 'client-left';
 
   if (breakBeforeHeaders(reply, socket)) return 'fault';
@@ -25,7 +33,7 @@ export async function renderOnNode(reply: Reply, method: string, response: Serve
   }
   writeHead(reply, response);
   const bodiless = method === 'HEAD' || reply.status === 204 || reply.status === 304;
-  if (!bodiless && (await writeBody(reply, response, closed)) === 'closed') return 'client-left';
+  if (!bodiless && (await writeBody(reply, response, closed, hold)) === 'closed') return 'client-left';
   if (reply.fault) {
     await breakMidBody(reply, socket, response, closed);
     return 'fault';
@@ -71,12 +79,14 @@ async function writeBody(
   reply: Reply,
   response: ServerResponse,
   closed: Promise<'closed'>,
+  hold: Hold | null,
 ): Promise<'written' | 'closed'> {
   const { chunks, bytes, intervalMs } = reply.body;
   let left = reply.fault ? (reply.faultAfterBytes ?? Math.floor((bytes ?? 0) / 2)) : Number.POSITIVE_INFINITY;
   let first = true;
   for (const chunk of chunks) {
     if (left <= 0) break;
+    if (!first && hold && (await Promise.race([hold.released, closed])) === 'closed') return 'closed';
     if (!first && intervalMs > 0 && (await pause(intervalMs, closed)) === 'closed') return 'closed';
     first = false;
     const part = chunk.length > left ? chunk.subarray(0, left) : chunk;

@@ -4,6 +4,7 @@ import { createServer, type IncomingMessage, type ServerResponse } from 'node:ht
 import type { AddressInfo, Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { WebSocketServer } from 'ws';
+import { type Hold, Holds, type HoldWish } from './holds.ts';
 import type { LedgerEntry } from './ledger.ts';
 import { BODY_KEPT_BYTES, createOrigin, isControl, type Origin } from './origin.ts';
 import { renderOnNode } from './render-node.ts';
@@ -29,8 +30,8 @@ export interface RunningOrigin extends Origin {
   readonly controlUrl: string;
   /** Adds scripts. Throws a message if one is wrong. */
   script(...scripts: readonly ScriptInput[]): void;
-  /** Makes the answers to the next requests wait until the returned function or `reset` is called. Default: to all. */
-  hold(requests?: number): () => void;
+  /** Makes answers wait until the returned function or `reset` is called. */
+  hold(wish?: HoldWish): () => void;
   /** Clears scripts and ledger. */
   reset(): void;
   /** Closes every connection at once. A second call does nothing. */
@@ -42,19 +43,17 @@ export async function startOrigin(spec: OriginSpec = {}): Promise<RunningOrigin>
   const origin = createOrigin({ name, seed });
   origin.scripts.add(...scripts);
   const sockets = new WebSocketServer({ noServer: true });
-  let held = Promise.resolve();
-  let holdsNext = 0;
-  let letGo = (): void => {};
+  const holds = new Holds();
   const main = createListener((request, response, connection) => {
     const control = controlPort === undefined && isControl(request.url ?? '');
-    const isHeld = !control && holdsNext-- > 0;
-    void handle({ origin, request, response, connection, control, held: isHeld ? held : null });
+    const hold = control ? null : holds.take(request.method ?? 'GET', request.url ?? '/');
+    void handle({ origin, request, response, connection, control, hold });
   });
   main.server.on('upgrade', (request, socket, head) => {
     void upgrade(origin, sockets, request, socket, head, main.numberOf(socket));
   });
   const apart = createListener((request, response, connection) => {
-    void handle({ origin, request, response, connection, control: true, held: null });
+    void handle({ origin, request, response, connection, control: true, hold: null });
   });
 
   const urlOf = (bound: number) => `http://${host.includes(':') ? `[${host}]` : host}:${bound}`;
@@ -66,19 +65,9 @@ export async function startOrigin(spec: OriginSpec = {}): Promise<RunningOrigin>
     url: urlOf(bound),
     controlUrl,
     script: (...added) => origin.scripts.add(...added),
-    hold(requests = Number.POSITIVE_INFINITY) {
-      letGo();
-      holdsNext = requests;
-      held = new Promise((resolve) => {
-        letGo = () => {
-          holdsNext = 0;
-          resolve();
-        };
-      });
-      return letGo;
-    },
+    hold: (wish) => holds.add(wish),
     reset() {
-      letGo();
+      holds.releaseAll();
       origin.scripts.clear();
       origin.ledger.clear();
     },
@@ -146,11 +135,10 @@ interface Handled {
   readonly response: ServerResponse;
   readonly connection: number;
   readonly control: boolean;
-  /** Answers wait for this promise; null if they need not wait. */
-  readonly held: Promise<void> | null;
+  readonly hold: Hold | null;
 }
 
-async function handle({ origin, request, response, connection, control, held }: Handled) {
+async function handle({ origin, request, response, connection, control, hold }: Handled) {
   const received = head(request);
   const update = control ? () => {} : origin.ledger.record({ at: Date.now(), ...received, connection });
   response.on('error', () => {});
@@ -158,9 +146,8 @@ async function handle({ origin, request, response, connection, control, held }: 
   if (!body) return update({ outcome: 'client-left' });
   const arrived = { ...received, ...body };
   const reply: Reply = control ? await origin.control(arrived) : await origin.reply(arrived);
-  await held;
   if (!reply.fault || /mid-body|short/.test(reply.fault)) update({ status: reply.status });
-  update({ outcome: await renderOnNode(reply, received.method, response) });
+  update({ outcome: await renderOnNode(reply, received.method, response, hold) });
 }
 
 /** Null if the client left before the body was complete. Keeps only the first 64 KiB. */

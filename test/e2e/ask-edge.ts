@@ -15,11 +15,13 @@ export interface Ask {
   readonly headers?: Record<string, string | string[]>;
   /** A list of strings is sent chunked. */
   readonly body?: string | Buffer | readonly string[];
+  /** Called when the first bytes of the response's body come. */
+  readonly onBytes?: () => void;
 }
 
 /** Rejects when the response ends early. `url` names the edge's host and port, `host` is the Host field. */
 export function askEdge(url: string, host: string, ask: Ask = {}): Promise<Answer> {
-  const { method = 'GET', path = '/', headers = {}, body } = ask;
+  const { method = 'GET', path = '/', headers = {}, body, onBytes } = ask;
   const { hostname, port } = new URL(url);
   return new Promise((resolve, reject) => {
     const request = httpRequest(
@@ -27,6 +29,7 @@ export function askEdge(url: string, host: string, ask: Ask = {}): Promise<Answe
       (response) => {
         const chunks: Buffer[] = [];
         response.on('data', (chunk: Buffer) => chunks.push(chunk));
+        if (onBytes) response.once('data', onBytes);
         response.on('error', reject);
         response.on('end', () => {
           const { statusCode = 0, headers: received } = response;

@@ -533,6 +533,9 @@ describe('an incomplete request body', () => {
     };
     await Promise.all(Array.from({ length: 30 }, (_, i) => send(i % 3 === 0 ? 'GET' : 'POST')));
     expect(await reasons()).toEqual(['healthy', 'healthy', 'healthy']);
-    expect((await askEdge(product.url, 'touchy.test')).status).toBe(200);
+    // The pool's time limit is too short to count on the answer.
+    const path = `/honest/${++paths}`;
+    await askEdge(product.url, 'touchy.test', { path });
+    await waitUntil(() => product.origins[0]?.ledger.entries({ on: `*${path}` }).length);
   });
 });

@@ -97,12 +97,15 @@ describe('a watch', () => {
 
   it('tells of lifetimes that end, and of purges', async () => {
     const reader = await watch('&prefix=e');
-    await put('e1', 'x', '?ttl=1');
+    const gone = () => told(reader).filter(([type]) => type === 'gone');
+    await put('e1', 'x');
     await put('e2', 'x', '?tags=watched-tag');
-    await untilTold(reader, 3);
+    await untilTold(reader, 2);
+    await put('e1', 'x', '?ttl=1');
+    await waitUntil(() => gone().length === 1);
     await product.admin('/v1/purge', { method: 'POST', json: { tags: ['watched-tag'] } });
-    await untilTold(reader, 4);
-    expect(told(reader).slice(2)).toEqual([
+    await waitUntil(() => gone().length === 2);
+    expect(gone()).toEqual([
       ['gone', { key: 'e1' }],
       ['gone', { key: 'e2' }],
     ]);

@@ -116,9 +116,10 @@ describe('key-value data', () => {
   });
 
   it('lives as long as its ttl', async () => {
+    const sentAt = performance.now();
     expect((await putValue('short', 'x', {}, '?ttl=1&tags=a,b')).status).toBe(201);
-    expect((await ask(path('short'))).status).toBe(200);
     await waitUntil(async () => (await ask(path('short'))).status === 404, { what: 'the key to expire' });
+    expect(performance.now() - sentAt).toBeGreaterThan(900);
     expect((await putValue('short', 'y')).status).toBe(201);
   });
 

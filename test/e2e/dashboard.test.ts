@@ -35,7 +35,7 @@ describe.skipIf(browserPath === null)(`the dashboard in a browser (${reason})`, 
             shop: {
               backends: origins.map(({ url }, index) => ({ id: ['a', 'b', 'c'][index] ?? '', url })),
               strategy: { type: 'consistent-hash', key: ['path'] },
-              health: { path: '/health', intervalMs: 500, timeoutMs: 400, rise: 1, fall: 1 },
+              health: { path: '/health', intervalMs: 2_000, timeoutMs: 2_000, rise: 1, fall: 1 },
             },
           },
           routes: [

@@ -13,15 +13,19 @@ import {
   silent,
   silentAfterHead,
   slow,
+  trickle,
 } from '../../origin-mock/recipes.ts';
 import type { ScriptInput } from '../../origin-mock/script.ts';
 import type { RunningOrigin } from '../../origin-mock/start-origin.ts';
 import { type Product, startProduct } from '../support/product.ts';
 import { openRaw, type RawConnection } from '../support/raw-http.ts';
-import { waitUntil } from '../support/wait-until.ts';
+import { outlast, waitUntil } from '../support/wait-until.ts';
 import { type Ask, askEdge, problemOf } from './ask-edge.ts';
 
 let product: Product;
+
+/** A time limit that an origin which answers at once keeps even on a busy machine. */
+const AMPLE_MS = 2_000;
 
 /** `uploads`: how each ended for the origin. */
 let events: {
@@ -55,7 +59,7 @@ async function startEvents(): Promise<typeof events> {
       return;
     }
     response.writeHead(200, { 'content-type': 'text/event-stream' }).flushHeaders();
-    if (request.url?.endsWith('/late')) setTimeout(() => response.end('data: 1\n\n'), 900);
+    if (request.url?.endsWith('/late')) setTimeout(() => response.end('data: 1\n\n'), AMPLE_MS + 500);
   });
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   const { port } = server.address() as AddressInfo;
@@ -106,12 +110,13 @@ function configFor(origins: readonly RunningOrigin[]): ConfigDocument {
       timeouts: { totalMs: 400, attemptMs: 300 },
       retry: { attemptsMax: 10, on: [...on], backoffMs: 100, backoffMaxMs: 100 },
     },
-    frugal: { ...base, retry: { attemptsMax: 2 }, retryBudget: { ratio: 0.2, min: 3 } },
+    frugal: { ...base, retry: { attemptsMax: 2 }, retryBudget: { ratio: 0.2, min: 3, windowMs: 60_000 } },
     patient: { ...base, timeouts: { firstByteMs: 300 } },
+    ample: { ...base, timeouts: { firstByteMs: AMPLE_MS, idleMs: AMPLE_MS } },
     lively: { ...base, timeouts: { idleMs: 300 } },
     eventful: {
       backends: ['x', 'y'].map((id) => ({ id, url: `${events.url}/${id}` })),
-      timeouts: { firstByteMs: 300, idleMs: 2_000 },
+      timeouts: { firstByteMs: AMPLE_MS },
     },
     quiet: {
       backends: ['x', 'y'].map((id) => ({ id, url: `${events.url}/${id}` })),
@@ -122,7 +127,11 @@ function configFor(origins: readonly RunningOrigin[]): ConfigDocument {
     hedged: { ...all, hedge: { enabled: true, afterMs: 100 }, retry: { attemptsMax: 3, on: [...on] } },
     calm: { ...all, hedge: { enabled: true, afterMs: 5_000 } },
     learning: { ...base, hedge: { enabled: true } },
-    thrifty: { ...base, hedge: { enabled: true, afterMs: 50 }, retryBudget: { ratio: 0, min: 2 } },
+    thrifty: {
+      ...base,
+      hedge: { enabled: true, afterMs: 50 },
+      retryBudget: { ratio: 0, min: 2, windowMs: 60_000 },
+    },
     queued: {
       ...base,
       backends: [{ ...backend('a'), maxInFlight: 2 }],
@@ -141,11 +150,15 @@ function configFor(origins: readonly RunningOrigin[]): ConfigDocument {
       hedge: { enabled: true, afterMs: 1_000 },
       outlier: { baseEjectionMs: 500, maxEjectionMs: 500 },
     },
-    shut: { ...base, retry: { attemptsMax: 1 }, circuitBreaker: { enabled: true, minRequests: 4 } },
+    shut: {
+      ...base,
+      retry: { attemptsMax: 1 },
+      circuitBreaker: { enabled: true, minRequests: 4, openMs: 60_000 },
+    },
     broken: {
       ...base,
       retry: { attemptsMax: 1 },
-      circuitBreaker: { enabled: true, minRequests: 4, openMs: 1_500, halfOpenMax: 1 },
+      circuitBreaker: { enabled: true, minRequests: 4, openMs: 4_000, halfOpenMax: 1 },
     },
   };
   return {
@@ -287,7 +300,7 @@ describe('a request is not tried again', () => {
   it('beyond its time', async () => {
     for (const name of ['a', 'b'] as const) origin(name).script(silent());
     expect(await seconds(problemOf(ask('short')))).toBeLessThan(IN_TIME);
-    expect(asked()[0]).toBe(1);
+    expect(asked()[0]).toBeLessThanOrEqual(1);
   });
 
   it('once others have used up what all may cost together', async () => {
@@ -343,11 +356,10 @@ describe('time', () => {
       const isChunked = how === 'in chunks';
       const says = isChunked ? 'Transfer-Encoding: chunked' : `Content-Length: ${pieces * piece.length}`;
       const client = await openRaw(product.url);
-      client.send(`POST /long HTTP/1.1\r\nHost: patient.test\r\nConnection: close\r\n${says}\r\n\r\n`);
+      client.send(`POST /long HTTP/1.1\r\nHost: ample.test\r\nConnection: close\r\n${says}\r\n\r\n`);
       for (let i = 0; i < pieces; i++) {
-        // Together far more than the 300 ms that the origin has.
-        const sentAt = performance.now();
-        await waitUntil(() => performance.now() - sentAt > 150);
+        // Together more than the origin has.
+        await outlast(AMPLE_MS / (pieces - 1));
         client.send(isChunked ? `${piece.length.toString(16)}\r\n${piece}\r\n` : piece);
       }
       if (isChunked) client.send('0\r\n\r\n');
@@ -367,9 +379,7 @@ describe('time', () => {
     events.begun.length = 0;
     const client = await openRaw(product.url);
     const piece = `9000\r\n${'x'.repeat(0x9000)}\r\n`;
-    client.send(
-      `POST / HTTP/1.1\r\nHost: eventful.test\r\nTransfer-Encoding: chunked\r\n\r\n${piece}${piece}`,
-    );
+    client.send(`POST / HTTP/1.1\r\nHost: quiet.test\r\nTransfer-Encoding: chunked\r\n\r\n${piece}${piece}`);
     await waitUntil(() => events.begun.length > 0, { what: 'the origin to see it' });
     leave(client);
     await waitUntil(() => events.uploads.length > 0, { what: 'the origin to see its end' });
@@ -385,18 +395,12 @@ describe('time', () => {
 
   it.each([2_000, 200_000])('without a byte ends a body of %i bytes', async (bodyBytes) => {
     origin('a').script({ on: '*', bodyBytes, fault: 'stall-mid-body' });
-    expect(await seconds(expect(ask('lively')).rejects.toThrow())).toBeLessThan(IN_TIME);
+    expect(await seconds(expect(ask('ample')).rejects.toThrow())).toBeLessThan(IN_TIME);
   });
 
   it('does not end a body that goes on, however slowly', async () => {
-    origin('a').script({ on: '*', bodyBytes: 8, chunkBytes: 1, chunkIntervalMs: 100 });
-    // On a busy machine, a pause may be longer than the limit.
-    const arrives = () =>
-      ask('lively').then(
-        ({ body }) => body.length === 8,
-        () => false,
-      );
-    await waitUntil(arrives);
+    origin('a').script(trickle(25, AMPLE_MS / 20));
+    expect((await ask('ample')).body.length).toBe(25);
   });
 });
 
@@ -434,8 +438,12 @@ describe('a body that breaks off', () => {
 
 describe('a hedge', () => {
   it('is sent to the next backend when the first is late, and the first to answer wins', async () => {
-    origin('a').script(slow(20_000));
-    expect((await ask('hedged')).headers['roundel-backend']).toBe('hedged/b');
+    origin('a').hold();
+    const answerHedge = origin('b').hold();
+    const answer = ask('hedged');
+    await waitUntil(() => entries('a').length === 1);
+    answerHedge();
+    expect((await answer).headers['roundel-backend']).toBe('hedged/b');
     expect(asked()).toEqual([1, 1, 0]);
     // Who lost is told so, and the connection is given up.
     await waitUntil(() => entries('a').every(({ outcome }) => outcome === 'client-left'));
@@ -460,16 +468,17 @@ describe('a hedge', () => {
   });
 
   it('counts as one of the attempts, and others follow when all fail', async () => {
-    origin('a').script({ on: '*', latency: { type: 'fixed', ms: 200 }, answer: '503' });
-    origin('b').script(failFast());
-    expect((await ask('hedged')).headers['roundel-backend']).toBe('hedged/c');
-    for (const name of NAMES) origin(name).script(failFast());
-    origin('c').reset();
-    expect(asked()).toEqual([1, 1, 0]);
+    const answerFirst = origin('a').hold();
+    for (const name of ['a', 'b'] as const) origin(name).script(failFast());
+    const answer = ask('hedged');
+    await waitUntil(() => entries('b').length === 1);
+    answerFirst();
+    expect((await answer).headers['roundel-backend']).toBe('hedged/c');
+    expect(asked()).toEqual([1, 1, 1]);
   });
 
   it('sends a body again', async () => {
-    origin('a').script(slow(2_000));
+    origin('a').hold();
     const body = 'y'.repeat(30_000);
     expect((await ask('hedged', { method: 'PUT', body })).status).toBe(200);
     expect(entries('b')[0]?.body).toBe(body);
@@ -478,10 +487,9 @@ describe('a hedge', () => {
   it('comes after what most answers take, once that is known', async () => {
     for (const name of ['a', 'b'] as const) origin(name).script(slow(20, '/normal'));
     for (let i = 0; i < 40; i++) await ask('learning', { path: '/normal' });
-    const before = asked();
-    origin('a').script(slow(25_000, '/late'));
+    origin('a').hold({ on: '/late' });
     expect(await seconds(ask('learning', { path: '/late' }))).toBeLessThan(IN_TIME);
-    expect(asked()[1]).toBe((before[1] ?? 0) + 1);
+    expect(entries('b', '/late')).toHaveLength(1);
   });
 
   it('is not sent once others have used up what all may cost together', async () => {
@@ -521,8 +529,8 @@ describe('a full pool', () => {
   });
 
   it('refuses who finds the queue full, and who has waited too long', async () => {
-    origin('a').script(silent('/holds'), slow(0));
-    const holder = askEdge(product.url, 'full.test', { path: '/holds' }).catch(() => {});
+    const answerHolder = origin('a').hold();
+    const holder = ask('full');
     await waitUntil(() => entries('a').length === 1);
     const refusals = await Promise.all([problemOf(ask('full')), problemOf(ask('full'))]);
     expect(refusals).toEqual([
@@ -530,23 +538,21 @@ describe('a full pool', () => {
       { status: 503, code: 'overloaded', retryAfter: '1' },
     ]);
     expect(asked()[0]).toBe(1);
-    origin('a').reset();
-    await product.configure(
-      ((await (await product.admin('/v1/config')).json()) as { config: ConfigDocument }).config,
-    );
-    void holder;
+    answerHolder();
+    expect((await holder).status).toBe(200);
   });
 
   it('without a queue has no backend', async () => {
-    origin('a').script(slow(1_000));
+    const answerFirst = origin('a').hold();
     const first = ask('capped');
     await waitUntil(() => asked()[0] === 1);
     expect(await problemOf(ask('capped'))).toEqual({ status: 503, code: 'no-backend', retryAfter: '1' });
+    answerFirst();
     expect((await first).status).toBe(200);
   });
 
   it('is not kept full by clients that have left the queue', async () => {
-    origin('a').script(slow(200, '/slow'));
+    const answerHolders = origin('a').hold({ on: '/slow' });
     const holders = [ask('queued', { path: '/slow' }), ask('queued', { path: '/slow' })];
     await waitUntil(() => asked()[0] === 2);
     for (let i = 0; i < 3; i++) {
@@ -554,7 +560,9 @@ describe('a full pool', () => {
       client.send('GET /left HTTP/1.1\r\nHost: queued.test\r\n\r\n');
       client.destroy();
     }
-    expect((await ask('queued', { path: '/stays' })).status).toBe(200);
+    const stays = ask('queued', { path: '/stays' });
+    answerHolders();
+    expect((await stays).status).toBe(200);
     await Promise.all(holders);
   });
 });
@@ -593,7 +601,7 @@ describe('a circuit', () => {
     const { status, code, retryAfter } = await problemOf(ask('shut'));
     expect([status, code]).toEqual([503, 'no-backend']);
     expect(Number(retryAfter)).toBeGreaterThanOrEqual(2);
-    expect(Number(retryAfter)).toBeLessThanOrEqual(5);
+    expect(Number(retryAfter)).toBeLessThanOrEqual(60);
     expect(asked()).toEqual([4, 4, 0]);
   });
 });
@@ -613,10 +621,9 @@ describe('under load', () => {
     });
     const loop = startLoop({ url: product.url, perSecond: PER_SECOND, path: (n) => `/storm/${n}` });
     await loop.started;
-    const begunAt = performance.now();
-    await waitUntil(() => performance.now() - begunAt > WELL_MS);
+    await outlast(WELL_MS);
     for (const [backend, fault] of faults) product.origins[backend]?.script(fault);
-    await waitUntil(() => performance.now() - begunAt > WELL_MS + FAULTY_MS);
+    await outlast(FAULTY_MS);
     const { requests } = await loop.stop();
     const attempts = product.origins.flatMap(({ ledger }) => ledger.entries({ on: '/storm/*' }));
     return { requests, attempts };

@@ -193,13 +193,9 @@ describe('a part that an origin sent', () => {
   });
 
   it('is waited for by nobody', async () => {
-    const togetherAtOrigin = async () => {
-      const path = newPath('part');
-      const latency = { type: 'fixed', ms: 2_000 } as const;
-      origin().script({ ...part(path, '0123456789', 0, 1), when: [], latency });
-      return atOnce(path, [...['0-1', '2-3', '4-5'].map((range) => get(path, range)), get(path)]);
-    };
-    // On a busy machine, the first may be over too early.
-    await waitUntil(async () => (await togetherAtOrigin()) === 4);
+    const path = newPath('part');
+    origin().script({ ...part(path, '0123456789', 0, 1), when: [] });
+    const send = () => [...['0-1', '2-3', '4-5'].map((range) => get(path, range)), get(path)];
+    expect(await atOnce(path, send)).toBe(4);
   });
 });

@@ -38,7 +38,7 @@ describe('a change', () => {
     const path = newPath('changed');
     origin().script({ on: `GET ${path}`, times: 1, answer: '200\nCache-Control: max-age=600\n\nold' });
     origin().script({ on: `GET ${path}`, answer: '200\nCache-Control: max-age=600\n\nnew' });
-    const answerFirst = origin().hold(1);
+    const answerFirst = origin().hold({ times: 1 });
     const slow = ask('cached.test', { path });
     await waitUntil(() => fetches(`GET ${path}`) === 1);
     await ask('cached.test', { path, method: 'POST', body: 'x' });
@@ -69,7 +69,7 @@ describe('a change', () => {
     origin().script({ on: `GET ${path}`, answer: '200\nCache-Control: max-age=600\n\nlast' });
     origin().script({ on: `POST ${path}`, times: 1, answer: shown('first') });
     origin().script({ on: `POST ${path}`, answer: '204' });
-    const answerFirst = origin().hold(1);
+    const answerFirst = origin().hold({ times: 1 });
     const slow = ask('cached.test', { path, method: 'POST', body: 'x' });
     await waitUntil(() => fetches(`POST ${path}`) === 1);
     await ask('cached.test', { path, method: 'POST', body: 'y' });
@@ -254,7 +254,7 @@ describe('a hard purge', () => {
       }
     };
     await fill(0);
-    const answerRefresh = origin().hold(1);
+    const answerRefresh = origin().hold({ times: 1 });
     await fill(1);
     await waitUntil(
       () => fetches(inWindow) === 2 || ask('cached.test', { path: inWindow }).then(() => false),

@@ -2,6 +2,7 @@
 import { connect } from 'node:net';
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../core/random.ts';
+import { patternBytes } from '../../origin-mock/reply.ts';
 import { cachedSite } from '../support/cached-site.ts';
 import { defaultWorld } from '../support/product.ts';
 import { openRaw } from '../support/raw-http.ts';
@@ -118,33 +119,37 @@ describe('requests that wait for the fetch of another one', () => {
   );
 
   describe('in one isolate', () => {
-    const slowly = { chunkBytes: 60_000, chunkIntervalMs: 400, bodyBytes: 300_000 };
+    const inChunks = { chunkBytes: 60_000, bodyBytes: 300_000 };
     const answer = '200\nCache-Control: max-age=600';
     const begin = async (path: string, host = 'cached.test') => {
       const client = await openRaw(site.product.url);
       client.send(`GET ${path} HTTP/1.1\r\nHost: ${host}\r\nConnection: close\r\n\r\n`);
       return client;
     };
-    const underWay = (path: string) => origin().ledger.entries({ on: path })[0]?.outcome === 'pending';
+    /** Resolves when the first bytes of the body have come. */
+    const readAlong = async (path: string) => {
+      const { promise: begun, resolve: onBytes } = Promise.withResolvers<void>();
+      const whole = ask('cached.test', { path, onBytes });
+      await Promise.race([begun, whole]);
+      return { whole };
+    };
+    /** One request that fetches and five that join it, all before the origin sends the rest. */
+    const sixAnswers = async (path: string) => {
+      const sendRest = origin().hold({ part: 'rest-of-body' });
+      const holder = await readAlong(path);
+      const others = await Promise.all(Array.from({ length: 5 }, () => readAlong(path)));
+      sendRest();
+      return [holder, ...others].map(({ whole }) => whole);
+    };
 
     it.each(['length', 'chunked'] as const)(
       'receive the response as it arrives, and completely (%s)',
       async (framing) => {
         const path = newPath('along');
-        origin().script({ on: path, answer, framing, ...slowly });
-        const holder = ask('cached.test', { path });
-        await waitUntil(() => fetches(path) === 1);
-        const others = Array.from({ length: 5 }, () => ask('cached.test', { path }));
-        const eager = await begin(path);
-        await waitUntil(() => eager.received().length > 20_000);
-        expect(underWay(path)).toBe(true);
-        eager.destroy();
-        const { body } = await holder;
-        expect(body.length).toBe(300_000);
-        for (const other of await Promise.all(others)) {
-          expect(other.headers['cache-status']).toMatch(/^Roundel; hit; ttl=\d+; collapsed$/);
-          expect(other.body.equals(body)).toBe(true);
-        }
+        origin().script({ on: path, answer, framing, ...inChunks });
+        const answers = await Promise.all(await sixAnswers(path));
+        for (const { body } of answers) expect(body.equals(patternBytes(0, inChunks.bodyBytes))).toBe(true);
+        expect(hits(answers)).toBe(5);
         expect(fetches(path)).toBe(1);
       },
     );
@@ -153,11 +158,8 @@ describe('requests that wait for the fetch of another one', () => {
       'fail if the response breaks off (%s)',
       async (fault) => {
         const path = newPath('along');
-        origin().script({ on: path, answer, fault, faultAfterBytes: 200_000, ...slowly });
-        const holder = ask('cached.test', { path });
-        await waitUntil(() => fetches(path) === 1);
-        const others = Array.from({ length: 5 }, () => ask('cached.test', { path }));
-        const all = await Promise.allSettled([holder, ...others]);
+        origin().script({ on: path, answer, fault, faultAfterBytes: 200_000, ...inChunks });
+        const all = await Promise.allSettled(await sixAnswers(path));
         expect(all.map(({ status }) => status)).toEqual(Array(6).fill('rejected'));
         expect(fetches(path)).toBe(1);
       },
@@ -179,19 +181,16 @@ describe('requests that wait for the fetch of another one', () => {
 
     it('do not join a fetch that a purge has overtaken, although that fetch goes on', async () => {
       const path = newPath('along');
-      origin().script({ on: path, times: 1, answer, ...slowly, bodyBytes: 600_000 });
+      origin().script({ on: path, times: 1, answer, ...inChunks });
       origin().script({ on: path, answer: `${answer}\n\nnew` });
-      const holder = ask('cached.test', { path });
-      await waitUntil(() => fetches(path) === 1);
-      const before = await begin(path);
-      await waitUntil(() => before.received().length > 20_000);
+      const sendRest = origin().hold({ times: 1, part: 'rest-of-body' });
+      const earlier = [await readAlong(path), await readAlong(path)];
       const json = { urls: [`http://cached.test${path}`] };
       // The purge is sent to the other edge, so that this one does not hear of it.
       expect((await site.product.admin('/v1/purge', { method: 'POST', json, edge: 1 })).status).toBe(200);
       expect((await ask('cached.test', { path })).body.toString()).toBe('new');
-      expect(underWay(path)).toBe(true);
-      expect((await holder).body.length).toBe(600_000);
-      expect((await before.end()).received.length).toBeGreaterThan(600_000);
+      sendRest();
+      for (const { whole } of earlier) expect((await whole).body.length).toBe(inChunks.bodyBytes);
     });
 
     it('are all served, whenever the client that fetches leaves', async () => {

@@ -286,20 +286,10 @@ describe('a response that may not be stored', () => {
   });
 
   it('does not make those wait who ask at the same time', async () => {
-    const answer = '200\nCache-Control: no-store\n\nx';
-    const togetherAtOrigin = async () => {
-      const path = newPath('unstored');
-      origin().script({ on: path, answer });
-      await ask('cached.test', { path });
-      origin().reset();
-      origin().script({ on: path, answer, latency: { type: 'fixed', ms: 2_000 } });
-      return atOnce(
-        path,
-        Array.from({ length: 20 }, () => ask('cached.test', { path })),
-      );
-    };
-    // On a busy machine, the first may be over too early.
-    await waitUntil(async () => (await togetherAtOrigin()) === 20);
+    const path = newPath('unstored');
+    origin().script({ on: path, answer: '200\nCache-Control: no-store\n\nx' });
+    await ask('cached.test', { path });
+    expect(await atOnce(path, () => Array.from({ length: 20 }, () => ask('cached.test', { path })))).toBe(20);
   });
 });
 
@@ -379,7 +369,8 @@ describe('a stale response inside its window', () => {
     const path = newPath('window');
     origin().script({ on: path, times: 1, answer: stale('old') });
     await ask('cached.test', { path });
-    origin().script({ on: path, latency: { type: 'fixed', ms: 300 }, answer: fresh('new') });
+    origin().script({ on: path, answer: fresh('new') });
+    const answerRefresh = origin().hold();
     const answers = await Promise.all(
       Array.from({ length: 20 }, (_, i) => ask('cached.test', { path }, i % 2)),
     );
@@ -388,6 +379,7 @@ describe('a stale response inside its window', () => {
       expect(headers['cache-status']).toMatch(/^Roundel; hit; ttl=-\d+(; collapsed)?$/);
       expect(body.toString()).toBe('old');
     }
+    answerRefresh();
     const renewed = async () => (await ask('cached.test', { path })).body.toString() === 'new';
     await waitUntil(renewed);
     expect(fetches(path)).toBe(2);

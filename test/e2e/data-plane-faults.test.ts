@@ -7,7 +7,7 @@ import { closedUrl } from '../support/closed-url.ts';
 import { type Product, startProduct } from '../support/product.ts';
 import { openRaw } from '../support/raw-http.ts';
 import { slackMs } from '../support/slack.ts';
-import { waitUntil } from '../support/wait-until.ts';
+import { outlast, waitUntil } from '../support/wait-until.ts';
 import { type Ask, askEdge } from './ask-edge.ts';
 
 const closed = await closedUrl();
@@ -227,8 +227,7 @@ describe('clients that leave', () => {
     const statuses = new Set<number>();
     for (let round = 0; round < 4; round++) {
       // Older than a second, so that the first of the next requests leads a check that all of them wait for.
-      const idleUntil = performance.now() + 1_100;
-      await waitUntil(() => performance.now() >= idleUntil);
+      await outlast(1_100);
       const leavers = Array.from({ length: 30 }, async () => {
         const client = await openRaw(product.url);
         client.send('GET /leave HTTP/1.1\r\nHost: plain.test\r\n\r\n');

@@ -19,7 +19,7 @@ import {
 } from '../support/product.ts';
 import { openRaw, rawExchange } from '../support/raw-http.ts';
 import { type RawOrigin, startRawOrigin } from '../support/raw-origin.ts';
-import { waitUntil } from '../support/wait-until.ts';
+import { outlast, waitUntil } from '../support/wait-until.ts';
 import { type Ask, askEdge, problemOf, unusedPort } from './ask-edge.ts';
 
 const closed = await closedUrl();
@@ -74,7 +74,8 @@ function configFor(origins: readonly RunningOrigin[]): ConfigDocument {
           { ...b, state: 'draining' },
         ],
       },
-      hurried: { backends: [a], timeouts: { totalMs: 800, attemptMs: 300 } },
+      hurried: { backends: [a], timeouts: { attemptMs: 2_000 } },
+      brief: { backends: [a], timeouts: { totalMs: 2_000, attemptMs: 2_000 } },
       named: { backends: [{ ...a, hostHeader: 'virtual.example:8080' }] },
       'by-fetch': { ...once, backends: [{ id: 'raw', url: rawOrigin.url }] },
       'by-socket': { ...once, backends: [{ id: 'raw', url: rawOrigin.url, hostHeader: 'raw.example' }] },
@@ -98,6 +99,7 @@ function configFor(origins: readonly RunningOrigin[]): ConfigDocument {
         'gone',
         'none',
         'hurried',
+        'brief',
         'named',
         'sticky',
         'hashed',
@@ -711,7 +713,7 @@ describe('failures', () => {
       status: 504,
       code: 'origin-timeout',
     });
-    // attemptMs is 300 here and 30,000 by default. The limit leaves room for a busy machine.
+    // attemptMs is 2,000 here and 30,000 by default. The limit leaves room for a busy machine.
     expect(performance.now() - startedAt).toBeLessThan(20_000);
     expect(origin().ledger.entries()).toHaveLength(1);
   });
@@ -723,18 +725,26 @@ describe('failures', () => {
     ]),
   )('within a body (%s of %i bytes) abort the response', async (fault, bodyBytes) => {
     origin().script({ on: '/half', fault, bodyBytes });
-    await expect(ask('hurried.test', { path: '/half' })).rejects.toThrow();
+    await expect(ask('brief.test', { path: '/half' })).rejects.toThrow();
   });
 
-  it.each([2_000, 200_000])('are not assumed for a body of %i bytes that is only slow', async (bodyBytes) => {
-    // The body takes twice attemptMs, and less than totalMs.
-    origin().script({ on: '/slow', bodyBytes, chunkBytes: Math.ceil(bodyBytes / 6), chunkIntervalMs: 100 });
-    expect((await ask('hurried.test', { path: '/slow' })).body.length).toBe(bodyBytes);
+  it('are not assumed for a body, short or long, that takes longer than attemptMs', async () => {
+    const sizes = [2_000, 200_000];
+    const sendRest = origin().hold({ part: 'rest-of-body' });
+    const answers = sizes.map(async (bodyBytes) => {
+      const path = `/slow/${bodyBytes}`;
+      origin().script({ on: path, bodyBytes, chunkBytes: bodyBytes / 4 });
+      return (await ask('hurried.test', { path })).body.length;
+    });
+    await waitUntil(() => origin().ledger.entries().length === sizes.length);
+    await outlast(2_200);
+    sendRest();
+    expect(await Promise.all(answers)).toEqual(sizes);
   });
 
   it('within a chunked body abort the response', async () => {
     origin().script({ on: '/half', fault: 'short-body', bodyBytes: 200_000, framing: 'chunked' });
-    await expect(ask('hurried.test', { path: '/half' })).rejects.toThrow();
+    await expect(ask('brief.test', { path: '/half' })).rejects.toThrow();
     await expect(ask('named.test', { path: '/half' })).rejects.toThrow();
   });
 

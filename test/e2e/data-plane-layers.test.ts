@@ -141,8 +141,11 @@ describe('a preferred region', () => {
 
 describe('bounded load', () => {
   it('spreads the requests for a hot key over several backends while it is hot', async () => {
-    for (const one of product.origins) one.script({ latency: { type: 'fixed', ms: 2_000 } });
-    const answers = await Promise.all(Array.from({ length: 12 }, () => ask('hot.test', { path: '/hot' })));
+    const releases = product.origins.map((one) => one.hold({ on: '/hot' }));
+    const asking = Promise.all(Array.from({ length: 12 }, () => ask('hot.test', { path: '/hot' })));
+    await waitUntil(() => asked().reduce((sum, count) => sum + count) === 12);
+    for (const release of releases) release();
+    const answers = await asking;
     expect(answers.every(({ status }) => status === 200)).toBe(true);
     // Each gets at most ⌈1.25 · 12/4⌉ requests, so at least three get some.
     expect(Math.max(...asked())).toBeLessThanOrEqual(4);

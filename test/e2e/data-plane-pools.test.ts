@@ -50,7 +50,8 @@ function configFor(origins: readonly RunningOrigin[]): ConfigDocument {
       frail: { backends: [backend('a')], health, fallbackPool: 'middle' },
       middle: { backends: [{ ...backend('b'), state: 'disabled' }], fallbackPool: 'spare' },
       spare: { backends: [backend('c')] },
-      echo: { backends: [backend('d')], timeouts: { attemptMs: 1_000 } },
+      echo: { backends: [backend('d')], timeouts: { attemptMs: 2_000 } },
+      patient: { backends: [backend('d')] },
       sticky: pinning('sticky'),
       temporary: pinning('temporary'),
       lone: pinning('none'),
@@ -89,6 +90,7 @@ function configFor(origins: readonly RunningOrigin[]): ConfigDocument {
         cache: { enabled: name === 'temporary' },
         response: { exposeBackend: true },
       })),
+      { id: 'patient', match: { hosts: ['patient.test'] }, pool: 'spare', mirror: { pool: 'patient' } },
       { id: 'lost', match: { hosts: ['lost.test'] }, pool: 'spare', mirror: { pool: 'gone' } },
     ],
     shards: { count: 1, replicas: 1 },
@@ -233,19 +235,17 @@ describe('a mirror pool', () => {
   });
 
   it('neither delays nor fails requests if it is slow or dead', async () => {
-    origin('d').script({ latency: { type: 'fixed', ms: 5_000 } });
-    const startedAt = performance.now();
-    for (const host of ['mirrored.test', 'lost.test']) {
+    origin('d').hold();
+    for (const host of ['patient.test', 'lost.test']) {
       for (let i = 0; i < 10; i++) expect((await ask(host)).status).toBe(200);
     }
-    // Each request would wait for its copy for a second.
-    expect(performance.now() - startedAt).toBeLessThan(15_000);
     expect(asked()[2]).toBe(20);
+    await waitUntil(() => asked()[3] === 10);
     expect(
       origin('d')
         .ledger.entries()
-        .every(({ outcome }) => outcome !== 'answered'),
-    ).toBe(true);
+        .map(({ outcome }) => outcome),
+    ).toEqual(Array(10).fill('pending'));
   });
 
   it('gets no requests with unsafe methods unless the route allows it', async () => {
@@ -304,16 +304,21 @@ describe('a mirror pool', () => {
     expect(origin('d').ledger.entries({ on: '/kept' })).toHaveLength(sent);
   });
 
+  it('has a copy cancelled that it does not answer within its time limit', async () => {
+    origin('d').hold();
+    await ask('mirrored.test', { path: '/unanswered' });
+    await waitUntil(() => origin('d').ledger.entries({ on: '/unanswered' })[0]?.outcome === 'client-left');
+  });
+
   it('gets no more copies while too many of them are unanswered', async () => {
-    origin('d').script({ latency: { type: 'fixed', ms: 5_000 } });
-    const answers = await Promise.all(Array.from({ length: 130 }, () => ask('mirrored.test')));
+    origin('d').hold();
+    const answers = await Promise.all(Array.from({ length: 130 }, () => ask('patient.test')));
     expect(answers.every(({ status }) => status === 200)).toBe(true);
-    await eventOf('mirror-skipped', 'echo', { reason: 'too-many' });
+    await eventOf('mirror-skipped', 'patient', { reason: 'too-many' });
     expect(asked()[3]).toBeLessThanOrEqual(100);
-    // It gives up on its copies after a second, and then gets new ones.
     origin('d').reset();
     await waitUntil(async () => {
-      await ask('mirrored.test');
+      await ask('patient.test');
       return (asked()[3] ?? 0) > 0;
     });
   });

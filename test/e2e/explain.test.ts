@@ -514,8 +514,7 @@ describe.concurrent('an explanation of a live request that met a problem', () =>
       'retried-poor': { ...base, retry: { on }, retryBudget: { ratio: 0, min: 0 } },
     };
     for (const origin of product.origins) origin.reset();
-    const held = slow(2_000, '/held/*');
-    originOf('a').script(silent('/late'), slow(400, '/better'), slow(200, '/slow'), held);
+    originOf('a').script(silent('/late'), slow(2_000, '/slow'));
     originOf('a').script(failFast('/failing/*'), comeBackLater(60, '/later'));
     originOf('b').script(failFast('/better'), failFast('/failing/*'));
     originOf('c').script(failFast('/failing/*'));
@@ -560,7 +559,16 @@ describe.concurrent('an explanation of a live request that met a problem', () =>
   });
 
   it('says for a failed hedge that the first attempt was better', async () => {
-    const { explanation } = await explained('hedged', { path: '/better' });
+    const answerFirst = originOf('a').hold({ on: '/better' });
+    const answer = explained('hedged', { path: '/better' });
+    // That the origin has answered is not enough: the edge must have read it. It reports counts with each explanation.
+    await waitUntil(async () => {
+      await explained('nowhere');
+      const metrics = await (await product.admin('/metrics')).text();
+      return metrics.includes('{pool="hedged",backend="b",kind="hedge",outcome="server-error"} 1');
+    });
+    answerFirst();
+    const { explanation } = await answer;
     expect(explanation.attempts).toMatchObject([
       { backend: 'b', kind: 'hedge', status: 503, next: { because: 'other-better' } },
       { backend: 'a', kind: 'first', status: 200, next: { because: 'good' } },
@@ -582,16 +590,27 @@ describe.concurrent('an explanation of a live request that met a problem', () =>
   });
 
   it('says how long a request waited for a full pool, and that the next one found the queue full', async () => {
-    let rounds = 0;
-    // If the machine stands still for half a second, a waiting request counts as gone, and both get into the queue.
-    const [waited, refused] = await waitUntil(async () => {
-      const path = `/held/${++rounds}`;
-      const held = askEdge(product.url, 'queued.test', { path });
-      await waitUntil(() => originOf('a').ledger.entries({ on: path }).length === 1);
-      const both = await Promise.all([explained('queued'), explained('queued')]);
-      expect((await held).status).toBe(200);
-      return both.some(({ status }) => status === 503) ? both.toSorted((a, b) => a.status - b.status) : null;
-    });
+    const path = '/held/queued';
+    const answerFirst = originOf('a').hold({ on: path });
+    const held = askEdge(product.url, 'queued.test', { path });
+    await waitUntil(() => originOf('a').ledger.entries({ on: path }).length === 1);
+    const answers = [explained('queued')];
+    let isRefused = false;
+    // If the machine stands still for half a second, a waiting request counts as gone, and one more gets into the queue.
+    await waitUntil(
+      () => {
+        answers.push(explained('queued'));
+        void Promise.race(answers).then(() => {
+          isRefused = true;
+        });
+        return isRefused;
+      },
+      { pollMs: 500 },
+    );
+    answerFirst();
+    expect((await held).status).toBe(200);
+    const all = await Promise.all(answers);
+    const [waited, refused] = [200, 503].map((wanted) => all.find(({ status }) => status === wanted));
     expect(waited?.explanation).toMatchObject({
       status: 200,
       chosen: 'a',
@@ -605,12 +624,14 @@ describe.concurrent('an explanation of a live request that met a problem', () =>
       error: 'overloaded',
       chosen: null,
       attempts: [],
-      waited: { ahead: 1, end: 'queue-full' },
+      waited: { end: 'queue-full' },
     });
+    expect(refused?.explanation.waited?.ahead).toBeGreaterThan(0);
   });
 
   it('says which backend a request has waited for in vain', async () => {
     const path = '/held/hasty';
+    const answerFirst = originOf('a').hold({ on: path });
     const held = askEdge(product.url, 'hasty.test', { path });
     await waitUntil(() => originOf('a').ledger.entries({ on: path }).length === 1);
     const { explanation } = await explained('hasty');
@@ -622,6 +643,7 @@ describe.concurrent('an explanation of a live request that met a problem', () =>
       waited: { ahead: 0, end: 'waited-in-vain' },
     });
     expect(explanation.waited?.ms).toBeGreaterThanOrEqual(100);
+    answerFirst();
     await held;
   });
 

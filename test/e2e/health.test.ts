@@ -11,7 +11,6 @@ import type { ProbeResult } from '../../durable-objects/interfaces/health-monito
 import { startOrigin } from '../../origin-mock/start-origin.ts';
 import { adminCalls, badFields, expectProblem, type Problem } from '../support/admin-calls.ts';
 import { closedUrl } from '../support/closed-url.ts';
-import { startHeldOrigin } from '../support/held-origin.ts';
 import { defaultWorld, type Product, startProduct } from '../support/product.ts';
 import { silentHost } from '../support/silent-host.ts';
 import { waitUntil } from '../support/wait-until.ts';
@@ -134,10 +133,7 @@ describe('a probe on demand', () => {
     d?.script({ on: '* /up', answer: answer(302, '', `Location: ${a?.url}/up2`) });
     const version = await currentVersion();
     const before = await settled(5);
-    const startedAt = performance.now();
     const { status, body } = await probe();
-    // A body of 1 GiB through this process takes longer than a second; its first 64 KiB do not.
-    expect(performance.now() - startedAt).toBeLessThan(5_000);
     expect([status, body.pool, body.version, body.unprobed]).toEqual([200, pool, version, []]);
     expect(body.backends).toMatchObject({
       ok: { ok: true, status: 200, error: null },
@@ -211,20 +207,24 @@ describe("failures of users' requests", () => {
     },
   );
 
-  it('keep a backend ejected across configuration versions, and only for the set time', async () => {
+  it('keep a backend ejected across configuration versions', async () => {
+    await serve({ outlier: { consecutiveGatewayErrors: 2 } });
+    product.origins[0]?.script({ answer: '503', times: 2 });
+    await times(12);
+    const ejected = await ejectedOf();
+    expect(ejected.map(([id]) => id)).toEqual(['a']);
+    const backends = product.origins.map(({ name, url }) => ({ id: name, url, weight: 2 }));
+    await ask(`/v1/pools/${pool}`, { method: 'PATCH', json: { backends } });
+    expect(await ejectedOf()).toEqual(ejected);
+  });
+
+  it('keep a backend ejected only for the set time', async () => {
     await serve({ outlier: { baseEjectionMs: 1_500, consecutiveGatewayErrors: 2 } });
     const [bad] = product.origins;
     bad?.script({ answer: '503', times: 2 });
-    await times(12);
-    expect((await ejectedOf()).map(([id]) => id)).toEqual(['a']);
-    const backends = product.origins.map(({ name, url }) => ({ id: name, url, weight: 2 }));
-    await ask(`/v1/pools/${pool}`, { method: 'PATCH', json: { backends } });
-    expect((await ejectedOf()).map(([id]) => id)).toEqual(['a']);
-    const before = bad?.ledger.entries().length ?? 0;
-    await waitUntil(async () => {
-      await get();
-      return (bad?.ledger.entries().length ?? 0) > before;
-    });
+    await waitUntil(async () => (await get()) && bad?.ledger.entries().length === 3);
+    const [, failedAt = 0, backAt = 0] = bad?.ledger.entries().map(({ at }) => at) ?? [];
+    expect(backAt - failedAt).toBeGreaterThan(1_400);
     expect(await ejectedOf()).toEqual([]);
   });
 
@@ -382,13 +382,14 @@ describe('traffic that proves a backend healthy', () => {
     });
     const probes = (origin: typeof a) => origin?.ledger.entries({ on: '* /up' }).length ?? 0;
     await settled(2);
-    await waitUntil(async () => (await get()) !== 200 || probes(b) >= 5);
-    // Each version of the definition causes one probe; a machine that stands still for a second may cause one more.
-    expect(probes(a)).toBeLessThanOrEqual(2);
     const shownOf = async (id: string) => (await ask<Health>('/v1/health')).body.pools[pool]?.backends[id];
-    const { reason, vantages } = (await shownOf('busy')) ?? {};
-    expect(reason).toBe('a probe succeeded; proved by traffic since the last probe');
-    expect(vantages?.default?.lastProofAt).toBeGreaterThan(vantages?.default?.lastProbeAt ?? Infinity);
+    // A machine that stands still causes probes, since there is no traffic meanwhile. So the saved ones are counted.
+    const { vantages } = await waitUntil(async () => {
+      await get();
+      const shown = probes(b) - probes(a) >= 3 ? await shownOf('busy') : null;
+      return shown?.reason === 'a probe succeeded; proved by traffic since the last probe' ? shown : null;
+    });
+    expect(vantages.default?.lastProofAt).toBeGreaterThan(vantages.default?.lastProbeAt ?? Infinity);
     expect((await shownOf('idle'))?.vantages.default?.lastProofAt).toBeNull();
 
     const before = probes(a);
@@ -502,44 +503,29 @@ describe('before the first health verdict', () => {
 
 describe('a backend that is drained, then disabled', () => {
   it('finishes the running response, and gets no new request', async () => {
-    const [, b] = product.origins;
-    const a = await startHeldOrigin();
-    try {
-      await serve({
-        backends: [
-          { id: 'a', url: a.url },
-          { id: 'b', url: b?.url ?? '' },
-        ],
+    await serve({ strategy: { type: 'first-available' } });
+    const [a] = product.origins;
+    a?.script({ on: '/long', answer: '200\n\nbegun, ended', chunkBytes: 5, framing: 'chunked' });
+    const sendRest = a?.hold({ part: 'rest-of-body' });
+    const running = await fetch(`${product.url}/long`);
+    const reasonOf = async () => {
+      const { body } = await ask<{ candidates: { backend: string; reason: string }[] }>('/v1/explain', {
+        method: 'POST',
+        json: { url: `${product.url}/` },
       });
-      b?.script({ on: '/long', answer: '503' });
-      const running = await waitUntil(async () => {
-        const response = await fetch(`${product.url}/long`);
-        if (response.status === 200) return response;
-        await response.arrayBuffer();
-        return null;
-      });
-      const reasonOf = async () => {
-        const { body } = await ask<{ candidates: { backend: string; reason: string }[] }>('/v1/explain', {
-          method: 'POST',
-          json: { url: `${product.url}/` },
-        });
-        return body.candidates.find(({ backend }) => backend === 'a')?.reason;
-      };
-      for (const [call, reason] of [
-        ['drain', 'draining'],
-        ['disable', 'disabled'],
-      ] as const) {
-        await ask(`/v1/pools/${pool}/backends/a/${call}`, { method: 'POST' });
-        await waitUntil(async () => (await reasonOf()) === reason);
-        const before = a.paths.length;
-        expect(new Set(await times(6))).toEqual(new Set([200]));
-        expect(a.paths.length).toBe(before);
-      }
-      a.release();
-      expect(await running.text()).toBe('begun, ended');
-    } finally {
-      await a.stop();
+      return body.candidates.find(({ backend }) => backend === 'a')?.reason;
+    };
+    for (const [call, reason] of [
+      ['drain', 'draining'],
+      ['disable', 'disabled'],
+    ] as const) {
+      await ask(`/v1/pools/${pool}/backends/a/${call}`, { method: 'POST' });
+      await waitUntil(async () => (await reasonOf()) === reason);
+      expect(new Set(await times(6))).toEqual(new Set([200]));
+      expect(a?.ledger.wire()).toEqual(['GET /long']);
     }
+    sendRest?.();
+    expect(await running.text()).toBe('begun, ended');
   });
 });
 

@@ -137,7 +137,7 @@ describe.each(runtimes)('a scripted origin %s', (_, start) => {
     expect((await response.arrayBuffer()).byteLength).toBe(30);
     // Timers may be early by less than a millisecond.
     expect(headersMs).toBeGreaterThan(118);
-    expect(performance.now() - startedAt - headersMs).toBeGreaterThan(80);
+    expect(performance.now() - startedAt).toBeGreaterThan(235);
   });
 
   it('can hang before the headers or in the middle of a body', async () => {

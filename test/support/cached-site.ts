@@ -1,5 +1,6 @@
 // A product with routes that cache in each way the end-to-end tests need, in front of two mock origins, at two edges.
 import { afterAll, beforeAll, beforeEach } from 'vitest';
+import { WAIT_LIMITS } from '../../core/cache/wait-for-flight.ts';
 import type { ConfigDocument } from '../../core/config/schema.ts';
 import type { RunningOrigin } from '../../origin-mock/start-origin.ts';
 import { type Ask, askEdge } from '../e2e/ask-edge.ts';
@@ -46,13 +47,22 @@ export function cachedSite() {
     ask: (host: string, what?: Ask, edge = 0) => askEdge(product.urls[edge] ?? '', host, what),
     origin,
     fetches: (on = '*') => origin().ledger.wire({ on }).length,
-    /** How many of these requests for a path the origin had at the same time: none that waited for another one. */
-    async atOnce(path: string, answers: readonly Promise<unknown>[]): Promise<number> {
-      const entries = () => origin().ledger.entries({ on: path });
-      await waitUntil(() => entries().length === answers.length);
-      const pending = entries().filter(({ outcome }) => outcome === 'pending').length;
+    /** How many of the requests for a path reach the origin while it answers none: those that wait for no other one. */
+    async atOnce(path: string, send: () => readonly Promise<unknown>[]): Promise<number> {
+      const answerAll = origin().hold({ on: path });
+      const answers = send();
+      const held = () =>
+        origin()
+          .ledger.entries({ on: path })
+          .filter(({ outcome }) => outcome === 'pending').length;
+      // A request that waits for another one goes to the origin as well, once its wait is over.
+      await waitUntil(() => held() === answers.length, { timeoutMs: WAIT_LIMITS.waitMs - 1_000 }).catch(
+        () => {},
+      );
+      const together = held();
+      answerAll();
       await Promise.all(answers);
-      return pending;
+      return together;
     },
     /** A path that no other test uses. */
     newPath: (name: string) => `/${name}/${++paths}`,

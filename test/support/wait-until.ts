@@ -25,3 +25,9 @@ export async function waitUntil<T>(
   } while (performance.now() < deadlineAt);
   throw new Error(`Waited ${timeoutMs} ms in vain for: ${what}. Last: ${String(last)}`);
 }
+
+/** For tests of a time limit that must not apply: waits until it is over. To wait longer does no harm. */
+export async function outlast(limitMs: number): Promise<void> {
+  const startedAt = performance.now();
+  await waitUntil(() => performance.now() - startedAt > limitMs);
+}

@@ -1,0 +1,52 @@
+// Answers that wait until a test lets them go, so that the test decides what comes first and the machine's speed does not.
+import { covers } from './script-book.ts';
+
+export interface HoldWish {
+  /** Method and path, as in a script. Default: all requests. */
+  readonly on?: string;
+  /** Applies to this many requests. Default: all. */
+  readonly times?: number;
+  /** What waits: the whole answer (default), or the body after its first chunk. */
+  readonly part?: 'answer' | 'rest-of-body';
+}
+
+export interface Hold {
+  readonly part: NonNullable<HoldWish['part']>;
+  readonly released: Promise<void>;
+}
+
+interface Entry extends Hold {
+  readonly on: string;
+  left: number;
+  release(): void;
+}
+
+export class Holds {
+  readonly #entries = new Set<Entry>();
+
+  /** Returns the function that lets the answers go and ends the hold. */
+  add({ on = '*', times = Number.POSITIVE_INFINITY, part = 'answer' }: HoldWish = {}): () => void {
+    let letGo = (): void => {};
+    const released = new Promise<void>((resolve) => {
+      letGo = resolve;
+    });
+    const release = () => {
+      this.#entries.delete(entry);
+      letGo();
+    };
+    const entry: Entry = { on, left: times, part, released, release };
+    this.#entries.add(entry);
+    return release;
+  }
+
+  /** The first hold that applies to a request, which uses up one of its `times`. */
+  take(method: string, target: string): Hold | null {
+    const entry = [...this.#entries].find(({ on, left }) => left > 0 && covers(on, method, target));
+    if (entry) entry.left -= 1;
+    return entry ?? null;
+  }
+
+  releaseAll(): void {
+    for (const { release } of this.#entries) release();
+  }
+}
