@@ -1,19 +1,11 @@
 // Makes the Worker one module with wrangler, as a deployment would, and keeps it until a source changes.
 import { spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import {
-  existsSync,
-  globSync,
-  mkdirSync,
-  readdirSync,
-  readFileSync,
-  renameSync,
-  rmSync,
-  statSync,
-} from 'node:fs';
+import { existsSync, globSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
 import { buildPlace, linkProject } from './build-place.ts';
+import { noteUse, pruneBuilds } from './prune-builds.ts';
 import { repository } from './repository.ts';
 import { StartError } from './start-error.ts';
 import { readWranglerConfig } from './wrangler-config.ts';
@@ -35,8 +27,6 @@ export interface BuildOptions {
   readonly spareFolder?: string;
   readonly onBuild?: () => void;
 }
-
-const KEPT_MAX = 8;
 
 /** About 3 s when something changed, else milliseconds. Several processes may build at once. */
 export async function buildBundle({
@@ -72,8 +62,9 @@ export async function buildBundle({
       // Another process was faster with the same sources.
       if (!existsSync(folder)) throw error;
     }
-    prune(builds, folder);
+    pruneBuilds(builds, Date.now());
   }
+  noteUse(folder, Date.now());
   const mainModule = `${main.replace(/^.*\//, '').replace(/\.\w+$/, '')}.js`;
   const others = readdirSync(folder).filter((name) => /\.(m?js|wasm)$/.test(name) && name !== mainModule);
   return { folder, modules: [mainModule, ...others], built };
@@ -134,15 +125,4 @@ async function runWrangler({ project, scratch, main, config, outdir }: WranglerR
     rmSync(outdir, { recursive: true, force: true });
     throw new StartError(`Cannot bundle ${main}: ${stripVTControlCharacters(output).trim().slice(0, 2_000)}`);
   }
-}
-
-/** Removes the oldest builds, never the one in use. */
-function prune(builds: string, inUse: string): void {
-  const byAge = readdirSync(builds)
-    .map((name) => join(builds, name))
-    .filter((path) => path !== inUse)
-    // Another process may have renamed or removed it since.
-    .map((path) => ({ path, at: statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? 0 }))
-    .sort((a, b) => b.at - a.at);
-  for (const { path } of byAge.slice(KEPT_MAX)) rmSync(path, { recursive: true, force: true });
 }
