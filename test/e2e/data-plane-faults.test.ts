@@ -2,6 +2,7 @@
 // leave in the middle of work that others wait for.
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import type { ConfigDocument } from '../../core/config/schema.ts';
+import { patternBytes } from '../../origin-mock/reply.ts';
 import type { RunningOrigin } from '../../origin-mock/start-origin.ts';
 import { closedUrl } from '../support/closed-url.ts';
 import { type Product, startProduct } from '../support/product.ts';
@@ -128,6 +129,23 @@ describe('a shard', () => {
     expect((await ask('cached.test', { path })).headers['cache-status']).toMatch(/; hit/);
     expect(origin().ledger.entries({ on: path })).toHaveLength(3);
   });
+
+  it.each([5, 400_000])(
+    'that is slower than one try still serves a response of %i bytes',
+    async (bodyBytes) => {
+      const path = newPath();
+      // With Vary, the edge keeps no copy of what it stores.
+      origin().script({ on: path, answer: '200\nCache-Control: max-age=600\nVary: X-Kind', bodyBytes });
+      for (const name of await memberNames()) {
+        await breakObject('SHARD_REPLICA', name, { type: 'delayed', delayMs: 600 }, ['lookup']);
+      }
+      const hit = await waitUntil(async () => {
+        const answer = await ask('cached.test', { path });
+        return /; hit; ttl=\d+$/.test(String(answer.headers['cache-status'])) ? answer : null;
+      });
+      expect(hit.body.equals(patternBytes(0, bodyBytes))).toBe(true);
+    },
+  );
 
   it('with one backup away goes on storing and answering', async () => {
     const path = newPath();

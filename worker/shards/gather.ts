@@ -80,13 +80,15 @@ export class Gatherer<O = CommonOutcome> {
 
   /**
    * The outcome, or null after `limitMs`. Rejects as the call does. Operations for the same `place` share calls, so all
-   * of them must pass a `call` that does the same.
+   * of them must pass a `call` that does the same. `onLate` gets an outcome that comes later, as part of the request
+   * that leads.
    */
   async ask(
     { kind, place }: Destination,
     op: CommonOp,
     call: GatheredCall<O>,
     limitMs: number,
+    onLate?: (outcome: O) => void,
   ): Promise<O | null> {
     const { now, waitUntil } = this.#parts;
     let wake = () => {};
@@ -106,7 +108,13 @@ export class Gatherer<O = CommonOutcome> {
       await within(woken, Math.min(leftMs, LOOK_EVERY_MS));
     }
     const { heard } = own;
-    if (heard === null) return null;
+    if (heard === null) {
+      // This request may have ended by then, and the runtime warns if one of its promises is resolved.
+      own.wake = () => {
+        if (own.heard !== null && 'outcome' in own.heard) onLate?.(own.heard.outcome);
+      };
+      return null;
+    }
     if ('error' in heard) throw heard.error;
     return heard.outcome;
   }

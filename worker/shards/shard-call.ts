@@ -24,6 +24,7 @@ import { RecentTexts } from '../recent-texts.ts';
 import { sleep, within } from '../waiting.ts';
 import { Gatherer, type GatherParts } from './gather.ts';
 import { type CommonOp, type CommonOutcome, callGathered } from './gathered-call.ts';
+import { LateAnswers } from './late-answers.ts';
 import { NearestMember } from './nearest-member.ts';
 
 export type ShardFailure =
@@ -73,8 +74,10 @@ export interface CallOptions<A> {
   readonly isTypical?: boolean;
   /** True if the call is part of an operation that has been counted. */
   readonly isAside?: boolean;
-  /** Gets an answer that came after the deadline. */
-  readonly discard?: (late: A) => void;
+  /** True if the answer to a try that timed out still counts until the deadline. */
+  readonly takesLateAnswers?: boolean;
+  /** Gets each answer that is not used. */
+  readonly discard?: (unused: A) => void;
 }
 
 /** Header fields that are meant for one member. */
@@ -88,11 +91,22 @@ interface Reached {
 
 export type Answered<O> = O & { readonly groupId: string; readonly view: number };
 
-export interface AskOptions<A> extends Pick<CallOptions<A>, 'anyMember' | 'tryMs'> {
+export interface AskOptions<A> extends Omit<CallOptions<A>, 'isTypical' | 'isAside'> {
   /** Turns an outcome that would count as a failure into an answer. */
   readonly read?: (outcome: Answered<CommonOutcome>) => A;
-  /** Gets an answer that came after the deadline. */
-  readonly discard?: (late: Answered<CommonOutcome>) => void;
+}
+
+/** Makes one try. `onLate` gets what comes after `limitMs`. */
+type TryCall<A> = (
+  call: GroupCall,
+  limitMs: number,
+  onLate: (answer: A | FailedTry) => void,
+) => Promise<A | FailedTry>;
+
+interface EndedTry<A> {
+  readonly call: GroupCall;
+  readonly startedAt: number;
+  readonly answer: A | FailedTry;
 }
 
 /** A primary that takes longer for one try is suspected. */
@@ -127,8 +141,8 @@ export class ShardCaller {
     options: CallOptions<A> = {},
   ): Promise<CallOutcome<A>> {
     if (!options.isAside) this.#parts.operation?.();
-    return this.#untilAnswered(group, deadlineMs, options, (call, limitMs) =>
-      this.#tryAlone(group, call, limitMs, attempt, options.discard),
+    return this.#untilAnswered(group, deadlineMs, options, (call, limitMs, onLate) =>
+      this.#tryAlone(group, call, limitMs, attempt, onLate),
     );
   }
 
@@ -137,13 +151,14 @@ export class ShardCaller {
     group: ShardGroup,
     deadlineMs: number,
     op: CommonOp,
-    { read, discard, ...options }: AskOptions<A> = {},
+    { read, ...options }: AskOptions<A> = {},
   ): Promise<CallOutcome<A>> {
     this.#parts.operation?.();
-    return this.#untilAnswered(group, deadlineMs, options, async (call, limitMs) => {
-      const outcome = await this.#tryTogether(group, call, limitMs, op, discard);
-      return read !== undefined && 'groupId' in outcome ? read(outcome) : (outcome as never);
-    });
+    const answerOf = (outcome: Answered<CommonOutcome> | FailedTry): A | FailedTry =>
+      read !== undefined && 'groupId' in outcome ? read(outcome) : (outcome as never);
+    return this.#untilAnswered(group, deadlineMs, options, async (call, limitMs, onLate) =>
+      answerOf(await this.#tryTogether(group, call, limitMs, op, (late) => onLate(answerOf(late)))),
+    );
   }
 
   /** Tries a given member once. Rejects as the call does, or if it takes longer than `deadlineMs`. */
@@ -160,11 +175,13 @@ export class ShardCaller {
   }
 
   async #untilAnswered<A extends AnyAnswer>(
-    { groupId, members, shard }: ShardGroup,
+    group: ShardGroup,
     deadlineMs: number,
-    { tryMs = TRY_MS, anyMember = false, isTypical = true }: CallOptions<A>,
-    tryCall: (call: GroupCall, limitMs: number) => Promise<A | FailedTry>,
+    options: CallOptions<A>,
+    tryCall: TryCall<A>,
   ): Promise<CallOutcome<A>> {
+    const { groupId, members, shard } = group;
+    const { tryMs = TRY_MS, anyMember = false, takesLateAnswers = false, discard } = options;
     const { now } = this.#parts;
     let deadlineAt = now() + deadlineMs;
     const via = this.#relays.via(groupId, now());
@@ -172,21 +189,26 @@ export class ShardCaller {
     if (anyMember && via === null) {
       call = { ...call, target: this.#nearest.choose(groupId, call.target, members.length) };
     }
+    const late = new LateAnswers<EndedTry<A>>(this.#parts, ({ answer }) => {
+      if (!isFailure(answer)) discard?.(answer);
+    });
+    if (!takesLateAnswers) late.close();
     for (;;) {
-      const startedAt = now();
-      const limitMs = Math.min(Math.max(0, deadlineAt - startedAt), tryMs);
-      const answer = await tryCall(call, limitMs);
-      // An isolate that is too busy to read answers would read those of an origin no sooner.
-      deadlineAt += Math.max(0, now() - startedAt - limitMs);
+      const begun = { call, startedAt: now() };
+      const limitMs = Math.min(Math.max(0, deadlineAt - begun.startedAt), tryMs);
+      const trying = tryCall(call, limitMs, (answer) => {
+        if (!isFailure(answer)) late.add({ ...begun, answer });
+      }).then((answer) => ({ ...begun, answer }));
+      const first = await (takesLateAnswers && call.tries > 0 ? late.orElse(trying) : trying);
+      const ended = isFailure(first.answer) ? (late.take() ?? first) : first;
+      const { answer } = ended;
       if (!isFailure(answer)) {
-        if (anyMember && isTypical) this.#nearest.answered(groupId, call.target, now() - startedAt);
-        // If not any member may answer, the primary did, perhaps by way of another member.
-        const view = answer.view ?? 0;
-        if (!anyMember) this.#remember(groupId, { view, primary: primaryOf(view, members.length) });
-        if (asksRelay(call)) this.#relays.served(groupId, call.target, now());
-        else if (call.target === call.hint.primary) this.#relays.forget(groupId);
+        late.close();
+        this.#learnFrom(group, ended, answer.view ?? 0, options);
         return { type: 'answered', answer: answer as never };
       }
+      // An isolate that is too busy to read answers would read those of an origin no sooner.
+      deadlineAt += Math.max(0, now() - begun.startedAt - limitMs);
       if (answer.type === 'not-primary' || answer.type === 'deposed') this.#remember(groupId, answer);
       if (asksRelay(call)) this.#relays.forget(groupId);
       let move = afterFailure(call, answer, deadlineAt - now(), members.length);
@@ -196,6 +218,7 @@ export class ShardCaller {
         if (now() >= deadlineAt) move = afterFailure(call, answer, 0, members.length);
       }
       if (move.type === 'give-up') {
+        late.close();
         const { maybeDone, detail } = move;
         return { type: 'failed', maybeDone, detail: `shard ${shard}: ${detail}` };
       }
@@ -203,12 +226,27 @@ export class ShardCaller {
     }
   }
 
+  /** Remembers which member answered, how soon, and by which way. */
+  #learnFrom<A>(
+    { groupId, members }: ShardGroup,
+    { call, startedAt }: EndedTry<A>,
+    view: number,
+    { anyMember = false, isTypical = true }: CallOptions<A>,
+  ): void {
+    const { now } = this.#parts;
+    if (anyMember && isTypical) this.#nearest.answered(groupId, call.target, now() - startedAt);
+    // If not any member may answer, the primary did, perhaps by way of another member.
+    if (!anyMember) this.#remember(groupId, { view, primary: primaryOf(view, members.length) });
+    if (asksRelay(call)) this.#relays.served(groupId, call.target, now());
+    else if (call.target === call.hint.primary) this.#relays.forget(groupId);
+  }
+
   async #tryAlone<A extends AnyAnswer>(
     group: ShardGroup,
     call: GroupCall,
     limitMs: number,
     attempt: Attempt<A>,
-    discard?: (late: A) => void,
+    onLate: (answer: A) => void,
   ): Promise<A | FailedTry> {
     const askedAt = this.#parts.now();
     try {
@@ -216,7 +254,13 @@ export class ShardCaller {
       const running = attempt(stub, to, told);
       const answer = await within(running, limitMs);
       if (answer === null) {
-        running.then(discard ?? (() => {}), () => {});
+        running.then(
+          (late) => {
+            this.#take(late, askedAt);
+            onLate(late);
+          },
+          () => {},
+        );
         return { type: 'timed-out' };
       }
       this.#take(answer, askedAt);
@@ -231,27 +275,21 @@ export class ShardCaller {
     call: GroupCall,
     limitMs: number,
     op: CommonOp,
-    discard?: (late: Answered<CommonOutcome>) => void,
+    onLate: (outcome: Answered<CommonOutcome>) => void,
   ): Promise<Answered<CommonOutcome> | FailedTry> {
     const toTell = toldBy(call);
     const place = `${group.groupId} ${call.target} ${toTell.suspects ?? ''} ${toTell.relay}`;
     const destination = { kind: kindOf(op, place), place };
-    let isLate = false;
     const callTogether = async (ops: readonly CommonOp[]): Promise<Answered<CommonOutcome>[]> => {
       const { stub, to, told } = this.#reach(group, call.target, toTell);
       const askedAt = this.#parts.now();
       const { answer, outcomes } = await callGathered(stub, to, told, ops);
       this.#take(answer, askedAt);
       const { groupId = group.groupId, view = 0 } = answer;
-      const answered = outcomes.map((outcome) => ({ ...outcome, groupId, view }));
-      // Only the outcome of a call that carried one operation can be a stream.
-      const [only] = answered;
-      if (isLate && only !== undefined && answered.length === 1) discard?.(only);
-      return answered;
+      return outcomes.map((outcome) => ({ ...outcome, groupId, view }));
     };
     try {
-      const outcome = await this.#gatherer.ask(destination, op, callTogether, limitMs);
-      isLate = outcome === null;
+      const outcome = await this.#gatherer.ask(destination, op, callTogether, limitMs, onLate);
       return outcome ?? { type: 'timed-out' };
     } catch (error) {
       return thrown(error);

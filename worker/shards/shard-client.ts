@@ -166,7 +166,7 @@ export class ShardClient {
         LOOKUP_DEADLINE_MS,
         { type: 'lookup', query },
         (member, to, header): Promise<LookupAnswer> => member.lookup({ to, header, ...query }),
-        { discard: discardBody, tryMs: LOOKUP_TRY_MS, anyMember },
+        { discard: discardBody, tryMs: LOOKUP_TRY_MS, takesLateAnswers: true, anyMember },
       );
       if (outcome.type === 'failed') return unavailable(outcome.detail);
       const { answer } = outcome;
@@ -306,7 +306,7 @@ export class ShardClient {
     deadlineMs: number,
     op: CommonOp,
     alone: Attempt<A>,
-    options: Pick<AskOptions<Answered<CommonOutcome>>, 'anyMember' | 'tryMs' | 'discard'>,
+    options: Omit<AskOptions<Answered<CommonOutcome>>, 'read'>,
   ): Promise<CallOutcome<Answered<CommonOutcome> | A>> {
     const outcome = await this.#caller.ask(group, deadlineMs, op, options);
     if (outcome.type !== 'answered' || outcome.answer.type !== 'too-much') return outcome;

@@ -342,6 +342,56 @@ describe('a call to a member', () => {
     expect(names).toEqual(['m0', 'm1']);
   });
 
+  describe.each(['shared', 'own'] as const)('that is slower than one try, in a call that is %s,', (way) => {
+    const three = {
+      ...group,
+      members: ['m0', 'm1', 'm2'].map((name) => ({ name, region: '' })),
+    } as unknown as ShardGroup;
+
+    /** Each member answers with its name after its time; a negative time means that it refuses then. */
+    async function askAll(timesMs: readonly number[]) {
+      const discarded: unknown[] = [];
+      const { caller } = callerOf({
+        lookup: ({ to }) => {
+          const ms = timesMs[to.member] ?? 0;
+          const answer = ms < 0 ? ({ type: 'overloaded' } as const) : hit(to.name);
+          return new Promise((resolve) =>
+            setTimeout(() => resolve({ ...answered, ...answer }), Math.abs(ms)),
+          );
+        },
+      });
+      const discard = (unused: object) => 'meta' in unused && discarded.push(unused.meta);
+      const options = { tryMs: 400, takesLateAnswers: true, discard };
+      const asking =
+        way === 'shared'
+          ? caller.ask(three, LIMIT_MS, lookup('a'), options)
+          : caller.call(three, LIMIT_MS, (member, to) => member.lookup({ to } as never), options);
+      const startedAt = Date.now();
+      const ended = asking.then((outcome) => ({ outcome, tookMs: Date.now() - startedAt }));
+      await vi.runAllTimersAsync();
+      return { ...(await ended), discarded };
+    }
+
+    it.each<[string, number[], string, number, string[]]>([
+      ['is heard while the second member is asked', [510, 510], 'm0', 520, ['m1']],
+      ['is heard just before the deadline', [995, 995, 995], 'm0', 1_000, ['m1', 'm2']],
+      ['is heard although the next member refuses', [505, -110], 'm0', 510, []],
+      ['gives way to a quicker member', [700, 10], 'm1', 410, ['m0']],
+      ['is discarded if the next member answers at the same time', [505, 110], 'm1', 510, ['m0']],
+      ['does not end the wait for the next member by a refusal', [-500, 300], 'm1', 700, []],
+    ])('%s', async (_, timesMs, meta, tookMs, discarded) => {
+      expect(await askAll(timesMs)).toMatchObject({ outcome: { answer: { meta } }, tookMs, discarded });
+    });
+
+    it('is not waited for beyond the deadline', async () => {
+      expect(await askAll([1_100, 1_100, 1_100])).toMatchObject({
+        outcome: { type: 'failed' },
+        tookMs: LIMIT_MS,
+        discarded: ['m0', 'm1', 'm2'],
+      });
+    });
+  });
+
   it('discards a stream that comes too late', async () => {
     const late: unknown[] = [];
     let answer = (_: LookedUp): void => {};
