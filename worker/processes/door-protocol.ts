@@ -16,8 +16,8 @@ export type CallOutcome =
 export interface CallAnswers {
   /** By the number of the call. Each call is answered once. */
   readonly answered: readonly (readonly [call: number, outcome: CallOutcome])[];
-  /** Gives answers of the other calls; absent if there are none. */
-  readonly more?: () => Promise<CallAnswers>;
+  /** Gives answers of the other calls; absent if there are none. It arrives as a stub, which holds the call open. */
+  readonly more?: (() => Promise<CallAnswers>) & Partial<Disposable>;
 }
 
 export interface ObjectsDoor {

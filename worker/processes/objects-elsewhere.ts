@@ -110,8 +110,9 @@ async function carry(door: ObjectsDoor, all: readonly Waiting[]): Promise<void> 
     let answers = await door.call(all.map(({ call }) => call));
     for (;;) {
       for (const [number, outcome] of answers.answered) all[number]?.settle(outcome);
-      if (answers.more === undefined) return;
-      answers = await answers.more();
+      const { more } = answers;
+      if (more === undefined) return;
+      answers = await more().finally(() => more[Symbol.dispose]?.());
     }
   } catch (error) {
     const message = `The process with the objects cannot be reached: ${String(error)}`;

@@ -65,6 +65,18 @@ it('answer and fail by themselves', async () => {
   expect(journeys).toHaveLength(1);
 });
 
+it('leave no call open once the last answer has come', async () => {
+  const dispose = vi.fn();
+  const last: CallAnswers = { answered: [[0, { value: 'late' }]] };
+  const more = Object.assign(async () => last, { [Symbol.dispose]: dispose });
+  const namespace = far({
+    door: { call: async () => ({ answered: [], more }), fetch: noFetch },
+    binding: 'DIRECTORY',
+  });
+  expect(await (namespace.get(namespace.idFromName('a')) as Stub).read?.()).toBe('late');
+  expect(dispose).toHaveBeenCalledOnce();
+});
+
 it('fail all at once when their process is gone', async () => {
   const call = () => Promise.reject(new Error('gone'));
   const namespace = far({ door: { call, fetch: noFetch }, binding: 'DIRECTORY' });
