@@ -16,6 +16,7 @@ export default defineConfig({
   test: {
     name: 'workerd',
     include: ['*.test.ts'],
+    setupFiles: ['./no-network.ts'],
     maxWorkers: testWorkers,
     // A busy machine is no failure: these limits only end what hangs.
     testTimeout: 600_000,
