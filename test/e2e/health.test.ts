@@ -182,6 +182,14 @@ const times = async (count: number, path = '/') => {
   return statuses;
 };
 
+const reasons = async () => {
+  const { body } = await ask<{ candidates: { backend: string; reason: string }[] }>('/v1/explain', {
+    method: 'POST',
+    json: { url: `${product.url}/` },
+  });
+  return Object.fromEntries(body.candidates.map(({ backend, reason }) => [backend, reason]));
+};
+
 describe("failures of users' requests", () => {
   it.each(['round-robin', 'random', 'weighted-round-robin', 'weighted-random'] as const)(
     'eject a backend that fails fast after five in a row, under %s',
@@ -508,19 +516,12 @@ describe('a backend that is drained, then disabled', () => {
     a?.script({ on: '/long', answer: '200\n\nbegun, ended', chunkBytes: 5, framing: 'chunked' });
     const sendRest = a?.hold({ part: 'rest-of-body' });
     const running = await fetch(`${product.url}/long`);
-    const reasonOf = async () => {
-      const { body } = await ask<{ candidates: { backend: string; reason: string }[] }>('/v1/explain', {
-        method: 'POST',
-        json: { url: `${product.url}/` },
-      });
-      return body.candidates.find(({ backend }) => backend === 'a')?.reason;
-    };
     for (const [call, reason] of [
       ['drain', 'draining'],
       ['disable', 'disabled'],
     ] as const) {
       await ask(`/v1/pools/${pool}/backends/a/${call}`, { method: 'POST' });
-      await waitUntil(async () => (await reasonOf()) === reason);
+      await waitUntil(async () => (await reasons()).a === reason);
       expect(new Set(await times(6))).toEqual(new Set([200]));
       expect(a?.ledger.wire()).toEqual(['GET /long']);
     }
@@ -582,12 +583,4 @@ describe('the panic mode of a pool', () => {
       detail: `Cannot choose a backend in pool "${pool}": 0 of 1 backends may be used (dead is unhealthy)`,
     });
   });
-
-  const reasons = async () => {
-    const { body } = await ask<{ candidates: { backend: string; reason: string }[] }>('/v1/explain', {
-      method: 'POST',
-      json: { url: `${product.url}/` },
-    });
-    return Object.fromEntries(body.candidates.map(({ backend, reason }) => [backend, reason]));
-  };
 });

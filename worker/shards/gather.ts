@@ -109,7 +109,7 @@ export class Gatherer<O = CommonOutcome> {
     }
     const { heard } = own;
     if (heard === null) {
-      // This request may have ended by then, and the runtime warns if one of its promises is resolved.
+      // The outcome may come after this request has ended, and the runtime warns if `woken` is resolved then.
       own.wake = () => {
         if (own.heard !== null && 'outcome' in own.heard) onLate?.(own.heard.outcome);
       };
