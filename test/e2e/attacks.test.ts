@@ -33,7 +33,7 @@ function configFor([first]: readonly RunningOrigin[]): ConfigDocument {
       touchy: {
         backends: ['a', 'b', 'c'].map((id) => ({ id, url: `${first?.url}/${id}` })),
         retry: { attemptsMax: 1 },
-        timeouts: { attemptMs: 400 },
+        timeouts: { attemptMs: 1_500 },
         circuitBreaker: { enabled: true },
       },
     },
@@ -528,14 +528,11 @@ describe('an incomplete request body', () => {
       client.send(`${method} /x HTTP/1.1\r\nHost: touchy.test\r\n${framing}\r\n\r\n${body}`);
       if (what.includes('early')) client.halfClose();
       // The pool gives up on an origin within this time. Nothing gives up on a client that stops sending.
-      await client.until(/HTTP\/1\.1 \d/, 1_500).catch(() => {});
+      await client.until(/HTTP\/1\.1 \d/, 2_600).catch(() => {});
       client.destroy();
     };
     await Promise.all(Array.from({ length: 30 }, (_, i) => send(i % 3 === 0 ? 'GET' : 'POST')));
     expect(await reasons()).toEqual(['healthy', 'healthy', 'healthy']);
-    // The pool's time limit is too short to count on the answer.
-    const path = `/honest/${++paths}`;
-    await askEdge(product.url, 'touchy.test', { path });
-    await waitUntil(() => product.origins[0]?.ledger.entries({ on: `*${path}` }).length);
+    expect((await askEdge(product.url, 'touchy.test')).status).toBe(200);
   });
 });

@@ -24,7 +24,7 @@ import { type Ask, askEdge, problemOf } from './ask-edge.ts';
 
 let product: Product;
 
-/** A time limit that an origin which answers at once keeps even on a busy machine. */
+/** Enough time for an origin to answer, even on a busy machine. */
 const AMPLE_MS = 2_000;
 
 /** `uploads`: how each ended for the origin. */
@@ -107,7 +107,7 @@ function configFor(origins: readonly RunningOrigin[]): ConfigDocument {
     later: { ...base, retry: { on: [...on], retryAfterMaxMs: 1_000 } },
     short: {
       ...base,
-      timeouts: { totalMs: 400, attemptMs: 300 },
+      timeouts: { totalMs: AMPLE_MS + 100, attemptMs: AMPLE_MS },
       retry: { attemptsMax: 10, on: [...on], backoffMs: 100, backoffMaxMs: 100 },
     },
     frugal: { ...base, retry: { attemptsMax: 2 }, retryBudget: { ratio: 0.2, min: 3, windowMs: 60_000 } },
@@ -300,7 +300,7 @@ describe('a request is not tried again', () => {
   it('beyond its time', async () => {
     for (const name of ['a', 'b'] as const) origin(name).script(silent());
     expect(await seconds(problemOf(ask('short')))).toBeLessThan(IN_TIME);
-    expect(asked()[0]).toBeLessThanOrEqual(1);
+    expect(asked()[0]).toBe(1);
   });
 
   it('once others have used up what all may cost together', async () => {

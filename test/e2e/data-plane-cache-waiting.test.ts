@@ -133,11 +133,14 @@ describe('requests that wait for the fetch of another one', () => {
       await Promise.race([begun, whole]);
       return { whole };
     };
-    /** One request that fetches and five that join it, all before the origin sends the rest. */
+    /** Before the origin sends the rest, one request fetches, five join it, and another joins and leaves. */
     const sixAnswers = async (path: string) => {
       const sendRest = origin().hold({ part: 'rest-of-body' });
       const holder = await readAlong(path);
       const others = await Promise.all(Array.from({ length: 5 }, () => readAlong(path)));
+      const leaver = await begin(path);
+      await waitUntil(() => leaver.received().length > 20_000);
+      leaver.destroy();
       sendRest();
       return [holder, ...others].map(({ whole }) => whole);
     };
@@ -149,7 +152,9 @@ describe('requests that wait for the fetch of another one', () => {
         origin().script({ on: path, answer, framing, ...inChunks });
         const answers = await Promise.all(await sixAnswers(path));
         for (const { body } of answers) expect(body.equals(patternBytes(0, inChunks.bodyBytes))).toBe(true);
-        expect(hits(answers)).toBe(5);
+        for (const { headers } of answers.slice(1)) {
+          expect(headers['cache-status']).toMatch(/^Roundel; hit; ttl=\d+; collapsed$/);
+        }
         expect(fetches(path)).toBe(1);
       },
     );

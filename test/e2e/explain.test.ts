@@ -514,7 +514,7 @@ describe.concurrent('an explanation of a live request that met a problem', () =>
       'retried-poor': { ...base, retry: { on }, retryBudget: { ratio: 0, min: 0 } },
     };
     for (const origin of product.origins) origin.reset();
-    originOf('a').script(silent('/late'), slow(2_000, '/slow'));
+    originOf('a').script(silent('/late'), slow(2_000, '/slow*'));
     originOf('a').script(failFast('/failing/*'), comeBackLater(60, '/later'));
     originOf('b').script(failFast('/better'), failFast('/failing/*'));
     originOf('c').script(failFast('/failing/*'));
@@ -590,27 +590,16 @@ describe.concurrent('an explanation of a live request that met a problem', () =>
   });
 
   it('says how long a request waited for a full pool, and that the next one found the queue full', async () => {
-    const path = '/held/queued';
-    const answerFirst = originOf('a').hold({ on: path });
-    const held = askEdge(product.url, 'queued.test', { path });
-    await waitUntil(() => originOf('a').ledger.entries({ on: path }).length === 1);
-    const answers = [explained('queued')];
-    let isRefused = false;
-    // If the machine stands still for half a second, a waiting request counts as gone, and one more gets into the queue.
-    await waitUntil(
-      () => {
-        answers.push(explained('queued'));
-        void Promise.race(answers).then(() => {
-          isRefused = true;
-        });
-        return isRefused;
-      },
-      { pollMs: 500 },
-    );
-    answerFirst();
-    expect((await held).status).toBe(200);
-    const all = await Promise.all(answers);
-    const [waited, refused] = [200, 503].map((wanted) => all.find(({ status }) => status === wanted));
+    let rounds = 0;
+    // If the machine stands still for half a second, a waiting request counts as gone, and both get into the queue.
+    const [waited, refused] = await waitUntil(async () => {
+      const path = `/slow/${++rounds}`;
+      const held = askEdge(product.url, 'queued.test', { path });
+      await waitUntil(() => originOf('a').ledger.entries({ on: path }).length === 1);
+      const both = await Promise.all([explained('queued'), explained('queued')]);
+      expect((await held).status).toBe(200);
+      return both.some(({ status }) => status === 503) ? both.toSorted((a, b) => a.status - b.status) : null;
+    });
     expect(waited?.explanation).toMatchObject({
       status: 200,
       chosen: 'a',
@@ -624,9 +613,8 @@ describe.concurrent('an explanation of a live request that met a problem', () =>
       error: 'overloaded',
       chosen: null,
       attempts: [],
-      waited: { end: 'queue-full' },
+      waited: { ahead: 1, end: 'queue-full' },
     });
-    expect(refused?.explanation.waited?.ahead).toBeGreaterThan(0);
   });
 
   it('says which backend a request has waited for in vain', async () => {
