@@ -2,19 +2,16 @@
 import type { Asker } from '../../../core/config/route-table.ts';
 import type { Route } from '../../../core/config/schema.ts';
 import { starsOf } from '../../../core/glob.ts';
-import { type Fields, fieldValue } from '../../../core/http/fields.ts';
+import type { Fields } from '../../../core/http/fields.ts';
 import type { Target } from '../../../core/http/target.ts';
 import { addressRefusal } from '../../../core/site-rules/addresses.ts';
 import { defaultStatus, fixedAnswer } from '../../../core/site-rules/fixed-answer.ts';
 import { SITE_RULES, type SiteRule } from '../../../core/site-rules/order.ts';
 import type { Filling } from '../../../core/site-rules/placeholders.ts';
-import { rateFields } from '../../../core/site-rules/rate-fields.ts';
-import { rateKey } from '../../../core/site-rules/rate-key.ts';
-import type { RateRule, RateStanding } from '../../../core/site-rules/rate-windows.ts';
-import type { SpendRequest } from '../../../durable-objects/interfaces/shard-replica.ts';
-import { spendAtShard } from '../../shards/spend-at-shard.ts';
 import type { EdgeError } from '../request/edge-error.ts';
 import type { Visit } from '../request/visit.ts';
+import { checkBasicAuth } from './check-basic-auth.ts';
+import { checkRateLimit } from './check-rate-limit.ts';
 
 export function hasRules({ allow, deny, rateLimit, basicAuth, respond }: Route): boolean {
   return (
@@ -63,31 +60,9 @@ const RULES: Record<SiteRule, Apply> = {
     );
   },
 
-  async 'rate-limit'(visit) {
-    const { rateLimit } = visit.route;
-    if (rateLimit === undefined) return null;
-    const standing = await standingOf(visit, rateLimit);
-    if (visit.tally.ruled) visit.tally.ruled.rateFields = rateFields(rateRuleOf(rateLimit), standing);
-    if (standing.isAllowed) return null;
-    const retryAfterSeconds = Math.ceil(standing.resetMs / 1_000);
-    const { requests, windowSeconds, status } = rateLimit;
-    const detail = `At most ${requests} requests in ${windowSeconds} s are served; try again in ${retryAfterSeconds} s`;
-    return { code: 'rate-limited', status, retryAfterSeconds, detail };
-  },
+  'rate-limit': (visit) => checkRateLimit(visit, visit.route, visit.clientIp),
 
-  async 'basic-auth'({ route, edge }, received) {
-    const { basicAuth } = route;
-    if (basicAuth === undefined) return null;
-    const given = fieldValue(received, 'authorization') ?? null;
-    if (await edge.passwords.areRight(given, basicAuth.users)) return null;
-    const realm = basicAuth.realm.replace(/["\\]/g, '\\$&');
-    return {
-      code: 'wrong-credentials',
-      detail:
-        given === null ? 'A user name and password are needed' : 'The user name or the password is wrong',
-      fields: [['www-authenticate', `Basic realm="${realm}", charset="UTF-8"`]],
-    };
-  },
+  'basic-auth': (visit, received) => checkBasicAuth(visit, visit.route, visit.clientIp, received),
 
   respond({ route, target, asked, request, edge, tally }) {
     const { respond } = route;
@@ -102,31 +77,6 @@ const RULES: Record<SiteRule, Apply> = {
     return new Response(isBodiless ? null : body, { status, headers });
   },
 };
-
-type RateLimit = NonNullable<Route['rateLimit']>;
-
-const rateRuleOf = ({ requests, windowSeconds }: RateLimit): RateRule => ({
-  requests,
-  windowMs: windowSeconds * 1_000,
-});
-
-async function standingOf(visit: Visit, limit: RateLimit): Promise<RateStanding> {
-  const { edge, snapshot, context, route } = visit;
-  const key = `${route.id}\n${rateKey(visit, limit.key)}`;
-  const rule = rateRuleOf(limit);
-  if (limit.scope === 'edge') return edge.rateLimits.take(key, rule);
-  const spend = (request: SpendRequest) => {
-    edge.telemetry.shardOperation();
-    return spendAtShard(edge.env.SHARD_REPLICA, snapshot.shardMap, request);
-  };
-  return edge.rateLimits.takeShared(key, rule, spend, () => {
-    const detail = { route: route.id };
-    edge.telemetry.event(
-      { at: edge.now(), type: 'rate-limit-unchecked', subject: route.id, detail },
-      context,
-    );
-  });
-}
 
 /** `targets`: the URL that the client asked for, then that of the request. */
 export function fillingOf(

@@ -1,0 +1,24 @@
+// The `basicAuth` rule of a route.
+import type { Route } from '../../../core/config/schema.ts';
+import { type Fields, fieldValue } from '../../../core/http/fields.ts';
+import type { EdgeError } from '../request/edge-error.ts';
+import type { Visit } from '../request/visit.ts';
+
+/** Null: the request passes. `received`: its headers as the client sent them. */
+export async function checkBasicAuth(
+  { edge }: Visit,
+  route: Route,
+  _clientIp: string,
+  received: Fields,
+): Promise<EdgeError | null> {
+  const { basicAuth } = route;
+  if (basicAuth === undefined) return null;
+  const given = fieldValue(received, 'authorization') ?? null;
+  if (await edge.passwords.areRight(given, basicAuth.users)) return null;
+  const realm = basicAuth.realm.replace(/["\\]/g, '\\$&');
+  return {
+    code: 'wrong-credentials',
+    detail: given === null ? 'A user name and password are needed' : 'The user name or the password is wrong',
+    fields: [['www-authenticate', `Basic realm="${realm}", charset="UTF-8"`]],
+  };
+}
