@@ -17,14 +17,16 @@ const env = { NODE_COMPILE_CACHE: fileURLToPath(new URL('node_modules/.cache/nod
  * time, with `--mode whole` all whose product is started by `startProduct` in the world of the project.
  * Not `kill-backend`: the stand-in for the network would take the processor that its load needs.
  */
-const ON_CLOUDFLARE = ['attacks', 'data-plane-{attempts,cache*,forwarding}', 'site-rules'];
+const ON_CLOUDFLARE = ['access-rules*', 'attacks', 'data-plane-{attempts,cache*,forwarding}', 'site-rules'];
 const ALL_ON_CLOUDFLARE = [
+  'access-*',
   'attacks',
   'control-plane*',
   'data-plane*',
   'explain',
   'health',
   'purge-dialects',
+  'rate-limits*',
   'redis-{clients,rest}',
   'site-rules*',
   'streams',

@@ -6,18 +6,13 @@ import { seededRandom } from '../../core/random.ts';
 import { CommandsInMemory } from '../support/commands-in-memory.ts';
 import { comparableReply, isAlike } from '../support/comparable-reply.ts';
 import { type Product, startProduct } from '../support/product.ts';
+import { needs } from '../support/program-path.ts';
 import { randomCommand, randomCommands } from '../support/redis-commands.ts';
-import {
-  type RedisServer,
-  redisServerPath,
-  startRedisServer,
-  type WireReply,
-  wireClient,
-} from '../support/redis-server.ts';
+import { type RedisServer, startRedisServer, type WireReply, wireClient } from '../support/redis-server.ts';
 
 const RECORD = new URL('../unit/core/redis/answers.txt', import.meta.url);
 
-describe.skipIf(redisServerPath === null)('beside a Redis server', () => {
+describe('beside a Redis server', needs('redis-server'), () => {
   let server: RedisServer;
   let product: Product;
   beforeAll(async () => {

@@ -12,11 +12,9 @@ import { repository } from '../../local/repository.ts';
 import { adminCalls } from '../support/admin-calls.ts';
 import { closedUrl } from '../support/closed-url.ts';
 import { type Product, startProduct } from '../support/product.ts';
+import { needs, programPath } from '../support/program-path.ts';
 import { openRaw } from '../support/raw-http.ts';
 import { waitUntil } from '../support/wait-until.ts';
-
-/** Debian's package `prometheus` has it. */
-const hasPromtool = spawnSync('promtool', ['--version']).status === 0;
 
 let product: Product;
 const { read } = adminCalls(() => product);
@@ -129,21 +127,21 @@ describe('metrics', () => {
     expect(numberIn(await metrics(), series)).toBe(21);
   });
 
-  it.skipIf(!hasPromtool)('are what promtool accepts (skipped without promtool)', async () => {
+  it('are what promtool accepts', needs('promtool'), async () => {
     await product.admin('/v1/purge', { method: 'POST', json: { all: true } });
     const text = await metrics();
     expect(text).toContain('roundel_purges_total{kind="all"} 1');
     expect(text).toContain('roundel_shard_primary{');
-    const { status, stdout, stderr } = spawnSync('promtool', ['check', 'metrics'], {
+    const { status, stdout, stderr } = spawnSync(programPath('promtool'), ['check', 'metrics'], {
       input: text,
       encoding: 'utf8',
     });
     expect([status, stdout + stderr]).toEqual([0, '']);
   });
 
-  it.skipIf(!hasPromtool)('have rules that promtool accepts (skipped without promtool)', () => {
+  it('have rules that promtool accepts', needs('promtool'), () => {
     const { status, stdout } = spawnSync(
-      'promtool',
+      programPath('promtool'),
       ['check', 'rules', 'docs/examples/monitoring/alerts.yml'],
       {
         cwd: repository,

@@ -4,8 +4,9 @@ import axe from 'axe-core';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { ConfigDocument } from '../../core/config/schema.ts';
-import { browserPath, startBrowser } from '../support/browser.ts';
+import { startBrowser } from '../support/browser.ts';
 import { type Product, startProduct } from '../support/product.ts';
+import { needs } from '../support/program-path.ts';
 
 const READ_TOKEN = 'test-read-token';
 /** Any text may be the id of a route. */
@@ -14,38 +15,32 @@ const HOSTILE = `<img src=x onerror=alert(1)>\u202e${'long'.repeat(20)}`;
 /** A folder for screenshots of every view, in three widths and both themes; without it none are taken. */
 const PICTURES = process.env.ROUNDEL_TEST_PICTURES;
 
-const reason = 'needs Chromium: on PATH, or its path in ROUNDEL_TEST_BROWSER';
-// The report only counts what is skipped.
-if (browserPath === null) process.stderr.write(`The dashboard is not tested in a browser: that ${reason}\n`);
-
-describe.skipIf(browserPath === null)(`the dashboard in a browser (${reason})`, () => {
+describe('the dashboard in a browser', needs('chromium'), () => {
   let product: Product;
   let browser: Browser;
   let page: Page;
   const complaints: string[] = [];
 
   beforeAll(async () => {
-    [product, browser] = await Promise.all([
-      startProduct({
-        world: 'plain',
-        mocks: 3,
-        env: { ROUNDEL_READ_TOKEN: READ_TOKEN },
-        config: (origins): ConfigDocument => ({
-          pools: {
-            shop: {
-              backends: origins.map(({ url }, index) => ({ id: ['a', 'b', 'c'][index] ?? '', url })),
-              strategy: { type: 'consistent-hash', key: ['path'] },
-              health: { path: '/health', intervalMs: 2_000, timeoutMs: 2_000, rise: 1, fall: 1 },
-            },
+    browser = await startBrowser();
+    product = await startProduct({
+      world: 'plain',
+      mocks: 3,
+      env: { ROUNDEL_READ_TOKEN: READ_TOKEN },
+      config: (origins): ConfigDocument => ({
+        pools: {
+          shop: {
+            backends: origins.map(({ url }, index) => ({ id: ['a', 'b', 'c'][index] ?? '', url })),
+            strategy: { type: 'consistent-hash', key: ['path'] },
+            health: { path: '/health', intervalMs: 2_000, timeoutMs: 2_000, rise: 1, fall: 1 },
           },
-          routes: [
-            { id: HOSTILE, match: { paths: ['/cache/*'] }, pool: 'shop', cache: { enabled: true } },
-            { id: 'rest', pool: 'shop' },
-          ],
-        }),
+        },
+        routes: [
+          { id: HOSTILE, match: { paths: ['/cache/*'] }, pool: 'shop', cache: { enabled: true } },
+          { id: 'rest', pool: 'shop' },
+        ],
       }),
-      startBrowser(),
-    ]);
+    });
     page = await browser.newPage({ viewport: { width: 1_280, height: 900 } });
     // The machine may be busy with other tests.
     page.setDefaultTimeout(45_000);

@@ -11,7 +11,7 @@ import redisDriver from 'unstorage/drivers/redis';
 import upstashDriver from 'unstorage/drivers/upstash';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type Product, startProduct } from '../support/product.ts';
-import { programPath } from '../support/program-path.ts';
+import { needs, programPath } from '../support/program-path.ts';
 
 let product: Product;
 let upstash: Upstash;
@@ -191,13 +191,11 @@ describe('redis', () => {
   });
 });
 
-const redisCli = programPath('ROUNDEL_TEST_REDIS_CLI', ['redis-cli', 'valkey-cli']);
-
-it.skipIf(redisCli === null)('redis-cli', async () => {
+it('redis-cli', needs('redis-cli'), async () => {
   const ask = async (...command: string[]) => {
     const account = ['--no-auth-warning', '--user', 'app', '--pass', product.adminToken];
     const args = ['-p', `${product.redisPort}`, ...account, '--no-raw', ...command];
-    return (await promisify(execFile)(redisCli ?? '', args)).stdout.trim();
+    return (await promisify(execFile)(programPath('redis-cli'), args)).stdout.trim();
   };
   const key = newKey();
   expect([await ask('SET', key, 'x'), await ask('GET', key)]).toEqual(['OK', '"x"']);

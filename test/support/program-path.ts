@@ -1,21 +1,40 @@
-// Programs of this machine that some tests need, and skip without.
-import { accessSync, constants } from 'node:fs';
-import { delimiter, join } from 'node:path';
+// External programs that some tests need. Without one its tests are skipped, except under CI, where they fail.
+import type { TestOptions } from 'vitest';
+import { onPath } from '../../bench/live/neighbours/neighbour.ts';
+import { onlyIf } from './only-if.ts';
 
-/** The path that a variable names, else the first of these names on PATH; null where there is none. */
-export function programPath(variable: string, names: readonly string[]): string | null {
-  const named = process.env[variable];
-  if (named) return named;
-  const folders = (process.env.PATH ?? '').split(delimiter).filter((folder) => folder !== '');
-  const places = names.flatMap((name) => folders.map((folder) => join(folder, name)));
-  return places.find(isProgram) ?? null;
+/** .ci/run installs each of these. */
+const PROGRAMS = {
+  chromium: {
+    variable: 'ROUNDEL_TEST_BROWSER',
+    aliases: ['chromium-browser', 'google-chrome', 'google-chrome-stable'],
+  },
+  nginx: { variable: 'ROUNDEL_TEST_NGINX', aliases: [] },
+  promtool: { variable: 'ROUNDEL_TEST_PROMTOOL', aliases: [] },
+  'redis-cli': { variable: 'ROUNDEL_TEST_REDIS_CLI', aliases: ['valkey-cli'] },
+  'redis-server': { variable: 'ROUNDEL_TEST_REDIS_SERVER', aliases: ['valkey-server'] },
+} as const;
+
+type Program = keyof typeof PROGRAMS;
+
+/** Options for a test or suite that calls `programPath`: `it('…', needs('nginx'), () => …)`. */
+export function needs(program: Program): TestOptions {
+  const isCi = !['', '0', 'false'].includes(process.env.CI ?? '');
+  return onlyIf(isCi || find(program) !== null, missing(program));
 }
 
-function isProgram(path: string): boolean {
-  try {
-    accessSync(path, constants.X_OK);
-    return true;
-  } catch {
-    return false;
-  }
+/** Throws if the program is missing, so call it inside a test or hook. */
+export function programPath(program: Program): string {
+  const path = find(program);
+  if (path === null) throw new Error(missing(program));
+  return path;
 }
+
+function find(program: Program): string | null {
+  const { variable, aliases } = PROGRAMS[program];
+  const paths = [process.env[variable], ...[program, ...aliases].map((name) => onPath(name))];
+  return paths.find((path) => path) ?? null;
+}
+
+const missing = (program: Program): string =>
+  `${program} is not on PATH: install it, or set ${PROGRAMS[program].variable} to its path`;

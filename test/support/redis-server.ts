@@ -7,19 +7,13 @@ import { join } from 'node:path';
 import { programPath } from './program-path.ts';
 import { waitUntil } from './wait-until.ts';
 
-/** ROUNDEL_TEST_REDIS_SERVER, else the first on PATH; null where there is none. */
-export const redisServerPath: string | null = programPath('ROUNDEL_TEST_REDIS_SERVER', [
-  'redis-server',
-  'valkey-server',
-]);
-
 export interface RedisServer {
   connect(): Promise<WireClient>;
   stop(): Promise<void>;
 }
 
 export async function startRedisServer(): Promise<RedisServer> {
-  if (redisServerPath === null) throw new Error('Cannot start a Redis server: none is installed');
+  const program = programPath('redis-server');
   const folder = mkdtempSync(join(tmpdir(), 'redis-'));
   const socket = join(folder, 'redis.sock');
   const options = [
@@ -34,7 +28,7 @@ export async function startRedisServer(): Promise<RedisServer> {
     '--dir',
     folder,
   ];
-  const server = spawn(redisServerPath, options, { stdio: 'ignore' });
+  const server = spawn(program, options, { stdio: 'ignore' });
   const ended = new Promise((resolve) => server.once('exit', resolve));
   await waitUntil(() => existsSync(socket));
   return {
