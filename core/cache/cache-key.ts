@@ -4,9 +4,9 @@ import { compileGlob, isListed, isPattern } from '../glob.ts';
 import { type Fields, fieldLines, fieldValue } from '../http/fields.ts';
 import { cookieNames, cookieValue, decodedOnce } from '../http/named-values.ts';
 import type { Target } from '../http/target.ts';
+import { usualSpelling } from '../http/url-spelling.ts';
 import { type SelectingFields, selectingValue } from '../http/vary.ts';
 import { httpEntryKey } from '../sharding/entry-key.ts';
-import { usualSpelling } from './url-spelling.ts';
 
 /** The `key` settings of a route. */
 export interface KeyOptions {

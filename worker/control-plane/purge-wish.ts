@@ -1,11 +1,11 @@
 // What a purge selects: checked, and turned into the keys, tags and prefixes that shards know.
 import { z } from '@hono/zod-openapi';
-import { escapedBeyondAscii, usualSpelling } from '../../core/cache/url-spelling.ts';
 import type { FieldError } from '../../core/config/field-error.ts';
 import type { Config } from '../../core/config/schema.ts';
 import { parseTarget } from '../../core/http/target.ts';
 import { targetProblem } from '../../core/http/target-words.ts';
 import { PREFIX_SEGMENTS_MAX, parseUrlPrefix, type UrlPrefix } from '../../core/http/url-prefix.ts';
+import { escapedBeyondAscii, usualSpelling } from '../../core/http/url-spelling.ts';
 import type { PurgeSelection } from '../../core/purging/purge-selection.ts';
 import { keysOfUrl } from '../data-plane/cache/keys-of-url.ts';
 import { NAMESPACE, NAMESPACE_MESSAGE } from './kv-request.ts';
