@@ -9,7 +9,7 @@ import type { Stats } from '../../durable-objects/interfaces/telemetry.ts';
 import { repository } from '../../local/repository.ts';
 import type { HeldState } from '../states/held-state.ts';
 import { adminCalls } from '../support/admin-calls.ts';
-import { type Product, startProduct } from '../support/product.ts';
+import { fromClient, type Product, startProduct } from '../support/product.ts';
 import { askEdge } from './ask-edge.ts';
 
 const STATES = join(repository, 'test/states');
@@ -46,7 +46,9 @@ describe.each(releases.map(({ name }) => name))('the state of release %s', (rele
 
   it('contains its original shards', async () => {
     const { shards } = await read<{ shards: { holds: string; members: unknown[] }[] }>('/v1/shards');
-    expect(shards.map(({ holds, members }) => `${members.length} ${holds}`)).toEqual(Array(4).fill('3 both'));
+    expect(shards.map(({ holds, members }) => `${members.length} ${holds}`)).toEqual(
+      held.format2?.shards ?? Array(4).fill('3 both'),
+    );
   });
 
   it('contains the health verdicts on its backends', async () => {
@@ -95,6 +97,37 @@ describe.each(releases.map(({ name }) => name))('the state of release %s', (rele
     const headers = { 'Roundel-Bookmark': held.bookmark };
     expect((await ask('/v1/kv/notes/counter?consistency=session', { headers })).body).toBe(`${held.counter}`);
   });
+
+  if (held.format2) {
+    const { redis, lock, authorization } = held.format2;
+
+    it('contains Redis data of every type', async () => {
+      const { body } = await ask('/redis/redis/pipeline', { method: 'POST', json: redis.commands });
+      expect(body).toEqual(redis.replies);
+    });
+
+    it('contains the pairs of a group', async () => {
+      expect((await ask('/v1/kv/jobs/cart?group=user-7')).body).toBe('in a group');
+      expect((await ask('/v1/kv/jobs/cart')).status).toBe(404);
+    });
+
+    it('contains a held lock, which its owner can release', async () => {
+      const take = () =>
+        ask('/v1/kv/jobs/report?ttl=60&hold=1', { method: 'PUT', headers: { 'If-None-Match': '*' } });
+      expect((await take()).status).toBe(412);
+      await ask('/v1/kv/jobs/report', { method: 'DELETE', headers: { 'If-Match': lock.etag } });
+      expect(Number((await take()).headers.get('roundel-fence'))).toBeGreaterThan(lock.fence);
+    });
+
+    it('applies its site rules', async () => {
+      const bodyFor = async (ip: string, headers = {}) =>
+        `${(await askEdge(product.url, 'staff.test', { path: '/a', headers: { ...fromClient(ip), ...headers } })).body}`;
+      expect(await bodyFor('192.0.2.1', { authorization })).toBe('Refused with 403');
+      expect(await bodyFor('198.51.100.1', { authorization })).toBe('Inside /a');
+      expect(await bodyFor('198.51.100.1')).toBe('Refused with 401');
+      expect(await bodyFor('198.51.100.1', { authorization })).toBe('Refused with 429');
+    });
+  }
 
   it('accepts writes that depend on its stored values', async () => {
     const increment = await ask('/v1/kv/notes/counter/increment', { method: 'POST', json: { by: 1 } });

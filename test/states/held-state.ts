@@ -29,4 +29,15 @@ export interface HeldState {
   readonly counter: number;
   /** Of the last write. */
   readonly bookmark: string;
+  /** Absent in the state of the first release, which had none of these. */
+  readonly format2?: {
+    /** Replica count and contents of each shard, such as "3 pairs". */
+    readonly shards: readonly string[];
+    /** Read commands in the namespace "redis", and the release's replies. */
+    readonly redis: { readonly commands: readonly string[][]; readonly replies: unknown };
+    /** The lock "report" in the namespace "jobs". */
+    readonly lock: { readonly etag: string; readonly fence: number };
+    /** Passes the basic auth of the host "staff.test". */
+    readonly authorization: string;
+  };
 }

@@ -131,9 +131,21 @@ await until('verdicts of the shop', async () => {
 });
 await admin('PATCH', 'config', { pools: { shop: { health: { rise: 100, fall: 100 } }, world } });
 await until('a verdict of the world', async () => (await verdictsOf('world')).only.state === 'unhealthy');
-await admin('PATCH', 'config', { shards: { count: 4, replicas: 3, regions: ['enam', 'wnam', 'weur'] } });
+await admin('PATCH', 'config', { shards: { count: 1, replicas: 3, regions: ['enam', 'wnam', 'weur'] } });
 await admin('POST', 'pools/shop/backends/ill/drain');
 await admin('PATCH', 'config', { shards: null });
+const hashPassword = [join(release, 'local/hash-password.ts')];
+const hash = execFileSync(process.execPath, hashPassword, { input: 'sesame', encoding: 'utf8' }).trim();
+const staff = {
+  id: 'staff',
+  match: { hosts: ['staff.test'], cookies: { guest: null } },
+  deny: ['192.0.2.0/24'],
+  rateLimit: { requests: 2, windowSeconds: 3_600, scope: 'global' },
+  basicAuth: { users: { staff: hash } },
+  respond: { body: 'Inside {path}' },
+  errorPages: { '4xx': { body: 'Refused with {status}' } },
+};
+await admin('PATCH', 'config', { routes: [...routes, staff] });
 
 // Cached responses, each asked for until it comes from the cache.
 const cached: HeldState['cached'][number][] = [];
@@ -175,6 +187,42 @@ for (const [key, value, type, query = ''] of pairs) {
 await admin('PUT', 'kv/notes/short-lived?ttl=1', Buffer.from('a second'));
 await admin('PUT', 'kv/notes/deleted', Buffer.from('gone'));
 await admin('DELETE', 'kv/notes/deleted');
+const lock = await admin('PUT', `kv/jobs/report?ttl=${TTL_MAX_SECONDS}&hold=1`, Buffer.from('worker 3'), {
+  'If-None-Match': '*',
+});
+await admin('PUT', 'kv/jobs/cart?group=user-7', Buffer.from('in a group'), { 'Content-Type': 'text/plain' });
+
+async function redis(...lines: string[]): Promise<{ commands: string[][]; replies: unknown }> {
+  const commands = lines.map((line) => line.split(' '));
+  const headers = { Authorization: `Bearer ${token}` };
+  const { status, text } = await ask(
+    'POST',
+    '/_roundel/redis/redis/pipeline',
+    headers,
+    JSON.stringify(commands),
+  );
+  if (status !== 200 || text.includes('"error"')) throw new Error(`Redis commands failed: ${status} ${text}`);
+  return { commands, replies: JSON.parse(text) };
+}
+await redis(
+  `SET string Grüße EX ${TTL_MAX_SECONDS}`,
+  'INCRBYFLOAT float 0.25',
+  'HSET hash a 1 b two',
+  'SADD set x y',
+  'RPUSH list c a b',
+  'ZADD sorted 2.5 high -1 low',
+);
+const redisReads = await redis(
+  'GET string',
+  'GET float',
+  'HGETALL hash',
+  'SMISMEMBER set x y z',
+  'LRANGE list 0 -1',
+  'ZRANGE sorted 0 -1 WITHSCORES',
+  'TYPE sorted',
+  'DBSIZE',
+);
+
 await admin('POST', 'kv/notes/counter/increment', { by: 40 });
 const { headers: last } = await admin('POST', 'kv/notes/counter/increment', { by: 2 });
 
@@ -185,6 +233,14 @@ const configs: HeldState['configs'][number][] = [];
 for (const { version } of versions) {
   configs.push(JSON.parse((await admin('GET', `config/versions/${version}`)).text));
 }
+const { shards } = JSON.parse((await admin('GET', 'shards')).text) as {
+  shards: { holds: string; members: unknown[] }[];
+};
+// Counters are stored some seconds after the requests.
+await until('the counters', async () => {
+  const stats = JSON.parse((await admin('GET', 'stats')).text);
+  return stats.totals.routes.shop?.requests >= cached.length && stats.shards.operations >= kv.length;
+});
 const held: HeldState = {
   host: HOST,
   configs,
@@ -192,6 +248,12 @@ const held: HeldState = {
   kv,
   counter: 42,
   bookmark: `${last['roundel-bookmark']}`,
+  format2: {
+    shards: shards.map(({ holds, members }) => `${members.length} ${holds}`),
+    redis: redisReads,
+    lock: { etag: `${lock.headers.etag}`, fence: Number(lock.headers['roundel-fence']) },
+    authorization: `Basic ${btoa('staff:sesame')}`,
+  },
 };
 
 product.kill('SIGINT');
