@@ -4,6 +4,7 @@ import { fileURLToPath } from 'node:url';
 import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
 import { LongestFirst } from './test/support/longest-first.ts';
 import type { World } from './test/support/product.ts';
+import { ShortReporter } from './test/support/short-reporter.ts';
 import { testWorkers as maxWorkers } from './test/support/test-workers.ts';
 
 // A busy machine is no failure: these limits only end what hangs.
@@ -49,6 +50,7 @@ const endToEnd = (name: string, files: readonly string[], world: World): TestPro
 
 export default defineConfig(({ mode }) => ({
   test: {
+    reporters: [new ShortReporter()],
     sequence: { sequencer: LongestFirst },
     // Tests that plant faults have the product warn of them: that is of interest where they fail.
     silent: 'passed-only',

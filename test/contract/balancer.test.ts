@@ -9,6 +9,9 @@ import {
   createBalancer,
 } from '../../core/load-balancing/strategies/create-balancer.ts';
 import { seededRandom } from '../../core/random.ts';
+import { onlyIf } from '../support/only-if.ts';
+
+const NOT_PROMISED = 'the strategy does not promise this property';
 
 interface Promises {
   /** The shares of traffic follow the weights; otherwise every backend with a weight gets the same share. */
@@ -97,24 +100,28 @@ describe.each(Object.entries(STRATEGIES))('a balancer of type %s', (type, promis
     }
   });
 
-  it.skipIf(promises.byPlace)('makes the same choices in whatever order the backends are listed', () => {
-    fc.assert(
-      fc.property(backendSets, fc.nat(), (backends, rotation) => {
-        const by = backends.length === 0 ? 0 : rotation % backends.length;
-        const rotated = [...backends.slice(by), ...backends.slice(0, by)];
-        const one = build(backends);
-        const other = build(rotated);
-        for (let i = 0; i < 10; i++) {
-          const pick = firstAccepted(one, `key ${i}`, () => true);
-          const otherPick = firstAccepted(other, `key ${i}`, () => true);
-          expect(otherPick === null ? null : rotated[otherPick]?.id).toBe(
-            pick === null ? null : backends[pick]?.id,
-          );
-        }
-      }),
-      { seed: 2, numRuns: 40 },
-    );
-  });
+  it(
+    'makes the same choices in whatever order the backends are listed',
+    onlyIf(!promises.byPlace, NOT_PROMISED),
+    () => {
+      fc.assert(
+        fc.property(backendSets, fc.nat(), (backends, rotation) => {
+          const by = backends.length === 0 ? 0 : rotation % backends.length;
+          const rotated = [...backends.slice(by), ...backends.slice(0, by)];
+          const one = build(backends);
+          const other = build(rotated);
+          for (let i = 0; i < 10; i++) {
+            const pick = firstAccepted(one, `key ${i}`, () => true);
+            const otherPick = firstAccepted(other, `key ${i}`, () => true);
+            expect(otherPick === null ? null : rotated[otherPick]?.id).toBe(
+              pick === null ? null : backends[pick]?.id,
+            );
+          }
+        }),
+        { seed: 2, numRuns: 40 },
+      );
+    },
+  );
 
   it('makes the same choices for the same seed', () => {
     const backends = [3, 1, 4, 1, 5].map((weight, i) => ({ id: `b${i}`, weight }));
@@ -141,8 +148,9 @@ describe.each(Object.entries(STRATEGIES))('a balancer of type %s', (type, promis
     if (!promises.byPlace) expect(Math.min(...shares)).toBeGreaterThan(60);
   });
 
-  it.runIf(promises.stable)(
+  it(
     'orders the same key the same way every time, and "first" returns the first of that order',
+    onlyIf(promises.stable, NOT_PROMISED),
     () => {
       const balancer = build([1, 2, 3, 4].map((weight) => ({ id: `b${weight}`, weight })));
       for (let i = 0; i < 200; i++) {
@@ -181,14 +189,14 @@ describe.each(Object.entries(STRATEGIES))('a balancer of type %s', (type, promis
     }
   });
 
-  it.skipIf(promises.byPlace)('spreads requests without a key over all backends', () => {
+  it('spreads requests without a key over all backends', onlyIf(!promises.byPlace, NOT_PROMISED), () => {
     const balancer = build([1, 1, 1].map((weight, i) => ({ id: `b${i}`, weight })));
     const picks = new Set(Array.from({ length: 100 }, () => firstAccepted(balancer, '', () => true)));
     // 100 independent choices leave out one of three backends with a probability of 3 · (2/3)^100 < 10^-16.
     expect(picks.size).toBe(3);
   });
 
-  it.skipIf(promises.byPlace).each([
+  it.each([
     { weights: [1, 1, 1, 1], down: [] },
     { weights: [1, 2, 4, 8], down: [] },
     { weights: [3, 1, 1], down: [0] },
@@ -198,6 +206,7 @@ describe.each(Object.entries(STRATEGIES))('a balancer of type %s', (type, promis
     { weights: [8, 1, 2, 3], down: [0, 2] },
   ])(
     'shares traffic in proportion among the healthy backends: weights $weights without $down',
+    onlyIf(!promises.byPlace, NOT_PROMISED),
     ({ weights, down }) => {
       const backends = weights.map((weight, i) => ({ id: `backend-${i}`, weight }));
       const balancer = build(backends, 5, FINE);

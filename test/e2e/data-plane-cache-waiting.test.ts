@@ -4,6 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../core/random.ts';
 import { patternBytes } from '../../origin-mock/reply.ts';
 import { cachedSite } from '../support/cached-site.ts';
+import { onlyIf } from '../support/only-if.ts';
 import { defaultWorld } from '../support/product.ts';
 import { openRaw } from '../support/raw-http.ts';
 import { waitUntil } from '../support/wait-until.ts';
@@ -105,8 +106,9 @@ describe('requests that wait for the fetch of another one', () => {
     Promise.all(Array.from({ length: count }, (_, i) => ask(host, { path, headers }, i % 2)));
 
   // The stand-in for Cloudflare's network would take the processor time that these requests need.
-  it.runIf(defaultWorld === 'plain')(
+  it(
     'cause a single fetch, even if two thousand come at once at two edges',
+    onlyIf(defaultWorld === 'plain', 'applies to plain workerd only, and runs there'),
     async () => {
       const path = newPath('herd');
       const latency = { type: 'fixed', ms: 300 } as const;

@@ -2,6 +2,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { ConfigDocument } from '../../core/config/schema.ts';
 import type { RunningOrigin } from '../../origin-mock/start-origin.ts';
+import { onlyIf } from '../support/only-if.ts';
 import { type Product, startProduct, type World } from '../support/product.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { type Ask, askEdge } from './ask-edge.ts';
@@ -119,8 +120,10 @@ describe.each<World>(['plain', 'cloudflare'])('in the world "%s"', (world) => {
     });
 
     // "Your end users or Worker never see Cache-Tag HTTP headers" (cache/how-to/purge-cache/purge-by-tags).
-    it.runIf(world === 'plain')('of a shop made for Cloudflare', () =>
-      isRemoved('site', 'Cache-Tag: products,product-7', 'product-7'),
+    it(
+      'of a shop made for Cloudflare',
+      onlyIf(world === 'plain', 'applies to plain workerd only, and runs there'),
+      () => isRemoved('site', 'Cache-Tag: products,product-7', 'product-7'),
     );
   });
 
@@ -175,8 +178,12 @@ describe.each<World>(['plain', 'cloudflare'])('in the world "%s"', (world) => {
     });
 
     // Within a zone, Cloudflare turns X-Real-IP into CF-Connecting-IP (fundamentals/reference/http-headers).
-    it.runIf(world === 'cloudflare')("reaches an origin in the Worker's own zone", async () => {
-      expect(await told('own', VISITOR)).toMatchObject({ chain: VISITOR, client: VISITOR });
-    });
+    it(
+      "reaches an origin in the Worker's own zone",
+      onlyIf(world === 'cloudflare', 'applies to the Cloudflare stand-in only, and runs there'),
+      async () => {
+        expect(await told('own', VISITOR)).toMatchObject({ chain: VISITOR, client: VISITOR });
+      },
+    );
   });
 });

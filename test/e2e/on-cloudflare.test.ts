@@ -3,6 +3,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { ConfigDocument } from '../../core/config/schema.ts';
 import type { RunningOrigin } from '../../origin-mock/start-origin.ts';
+import { onlyIf } from '../support/only-if.ts';
 import { type Product, startProduct, type World } from '../support/product.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { type Ask, askEdge } from './ask-edge.ts';
@@ -113,14 +114,18 @@ describe.each<World>(['plain', 'cloudflare'])('in the world "%s"', (world) => {
   it('a stored page is served while its origin refuses connections', () =>
     showsTheStoredPage('refused', () => originOf('refused').stop()));
   // On plain workerd, these two would send requests to real networks.
-  describe.runIf(world === 'cloudflare')('a stored page is served', () => {
-    it('while there is no route to its origin', () =>
-      showsTheStoredPage('unreachable', () =>
-        product.network?.name(SITES.unreachable.name, { port: 0, fault: 'no-route' }),
-      ));
-    it('after the name of its origin has disappeared', () =>
-      showsTheStoredPage('unknown', () => product.network?.name(SITES.unknown.name, null)));
-  });
+  describe(
+    'a stored page is served',
+    onlyIf(world === 'cloudflare', 'applies to the Cloudflare stand-in only, and runs there'),
+    () => {
+      it('while there is no route to its origin', () =>
+        showsTheStoredPage('unreachable', () =>
+          product.network?.name(SITES.unreachable.name, { port: 0, fault: 'no-route' }),
+        ));
+      it('after the name of its origin has disappeared', () =>
+        showsTheStoredPage('unknown', () => product.network?.name(SITES.unknown.name, null)));
+    },
+  );
 
   const hearsItsOwnHost = async (site: Site) => {
     expect(await ask(site, { path: '/named' })).toMatchObject({ status: 200 });

@@ -14,6 +14,7 @@ const LONG = [
   'e2e/package',
   'e2e/bench-live',
   'e2e/dashboard',
+  'e2e/access-model',
   'e2e/data-plane-cache',
   'e2e/data-plane-attempts',
   'e2e/control-plane-faults',

@@ -7,6 +7,7 @@ import { row } from '../../../bench/number-row.ts';
 import { childRunning, cpuMicros } from '../../../bench/overhead/cpu-time.ts';
 import { overheadTable } from '../../../bench/overhead/overhead-table.ts';
 import { type Round, summarize } from '../../../bench/overhead/summarize.ts';
+import { onlyIf } from '../../support/only-if.ts';
 
 const round = (perSecond: number, cpu: number | null): Round => ({
   perSecond,
@@ -32,7 +33,7 @@ describe('the summary of an overhead run', () => {
   });
 });
 
-describe.skipIf(process.platform !== 'linux')('the CPU time of a process', () => {
+describe('the CPU time of a process', onlyIf(process.platform === 'linux', 'needs Linux'), () => {
   it('does not include the time that it sleeps', async () => {
     const child = spawn(process.execPath, [
       '-e',

@@ -13,6 +13,7 @@ import { socketFolder } from '../../../local/socket-folder.ts';
 import { openStateFolder } from '../../../local/state-folder.ts';
 import { workerdConfig } from '../../../local/workerd-config.ts';
 import { readWranglerConfig } from '../../../local/wrangler-config.ts';
+import { onlyIf } from '../../support/only-if.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'roundel-processes-'));
@@ -61,8 +62,9 @@ describe('the number of processes', () => {
   });
 });
 
-it.runIf(await canSharePorts())(
+it(
   'shares a port with its own processes, and with no other product',
+  onlyIf(await canSharePorts(), 'this system cannot share a port between processes'),
   async () => {
     const first = await openSharedSockets('127.0.0.1', 0, true);
     const port = first[0]?.port ?? 0;

@@ -1,0 +1,51 @@
+// The test report: failures in full, skipped tests grouped by reason, and a closing line of totals.
+import { DefaultReporter, type TestCase, type TestModule, type TestSuite } from 'vitest/node';
+
+export class ShortReporter extends DefaultReporter {
+  protected override printTestModule(module: TestModule): void {
+    if (module.state() === 'failed')
+      this.log(`Failed: ${this.relative(module.moduleId)} (${module.project.name})`);
+  }
+
+  /** Replaced by the totals below, which also count failures outside tests. */
+  override reportTestSummary(): void {}
+
+  override onTestRunEnd(...args: Parameters<DefaultReporter['onTestRunEnd']>): void {
+    super.onTestRunEnd(...args);
+    const [modules, unhandledErrors] = args;
+    const tests = modules.flatMap((module) => [...module.children.allTests()]);
+    const {
+      passed = [],
+      failed = [],
+      skipped = [],
+      pending = [],
+    } = Object.groupBy(tests, (test) => test.result().state);
+    const notRun = [...skipped, ...pending];
+    for (const [reason, group] of Map.groupBy(notRun, skipReason)) {
+      this.log(`Skipped: ${reason}`);
+      for (const [file, inFile] of Map.groupBy(group, (test) => this.relative(test.module.moduleId))) {
+        this.log(`  ${file}: ${inFile.length === 1 ? inFile[0]?.name : `${inFile.length} tests`}`);
+      }
+    }
+    // A failed import or hook fails no test, but the totals must not say "0 failed".
+    const brokenSuites = modules
+      .flatMap((module) => [module, ...module.children.allSuites()])
+      .filter(isBroken);
+    const failures = failed.length + brokenSuites.length + unhandledErrors.length;
+    this.log(`\nFinished in ${Math.round((this.end - this.start) / 1_000)} s`);
+    this.log(`${passed.length} passed, ${failures} failed, ${notRun.length} skipped`);
+  }
+}
+
+const isBroken = (suite: TestSuite | TestModule): boolean => suite.errors().length > 0;
+
+function skipReason(test: TestCase): string {
+  const result = test.result();
+  if (result.state !== 'skipped') return 'the run ended early';
+  return result.note ?? inheritedReason(test) ?? 'not selected';
+}
+
+function inheritedReason(task: TestCase | TestSuite | TestModule): string | undefined {
+  if (task.type !== 'test' && isBroken(task)) return 'setup failed';
+  return task.meta().skipReason ?? (task.type === 'module' ? undefined : inheritedReason(task.parent));
+}

@@ -1,0 +1,65 @@
+// The test report and the handling of missing programs, through real runs of vitest on small test files.
+import { spawnSync } from 'node:child_process';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, it, onTestFinished } from 'vitest';
+import { repository } from '../../../local/repository.ts';
+
+const support = (name: string): string => JSON.stringify(join(repository, 'test/support', name));
+
+const CONFIG = `
+import { ShortReporter } from ${support('short-reporter.ts')};
+export default { test: { globals: true, maxWorkers: 1, reporters: [new ShortReporter()] } };`;
+
+const NEEDS_NGINX = `
+import { needs, programPath } from ${support('program-path.ts')};
+it('adds', () => {});
+describe('nginx', needs('nginx'), () => it('starts', () => programPath('nginx')));`;
+
+/** Runs with an empty PATH. */
+function run(sources: readonly string[], env: NodeJS.ProcessEnv = {}) {
+  const folder = mkdtempSync(join(tmpdir(), 'roundel-report-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  writeFileSync(join(folder, 'vitest.config.mjs'), CONFIG);
+  for (const [i, source] of sources.entries()) writeFileSync(join(folder, `${i}.test.mjs`), source);
+  const vitest = join(repository, 'node_modules/vitest/vitest.mjs');
+  const { status, stdout, stderr } = spawnSync(process.execPath, [vitest, 'run', '--configLoader=native'], {
+    cwd: folder,
+    encoding: 'utf8',
+    env: { PATH: '', NO_COLOR: '1', ...env },
+  });
+  return { status, stdout, stderr, totals: stdout.trimEnd().split('\n').at(-1) };
+}
+
+it('names a test that is skipped for a missing program, and the remedy', () => {
+  expect(run([NEEDS_NGINX])).toMatchObject({
+    status: 0,
+    stdout: expect.stringMatching(
+      /Skipped: nginx is not on PATH.*ROUNDEL_TEST_NGINX.*\n {2}0.test.mjs: starts\n/,
+    ),
+    totals: '1 passed, 0 failed, 1 skipped',
+  });
+});
+
+it('fails that test under CI', () => {
+  expect(run([NEEDS_NGINX], { CI: 'true' })).toMatchObject({
+    status: 1,
+    stderr: expect.stringContaining('Error: nginx is not on PATH'),
+    totals: '1 passed, 1 failed, 0 skipped',
+  });
+});
+
+it('shows and counts failures of assertions, imports and hooks, and unhandled errors', () => {
+  const { status, stdout, stderr, totals } = run([
+    "it('differs', () => expect({ a: 1 }).toEqual({ a: 2 }));",
+    "throw new Error('in import');",
+    "describe('suite', () => { beforeAll(() => { throw new Error('in hook'); }); it('waits', () => {}); });",
+    "it('leaks', () => { Promise.reject(new Error('unhandled')); return new Promise(setImmediate); });",
+  ]);
+  expect([status, totals]).toEqual([1, '1 passed, 4 failed, 1 skipped']);
+  expect(stdout).toContain('Skipped: setup failed\n  2.test.mjs: waits');
+  for (const text of ['-   "a": 2', 'Error: in import', 'Error: in hook', 'Error: unhandled']) {
+    expect(stderr).toContain(text);
+  }
+});
