@@ -63,14 +63,19 @@ export class Ledger {
     return this.#entries.filter((entry) => entry.id > after && covers(on, entry.method, entry.target));
   }
 
-  /** One text for each request, such as "GET /x", followed by those of the named field lines that it has. */
+  /** The method and target of each request, such as "GET /x". */
+  requestLines(filter: LedgerFilter = {}): string[] {
+    return this.wire({ ...filter, fields: [] });
+  }
+
+  /** Each request's method and target, followed by its header lines: all of them, unless `fields` selects some. */
   wire(filter: LedgerFilter & { readonly fields?: readonly string[] } = {}): string[] {
-    const names = (filter.fields ?? []).map((name) => name.toLowerCase());
+    const names = filter.fields?.map((name) => name.toLowerCase());
     return this.entries(filter).map((entry) =>
       [
         `${entry.method} ${entry.target}`,
         ...entry.fields
-          .filter(([name]) => names.includes(name.toLowerCase()))
+          .filter(([name]) => names?.includes(name.toLowerCase()) ?? true)
           .map(([name, value]) => `${name}: ${value}`),
       ].join('\n'),
     );

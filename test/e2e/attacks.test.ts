@@ -237,7 +237,7 @@ describe('the cache key', () => {
         `GET ${path} HTTP/1.1\r\nHost: open.test\r\nX-A: ${byte}\r\n${more}Connection: close\r\n\r\n`,
       );
     for (let i = 0; i < 2; i++) expect(await raw('\xff', `X-Mark: ${EVIL}\r\n`)).toContain(EVIL);
-    for (let i = 0; i < 2; i++) expect(await raw('\xfe')).not.toContain(EVIL);
+    for (let i = 0; i < 2; i++) expect(await raw('\xfe')).toContain('clean');
   });
 });
 

@@ -83,7 +83,7 @@ describe('the roundel command', () => {
       0,
       expect.stringMatching(/^Purged in \d+ ms on 1 shard, 1 entry\n$/),
     ]);
-    expect(roundel('explain', url).stdout).not.toMatch(/cache +hit/);
+    expect(roundel('explain', url).stdout).toMatch(/^route +all\ncache +(?!hit)\w/);
     expect(roundel('purge')).toMatchObject({
       status: 1,
       stderr: expect.stringContaining('Nothing is selected'),
@@ -129,7 +129,7 @@ describe('the roundel command', () => {
     expect(roundel('config', 'history').stdout.split('\n').length).toBeGreaterThan(3);
     const before = Number(/configuration (\d+)/.exec(drained.stdout)?.[1]) - 1;
     expect(roundel('config', 'rollback', String(before)).stdout).toContain(`with the content of ${before}`);
-    expect(roundel('health').stdout).not.toContain('draining');
+    expect(roundel('health').stdout).toMatch(/web\/gone +unknown(?!.*draining)/);
   });
 
   it('checks, compares and stores a configuration', () => {

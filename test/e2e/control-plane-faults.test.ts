@@ -225,7 +225,7 @@ describe('without the backups of a shard', () => {
     expect(shown[0]?.members.map(({ state, lagOps }) => [state, lagOps])).toEqual(
       members.map(() => ['unreachable', null]),
     );
-    expect(shown[1]?.primary).not.toBeNull();
+    expect(shown[1]?.primary).toEqual(expect.anything());
   });
 });
 

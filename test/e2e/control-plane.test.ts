@@ -533,7 +533,7 @@ describe('the health report', () => {
     expect(down?.since).toBeGreaterThan(1_700_000_000_000);
     expect(down?.epoch).toBeGreaterThan(0);
     expect(down?.vantages.default).toMatchObject({ state: 'unhealthy' });
-    expect(down?.vantages.default?.lastError).not.toBeNull();
+    expect(down?.vantages.default?.lastError).toBeTypeOf('string');
     expect(healthy?.vantages.default?.lastProbeAt).toBeGreaterThan(1_700_000_000_000);
     expect(health.pools.web?.backends.a).toMatchObject({
       state: 'unknown',
@@ -789,7 +789,7 @@ describe('telemetry', () => {
     expect(sum(Object.values(totals.routes).map(({ requests: count }) => count))).toBe(totals.requests);
     expect(sum(seconds.map(({ requests: count }) => count))).toBe(totals.requests);
     expect(Object.keys(totals.pools.web?.backends ?? {}).sort()).toEqual(['a', 'b']);
-    expect(durations.pools.web?.p50Ms).not.toBeNull();
+    expect(durations.pools.web?.p50Ms).toBeTypeOf('number');
   });
 
   it('counts the operations of shards and their cost, even without requests to the data plane', async () => {

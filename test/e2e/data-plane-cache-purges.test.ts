@@ -157,7 +157,7 @@ describe('a purge that was made elsewhere', () => {
     expect(answer.body.toString()).toBe('new');
     expect(String(answer.headers['roundel-bookmark'])).toMatch(/^b1\.\S+$/);
     const sent = origin().ledger.wire({ on: path, fields: ['roundel-bookmark'] });
-    expect(sent.join()).not.toContain('b1.');
+    expect(sent.at(-1)).toBe(`GET ${path}`);
   });
 
   it('is seen by all others once a strict purge is answered, within what the bound is and was', async () => {

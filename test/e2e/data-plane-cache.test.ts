@@ -186,7 +186,7 @@ describe('a response that says how long it is fresh', () => {
     origin().script({ on: `${path}*`, answer: '200\nCache-Control: max-age=600\n\nx' });
     for (const query of ['', '?', '?a', '?a=', '?%61', '?a'])
       await ask('cached.test', { path: `${path}${query}` });
-    expect(origin().ledger.wire().length).toBe(5);
+    expect(origin().ledger.requestLines().length).toBe(5);
   });
 });
 
@@ -421,7 +421,7 @@ describe('the key of a route', () => {
       /^Roundel; hit; ttl=\d+(?:; collapsed)?; key="h\d+:(.*)"$/,
     );
     expect(second.headers['cache-status']).toContain(keyed);
-    expect(origin().ledger.wire({ on: `${path}*` })[0]).toContain(`${path}?a=1&utm=x`);
+    expect(origin().ledger.requestLines({ on: `${path}*` })[0]).toContain(`${path}?a=1&utm=x`);
     await ask('keyed.test', { path: `${path}?a=2` });
     expect(fetches(`${path}*`)).toBe(2);
   });

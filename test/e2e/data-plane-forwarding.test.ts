@@ -10,6 +10,7 @@ import type { LedgerEntry } from '../../origin-mock/ledger.ts';
 import type { RunningOrigin } from '../../origin-mock/start-origin.ts';
 import { anyAnswer } from '../support/any-answer.ts';
 import { closedUrl } from '../support/closed-url.ts';
+import { onlyIf } from '../support/only-if.ts';
 import {
   defaultWorld,
   fromClient,
@@ -263,7 +264,7 @@ describe('the target of a request', () => {
   it('gets the prefixes of the route and the base path of the backend', async () => {
     await ask('based.test', { path: '/api/x?y' });
     await ask('based.test', { path: '/other' });
-    expect(origin().ledger.wire()).toEqual(['GET /base/v2/x?y', 'GET /base/v2/other']);
+    expect(origin().ledger.requestLines()).toEqual(['GET /base/v2/x?y', 'GET /base/v2/other']);
   });
 
   it('is refused if it is longer than 16 KiB', async () => {
@@ -555,79 +556,85 @@ describe('responses', () => {
 });
 
 // In the other world, a stand-in for the network does what fetch does.
-describe.runIf(defaultWorld === 'plain')('a backend with a hostHeader', () => {
-  /** The origin's answer as a client gets it; null if the edge refuses it or breaks off. */
-  const got = async (host: string, what?: Ask) => {
-    const answer = await ask(host, what).catch(() => null);
-    if (answer === null || answer.headers['content-type'] === 'application/problem+json') return null;
-    const { date, 'roundel-backend': _, ...headers } = answer.headers;
-    return { status: answer.status, headers, body: answer.body.toString('latin1') };
-  };
-
-  it('gives the same responses as any other backend', async () => {
-    let answers = 0;
-    await fc.assert(
-      fc.asyncProperty(anyAnswer, async (answer) => {
-        rawOrigin.answer = answer;
-        const [byFetch, bySocket] = [await got('fetch.test'), await got('socket.test')];
-        if (byFetch !== null) answers++;
-        expect(bySocket).toEqual(byFetch);
-      }),
-      { seed: 13, numRuns: 200 },
-    );
-    expect(answers).toBeGreaterThan(60);
-  });
-
-  it('may answer before an upload is complete', async () => {
-    rawOrigin.answer = 'HTTP/1.1 413 Too Large\r\nConnection: close\r\nContent-Length: 3\r\n\r\nno!';
-    const upload = { method: 'PUT', body: Buffer.alloc(2_000_000) };
-    const expected = { status: 413, body: 'no!' };
-    expect(await got('fetch.test', upload)).toMatchObject(expected);
-    expect(await got('socket.test', upload)).toMatchObject(expected);
-  });
-
-  it('gets the same requests as any other backend', async () => {
-    rawOrigin.answer = 'HTTP/1.1 204 No Content\r\nConnection: close\r\n\r\n';
-    const value = fc.array(fc.constantFrom(...'ab=;," \xe9\xc3\xa9\x80'), { maxLength: 9 });
-    const name = fc.constantFrom('x-a', 'X-B', 'Cookie', 'Accept');
-    const field = fc.tuple(name, value).map(([of, all]) => `${of}: ${all.join('')}`);
-    const body = fc.constantFrom(
-      ['', ''],
-      ['Content-Length: 0', ''],
-      ['Content-Length: 5', 'hello'],
-      ['Transfer-Encoding: chunked', '5\r\nhello\r\n0\r\n\r\n'],
-    );
-    const request = fc
-      .tuple(
-        fc.constantFrom('GET', 'POST', 'PUT', 'DELETE', 'PROPFIND', 'HEAD'),
-        fc.array(field, { maxLength: 4 }),
-        body,
-      )
-      // fetch would leave out the body of these.
-      .filter(([method, , [framing = '']]) => !(/^(?:GET|HEAD)/.test(method) && /chunked/.test(framing)));
-    // Fields may come in any order. These fields differ, because the socket has a Host of its own and closes after a
-    // request.
-    const isOwn = (line: string) => /^(?:host|connection|x-forwarded-host|forwarded):/.test(line);
-    const arrived = async (host: string, start: string, fields: readonly string[], sent: string) => {
-      rawOrigin.requests.length = 0;
-      const lines = [`${start} /a HTTP/1.1`, `Host: ${host}`, 'Connection: close', ...fields].filter(Boolean);
-      await rawExchange(product.url, `${lines.join('\r\n')}\r\n\r\n${sent}`);
-      const [head = ''] = rawOrigin.requests.join('').split('\r\n\r\n');
-      const came = head.split('\r\n').map((line) => line.replace(/^[^:]*/, (of) => of.toLowerCase()));
-      return came
-        .filter((line) => !isOwn(line))
-        .map((line) => line.trimEnd())
-        .sort();
+describe(
+  'a backend with a hostHeader',
+  onlyIf(defaultWorld === 'plain', 'applies to plain workerd only, and runs there'),
+  () => {
+    /** The origin's answer as a client gets it; null if the edge refuses it or breaks off. */
+    const got = async (host: string, what?: Ask) => {
+      const answer = await ask(host, what).catch(() => null);
+      if (answer === null || answer.headers['content-type'] === 'application/problem+json') return null;
+      const { date, 'roundel-backend': _, ...headers } = answer.headers;
+      return { status: answer.status, headers, body: answer.body.toString('latin1') };
     };
-    await fc.assert(
-      fc.asyncProperty(request, async ([method, fields, [framing = '', sent = '']]) => {
-        const expected = await arrived('fetch.test', method, [...fields, framing], sent);
-        expect(await arrived('socket.test', method, [...fields, framing], sent)).toEqual(expected);
-      }),
-      { seed: 13, numRuns: 100 },
-    );
-  });
-});
+
+    it('gives the same responses as any other backend', async () => {
+      let answers = 0;
+      await fc.assert(
+        fc.asyncProperty(anyAnswer, async (answer) => {
+          rawOrigin.answer = answer;
+          const [byFetch, bySocket] = [await got('fetch.test'), await got('socket.test')];
+          if (byFetch !== null) answers++;
+          expect(bySocket).toEqual(byFetch);
+        }),
+        { seed: 13, numRuns: 200 },
+      );
+      expect(answers).toBeGreaterThan(60);
+    });
+
+    it('may answer before an upload is complete', async () => {
+      rawOrigin.answer = 'HTTP/1.1 413 Too Large\r\nConnection: close\r\nContent-Length: 3\r\n\r\nno!';
+      const upload = { method: 'PUT', body: Buffer.alloc(2_000_000) };
+      const expected = { status: 413, body: 'no!' };
+      expect(await got('fetch.test', upload)).toMatchObject(expected);
+      expect(await got('socket.test', upload)).toMatchObject(expected);
+    });
+
+    it('gets the same requests as any other backend', async () => {
+      rawOrigin.answer = 'HTTP/1.1 204 No Content\r\nConnection: close\r\n\r\n';
+      const value = fc.array(fc.constantFrom(...'ab=;," \xe9\xc3\xa9\x80'), { maxLength: 9 });
+      const name = fc.constantFrom('x-a', 'X-B', 'Cookie', 'Accept');
+      const field = fc.tuple(name, value).map(([of, all]) => `${of}: ${all.join('')}`);
+      const body = fc.constantFrom(
+        ['', ''],
+        ['Content-Length: 0', ''],
+        ['Content-Length: 5', 'hello'],
+        ['Transfer-Encoding: chunked', '5\r\nhello\r\n0\r\n\r\n'],
+      );
+      const request = fc
+        .tuple(
+          fc.constantFrom('GET', 'POST', 'PUT', 'DELETE', 'PROPFIND', 'HEAD'),
+          fc.array(field, { maxLength: 4 }),
+          body,
+        )
+        // fetch would leave out the body of these.
+        .filter(([method, , [framing = '']]) => !(/^(?:GET|HEAD)/.test(method) && /chunked/.test(framing)));
+      // Fields may come in any order. These fields differ, because the socket has a Host of its own and closes after a
+      // request.
+      const isOwn = (line: string) => /^(?:host|connection|x-forwarded-host|forwarded):/.test(line);
+      const arrived = async (host: string, start: string, fields: readonly string[], sent: string) => {
+        rawOrigin.requests.length = 0;
+        const lines = [`${start} /a HTTP/1.1`, `Host: ${host}`, 'Connection: close', ...fields].filter(
+          Boolean,
+        );
+        await rawExchange(product.url, `${lines.join('\r\n')}\r\n\r\n${sent}`);
+        const [head = ''] = rawOrigin.requests.join('').split('\r\n\r\n');
+        const came = head.split('\r\n').map((line) => line.replace(/^[^:]*/, (of) => of.toLowerCase()));
+        return came
+          .filter((line) => !isOwn(line))
+          .map((line) => line.trimEnd())
+          .sort();
+      };
+      await fc.assert(
+        fc.asyncProperty(request, async ([method, fields, [framing = '', sent = '']]) => {
+          const expected = await arrived('fetch.test', method, [...fields, framing], sent);
+          expect(await arrived('socket.test', method, [...fields, framing], sent)).toEqual(expected);
+        }),
+        { seed: 13, numRuns: 100 },
+      );
+    });
+  },
+);
 
 describe('failures', () => {
   it('of a connection cause a single retry, at another backend', async () => {

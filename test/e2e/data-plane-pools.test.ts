@@ -228,7 +228,7 @@ describe('a mirror pool', () => {
     origin('d').script({ answer: '500\n\nnot for you' });
     const headers = { 'X-Mark': 'm', 'Roundel-Mirror': 'claimed' };
     const { status, body } = await ask('mirrored.test', { path: '/x?y=1', headers });
-    expect([status, body.toString()]).not.toEqual([500, 'not for you']);
+    expect([status, body.toString()]).toEqual([200, expect.stringContaining('origin c')]);
     await arrived(1);
     expect(origin('d').ledger.wire({ fields: mark })).toEqual(['GET /x?y=1\nX-Mark: m\nroundel-mirror: 1']);
     expect(origin('c').ledger.wire({ fields: mark })).toEqual(['GET /x?y=1\nX-Mark: m']);

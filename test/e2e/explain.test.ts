@@ -316,10 +316,8 @@ describe('an explanation of a live request', () => {
       const { status, headers } = await traced('plain.test', bad, { path: '/bad' });
       expect([status, headers['roundel-explain-id']]).toEqual([200, undefined]);
     }
-    const fields = originOf('a')
-      .ledger.entries({ on: '/bad' })
-      .flatMap((entry) => entry.fields);
-    expect(fields.some(([name]) => name.toLowerCase() === 'roundel-explain')).toBe(false);
+    const sent = originOf('a').ledger.wire({ on: '/bad', fields: ['roundel-explain'] });
+    expect(new Set(sent)).toEqual(new Set(['GET /bad']));
     const { id } = await traced('plain.test', token);
     await explanationOf(id);
     for (const [headers, status] of [
@@ -374,7 +372,7 @@ describe('an explanation of a live request', () => {
       { backend: 'a', accepted: true, reason: 'healthy' },
       { backend: 'b', accepted: true, reason: 'not-reached' },
     ]);
-    expect(originOf('a').ledger.wire({ on: '/retried' })).toEqual(['GET /retried']);
+    expect(originOf('a').ledger.requestLines({ on: '/retried' })).toEqual(['GET /retried']);
   });
 
   it('exists for cache hits, for failures of the edge itself, and for requests without a route', async () => {

@@ -11,6 +11,7 @@ import type { ProbeResult } from '../../durable-objects/interfaces/health-monito
 import { startOrigin } from '../../origin-mock/start-origin.ts';
 import { adminCalls, badFields, expectProblem, type Problem } from '../support/admin-calls.ts';
 import { closedUrl } from '../support/closed-url.ts';
+import { onlyIf } from '../support/only-if.ts';
 import { defaultWorld, type Product, startProduct } from '../support/product.ts';
 import { silentHost } from '../support/silent-host.ts';
 import { waitUntil } from '../support/wait-until.ts';
@@ -287,96 +288,100 @@ describe("failures of users' requests", () => {
 });
 
 // On Cloudflare, statuses reveal the cause (platform-answers.test.ts), and sockets reveal nothing.
-describe.runIf(defaultWorld === 'plain')('a backend that cannot be reached', () => {
-  /** An origin that speaks TLS for "localhost", with a certificate of the tests. */
-  const secured = async (certificate: 'localhost' | 'untrusted') => {
-    const key = readFileSync(tlsFile(`${certificate}-key`));
-    const server = createServer({ key, cert: readFileSync(tlsFile(certificate)) }, (_, response) =>
-      response.end('secured'),
-    );
-    await once(server.listen(0, '127.0.0.1'), 'listening');
-    return {
-      url: `https://localhost:${(server.address() as AddressInfo).port}`,
-      stop: () => void server.close(),
-    };
-  };
-  const known = (url: string) => async () => ({ url, stop() {} });
-  const post = () => fetch(product.url, { method: 'POST', body: 'x'.repeat(1_000) });
-
-  it.each([
-    ['refuses connections', /refuses connections/, known(closed)],
-    ['has a name that does not resolve', /name does not resolve/, known('http://nobody.invalid')],
-    ['has a certificate of an unknown authority', /certificate is not trusted/, () => secured('untrusted')],
-    ['is off', /nothing answers at its address/, silentHost],
-  ])('is reported with the cause if it %s', async (_, cause, start) => {
-    const { url, stop } = await start();
-    const timeouts = { attemptMs: 2_000 };
-    const health = { path: '/', intervalMs: 3_600_000 };
-    await serve({ backends: [{ id: 'x', url }], timeouts, health, panic: { threshold: 1 } });
-    const details: string[] = [];
-    for (const asked of [fetch(product.url), post()]) {
-      const response = await asked;
-      expect(response.status).toBe(502);
-      details.push(((await response.json()) as { detail: string }).detail);
-    }
-    expect(details).toEqual([expect.stringMatching(cause), expect.stringMatching(cause)]);
-    const event = await waitUntil(async () => {
-      const { body } = await ask<{ events: { type: string; detail: { detail: string } }[] }>('/v1/events');
-      return body.events.find(
-        ({ type, detail }) => type === 'origin-unreachable' && detail.detail.startsWith(`${pool}/x`),
+describe(
+  'a backend that cannot be reached',
+  onlyIf(defaultWorld === 'plain', 'applies to plain workerd only, and runs there'),
+  () => {
+    /** An origin that speaks TLS for "localhost", with a certificate of the tests. */
+    const secured = async (certificate: 'localhost' | 'untrusted') => {
+      const key = readFileSync(tlsFile(`${certificate}-key`));
+      const server = createServer({ key, cert: readFileSync(tlsFile(certificate)) }, (_, response) =>
+        response.end('secured'),
       );
-    });
-    expect(event.detail.detail).toMatch(cause);
-    if (start !== silentHost) {
-      await waitUntil(async () => {
-        const { vantages } = (await ask<Health>('/v1/health')).body.pools[pool]?.backends.x ?? {};
-        return cause.test(vantages?.default?.lastError ?? '');
+      await once(server.listen(0, '127.0.0.1'), 'listening');
+      return {
+        url: `https://localhost:${(server.address() as AddressInfo).port}`,
+        stop: () => void server.close(),
+      };
+    };
+    const known = (url: string) => async () => ({ url, stop() {} });
+    const post = () => fetch(product.url, { method: 'POST', body: 'x'.repeat(1_000) });
+
+    it.each([
+      ['refuses connections', /refuses connections/, known(closed)],
+      ['has a name that does not resolve', /name does not resolve/, known('http://nobody.invalid')],
+      ['has a certificate of an unknown authority', /certificate is not trusted/, () => secured('untrusted')],
+      ['is off', /nothing answers at its address/, silentHost],
+    ])('is reported with the cause if it %s', async (_, cause, start) => {
+      const { url, stop } = await start();
+      const timeouts = { attemptMs: 2_000 };
+      const health = { path: '/', intervalMs: 3_600_000 };
+      await serve({ backends: [{ id: 'x', url }], timeouts, health, panic: { threshold: 1 } });
+      const details: string[] = [];
+      for (const asked of [fetch(product.url), post()]) {
+        const response = await asked;
+        expect(response.status).toBe(502);
+        details.push(((await response.json()) as { detail: string }).detail);
+      }
+      expect(details).toEqual([expect.stringMatching(cause), expect.stringMatching(cause)]);
+      const event = await waitUntil(async () => {
+        const { body } = await ask<{ events: { type: string; detail: { detail: string } }[] }>('/v1/events');
+        return body.events.find(
+          ({ type, detail }) => type === 'origin-unreachable' && detail.detail.startsWith(`${pool}/x`),
+        );
       });
-    }
-    stop();
-  });
+      expect(event.detail.detail).toMatch(cause);
+      if (start !== silentHost) {
+        await waitUntil(async () => {
+          const { vantages } = (await ask<Health>('/v1/health')).body.pools[pool]?.backends.x ?? {};
+          return cause.test(vantages?.default?.lastError ?? '');
+        });
+      }
+      stop();
+    });
 
-  it('becomes reachable if SSL_CERT_FILE contains the authority of its certificate', async () => {
-    const { url, stop } = await secured('localhost');
-    await serve({ backends: [{ id: 'x', url }] });
-    expect(await (await fetch(product.url)).text()).toBe('secured');
-    expect(await (await post()).text()).toBe('secured');
-    stop();
-  });
+    it('becomes reachable if SSL_CERT_FILE contains the authority of its certificate', async () => {
+      const { url, stop } = await secured('localhost');
+      await serve({ backends: [{ id: 'x', url }] });
+      expect(await (await fetch(product.url)).text()).toBe('secured');
+      expect(await (await post()).text()).toBe('secured');
+      stop();
+    });
 
-  it('causes no failed requests on a small site with default settings and two other backends', async () => {
-    const dying = await startOrigin({ name: 'dying' });
-    const [b, c] = product.origins.map(({ name, url }) => ({ id: name, url }));
-    if (!b || !c) throw new Error('The test needs origins');
-    await serve({ backends: [{ id: 'dying', url: dying.url }, b, c] });
-    expect(new Set(await times(6))).toEqual(new Set([200]));
-    await dying.stop();
-    // Like a browser that requests a page with all its parts: a third goes to the dead backend before the edge notices.
-    const page = await Promise.all(Array.from({ length: 30 }, () => get()));
-    expect(new Set(page)).toEqual(new Set([200]));
-    for (let i = 0; i < 9; i++) expect((await post()).status).toBe(200);
-    expect((await ejectedOf()).map(([id]) => id)).toEqual(['dying']);
-    // There is no health check, and the ejection has not ended: the backend is back as soon as it accepts connections.
-    const back = await startOrigin({ name: 'dying', port: dying.port });
-    await waitUntil(async () => (await get()) === 200 && back.ledger.entries().length > 0);
-    await back.stop();
-  });
+    it('causes no failed requests on a small site with default settings and two other backends', async () => {
+      const dying = await startOrigin({ name: 'dying' });
+      const [b, c] = product.origins.map(({ name, url }) => ({ id: name, url }));
+      if (!b || !c) throw new Error('The test needs origins');
+      await serve({ backends: [{ id: 'dying', url: dying.url }, b, c] });
+      expect(new Set(await times(6))).toEqual(new Set([200]));
+      await dying.stop();
+      // Like a browser that requests a page with all its parts: a third goes to the dead backend before the edge notices.
+      const page = await Promise.all(Array.from({ length: 30 }, () => get()));
+      expect(new Set(page)).toEqual(new Set([200]));
+      for (let i = 0; i < 9; i++) expect((await post()).status).toBe(200);
+      expect((await ejectedOf()).map(([id]) => id)).toEqual(['dying']);
+      // There is no health check, and the ejection has not ended: the backend is back as soon as it accepts connections.
+      const back = await startOrigin({ name: 'dying', port: dying.port });
+      await waitUntil(async () => (await get()) === 200 && back.ledger.entries().length > 0);
+      await back.stop();
+    });
 
-  it('delays only the first request, by seconds, if its host is switched off', async () => {
-    const off = await silentHost();
-    const [b] = product.origins.map(({ name, url }) => ({ id: name, url }));
-    if (!b) throw new Error('The test needs origins');
-    for (const ask of [post, () => fetch(product.url)]) {
-      await serve({ backends: [{ id: 'off', url: off.url }, b], strategy: { type: 'first-available' } });
-      const startedAt = performance.now();
-      expect((await ask()).status).toBe(200);
-      // Without the ejection, an attempt may take 30 s.
-      expect(performance.now() - startedAt).toBeLessThan(20_000);
-      expect((await ejectedOf()).map(([id]) => id)).toEqual(['off']);
-    }
-    off.stop();
-  });
-});
+    it('delays only the first request, by seconds, if its host is switched off', async () => {
+      const off = await silentHost();
+      const [b] = product.origins.map(({ name, url }) => ({ id: name, url }));
+      if (!b) throw new Error('The test needs origins');
+      for (const ask of [post, () => fetch(product.url)]) {
+        await serve({ backends: [{ id: 'off', url: off.url }, b], strategy: { type: 'first-available' } });
+        const startedAt = performance.now();
+        expect((await ask()).status).toBe(200);
+        // Without the ejection, an attempt may take 30 s.
+        expect(performance.now() - startedAt).toBeLessThan(20_000);
+        expect((await ejectedOf()).map(([id]) => id)).toEqual(['off']);
+      }
+      off.stop();
+    });
+  },
+);
 
 describe('traffic that proves a backend healthy', () => {
   it('replaces its probes, appears in the health report, and does not delay the detection of a failure', async () => {
@@ -523,7 +528,7 @@ describe('a backend that is drained, then disabled', () => {
       await ask(`/v1/pools/${pool}/backends/a/${call}`, { method: 'POST' });
       await waitUntil(async () => (await reasons()).a === reason);
       expect(new Set(await times(6))).toEqual(new Set([200]));
-      expect(a?.ledger.wire()).toEqual(['GET /long']);
+      expect(a?.ledger.requestLines()).toEqual(['GET /long']);
     }
     sendRest?.();
     expect(await running.text()).toBe('begun, ended');

@@ -48,7 +48,7 @@ describe('the product on miniflare', () => {
     await Promise.all((origins ?? []).map((origin) => origin.stop()));
   });
 
-  const seen = (on: string) => origins.flatMap((origin) => origin.ledger.wire({ on }));
+  const seen = (on: string) => origins.flatMap((origin) => origin.ledger.requestLines({ on }));
 
   it('uses its backends in turn', async () => {
     const backends: (string | null)[] = [];

@@ -140,6 +140,6 @@ describe('the method PURGE', () => {
     expect((await ask(page.path, 'PURGE')).status).toBe(401);
     expect(await isHit(page.path)).toBe(true);
     await ask(page.path, 'PURGE', { authorization }, 'other.test');
-    expect(product.origins[0]?.ledger.wire({ on: `PURGE ${page.path}` }).length).toBe(1);
+    expect(product.origins[0]?.ledger.requestLines({ on: `PURGE ${page.path}` }).length).toBe(1);
   });
 });

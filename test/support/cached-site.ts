@@ -46,7 +46,7 @@ export function cachedSite() {
     },
     ask: (host: string, what?: Ask, edge = 0) => askEdge(product.urls[edge] ?? '', host, what),
     origin,
-    fetches: (on = '*') => origin().ledger.wire({ on }).length,
+    fetches: (on = '*') => origin().ledger.requestLines({ on }).length,
     /** How many of the requests for a path reach the origin while it answers none: those that wait for no other one. */
     async atOnce(path: string, send: () => readonly Promise<unknown>[]): Promise<number> {
       const answerAll = origin().hold({ on: path });

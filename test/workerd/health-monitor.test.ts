@@ -163,7 +163,7 @@ describe('a health monitor', () => {
     const monitor = monitorOf('pending');
     const health = { ...HEALTH, fall: 3 };
     await monitor.configure('pending', 'default', 2, poolOf([{ id: 'a', url: 'http://a.example' }], health));
-    await eventually(async () => expect((await monitor.status()).a?.lastProbeAt).not.toBeNull());
+    await eventually(async () => expect((await monitor.status()).a?.lastProbeAt).toBeTypeOf('number'));
     for (let probes = requests.length; probes < 3; probes = requests.length) {
       const { backends } = await readState('pending');
       const { nextProbeAt, lastProbeAt } = backends.a ?? {};

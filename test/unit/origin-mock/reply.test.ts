@@ -323,11 +323,12 @@ describe('the ledger', () => {
     add('GET', '/a?b');
     add('POST', '/c')({ outcome: 'answered', status: 204 });
     expect(ledger.wire({ fields: ['via'] })).toEqual(['GET /a?b\nVia: 1.1 x', 'POST /c\nVia: 1.1 x']);
-    expect(ledger.wire({ on: 'POST *' })).toEqual(['POST /c']);
-    expect(ledger.wire({ after: 1 })).toEqual(['POST /c']);
+    expect(ledger.wire({ on: 'POST *' })).toEqual([expect.stringContaining('\nVia: 1.1 x')]);
+    expect(ledger.requestLines({ on: 'POST *' })).toEqual(['POST /c']);
+    expect(ledger.requestLines({ after: 1 })).toEqual(['POST /c']);
     expect(ledger.entries({ on: '/c' })).toMatchObject([{ id: 2, outcome: 'answered', status: 204 }]);
     ledger.clear();
-    expect(ledger.wire()).toEqual([]);
+    expect(ledger.requestLines()).toEqual([]);
   });
 
   it('keeps a bounded number of requests', () => {

@@ -43,11 +43,16 @@ describe('state hashes', () => {
 
   it('equal hashes, and those of ops that no other member noted, have no effect', () => {
     const solo = primary();
-    told(solo, 1, markAt(solo, 10));
-    told(solo, 2, { op: 15, hash: 1 });
-    told(solo, 2, null);
-    expect(solo.sent().map(({ type }) => type)).not.toContain('quarantine');
-    expect(events(solo)).toEqual([]);
+    const reports = [
+      [1, markAt(solo, 10)],
+      [2, { op: 15, hash: 1 }],
+      [2, null],
+    ] as const;
+    for (const [member, mark] of reports) {
+      told(solo, member, mark);
+      expect(solo.sent().map(({ type }) => type)).not.toContain('quarantine');
+      expect(events(solo)).toEqual([]);
+    }
   });
 
   it('two different hashes decide nothing: it takes a majority', () => {

@@ -90,8 +90,8 @@ describe('a silent primary', () => {
     for (let i = 0; i < 4; i++) {
       heard.now += 500;
       heard.hear(0, confirm(i));
+      expect(typesOf(heard.sent())).not.toContain('exitView');
     }
-    expect(typesOf(heard.sent())).not.toContain('exitView');
   });
 
   it('if an edge could not reach the primary, it is probed at once, and left only if it does not answer', () => {
