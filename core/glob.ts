@@ -24,6 +24,13 @@ export function compileGlob(pattern: string): Glob {
   };
 }
 
+/** An empty list matches everything. */
+export function anyGlob(patterns: readonly string[]): Glob {
+  const globs = patterns.map(compileGlob);
+  if (globs.length > 1) return (text) => globs.some((glob) => glob(text));
+  return globs[0] ?? (() => true);
+}
+
 /** What each `*` of a pattern stands for in a text; null if it does not match. */
 export function starsOf(pattern: string, text: string): readonly string[] | null {
   if (!compileGlob(pattern)(text)) return null;

@@ -11,6 +11,8 @@ export interface CacheableRequest {
    * it.
    */
   readonly hasBody?: boolean;
+  /** The cache key drops or reorders parameters of the URL. Default false. */
+  readonly isAlias?: boolean | undefined;
 }
 
 /** `keyParts`: what the route's cache key adds to the URL (cache-key.ts). */

@@ -31,13 +31,19 @@ export interface KeyedUrl {
   readonly key: string;
   /** The URL without ignored parameters, if it is not in its usual spelling; otherwise null. */
   readonly spelling: string | null;
+  /** The key drops or reorders parameters of this URL. */
+  readonly isAlias: boolean;
 }
 
 /** O(length); nothing is parsed if the whole query counts as it is. */
 export function keyedUrlOf(target: KeyedTarget, options: UrlOptions): KeyedUrl {
   const url = countedUrl(target, options);
   const usual = usualSpelling(url);
-  return { key: httpEntryKey(usual), spelling: usual === url ? null : url };
+  return {
+    key: httpEntryKey(usual),
+    spelling: usual === url ? null : url,
+    isAlias: url !== target.canonicalUrl,
+  };
 }
 
 export function cacheKeyOf(target: KeyedTarget, options: UrlOptions): string {

@@ -42,7 +42,7 @@ export function judgeHead(
   const { keyParts, vary } = stored;
   const { requestedAt, receivedAt, authorized } = head;
   const fields = updatedFields(stored.fields, head);
-  const known = { cookied: false, isConfirmed: true };
+  const known = { cookies: 'none', isConfirmed: true } as const;
   const context = { keyParts, vary, part: null, authorized, ...known, requestedAt, receivedAt };
   const judged = judge({ status: stored.status, fields }, context, policy);
   if (judged.type === 'not-stored') return { type: 'outdated' };

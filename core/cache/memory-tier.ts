@@ -27,6 +27,8 @@ export interface AskingRequest {
   /** The same without those that `isOfArrival` names (core/http/forward-fields). */
   readonly ownFields: Fields;
   readonly keyParts: SelectingFields;
+  /** The cache key drops or reorders parameters of the URL. Default false. */
+  readonly isAlias?: boolean | undefined;
 }
 
 /** Memory that an entry needs besides its body and texts. */
@@ -46,9 +48,9 @@ export class MemoryTier extends HeldAnswers<HeldResponse> {
     const usable = this.usable(key, nowMs);
     if (usable.length === 0) return null;
     const stored = usable.map((held) => held.stored);
-    const { method, keyParts } = request;
+    const { method, keyParts, isAlias } = request;
     const fields = stored.some(variesByArrival) ? request.fields() : request.ownFields;
-    const { decision, index } = decideReuse({ method, fields, keyParts }, stored, nowMs, policy);
+    const { decision, index } = decideReuse({ method, fields, keyParts, isAlias }, stored, nowMs, policy);
     const held = index === null ? undefined : usable[index];
     if (held === undefined || decision.type !== 'hit' || decision.refresh) return null;
     return { held, ttlSeconds: decision.ttlSeconds };

@@ -1,11 +1,13 @@
 // Handles a request that no stored variant of its URL matches. The origin gets the tags of all variants and may
 // answer that one of them is what it would send (RFC 9111 §4.3.1, §4.3.2; RFC 9110 §13.1.2). Then no body travels,
 // and that response is stored for requests like this one too.
+
 import { parseEntityTagList, strongMatch, weakMatch } from '../http/etag.ts';
 import { type Fields, fieldLines, fieldValue } from '../http/fields.ts';
 import { isSameSelection, isUndecodable, selectingFields, varyNames } from '../http/vary.ts';
 import type { KeyedRequest } from './bypass.ts';
 import type { CachePolicy } from './policy.ts';
+import { requestCookies } from './request-cookies.ts';
 import type { Freshened, NotModified } from './revalidation.ts';
 import { updatedFields } from './revalidation.ts';
 import { judge, variantOf } from './storable.ts';
@@ -106,8 +108,8 @@ export function adopt(
   const vary = names === '*' ? [] : selectingFields(names, requestFields);
   if (names === '*' || isUndecodable(vary)) return { type: 'mismatch' };
   const { requestedAt, receivedAt, authorized = false } = notModified;
-  const cookied = fieldLines(requestFields, 'cookie').length > 0;
-  const context = { keyParts, vary, part: null, authorized, cookied, requestedAt, receivedAt };
+  const cookies = requestCookies(requestFields, [...keyParts, ...vary]);
+  const context = { keyParts, vary, part: null, authorized, cookies, requestedAt, receivedAt };
   const judged = judge({ status: stored.status, fields }, context, policy);
   if (judged.type === 'storable') {
     const { stored: renewed, variant, keepMs } = judged;

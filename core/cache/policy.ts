@@ -7,6 +7,8 @@ export interface CachePolicy {
   readonly defaultTtlSeconds: number;
   /** The same by status ("404"), for any status. Takes precedence over `defaultTtlSeconds`. */
   readonly statusTtlSeconds: Readonly<Record<string, number>>;
+  /** These TTLs apply to requests with any cookies, too. Default false. */
+  readonly shareWithCookies?: boolean | undefined;
   /** RFC 5861 §3 and §4, for responses that do not state it. */
   readonly staleWhileRevalidateSeconds: number;
   /** undefined = a day, but 0 for responses with s-maxage. */

@@ -16,7 +16,7 @@ import { fieldsForRest, isNextTo } from './parts.ts';
 import type { ReusePolicy } from './policy.ts';
 import { canAnswer } from './respond.ts';
 import { selectStored } from './select-stored.ts';
-import { ageSecondsOf, type StoredResponse } from './stored-response.ts';
+import { ageSecondsOf, isRedirect, type StoredResponse } from './stored-response.ts';
 import { hasValidator } from './validators.ts';
 
 export interface Reuse {
@@ -65,6 +65,8 @@ function reuseOf(
     if (tags.length === 0) return miss('vary-miss', 'vary-miss');
     return { decision: { type: 'offer', forward: 'vary-miss', reason: 'vary-miss', tags }, index: null };
   }
+
+  if (request.isAlias && isRedirect(selected)) return miss('uri-miss', 'uri-miss');
 
   // RFC 9111 §3.5 applies this to storing. Applied to use as well, a response made for anonymous clients (such as a
   // 401) does not reach a client with credentials, unless the origin allows it.

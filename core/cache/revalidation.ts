@@ -62,7 +62,7 @@ export function freshen(stored: StoredResponse, notModified: NotModified, policy
   const { keyParts, part } = stored;
   const vary = varyOf(stored, varyNames(fields), notModified.requestFields ?? []);
   if (isUndecodable(vary)) return { type: 'mismatch' };
-  const known = { cookied: false, isConfirmed: true };
+  const known = { cookies: 'none', isConfirmed: true } as const;
   const context = { keyParts, vary, part, authorized, ...known, requestedAt, receivedAt };
   const judged = judge({ status: stored.status, fields }, context, policy);
   if (judged.type === 'storable') {

@@ -21,8 +21,9 @@ import { asksForRange, type BypassReason, bypassReason, type CacheableRequest } 
 import { dateFieldAt, type Lifetime, lifetimeOf } from './freshness.ts';
 import { PART_FIELDS, partOf, rangeRefusal, wholeInPlaceOf } from './parts.ts';
 import { type CachePolicy, STALE_IF_ERROR_SECONDS } from './policy.ts';
+import { type RequestCookies, requestCookies } from './request-cookies.ts';
 import { HEURISTICALLY_CACHEABLE, UNDERSTOOD } from './statuses.ts';
-import type { StoredResponse } from './stored-response.ts';
+import { isRedirect, type StoredResponse } from './stored-response.ts';
 import { isUnusual } from './unusual-request.ts';
 import { hasValidator } from './validators.ts';
 
@@ -50,6 +51,7 @@ export type NotStoredReason =
   | 'fields-undecodable'
   | 'set-cookie'
   | 'cookie'
+  | 'redirect'
   | 'error-to-odd-request'
   | 'no-freshness'
   | 'stale-on-arrival'
@@ -108,10 +110,12 @@ export function decideStorable(exchange: Exchange, policy: CachePolicy): Storabl
   // An origin with stricter limits than the edge may refuse one client's request although the resource is fine.
   if (response.status >= 400 && isUnusual(request.fields)) return notStored('error-to-odd-request');
 
+  if (request.isAlias && isRedirect(response)) return notStored('redirect');
+
   const authorized = fieldLines(request.fields, 'authorization').length > 0;
-  const cookied = fieldLines(request.fields, 'cookie').length > 0;
+  const cookies = requestCookies(request.fields, [...keyParts, ...vary]);
   const part = response.status === 206 && asksForRange(request) ? partOf(response.fields) : null;
-  return judge(response, { keyParts, vary, part, authorized, cookied, requestedAt, receivedAt }, policy);
+  return judge(response, { keyParts, vary, part, authorized, cookies, requestedAt, receivedAt }, policy);
 }
 
 export interface ResponseContext {
@@ -121,10 +125,8 @@ export interface ResponseContext {
   readonly part: Part | null;
   /** The request had an Authorization header. */
   readonly authorized: boolean;
-  /**
-   * The request had cookies and the response is new: it may be meant for one client only, unless it says otherwise.
-   */
-  readonly cookied: boolean;
+  /** Of the request for which the response was made. `none` if the origin only confirms a stored one. */
+  readonly cookies: RequestCookies;
   /** The response was stored for everyone before, and the origin has only confirmed it. Default false. */
   readonly isConfirmed?: boolean;
   readonly requestedAt: number;
@@ -183,7 +185,7 @@ export function judge(response: ReceivedResponse, context: ResponseContext, poli
   const refusal =
     lacksGrounds(status, cacheControl, lifetime) ??
     (setsCookie ? forbiddenByCookie(lifetime, context, policy) : null) ??
-    (context.cookied ? forbiddenByClientCookie(cacheControl, lifetime) : null) ??
+    (mayBePersonal(cacheControl, lifetime, context.cookies, policy) ? 'cookie' : null) ??
     isUseless(kept, lifetime, freshUntilAt + staleMs, context.receivedAt);
   if (refusal !== null) return notStored(refusal);
 
@@ -241,15 +243,23 @@ function forbiddenByCookie(
 }
 
 /**
- * Personal pages often have no caching headers, whatever their URLs look like. So if the request had cookies, such a
- * response is neither given a heuristic lifetime nor kept for when the origin fails.
+ * Personal pages often have no caching headers, whatever their URLs look like. So if the request had cookies, only the
+ * origin can allow reuse without validation, fresh or stale. A route TTL does if the route has dealt with the cookies.
  */
-function forbiddenByClientCookie(cacheControl: CacheControl, { from }: Lifetime): NotStoredReason | null {
-  const isSaid = from === 'response' || from === 'route';
-  return isSaid || FOR_ALL_OR_VALIDATED.some((name) => hasDirective(cacheControl, name)) ? null : 'cookie';
+function mayBePersonal(
+  cacheControl: CacheControl,
+  { from, ms }: Lifetime,
+  cookies: RequestCookies,
+  { shareWithCookies }: CachePolicy,
+): boolean {
+  const says = (...names: string[]) => names.some((name) => hasDirective(cacheControl, name));
+  if (cookies === 'none' || says('public') || limitedTo(cacheControl, 'no-cache') === 'all') return false;
+  if (ms === 0 && says('must-revalidate', 'proxy-revalidate')) return false;
+  if (from === 'response' && (ms > 0 || says('s-maxage', 'stale-while-revalidate', 'stale-if-error')))
+    return false;
+  const isStated = from === 'route' || from === 'response';
+  return !(isStated && (cookies === 'keyed' || shareWithCookies));
 }
-
-const FOR_ALL_OR_VALIDATED = ['public', 'no-cache', 'must-revalidate', 'proxy-revalidate'];
 
 /**
  * RFC 9111 §4.2.4: must-revalidate and proxy-revalidate forbid stale use. §5.2.2.10: s-maxage "incorporates the

@@ -44,6 +44,15 @@ export interface StoredResponse {
   readonly staleIfErrorSeconds: number | null;
 }
 
+/**
+ * A redirect depends on the exact URL, even on parameters that make no difference to a page: it removes them, adds them
+ * or passes them on. Shared with other URLs of its key, it would loop or hand one client's parameters to the next.
+ */
+export function isRedirect({ status, fields }: Pick<StoredResponse, 'status' | 'fields'>): boolean {
+  if (status >= 300 && status < 400 && status !== 304) return true;
+  return fields.some(([name]) => name === 'location' || name === 'refresh');
+}
+
 /** RFC 9111 §4.2.3 `current_age`, whole seconds. */
 export function ageSecondsOf(stored: StoredResponse, nowMs: number): number {
   return Math.max(0, Math.floor((nowMs - stored.bornAt) / 1000));

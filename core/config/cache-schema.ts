@@ -37,6 +37,12 @@ export const cacheSchema = z.strictObject({
     .describe(
       'Lifetime in seconds by status, such as {"404": 10}, for responses that state none. Works for every final status, also those that are not cacheable by default. 0 = stale at once.',
     ),
+  shareWithCookies: z
+    .boolean()
+    .default(false)
+    .describe(
+      'Apply `defaultTtlSeconds` and `statusTtlSeconds` to requests with cookies that are not in the cache key, and serve those responses to everybody. Only for routes whose responses are never personal, such as static files.',
+    ),
   staleWhileRevalidateSeconds: seconds
     .default(0)
     .describe(

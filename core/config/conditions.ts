@@ -1,6 +1,6 @@
 // Conditions of a route on headers, cookies and query parameters, compiled once for each configuration.
 import { compileGlob, type Glob } from '../glob.ts';
-import { type Fields, fieldLines, fieldValue } from '../http/fields.ts';
+import type { Fields } from '../http/fields.ts';
 import { cookieValues, queryValues } from '../http/named-values.ts';
 import type { Route } from './schema.ts';
 
@@ -32,16 +32,9 @@ export function compileConditions({
   query = {},
 }: Route['match']): Conditions | null {
   const conditions = [
-    ...Object.entries(headers).map(([name, wanted]) => {
-      const lower = name.toLowerCase();
-      return condition(`header "${lower}"`, wanted, (received) => headerValues(received, lower));
-    }),
-    ...Object.entries(cookies).map(([name, wanted]) =>
-      condition(`cookie "${name}"`, wanted, (received) => cookieValues(received, name)),
-    ),
-    ...Object.entries(query).map(([name, wanted]) =>
-      condition(`query parameter "${name}"`, wanted, (_, text) => queryValues(text, name)),
-    ),
+    ...Object.entries(headers).map(([name, wanted]) => condition('header', name.toLowerCase(), wanted)),
+    ...Object.entries(cookies).map(([name, wanted]) => condition('cookie', name, wanted)),
+    ...Object.entries(query).map(([name, wanted]) => condition('query parameter', name, wanted)),
   ];
   if (conditions.length === 0) return null;
   return (received, queryText) => {
@@ -53,18 +46,26 @@ export function compileConditions({
   };
 }
 
-function condition(what: string, wanted: Wanted, valuesOf: Condition['valuesOf']): Condition {
+function condition(kind: 'header' | 'cookie' | 'query parameter', name: string, wanted: Wanted): Condition {
+  const isNamed = compileGlob(name);
+  const fromHeaders = kind === 'header' ? headerValues : cookieValues;
   const globs = (typeof wanted === 'string' ? [wanted] : (wanted ?? [])).map(compileGlob);
   return {
-    what,
+    what: `${kind} "${name}"`,
     mustBeAbsent: wanted === null,
     matches: (value) => globs.some((glob) => glob(value)),
-    valuesOf,
+    valuesOf: (received, query) =>
+      kind === 'query parameter' ? queryValues(query, isNamed) : fromHeaders(received, isNamed),
   };
 }
 
-/** Each line by itself, and all of them joined. */
-function headerValues(received: Fields, name: string): readonly string[] {
-  const lines = fieldLines(received, name);
-  return lines.length < 2 ? lines : [...lines, fieldValue(received, name) ?? ''];
+/** Each line by itself, and the lines of one name joined. */
+function headerValues(received: Fields, isNamed: Glob): readonly string[] {
+  const lines = received.filter(([name]) => isNamed(name));
+  const values = lines.map(([, value]) => value);
+  if (lines.length < 2) return values;
+  const joined = new Map<string, string>();
+  for (const [name, value] of lines)
+    joined.set(name, joined.has(name) ? `${joined.get(name)}, ${value}` : value);
+  return [...values, ...joined.values()];
 }

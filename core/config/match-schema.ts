@@ -13,7 +13,7 @@ const conditionsOn = (what: string, nameProblem: (name: string) => string | null
     )
     .optional()
     .describe(
-      `Conditions on each named ${what}: a value, or a list of values of which one must match. \`*\` stands for any characters, so \`"*"\` asks only that it is there. \`null\`: it must not be there.`,
+      `Conditions on each named ${what}: a value, or a list of values of which one must match. \`*\` stands for any characters, in names too, so \`"*"\` asks only that it is there. \`null\`: it must not be there.`,
     );
 
 export const matchSchema = z.strictObject({

@@ -1,14 +1,14 @@
-// The compiled routes of a configuration. The first route whose hosts, paths, methods and conditions all match wins. Patterns
-// know only "*" (any characters) and are matched by searching for their literal pieces in order, so no pattern can
-// make matching slow, as a backtracking regular expression could.
+// The compiled routes of a configuration. The first route whose hosts, paths, methods and conditions all match wins.
 //
 // Behind a proxy that a route trusts, the host is the one that the client asked that proxy for. The Host header of
 // the request counts too, since it may be the name by which the proxy knows the edge.
-import { compileGlob, type Glob } from '../glob.ts';
 import type { Fields } from '../http/fields.ts';
+import { upperEscapes } from '../http/path-readings.ts';
 import type { Target } from '../http/target.ts';
+import { usualSpelling } from '../http/url-spelling.ts';
 import { mayTellUrl, type Peer, targetOfVisitor } from '../http/visitor.ts';
-import { compileConditions } from './conditions.ts';
+import { compileGuards } from './route-guards.ts';
+import { compileMatcher, type RouteMatcher } from './route-matcher.ts';
 import type { Config, Route } from './schema.ts';
 
 export interface RouteTable {
@@ -32,6 +32,8 @@ export interface Asker {
 export interface Routed {
   readonly route: Route;
   readonly target: Target;
+  /** Other routes whose access rules the request must pass (route-guards.ts). Null: they cannot be determined. */
+  readonly guards: readonly Route[] | null;
 }
 
 export interface PassedOver {
@@ -54,47 +56,48 @@ export function routeTableOf(config: Config): RouteTable {
 export function compileRoutes(routes: readonly Route[]): RouteTable {
   const sameLists = listsAsOne();
   const compiled = routes.map((route) => ({
-    route,
-    hosts: anyOf(route.match.hosts.map(compileHostGlob)),
-    paths: anyOf(route.match.paths.map(compileGlob)),
-    methods: anyOf(route.match.methods.map((method) => compileGlob(method.toUpperCase()))),
-    conditions: compileConditions(route.match),
+    ...compileMatcher(route),
     trusted: sameLists(route.request.trustedProxies),
   }));
   const trustsAny = compiled.some(({ trusted }) => trusted.length > 0);
-  const match: RouteTable['match'] = (host, path, method, received = [], query = '') => {
-    for (const { route, hosts, paths, methods, conditions } of compiled) {
-      if (!hosts(host) || !paths(path) || !methods(method)) continue;
-      if (conditions === null || conditions(received, query) === null) return route;
-    }
-    return null;
-  };
+  const guardsOf = compileGuards(compiled);
   return {
-    match,
+    match(host, path, method, received = [], query = '') {
+      const isPath = pathTest(path);
+      const found = compiled.find(
+        ({ hosts, paths, methods, conditions }) =>
+          isPath(paths) &&
+          methods(method) &&
+          hosts({ scheme: 'http', host }) &&
+          !conditions?.(received, query),
+      );
+      return found?.route ?? null;
+    },
     route(target, method, asker) {
-      const { host, path, query } = target;
       const { received } = asker;
-      if (!trustsAny || !mayTellUrl(received)) {
-        const route = match(host, path, method, received, query);
-        return route && { route, target };
-      }
-      const seenBy = visitorsTargets(target, asker);
-      for (const { route, hosts, paths, methods, conditions, trusted } of compiled) {
-        if (!paths(path) || !methods(method)) continue;
-        const seen = seenBy(trusted);
-        if (!hosts(seen.host) && !hosts(host)) continue;
-        if (conditions === null || conditions(received, query) === null) return { route, target: seen };
+      const isPath = pathTest(target.path);
+      const seenBy = trustsAny && mayTellUrl(received) ? visitorsTargets(target, asker) : null;
+      for (const matcher of compiled) {
+        const { route, hosts, paths, methods, conditions, trusted } = matcher;
+        if (!isPath(paths) || !methods(method)) continue;
+        const seen = seenBy?.(trusted) ?? target;
+        if (!hosts(seen) && (seen === target || !hosts(target))) continue;
+        if (conditions?.(received, target.query)) continue;
+        const guards = guardsOf(matcher, seen, method, received);
+        // The cache settings of this route were not meant for a guard's pages.
+        return { route, guards, target: guards?.length ? { ...seen, mayBeMisread: true } : seen };
       }
       return null;
     },
     passedOver(target, method, asker) {
-      const { host, path, query } = target;
+      const { path, query } = target;
+      const isPath = pathTest(path);
       const seenBy = visitorsTargets(target, asker);
       const reasons: PassedOver[] = [];
       for (const { route, hosts, paths, methods, conditions, trusted } of compiled) {
         const because =
-          (!hosts(seenBy(trusted).host) && !hosts(host) && 'host') ||
-          (!paths(path) && 'path') ||
+          (!hosts(seenBy(trusted)) && !hosts(target) && 'host') ||
+          (!isPath(paths) && 'path') ||
           (!methods(method) && 'method') ||
           (conditions?.(asker.received, query) ?? null);
         if (because === null) break;
@@ -102,11 +105,12 @@ export function compileRoutes(routes: readonly Route[]): RouteTable {
       }
       return reasons;
     },
-    candidates({ host, path }, method) {
+    candidates(visited, method) {
+      const isPath = pathTest(visited.path);
       const found: Route[] = [];
       for (const { route, hosts, paths, methods, conditions, trusted } of compiled) {
-        if (!paths(path) || !methods(method)) continue;
-        const isHost = hosts(host);
+        if (!isPath(paths) || !methods(method)) continue;
+        const isHost = hosts(visited);
         if (isHost || trusted.length > 0) found.push(route);
         if (isHost && conditions === null) break;
       }
@@ -137,27 +141,9 @@ function listsAsOne(): (list: readonly string[]) => readonly string[] {
   };
 }
 
-/** An empty list matches everything. */
-function anyOf(globs: readonly Glob[]): Glob {
-  if (globs.length === 0) return () => true;
-  const [only] = globs;
-  if (globs.length === 1 && only) return only;
-  return (text) => globs.some((glob) => glob(text));
-}
-
-/** A pattern without a port is compared with the host name only. */
-function compileHostGlob(pattern: string): Glob {
-  const glob = compileGlob(pattern.toLowerCase());
-  return portStart(pattern) === -1 ? (host) => glob(withoutPort(host)) : glob;
-}
-
-function withoutPort(host: string): string {
-  const start = portStart(host);
-  return start === -1 ? host : host.slice(0, start);
-}
-
-/** Index of the ":" before a port, or -1. Colons within "[…]" belong to an IPv6 address. */
-function portStart(host: string): number {
-  const colon = host.lastIndexOf(':');
-  return colon > host.lastIndexOf(']') ? colon : -1;
+/** A path matches as it was sent, or without needless escapes (RFC 3986 §6.2.2), as in its cache key. */
+function pathTest(path: string): (paths: RouteMatcher['paths']) => boolean {
+  const literal = upperEscapes(path);
+  const usual = usualSpelling(path);
+  return (paths) => paths(literal) || (usual !== literal && paths(usual));
 }

@@ -84,12 +84,14 @@ export function withForwardedFields(fields: Fields, arrival: Arrival, isCached: 
   const visitor = visitorOf(fields, arrival);
   const trusted = visitor.proxy !== null;
   const isRebuilt = (read: string) => REBUILT.has(read) || (arrival.isOnCloudflare && read === CONNECTING);
-  const isKept = (name: string): boolean => {
+  const isKept = ([name, value]: Fields[number]): boolean => {
     if (!isClaim(name)) return true;
     const read = asRead(name);
+    // Origins must not believe an address that the edge has ignored.
+    if (read === CONNECTING && canonicalIp(value) !== visitor.clientIp) return false;
     return trusted ? !isRebuilt(read) : !isCached && METHOD_OVERRIDES.has(read);
   };
-  const kept = fields.filter(([name]) => isKept(name));
+  const kept = fields.filter(isKept);
   return [...kept, ...rebuiltFields(visitor, arrival.isOnCloudflare ?? false)];
 }
 

@@ -1,4 +1,5 @@
 // Reads single values from a query or from Cookie headers, without parsing the rest.
+import type { Glob } from '../glob.ts';
 import { type Fields, fieldLines } from './fields.ts';
 
 /**
@@ -30,23 +31,28 @@ export function cookieValue(fields: Fields, name: string): string {
   return '';
 }
 
-/** The decoded values of all parameters of that name, empty ones as well. O(length). */
-export function queryValues(query: string, name: string): string[] {
+/** The decoded values of all parameters with a matching name, empty ones as well. O(length). */
+export function queryValues(query: string, isNamed: Glob): string[] {
   if (query.length < 2) return [];
   return query
     .slice(1)
     .split('&')
     .map((piece) => [piece.split('=', 1)[0] ?? '', piece] as const)
-    .filter(([encoded]) => decodedOnce(encoded) === name)
+    .filter(([encoded, piece]) => piece !== '' && isNamed(decodedOnce(encoded)))
     .map(([encoded, piece]) => decodedOnce(piece.slice(encoded.length + 1)));
 }
 
-/** The values of all cookies of that name, empty ones as well. O(length). */
-export function cookieValues(fields: Fields, name: string): string[] {
-  const pieces = fieldLines(fields, 'cookie').flatMap((line) => line.split(';'));
+/**
+ * The values of all cookies with a matching name, empty ones as well. The runtime joins Cookie lines with ", ", so a
+ * cookie may begin after that too. O(length).
+ */
+export function cookieValues(fields: Fields, isNamed: Glob): string[] {
+  const pieces = fieldLines(fields, 'cookie')
+    .flatMap((line) => line.split(';'))
+    .flatMap((piece) => (piece.includes(', ') ? [piece, ...piece.split(/, (?=[^\s,=]+=)/)] : piece));
   return pieces
     .map((piece) => [piece.split('=', 1)[0] ?? '', piece] as const)
-    .filter(([given, piece]) => piece.includes('=') && given.trim() === name)
+    .filter(([given, piece]) => piece.includes('=') && isNamed(given.trim()))
     .map(([given, piece]) => piece.slice(given.length + 1).trim());
 }
 

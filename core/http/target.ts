@@ -26,7 +26,7 @@ export type BadTargetReason =
   | 'bad-host'
   | 'bad-port'
   /**
-   * ".." next to an encoded separator: a server that decodes before it resolves would get another path than the
+   * ".." next to an encoded separator or before ";": a server that decodes before it resolves would get another path than the
    * routes were checked with.
    */
   | 'dot-segment'
@@ -45,10 +45,10 @@ const DEFAULT_PORTS = { http: '80', https: '443' } as const;
 const HOST_NAME = /^[a-z0-9_-]+(?:\.[a-z0-9_-]+)*$/;
 
 /** Nearly no path matches, which saves the three tests below. */
-const IS_ODD = /\\|%(?:00|0a|0d|5c)|\.%2f|%2e%2f|%2f(?:\.|%2e)/i;
+const IS_ODD = /\\|%(?:00|0a|0d|5c)|(?:\.|%2e)(?:%2f|;|%3b)|%2f(?:\.|%2e)/i;
 const FORBIDDEN = /\\|%00/;
-/** For some origins an encoded slash or backslash ends a segment. */
-const CLIMBS = /%(?:2f|5c)(?:\.|%2e){2}(?=\/|%2f|%5c|$)|\/(?:\.|%2e){2}%(?:2f|5c)/i;
+/** For some origins an encoded slash or backslash ends a segment, and ";" begins parameters that they ignore. */
+const CLIMBS = /%(?:2f|5c)(?:\.|%2e){2}(?=[/;]|%(?:2f|5c|3b)|$)|\/(?:\.|%2e){2}(?:;|%(?:2f|5c|3b))/i;
 /** These, however, may be part of a file name. */
 const MAY_BE_MISREAD = /%(?:0a|0d|5c)|%2f(?:\.|%2e)(?=\/|%2f|$)|\/(?:\.|%2e)%2f/i;
 

@@ -8,7 +8,7 @@ import { canonicalIp, isInNetworks, withoutPort } from './ip.ts';
 import { canonicalHost, type Target, targetAs } from './target.ts';
 
 export interface Peer {
-  /** IP address without port; '' if unknown. */
+  /** From CF-Connecting-IP, which may be forged, else from the connection. Without port; '' if unknown. */
   readonly clientIp: string;
   /** Address of the connection, if CF-Connecting-IP provides `clientIp` and the runtime shows both. */
   readonly connectionIp?: string;
@@ -52,14 +52,15 @@ export function mayTellUrl(fields: Fields): boolean {
 
 /** `received`: headers of the request. O(length). */
 export function visitorOf(received: Fields, arrival: Arrival): Visitor {
-  const { clientIp, connectionIp = '', trustedProxies, scheme, host } = arrival;
+  const { connectionIp = '', trustedProxies, scheme, host } = arrival;
+  const clientIp = believesConnectingIp(received, arrival) ? arrival.clientIp : connectionIp;
   const isPeerTrusted = isInNetworks(clientIp, trustedProxies);
   if (!isPeerTrusted && !isInNetworks(connectionIp, trustedProxies)) {
     return { clientIp: canonicalIp(clientIp), scheme, host, proxy: null };
   }
   const ip = canonicalIp(isPeerTrusted ? clientIp : connectionIp);
-  // If a trusted proxy passes on CF-Connecting-IP, Cloudflare is in front of it and has seen the client.
-  const seenByCloudflare = isPeerTrusted ? '' : canonicalIp(clientIp);
+  // A trusted proxy has named the client in CF-Connecting-IP alone.
+  const connecting = isPeerTrusted ? '' : canonicalIp(clientIp);
   // Uses the headers that the origin will get.
   const fields = withoutHopByHop(received);
   const chain = listMembers(fieldValue(fields, 'x-forwarded-for') ?? '');
@@ -80,12 +81,28 @@ export function visitorOf(received: Fields, arrival: Arrival): Visitor {
           ?.get(parameter) ?? '');
   const seenScheme = SCHEMES.get(say('x-forwarded-proto', 'proto').toLowerCase()) ?? scheme;
   return {
-    clientIp: seenByCloudflare || furthest || realIp || ip,
+    clientIp: connecting || furthest || realIp || ip,
     scheme: seenScheme,
     host:
       canonicalHost(say('x-forwarded-host', 'host'), seenScheme) ?? canonicalHost(host, seenScheme) ?? host,
-    proxy: { ip, chain: nodes, realIp: seenByCloudflare === '' ? realIp : '' },
+    proxy: { ip, chain: nodes, realIp: connecting === '' ? realIp : '' },
   };
+}
+
+const LOOPBACK = ['127.0.0.0/8', '::1'];
+
+/**
+ * Cloudflare overwrites a client's CF-Connecting-IP. Other proxies pass it on unless they are told to set it, so what a
+ * trusted one says in the usual headers wins.
+ */
+function believesConnectingIp(
+  received: Fields,
+  { clientIp, connectionIp = '', isOnCloudflare, trustedProxies }: Arrival,
+): boolean {
+  // Unix sockets and service bindings have no address, and are as local as loopback.
+  if (isOnCloudflare || connectionIp === '' || clientIp === '' || clientIp === connectionIp) return true;
+  if (!isInNetworks(connectionIp, trustedProxies)) return isInNetworks(connectionIp, LOOPBACK);
+  return !fieldValue(received, 'x-forwarded-for') && !elementsOf(received).some((hop) => hop.has('for'));
 }
 
 /** The request's target with the URL that the client asked for. */

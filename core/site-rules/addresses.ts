@@ -2,16 +2,16 @@
 import { isInNetworks } from '../http/ip.ts';
 
 export interface AddressLists {
-  /** Empty: all. */
-  readonly allow: readonly string[];
-  readonly deny: readonly string[];
+  /** Absent: everybody. Empty: nobody. */
+  readonly allow?: readonly string[] | undefined;
+  readonly deny?: readonly string[] | undefined;
 }
 
-/** Null: served. `deny` wins over `allow`. A client without a known address is served only where `allow` is empty. */
+/** Null: served. `deny` wins over `allow`. A client without a known address is served only without `allow`. */
 export function addressRefusal(
   clientIp: string,
   { allow, deny }: AddressLists,
 ): 'denied' | 'not-allowed' | null {
-  if (isInNetworks(clientIp, deny)) return 'denied';
-  return allow.length === 0 || isInNetworks(clientIp, allow) ? null : 'not-allowed';
+  if (deny !== undefined && isInNetworks(clientIp, deny)) return 'denied';
+  return allow === undefined || isInNetworks(clientIp, allow) ? null : 'not-allowed';
 }

@@ -34,5 +34,9 @@ export function fixedAnswer({ headers, body }: AnswerTemplate, filling: Filling)
 
 /** `respond.status` if it is not set: a redirect if there is somewhere to go. */
 export function defaultStatus(headers: Readonly<Record<string, string>>): 200 | 302 {
-  return Object.keys(headers).some((name) => name.toLowerCase() === 'location') ? 302 : 200;
+  return locationOf(headers) === undefined ? 200 : 302;
+}
+
+export function locationOf(headers: Readonly<Record<string, string>>): string | undefined {
+  return Object.entries(headers).find(([name]) => name.toLowerCase() === 'location')?.[1];
 }

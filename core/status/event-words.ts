@@ -47,6 +47,8 @@ const WORDS = new Map<string, Words>(
       `backend ${plain(event.subject)} may get too much: ${plain(textOf(event, 'reason'))}`,
     'rate-limit-unchecked': ({ subject }) =>
       `each edge counts the requests of route ${plain(subject)} by itself: the shard that counts them for all does not answer`,
+    'client-address-ignored': (event) =>
+      `route ${plain(event.subject)} ignored CF-Connecting-IP from ${plain(textOf(event, 'peer'))} and took ${plain(textOf(event, 'clientIp'))} as the client: if that is your proxy, add it to request.trustedProxies`,
     'affinity-off': (event) =>
       `pool ${plain(event.subject)} does not keep clients with their backends: ${plain(textOf(event, 'reason'))}`,
     'config-changed': (event) =>

@@ -17,6 +17,7 @@ const REPEATED = new Set([
   'pool-overloaded',
   'backend-takes-everything',
   'affinity-off',
+  'client-address-ignored',
   'rate-limit-unchecked',
   'invalidation-not-confirmed',
 ]);

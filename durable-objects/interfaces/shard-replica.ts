@@ -41,6 +41,8 @@ export interface LookupQuery {
   readonly fields: Fields;
   /** What separates responses of the URL besides Vary, by the route's key. */
   readonly keyParts: SelectingFields;
+  /** The cache key drops or reorders parameters of the URL. Default false. */
+  readonly isAlias?: boolean | undefined;
   /** The route's policy. */
   readonly policy: ReusePolicy;
   /** Default: `bounded`. */

@@ -151,10 +151,10 @@ function decide(
   nowMs: number,
   room: Room | null,
 ): LookedUp | TooMuch {
-  const { method, fields, keyParts, policy, wantLease, tag } = request;
+  const { method, fields, keyParts, isAlias, policy, wantLease, tag } = request;
   const { rows, bookmark, ageMs, boundMs } = answer;
   const candidates = rows.flatMap((row) => candidateOf(replica, row));
-  const keyed = { method, fields, keyParts };
+  const keyed = { method, fields, keyParts, isAlias };
   const stored = candidates.map((candidate) => candidate.stored);
   const { decision, index } =
     tag === undefined

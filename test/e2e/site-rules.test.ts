@@ -1,20 +1,14 @@
 // What a route does by itself: conditions, fixed answers, error pages, address lists, rate limits and passwords.
-import { pbkdf2Sync } from 'node:crypto';
+
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { adminCalls } from '../support/admin-calls.ts';
 import { closedUrl } from '../support/closed-url.ts';
 import { type Product, startProduct } from '../support/product.ts';
+import { basic, hashOf } from '../support/site-passwords.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { type Ask, askEdge } from './ask-edge.ts';
 
 const EDGES = 4;
-const salt = Buffer.from('sixteen bytes...');
-const hashOf = (password: string) =>
-  ['', 'pbkdf2-sha256', 10_000, base64(salt), base64(pbkdf2Sync(password, salt, 10_000, 32, 'sha256'))].join(
-    '$',
-  );
-const base64 = (bytes: Buffer) => bytes.toString('base64').replace(/=+$/, '');
-const basic = (text: string) => ({ authorization: `Basic ${Buffer.from(text).toString('base64')}` });
 
 let product: Product;
 const closed = await closedUrl();
@@ -208,8 +202,9 @@ describe('basic authentication', () => {
     const right = { path: '/secret', headers: basic('ann:pässword:1') };
     expect((await ask('secret.test', right)).body.toString()).toBe('secret');
     expect((await ask('secret.test', right)).headers['cache-status']).toMatch(/; hit/);
-    const [sent] = origin?.ledger.wire({ on: '/secret' }) ?? [];
-    expect(JSON.stringify(sent).toLowerCase()).not.toContain('authorization');
+    const [sent] = origin?.ledger.wire({ on: '/secret', fields: ['authorization', 'via'] }) ?? [];
+    expect(sent).toMatch(/^via:/im);
+    expect(sent).not.toMatch(/^authorization:/im);
     expect((await ask('secret.test', { path: '/secret' })).status).toBe(401);
   });
 });

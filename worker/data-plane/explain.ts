@@ -1,6 +1,7 @@
 // Explains what the edge would do with a request, using the same functions as for real requests, but without acting:
 // nothing is sent to an origin, no lease is taken, and no strategy advances.
-import { keyPartsOf, oddSpelling } from '../../core/cache/cache-key.ts';
+
+import { keyedUrlOf, keyPartsOf } from '../../core/cache/cache-key.ts';
 import { isKeptApart } from '../../core/config/conditions.ts';
 import { routeTableOf } from '../../core/config/route-table.ts';
 import type { Route } from '../../core/config/schema.ts';
@@ -11,6 +12,7 @@ import type { Peer } from '../../core/http/visitor.ts';
 import { explainSelection } from '../../core/load-balancing/selection/explain-selection.ts';
 import { discard } from '../discard.ts';
 import type { Edge, EdgeSnapshot } from '../edge.ts';
+import { isOnCloudflare } from '../on-cloudflare.ts';
 import { plannedBackends, planOf } from './attempts/plan-attempts.ts';
 import { notRepeatableAs } from './attempts/repetition.ts';
 import { cacheDecisionOf, discardBodies } from './cache/cache-answer.ts';
@@ -21,16 +23,18 @@ import {
   type Explained,
   NOTHING_EXPLAINED,
   placeOf,
+  type RuleLine,
   tierLines,
 } from './decisions/explanation.ts';
 import { selectionQuestion } from './pools/choose-backend.ts';
 import { choosePool, halfOf } from './pools/choose-pool.ts';
 import { withoutAffinityCookies } from './pools/client-affinity.ts';
 import type { ClientPlace } from './pools/client-region.ts';
-import { peerOf } from './request/client-address.ts';
+import { directClientIp, peerOf } from './request/client-address.ts';
 import { fieldsOf } from './request/headers.ts';
-import { outboundFields } from './request/outbound-fields.ts';
-import { clientIpOf } from './request/visit.ts';
+import { isWebSocketHandshake, outboundFields } from './request/outbound-fields.ts';
+import { visitorOn } from './request/visit.ts';
+import { lineOfGuard, withoutPassword } from './rules/apply-rules.ts';
 import { explainRules } from './rules/explain-rules.ts';
 
 /** `region` replaces the place of the request that asks for the explanation. */
@@ -51,31 +55,47 @@ export async function explain(edge: Edge, snapshot: EdgeSnapshot, input: Explain
   const asked = parseTarget(input.url);
   if (asked.type !== 'target') return { ...nothing, cache: { decision: 'refused', reason: asked.type } };
   const received = Object.entries(input.headers).map(([name, value]) => [name.toLowerCase(), value] as const);
-  const asker = { received, peer: peerNamed(input) };
+  const asker = { received, peer: peerNamed(input, received) };
   const routes = routeTableOf(snapshot.config);
   nothing = { ...nothing, passedOver: routes.passedOver(asked, input.method, asker) };
   const routed = routes.route(asked, input.method, asker);
   if (!routed) return { ...nothing, cache: { decision: 'refused', reason: 'no-route' } };
-  const { route, target } = routed;
-  const outbound = outboundFields(route, target, asker, snapshot);
+  const { route, target, guards } = routed;
+  if (guards === null) return { ...nothing, cache: { decision: 'refused', reason: 'bad-target' } };
+  const passedOn = withoutPassword(asker, route, guards);
+  const outbound = outboundFields(route, target, passedOn, snapshot);
   if (outbound.type === 'loop')
     return { ...nothing, route: route.id, cache: { decision: 'refused', reason: 'loop' } };
   const fields = withoutAffinityCookies(snapshot.config, outbound.fields);
   const place = placeOf(edge, snapshot, target, route);
-  const clientIp = clientIpOf(route, target, asker);
-  const rules = await explainRules({ route, clientIp, received, passwords: edge.passwords });
+  const rules: RuleLine[] = [];
+  for (const ruled of [route, ...guards]) {
+    const { clientIp } = visitorOn(ruled, target, asker);
+    const lines = await explainRules({ route: ruled, clientIp, received, passwords: edge.passwords });
+    rules.push(...lines.map((line) => (ruled === route ? line : lineOfGuard(line, ruled))));
+    if (rules.at(-1)?.passes === false) break;
+  }
   nothing = { ...nothing, route: route.id, rules };
   const last = rules.at(-1);
   if (last?.passes === false) return { ...nothing, cache: { decision: 'refused', reason: last.rule } };
   const { region, request } = input;
-  const client = { snapshot, target, received, clientIp, region, request };
+  const { clientIp } = visitorOn(route, target, asker);
+  const client = { snapshot, target, received: passedOn.received, clientIp, region, request };
   const asking = { ...client, half: halfOf(edge, client, route) };
+  const { spelling, isAlias } = keyedUrlOf(target, route.cache.key);
   const keyParts = keyPartsOf(route.cache.key, fields, {
     half: asking.half,
-    spelling: oddSpelling(target, route.cache.key),
+    spelling,
     route: isKeptApart(route) ? route.id : null,
   });
-  const asks = { method: input.method, target, fields, keyParts };
+  const asks = {
+    method: input.method,
+    target,
+    fields,
+    keyParts,
+    isAlias,
+    isUpgrade: isWebSocketHandshake(received),
+  };
   const cache = await explainCache(edge, snapshot, route, asks, place.cacheKey);
   const { pool, path, affinity } = await choosePool(edge, asking, route, edge.now());
   const nowMs = edge.now();
@@ -106,12 +126,12 @@ export async function explain(edge: Edge, snapshot: EdgeSnapshot, input: Explain
 }
 
 /** Without `clientIp`, the caller's address counts as that of a trusted proxy. */
-function peerNamed({ clientIp, request }: ExplainInput): Peer {
-  const caller = peerOf(request, fieldsOf(request.headers));
-  const { isOnCloudflare = false } = caller;
-  return clientIp === undefined
-    ? { clientIp: '', connectionIp: caller.clientIp, isOnCloudflare }
-    : { clientIp, isOnCloudflare };
+function peerNamed({ clientIp, request }: ExplainInput, received: Fields): Peer {
+  const platform = { isOnCloudflare: isOnCloudflare(request) };
+  if (clientIp === undefined) {
+    return { ...platform, clientIp: '', connectionIp: directClientIp(request, fieldsOf(request.headers)) };
+  }
+  return platform.isOnCloudflare ? { ...platform, clientIp } : peerOf({ cf: { clientIp } }, received);
 }
 
 interface Asks {
@@ -119,23 +139,26 @@ interface Asks {
   readonly target: Target;
   readonly fields: Fields;
   readonly keyParts: SelectingFields;
+  readonly isAlias: boolean;
+  readonly isUpgrade: boolean;
 }
 
 async function explainCache(
   edge: Edge,
   snapshot: EdgeSnapshot,
   route: Route,
-  { method, target, fields, keyParts }: Asks,
+  { method, target, fields, keyParts, isAlias, isUpgrade }: Asks,
   key: string | null,
 ): Promise<Explained['cache']> {
   if (key === null) return cacheDecisionOf(method, { type: 'off' });
-  let answer = cannotAsk(method, target, fields, { hasBody: false, isUpgrade: false });
+  let answer = cannotAsk(method, target, fields, { hasBody: false, isUpgrade });
   if (answer === null) {
     const lookup = await edge.shards.lookup(snapshot.shardMap, {
       key,
       method,
       fields,
       keyParts,
+      isAlias,
       policy: reusePolicyOf(route),
       wish: { level: route.cache.consistency, bookmark: {} },
       wantLease: false,

@@ -1,9 +1,11 @@
 // One request, from its target to its response: route, rules, cache, lease, select, fetch, invalidate, store, respond. Each
 // result of a step has a name, and the same words appear in Cache-Status, in the counters and in `explain`.
+
 import { routeTableOf } from '../../core/config/route-table.ts';
 import { hasOwnCdnId } from '../../core/http/cdn-loop.ts';
 import type { Fields } from '../../core/http/fields.ts';
 import type { Target } from '../../core/http/target.ts';
+import { hasRules } from '../../core/site-rules/order.ts';
 import type { Edge, EdgeSnapshot } from '../edge.ts';
 import { whenKnown } from '../waiting.ts';
 import { bringWhole } from './bring-whole.ts';
@@ -16,13 +18,14 @@ import { explainToken, recordAsSample, recordByToken, tellExplainId } from './de
 import { forward } from './forward.ts';
 import { logRequest } from './log-request.ts';
 import { refreshInBackground } from './refresh.ts';
-import { acceptTarget } from './request/accept-target.ts';
+import { acceptTarget, TOO_AMBIGUOUS } from './request/accept-target.ts';
 import { askerOf } from './request/client-address.ts';
 import { type EdgeError, edgeError, forVisitor, isOfOperator } from './request/edge-error.ts';
 import { fieldsOf } from './request/headers.ts';
+import { reportIgnoredAddress } from './request/report-address.ts';
 import { type Tally, Visit } from './request/visit.ts';
 import { respondFromCache, respondFromOrigin, respondFromStale } from './respond.ts';
-import { applyRules, hasRules, withoutPassword } from './rules/apply-rules.ts';
+import { applyRules, withoutPassword } from './rules/apply-rules.ts';
 import { RuledRoute } from './rules/ruled-route.ts';
 import { selectPool } from './select-pool.ts';
 import { store, storeRenewed } from './store.ts';
@@ -108,16 +111,16 @@ function takeRoute(arrival: Arrival, asked: Target, snapshot: EdgeSnapshot): Ans
   if (routed) tally.record ??= recordAsSample(edge, request, routed.route, startedAt);
   tally.record?.routed(snapshot, routed?.route.id ?? null, routes.passedOver(asked, method, asker));
   if (!routed) return { code: 'no-route', detail: `Cannot route ${method} ${asked.canonicalUrl}` };
-  const { route, target } = routed;
+  const { route, target, guards } = routed;
   if (target !== asked) tally.record?.visited(target.canonicalUrl);
   tally.route = route.id;
   tally.exposes = route.response.exposeBackend;
   if (hasOwnCdnId(received, snapshot.deployment ?? null)) {
     return { code: 'loop', detail: 'Cannot forward: the request has passed this edge before' };
   }
-  const isRuled = hasRules(route);
-  // The password is for the edge: neither the cache nor the origin sees it.
-  const passedOn = route.basicAuth ? withoutPassword(asker) : asker;
+  if (guards === null) return TOO_AMBIGUOUS;
+  const isRuled = hasRules(route) || guards.length > 0;
+  const passedOn = withoutPassword(asker, route, guards);
   const visit = new Visit({
     ...arrival,
     received: passedOn.received,
@@ -132,7 +135,7 @@ function takeRoute(arrival: Arrival, asked: Target, snapshot: EdgeSnapshot): Ans
   tally.record?.follow(visit);
   if (isRuled || route.errorPages) tally.ruled = new RuledRoute(visit);
   if (!isRuled) return answerVisit(visit);
-  return applyRules(visit, received).then((answer) => answer ?? answerVisit(visit));
+  return applyRules(visit, guards, received).then((answer) => answer ?? answerVisit(visit));
 }
 
 /** Answers from the cache if possible, else from an origin. */
@@ -151,6 +154,7 @@ function answerVisit(visit: Visit): Answer | Promise<Answer> {
 }
 
 async function answerFromOrigin(visit: Visit, cached: Miss): Promise<Answer> {
+  reportIgnoredAddress(visit);
   const letGo = holdLease(visit, cached);
   try {
     const pool = await selectPool(visit);

@@ -1,7 +1,7 @@
 // Writes a request that has its response to the access log.
 import type { Fields } from '../../core/http/fields.ts';
 import type { Edge } from '../edge.ts';
-import { peerOf } from './request/client-address.ts';
+import { directClientIp } from './request/client-address.ts';
 import type { Tally } from './request/visit.ts';
 
 export interface EndedRequest {
@@ -26,7 +26,7 @@ export function logRequest(ended: EndedRequest, response: Response, id: string, 
       endedAt,
       durationMs: endedAt - startedAt,
       requestId: id || edge.newRequestId(),
-      clientIp: tally.visit?.clientIp ?? peerOf(request, received).clientIp,
+      clientIp: tally.visit?.clientIp ?? directClientIp(request, received),
       method: tally.visit?.method ?? request.method,
       url,
       status: response.status,

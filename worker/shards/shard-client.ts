@@ -54,6 +54,8 @@ export interface LookupWish {
   readonly method: string;
   readonly fields: Fields;
   readonly keyParts: SelectingFields;
+  /** The cache key drops or reorders parameters of the URL. Default false. */
+  readonly isAlias?: boolean | undefined;
   readonly policy: ReusePolicy;
   readonly wish: ReadWish;
   readonly wantLease: boolean;

@@ -74,7 +74,7 @@ export async function makeAttempt(
   kind: AttemptRecord['kind'],
   leash: Leash | null,
 ): Promise<Attempt | null> {
-  const { edge, request, received, target, route } = visit;
+  const { edge, request, target, route } = visit;
   const { attemptMs, firstByteMs, idleMs } = pool.config.timeouts;
   if (panic) tellPanic(visit, pool, backend, panic);
   visit.tally.backend = backend.id;
@@ -122,7 +122,6 @@ export async function makeAttempt(
   const ended = await attemptOnce(limit, controller.signal, lateness, (signal) =>
     sendToOrigin({
       request,
-      received,
       backend,
       host: hostFor(pool, backend, target.host),
       target: originTarget(target.pathAndQuery, route.request, backend.basePath),

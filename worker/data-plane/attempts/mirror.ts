@@ -62,7 +62,7 @@ function limitMsOf({ timeouts }: RuntimePool['config']): number {
 }
 
 async function sendCopy(visit: Visit, pool: RuntimePool, request: Request): Promise<void> {
-  const { edge, received, fields, target, route } = visit;
+  const { edge, fields, target, route } = visit;
   // Lets the client's own request go first.
   await Promise.resolve();
   const choice = chooseBackend(visit, pool, [], edge.now());
@@ -80,7 +80,6 @@ async function sendCopy(visit: Visit, pool: RuntimePool, request: Request): Prom
   try {
     const sent = sendToOrigin({
       request,
-      received,
       backend,
       host: hostFor(pool, backend, target.host),
       target: originTarget(target.pathAndQuery, route.request, backend.basePath),

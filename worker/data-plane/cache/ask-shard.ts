@@ -60,7 +60,7 @@ class ShardInquiry {
     const { edge, route } = this.#visit;
     const wait = this.#wait;
     for (;;) {
-      const joined = this.#mayWait ? joinFlight(this.#visit, wait, this.#keyed.keyParts) : WAIT;
+      const joined = this.#mayWait ? joinFlight(this.#visit, wait, this.#keyed) : WAIT;
       if (joined.type === 'joined') {
         wait.joins();
         see(this.#visit, joined.confirmation);

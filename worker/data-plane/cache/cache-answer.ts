@@ -77,6 +77,7 @@ export type CacheAnswer =
 export interface KeyedLookup {
   readonly key: string;
   readonly keyParts: SelectingFields;
+  readonly isAlias: boolean;
   readonly policy: ReusePolicy;
 }
 

@@ -30,6 +30,7 @@ export function lookUp(visit: Visit): CacheAnswer | Promise<CacheAnswer> {
   const keyed = {
     key: visit.keyedUrl.key,
     keyParts: visit.keyPartsBy(keyedBy),
+    isAlias: visit.keyedUrl.isAlias,
     policy: reusePolicyOf(route),
   };
   const recalled = allowsCopies(route.cache.consistency) ? recall(visit, keyed, visit.startedAt) : null;

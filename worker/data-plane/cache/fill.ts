@@ -62,7 +62,7 @@ function planToFill(visit: Visit, cached: CacheForward, origin: Answered): FillP
   const joined = joinedWith(visit, cached.part, origin);
   const { status, fields: responseFields } = joined?.response ?? response;
   const exchange = {
-    request: { method: request.method, fields: asked },
+    request: { method: request.method, fields: asked, isAlias: visit.keyedUrl.isAlias },
     response: { status, fields: responseFields },
     keyParts: visit.keyPartsBy(fields),
     requestedAt,

@@ -7,7 +7,6 @@ import type { WaitForFlight } from '../../../core/cache/wait-for-flight.ts';
 import { withoutRange } from '../../../core/cache/whole-of-part.ts';
 import { fieldValue } from '../../../core/http/fields.ts';
 import { requestedRanges } from '../../../core/http/ranges.ts';
-import type { SelectingFields } from '../../../core/http/vary.ts';
 import { fetchIdOf } from '../../../core/replication/state/commands.ts';
 import { discard } from '../../discard.ts';
 import { ReadAlong } from '../bodies/send-shared.ts';
@@ -27,13 +26,13 @@ const ALONE: Joined = { type: 'alone' };
 export function joinFlight(
   { edge, request, fields, route, context }: Visit,
   wait: WaitForFlight,
-  keyParts: SelectingFields,
+  { keyParts, isAlias }: KeyedLookup,
 ): Joined {
   const nowMs = edge.now();
   const shared = wait.answer(nowMs);
   if (shared === null) return WAIT;
   const { stored, body, groupId, bookmark } = shared;
-  const asked = { method: request.method, fields, keyParts };
+  const asked = { method: request.method, fields, keyParts, isAlias };
   const { decision } = decideReuse(asked, [stored], nowMs, route.cache);
   if (decision.type !== 'hit') {
     return decision.reason === 'vary-miss' ? WAIT : ALONE;
@@ -60,7 +59,7 @@ const NEAR_BYTES = 1_048_576;
  */
 export async function partOfFlight(
   visit: Visit,
-  { key, keyParts, policy }: KeyedLookup,
+  { key, keyParts, isAlias, policy }: KeyedLookup,
 ): Promise<{ readonly hit: CacheHit; readonly confirmation: Confirmation } | null> {
   const { edge, snapshot, fields, method, route, context } = visit;
   const localFetch = edge.flights.heldHere(key, edge.now());
@@ -84,7 +83,7 @@ export async function partOfFlight(
   const isConfirmed = lookup.takenBy && fetchIdOf(lookup.takenBy) === localFetch.fetchId;
   if (!isConfirmed || answer === null || !localFetch.isAlive(nowMs)) return null;
   const { stored, body } = answer;
-  const { decision } = decideReuse({ method, fields, keyParts }, [stored], nowMs, route.cache);
+  const { decision } = decideReuse({ method, fields, keyParts, isAlias }, [stored], nowMs, route.cache);
   if (decision.type !== 'hit' || decision.refresh) return null;
   const { ttlSeconds } = decision;
   const hit = { type: 'hit', stored, span: null, ttlSeconds, refresh: null, collapsed: true } as const;

@@ -62,13 +62,18 @@ export function keepFilled(
 }
 
 /** Looks in the isolate's memory. null if the shard must be asked. */
-export function recall(visit: Visit, { key, keyParts, policy }: KeyedLookup, nowMs: number): CacheHit | null {
+export function recall(
+  visit: Visit,
+  { key, keyParts, isAlias, policy }: KeyedLookup,
+  nowMs: number,
+): CacheHit | null {
   const { edge, snapshot, method } = visit;
   const asking: AskingRequest = {
     method,
     fields: () => visit.fields,
     ownFields: visit.ownFields,
     keyParts,
+    isAlias,
   };
   const found = edge.memory(snapshot.config.l1.bytesMax).find(key, asking, nowMs, policy);
   if (found === null) return null;

@@ -12,7 +12,7 @@ import type { PlatformCopy } from './platform-cache.ts';
 /** For bounded reads. null: the shard must be asked. */
 export async function takeCopy(
   { edge, snapshot, request, fields }: Visit,
-  { key, keyParts, policy }: KeyedLookup,
+  { key, keyParts, isAlias, policy }: KeyedLookup,
 ): Promise<CacheHit | null> {
   const askedAt = edge.now();
   const { groupId } = edge.shards.groupOf(snapshot.shardMap, key);
@@ -26,7 +26,12 @@ export async function takeCopy(
   const usableUntil = edge.contacts.usableUntil(groupId, copy.appliedT, copy.boundMs);
   if (nowMs >= usableUntil) return null;
   const { stored, body } = copy;
-  const { decision } = decideReuse({ method: request.method, fields, keyParts }, [stored], nowMs, policy);
+  const { decision } = decideReuse(
+    { method: request.method, fields, keyParts, isAlias },
+    [stored],
+    nowMs,
+    policy,
+  );
   if (decision.type !== 'hit' || decision.refresh) return null;
   edge.memory(snapshot.config.l1.bytesMax).keep(key, { stored, body, askedAt, usableUntil }, nowMs);
   const { ttlSeconds } = decision;

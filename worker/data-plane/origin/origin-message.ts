@@ -19,13 +19,12 @@ export type OriginBody = ReadableStream<Uint8Array> | ArrayBuffer | null;
 
 export interface OriginRequest {
   readonly request: Request;
-  /** The client's own fields. */
-  readonly received: Fields;
   readonly backend: RuntimeBackend;
   /** The Host field for the backend; undefined = the one of its URL. */
   readonly host: string | undefined;
   /** Path and query for this backend. */
   readonly target: string;
+  /** All that the origin gets besides Host and framing, by every transport. */
   readonly fields: Fields;
   /** The body of `request`, or a copy of it. */
   readonly body: OriginBody;

@@ -1,5 +1,6 @@
 // The request target and Host for a backend. The route's prefixes and the backend's base path change the path; all
 // other bytes stay as the client sent them.
+import { usualSpelling } from '../../../core/http/url-spelling.ts';
 import type { RuntimeBackend, RuntimePool } from '../pools/runtime-pool.ts';
 
 export { isSentUnchanged } from '../../../core/origins/way.ts';
@@ -27,13 +28,14 @@ export function pathChange(
   return { addedPath: basePath + trimSlash(addPathPrefix), takenPath: isTaken ? prefix : '' };
 }
 
-/** Removes a prefix only where a segment ends: "/api" leaves "/apiary" alone. */
+/** Removes a prefix only where a segment ends: "/api" leaves "/apiary" alone. Escapes count as they do for routes. */
 function stripPrefix(pathAndQuery: string, prefix: string): string {
-  if (prefix === '' || !pathAndQuery.startsWith(prefix)) return pathAndQuery;
-  const rest = pathAndQuery.slice(prefix.length);
-  if (rest === '') return '/';
-  if (rest.startsWith('/')) return rest;
-  return rest.startsWith('?') ? `/${rest}` : pathAndQuery;
+  if (prefix === '') return pathAndQuery;
+  const [path = ''] = pathAndQuery.split('?', 1);
+  const start = path.split('/', prefix.split('/').length).join('/');
+  if (usualSpelling(start) !== usualSpelling(prefix)) return pathAndQuery;
+  const rest = pathAndQuery.slice(start.length);
+  return rest.startsWith('/') ? rest : `/${rest}`;
 }
 
 function trimSlash(prefix: string): string {

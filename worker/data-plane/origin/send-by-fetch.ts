@@ -10,7 +10,7 @@ import {
 } from '../../../core/origins/platform-failure.ts';
 import { adviceOnHost, hostnameOf, mustPassCache, renamedOrigin } from '../../../core/origins/way.ts';
 import { discard } from '../../discard.ts';
-import { editedHeaders, fieldsOf } from '../request/headers.ts';
+import { exactHeaders, fieldsOf } from '../request/headers.ts';
 import { bodyBytesOf, isBodyOfGet, type OriginRequest, type OriginResponse } from './origin-message.ts';
 
 /** `base`: scheme and authority of the URL; `cf`: settings for Cloudflare. */
@@ -19,12 +19,12 @@ export async function sendByFetch(
   base = origin.backend.origin,
   cf: RequestInitCfProperties = UNCACHED,
 ): Promise<OriginResponse> {
-  const { request, received, backend, target, fields, body, sentAt, signal } = origin;
+  const { request, backend, target, fields, body, sentAt, signal } = origin;
   const url = base + target;
   const { method } = request;
   const passesCache = mustPassCache(backend.ways, sentAt);
   const usual = {
-    headers: editedHeaders(request.headers, received, fields),
+    headers: exactHeaders(fields, request.headers),
     redirect: 'manual',
     // Keeps the body's bytes: they are neither decoded here nor encoded again for the client.
     encodeResponseBody: 'manual',

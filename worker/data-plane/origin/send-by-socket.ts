@@ -2,14 +2,14 @@
 // SocketNotOpened, and the body is still unread.
 import { parseOriginUrl } from '../../../core/config/origin-url.ts';
 import { fieldValue } from '../../../core/http/fields.ts';
-import { editedHeaders, fieldsOf } from '../request/headers.ts';
+import { exactHeaders, fieldsOf } from '../request/headers.ts';
 import { exactFields, exactHead } from './exact-fields.ts';
 import { bodyBytesOf, type OriginRequest, type OriginResponse } from './origin-message.ts';
 import { socketFetch } from './socket-fetch.ts';
 import { handshakeFor } from './socket-websocket.ts';
 
 export async function sendBySocket(origin: OriginRequest): Promise<OriginResponse> {
-  const { request, received, backend, target, fields, body, signal, openMs } = origin;
+  const { request, backend, target, fields, body, signal, openMs } = origin;
   const parsed = parseOriginUrl(backend.origin);
   if (!parsed.ok) throw new Error(`Cannot connect to ${backend.origin}: ${parsed.message}`);
   const { scheme, host, port } = parsed.url;
@@ -17,7 +17,7 @@ export async function sendBySocket(origin: OriginRequest): Promise<OriginRespons
   const length = request.headers.get('content-length');
   const isUpgrade = fieldValue(fields, 'upgrade') !== undefined;
   const handshake = isUpgrade ? handshakeFor(fields) : null;
-  const exact = await exactFields(fields, () => editedHeaders(request.headers, received, fields));
+  const exact = await exactFields(fields, () => exactHeaders(fields, request.headers));
   const sent = handshake?.fields ?? exact ?? fields.filter(([name]) => name !== 'content-length');
   const {
     body: answerBody,

@@ -32,6 +32,12 @@ export function acceptTarget(
   return target;
 }
 
+export const TOO_AMBIGUOUS: EdgeError = {
+  code: 'bad-target',
+  detail:
+    'Cannot accept the request target: origins could read its path in too many ways to check access rules',
+};
+
 const HOST_DELIMITER = /[/?#\\@\s]/;
 
 function refuse(code: EdgeError['code'], reason: string): AcceptedTarget {

@@ -1,10 +1,8 @@
-// Tells which address is connected: the one in CF-Connecting-IP, else the other end of the connection. Cloudflare
-// overwrites a client's own CF-Connecting-IP. In front of plain workerd, the operator's proxy must do that
-// (docs/http.md).
+// Reads what the runtime and CF-Connecting-IP say about the peer. core/http/visitor.ts decides whom to believe.
 import type { Asker } from '../../../core/config/route-table.ts';
 import { type Fields, fieldValue } from '../../../core/http/fields.ts';
 import { parseIp, withoutPort } from '../../../core/http/ip.ts';
-import type { Peer } from '../../../core/http/visitor.ts';
+import { type Peer, visitorOf } from '../../../core/http/visitor.ts';
 import { isOnCloudflare } from '../../on-cloudflare.ts';
 
 export interface Incoming {
@@ -19,6 +17,12 @@ export function peerOf(request: Incoming, received: Fields): Peer {
   const connectionIp = withoutPort((cf as { readonly clientIp?: string } | undefined)?.clientIp ?? '');
   const clientIp = named !== undefined && parseIp(named) !== null ? named : connectionIp;
   return { clientIp, connectionIp, isOnCloudflare: isOnCloudflare({ cf }) };
+}
+
+/** The client's address where no route names trusted proxies. */
+export function directClientIp(request: Incoming, received: Fields): string {
+  return visitorOf(received, { ...peerOf(request, received), scheme: 'http', host: '', trustedProxies: [] })
+    .clientIp;
 }
 
 /** The peer is determined when it is first needed. */

@@ -19,10 +19,21 @@ export function headersOf(fields: Fields): Headers {
   return headers;
 }
 
-/** A copy of `original`, changed from the lines `before` to the lines `after`. */
-export function editedHeaders(original: Headers, before: Fields, after: Fields): Headers {
+/**
+ * Headers with exactly the lines of `fields`. `original` only lends the lines that it has too, with their bytes, so
+ * nothing that is missing from the list can reach an origin. O(lines).
+ */
+export function exactHeaders(fields: Fields, original: Headers): Headers {
+  const wanted = new Map<string, string>();
+  for (const [name, value] of fields)
+    wanted.set(name, wanted.has(name) ? `${wanted.get(name)}, ${value}` : value);
   const headers = new Headers(original);
-  editHeaders(headers, before, after);
+  original.forEach((value, name) => {
+    // Only Set-Cookie can come twice, and the second line would delete the first.
+    if (wanted.get(name) === value && name !== 'set-cookie') wanted.delete(name);
+    else headers.delete(name);
+  });
+  for (const [name, value] of fields) if (wanted.has(name)) headers.append(name, value);
   return headers;
 }
 

@@ -9,7 +9,7 @@ import type { Fields } from '../../../core/http/fields.ts';
 import { ownFieldsToOrigin } from '../../../core/http/forward-fields.ts';
 import type { Target } from '../../../core/http/target.ts';
 import type { SelectingFields } from '../../../core/http/vary.ts';
-import { visitorOf } from '../../../core/http/visitor.ts';
+import { type Visitor, visitorOf } from '../../../core/http/visitor.ts';
 import type { AttemptRecord } from '../../../core/load-balancing/attempts/attempt-journal.ts';
 import type { Bookmark } from '../../../core/replication/client/bookmark.ts';
 import type { Edge, EdgeSnapshot } from '../../edge.ts';
@@ -35,7 +35,7 @@ export interface VisitParts {
   readonly asker: Asker;
   /** When the request came; epoch ms. */
   readonly startedAt: number;
-  /** The client's own fields. */
+  /** The client's own headers, without a password that the edge checks. */
   readonly received: Fields;
   readonly tally: Tally;
   /** The request's method. */
@@ -66,7 +66,7 @@ export class Visit {
   attempts: AttemptRecord[] | null = null;
   #ownFields: Fields;
   #fields: Fields | null = null;
-  #clientIp: string | null = null;
+  #visitor: Visitor | null = null;
   #half: string | null | undefined;
   #keyedUrl: KeyedUrl | null = null;
 
@@ -103,10 +103,15 @@ export class Visit {
     return this.#ownFields;
   }
 
-  /** The visitor's address, '' if unknown. Expensive, so it is determined when first used. */
+  /** Expensive, so it is determined when first used. */
+  get visitor(): Visitor {
+    this.#visitor ??= visitorOn(this.route, this.target, this.asker);
+    return this.#visitor;
+  }
+
+  /** '' if unknown. */
   get clientIp(): string {
-    this.#clientIp ??= clientIpOf(this.route, this.target, this.asker);
-    return this.#clientIp;
+    return this.visitor.clientIp;
   }
 
   /** The route that a request of the same visitor with another method would take. */
@@ -153,8 +158,8 @@ export class Visit {
   }
 }
 
-export function clientIpOf({ request }: Route, { scheme, host }: Target, { received, peer }: Asker): string {
-  return visitorOf(received, { ...peer, scheme, host, trustedProxies: request.trustedProxies }).clientIp;
+export function visitorOn({ request }: Route, { scheme, host }: Target, { received, peer }: Asker): Visitor {
+  return visitorOf(received, { ...peer, scheme, host, trustedProxies: request.trustedProxies });
 }
 
 /** Conditions are about the client's own copy, so fetches for the cache leave them out. */

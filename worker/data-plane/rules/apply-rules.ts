@@ -1,38 +1,48 @@
 // The rules of a route, applied in the order of core/site-rules/order.ts before the cache and the pool are asked.
+
+import { hostPatternsOf, splitHost } from '../../../core/config/route-matcher.ts';
 import type { Asker } from '../../../core/config/route-table.ts';
 import type { Route } from '../../../core/config/schema.ts';
 import { starsOf } from '../../../core/glob.ts';
 import type { Fields } from '../../../core/http/fields.ts';
+import { upperEscapes } from '../../../core/http/path-readings.ts';
 import type { Target } from '../../../core/http/target.ts';
+import { usualSpelling } from '../../../core/http/url-spelling.ts';
 import { addressRefusal } from '../../../core/site-rules/addresses.ts';
 import { defaultStatus, fixedAnswer } from '../../../core/site-rules/fixed-answer.ts';
 import { SITE_RULES, type SiteRule } from '../../../core/site-rules/order.ts';
 import type { Filling } from '../../../core/site-rules/placeholders.ts';
+import type { RuleLine } from '../decisions/explanation.ts';
 import type { EdgeError } from '../request/edge-error.ts';
-import type { Visit } from '../request/visit.ts';
+import { reportIgnoredAddress } from '../request/report-address.ts';
+import { type Visit, visitorOn } from '../request/visit.ts';
 import { checkBasicAuth } from './check-basic-auth.ts';
 import { checkRateLimit } from './check-rate-limit.ts';
 
-export function hasRules({ allow, deny, rateLimit, basicAuth, respond }: Route): boolean {
-  return (
-    respond !== undefined ||
-    rateLimit !== undefined ||
-    basicAuth !== undefined ||
-    allow !== undefined ||
-    deny !== undefined
-  );
-}
-
 /** Null: the request passes. `received`: its headers as the client sent them. */
-export async function applyRules(visit: Visit, received: Fields): Promise<Response | EdgeError | null> {
-  const { route, tally } = visit;
-  for (const { rule, fields } of SITE_RULES) {
-    if (fields.every((field) => route[field] === undefined)) continue;
-    const answer = await RULES[rule](visit, received);
-    tally.record?.ruled({ rule, passes: answer === null, reason: reasonOf(answer) });
-    if (answer !== null) return answer;
+export async function applyRules(
+  visit: Visit,
+  guards: readonly Route[],
+  received: Fields,
+): Promise<Response | EdgeError | null> {
+  reportIgnoredAddress(visit);
+  for (const route of [visit.route, ...guards]) {
+    const isGuard = route !== visit.route;
+    // Each route has its own trusted proxies.
+    const { clientIp } = isGuard ? visitorOn(route, visit.target, visit.asker) : visit;
+    for (const { rule, fields } of SITE_RULES) {
+      if (fields.every((field) => route[field] === undefined)) continue;
+      const answer = await RULES[rule](visit, route, clientIp, received);
+      const line = { rule, passes: answer === null, reason: reasonOf(answer) };
+      visit.tally.record?.ruled(isGuard ? lineOfGuard(line, route) : line);
+      if (answer !== null) return answer;
+    }
   }
   return null;
+}
+
+export function lineOfGuard(line: RuleLine, { id }: Route): RuleLine {
+  return { ...line, reason: `${line.reason} (by route "${id}", which guards another spelling of this URL)` };
 }
 
 function reasonOf(answer: Response | EdgeError | null): string {
@@ -40,31 +50,31 @@ function reasonOf(answer: Response | EdgeError | null): string {
   return answer instanceof Response ? `the edge answers ${answer.status}` : answer.detail;
 }
 
-/** What the cache and the origin get of a request whose password the edge checks. */
-export function withoutPassword({ received, peer }: Asker): Asker {
-  return { received: received.filter(([name]) => name !== 'authorization'), peer };
+/** A password that the edge checks is for the edge: neither the cache nor the origin sees it. */
+export function withoutPassword(asker: Asker, route: Route, guards: readonly Route[]): Asker {
+  if (!route.basicAuth && !guards.some(({ basicAuth }) => basicAuth)) return asker;
+  return { received: asker.received.filter(([name]) => name !== 'authorization'), peer: asker.peer };
 }
 
-type Apply = (visit: Visit, received: Fields) => Response | EdgeError | null | Promise<EdgeError | null>;
+type Apply = (
+  visit: Visit,
+  route: Route,
+  clientIp: string,
+  received: Fields,
+) => Response | EdgeError | null | Promise<EdgeError | null>;
 
 const RULES: Record<SiteRule, Apply> = {
-  addresses(visit) {
-    const { allow = [], deny = [] } = visit.route;
-    if (allow.length === 0 && deny.length === 0) return null;
-    const refusal = addressRefusal(visit.clientIp, { allow, deny });
-    return (
-      refusal && {
-        code: 'address-refused',
-        detail: `Clients with the address ${visit.clientIp || '(unknown)'} are not served`,
-      }
-    );
-  },
+  addresses: (_visit, route, clientIp) =>
+    addressRefusal(clientIp, route) && {
+      code: 'address-refused',
+      detail: `Clients with the address ${clientIp || '(unknown)'} are not served`,
+    },
 
-  'rate-limit': (visit) => checkRateLimit(visit, visit.route, visit.clientIp),
+  'rate-limit': checkRateLimit,
 
-  'basic-auth': (visit, received) => checkBasicAuth(visit, visit.route, visit.clientIp, received),
+  'basic-auth': checkBasicAuth,
 
-  respond({ route, target, asked, request, edge, tally }) {
+  respond({ target, asked, request, edge, tally }, route) {
     const { respond } = route;
     if (respond === undefined) return null;
     if (tally.ruled) tally.ruled.isFixed = true;
@@ -80,17 +90,19 @@ const RULES: Record<SiteRule, Apply> = {
 
 /** `targets`: the URL that the client asked for, then that of the request. */
 export function fillingOf(
-  { match }: Route,
+  route: Route,
   targets: readonly [Target, Target],
   requestId: string,
   status: number,
 ): Filling {
   const [target] = targets;
-  const hosts = targets.map(({ host }) => host.replace(/:\d+$/, ''));
-  const hostParts = match.hosts.flatMap((pattern) =>
-    hosts.map((host) => starsOf(pattern.toLowerCase(), host)),
+  const hostParts = hostPatternsOf(route).flatMap(({ name }) =>
+    targets.map(({ host }) => starsOf(name, splitHost(host).name)),
   );
-  const pathParts = match.paths.map((pattern) => starsOf(pattern, target.path));
+  const pathParts = route.match.paths.flatMap((pattern) => [
+    starsOf(pattern, target.path),
+    ...[upperEscapes, usualSpelling].map((spell) => starsOf(upperEscapes(pattern), spell(target.path))),
+  ]);
   const first = (parts: readonly (readonly string[] | null)[]) => parts.find((stars) => stars !== null) ?? [];
   return { target, requestId, status, hostParts: first(hostParts), pathParts: first(pathParts) };
 }

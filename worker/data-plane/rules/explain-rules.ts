@@ -29,8 +29,8 @@ export async function explainRules(asked: Asked): Promise<RuleLine[]> {
 type Verdict = Omit<RuleLine, 'rule'>;
 
 const EXPLAIN: Record<SiteRule, (asked: Asked) => Verdict | Promise<Verdict>> = {
-  addresses({ route: { allow = [], deny = [] }, clientIp }) {
-    const refusal = addressRefusal(clientIp, { allow, deny });
+  addresses({ route, clientIp }) {
+    const refusal = addressRefusal(clientIp, route);
     return { passes: refusal === null, reason: refusal ?? 'served' };
   },
   'rate-limit': () => ({ passes: true, reason: 'not counted by explain' }),

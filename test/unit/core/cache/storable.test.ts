@@ -342,3 +342,44 @@ describe('decideStorable, whatever it is given', () => {
     );
   });
 });
+
+describe('a response to a request with cookies, on a route with a TTL', () => {
+  const route = { ...DEFAULT_CACHE_POLICY, defaultTtlSeconds: 60, staleWhileRevalidateSeconds: 60 };
+  const verdict = (cookie: string, response: Fields, parts: string[] = [], policy = route) => {
+    const given = exchange({ request: [['cookie', cookie]], response: [['etag', '"1"'], ...response] });
+    const decided = decideStorable({ ...given, keyParts: parts.map((name) => [name, '1']) }, policy);
+    return decided.type === 'storable' ? 'stored' : decided.reason;
+  };
+
+  it.each([
+    ['no-transform', 'cookie'],
+    ['must-revalidate', 'cookie'],
+    ['no-cache="set-cookie"', 'cookie'],
+    ['max-age=0', 'cookie'],
+    ['max-age=0, must-revalidate', 'stored'],
+    ['max-age=0, stale-while-revalidate=9', 'stored'],
+    ['max-age=9', 'stored'],
+    ['no-cache', 'stored'],
+    ['public', 'stored'],
+  ])('with Cache-Control: %s is judged %s', (control, expected) => {
+    expect(verdict('sid=1', [['cache-control', control]])).toBe(expected);
+  });
+
+  it.each([
+    ['sid=1', ['cookie:sid'], 'stored'],
+    ['sid_a=1; sid_b=2;', ['cookie:sid_*'], 'stored'],
+    ['sid=1; lang=de', ['cookie'], 'stored'],
+    ['sid=1; lang=de', ['cookie:lang'], 'cookie'],
+    ['sid=1; sid=2', ['cookie:sid'], 'cookie'],
+    ['nameless', ['cookie:*'], 'cookie'],
+  ])('%s under the key %j is judged %s', (cookie, parts, expected) => {
+    expect(verdict(cookie, [], parts)).toBe(expected);
+  });
+
+  it('is stored if it varies by Cookie or the route opts in, unless it is private', () => {
+    const optedIn = { ...route, shareWithCookies: true };
+    expect(verdict('sid=1', [['vary', 'Cookie']])).toBe('stored');
+    expect(verdict('sid=1', [], [], optedIn)).toBe('stored');
+    expect(verdict('sid=1', [['cache-control', 'private']], [], optedIn)).toBe('private');
+  });
+});

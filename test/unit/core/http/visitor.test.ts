@@ -98,8 +98,32 @@ describe('visitorOf', () => {
 
   it('trusts a proxy behind Cloudflare by the address of its connection', () => {
     const fields = { 'x-forwarded-for': '203.0.113.9, 172.64.0.1', 'x-forwarded-proto': 'https' };
-    expect(seen(fields, { clientIp: '203.0.113.9', connectionIp: PROXY })).toBe(
+    const trustedProxies = [PROXY, '172.64.0.0/13'];
+    expect(seen(fields, { clientIp: '203.0.113.9', connectionIp: PROXY, trustedProxies })).toBe(
       'https://edge.internal 203.0.113.9',
+    );
+  });
+
+  const CLAIMED = '192.0.2.7';
+  it.each<[string, Record<string, string>, string]>([
+    ['198.51.100.1', {}, '198.51.100.1'],
+    ['127.0.0.1', {}, CLAIMED],
+    ['::ffff:127.0.0.9', {}, CLAIMED],
+    ['::1', { 'x-forwarded-for': '203.0.113.9' }, CLAIMED],
+    [PROXY, {}, CLAIMED],
+    [PROXY, { forwarded: 'proto=https' }, CLAIMED],
+    [PROXY, { 'x-forwarded-for': '203.0.113.9' }, '203.0.113.9'],
+    [PROXY, { forwarded: 'for=203.0.113.9' }, '203.0.113.9'],
+    [PROXY, { 'x-forwarded-for': PROXY }, PROXY],
+    [PROXY, { 'x-forwarded-for': 'unknown' }, PROXY],
+  ])('with CF-Connecting-IP from %s and %j, the client is %s', (connectionIp, fields, client) => {
+    expect(seen(fields, { clientIp: CLAIMED, connectionIp }).split(' ')[1]).toBe(client);
+  });
+
+  it('lets no client pose as a trusted proxy', () => {
+    const fields = { 'x-forwarded-for': CLAIMED, 'x-forwarded-host': 'other.example' };
+    expect(seen(fields, { clientIp: PROXY, connectionIp: '198.51.100.1' })).toBe(
+      'http://edge.internal 198.51.100.1',
     );
   });
 });

@@ -73,7 +73,7 @@ describe('addressRefusal', () => {
   });
 
   it('of an unknown client is null where only some are denied', () => {
-    expect(addressRefusal('', { allow: [], deny: ['0.0.0.0/0'] })).toBeNull();
+    expect(addressRefusal('', { deny: ['0.0.0.0/0'] })).toBeNull();
   });
 });
 

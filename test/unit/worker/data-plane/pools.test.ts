@@ -10,7 +10,12 @@ import type { HealthVerdicts } from '../../../../durable-objects/interfaces/dire
 import type { EdgeSnapshot } from '../../../../worker/config-snapshot.ts';
 import { chooseBackend } from '../../../../worker/data-plane/pools/choose-backend.ts';
 import { PoolRegistry, splitOrigin } from '../../../../worker/data-plane/pools/pool-registry.ts';
-import { editedHeaders, fieldsOf, headersOf } from '../../../../worker/data-plane/request/headers.ts';
+import {
+  editHeaders,
+  exactHeaders,
+  fieldsOf,
+  headersOf,
+} from '../../../../worker/data-plane/request/headers.ts';
 
 function snapshotOf(pools: ConfigDocument['pools'], health: HealthVerdicts = {}): EdgeSnapshot {
   const parsed = parseConfig({ pools });
@@ -171,7 +176,16 @@ describe('chooseBackend', () => {
   });
 });
 
-describe('editedHeaders', () => {
+function editedCopy(original: Headers, before: Fields, after: Fields): Headers {
+  const headers = new Headers(original);
+  editHeaders(headers, before, after);
+  return headers;
+}
+
+describe.each<[string, typeof editedCopy]>([
+  ['editHeaders', editedCopy],
+  ['exactHeaders', (original, _before, after) => exactHeaders(after, original)],
+])('%s', (_name, editedHeaders) => {
   const original = () =>
     new Headers([
       ['Accept', 'a'],
