@@ -1,4 +1,5 @@
 // One request as a line of the access log: JSON, with the names that `npm run bench -- replay` and common tools read.
+import { compileGlob, isListed, isPattern } from '../glob.ts';
 import { type Fields, fieldValue } from '../http/fields.ts';
 
 export interface RequestSeen {
@@ -64,8 +65,23 @@ export class AccessLines {
   }
 }
 
+/** A pattern must not put credentials into the log by accident. */
+const CREDENTIALS = new Set([
+  'authorization',
+  'proxy-authorization',
+  'cookie',
+  'fastly-key',
+  'roundel-explain',
+]);
+
+function namesMatching(listed: string, fields: Fields): readonly string[] {
+  if (!isPattern(listed)) return [listed];
+  const matches = compileGlob(listed);
+  return fields.map(([name]) => name).filter((name) => matches(name) && !CREDENTIALS.has(name));
+}
+
 function headersOf(fields: Fields, names: readonly string[]): string {
-  const distinct = new Set(names.map((name) => name.toLowerCase()));
+  const distinct = new Set(names.flatMap((name) => namesMatching(name.toLowerCase(), fields)));
   const told = [...distinct].flatMap((name) => {
     const value = fieldValue(fields, name);
     return value === undefined ? [] : [`${escaped(name)}:${escaped(value)}`];
@@ -115,7 +131,7 @@ export function withoutValues(target: string, told: readonly string[]): string {
   const parts = target.slice(mark + 1).split('&');
   const kept = parts.map((part) => {
     const [name = ''] = part.split('=', 1);
-    return part.includes('=') && !told.includes(nameOf(name)) ? `${name}=` : part;
+    return part.includes('=') && !isListed(told, nameOf(name)) ? `${name}=` : part;
   });
   return `${target.slice(0, mark) || '/'}?${kept.join('&')}`;
 }

@@ -1,6 +1,7 @@
 // Checks whether a backend's response to a probe is as expected.
 import { parseStatusRange } from '../../core/config/field-rules.ts';
 import type { ProbeCheck } from '../../core/config/health-checks.ts';
+import { compileGlob } from '../../core/glob.ts';
 
 export interface ProbeAnswer {
   readonly status: number;
@@ -16,9 +17,11 @@ export function problemOfAnswer(answer: ProbeAnswer, expect: ProbeCheck['expect'
     return `status ${answer.status} instead of ${expect.status.join(', ')}`;
   }
   for (const [name, wanted] of Object.entries(expect.header ?? {})) {
-    const value = answer.fields.get(name.toLowerCase());
+    const matches = compileGlob(name.toLowerCase());
+    const values = [...answer.fields].flatMap(([header, text]) => (matches(header) ? [text.trim()] : []));
+    const [value] = values;
     if (value === undefined) return `no header ${name}`;
-    if (value.trim() !== wanted) return `header ${name} is "${shown(value)}" instead of "${shown(wanted)}"`;
+    if (!values.includes(wanted)) return `header ${name} is "${shown(value)}" instead of "${shown(wanted)}"`;
   }
   if (expect.body !== undefined && !answer.body.includes(expect.body)) {
     return `the body does not contain "${shown(expect.body)}"`;

@@ -60,8 +60,7 @@ async function askOnce(
   const timer = setTimeout(() => aborter.abort(), limitMs);
   try {
     const answer = await askBackend(backend, check, vantage, aborter.signal, met);
-    const hasField = (name: string) => answer.fields.has(name.toLowerCase());
-    const isRefused = refusals !== undefined && isRefusal(refusals, answer.status, hasField);
+    const isRefused = refusals !== undefined && isRefusal(refusals, answer.status, answer.fields);
     return { status: answer.status, error: isRefused ? null : problemOfAnswer(answer, check.expect) };
   } catch (error) {
     if (aborter.signal.aborted) return { status: null, error: `no answer within ${limitMs} ms` };

@@ -1,6 +1,7 @@
 // What follows when an origin that has enough to do refuses a request. Its refusal is the only word about its load
 // that is never old, so it is no failure: the request goes to others at once, and only when these refuse too, it
 // pauses. These limits are apart from those of `retry`, since a refusal promises that nothing was begun.
+import { compileGlob } from '../../glob.ts';
 import type { Random } from '../../random.ts';
 
 export interface RefusalPolicy {
@@ -26,13 +27,14 @@ export type AfterRefusal<Other> =
 const SERVICE_MS = 50;
 const SERVICE_MS_MAX = 1_000;
 
-/** True if the answer is a refusal. `hasField`: tells whether the answer has a response field. O(statuses). */
+/** True if the answer is a refusal. `headers` have lower-case names. O(statuses + headers). */
 export function isRefusal(
   { statuses, field }: { readonly statuses: readonly number[]; readonly field: string | null },
   status: number,
-  hasField: (name: string) => boolean,
+  headers: Iterable<readonly [name: string, value: string]>,
 ): boolean {
-  return statuses.length > 0 && statuses.includes(status) && (field === null || hasField(field));
+  if (!statuses.includes(status)) return false;
+  return field === null || Array.from(headers, ([name]) => name).some(compileGlob(field.toLowerCase()));
 }
 
 /**

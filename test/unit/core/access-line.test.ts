@@ -46,6 +46,18 @@ describe('a line of the access log', () => {
     expect(JSON.parse(accessLine(seen(), { query: ['*'], headers: [] })).path).toContain('token=secret');
   });
 
+  it('has what patterns match, but credentials only if they are named', () => {
+    const fields = ['x-a', 'accept', 'authorization', 'cookie'].map((name) => [name, '1'] as const);
+    const logged = (...headers: string[]) =>
+      Object.keys(JSON.parse(accessLine(seen({ fields }), { query: [], headers })).headers);
+    expect(logged('X-*')).toEqual(['x-a']);
+    expect(logged('*')).toEqual(['x-a', 'accept']);
+    expect(logged('*', 'Cookie')).toEqual(['x-a', 'accept', 'cookie']);
+    expect(JSON.parse(accessLine(seen(), { query: ['pa*'], headers: [] })).path).toBe(
+      '/a?token=&page=2&flag',
+    );
+  });
+
   it('stays one line of plain text, whatever a client sends', () => {
     const evil = '\u001b[2J\u009b2J\u202e\u2028\n{"time":"x"}\u{e0001}é';
     const line = accessLine(seen({ fields: [['x', evil]], route: evil }), { query: [], headers: ['x'] });

@@ -1,5 +1,5 @@
 // Makes one attempt at one backend, measures and counts it, and cancels it when another attempt was quicker.
-import { type Fields, fieldValue } from '../../../core/http/fields.ts';
+import type { Fields } from '../../../core/http/fields.ts';
 import { isRefusal } from '../../../core/load-balancing/attempts/after-refusal.ts';
 import type { AttemptRecord, NextStep } from '../../../core/load-balancing/attempts/attempt-journal.ts';
 import { openMsOf } from '../../../core/origins/way.ts';
@@ -197,7 +197,7 @@ export async function makeAttempt(
 }
 
 function isRefusalOf({ config }: RuntimePool, { status, fields }: OriginResponse): boolean {
-  return isRefusal(config.refusals, status, (name) => fieldValue(fields, name.toLowerCase()) !== undefined);
+  return isRefusal(config.refusals, status, fields);
 }
 
 /** Nothing has gone to the client yet, so this counts as if no response had come. */

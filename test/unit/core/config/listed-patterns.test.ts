@@ -8,6 +8,7 @@ import { fieldsToClient, ownFieldsToOrigin } from '../../../../core/http/forward
 import { parseTarget } from '../../../../core/http/target.ts';
 import { responseControl } from '../../../../core/http/targeted-control.ts';
 import { strategyKey } from '../../../../core/load-balancing/strategies/strategy-key.ts';
+import { problemOfAnswer } from '../../../../durable-objects/health-monitor/judge-answer.ts';
 
 const names = (fields: Fields) => fields.map(([name]) => name);
 const target = parseTarget('http://h.test/?x=1&uid_b=2&uid_a=3');
@@ -46,6 +47,19 @@ describe('a pattern in a list of names', () => {
     expect(directiveSeconds(control.control, 'max-age')).toBe(7);
     const tagged = tagsOf([['x-shop-tags', 'a']], target, { tagsHeader: 'X-*-Tags', cacheGroups: false });
     expect(tagged).toEqual({ type: 'tags', tags: ['a'] });
+  });
+
+  it('names headers that a health check expects, of which one must have the value', () => {
+    const fields = new Map([
+      ['x-db-1', 'down'],
+      ['x-db-2', 'up'],
+      ['x-app', 'ready'],
+    ]);
+    const problemOf = (header: Record<string, string>) =>
+      problemOfAnswer({ status: 200, fields, body: '' }, { status: ['200'], header });
+    expect(problemOf({ 'X-Db-*': 'up' })).toBeNull();
+    expect(problemOf({ 'X-Db-*': 'ready' })).toBe('header X-Db-* is "down" instead of "ready"');
+    expect(problemOf({ 'X-Queue-*': 'up' })).toBe('no header X-Queue-*');
   });
 
   it('names what a strategy hashes: the first in order that the request has', () => {

@@ -11,9 +11,7 @@ import {
 import { seededRandom } from '../../../../../core/random.ts';
 
 const POLICY = { othersMax: 3, pausesMax: 3 };
-const has = (...names: string[]) => {
-  return (name: string) => names.includes(name);
-};
+const has = (...names: string[]) => names.map((name) => [name, '1'] as const);
 
 describe('an answer is a refusal', () => {
   it.each([
@@ -21,9 +19,10 @@ describe('an answer is a refusal', () => {
     ['but not by another one', { statuses: [529], field: null }, 503, has(), false],
     ['never, if the pool names none', { statuses: [], field: null }, 529, has(), false],
     ['with the header that the pool wants', { statuses: [503], field: 'x-busy' }, 503, has('x-busy'), true],
+    ['with a header that matches a pattern', { statuses: [503], field: 'X-B*' }, 503, has('x-busy'), true],
     ['but not without it', { statuses: [503], field: 'x-busy' }, 503, has('retry-after'), false],
-  ] as const)('%s', (_, policy, status, hasField, expected) => {
-    expect(isRefusal(policy, status, hasField)).toBe(expected);
+  ] as const)('%s', (_, policy, status, headers, expected) => {
+    expect(isRefusal(policy, status, headers)).toBe(expected);
   });
 });
 
