@@ -1,5 +1,7 @@
 // Warnings: the configuration is accepted, but may not do what its author wants. A configuration that was accepted
 // once stays acceptable, so later insights become warnings, not refusals.
+import { doubtBalancing } from './balancing-doubts.ts';
+import { doubtFailureHandling } from './failure-doubts.ts';
 import type { FieldError } from './field-error.ts';
 import { formatPath } from './field-error.ts';
 import { isJsonObject, member } from './json.ts';
@@ -9,11 +11,12 @@ import { crowdedRegions } from './regions.ts';
 import { doubtRoutes } from './route-doubts.ts';
 import type { Config, ConfigDocument } from './schema.ts';
 import { regionsOfCache, shardsAsked, shardsOfNewState } from './shards-of-state.ts';
+import { doubtTelemetry } from './telemetry-doubts.ts';
 
 /** A longer list would not help the reader. */
 const DOUBTS_MAX = 50;
 
-/** `document` is what the user wrote, `config` the same with defaults. O(size). */
+/** `document` is what the user wrote, `config` the same with defaults. */
 export function doubtsAbout({
   config,
   document,
@@ -30,11 +33,15 @@ export function doubtsAbout({
     if (crowded.length === 0) return;
     doubt(path, `${crowded.join(' and ')} may be the same place: an outage there would leave no majority`);
   };
+  doubtRoutes(config, doubt);
   doubtBackends(config, doubt);
-  for (const [name, { health }] of Object.entries(config.pools)) {
+  for (const [name, pool] of Object.entries(config.pools)) {
+    doubtFailureHandling(pool, member(document.pools, name), ['pools', name], doubt);
+    const { health } = pool;
     if (health) doubtRegions(['pools', name, 'health', 'vantages'], health.vantages);
   }
-  doubtRoutes(config.routes, doubt);
+  doubtBalancing(config, document, doubt);
+  doubtTelemetry(config, doubt);
   doubtWhatIsOff(document, doubt);
   const { shards } = config;
   doubtRegions(['shards', 'regions'], shards.regions);
@@ -48,6 +55,8 @@ export function doubtsAbout({
 }
 
 const SWITCHES_OF_POOL = {
+  affinity: 'type',
+  slowStart: 'windowMs',
   hedge: 'enabled',
   circuitBreaker: 'enabled',
   queue: 'max',
@@ -61,7 +70,8 @@ const SWITCHES_OF_POOL = {
 function doubtWhatIsOff({ pools = {}, routes = [] }: ConfigDocument, doubt: Refuse): void {
   const look = (holder: unknown, path: readonly PropertyKey[], name: string, onOff: string) => {
     const settings = member(holder, name);
-    if (!isJsonObject(settings) || Object.keys(settings).length === 0) return;
+    // A route can accept PURGE for the routes that cache.
+    if (!isJsonObject(settings) || Object.keys(settings).every((field) => field === 'purgeMethod')) return;
     if (member(settings, onOff) !== undefined) return;
     doubt(
       [...path, name, onOff],

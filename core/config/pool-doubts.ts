@@ -1,4 +1,4 @@
-// Warns about pools without a usable backend, and backends whose URL is probably wrong.
+// Warns about pools without a usable backend, and backends whose URL or Host is probably wrong.
 import { parseOriginUrl } from './origin-url.ts';
 import type { Refuse } from './refuse.ts';
 import type { Config, Pool } from './schema.ts';
@@ -6,11 +6,18 @@ import type { Config, Pool } from './schema.ts';
 /** O(backends + routes). */
 export function doubtBackends({ pools, routes }: Config, doubt: Refuse): void {
   const hasTaker = findTakers(pools);
-  const asked = new Set(routes.flatMap(({ pool, split = [] }) => [pool, ...split.map((part) => part.pool)]));
+  const asked = new Set([
+    ...routes.flatMap(({ pool, mirror, split = [] }) => [
+      pool,
+      mirror?.pool,
+      ...split.map((part) => part.pool),
+    ]),
+    ...Object.values(pools).map(({ fallbackPool }) => fallbackPool),
+  ]);
   for (const [name, pool] of Object.entries(pools)) {
     const path = ['pools', name, 'backends'];
     const isEmpty = pool.backends.length === 0;
-    // An empty pool that no route uses yet is not a mistake: its author is still building it.
+    // An empty pool that nothing uses yet is not a mistake: its author is still building it.
     if (!(isEmpty && !asked.has(name)) && !hasTaker(name)) {
       const why = isEmpty
         ? 'is empty'
@@ -18,6 +25,9 @@ export function doubtBackends({ pools, routes }: Config, doubt: Refuse): void {
       doubt(path, `${why}: requests to this pool get 503`);
     }
     doubtAddresses(pool.backends, path, doubt);
+    if (pool.passHost && !isEmpty && pool.backends.every(({ hostHeader }) => hostHeader !== undefined)) {
+      doubt(['pools', name, 'passHost'], 'has no effect: every backend has a `hostHeader`');
+    }
   }
 }
 

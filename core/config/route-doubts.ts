@@ -1,43 +1,62 @@
-// Warns about routes that no request can reach, and about requests that reach no route, where this is easy to see.
-import type { Refuse } from './refuse.ts';
-import type { Route } from './schema.ts';
+// Collects the warnings about routes, and has those about how a route forwards requests.
+import { compileGlob, isPattern } from '../glob.ts';
+import { decodedOnce } from '../http/named-values.ts';
+import { doubtAccess } from './access-doubts.ts';
+import { doubtCache } from './cache-doubts.ts';
+import { doubtMatch } from './match-doubts.ts';
+import { doubtFixedHeaders, doubtVariable, doubtWildcard } from './name-doubts.ts';
+import type { Path, Refuse } from './refuse.ts';
+import { doubtResponses } from './respond-doubts.ts';
+import { doubtRouteOrder } from './route-order-doubts.ts';
+import type { Config, Route } from './schema.ts';
 
-/** O(size of the routes). */
-export function doubtRoutes(routes: readonly Route[], doubt: Refuse): void {
+/** Warnings about access come first, because a long list is truncated. */
+export function doubtRoutes({ routes, pools }: Config, doubt: Refuse): void {
   if (routes.length === 0) doubt(['routes'], 'is empty: every request gets 404');
-  const known = new Map<string, string>();
-  for (const [index, { id, match }] of routes.entries()) {
+  for (const [index, route] of routes.entries()) doubtAccess(route, ['routes', index], doubt);
+  doubtRouteOrder(routes, doubt);
+  const affinityCookies = new Set(
+    Object.values(pools).flatMap(({ affinity }) => (affinity.type === 'cookie' ? [affinity.name] : [])),
+  );
+  for (const [index, route] of routes.entries()) {
     const path = ['routes', index];
-    doubtSinglePaths(match.paths, [...path, 'match', 'paths'], doubt);
-    const { hosts, paths, methods, ...conditions } = match;
-    if (Object.values(conditions).some((names) => names !== undefined && Object.keys(names).length > 0))
-      continue;
-    const left = routes.length - 1 - index;
-    if (isAll(hosts) && isAll(paths) && isAll(methods)) {
-      if (left > 0)
-        doubt(path, `matches every request, so the routes after it (${left}) get none: the first match wins`);
-      return;
-    }
-    const form = JSON.stringify(
-      [hosts, paths, methods].map((globs) => (isAll(globs) ? [] : globs.toSorted())),
-    );
-    const first = known.get(form);
-    if (first === undefined) known.set(form, id);
-    else doubt(path, `gets no requests: "${first}" before it matches the same ones`);
+    doubtMatch(route.match, [...path, 'match'], doubt);
+    doubtResponses(route, path, doubt);
+    doubtFixedHeaders(route.response.setHeaders, [...path, 'response', 'setHeaders'], doubt);
+    if (route.respond) continue;
+    doubtRewrites(route, [...path, 'request'], doubt);
+    doubtDestinations(route, path, doubt);
+    doubtCache(route, affinityCookies, path, doubt);
   }
 }
 
-const isAll = (globs: readonly string[]): boolean =>
-  globs.length === 0 || globs.some((glob) => /^\/?\*+$/.test(glob));
+function doubtRewrites({ request, match }: Route, path: Path, doubt: Refuse): void {
+  doubtFixedHeaders(request.setHeaders, [...path, 'setHeaders'], doubt);
+  for (const name of ['stripPathPrefix', 'addPathPrefix'] as const)
+    doubtWildcard(request[name], [...path, name], doubt);
+  doubtVariable(request.addPathPrefix, [...path, 'addPathPrefix'], doubt);
+  const prefix = decodedOnce(request.stripPathPrefix).replace(/\/?$/, '/');
+  const mayHavePrefix = (glob: string): boolean =>
+    `${glob}/`.startsWith(prefix) || (isPattern(glob) && prefix.startsWith(glob.slice(0, glob.indexOf('*'))));
+  if (isPattern(prefix) || match.paths.length === 0 || match.paths.map(decodedOnce).some(mayHavePrefix))
+    return;
+  doubt([...path, 'stripPathPrefix'], 'has no effect: nothing in `match.paths` starts with these segments');
+}
 
-/** In other servers, "/shop/" also matches everything below it. */
-function doubtSinglePaths(paths: readonly string[], path: readonly PropertyKey[], doubt: Refuse): void {
-  const given = new Set(paths);
-  paths.forEach((glob, index) => {
-    if (glob.length < 2 || !glob.endsWith('/') || glob.includes('*') || given.has(`${glob}*`)) return;
+function doubtDestinations({ match, pool, split, mirror, cache }: Route, path: Path, doubt: Refuse): void {
+  const takes = (method: string): boolean =>
+    match.methods.length === 0 || match.methods.some((glob) => compileGlob(glob.toUpperCase())(method));
+  const only = split?.length === 1 ? split[0] : undefined;
+  if (only && only.weight < 100 && (pool ?? only.pool) === only.pool) {
     doubt(
-      [...path, index],
-      `matches only this exact path: to match everything below it as well, add "${glob}*"`,
+      [...path, 'split'],
+      `sends all traffic to "${only.pool}": set \`pool\` to the pool that takes the rest`,
     );
-  });
+  }
+  if (mirror && !mirror.unsafeMethods && !['GET', 'HEAD', 'OPTIONS', 'TRACE'].some(takes)) {
+    doubt([...path, 'mirror'], 'copies nothing: the methods of this route need `unsafeMethods`');
+  }
+  if (cache.purgeMethod && !takes('PURGE')) {
+    doubt([...path, 'cache', 'purgeMethod'], 'has no effect: `match.methods` does not include PURGE');
+  }
 }

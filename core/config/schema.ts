@@ -37,7 +37,7 @@ export const backendSchema = z.strictObject({
     .max(1000)
     .default(1)
     .describe(
-      'Share of the traffic relative to the other backends, for strategies that use weights. 0 = no traffic.',
+      'Share of the traffic relative to the other backends. 0 = no traffic. `round-robin` (the default), `random` and `first-available` ignore other weights.',
     ),
   state: z
     .enum(BACKEND_STATES)

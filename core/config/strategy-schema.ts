@@ -4,6 +4,7 @@ import { checkedString } from './checked-string.ts';
 import * as rules from './field-rules.ts';
 import { member } from './json.ts';
 import type { Path, Refuse } from './refuse.ts';
+import { HASHING } from './strategy-types.ts';
 
 export const STRATEGY_TYPES = [
   'round-robin',
@@ -17,9 +18,6 @@ export const STRATEGY_TYPES = [
   'least-requests',
   'peak-ewma',
 ] as const;
-
-/** These send requests with the same key to the same backend. */
-const HASHING: readonly unknown[] = ['consistent-hash', 'maglev', 'rendezvous'];
 
 const BOUND_MIN = 1.05;
 const BOUND_MAX = 4;

@@ -22,7 +22,13 @@ export const accessLogSchema = z
       .describe(
         'Query parameters that are logged with their values; `*` for all. Of others only the name is. The list of top URLs shows the same.',
       ),
-    headers: z.array(name).max(100).default([]).describe('Request headers that are logged.'),
+    headers: z
+      .array(name)
+      .max(100)
+      .default([])
+      .describe(
+        'Request headers that are logged. Patterns with `*` skip `Authorization`, `Proxy-Authorization`, `Cookie`, `Fastly-Key` and `Roundel-Explain`, which are logged only by name.',
+      ),
   })
   .describe('One JSON object for each request, in the log of the Worker.');
 

@@ -15,6 +15,15 @@ const PLACEHOLDER = /\{(host|path|query|scheme|url|id|status|(?:host|path)\.[1-9
 /** `{path}` begins with a slash. */
 const AUTHORITY = /^(?:https?|\{scheme\}):\/\/(?:(?!\{path\})[^/?#])*/;
 
+/** `text` includes the braces. */
+export function isPlaceholder(text: string): boolean {
+  return text.match(PLACEHOLDER)?.[0] === text;
+}
+
+export function fillsBodyOf(contentType: string): boolean {
+  return encoderFor(contentType) !== null;
+}
+
 /** Null: clients cannot make the template lead to a site that it does not name. */
 export function locationProblem(template: string): string | null {
   if (!/^(?:https?:\/\/|\{scheme\}:\/\/|\{url\}|\{path\}|\/(?!\/))/.test(template)) {
@@ -55,12 +64,13 @@ export function fillHeader(template: string, filling: Filling): string {
 
 /** Placeholders are filled in HTML, XML, JSON, JavaScript and plain text. Other types stay as they are. */
 export function fillBody(template: string, contentType: string, filling: Filling): string {
-  const encode = encoderFor(contentType.split(';', 1)[0]?.trim().toLowerCase() ?? '');
+  const encode = encoderFor(contentType);
   if (encode === null) return template;
   return template.replace(PLACEHOLDER, (_, name: string) => encode(standsFor(name, filling)));
 }
 
-function encoderFor(type: string): ((text: string) => string) | null {
+function encoderFor(contentType: string): ((text: string) => string) | null {
+  const type = contentType.split(';', 1)[0]?.trim().toLowerCase() ?? '';
   if (/[/+](?:html|xml)$/.test(type)) return asMarkup;
   if (/[/+](?:json|javascript)$/.test(type)) return inJsonText;
   return type === 'text/plain' ? (text) => text : null;

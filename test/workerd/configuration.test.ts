@@ -262,7 +262,7 @@ describe('a configuration with vantages that may be in the same place', () => {
     expect(tried).toMatchObject({ type: 'dry-run', warnings });
     expect(await replace(directory, world())).toMatchObject({ type: 'changed', warnings });
     expect(await replace(directory, world())).toMatchObject({ type: 'unchanged', warnings });
-    expect(await replace(directory, world({ preferRegion: true }))).toMatchObject({
+    expect(await replace(directory, world({ passHost: true }))).toMatchObject({
       type: 'changed',
       warnings,
     });

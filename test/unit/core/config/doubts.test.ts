@@ -93,7 +93,7 @@ describe('routes', () => {
     expect(paths([{ paths: ['/a', '/b'] }, { paths: ['/b', '/a'], hosts: ['*'] }, {}])).toEqual([
       'routes[1]',
     ]);
-    expect(paths([{ paths: ['/a'] }, { paths: ['/a'], methods: ['POST'] }, {}])).toEqual([]);
+    expect(paths([{ paths: ['/a'], methods: ['POST'] }, { paths: ['/a'] }, {}])).toEqual([]);
   });
 
   it('cause a warning if they match one path and probably should match all below it', () => {
@@ -117,7 +117,9 @@ it('backends whose URL probably has a mistake cause a warning', () => {
 
 it('settings of a feature that was never turned on cause a warning, but not if it was turned off', () => {
   const withSettings = (hedge: object, queue: object, cache: object) => ({
-    pools: { fine: { ...ROUTED.pools.fine, hedge, queue } },
+    pools: {
+      fine: { backends: [...ROUTED.pools.fine.backends, { id: 'b', url: 'http://b.example' }], hedge, queue },
+    },
     routes: [{ id: 'all', pool: 'fine', cache }],
   });
   const off = withSettings({ afterMs: 50 }, { timeoutMs: 100 }, { defaultTtlSeconds: 60 });

@@ -1,0 +1,244 @@
+// Settings that are accepted and do nothing cause one warning each. Every case has a control that causes none.
+import { readFileSync } from 'node:fs';
+import { describe, expect, it } from 'vitest';
+import { doubtsAbout } from '../../../../core/config/doubts.ts';
+import { mergePatch } from '../../../../core/config/merge-patch.ts';
+import { parseConfig } from '../../../../core/config/parse-config.ts';
+import { foreignRows } from '../../../support/rows-of-other-products.ts';
+
+function warningsOf(document: unknown): string[] {
+  const parsed = parseConfig(document);
+  if (!parsed.ok) throw new Error(JSON.stringify(parsed.errors));
+  return doubtsAbout(parsed).map(({ path, message }) => `${path} ${message}`);
+}
+
+const backends = (...each: object[]) => ({
+  backends: each.map((more, i) => ({ id: `b${i}`, url: `http://b${i}.example`, ...more })),
+});
+const site = (pool: object, route: object) => ({
+  pools: {
+    web: { ...backends({}, {}), ...pool },
+    other: { ...backends({}), affinity: { type: 'cookie' } },
+    empty: {},
+  },
+  routes: [{ id: 'site', ...('respond' in route ? {} : { pool: 'web' }), ...route }],
+});
+
+/** `repair` is a merge patch for `settings`. */
+type Case = readonly [warning: string, settings: object, repair: object];
+
+function check(documentOf: (settings: object) => object, cases: readonly Case[]): void {
+  it.each(cases)('%s: %j', (warning, settings, repair) => {
+    expect(warningsOf(documentOf(settings))).toEqual([expect.stringContaining(warning)]);
+    expect(warningsOf(documentOf(mergePatch(settings, repair) as object))).toEqual([]);
+  });
+}
+
+describe('match', () => {
+  check(
+    (match) => site({}, { match }),
+    [
+      ['write "*.a.example"', { hosts: ['.a.example'] }, { hosts: ['*.a.example', 'A.example.:443'] }],
+      ['hosts[0] never', { hosts: ['a.example:70000'] }, { hosts: ['*:8080*', 'a.example:*'] }],
+      ['hosts[0] never', { hosts: ['::1'] }, { hosts: ['[::1]:8080', '[fd00:*]'] }],
+      ['as "[::1]"', { hosts: ['[0::1]'] }, { hosts: ['[::1]'] }],
+      ['paths[0] never', { paths: ['/a/../*'] }, { paths: ['/.*', '*/.git/*', '*..*'] }],
+      ['get 400', { paths: ['*\\.php'] }, { paths: ['*.php'] }],
+      ['":id" literally', { paths: ['/users/:id'] }, { paths: ['/wiki/Special:*', '/v1/*:run'] }],
+      ['"{js,css}" literally', { paths: ['*.{js,css}'] }, { paths: ['/chunks/(shop)/[id]/*'] }],
+      ['"(a|b)" literally', { paths: ['/(a|b)/*'] }, { paths: ['/odata/$metadata'] }],
+      ['methods[0] is not', { methods: ['ANY'] }, { methods: ['get', 'P*', 'PURGE', 'PROPFIND'] }],
+      ['write "a[]"', { query: { 'a%5B%5D': '*' } }, { query: { 'a%5B%5D': null, 'a[]': '*' } }],
+      ['ends a cookie', { cookies: { a: '1; b=2' } }, { cookies: { a: '1' }, headers: { a: '1; b' } }],
+      ['with a space', { headers: { a: ['1', 'Bearer '] } }, { headers: { a: 'Bearer *' } }],
+    ],
+  );
+});
+
+describe('a route', () => {
+  const keyed = (key: object) => ({ cache: { enabled: true, key } });
+  const without = (name: string) => ({ request: { removeHeaders: [name] } });
+  const strip = (stripPathPrefix: string) => ({ request: { stripPathPrefix } });
+  const sends = (setHeaders: object) => ({ request: { setHeaders } });
+  const redirect = (Location: string) => ({ respond: { headers: { Location } } });
+  const limit = (...key: string[]) => ({ rateLimit: { requests: 1, key } });
+  const only = (...methods: string[]) => ({ match: { methods } });
+  const basicAuth = { users: { user: `$pbkdf2-sha256$10000$${'A'.repeat(22)}$${'A'.repeat(43)}` } };
+  check(
+    (route) => site({}, route),
+    [
+      ['routes[0].allow is empty, so the route serves nobody', { allow: [] }, { allow: ['::1'], deny: [] }],
+      [
+        'allow[1] has no',
+        { allow: ['::1', '10.0.0.0/8'], deny: ['9.0.0.1', '0.0.0.0/0'] },
+        { deny: ['10.0.0.0/9'] },
+      ],
+      ['allow[0] has no', { allow: ['10.0.0.1'], deny: ['10.0.0.1'] }, { deny: ['10.0.0.0'] }],
+      ['users is empty', { basicAuth: { users: {} } }, { basicAuth }],
+      ['key[1] is not used', limit('client-ip', 'path'), limit('header:a', 'client-ip')],
+      ['key[0] has no', { basicAuth, ...limit('header:Authorization') }, { basicAuth: null }],
+      ['literal "*"', sends({ 'X-*': 'a' }), sends({ 'X-*': null, Accept: '*/*' })],
+      ['"$remote_addr" literally', sends({ A: '$remote_addr' }), sends({ A: '{"price":"$5"}' })],
+      ['"{id}" literally', { response: { setHeaders: { A: '{id}' } } }, { response: null }],
+      ['literal "*"', strip('/api/*'), strip('/api/')],
+      ['stripPathPrefix has no', { match: { paths: ['/apiary/*'] }, ...strip('/api') }, strip('/apiary/v1')],
+      ['all traffic to "web"', { split: [{ pool: 'web', weight: 5 }] }, { pool: 'other' }],
+      ['copies nothing', { ...only('P*'), mirror: { pool: 'other' } }, { mirror: { unsafeMethods: true } }],
+      ['pools.empty.backends is empty', { mirror: { pool: 'empty' } }, { mirror: { pool: 'other' } }],
+      ['purgeMethod has no', { ...only('GET'), cache: { purgeMethod: true } }, only('purge')],
+      ['removes X-A', { ...keyed({ headers: ['X-A'] }), ...without('x-*') }, without('x-b')],
+      ['removes Cookie', { ...keyed({ cookies: ['a'] }), ...without('Cookie') }, without('x-b')],
+      [
+        'replaces User-Agent',
+        { ...keyed({ device: true }), ...sends({ 'user-agent': 'a' }) },
+        { request: null },
+      ],
+      ['removes Authorization', { ...keyed({ headers: ['Authorization'] }), basicAuth }, { basicAuth: null }],
+      ['cookies[0] has no', keyed({ cookies: ['roundel-affinity'] }), keyed({ cookies: ['a'] })],
+      ['include[0] should', keyed({ query: { include: ['?a'] } }), keyed({ query: { include: ['a'] } })],
+      ['sortQuery has no', keyed({ query: 'none', sortQuery: true }), keyed({ query: 'all' })],
+      [
+        'revalidated',
+        { cache: { enabled: true, statusTtlSeconds: { 304: 1, 404: 1 } } },
+        { cache: { statusTtlSeconds: { 304: null } } },
+      ],
+      [
+        'not affect the cache',
+        { ...keyed({}), response: { setHeaders: { 'Roundel-Cache-Tag': 'a' } } },
+        { cache: null },
+      ],
+      ['cache.enabled has no', { respond: {}, ...keyed({}) }, { respond: null }],
+      ['stripPathPrefix has no', { respond: {}, ...strip('/a') }, { respond: null }],
+      ['errorPages has no', { respond: { status: 403 }, errorPages: { 403: {} } }, { allow: ['::1'] }],
+      [
+        'Location has no',
+        { ...redirect('/a'), response: { setHeaders: { location: '/b' } } },
+        { response: null },
+      ],
+      ['redirects nowhere', { respond: { status: 301 } }, redirect('/')],
+      ['205 has no body', { respond: { status: 205, body: 'a' } }, { respond: { status: 200 } }],
+      ['"{uri}" literally', redirect('/a{uri}'), redirect('/a{path}{query}')],
+      ['"$1" literally', redirect('/a/$1'), redirect('/a/$metadata')],
+      [
+        '"{path.2}" empty',
+        { match: { paths: ['/*'] }, ...redirect('/{path.2}') },
+        { match: { paths: ['/*/*'] } },
+      ],
+      ['"{ip}" literally', { respond: { body: '{ip}' } }, { respond: { body: '<script>f({ip})</script>' } }],
+      [
+        'this Content-Type',
+        { respond: { headers: { 'Content-Type': 'text/csv' }, body: '{id}' } },
+        { respond: { headers: null } },
+      ],
+      ['is never used', { errorPages: { 404: {} } }, { errorPages: { origin: true } }],
+      ['is never used', { errorPages: { 420: {} } }, { rateLimit: { requests: 1, status: 420 } }],
+      ['there are no pages', { errorPages: { origin: true } }, { errorPages: { '5xx': {} } }],
+      [
+        'ignore the Location',
+        { errorPages: { 502: redirect('/').respond } },
+        { errorPages: { 502: { status: 302 } } },
+      ],
+    ],
+  );
+});
+
+describe('a pool', () => {
+  const strategy = (type: string, more = {}) => ({ strategy: { type, ...more } });
+  const expects = (wanted: object) => ({ health: { path: '/', followRedirects: true, expect: wanted } });
+  const hedge = { enabled: true };
+  const retry = { statuses: [503] };
+  check(
+    (pool) => site(pool, {}),
+    [
+      ["ignores the backends' weights", backends({ weight: 9 }, {}), strategy('least-requests')],
+      [
+        '"random", which ignores',
+        { ...backends({ weight: 9 }, {}), ...strategy('random') },
+        backends({ weight: 9 }, { weight: 0 }, { priority: 1 }),
+      ],
+      ['key has no', { strategy: { key: ['path'] } }, strategy('maglev')],
+      ['hashSeed has no', { strategy: { hashSeed: 1 } }, strategy('rendezvous')],
+      ['maxShare has no', strategy('maglev', { maxShare: 1.5 }), strategy('consistent-hash')],
+      ['key[1] is not', strategy('maglev', { key: ['path', 'query:a'] }), { strategy: { key: ['url'] } }],
+      ['overprovisioning has no', { overprovisioning: 2 }, backends({}, { priority: 1 })],
+      ['preferRegion has no', { preferRegion: true }, backends({ region: 'EU' }, {})],
+      ['preferRegion is not set', backends({ region: 'EU' }, { region: 'NA' }), { preferRegion: false }],
+      [
+        'passHost has no',
+        { passHost: true, ...backends({ hostHeader: 'a' }) },
+        backends({ hostHeader: 'a' }, {}),
+      ],
+      ['affinity.type is not set', { affinity: { name: 'a' } }, { affinity: { type: 'cookie' } }],
+      ['windowMs is not set', { slowStart: { fromRatio: 0.5 } }, { slowStart: { windowMs: 1 } }],
+      ['pools.empty.backends is empty', { fallbackPool: 'empty' }, { fallbackPool: 'other' }],
+      ['allows no retries', { retry: { ...retry, attemptsMax: 1 } }, { retry: { statuses: null } }],
+      ['attemptsMax has no', { retry: { attemptsMax: 3, on: [] } }, { hedge }],
+      ['retryBudget allows no', { retry, retryBudget: { ratio: 0, min: 0 } }, { fallbackPool: 'other' }],
+      ['statuses[0] has no', { retry, refusals: { statuses: [503] } }, { refusals: { field: 'X-Busy' } }],
+      ['hedge.max is never', { hedge: { ...hedge, max: 2 } }, { retry: { attemptsMax: 3 } }],
+      ['hedge.enabled has no', { hedge, ...backends({}) }, backends({}, {})],
+      ['queue.max has no', { queue: { max: 9 } }, backends({ maxInFlight: 1 })],
+      ['deviation has no', { outlier: { deviation: 1 } }, backends({}, {}, {}, {}, {})],
+      ['refuses has no', backends({}, { refuses: false }), { refusals: { statuses: [529] } }],
+      ['not a final status', expects({ status: ['1xx'] }), expects({ status: ['100-399'] })],
+      ['`followRedirects`', expects({ status: ['302'] }), { health: { followRedirects: false } }],
+      ['literal "*"', expects({ header: { A: 'text/*' } }), expects({ header: { A: 'text/html' } })],
+      [
+        'monitors[0].headers',
+        { health: { path: '/', monitors: [{ headers: { Host: '{host}' } }] } },
+        { health: { monitors: [] } },
+      ],
+    ],
+  );
+
+  it('needs no hashing strategy for the key of a split', () => {
+    const split = (...pools: string[]) =>
+      warningsOf(
+        site({ strategy: { key: ['path'] } }, { split: pools.map((pool) => ({ pool, weight: 50 })) }),
+      );
+    expect(split('web', 'other')).toEqual([]);
+    expect(split('other', 'web')).toEqual([expect.stringContaining('key has no effect')]);
+  });
+});
+
+describe('the document', () => {
+  const url = 'https://chat.example';
+  const alert = (minSeverity: string, ...events: string[]) => ({ alerts: [{ url, minSeverity, events }] });
+  const routes = (match: object) => ({
+    routes: [
+      { id: 'a', pool: 'other', match },
+      { id: 'b', pool: 'web' },
+    ],
+  });
+  check(
+    (rest) => ({ ...site({ affinity: { type: 'cookie' } }, {}), ...rest }),
+    [
+      ['affinity.name is also', routes({ paths: ['/a'] }), routes({ hosts: ['a.example'] })],
+      ['headers[0] never', { accessLog: { headers: ['A, B'] } }, { accessLog: { headers: ['A', 'B-*'] } }],
+      ['arrive twice', { alerts: [{ url }, { url }] }, { alerts: [{ url }, { url: `${url}/2` }] }],
+      ['not patterns', alert('warning', 'backend-*'), alert('warning')],
+      [
+        'list "backend-unhealthy"',
+        alert('error', 'backend-healthy'),
+        alert('error', 'backend-healthy', 'backend-unhealthy'),
+      ],
+      ['below `minSeverity`', alert('error', 'circuit-opened'), alert('warning', 'circuit-opened')],
+    ],
+  );
+});
+
+describe('examples in the documentation', () => {
+  it.each(foreignRows.flatMap(({ there, parts }) => (parts ? [[there, parts] as const] : [])))(
+    '%s',
+    (_, { pool, route, backend }) => {
+      const warnings = warningsOf(site({ ...backends({}, backend), ...pool }, route));
+      // The rows leave the users for the reader to fill in.
+      expect(warnings.filter((text) => !text.includes('basicAuth.users is empty'))).toEqual([]);
+    },
+  );
+
+  it.each(['README.md', 'docs/configuration.md'])('%s', (file) => {
+    const page = readFileSync(new URL(`../../../../${file}`, import.meta.url), 'utf8');
+    expect(warningsOf(JSON.parse(/```json\n([^`]*)/.exec(page)?.[1] ?? ''))).toEqual([]);
+  });
+});
