@@ -1,0 +1,66 @@
+// WordPress behind the edge with caching on: anonymous visitors get hits, and nothing that was made for somebody else.
+import { readFileSync } from 'node:fs';
+import { expect, it, onTestFinished } from 'vitest';
+import { askEdge } from '../e2e/ask-edge.ts';
+import { onlyIf } from '../support/only-if.ts';
+import { startProduct } from '../support/product.ts';
+import { waitUntil } from '../support/wait-until.ts';
+import { hasWordPress, startWordPress } from './wordpress-site.ts';
+
+const HOST = 'blog.test';
+const example = JSON.parse(
+  readFileSync(new URL('../../docs/examples/wordpress.json', import.meta.url), 'utf8'),
+);
+const installed = onlyIf(
+  hasWordPress,
+  "needs Debian's wordpress, its default theme, php-cli and mariadb-server",
+);
+
+const USERS = [
+  { form: '/wp-login.php', body: 'log=editor&pwd=editor-password', page: '/', secret: 'Howdy' },
+  {
+    form: '/wp-login.php?action=postpass',
+    body: 'post_password=post-password',
+    page: '/protected/',
+    secret: 'members-only-text',
+  },
+  {
+    form: '/wp-comments-post.php',
+    body: 'comment_post_ID=1&comment=Hello&author=Reader&email=reader%40blog.test&wp-comment-cookies-consent=yes',
+    page: '/hello-world/',
+    secret: 'reader@blog.test',
+  },
+];
+
+it.for([
+  { name: 'the documented configuration', routes: example.routes },
+  {
+    name: 'a route TTL and no cookie bypass',
+    routes: [{ id: 'all', pool: 'wordpress', cache: { enabled: true, defaultTtlSeconds: 600 } }],
+  },
+])('keeps personal pages personal with $name', installed, async ({ routes }) => {
+  const backends = [{ id: 'web', url: await startWordPress(HOST, onTestFinished) }];
+  const product = await startProduct({
+    config: { pools: { wordpress: { ...example.pools.wordpress, backends } }, routes },
+  });
+  onTestFinished(() => product.stop());
+  const get = (path: string, headers = {}) => askEdge(product.url, HOST, { path, headers });
+
+  for (const { form, body, page, secret } of USERS) {
+    const headers = { 'content-type': 'application/x-www-form-urlencoded', referer: `http://${HOST}${page}` };
+    const posted = await askEdge(product.url, HOST, { method: 'POST', path: form, headers, body });
+    const cookie = posted.headers['set-cookie']?.map((line) => line.split(';')[0]).join('; ');
+    expect(`${(await get(page, { cookie })).body}`).toContain(secret);
+    const seen = new Set<string>();
+    await waitUntil(async () => {
+      const anonymous = await get(page);
+      seen.add(`${anonymous.status} ${anonymous.body.includes(secret) ? 'personal' : 'public'}`);
+      return `${anonymous.headers['cache-status']}`.includes('; hit');
+    });
+    expect([...seen]).toEqual(['200 public']);
+    if (routes === example.routes) expect(`${(await get(page, { cookie })).body}`).toContain(secret);
+  }
+  for (const query of ['?fbclid=one', '', '?fbclid=two']) {
+    expect((await get(`/sample-page${query}`)).headers.location).toBe(`http://${HOST}/sample-page/${query}`);
+  }
+});
