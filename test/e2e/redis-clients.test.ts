@@ -80,6 +80,16 @@ describe('ioredis', () => {
     expect(await io.get(b)).toBe('x');
   });
 
+  it('aborts a transaction if a key that was missing at WATCH has been created', async () => {
+    const [watched, written] = [newKey(), newKey()];
+    await io.watch(watched);
+    expect(await io.multi().set(written, 'first').exec()).toEqual([[null, 'OK']]);
+    await io.watch(watched);
+    await upstash.set(watched, 'created');
+    expect(await io.multi().set(written, 'second').exec()).toBeNull();
+    expect(await io.get(written)).toBe('first');
+  });
+
   it('reads several keys at one moment, whatever others change meanwhile', async () => {
     const [from, to] = [newKey(), newKey()];
     const other = io.duplicate();

@@ -1,0 +1,76 @@
+// Guarantees of the Redis and Workers KV front ends that a healthy, half-empty shard does not show.
+import { runInDurableObject } from 'cloudflare:test';
+import { waitUntil as goOn } from 'cloudflare:workers';
+import { describe, expect, it } from 'vitest';
+import { isKept } from '../../core/replication/apply/rows.ts';
+import { kvEntryKey } from '../../core/sharding/entry-key.ts';
+import { tagsIn } from '../../durable-objects/storage/row-codec.ts';
+import { edgeOf } from '../../worker/compose.ts';
+import type { Env } from '../../worker/env.ts';
+import { KvNamespaceCalls } from '../../worker/kv-namespace-calls.ts';
+import { RedisStore } from '../../worker/redis/redis-store.ts';
+import { clearFaults } from '../support/faults/fault-table.ts';
+import { waitUntil } from '../support/wait-until.ts';
+import { backupsOf, client, cutOff, env, map, memberStub, primaryOf, useShards } from './use-shards.ts';
+
+useShards();
+
+const context = { waitUntil: goOn, props: { namespace: 'app' } };
+const kv = new KvNamespaceCalls(env as Env, context);
+
+/** Retries, since a busy machine can cause an election. */
+const retried = (call: () => Promise<unknown>) => waitUntil(() => call().then(() => true));
+
+describe('a key with a TTL', () => {
+  /** Waits until the row is on disk with its TTL. */
+  async function isEvictable(key: string): Promise<boolean> {
+    const row = await waitUntil(async () => {
+      const rows = map.groups.map(async (_, shard) =>
+        runInDurableObject(memberStub(shard, await primaryOf(shard)), (_, { storage }) =>
+          storage.sql
+            .exec<{ expireAt: number; tags: string | null }>(
+              'SELECT expireAt, tags FROM rows WHERE instr(key, ?) AND expireAt IS NOT NULL',
+              key,
+            )
+            .toArray(),
+        ),
+      );
+      return (await Promise.all(rows)).flat()[0];
+    });
+    return !isKept({ expireAt: row.expireAt, ...tagsIn(row.tags) });
+  }
+
+  it('can be evicted if Workers KV wrote it', async () => {
+    await retried(() => kv.put('page', 'x', { expirationTtl: 3_600 }));
+    expect(await isEvictable('page')).toBe(true);
+  });
+
+  it.each([
+    ['lock', ['SET lock x NX PX 3600000']],
+    ['session', ['HSET session user 1', 'EXPIRE session 3600']],
+    ['counter', ['INCR counter', 'EXPIRE counter 3600', 'INCR counter']],
+  ])('cannot be evicted if Redis wrote it: a %s', async (key, commands) => {
+    const redis = new RedisStore(edgeOf(env as Env), context, 'app');
+    for (const command of commands) await retried(() => redis.run(command.split(' ')));
+    expect(await isEvictable(key)).toBe(false);
+  });
+});
+
+it('Workers KV reads need a quorum, unless cacheTtl accepts a stale value', async () => {
+  const shard = client.shardOf(map, kvEntryKey('app', 'flag'));
+  // Repeated if the staleness bound ran out first: then every kind of read fails, which proves nothing.
+  const reads = await waitUntil(async () => {
+    clearFaults();
+    await kv.put('flag', 'on');
+    await kv.get('flag');
+    cutOff(shard, ...(await backupsOf(shard)));
+    const byDefault = Promise.allSettled([
+      kv.get('flag'),
+      kv.get(['flag']),
+      kv.getWithMetadata('flag', 'text'),
+    ]);
+    expect(await kv.get('flag', { cacheTtl: 60 })).toBe('on');
+    return byDefault;
+  });
+  expect(reads.map(({ status }) => status)).toEqual(['rejected', 'rejected', 'rejected']);
+});
