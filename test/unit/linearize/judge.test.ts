@@ -1,7 +1,7 @@
 // The linearizability checker: compared with a simple check that tries every order, on random histories; on small
-// histories of both notations with a known verdict; on recorded histories if there are any; and its command line.
+// histories of both notations with a known verdict; on long generated logs; and its command line.
 import { spawnSync } from 'node:child_process';
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -14,6 +14,7 @@ import { judge } from '../../../linearize/judge.ts';
 import type { Operation } from '../../../linearize/operation.ts';
 import { readHistory } from '../../../linearize/read-history.ts';
 import { SearchMemo } from '../../../linearize/search-memo.ts';
+import { historyLog } from '../../support/history-logs.ts';
 import { hasOrder, play, spoil, spoilingArbitrary, stepsArbitrary } from '../../support/made-histories.ts';
 
 const MIB = 1024 * 1024;
@@ -453,23 +454,13 @@ describe('npm run linearize', () => {
   );
 });
 
-/** Recorded histories with their expected verdicts are not part of the repository. */
-const recorded =
-  process.env.ROUNDEL_HISTORIES ?? fileURLToPath(new URL('../../../shared/histories', import.meta.url));
-
-describe.skipIf(!existsSync(join(recorded, 'expected.tsv')))('recorded histories (if there are any)', () => {
-  it('all get the expected verdict', () => {
-    const expected = readFileSync(join(recorded, 'expected.tsv'), 'utf8').trim().split('\n');
-    const all = expected.map((line) => line.split('\t') as [file: string, verdict: Verdict]);
-    for (const file of readdirSync(recorded)) {
-      if (file.endsWith('-ok.txt')) all.push([file, 'linearizable']);
-      if (file.endsWith('-bad.txt')) all.push([file, 'not-linearizable']);
+describe.each(['jepsen', 'edn'] as const)('a long log of concurrent clients in the %s format', (format) => {
+  it.each([
+    ['linearizable', false],
+    ['not-linearizable', true],
+  ])('is %s (stale read: %s)', (verdict, hasStaleRead) => {
+    for (let seed = 1; seed <= 25; seed++) {
+      expect(judgeText(historyLog({ format, seed, hasStaleRead })).verdict, `seed ${seed}`).toBe(verdict);
     }
-    const verdicts = all.map(([file]) => [
-      file,
-      judgeText(readFileSync(join(recorded, file), 'utf8')).verdict,
-    ]);
-    expect(all.length).toBeGreaterThan(0);
-    expect(verdicts).toEqual(all);
   });
 });
