@@ -97,7 +97,7 @@ export async function startNeighbour(recipe: Recipe, origins: Origins): Promise<
 }
 
 /** Another program may take the port before it is used. Then the start fails with a reason. */
-function freePort(): Promise<number> {
+export function freePort(): Promise<number> {
   const server = createServer();
   return new Promise((resolve, reject) => {
     server.once('error', reject);

@@ -1,4 +1,4 @@
-// Answers of a Redis server 8.8, written down by test/clients/redis-server.test.ts: ours are the same.
+// Answers of a Redis server 8.8, written down by test/e2e/redis-server.test.ts: ours are the same.
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { CommandsInMemory } from '../../../support/commands-in-memory.ts';

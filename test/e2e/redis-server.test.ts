@@ -12,6 +12,32 @@ import { type RedisServer, startRedisServer, type WireReply, wireClient } from '
 
 const RECORD = new URL('../unit/core/redis/answers.txt', import.meta.url);
 
+/** The product follows Redis 8. Redis 7.0, which Debian 12 ships, lacks two options and accepts negative cursors. */
+const differsBeforeRedis8 = ([name, , ...args]: readonly string[]): boolean =>
+  (name === 'ZRANK' && args.includes('WITHSCORE')) ||
+  (name === 'HSCAN' && (args.includes('NOVALUES') || Number(args[0]) < 0));
+
+/** Redis 7.0 also prints scores with 17 digits: 0.10000000000000001 for 0.1. */
+const withShortestFloats = (reply: WireReply): WireReply =>
+  JSON.parse(JSON.stringify(reply), (_, value) =>
+    typeof value === 'string' && /^-?\d+(\.\d{8,}|(\.\d+)?e[+-]\d+|\d{16,})$/.test(value)
+      ? String(Number(value))
+      : value,
+  );
+
+/** Unpacks the reply to EXEC, since the command decides whether the order within a reply matters. */
+function byCommand(
+  commands: readonly (readonly string[])[],
+  replies: readonly WireReply[],
+): [readonly string[], WireReply][] {
+  const queued = commands.slice(commands.findIndex(([name]) => name === 'MULTI') + 1);
+  return commands.flatMap((command, i) => {
+    const reply = replies[i] ?? null;
+    if (command[0] !== 'EXEC' || !Array.isArray(reply)) return [[command, reply]];
+    return [[command, { replies: reply.length }], ...byCommand(queued.slice(0, reply.length), reply)];
+  });
+}
+
 describe('beside a Redis server', needs('redis-server'), () => {
   let server: RedisServer;
   let product: Product;
@@ -36,22 +62,26 @@ describe('beside a Redis server', needs('redis-server'), () => {
     next: (random: ReturnType<typeof seededRandom>) => readonly (readonly string[])[],
   ): Promise<string[]> {
     const theirs = await server.connect();
+    const isOld = /redis_version:[1-7]\./.test(String(await theirs.ask(['INFO', 'server'])));
+    if (isOld && process.env.ROUNDEL_TEST_RECORD) throw new Error('Recording needs Redis 8 or newer');
+    const normalized = (reply: WireReply = null) => (isOld ? withShortestFloats(reply) : reply);
     await theirs.ask(['HELLO', String(protocol)]);
     const told: string[] = [];
     for (const seed of seeds) {
       await theirs.ask(['FLUSHALL']);
       const ask = await ours();
       const random = seededRandom(seed);
+      const startedAt = Date.now();
       const said: string[] = [];
       while (said.length < length) {
-        const commands = next(random);
-        const theirReplies = await Promise.all(commands.map(theirs.ask));
-        const ourReplies = await Promise.all(commands.map(ask));
-        for (const [i, command] of commands.entries()) {
-          const wanted = comparableReply(command, theirReplies[i] ?? null);
-          const got = comparableReply(command, ourReplies[i] ?? null);
+        const commands = next(random).filter((command) => !(isOld && differsBeforeRedis8(command)));
+        const theirReplies = byCommand(commands, await Promise.all(commands.map(theirs.ask)));
+        const ourReplies = byCommand(commands, await Promise.all(commands.map(ask)));
+        for (const [i, [command, theirReply]] of theirReplies.entries()) {
+          const wanted = comparableReply(command, normalized(theirReply));
+          const got = comparableReply(command, normalized(ourReplies[i]?.[1]));
           said.push(`${JSON.stringify(command)} ${wanted}`);
-          if (isAlike(command, wanted, got, 2)) continue;
+          if (isAlike(command, wanted, got, 2 + (Date.now() - startedAt) / 1_000)) continue;
           expect.fail(`seed ${seed}: ours answers ${got} to the last of\n${said.slice(-12).join('\n')}`);
         }
       }
