@@ -136,6 +136,10 @@ describe('the rules bite', () => {
     ).toEqual(['sleep']);
   });
 
+  it.each(['skip', 'skipIf', 'runIf'])('refuses %s, which gives the report no reason', (method) => {
+    expect(rulesBroken('test/unit/planted.test.ts', `it.${method}(x);`)).toEqual(['skip']);
+  });
+
   it('sees a link that leads nowhere and a path of one machine', () => {
     expect(brokenLinks({ path: 'docs/a.md', text: '[b](b.md)' }, () => false)).toHaveLength(1);
     expect(leaks({ path: 'docs/a.md', text: ['see ', 'home', 'me/x'].join('/') })).toHaveLength(1);

@@ -134,7 +134,8 @@ function habits(file: SourceFile): Finding[] {
     }
     if (/\bMath\.random\b/.test(code)) refuse('chance', 'tests use seeded chance only');
     if (/\b(it|test|describe)\.only\b/.test(code)) refuse('focus', 'a focused test hides the others');
-    if (/\b(it|test|describe)\.skip\(/.test(code)) refuse('skip', 'skip with skipIf and a reason');
+    if (/\b(it|test|describe)\.(skip|skipIf|runIf)\(/.test(code))
+      refuse('skip', 'skip with onlyIf and a reason');
   }
   return findings;
 }
