@@ -1,14 +1,39 @@
-// Counts the requests of rate limits that all edges share. In memory only: an object that begins again begins new
-// windows, which lets some requests more pass and costs no rows.
+// Counts the requests of global rate limits. The output gate holds a grant back until its count is durable, so no
+// hibernation, eviction or crash can forget one.
 import { DurableObject } from 'cloudflare:workers';
-import type { Grant } from '../core/site-rules/rate-shares.ts';
+import { routePrefix } from '../core/site-rules/rate-key.ts';
+import { WriteAheadStore } from '../core/site-rules/rate-window-store.ts';
 import { RateWindows } from '../core/site-rules/rate-windows.ts';
-import type { SpendRequest } from './interfaces/shard-replica.ts';
+import type { SpendAnswer, SpendRequest } from './interfaces/shard-replica.ts';
+import { countedSql, WorkCount } from './shard-replica/work-count.ts';
+import { hasRateTable, RateTable } from './storage/rate-table.ts';
 
 export class RateCounter<Env> extends DurableObject<Env> {
-  readonly #windows = new RateWindows();
+  readonly #work = new WorkCount();
+  #windows: RateWindows | null = null;
 
-  async spend({ key, wanted, needed, rule }: SpendRequest): Promise<Grant> {
-    return this.#windows.spend(key, wanted, needed, rule, Date.now());
+  constructor(ctx: DurableObjectState, env: Env) {
+    super(ctx, env);
+    // Expired counts go even if the limit was removed from the configuration.
+    if (hasRateTable(ctx.storage.sql)) this.#open().sweep(Date.now());
   }
+
+  async spend({ key, wanted, needed, rule }: SpendRequest): Promise<SpendAnswer> {
+    const stored = await storedKey(key);
+    const grant = this.#open().spend(stored, wanted, needed, rule, Date.now());
+    return { ...grant, work: this.#work.take() };
+  }
+
+  #open(): RateWindows {
+    this.#windows ??= new RateWindows(
+      new WriteAheadStore(new RateTable(countedSql(this.ctx.storage.sql, this.#work))),
+    );
+    return this.#windows;
+  }
+}
+
+/** A key may contain an API token or a session cookie, which must not reach the disk. */
+async function storedKey(key: string): Promise<string> {
+  const digest = await crypto.subtle.digest('SHA-256', new TextEncoder().encode(key));
+  return routePrefix(key) + btoa(String.fromCharCode(...new Uint8Array(digest, 0, 18)));
 }

@@ -90,7 +90,7 @@ function createEdge(env: Env): Edge {
     affinitySigner: affinitySignerWith(env.ROUNDEL_AFFINITY_SECRET),
     uncacheable: new UncacheableKeys(now),
     rateLimits: new RateLimits(now),
-    passwords: new Passwords(),
+    passwords: new Passwords(now),
     flights: new Flights(),
     platformCache: new PlatformCache({ open: () => caches.open('roundel'), now, prefix: prefixOf(env) }),
     contacts: new GroupFreshness(),

@@ -6,6 +6,7 @@
 
 import type { Config } from '../core/config/schema.ts';
 import type { ProofLog } from '../core/load-balancing/health/proof-log.ts';
+import { RoundTrip } from '../core/round-trip.ts';
 import type {
   DirectoryRpc,
   HealthVerdicts,
@@ -34,7 +35,7 @@ export interface EdgeSnapshot {
 const QUIET_MS = 1_200;
 /** Up to this age requests use the copy while the Directory is asked. Beyond, they wait for its answer. */
 const TRUSTED_MS = 1_800;
-/** How long they wait, as a share of the copy's age. */
+/** They wait for two round trips, or for this share of the copy's age: an idle Directory has to start first. */
 const WAIT_SHARE_OF_AGE = 1 / 40;
 /** Enough for a Directory that is near. */
 const CHECK_WAIT_MS_MIN = 100;
@@ -60,6 +61,7 @@ export interface SnapshotSourceParts {
 
 export class SnapshotSource {
   readonly #parts: SnapshotSourceParts;
+  readonly #roundTrip = new RoundTrip();
   #snapshot: EdgeSnapshot | null = null;
   /** When the last answered check was sent. */
   #checkedAt = Number.NEGATIVE_INFINITY;
@@ -114,7 +116,9 @@ export class SnapshotSource {
     const { now } = this.#parts;
     const isChecked = () => now() - this.#checkedAt < TRUSTED_MS;
     const othersGaveUp = () => now() - this.#gaveUpAt < TRUSTED_MS;
-    const limitMs = checkWaitMs(now() - Math.max(this.#checkedAt, this.#gaveUpAt));
+    const ageMs = now() - Math.max(this.#checkedAt, this.#gaveUpAt);
+    const leastMs = Math.max(ageMs * WAIT_SHARE_OF_AGE, CHECK_WAIT_MS_MIN);
+    const limitMs = this.#roundTrip.timeoutMs(leastMs, CHECK_WAIT_MS_MAX);
     await this.#waitFor(() => isChecked() || othersGaveUp(), limitMs, background);
     if (!isChecked() && !othersGaveUp()) this.#gaveUpAt = now();
     return this.#snapshot;
@@ -153,6 +157,7 @@ export class SnapshotSource {
         mapEpoch: known?.shardMap.epoch ?? -1,
         ...(proofs ? { proofs } : {}),
       });
+      this.#roundTrip.measured(now() - startedAt);
       this.#snapshot = merge(this.#snapshot, answer);
       this.#checkedAt = Math.max(this.#checkedAt, startedAt);
     } catch {
@@ -161,10 +166,6 @@ export class SnapshotSource {
       if (this.#checkStartedAt === startedAt) this.#isChecking = false;
     }
   }
-}
-
-function checkWaitMs(ageMs: number): number {
-  return Math.min(Math.max(ageMs * WAIT_SHARE_OF_AGE, CHECK_WAIT_MS_MIN), CHECK_WAIT_MS_MAX);
 }
 
 /** Unchanged parts stay the same objects, and so does everything that was built from them. */

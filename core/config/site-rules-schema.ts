@@ -68,7 +68,7 @@ const addresses = (does: string) =>
     .describe(does);
 
 export const allowSchema = addresses(
-  'Only clients with these addresses are served. Others get 403. Behind a trusted proxy, the address that it reports counts.',
+  'Only clients with these addresses are served. Others get 403, so an empty list serves nobody. Behind a trusted proxy, the address that it reports counts.',
 );
 export const denySchema = addresses('Clients with these addresses get 403, even if `allow` has them.');
 
@@ -92,18 +92,18 @@ export const rateLimitSchema = z
       .max(8)
       .default(['client-ip'])
       .describe(
-        'What is counted apart: the first of these that the request has, as in `strategy.key`. IPv6 clients count by their /64 network.',
+        'What is counted apart: the first of these that the request has, as in `strategy.key`. IPv6 clients count by their /64 network, and all spellings of a path or URL count together.',
       ),
     scope: z
       .enum(['edge', 'global'])
       .default('edge')
       .describe(
-        '`edge`: each isolate of the edge counts its own requests, which costs nothing and lets more through where there are several. `global`: all edges share one count, which is never exceeded and takes object calls.',
+        '`edge`: each isolate of the edge counts its own requests, which costs nothing and lets more through where there are several. `global`: all edges share one count, which survives restarts, is never exceeded while its shard is reachable, and costs object calls and rows written.',
       ),
     status: z.int().min(400).max(599).default(429).describe('Status of the refusal.'),
   })
   .describe(
-    'Limits the requests of a client. Refusals have `Retry-After`, and all answers the `RateLimit` fields.',
+    'Limits the requests of a client. Refusals have `Retry-After`, and all responses the `RateLimit` headers, in addition to those of the origin.',
   );
 
 export const basicAuthSchema = z
@@ -121,7 +121,7 @@ export const basicAuthSchema = z
       .describe('Hash of the password by user name, from `roundel hash-password`.'),
   })
   .describe(
-    'Asks for a user name and password. The edge removes them from the request, so that the cache and the origin do not see them.',
+    'Asks for a user name and password. The edge removes them from the request, so that the cache and the origin do not see them. Too many wrong passwords get 429.',
   );
 
 /** `path` leads to the route. */

@@ -1,28 +1,58 @@
-// What a rate limit counts apart.
-import { parseIp } from '../http/ip.ts';
+// The keys of rate limit counters: a route id, a line break, and what the limit counts separately.
+import { decodedOnce } from '../http/named-values.ts';
+import { foldedPath } from '../http/path-readings.ts';
+import type { Target } from '../http/target.ts';
 import { type KeySource, strategyKey } from '../load-balancing/strategies/strategy-key.ts';
 import { hashKey } from '../sharding/key-hash.ts';
+import { clientNetwork } from './client-network.ts';
 
 /** Longer ones would let clients fill the memory. */
 const LENGTH_MAX = 256;
 
-/** The first of `parts` that the request has. Requests that have none share one key. */
-export function rateKey(source: KeySource, parts: readonly string[]): string {
+/** By the first of `parts` that the request has. Requests that have none share one key. */
+export function rateKey(routeId: string, source: KeySource, parts: readonly string[]): string {
   for (const part of parts) {
-    const value = strategyKey(source, [part]);
-    if (value !== '') return `${part}=${shortened(part === 'client-ip' ? networkOf(value) : value)}`;
+    const value = normalizedPart(source, part);
+    // `join` copies. A concatenation would keep alive the whole header that the value was sliced from.
+    if (value !== '') return [routeId, '\n', part, '=', shortened(value)].join('');
   }
-  return '';
+  return `${routeId}\n`;
 }
 
-/** An IPv6 client has a whole /64, so its address would be a new one whenever it likes. */
-function networkOf(ip: string): string {
-  if (!ip.includes(':')) return ip;
-  return (parseIp(ip) ?? [])
-    .slice(0, 4)
-    .map((group) => group.toString(16))
-    .join(':');
+/** The route id of a key, with the line break. */
+export const routePrefix = (key: string): string => key.slice(0, key.indexOf('\n') + 1);
+
+/** The bucket that `key` shares with other keys of its route while the store is full. */
+export const overflowKey = (key: string, buckets: number): string =>
+  [routePrefix(key), '#', hashKey(key) % buckets].join('');
+
+/** Spellings that an origin may treat alike must not get a quota each. */
+function normalizedPart(source: KeySource, part: string): string {
+  const { target, clientIp } = source;
+  switch (part.toLowerCase()) {
+    case 'client-ip':
+      return clientNetwork(clientIp);
+    case 'path':
+      return foldedPath(target.path);
+    case 'url':
+      return `${hostOf(target)}${foldedPath(target.path)}?${queryOf(target)}`;
+    case 'header:host':
+      return hostOf(target);
+    default:
+      return strategyKey(source, [part]);
+  }
 }
+
+const hostOf = ({ host }: Target): string => host.replace(/:\d+$/, '');
+
+const queryOf = ({ query }: Target): string =>
+  query
+    .slice(1)
+    .split('&')
+    .filter((pair) => pair !== '')
+    .map(decodedOnce)
+    .sort()
+    .join('&');
 
 function shortened(value: string): string {
   if (value.length <= LENGTH_MAX) return value;

@@ -1,25 +1,21 @@
 // An edge's part of a limit that counts over all edges. An object counts; the edge asks it for several requests at once
 // and hands them out. So the limit is never exceeded, and most requests need no call. What an edge has taken and does
 // not use before the window ends is lost, so it takes as many as it needed lately.
-import type { RateRule, RateStanding } from './rate-windows.ts';
-
-export interface Grant {
-  readonly granted: number;
-  /** In the window, for all edges. */
-  readonly remaining: number;
-  readonly resetMs: number;
-}
+import type { Grant, RateRule, RateStanding } from './rate-windows.ts';
 
 interface Share {
+  readonly rule: RateRule;
   /** By this edge's clock, counted from before the object was asked: no two clocks are compared. */
-  endsAt: number;
+  readonly endsAt: number;
+  /** Negative: requests were admitted without a grant, and the next one pays for them. */
   left: number;
-  remaining: number;
-  isUsedUp: boolean;
+  /** At the object, after the last grant. */
+  readonly remaining: number;
   used: number;
-  lastWanted: number;
+  readonly lastWanted: number;
 }
 
+/** Evicting a share resets no count: the object has it. */
 const KEYS_MAX = 50_000;
 /** No edge takes more than this part of a limit at once. */
 const PART_MAX = 5;
@@ -27,44 +23,86 @@ const PART_MAX = 5;
 export class RateShares {
   readonly #shares = new Map<string, Share>();
 
-  /** Null: the object has to be asked. */
-  take(key: string, nowMs: number): RateStanding | null {
-    const share = this.#shares.get(key);
-    if (share === undefined || share.endsAt <= nowMs) return null;
-    const resetMs = share.endsAt - nowMs;
-    if (share.left > 0) {
-      share.left--;
-      share.used++;
-      return { isAllowed: true, remaining: share.remaining + share.left, resetMs };
-    }
-    return share.isUsedUp ? { isAllowed: false, remaining: 0, resetMs } : null;
+  /**
+   * Null: the object has to be asked. A request belongs to the window in which it arrived, even if the grant comes after
+   * that window's end.
+   */
+  take(key: string, rule: RateRule, nowMs: number, arrivedAt = nowMs): RateStanding | null {
+    const share = this.#valid(key, rule, arrivedAt);
+    if (share === null) return null;
+    // Under another configuration version, the object may have more to give.
+    const isExhausted = remainingOf(share, rule) === 0 && (rule.version ?? 0) <= (share.rule.version ?? 0);
+    return share.left > 0 || isExhausted ? takeFrom(share, rule, nowMs) : null;
   }
 
-  /** How many requests to ask for, `waiting` of which are here already. */
-  wanted(key: string, { requests }: RateRule, waiting: number, nowMs: number): number {
-    const share = this.#shares.get(key);
-    const isSameWindow = share !== undefined && share.endsAt > nowMs;
-    const lately = isSameWindow ? 2 * share.lastWanted : Math.ceil((share?.used ?? 0) / 3);
-    const most = Math.max(1, Math.floor(requests / PART_MAX));
-    return Math.max(waiting, Math.min(most, Math.max(1, lately)));
+  /** For when the object cannot be reached: admits up to what was last known to remain. */
+  borrow(key: string, rule: RateRule, nowMs: number): RateStanding {
+    const share = this.#valid(key, rule, nowMs) ?? {
+      rule,
+      endsAt: nowMs + rule.windowMs,
+      left: 0,
+      remaining: rule.requests,
+      used: 0,
+      lastWanted: 0,
+    };
+    this.#keep(key, share);
+    return takeFrom(share, rule, nowMs);
   }
 
-  granted(key: string, wanted: number, { granted, remaining, resetMs }: Grant, askedAt: number): void {
-    const known = this.#shares.get(key);
+  /** How many requests to ask for, and how many of these are waiting or borrowed. */
+  demand(key: string, rule: RateRule, waiting: number, nowMs: number): { wanted: number; needed: number } {
+    const share = this.#valid(key, rule, nowMs);
+    const needed = waiting + Math.max(0, -(share?.left ?? 0));
+    const lately = share ? 2 * share.lastWanted : Math.ceil((this.#shares.get(key)?.used ?? 0) / 3);
+    return { wanted: Math.max(needed, Math.min(lately, Math.floor(rule.requests / PART_MAX))), needed };
+  }
+
+  granted(
+    key: string,
+    rule: RateRule,
+    wanted: number,
+    { granted, remaining, resetMs }: Grant,
+    askedAt: number,
+  ): void {
+    const known = this.#valid(key, rule, askedAt);
     const endsAt = askedAt + resetMs;
-    const isSameWindow = known !== undefined && known.endsAt > askedAt;
+    this.#keep(key, {
+      rule,
+      // Overlapping calls may be granted in different windows, and leftovers must not move into the later one.
+      endsAt: known && known.left > 0 ? Math.min(known.endsAt, endsAt) : endsAt,
+      left: (known?.left ?? 0) + granted,
+      remaining,
+      used: known?.used ?? 0,
+      lastWanted: wanted,
+    });
+  }
+
+  /** A share survives a raised limit, and no other change of the rule. */
+  #valid(key: string, { requests, windowMs }: RateRule, atMs: number): Share | null {
+    const share = this.#shares.get(key);
+    return share && atMs < share.endsAt && share.rule.windowMs === windowMs && share.rule.requests <= requests
+      ? share
+      : null;
+  }
+
+  #keep(key: string, share: Share): void {
     this.#shares.delete(key);
     if (this.#shares.size >= KEYS_MAX) {
       const [oldest] = this.#shares.keys();
       if (oldest !== undefined) this.#shares.delete(oldest);
     }
-    this.#shares.set(key, {
-      endsAt,
-      left: (isSameWindow ? known.left : 0) + granted,
-      remaining,
-      isUsedUp: remaining === 0,
-      used: isSameWindow ? known.used : 0,
-      lastWanted: wanted,
-    });
+    this.#shares.set(key, share);
   }
+}
+
+const remainingOf = (share: Share, { requests }: RateRule): number =>
+  share.remaining + requests - share.rule.requests;
+
+function takeFrom(share: Share, rule: RateRule, nowMs: number): RateStanding {
+  const resetMs = Math.max(1, share.endsAt - nowMs);
+  const available = remainingOf(share, rule) + share.left;
+  if (available <= 0) return { isAllowed: false, remaining: 0, resetMs };
+  share.left--;
+  share.used++;
+  return { isAllowed: true, remaining: available - 1, resetMs };
 }

@@ -1,9 +1,13 @@
-// Counts requests by key in windows of fixed length. A window begins with the first request of a key, so that the
-// clients of a site do not all begin again at the same moment.
+// Counts requests by key in fixed windows. A window starts with the first request of its key, so that the clients of a
+// site do not all reset at the same moment. A count is never dropped before its window ends.
+import { overflowKey } from './rate-key.ts';
+import { MemoryWindowStore, type RateWindow, type WindowStore } from './rate-window-store.ts';
 
 export interface RateRule {
   readonly requests: number;
   readonly windowMs: number;
+  /** The configuration version. Edges of an earlier release do not send it. */
+  readonly version?: number;
 }
 
 export interface RateStanding {
@@ -14,24 +18,25 @@ export interface RateStanding {
   readonly resetMs: number;
 }
 
-interface Window {
-  readonly endsAt: number;
-  used: number;
+export interface Grant {
+  readonly granted: number;
+  /** In the window, for all edges. */
+  readonly remaining: number;
+  readonly resetMs: number;
 }
 
-/** The same bound in an isolate and in an object: some 10 MB. */
-const KEYS_MAX = 50_000;
 const STOCK_PART = 4;
+/** Overflow buckets are per route, so their total needs a bound too: this multiple of the store's `keysMax`. */
+const OVERFLOW_FACTOR = 3;
 
 export class RateWindows {
-  readonly #windows = new Map<string, Window>();
-  readonly #keysMax: number;
+  readonly #store: WindowStore;
+  #sweptAt = Number.NEGATIVE_INFINITY;
 
-  constructor(keysMax = KEYS_MAX) {
-    this.#keysMax = keysMax;
+  constructor(store: WindowStore = new MemoryWindowStore()) {
+    this.#store = store;
   }
 
-  /** O(1), but for windows that have ended. */
   take(key: string, rule: RateRule, nowMs: number): RateStanding {
     const { granted, remaining, resetMs } = this.spend(key, 1, 1, rule, nowMs);
     return { isAllowed: granted === 1, remaining, resetMs };
@@ -41,41 +46,46 @@ export class RateWindows {
    * Grants as many of the wanted requests as are left in the window. Beyond those that are `needed` at once, it grants
    * less the fewer are left, so that no edge keeps what another one needs.
    */
-  spend(
-    key: string,
-    wanted: number,
-    needed: number,
-    { requests, windowMs }: RateRule,
-    nowMs: number,
-  ): { readonly granted: number; readonly remaining: number; readonly resetMs: number } {
-    let window = this.#windows.get(key);
-    // A clock that was set back must not prolong it.
-    if (window === undefined || window.endsAt <= nowMs || window.endsAt > nowMs + windowMs) {
-      this.#windows.delete(key);
-      this.#makeRoom(nowMs);
-      window = { endsAt: nowMs + windowMs, used: 0 };
-      this.#windows.set(key, window);
-    }
-    const left = Math.max(0, requests - window.used);
+  spend(key: string, wanted: number, needed: number, rule: RateRule, nowMs: number): Grant {
+    this.sweep(nowMs);
+    const found = this.#find(key, nowMs);
+    if (found === null)
+      return { granted: 0, remaining: 0, resetMs: Math.min(rule.windowMs, this.#store.sweepEveryMs) };
+    const window = windowUnder(rule, found.window, nowMs);
+    const left = Math.max(0, window.requests - window.used);
     const granted = Math.min(left, wanted, Math.max(needed, Math.floor(left / STOCK_PART)));
-    window.used += granted;
-    return { granted, remaining: Math.max(0, requests - window.used), resetMs: window.endsAt - nowMs };
+    this.#store.set(found.key, { ...window, used: window.used + granted });
+    return { granted, remaining: left - granted, resetMs: window.startedAt + window.windowMs - nowMs };
   }
 
-  /** The standing without a new request. */
-  look(key: string, { requests, windowMs }: RateRule, nowMs: number): RateStanding {
-    const window = this.#windows.get(key);
-    if (window === undefined || window.endsAt <= nowMs)
-      return { isAllowed: true, remaining: requests, resetMs: windowMs };
-    const remaining = Math.max(0, requests - window.used);
-    return { isAllowed: remaining > 0, remaining, resetMs: window.endsAt - nowMs };
+  /** Removes expired windows, unless that was done recently: it scans the whole store. */
+  sweep(nowMs: number): void {
+    if (Math.abs(nowMs - this.#sweptAt) < this.#store.sweepEveryMs) return;
+    this.#sweptAt = nowMs;
+    this.#store.removeExpired(nowMs);
   }
 
-  /** The oldest go first. Of those that have not ended, the key begins again: requests pass rather than memory grows. */
-  #makeRoom(nowMs: number): void {
-    for (const [key, { endsAt }] of this.#windows) {
-      if (endsAt > nowMs && this.#windows.size < this.#keysMax) return;
-      this.#windows.delete(key);
-    }
+  /** Where the key is counted, and the open window there. Null: there is no room. */
+  #find(key: string, nowMs: number): { key: string; window?: RateWindow } | null {
+    const store = this.#store;
+    const own = store.get(key);
+    if (own && isOpen(own, nowMs)) return { key, window: own };
+    // Checked even if there is room again: the key may have been counted in the bucket.
+    const bucket = overflowKey(key, store.keysMax);
+    const shared = store.get(bucket);
+    if (shared && isOpen(shared, nowMs)) return { key: bucket, window: shared };
+    if (own || store.size < store.keysMax) return { key };
+    return shared || store.size < OVERFLOW_FACTOR * store.keysMax ? { key: bucket } : null;
   }
+}
+
+const isOpen = ({ startedAt, windowMs }: RateWindow, nowMs: number): boolean => nowMs < startedAt + windowMs;
+
+/** A changed rule applies to the open window and keeps its count. An edge with an older configuration cannot undo that. */
+function windowUnder(rule: RateRule, open: RateWindow | undefined, nowMs: number): RateWindow {
+  const { requests, windowMs, version = 0 } = open && open.version > (rule.version ?? 0) ? open : rule;
+  const fresh = { requests, windowMs, version, startedAt: nowMs, used: 0 };
+  if (open === undefined || open.startedAt + windowMs <= nowMs) return fresh;
+  // After the clock was set back, at most one window length remains.
+  return { ...fresh, startedAt: Math.min(open.startedAt, nowMs), used: open.used };
 }

@@ -18,8 +18,7 @@ import type { LogEntry } from '../../core/replication/state/log-entry.ts';
 import type { Message } from '../../core/replication/state/messages.ts';
 import type { Viewstamp } from '../../core/replication/state/viewstamp.ts';
 import type { Folded, FoldWish } from '../../core/sharding/fold-pairs.ts';
-import type { Grant } from '../../core/site-rules/rate-shares.ts';
-import type { RateRule } from '../../core/site-rules/rate-windows.ts';
+import type { Grant, RateRule } from '../../core/site-rules/rate-windows.ts';
 import type { Answered, EdgeHeader, MemberAddress, MemberRefusal } from './shard-call.ts';
 
 export type { EdgeHeader, MemberAddress, MemberRefusal } from './shard-call.ts';
@@ -339,6 +338,11 @@ export interface SpendRequest {
   readonly rule: RateRule;
 }
 
+export interface SpendAnswer extends Grant {
+  /** Objects of an earlier release do not send it. */
+  readonly work?: MemberWork;
+}
+
 export interface ShardReplicaRpc {
   /** From member to member. There is at most one message in return, which the caller takes as an event. */
   deliver(to: MemberAddress, message: PackedMessage): Promise<CountedMessage | null>;
@@ -357,7 +361,7 @@ export interface ShardReplicaRpc {
   /** The fetch under this lease brought nothing that can be stored. */
   release(to: MemberAddress, key: string, token: FillToken, isRelayed?: boolean): Promise<void>;
   status(to: MemberAddress): Promise<MemberStatus>;
-  spend(request: SpendRequest): Promise<Grant>;
+  spend(request: SpendRequest): Promise<SpendAnswer>;
   /**
    * The Directory has recorded that this storage belongs to no member. It is emptied, and the object starts again.
    */

@@ -2,17 +2,22 @@
 // first of the group in which the key lies.
 import { httpEntryKey } from '../../core/sharding/entry-key.ts';
 import { shardOfKey } from '../../core/sharding/key-owners.ts';
-import type { Grant } from '../../core/site-rules/rate-shares.ts';
 import type { ShardMap } from '../../durable-objects/interfaces/directory.ts';
-import type { ShardReplicaRpc, SpendRequest } from '../../durable-objects/interfaces/shard-replica.ts';
+import type {
+  ShardReplicaRpc,
+  SpendAnswer,
+  SpendRequest,
+} from '../../durable-objects/interfaces/shard-replica.ts';
+
+export const shardOfRateKey = (map: ShardMap, key: string): number => shardOfKey(map, httpEntryKey(key));
 
 /** Rejects if the object cannot be reached. */
 export async function spendAtShard(
   namespace: DurableObjectNamespace,
   map: ShardMap,
   request: SpendRequest,
-): Promise<Grant> {
-  const [member] = map.groups[shardOfKey(map, httpEntryKey(request.key))]?.members ?? [];
+): Promise<SpendAnswer> {
+  const [member] = map.groups[shardOfRateKey(map, request.key)]?.members ?? [];
   if (member === undefined)
     throw new Error('Cannot count the requests of all edges: the map has no member for them');
   const options = { locationHint: member.region as DurableObjectLocationHint };

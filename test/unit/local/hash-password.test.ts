@@ -12,8 +12,9 @@ const basic = (text: string) => `Basic ${Buffer.from(text).toString('base64')}`;
 it('prints a hash that the edge accepts', async () => {
   const hash = run('pass: wörd\n').stdout.trim();
   expect(passwordHashProblem(hash)).toBeNull();
-  const passwords = new Passwords();
-  const check = (text: string) => passwords.areRight(basic(text), { ann: hash });
+  const passwords = new Passwords(() => 0);
+  const check = async (text: string) =>
+    (await passwords.check(basic(text), { ann: hash }, '')).type === 'right';
   expect(await check('ann:pass: wörd')).toBe(true);
   expect(await check('ann:pass: word')).toBe(false);
   expect(await check('constructor:pass: wörd')).toBe(false);

@@ -185,6 +185,15 @@ describe('SnapshotSource', () => {
     expect((await ask()).version).toBe(2);
   });
 
+  it.each([200, 600])('waits for a directory that is %i ms away after a short pause', async (latencyMs) => {
+    const { directory, ask, advance } = setUp();
+    directory.latencyMs = latencyMs;
+    await ask();
+    await advance(3_000);
+    directory.version = 2;
+    expect(await ask()).toEqual({ version: 2, tookMs: latencyMs });
+  });
+
   it('lets requests wait shortly while the directory is silent, and longer after a pause', async () => {
     const { directory, ask, advance } = setUp();
     await ask();

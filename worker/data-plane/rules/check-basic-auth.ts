@@ -1,6 +1,7 @@
 // The `basicAuth` rule of a route.
 import type { Route } from '../../../core/config/schema.ts';
 import { type Fields, fieldValue } from '../../../core/http/fields.ts';
+import { clientNetwork } from '../../../core/site-rules/client-network.ts';
 import type { EdgeError } from '../request/edge-error.ts';
 import type { Visit } from '../request/visit.ts';
 
@@ -8,13 +9,19 @@ import type { Visit } from '../request/visit.ts';
 export async function checkBasicAuth(
   { edge }: Visit,
   route: Route,
-  _clientIp: string,
+  clientIp: string,
   received: Fields,
 ): Promise<EdgeError | null> {
   const { basicAuth } = route;
   if (basicAuth === undefined) return null;
   const given = fieldValue(received, 'authorization') ?? null;
-  if (await edge.passwords.areRight(given, basicAuth.users)) return null;
+  const verdict = await edge.passwords.check(given, basicAuth.users, clientNetwork(clientIp));
+  if (verdict.type === 'right') return null;
+  if (verdict.type === 'throttled') {
+    const retryAfterSeconds = Math.ceil(verdict.retryAfterMs / 1_000);
+    const detail = `Too many wrong passwords; try again in ${retryAfterSeconds} s`;
+    return { code: 'rate-limited', retryAfterSeconds, detail };
+  }
   const realm = basicAuth.realm.replace(/["\\]/g, '\\$&');
   return {
     code: 'wrong-credentials',

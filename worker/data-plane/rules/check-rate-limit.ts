@@ -2,11 +2,10 @@
 import type { Route } from '../../../core/config/schema.ts';
 import { rateFields } from '../../../core/site-rules/rate-fields.ts';
 import { rateKey } from '../../../core/site-rules/rate-key.ts';
-import type { RateRule, RateStanding } from '../../../core/site-rules/rate-windows.ts';
-import type { SpendRequest } from '../../../durable-objects/interfaces/shard-replica.ts';
-import { spendAtShard } from '../../shards/spend-at-shard.ts';
+import { shardOfRateKey, spendAtShard } from '../../shards/spend-at-shard.ts';
 import type { EdgeError } from '../request/edge-error.ts';
 import type { Visit } from '../request/visit.ts';
+import type { GlobalCounter } from './rate-limits.ts';
 
 /** Counts the request against the limit of `route`. Null: it passes. */
 export async function checkRateLimit(
@@ -16,41 +15,44 @@ export async function checkRateLimit(
 ): Promise<EdgeError | null> {
   const { rateLimit } = route;
   if (rateLimit === undefined) return null;
-  const standing = await standingOf(visit, route, clientIp, rateLimit);
-  if (visit.tally.ruled) visit.tally.ruled.rateFields = rateFields(rateRuleOf(rateLimit), standing);
+  const {
+    edge,
+    snapshot,
+    target,
+    received,
+    tally: { ruled },
+  } = visit;
+  const { requests, windowSeconds, scope, status } = rateLimit;
+  const key = rateKey(route.id, { target, received, clientIp }, rateLimit.key);
+  const rule = { requests, windowMs: windowSeconds * 1_000, version: snapshot.version };
+  const standing =
+    scope === 'edge'
+      ? edge.rateLimits.take(key, rule)
+      : await edge.rateLimits.takeShared(key, rule, counterOf(visit, route, key));
+  if (ruled) {
+    const own = rateFields(rule, standing);
+    // Clients that read one policy must see the exhausted one.
+    ruled.rateFields = standing.remaining > 0 ? [...ruled.rateFields, ...own] : [...own, ...ruled.rateFields];
+  }
   if (standing.isAllowed) return null;
   const retryAfterSeconds = Math.ceil(standing.resetMs / 1_000);
-  const { requests, windowSeconds, status } = rateLimit;
   const detail = `At most ${requests} requests in ${windowSeconds} s are served; try again in ${retryAfterSeconds} s`;
   return { code: 'rate-limited', status, retryAfterSeconds, detail };
 }
 
-type RateLimit = NonNullable<Route['rateLimit']>;
-
-const rateRuleOf = ({ requests, windowSeconds }: RateLimit): RateRule => ({
-  requests,
-  windowMs: windowSeconds * 1_000,
-});
-
-async function standingOf(
-  visit: Visit,
-  route: Route,
-  clientIp: string,
-  limit: RateLimit,
-): Promise<RateStanding> {
-  const { edge, snapshot, context, target, received } = visit;
-  const key = `${route.id}\n${rateKey({ target, received, clientIp }, limit.key)}`;
-  const rule = rateRuleOf(limit);
-  if (limit.scope === 'edge') return edge.rateLimits.take(key, rule);
-  const spend = (request: SpendRequest) => {
-    edge.telemetry.shardOperation();
-    return spendAtShard(edge.env.SHARD_REPLICA, snapshot.shardMap, request);
+function counterOf({ edge, snapshot, context }: Visit, { id }: Route, key: string): GlobalCounter {
+  return {
+    shard: shardOfRateKey(snapshot.shardMap, key),
+    background: context,
+    async spend(request) {
+      edge.telemetry.shardOperation();
+      const grant = await spendAtShard(edge.env.SHARD_REPLICA, snapshot.shardMap, request);
+      if (grant.work) edge.telemetry.shardWork(grant.work);
+      return grant;
+    },
+    reportUnreachable() {
+      const detail = { route: id };
+      edge.telemetry.event({ at: edge.now(), type: 'rate-limit-unchecked', subject: id, detail }, context);
+    },
   };
-  return edge.rateLimits.takeShared(key, rule, spend, () => {
-    const detail = { route: route.id };
-    edge.telemetry.event(
-      { at: edge.now(), type: 'rate-limit-unchecked', subject: route.id, detail },
-      context,
-    );
-  });
 }

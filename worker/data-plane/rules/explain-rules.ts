@@ -36,7 +36,10 @@ const EXPLAIN: Record<SiteRule, (asked: Asked) => Verdict | Promise<Verdict>> = 
   'rate-limit': () => ({ passes: true, reason: 'not counted by explain' }),
   async 'basic-auth'({ route: { basicAuth }, received, passwords }) {
     const given = fieldValue(received, 'authorization') ?? null;
-    const passes = await passwords.areRight(given, basicAuth?.users ?? {});
+    // The caller chooses `clientIp`, so it could get a new budget with each call, or spend a real client's.
+    const { type } = await passwords.check(given, basicAuth?.users ?? {}, 'explain');
+    if (type === 'throttled') return { passes: false, reason: 'not checked: too many wrong passwords' };
+    const passes = type === 'right';
     return { passes, reason: passes ? 'right password' : given === null ? 'no password' : 'wrong password' };
   },
   respond({ route: { respond } }) {

@@ -1,32 +1,82 @@
 // Checks user names and passwords of `basicAuth` (RFC 7617).
 import { type PasswordHash, parsePasswordHash } from '../../../core/config/password-hash.ts';
 import { isSameText } from '../../../core/same-text.ts';
+import {
+  type PasswordAttempt,
+  PasswordBudget,
+  type PasswordVerdict,
+} from '../../../core/site-rules/password-budget.ts';
+import { DoneTogether } from '../../done-together.ts';
 import { createHmac } from '../../hmac.ts';
 import { RecentTexts } from '../../recent-texts.ts';
+import { sleep } from '../../waiting.ts';
 
 const REMEMBERED_MAX = 2_000;
+const CLIENTS_MAX = 10_000;
+const HASH_TIMEOUT_MS = 5_000;
 
 export class Passwords {
-  /** Hashing a password takes some 20 ms, and a browser sends it with every request. */
-  readonly #verdicts = new RecentTexts<boolean>(REMEMBERED_MAX, 64);
+  readonly #now: () => number;
+  readonly #budget = new PasswordBudget();
+  /** A browser sends its password with every request. Wrong ones are kept apart, so that they evict no right one. */
+  readonly #right: RecentTexts<true>;
+  readonly #wrong: RecentTexts<true>;
+  /** Clients that have passed: each alone, and with the digest of its credentials. */
+  readonly #passed = new RecentTexts<true>(2 * CLIENTS_MAX);
+  readonly #hashing: DoneTogether<void>;
   #mac: ((text: string) => Promise<string>) | null = null;
 
-  /** `authorization`: the header as received; `users`: hashes by name. */
-  async areRight(authorization: string | null, users: Readonly<Record<string, string>>): Promise<boolean> {
+  constructor(now: () => number, rememberedMax = REMEMBERED_MAX) {
+    this.#now = now;
+    this.#right = new RecentTexts(rememberedMax);
+    this.#wrong = new RecentTexts(rememberedMax);
+    this.#hashing = new DoneTogether(now, HASH_TIMEOUT_MS);
+  }
+
+  /** `authorization`: the header as received; `users`: hashes by name; `client`: whose budget a wrong password spends. */
+  async check(
+    authorization: string | null,
+    users: Readonly<Record<string, string>>,
+    client: string,
+  ): Promise<PasswordVerdict> {
     const given = credentialsOf(authorization);
-    if (given === null) return false;
-    const known = Object.hasOwn(users, given.name) ? users[given.name] : undefined;
+    if (given === null) return { type: 'wrong' };
+    const isUser = Object.hasOwn(users, given.name);
     // For an unknown name a hash is computed too, or the time would tell which names there are.
-    const wanted = known ?? Object.values(users)[0];
+    const wanted = isUser ? users[given.name] : Object.values(users)[0];
     const hash = wanted === undefined ? null : parsePasswordHash(wanted);
-    if (hash === null) return false;
-    // No password stays in memory, and a changed hash makes another text.
+    if (hash === null) return { type: 'wrong' };
+    // No password stays in memory, and a changed hash makes another digest.
     this.#mac ??= createHmac(crypto.randomUUID());
-    const remembered = await this.#mac(JSON.stringify([given.name, given.password, wanted]));
-    const verdict =
-      this.#verdicts.get(remembered) ?? isSameText(await hashOf(given.password, hash), hash.hash);
-    this.#verdicts.set(remembered, verdict);
-    return verdict && known !== undefined;
+    const digest = await this.#mac(JSON.stringify([given.name, given.password, wanted, isUser]));
+    for (;;) {
+      const { verdict, delayMs } = this.#budget.decide(this.#attempt(client, digest), this.#now());
+      if (delayMs > 0) await sleep(delayMs);
+      if (verdict?.type === 'right') this.#rememberRight(client, digest);
+      if (verdict !== null) return verdict;
+      // One hash at a time, so concurrent requests share its result and cannot overdraw the budget.
+      await this.#hashing.result('', async () => {
+        if (isSameText(await hashOf(given.password, hash), hash.hash) && isUser) {
+          this.#rememberRight(client, digest);
+        } else {
+          this.#wrong.set(digest, true);
+          this.#budget.failed(client, this.#now());
+        }
+      });
+    }
+  }
+
+  #attempt(client: string, digest: string): PasswordAttempt {
+    const who = { client, hasPassed: this.#passed.get(client) ?? false };
+    if (this.#passed.get(`${client} ${digest}`)) return { ...who, remembered: 'own' };
+    if (this.#right.get(digest)) return { ...who, remembered: 'right' };
+    return { ...who, remembered: this.#wrong.get(digest) ? 'wrong' : 'nothing' };
+  }
+
+  #rememberRight(client: string, digest: string): void {
+    this.#right.set(digest, true);
+    this.#passed.set(`${client} ${digest}`, true);
+    this.#passed.set(client, true);
   }
 }
 

@@ -1,29 +1,60 @@
-// The counts behind the rate limits of routes: this isolate's own, and its part of those that all edges share.
-import { type Grant, RateShares } from '../../../core/site-rules/rate-shares.ts';
-import { type RateRule, type RateStanding, RateWindows } from '../../../core/site-rules/rate-windows.ts';
+// The counts behind the rate limits of routes: this isolate's own, and its share of the global ones.
+import { RoundTrip } from '../../../core/round-trip.ts';
+import { RateShares } from '../../../core/site-rules/rate-shares.ts';
+import {
+  type Grant,
+  type RateRule,
+  type RateStanding,
+  RateWindows,
+} from '../../../core/site-rules/rate-windows.ts';
 import type { SpendRequest } from '../../../durable-objects/interfaces/shard-replica.ts';
-import { DoneTogether } from '../../done-together.ts';
-import { within } from '../../waiting.ts';
+import { type Background, sleep, within } from '../../waiting.ts';
 
-/** A request waits so long for the count of all edges. */
-const WAIT_MS = 250;
-/** After that, the object is not asked for a while. */
-const PAUSE_MS = 1_000;
+/** Even a near shard may have to start first. */
+const TIMEOUT_MS_MIN = 1_000;
+const TIMEOUT_MS_MAX = 3_000;
+/** How long a shard is not called after a failure. A late grant ends the pause. */
+const PAUSE_AFTER_ERROR_MS = 1_000;
+const PAUSE_AFTER_TIMEOUT_MS = 5_000;
+const POLL_MS_MAX = 16;
 
-/** Asks the object that counts for all edges. */
-export type Spend = (request: SpendRequest) => Promise<Grant>;
+/** The object that counts a key for all edges, as one request reaches it. */
+export interface GlobalCounter {
+  readonly shard: number;
+  readonly background: Background;
+  spend(request: SpendRequest): Promise<Grant>;
+  /** Called once for each pause. */
+  reportUnreachable(): void;
+}
+
+interface ShardLink {
+  readonly roundTrip: RoundTrip;
+  pausedUntil: number;
+}
+
+/** Requests that wait for a grant, oldest first. They poll, since none may await another request's promise. */
+interface Queue {
+  readonly key: string;
+  readonly rule: RateRule;
+  readonly waiters: Set<Waiter>;
+  /** Of the call in flight. */
+  deadlineAt: number | null;
+}
+
+interface Waiter {
+  readonly arrivedAt: number;
+  standing: RateStanding | null;
+}
 
 export class RateLimits {
   readonly #now: () => number;
   readonly #windows = new RateWindows();
   readonly #shares = new RateShares();
-  readonly #asking: DoneTogether<Grant | null>;
-  readonly #waiting = new Map<string, number>();
-  #askAgainAt = 0;
+  readonly #queues = new Map<string, Queue>();
+  readonly #links = new Map<number, ShardLink>();
 
   constructor(now: () => number) {
     this.#now = now;
-    this.#asking = new DoneTogether(now, WAIT_MS);
   }
 
   /** Counts a request in this isolate alone. */
@@ -31,36 +62,76 @@ export class RateLimits {
     return this.#windows.take(key, rule, this.#now());
   }
 
-  /**
-   * Counts a request for all edges. While their count is not known, this isolate counts by itself, and `tell` is called
-   * once a second.
-   */
-  async takeShared(key: string, rule: RateRule, spend: Spend, tell: () => void): Promise<RateStanding> {
-    this.#waiting.set(key, (this.#waiting.get(key) ?? 0) + 1);
-    try {
-      for (;;) {
-        const standing = this.#shares.take(key, this.#now());
-        if (standing !== null) return standing;
-        if (this.#now() < this.#askAgainAt) return this.take(key, rule);
-        const grant = await this.#asking.result(key, () => this.#ask(key, rule, spend));
-        if (grant !== null) continue;
-        if (this.#now() >= this.#askAgainAt) tell();
-        this.#askAgainAt = this.#now() + PAUSE_MS;
-        return this.take(key, rule);
+  /** Counts a request for all edges. While the counter is unreachable, this isolate decides alone. */
+  async takeShared(key: string, rule: RateRule, counter: GlobalCounter): Promise<RateStanding> {
+    const standing = this.#shares.take(key, rule, this.#now());
+    if (standing !== null) return standing;
+    const waiting = this.#waitForGrant(key, rule, counter);
+    // The queue must move on even if this client disconnects.
+    counter.background.waitUntil(waiting);
+    return (await waiting) ?? this.#takeUnchecked(key, rule);
+  }
+
+  #takeUnchecked(key: string, rule: RateRule): RateStanding {
+    // A flood of keys can evict a share, but not a window.
+    const local = this.take(key, rule);
+    return local.isAllowed ? this.#shares.borrow(key, rule, this.#now()) : local;
+  }
+
+  /** Waits for the call in flight and, if its grant is too small, for the next. Null: the counter is unreachable. */
+  async #waitForGrant(key: string, rule: RateRule, counter: GlobalCounter): Promise<RateStanding | null> {
+    const link = this.#links.get(counter.shard) ?? { roundTrip: new RoundTrip(), pausedUntil: 0 };
+    this.#links.set(counter.shard, link);
+    const id = `${rule.version} ${key}`;
+    const queue: Queue = this.#queues.get(id) ?? { key, rule, waiters: new Set(), deadlineAt: null };
+    this.#queues.set(id, queue);
+    const waiter: Waiter = { arrivedAt: this.#now(), standing: null };
+    queue.waiters.add(waiter);
+    for (let pollMs = 1; waiter.standing === null && this.#now() >= link.pausedUntil; pollMs *= 2) {
+      if (queue.deadlineAt === null) {
+        const timeoutMs = link.roundTrip.timeoutMs(TIMEOUT_MS_MIN, TIMEOUT_MS_MAX);
+        queue.deadlineAt = this.#now() + timeoutMs;
+        const call = this.#call(queue, link, counter);
+        counter.background.waitUntil(call);
+        await within(call, timeoutMs);
+      } else {
+        // Also once after the deadline: if this isolate was stalled, the grant is next in its event queue.
+        const { deadlineAt } = queue;
+        const isOverdue = this.#now() >= deadlineAt;
+        await sleep(isOverdue ? POLL_MS_MAX : Math.min(pollMs, POLL_MS_MAX));
+        if (isOverdue && queue.deadlineAt === deadlineAt) this.#pause(link, PAUSE_AFTER_TIMEOUT_MS, counter);
       }
-    } finally {
-      const left = (this.#waiting.get(key) ?? 1) - 1;
-      if (left === 0) this.#waiting.delete(key);
-      else this.#waiting.set(key, left);
+    }
+    queue.waiters.delete(waiter);
+    if (queue.waiters.size === 0 && this.#queues.get(id) === queue) this.#queues.delete(id);
+    return waiter.standing;
+  }
+
+  /** Uses the grant however late it comes. */
+  async #call(queue: Queue, link: ShardLink, counter: GlobalCounter): Promise<void> {
+    const { key, rule, waiters } = queue;
+    const askedAt = this.#now();
+    const request = { key, rule, ...this.#shares.demand(key, rule, waiters.size, askedAt) };
+    // A call fails when the object restarts under it. The retry may count twice, which errs on the safe side.
+    const grant = await counter
+      .spend(request)
+      .catch(() => counter.spend(request))
+      .catch(() => null);
+    queue.deadlineAt = null;
+    if (grant === null) return this.#pause(link, PAUSE_AFTER_ERROR_MS, counter);
+    link.roundTrip.measured(this.#now() - askedAt);
+    link.pausedUntil = 0;
+    this.#shares.granted(key, rule, request.wanted, grant, askedAt);
+    for (const waiter of waiters) {
+      waiter.standing = this.#shares.take(key, rule, this.#now(), waiter.arrivedAt);
+      if (waiter.standing === null) break;
+      waiters.delete(waiter);
     }
   }
 
-  async #ask(key: string, rule: RateRule, spend: Spend): Promise<Grant | null> {
-    const askedAt = this.#now();
-    const needed = this.#waiting.get(key) ?? 1;
-    const wanted = this.#shares.wanted(key, rule, needed, askedAt);
-    const grant = await within(spend({ key, wanted, needed, rule }), WAIT_MS).catch(() => null);
-    if (grant !== null) this.#shares.granted(key, wanted, grant, askedAt);
-    return grant;
+  #pause(link: ShardLink, ms: number, counter: GlobalCounter): void {
+    if (this.#now() < link.pausedUntil) return;
+    link.pausedUntil = this.#now() + ms;
+    counter.reportUnreachable();
   }
 }

@@ -2,6 +2,7 @@
 import type { Fields } from '../../../core/http/fields.ts';
 import { errorPageFor } from '../../../core/site-rules/error-pages.ts';
 import { fixedAnswer } from '../../../core/site-rules/fixed-answer.ts';
+import { isRateHeader, mergedRateFields } from '../../../core/site-rules/rate-fields.ts';
 import type { Finish, Visit } from '../request/visit.ts';
 import { fillingOf } from './apply-rules.ts';
 
@@ -29,7 +30,8 @@ export class RuledRoute implements Finish {
 
   finish(response: Response, isOwnError: boolean, requestId: string): Response {
     const finished = this.isFixed ? response : this.#withErrorPage(response, isOwnError, requestId);
-    for (const [name, value] of this.rateFields) finished.headers.set(name, value);
+    const merged = mergedRateFields(this.rateFields, (name) => finished.headers.get(name));
+    for (const [name, value] of merged) finished.headers.set(name, value);
     return finished;
   }
 
@@ -49,6 +51,7 @@ export class RuledRoute implements Finish {
         if (value !== null) headers.append(name, value);
       }
     }
+    for (const [name, value] of response.headers) if (isRateHeader(name)) headers.set(name, value);
     headers.set('cache-control', response.headers.get('cache-control') ?? 'no-store');
     for (const [name, value] of fields) headers.set(name, value);
     response.body?.cancel().catch(() => {});

@@ -1,0 +1,95 @@
+// Rate limits and the wrong-password budget on a cached site with a near and a distant edge.
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import type { ConfigDocument } from '../../core/config/schema.ts';
+import { basic, passwordHash } from '../support/basic-auth.ts';
+import { fromClient, type Product, startProduct } from '../support/product.ts';
+import { waitUntil } from '../support/wait-until.ts';
+import { askEdge } from './ask-edge.ts';
+
+const DISTANT = 1;
+let product: Product;
+beforeAll(async () => {
+  product = await startProduct({ mocks: 1, edges: 2, distancesMs: [0, 300] });
+});
+afterAll(() => product?.stop());
+
+const configure = (route: NonNullable<ConfigDocument['routes']>[number]) =>
+  product.configure({
+    pools: { app: { backends: [{ id: 'a', url: product.origins[0]?.url ?? '' }] } },
+    routes: [{ pool: 'app', cache: { enabled: true }, ...route }],
+  });
+const limit = (id: string, requests: number, scope: 'edge' | 'global') =>
+  configure({ id, rateLimit: { requests, windowSeconds: 3_600, scope } });
+const ask = (path: string, headers = {}, edge = 0) =>
+  askEdge(product.urls[edge] ?? '', 'site.test', { path, headers });
+async function statuses(count: number, edge = 0, ip = '192.0.2.1'): Promise<number[]> {
+  const all: number[] = [];
+  for (let i = 0; i < count; i++) all.push((await ask('/', fromClient(ip), edge)).status);
+  return all;
+}
+
+it('holds a global limit across a crash, and at a distant edge', async () => {
+  await limit('crash', 4, 'global');
+  expect(await statuses(3)).toEqual([200, 200, 200]);
+  await product.kill9();
+  await product.restart();
+  expect(await statuses(2, DISTANT)).toEqual([200, 429]);
+  expect(await statuses(1)).toEqual([429]);
+});
+
+it.each(['edge', 'global'] as const)(
+  'counts IPv6 clients by /64, and follows a changed %s limit',
+  async (scope) => {
+    await limit('changed', 1, scope);
+    expect(await statuses(1, 0, '2001:db8::1')).toEqual([200]);
+    expect(await statuses(1, 0, '2001:db8::ffff:0:0:2')).toEqual([429]);
+    expect(await statuses(1, 0, '2001:db8:0:1::1')).toEqual([200]);
+    await limit('changed', 1_000, scope);
+    expect(await statuses(1, 0, '2001:db8::1')).toEqual([200]);
+    await limit('changed', 2, scope);
+    expect(await statuses(1, 0, '2001:db8::1')).toEqual([429]);
+  },
+);
+
+it("keeps the origin's RateLimit headers on misses, hits and error pages", async () => {
+  await configure({
+    id: 'api',
+    rateLimit: { requests: 9, windowSeconds: 3_600 },
+    errorPages: { '429': { body: 'page', origin: true } },
+  });
+  const quota = 'RateLimit: "daily";r=0\nRateLimit-Policy: "daily";q=5\nX-RateLimit-Remaining: 0';
+  product.origins[0]?.script({ on: '/cached', answer: `200\nCache-Control: max-age=600\n${quota}\n\nok` });
+  const responses = [await ask('/cached'), await ask('/cached'), await ask('/cached')];
+  product.origins[0]?.script({ on: '/refused', answer: `429\n${quota}\n\nno` });
+  responses.push(await ask('/refused'));
+  expect(responses[2]?.headers['cache-status']).toContain('; hit');
+  expect(`${responses[3]?.body}`).toBe('page');
+  for (const [i, { headers }] of responses.entries()) {
+    expect(headers.ratelimit).toMatch(new RegExp(`^"default";r=${8 - i};t=\\d+, "daily";r=0$`));
+    expect(headers['ratelimit-policy']).toBe('"default";q=9;w=3600, "daily";q=5');
+    expect(headers['x-ratelimit-remaining']).toBe('0');
+  }
+});
+
+it('throttles wrong passwords by /64 and in explain, while the right one passes', async () => {
+  await configure({ id: 'staff', basicAuth: { users: { staff: passwordHash('right') } } });
+  const login = (ip: string, password: string) =>
+    ask('/', { ...fromClient(ip), authorization: basic(`staff:${password}`) });
+  expect((await login('2001:db8::1', 'right')).status).toBe(200);
+  let guesses = 0;
+  await waitUntil(async () => {
+    const { status, headers } = await login(`2001:db8::${++guesses}`, `${guesses}`);
+    return status === 429 && Number(headers['retry-after']) > 0;
+  });
+  expect((await login('2001:db8::1', 'right')).status).toBe(200);
+  await waitUntil(async () => {
+    const headers = { authorization: basic(`staff:${++guesses}`) };
+    const json = { url: 'http://site.test/', clientIp: `2001:db8:${guesses}::1`, headers };
+    return (await (await product.admin('/v1/explain', { method: 'POST', json })).text()).includes(
+      'too many wrong passwords',
+    );
+  });
+  // Fewer than the isolate's budget, so it was the clients' that ran out.
+  expect(guesses).toBeLessThan(60);
+  expect((await login('192.0.2.1', 'typo')).status).toBe(401);
+});
