@@ -28,8 +28,8 @@ export function compileGuards(matchers: readonly RouteMatcher[]): FindGuards {
     if (routes.length === 0 || taken.route.respond !== undefined) return NONE;
     const readings = pathReadings(target.path);
     if (readings === null) return null;
-    const fits = ({ methods, conditions }: RouteMatcher): boolean =>
-      methods(method) && (conditions === null || conditions(received, target.query) === null);
+    const fits = ({ methods, conditions }: RouteMatcher, readAs = method): boolean =>
+      methods(readAs) && (conditions === null || conditions(received, target.query) === null);
     const { name } = splitHost(target.host);
     const found: Route[] = [];
     for (const reading of readings) {
@@ -46,7 +46,9 @@ export function compileGuards(matchers: readonly RouteMatcher[]): FindGuards {
           continue;
         }
         const isGuard = guard?.paths(folded) && (isHost || guard.hostOnAnyPort(name, taken.route));
-        if (isGuard && !found.includes(route) && fits(matcher)) found.push(route);
+        // Origins answer HEAD with their handler for GET.
+        const applies = isGuard && (fits(matcher) || (method === 'HEAD' && fits(matcher, 'GET')));
+        if (applies && !found.includes(route)) found.push(route);
         if (isHost && matcher.paths(reading) && fits(matcher)) break;
       }
     }

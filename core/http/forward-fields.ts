@@ -75,12 +75,16 @@ export function fieldsToClient(
   return changed(passed, response);
 }
 
+/** Loop detection and framing need these. The schema refuses their names, but a pattern may match them. */
+const RESERVED = new Set(['via', 'cdn-loop', 'content-length']);
+
 /** Removes first, so that a header that is both removed and set has exactly the new value. */
 function changed(fields: Fields, { setHeaders, removeHeaders }: FieldChanges): Fields {
   const set = Object.entries(setHeaders).map(([name, value]) => [name.toLowerCase(), value] as const);
   if (set.length === 0 && removeHeaders.length === 0) return fields;
   const gone = new Set([...removeHeaders.map((name) => name.toLowerCase()), ...set.map(([name]) => name)]);
   const patterns = removeHeaders.filter(isPattern).map((name) => compileGlob(name.toLowerCase()));
-  const isGone = (name: string): boolean => gone.has(name) || patterns.some((matches) => matches(name));
+  const isGone = (name: string): boolean =>
+    gone.has(name) || (!RESERVED.has(name) && patterns.some((matches) => matches(name)));
   return [...fields.filter(([name]) => !isGone(name)), ...set];
 }

@@ -33,6 +33,8 @@ beforeAll(async () => {
           basicAuth,
           request: { stripPathPrefix: '/api', setHeaders: { Authorization: 'Bearer own' } },
         },
+        { ...area('read'), match: { paths: ['/read/*'], methods: ['GET'] }, basicAuth },
+        { ...area('bare'), request: { removeHeaders: ['c*', 'v*'] } },
         { ...area('closed'), allow: [] },
         { ...area('login'), rateLimit: { requests: 2, windowSeconds: 3_600 } },
         { ...area('office'), allow: ['192.0.2.0/24'], request: { trustedProxies: ['127.0.0.1'] } },
@@ -72,6 +74,17 @@ it('applies every kind of rule to other spellings', async () => {
     route: 'all',
     rules: [{ rule: 'basic-auth', passes: false, reason: expect.stringContaining('"staff"') }],
   });
+});
+
+it('guards HEAD where it guards GET', async () => {
+  const statusOf = async (method: string) =>
+    (await askEdge(product.url, 'site.test', { method, path: '/read/x' })).status;
+  expect([await statusOf('HEAD'), await statusOf('OPTIONS')]).toEqual([401, 200]);
+});
+
+it('keeps loop detection whatever patterns remove', async () => {
+  const names = Object.keys(await atOrigin('/bare/x', { color: 'red' }));
+  expect(['color', 'cdn-loop', 'via'].map((name) => names.includes(name))).toEqual([false, true, true]);
 });
 
 it('forwards a guarded spelling unchanged, past the cache', async () => {
@@ -141,12 +154,10 @@ if (defaultWorld === 'plain') {
       (await admin<{ events: { type: string }[] }>('/v1/events')).body.events.filter(
         ({ type }) => type === 'client-address-ignored',
       );
-    await expect
-      .poll(reported, { timeout: 60_000 })
-      .toContainEqual(
-        expect.objectContaining({
-          detail: { route: 'office', peer: '127.0.0.1', claimed: '192.0.2.7', clientIp: '203.0.113.9' },
-        }),
-      );
+    await expect.poll(reported, { timeout: 60_000 }).toContainEqual(
+      expect.objectContaining({
+        detail: { route: 'office', peer: '127.0.0.1', claimed: '192.0.2.7', clientIp: '203.0.113.9' },
+      }),
+    );
   });
 }
