@@ -192,7 +192,7 @@ export class PurgeCoordinator extends DurableObject<PurgeCoordinatorEnv> impleme
 
   #recordDone({ intent, selection, shards }: PurgeRound<ShardGroup>, doneAt: number): void {
     const { purgeId, by, createdAt } = intent;
-    const { keys, tags, prefixes, all, namespaces, soft } = selection;
+    const { keys, tags, responseTags = [], prefixes, all, namespaces, soft } = selection;
     this.#record({
       at: doneAt,
       type: 'purged',
@@ -201,7 +201,7 @@ export class PurgeCoordinator extends DurableObject<PurgeCoordinatorEnv> impleme
         by,
         all,
         urls: keys.length,
-        tags: tags.length,
+        tags: tags.length + responseTags.length,
         prefixes: prefixes.length,
         namespaces: namespaces.length,
         soft,

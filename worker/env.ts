@@ -9,7 +9,10 @@ export interface Env {
 
   /** Without it the control plane is closed. */
   ROUNDEL_ADMIN_TOKEN?: string;
+  /** Purges cached responses and key-value data. */
   ROUNDEL_PURGE_TOKEN?: string;
+  /** Purges cached responses only. */
+  ROUNDEL_CACHE_PURGE_TOKEN?: string;
   ROUNDEL_KV_TOKEN?: string;
   ROUNDEL_READ_TOKEN?: string;
   /** Signs affinity cookies. Without it there are none. */

@@ -29,7 +29,7 @@ export async function answerPurge(
       import('./control-plane/validate.ts'),
     ]);
   try {
-    const role = roleFor(await rolesOf(withToken(request), edge.env), ['purge'], 'purge');
+    const role = roleFor(await rolesOf(withToken(request), edge.env), ['purge', 'cache-purge'], 'purge');
     const tags = TAG_FIELDS.flatMap((name) => (request.headers.get(name) ?? '').split(/[\s,]+/)).filter(
       Boolean,
     );

@@ -52,9 +52,19 @@ export function planPurge<G extends PurgedGroup>(
   });
   return map.groups.flatMap((group) => {
     const concerned = scopes.filter(({ kind }) => kind === null || mayHold(group, kind));
-    const commands = [...concerned.map((scope) => scope.named), ...(byShard.get(group.shard) ?? [])];
+    const commands = [
+      ...concerned.map((scope) => commandFor(group, scope.named)),
+      ...(byShard.get(group.shard) ?? []),
+    ];
     return commands.length === 0 ? [] : [{ group, commands }];
   });
+}
+
+/** In a group without pairs a plain tag does the same, needs no second lookup on reads, and is known to every release. */
+function commandFor(group: Holder, { reqId, command }: NamedCommand): NamedCommand {
+  const { selector } = command;
+  if (selector.type !== 'response-tag' || mayHold(group, 'pairs')) return { reqId, command };
+  return { reqId, command: { ...command, selector: { type: 'tag', tag: selector.tag } } };
 }
 
 /** The kind of data that a selector selects; null = both kinds. */
@@ -64,6 +74,7 @@ const KIND_OF: Record<PurgeSelector['type'], EntryKind | null> = {
   url: 'responses',
   namespace: 'pairs',
   tag: null,
+  'response-tag': 'responses',
 };
 
 interface Scope {
@@ -72,10 +83,15 @@ interface Scope {
   readonly soft: boolean;
 }
 
-function scopesIn({ tags, prefixes, all, namespaces, soft }: PurgeSelection): Scope[] {
+function scopesIn({ tags, responseTags = [], prefixes, all, namespaces, soft }: PurgeSelection): Scope[] {
   return [
     ...(all ? [{ place: 'all', selector: { type: 'all' } as const, soft }] : []),
     ...tags.map((tag, n) => ({ place: `tag/${n}`, selector: { type: 'tag', tag } as const, soft })),
+    ...responseTags.map((tag, n) => ({
+      place: `response-tag/${n}`,
+      selector: { type: 'response-tag', tag } as const,
+      soft,
+    })),
     ...prefixes.map((prefix, n) => ({
       place: `prefix/${n}`,
       selector: { type: 'prefix', prefix } as const,

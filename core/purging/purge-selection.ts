@@ -4,7 +4,10 @@
 export interface PurgeSelection {
   /** Canonical cache keys of URLs; every variant. */
   readonly keys: readonly string[];
+  /** Cover responses and key-value pairs. */
   readonly tags: readonly string[];
+  /** Cover responses only. A separate list rather than a flag, so that code that ignores it deletes no pairs. */
+  readonly responseTags?: readonly string[];
   /** Canonical URLs that end with the "/" of a path segment. */
   readonly prefixes: readonly string[];
   /** Every HTTP entry. */
@@ -15,11 +18,20 @@ export interface PurgeSelection {
   readonly soft: boolean;
 }
 
-export function inOrder({ keys, tags, prefixes, all, namespaces, soft }: PurgeSelection): PurgeSelection {
+export function inOrder({
+  keys,
+  tags,
+  responseTags = [],
+  prefixes,
+  all,
+  namespaces,
+  soft,
+}: PurgeSelection): PurgeSelection {
   const sorted = (list: readonly string[]): readonly string[] => [...new Set(list)].sort();
   return {
     keys: sorted(keys),
     tags: sorted(tags),
+    ...(responseTags.length > 0 && { responseTags: sorted(responseTags) }),
     prefixes: sorted(prefixes),
     all,
     namespaces: sorted(namespaces),
@@ -27,9 +39,11 @@ export function inOrder({ keys, tags, prefixes, all, namespaces, soft }: PurgeSe
   };
 }
 
-/** Equal for equal selections. The short form must stay: stored purges have digests of it. */
+/** Equal for equal selections. The shorter forms must stay: stored purges have digests of them. */
 export function selectionText({ keys, all, ...more }: PurgeSelection): string {
-  const { tags, prefixes, namespaces, soft } = more;
+  const { tags, responseTags = [], prefixes, namespaces, soft } = more;
+  const parts = [all, keys, tags, prefixes, namespaces, soft];
+  if (responseTags.length > 0) return JSON.stringify([...parts, responseTags]);
   const isOfOldForm = tags.length === 0 && prefixes.length === 0 && namespaces.length === 0 && !soft;
-  return JSON.stringify(isOfOldForm ? [all, keys] : [all, keys, tags, prefixes, namespaces, soft]);
+  return JSON.stringify(isOfOldForm ? [all, keys] : parts);
 }

@@ -1,11 +1,12 @@
 // What a session may do, from the roles of its token.
 
-export type Role = 'admin' | 'purge' | 'kv' | 'read';
+export type Role = 'admin' | 'purge' | 'cache-purge' | 'kv' | 'read';
 
 export interface Rights {
   readonly mayLook: boolean;
   readonly mayChange: boolean;
   readonly mayPurge: boolean;
+  readonly mayPurgeData: boolean;
   readonly mayUseData: boolean;
 }
 
@@ -14,7 +15,8 @@ export function rightsOf(roles: readonly Role[]): Rights {
   return {
     mayLook: mayChange || roles.includes('read'),
     mayChange,
-    mayPurge: mayChange || roles.includes('purge'),
+    mayPurge: mayChange || roles.includes('purge') || roles.includes('cache-purge'),
+    mayPurgeData: mayChange || roles.includes('purge'),
     mayUseData: mayChange || roles.includes('kv'),
   };
 }

@@ -48,7 +48,7 @@ export function drawSelection(chance: Chance, key: () => string): PurgeSelection
   const drawn = chance.next();
   const isMixed = chance.hits(0.15);
   const hits = (from: number, to: number): boolean => isMixed || (drawn >= from && drawn < to);
-  return {
+  const selection = {
     keys: hits(0, 0.35) ? Array.from({ length: 1 + chance.below(2) }, key) : [],
     tags: hits(0.35, 0.6) ? [chance.pick(['even', 'odd', 'any'])] : [],
     prefixes: hits(0.6, 0.8) ? [ORIGIN + chance.pick(['', 'shop/', 'blog/', 'blog/2/'])] : [],
@@ -56,16 +56,19 @@ export function drawSelection(chance: Chance, key: () => string): PurgeSelection
     namespaces: [],
     soft: chance.hits(0.3),
   };
+  const isCacheOnly = drawn >= 0.5;
+  return isCacheOnly ? { ...selection, tags: [], responseTags: selection.tags } : selection;
 }
 
 /**
  * Whether the selection covers what the key holds with these tags. Judged from the design, not by the product's code.
  */
 export function selects(selection: PurgeSelection, key: string, tags: readonly string[]): boolean {
-  const { keys, prefixes, all } = selection;
+  const { keys, responseTags = [], prefixes, all } = selection;
   return (
     keys.includes(key) ||
     selection.tags.some((tag) => covers({ type: 'tag', tag }, key, tags)) ||
+    responseTags.some((tag) => covers({ type: 'response-tag', tag }, key, tags)) ||
     prefixes.some((prefix) => covers({ type: 'prefix', prefix }, key, tags)) ||
     (all && covers({ type: 'all' }, key, tags))
   );
@@ -81,6 +84,8 @@ export function covers(selector: PurgeSelector, key: string, tags: readonly stri
       return !isKv;
     case 'tag':
       return tags.includes(selector.tag);
+    case 'response-tag':
+      return !isKv && tags.includes(selector.tag);
     case 'prefix':
       return !isKv && key.slice(key.indexOf(':') + 1).startsWith(selector.prefix);
     case 'namespace':

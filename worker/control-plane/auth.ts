@@ -2,11 +2,12 @@
 // secret of every role. So the time it takes shows neither its length, nor the first difference, nor its role.
 import { Problem } from './problem.ts';
 
-export type Role = 'admin' | 'purge' | 'kv' | 'read';
+export type Role = 'admin' | 'purge' | 'cache-purge' | 'kv' | 'read';
 
 const SECRETS = {
   admin: 'ROUNDEL_ADMIN_TOKEN',
   purge: 'ROUNDEL_PURGE_TOKEN',
+  'cache-purge': 'ROUNDEL_CACHE_PURGE_TOKEN',
   kv: 'ROUNDEL_KV_TOKEN',
   read: 'ROUNDEL_READ_TOKEN',
 } as const satisfies Record<Role, string>;
@@ -14,7 +15,8 @@ const SECRETS = {
 /** The Worker's secrets. A role without one cannot be used. */
 export type Secrets = { readonly [Name in (typeof SECRETS)[Role]]?: string };
 
-const ROLES = Object.keys(SECRETS) as Role[];
+/** A token with several roles acts in the first one that allows the call, so wider roles come first. */
+export const ROLES = Object.keys(SECRETS) as Role[];
 
 /** The roles that have a secret, with it. */
 export function tokensOf(secrets: Secrets): [role: Role, token: string][] {

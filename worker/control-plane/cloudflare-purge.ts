@@ -29,7 +29,7 @@ const call = (method: 'POST' | 'DELETE', place: string, name: Name): Operation =
   operation({
     method,
     path: `${place}/${name}`,
-    allowed: ['purge'],
+    allowed: ['purge', 'cache-purge'],
     summary: `Cloudflare's ${name}, for its clients. Any zone stands for the whole cache.`,
     body: { type: 'json', schema: cloudflarePurgeSchema },
     answers: { 200: { description: 'Purged in every shard.', schema: z.unknown() } },

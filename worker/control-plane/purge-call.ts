@@ -38,7 +38,7 @@ const previewSchema = z
 export const PURGE_CALL: Operation = operation({
   method: 'POST',
   path: '/v1/purge',
-  allowed: ['purge'],
+  allowed: ['purge', 'cache-purge'],
   summary: 'Purges cached responses everywhere, and answers when that is done.',
   query: z.strictObject({
     dryRun: flag.optional().openapi({ description: '1: only count what the purge would cover.' }),
@@ -56,7 +56,7 @@ export const PURGE_CALL: Operation = operation({
   },
   handle: async (call) =>
     call.query.dryRun || call.body.dryRun
-      ? json(await previewPurge(call, call.body))
+      ? json(await previewPurge(call, call.role ?? 'admin', call.body))
       : inSession(call.request, async ({ saw }) =>
           json(await runPurge(call, call.role ?? 'admin', call.body, saw)),
         ),

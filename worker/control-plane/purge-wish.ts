@@ -8,8 +8,9 @@ import { PREFIX_SEGMENTS_MAX, parseUrlPrefix, type UrlPrefix } from '../../core/
 import { escapedBeyondAscii, usualSpelling } from '../../core/http/url-spelling.ts';
 import type { PurgeSelection } from '../../core/purging/purge-selection.ts';
 import { keysOfUrl } from '../data-plane/cache/keys-of-url.ts';
+import type { Role } from './auth.ts';
 import { NAMESPACE, NAMESPACE_MESSAGE } from './kv-request.ts';
-import { invalid } from './problem.ts';
+import { invalid, Problem } from './problem.ts';
 
 const SELECTED_MAX = 1_000;
 
@@ -27,13 +28,20 @@ const tag = z
   .refine(
     (text) => !text.includes(',') || GROUP.test(text),
     'must be a single tag: list several tags separately',
-  );
+  )
+  // The generator would copy the flag of the expression above into the pattern.
+  .openapi({
+    pattern: '^[^\\x00-\\x20\\x7f-\\x9f]([^\\x00-\\x1f\\x7f-\\x9f]*[^\\x00-\\x20\\x7f-\\x9f])?$',
+    maxLength: 1024,
+  });
 const namespace = z.string().regex(NAMESPACE, NAMESPACE_MESSAGE);
 
 export const purgeSchema = z
   .strictObject({
     urls: listOf(z.string()).describe('Absolute URLs. All their variants are purged.'),
-    tags: listOf(tag).describe('Purges every response and key-value pair that has one of these tags.'),
+    tags: listOf(tag).describe(
+      'Purges every response and key-value pair that has one of these tags. With the role cache-purge, only responses.',
+    ),
     prefixes: listOf(z.string()).describe(
       'Beginnings of absolute URLs, up to the "/" after a path segment. Only for responses.',
     ),
@@ -63,9 +71,16 @@ export const purgeSchema = z
 
 export type PurgeWish = z.infer<typeof purgeSchema>;
 
-/** Throws 422 that names each part that cannot select anything. */
-export function selectionOf(body: PurgeWish, config: Config): PurgeSelection {
+/** Throws 422 that names each part that cannot select anything, and 403 if the role may not purge a part. */
+export function selectionOf(body: PurgeWish, config: Config, role: Role): PurgeSelection {
   const { urls, tags, prefixes, all, namespaces, soft } = body;
+  const isCacheOnly = role === 'cache-purge';
+  if (isCacheOnly && namespaces.length > 0) {
+    throw new Problem(
+      'forbidden',
+      'Cannot purge key-value namespaces: needs a token of the role "admin" or "purge", this one has "cache-purge"',
+    );
+  }
   if (!all && [urls, tags, prefixes, namespaces].every((list) => list.length === 0)) {
     const message = 'Nothing is selected: give "urls", "tags", "prefixes", "all" or "namespaces"';
     throw invalid([{ path: '', message }]);
@@ -80,7 +95,8 @@ export function selectionOf(body: PurgeWish, config: Config): PurgeSelection {
     });
   }
   if (errors.length > 0) throw invalid(errors);
-  return { keys, tags, prefixes: canonical, all, namespaces, soft };
+  const byTag = isCacheOnly ? { tags: [], responseTags: tags } : { tags };
+  return { keys, ...byTag, prefixes: canonical, all, namespaces, soft };
 }
 
 function keysOf(config: Config, url: string, path: string, errors: FieldError[]): readonly string[] {

@@ -1,9 +1,10 @@
 // Carries a purge out and waits until its guarantee holds: for the admin API and for the purge dialects of other products.
-import type { PurgeSelection } from '../../core/purging/purge-selection.ts';
+
 import type { Viewstamp } from '../../core/replication/state/viewstamp.ts';
 import type { Edge } from '../edge.ts';
 import { forgetCopies } from '../processes/other-edges.ts';
 import type { Background } from '../waiting.ts';
+import type { Role } from './auth.ts';
 import { callObject, snapshotOf } from './call-object.ts';
 import { invalid, Problem } from './problem.ts';
 import { type PurgeWish, selectionOf } from './purge-wish.ts';
@@ -24,14 +25,14 @@ export interface Purged {
 /** `by`: the role of the caller; `saw` hears where the purge stands in each group. Throws a problem until the guarantee holds. */
 export async function runPurge(
   caller: { readonly edge: Edge; readonly context: Background },
-  by: string,
+  by: Role,
   wish: PurgeWish,
   saw: (groupId: string, viewstamp: Viewstamp) => void = () => {},
 ): Promise<Purged> {
   const { edge } = caller;
   const { purgeId = edge.newRequestId(), guarantee } = wish;
   const { config } = await snapshotOf(caller);
-  const selection = selectionOf(wish, config);
+  const selection = selectionOf(wish, config, by);
   const answer = await callObject('purge-unavailable', `confirm purge "${purgeId}"`, PURGE_TIMEOUT_MS, () =>
     edge.purgeCoordinator().purge({ purgeId, by, guarantee, counts: true, ...selection }),
   );
@@ -44,11 +45,11 @@ export async function runPurge(
     edge.shards.sawPurge(groupId, viewstamp);
   }
   // The caller may read here next.
-  const { all, tags, prefixes, keys } = selection;
-  const isWide = all || tags.length > 0 || prefixes.length > 0;
+  const { all, prefixes, keys } = selection;
+  const isWide = all || wish.tags.length > 0 || prefixes.length > 0;
   await forgetCopies(edge, { keys: isWide ? null : keys, seen });
   const { shards, missing, strictInMs, tookMs, matched = null } = answer;
-  if (answer.type !== 'pending') edge.telemetry.measure('purges', kindOf(selection), tookMs);
+  if (answer.type !== 'pending') edge.telemetry.measure('purges', kindOf(wish), tookMs);
   const members = { purgeId, guarantee, shards, missing, tookMs };
   if (answer.type === 'pending' && strictInMs !== undefined) {
     const detail = `Every shard has confirmed, but older copies may be used for another ${strictInMs} ms: ask again`;
@@ -64,9 +65,10 @@ export async function runPurge(
 /** Counts what the purge would cover, and changes nothing. */
 export async function previewPurge(
   caller: { readonly edge: Edge; readonly context: Background },
+  by: Role,
   wish: PurgeWish,
 ): Promise<Pick<Purged, 'matched'>> {
-  const selection = selectionOf(wish, (await snapshotOf(caller)).config);
+  const selection = selectionOf(wish, (await snapshotOf(caller)).config, by);
   const matched = await callObject(
     'purge-unavailable',
     'count what the purge would cover',
@@ -77,7 +79,7 @@ export async function previewPurge(
 }
 
 /** For the counters: the widest part of the selection. */
-function kindOf({ all, namespaces, prefixes, tags }: PurgeSelection): string {
+function kindOf({ all, namespaces, prefixes, tags }: PurgeWish): string {
   if (all) return 'all';
   if (namespaces.length > 0) return 'namespace';
   if (prefixes.length > 0) return 'prefix';

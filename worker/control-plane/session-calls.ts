@@ -1,6 +1,8 @@
 // Signing in and out of a browser.
+
 import { z } from '@hono/zod-openapi';
 import { prefixOf } from '../control-prefix.ts';
+import { ROLES } from './auth.ts';
 import { endSession, forgottenCookie, openSession } from './browser-session.ts';
 import { callObject } from './call-object.ts';
 import { json, type Operation, operation } from './operation.ts';
@@ -17,7 +19,7 @@ export const SESSION_CALLS: readonly Operation[] = [
       200: {
         description: 'With the cookie that stands for the token from now on.',
         schema: z.object({
-          roles: z.array(z.enum(['admin', 'purge', 'kv', 'read'])),
+          roles: z.array(z.enum(ROLES)),
           expiresAt: z.int().describe('Epoch ms.'),
         }),
       },
@@ -36,7 +38,12 @@ export const SESSION_CALLS: readonly Operation[] = [
     path: '/session',
     allowed: 'anyone',
     summary: 'Ends the session of this browser.',
-    answers: { 204: { description: 'The browser forgets its cookie, and copies of it are worth nothing.' } },
+    answers: {
+      204: {
+        description:
+          'The browser forgets its cookie, and copies of it are worth nothing. Its open watches end.',
+      },
+    },
     async handle({ request, edge }) {
       await callObject('directory-unavailable', 'end the session', ENDING_TIMEOUT_MS, () =>
         endSession(request, edge),

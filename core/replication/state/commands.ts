@@ -42,6 +42,8 @@ export type PurgeSelector =
   | { readonly type: 'all' }
   /** Everything that has the tag. */
   | { readonly type: 'tag'; readonly tag: string }
+  /** Every HTTP entry that has the tag. */
+  | { readonly type: 'response-tag'; readonly tag: string }
   /** Every HTTP entry whose canonical URL begins with this. It ends with the "/" of a path segment. */
   | { readonly type: 'prefix'; readonly prefix: string }
   /** Every key-value pair of the namespace. */

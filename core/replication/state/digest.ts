@@ -82,6 +82,8 @@ function selectorText(selector: PurgeSelector): string {
       return `url:${selector.key}`;
     case 'tag':
       return `tag:${selector.tag}`;
+    case 'response-tag':
+      return `response-tag:${selector.tag}`;
     case 'prefix':
       return `prefix:${selector.prefix}`;
     case 'namespace':

@@ -3,8 +3,8 @@
 // for the scopes that cover it: its URL, each prefix of the URL that ends with a segment, each of its tags, its
 // namespace.
 //
-// `all`, `prefix` and `url` cover only HTTP entries, `namespace` only key-value pairs, and `tag` both. There is no
-// index from tags to rows: it would cost one more written row for each tag of each entry, and another for each entry
+// `all`, `prefix`, `url` and `response-tag` cover only HTTP entries, `namespace` only key-value pairs, and `tag` both.
+// There is no index from tags to rows: it would cost one more written row for each tag of each entry, and another for each entry
 // at the purge.
 
 import { prefixesOf } from '../../http/url-prefix.ts';
@@ -17,6 +17,7 @@ import { isNewer, sameViewstamp, type Viewstamp } from './viewstamp.ts';
 export const NO_INVALIDATIONS: Readonly<Record<ScopeKind, number>> = {
   all: 0,
   tag: 0,
+  'response-tag': 0,
   prefix: 0,
   url: 0,
   namespace: 0,
@@ -29,6 +30,8 @@ export function scopeOf(selector: PurgeSelector): string {
       return 'all:';
     case 'tag':
       return `tag:${selector.tag}`;
+    case 'response-tag':
+      return `response-tag:${selector.tag}`;
     case 'prefix':
       return `prefix:${selector.prefix}`;
     case 'url':
@@ -53,6 +56,7 @@ export function scopesOver(
     if (mayHave('namespace')) scopes.push(`namespace:${namespaceOf(key)}`);
     return scopes;
   }
+  if (mayHave('response-tag')) for (const tag of tags) scopes.push(`response-tag:${tag}`);
   if (mayHave('all')) scopes.push('all:');
   if (mayHave('url')) scopes.push(`url:${urlOf(key)}`);
   if (mayHave('prefix')) for (const prefix of prefixesOf(urlOf(key))) scopes.push(`prefix:${prefix}`);

@@ -60,7 +60,7 @@ function invalidationsOver(
   const counts = store.invalidationCounts();
   const someCover = overlay.invalidations.size > 0;
   const { all, prefix, tag, url, namespace } = counts;
-  if (!someCover && all + prefix + tag + url + namespace === 0) return NONE;
+  if (!someCover && all + prefix + tag + url + namespace + counts['response-tag'] === 0) return NONE;
   const mayHave = (kind: ScopeKind): boolean => someCover || counts[kind] > 0;
   return scopesOver(row, mayHave).flatMap((scope) => readInvalidation(overlay, store, scope) ?? []);
 }

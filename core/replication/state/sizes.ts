@@ -61,6 +61,7 @@ function selectorLength(selector: PurgeSelector): number {
     case 'url':
       return selector.key.length;
     case 'tag':
+    case 'response-tag':
       return selector.tag.length;
     case 'prefix':
       return selector.prefix.length;

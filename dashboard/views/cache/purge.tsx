@@ -1,6 +1,8 @@
 // Purging by URL, tag, prefix or namespace, with the number of entries that it would cover, or has covered.
+
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { post } from '../../api/call.ts';
+import { useRights } from '../../api/hooks.ts';
 import { Failure, Section } from '../../parts/section.tsx';
 import { useAction } from '../../parts/use-action.ts';
 import { count, NARROW, whole } from '../../words/numbers.ts';
@@ -22,6 +24,8 @@ export interface PurgeProps {
 
 export function Purge({ wish = null }: PurgeProps) {
   const action = useAction();
+  const { mayPurgeData } = useRights();
+  const offered = Object.entries(SELECTORS).filter(([id]) => mayPurgeData || id !== 'namespaces');
   const [selector, setSelector] = useState<Selector>('urls');
   const [text, setText] = useState('');
   const [isSoft, setSoft] = useState(false);
@@ -85,7 +89,7 @@ export function Purge({ wish = null }: PurgeProps) {
             value={selector}
             onChange={(event) => choose(event.currentTarget.value as Selector)}
           >
-            {Object.entries(SELECTORS).map(([id, one]) => (
+            {offered.map(([id, one]) => (
               <option key={id} value={id}>
                 {one.name}
               </option>
