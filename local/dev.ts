@@ -15,7 +15,9 @@ for (const [flag, value] of Object.entries(defaults)) {
 if (!existsSync(join(repository, '.dev.vars'))) {
   const token = process.env.ROUNDEL_ADMIN_TOKEN || 'dev-token';
   args.push('--var', `ROUNDEL_ADMIN_TOKEN:${token}`);
-  console.error(`roundel: the admin token is "${token}"`);
+  console.error(
+    `roundel: the admin token is ${process.env.ROUNDEL_ADMIN_TOKEN ? '$ROUNDEL_ADMIN_TOKEN' : `"${token}"`}`,
+  );
 }
 
 console.error(

@@ -139,7 +139,7 @@ async function start(options: StartOptions): Promise<void> {
   const url = publicUrl(edge, options.host);
   // For the command line.
   writeFileSync(join(state.path, ADDRESS_FILE), `${url}${edge.prefix}\n`);
-  const greeting = welcome({ edge, url, adminToken, mocks: options.mocks, file });
+  const greeting = welcome({ edge, url, adminToken, settings, mocks: options.mocks, file });
   // Whoever reads the access log there reads nothing else.
   if (options.accessLog === '-') log(greeting);
   else console.log(greeting);

@@ -5,13 +5,19 @@ export interface WelcomeInput {
   readonly edge: Pick<ServedEdge, 'prefix' | 'redisPort'>;
   readonly url: string;
   readonly adminToken: string;
+  /** From the environment. Their values are never printed: the output of a service ends up in logs. */
+  readonly settings: Readonly<Record<string, string>>;
   readonly mocks: boolean;
   readonly file: { readonly type: string } | null;
 }
 
-export function welcome({ edge, url, adminToken, mocks, file }: WelcomeInput): string {
+export function welcome({ edge, url, adminToken, settings, mocks, file }: WelcomeInput): string {
   const control = `${url}${edge.prefix}`;
-  const bearer = `-H "Authorization: Bearer ${adminToken}"`;
+  const variable = ['ROUNDEL_ADMIN_TOKEN', ...Object.keys(settings)].find(
+    (name) => settings[name] === adminToken,
+  );
+  const token = variable === undefined ? adminToken : `$${variable}`;
+  const bearer = `-H "Authorization: Bearer ${token}"`;
   const isDemo = mocks && !file;
   const tries = isDemo
     ? [
@@ -25,10 +31,10 @@ export function welcome({ edge, url, adminToken, mocks, file }: WelcomeInput): s
     `  edge           ${url}`,
     `  dashboard      ${control}/`,
     `  control plane  ${control}/v1`,
-    `  admin token    ${adminToken}`,
+    `  admin token    ${token}`,
     ...(edge.redisPort === null
       ? []
-      : [`  Redis clients  redis-cli -p ${edge.redisPort} --user NAMESPACE --pass ${adminToken}`]),
+      : [`  Redis clients  redis-cli -p ${edge.redisPort} --user NAMESPACE --pass ${token}`]),
     '',
     ...tries.map((line) => `  ${line}`),
     '',

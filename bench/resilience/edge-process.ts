@@ -57,7 +57,7 @@ export async function startEdgeProcess(options: EdgeProcessOptions = {}): Promis
   );
   if (child.exitCode !== null) throw new Error(`Cannot start the product: ${err.trim()}`);
   const url = /edge +(\S+)/.exec(out)?.[1] ?? '';
-  const token = /admin token +(\S+)/.exec(out)?.[1] ?? '';
+  const token = env.ROUNDEL_ADMIN_TOKEN?.trimEnd() || (/admin token +(\S+)/.exec(out)?.[1] ?? '');
 
   const admin = async <T>(method: string, path: string, json?: unknown): Promise<T> => {
     const response = await fetch(`${url}/_roundel/v1/${path}`, {

@@ -197,11 +197,12 @@ describe('a run', () => {
 
   it('without mocks and file starts empty, alone on its state, and the demo does not replace what it has', async () => {
     const env = { ROUNDEL_ADMIN_TOKEN: 'from-outside', ROUNDEL_READ_TOKEN: 'reader' };
-    const first = runStart({ args: ['--port', '0', '--no-mocks', ...state()], env });
-    const at = await first.ready();
+    const first = runStart({ args: ['--port', '0', '--redis-port', '0', '--no-mocks', ...state()], env });
+    const at = { ...(await first.ready()), token: env.ROUNDEL_ADMIN_TOKEN };
     // It waits a while for the first to end.
     const beside = runStart({ args: ['--port', '0', '--no-mocks', ...state()] });
-    expect(at.token).toBe('from-outside');
+    expect(first.stdout()).toContain('--pass $ROUNDEL_ADMIN_TOKEN');
+    for (const token of Object.values(env)) expect(first.stdout() + first.stderr()).not.toContain(token);
     expect(await configOf(at)).toMatchObject({ version: 1, config: { pools: {}, routes: [] } });
     const asReader = { ...at, token: 'reader' };
     expect((await call(asReader, '/config')).status).toBe(200);
