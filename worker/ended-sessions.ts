@@ -6,6 +6,7 @@ import { within } from './waiting.ts';
 /** So long may a copied cookie still work in other isolates. */
 const ASK_AGAIN_MS = 30_000;
 const ANSWER_WAIT_MS = 1_000;
+const CONFIRM_WAIT_MS = 5_000;
 const KNOWN_MAX = 1_000;
 
 export interface EndedSessionsParts {
@@ -32,6 +33,20 @@ export class EndedSessions {
     return answer ?? false;
   }
 
+  /**
+   * For open streams: asks the Directory every time, and is false without an answer. A long request can use up its
+   * subrequests, and would otherwise never learn of a sign-out.
+   */
+  async confirmActive(id: string): Promise<boolean> {
+    try {
+      const isEnded = await within(this.#parts.directory().isSessionEnded(id), CONFIRM_WAIT_MS);
+      if (isEnded) this.#note(id, true, this.#parts.now());
+      return isEnded === false;
+    } catch {
+      return false;
+    }
+  }
+
   /** `until`: when it would have ended by itself. Rejects if the Directory does not answer. */
   async add(id: string, until: number): Promise<void> {
     this.#note(id, true, this.#parts.now());
@@ -39,6 +54,8 @@ export class EndedSessions {
   }
 
   #note(id: string, isEnded: boolean, askedAt: number): void {
+    // An answer that was in flight during the sign-out must not revive the session.
+    if (this.#known.get(id)?.isEnded) return;
     if (this.#known.size >= KNOWN_MAX) this.#known.clear();
     this.#known.set(id, { isEnded, askedAt });
   }

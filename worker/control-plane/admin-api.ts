@@ -7,8 +7,9 @@ import { rolesOfCaller } from './browser-session.ts';
 import type { BodyDefinition, Operation } from './operation.ts';
 import { pathValues } from './path-values.ts';
 import { Problem, problemResponse } from './problem.ts';
+import { readQuery } from './query.ts';
 import { readJson } from './read-body.ts';
-import { queryValues, validated } from './validate.ts';
+import { validated } from './validate.ts';
 
 export interface ControlBindings {
   readonly edge: Edge;
@@ -39,6 +40,19 @@ export function createAdminApi(operations: readonly Operation[]): AdminApi {
 
 const KV_PATH = '/v1/kv/{namespace}/{key}';
 const KV_PREFIX = '/v1/kv/';
+/** A caller who sends one of these counts on its effect, so a key-value call that lacks it refuses it. */
+const KV_NEVER_IGNORED = [
+  'after',
+  'consistency',
+  'dryRun',
+  'hold',
+  'prefix',
+  'tags',
+  'ttl',
+  'ttlMs',
+  'ttlSeconds',
+  'watch',
+];
 
 /** True for exactly two segments after the prefix. */
 function isKvPath(rawPath: string): boolean {
@@ -110,7 +124,8 @@ async function answer(
     role = roleFor(roles, operation.allowed, `${operation.method} ${operation.path}`);
   }
   const path = pathValues(operation.path, rawPath);
-  const query = operation.query ? validated(operation.query, queryValues(request.url)) : {};
+  const unsupported = operation.path.startsWith(KV_PREFIX) ? KV_NEVER_IGNORED : [];
+  const query = operation.query ? readQuery(operation.query, request.url, unsupported) : {};
   const body = await bodyOf(operation.body, request);
   return operation.handle({
     request,

@@ -81,6 +81,19 @@ export async function rolesOfCaller(
   return roles;
 }
 
+/**
+ * For a stream that outlives the authentication of its request: a check that the session has neither expired nor been
+ * signed out. undefined if the caller sent a token.
+ */
+export function sessionCheck(
+  request: Request,
+  { now, endedSessions }: { now(): number; readonly endedSessions: Pick<EndedSessions, 'confirmActive'> },
+): (() => Promise<boolean>) | undefined {
+  if (request.headers.has('authorization')) return undefined;
+  const [, , expiresAt = '', id = ''] = SESSION.exec(sessionIn(request) ?? '') ?? [];
+  return async () => Number.parseInt(expiresAt, 36) > now() && endedSessions.confirmActive(id);
+}
+
 const SESSION = /^(([0-9a-z]{1,10})\.([0-9a-f-]{36}))\.(.+)$/;
 
 /** The same for all cookies of a sign-in. */

@@ -10,7 +10,7 @@ const TOKEN = /^[!#$%&'*+\-.^_`|~0-9A-Za-z]+$/;
 
 const explainSchema = z
   .strictObject({
-    url: z.string().regex(/^https?:\/\/[^/]/i, 'must be an absolute http(s) URL'),
+    url: z.string().regex(/^[Hh][Tt][Tt][Pp][Ss]?:\/\/[^/]/, 'must be an absolute http(s) URL'),
     method: z.string().regex(TOKEN, 'must be a method').default('GET'),
     headers: z
       .record(

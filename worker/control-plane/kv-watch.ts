@@ -1,7 +1,9 @@
 // `GET kv/NAMESPACE?watch=1` as an event stream: which pairs of a namespace change, from now on or from a bookmark.
+
 import { type Bookmark, decodeBookmark } from '../../core/replication/client/bookmark.ts';
 import { LINEARIZABLE } from '../../core/replication/client/read-level.ts';
 import { holdersOf } from '../shards/shard-kv-calls.ts';
+import { sessionCheck } from './browser-session.ts';
 import { shardMapOf } from './call-object.ts';
 import { failureProblem } from './kv-answers.ts';
 import type { Call } from './operation.ts';
@@ -59,6 +61,7 @@ export async function watchPairs(
     since,
     newestPlace,
     map: () => shardMapOf(call),
+    isAuthorized: sessionCheck(request, edge),
   });
   request.signal.addEventListener('abort', () => watch.end());
   try {

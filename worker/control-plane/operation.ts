@@ -1,9 +1,11 @@
 // One call of the control plane as data: its route, who may call it, its input and answers. The router, the 405s and
 // the OpenAPI document are made from these.
+
 import type { z } from '@hono/zod-openapi';
 import type { Edge } from '../edge.ts';
 import type { Role } from './auth.ts';
 import type { Problem } from './problem.ts';
+import type { QuerySchema } from './query.ts';
 
 export type Method = 'GET' | 'PUT' | 'PATCH' | 'POST' | 'DELETE';
 
@@ -48,8 +50,8 @@ export interface OperationDefinition<Query, Body> {
   /** Roles besides `admin`. "anyone" needs no token, "any-token" a token of any role. */
   readonly allowed: readonly Role[] | 'anyone' | 'any-token';
   readonly summary: string;
-  /** Validates the query's values. Others are refused. */
-  readonly query?: z.ZodType<Query>;
+  /** Validates the query's values. Unknown parameters are ignored, except near misses. */
+  readonly query?: QuerySchema<Query>;
   /** Only describes the headers: the call reads them itself. */
   readonly headers?: z.ZodObject;
   readonly body?: BodyDefinition<Body>;

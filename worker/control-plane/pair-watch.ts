@@ -18,6 +18,7 @@ const RECONNECT_MS_MAX = 5_000;
 const CONNECTS_MAX = 900;
 /** How long the client waits before it connects again. */
 const RETRY_MS = 1_000;
+const REAUTHORIZE_MS = 2_000;
 
 export interface PairWatchParts {
   readonly shards: Pick<ShardClient, 'watch'>;
@@ -29,6 +30,8 @@ export interface PairWatchParts {
   newestPlace(): Promise<Bookmark>;
   /** The newest map that this isolate knows. */
   map(): Promise<ShardMap>;
+  /** For clients whose access can be revoked. Checked before events are sent, and periodically. Never rejects. */
+  readonly isAuthorized?: (() => Promise<boolean>) | undefined;
 }
 
 interface Told {
@@ -65,6 +68,8 @@ export class PairWatch {
   async tell(writer: WritableStreamDefaultWriter<Uint8Array>): Promise<void> {
     const encoder = new TextEncoder();
     const write = (text: string) => writer.write(encoder.encode(text));
+    const { isAuthorized } = this.#parts;
+    if (isAuthorized) void this.#endWhenRevoked(isAuthorized);
     try {
       await write(`retry: ${RETRY_MS}\n${this.#place()}\n`);
       while (!this.#isOver) {
@@ -78,6 +83,7 @@ export class PairWatch {
         }
         const { group, socket, answer } = told;
         const news = this.#progress.take(group.groupId, answer);
+        if (news !== null && isAuthorized && !(await isAuthorized())) break;
         if (news !== null) await write(answer.isReset ? await this.#reset() : this.#events(news));
         this.#ask(group, socket);
       }
@@ -94,6 +100,12 @@ export class PairWatch {
     this.#wake();
     for (const socket of this.#sockets) socket.close();
     this.#sockets.clear();
+  }
+
+  async #endWhenRevoked(isAuthorized: () => Promise<boolean>): Promise<void> {
+    do await sleep(REAUTHORIZE_MS);
+    while (!this.#isOver && (await isAuthorized()));
+    this.end();
   }
 
   /** Connects, and then again whenever the connection breaks. Rejects only if the first attempt fails. */

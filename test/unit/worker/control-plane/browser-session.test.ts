@@ -1,7 +1,12 @@
 // Sessions of browsers: when they end, and what ends them all.
 import { describe, expect, it } from 'vitest';
 import type { Secrets } from '../../../../worker/control-plane/auth.ts';
-import { endSession, openSession, rolesOfCaller } from '../../../../worker/control-plane/browser-session.ts';
+import {
+  endSession,
+  openSession,
+  rolesOfCaller,
+  sessionCheck,
+} from '../../../../worker/control-plane/browser-session.ts';
 import { EndedSessions } from '../../../../worker/ended-sessions.ts';
 
 const URL = 'http://edge.test:8787/_roundel/session';
@@ -95,4 +100,16 @@ describe('the memory of ended sessions', () => {
     isSilent = true;
     expect(await elsewhere?.has('b')).toBe(false);
   });
+});
+
+it("a session's stream ends when its cookie expires, or the Directory cannot be asked", async () => {
+  const request = new Request(URL, { headers: { cookie: await cookieFor({ ROUNDEL_ADMIN_TOKEN: 'one' }) } });
+  const check = (hours: number, isSessionEnded: () => Promise<boolean>) => {
+    const now = () => hours * HOUR;
+    const directory = () => ({ isSessionEnded, endSession: async () => {} });
+    return sessionCheck(request, { now, endedSessions: new EndedSessions({ now, directory }) })?.();
+  };
+  expect(await check(23, async () => false)).toBe(true);
+  expect(await check(24, async () => false)).toBe(false);
+  expect(await check(23, () => Promise.reject(new Error('Too many subrequests')))).toBe(false);
 });

@@ -20,8 +20,9 @@ import {
 } from '../../../../worker/control-plane/kv-request.ts';
 import { pathValues } from '../../../../worker/control-plane/path-values.ts';
 import { Problem } from '../../../../worker/control-plane/problem.ts';
+import { readQuery } from '../../../../worker/control-plane/query.ts';
 import { readBytes, readJson } from '../../../../worker/control-plane/read-body.ts';
-import { queryValues, validated } from '../../../../worker/control-plane/validate.ts';
+import { validated } from '../../../../worker/control-plane/validate.ts';
 
 /** The paths that the error names, or its code if it names none. */
 function refusal(attempt: () => unknown): string[] {
@@ -145,10 +146,15 @@ describe('key-value requests', () => {
     ['tags=a%20b', ['invalid', 'tags']],
     [`tags=${Array.from({ length: 65 }, (_, i) => i)}`, ['invalid', 'tags']],
     ['tll=60', ['invalid', 'tll']],
-    ['ttl=x&tags=,&y=', ['invalid', 'ttl', 'tags', 'y']],
+    ['ttl=x&tags=,&y=', ['invalid', 'ttl', 'tags']],
+    ['_=1&_=2&t=1&ts=1&v=%FF&host=a&rtl=1&old=1&trace=1&__proto__=1&constructor=1&&=', ['accepted']],
+    [
+      'TTL=1&ttl_ms=1&tag=a&gruop=a&holds=1&gro=a',
+      ['invalid', 'TTL', 'ttl_ms', 'tag', 'gruop', 'holds', 'gro'],
+    ],
   ])('are checked for the query of a write: %s', (query, expected) => {
     const url = `http://edge/_roundel/v1/kv/ns/key?${query}`;
-    expect(refusal(() => validated(kvWriteQuery, queryValues(url)))).toEqual(expected);
+    expect(refusal(() => readQuery(kvWriteQuery, url))).toEqual(expected);
   });
 
   it('accept the four levels of consistency', () => {
