@@ -1,8 +1,10 @@
 // A configuration that the user names on a command line, read as the admin API reads one and judged by the product's own
 // schema.
+
 import { parseConfig } from '../core/config/parse-config.ts';
 import { asSavedVersion, readDocument } from '../core/config/read-document.ts';
 import type { Config } from '../core/config/schema.ts';
+import { redactionErrors } from '../core/config/secrets.ts';
 import { readNamedFile, UnreadableFile } from './named-file.ts';
 import { StartError } from './start-error.ts';
 
@@ -27,6 +29,8 @@ export function configFile(path: string, name: string): ConfigFile {
   if (read.type === 'invalid') throw refuse(inWords(read.errors));
   // The version that a saved answer of GET has was that of some deployment at some time: here it says nothing.
   const document = asSavedVersion(read.value)?.config ?? read.value;
+  const redacted = redactionErrors(document);
+  if (redacted.length > 0) throw refuse(inWords(redacted));
   const parsed = parseConfig(document);
   if (!parsed.ok) throw refuse(inWords(parsed.errors));
   return { document, config: parsed.config };

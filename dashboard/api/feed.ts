@@ -20,6 +20,8 @@ export class Feed<T> {
   #timer: ReturnType<typeof setTimeout> | undefined;
   #isReading = false;
   #isStale = false;
+  /** Raised by `forget`, so that a response still in flight is dropped too. */
+  #generation = 0;
 
   /** `read` gets what was read before, to ask only for what is new. */
   constructor(
@@ -59,6 +61,7 @@ export class Feed<T> {
 
   /** What another session read is not for this one. */
   forget(): void {
+    this.#generation += 1;
     this.#store.set({ value: null, error: null });
   }
 
@@ -67,8 +70,10 @@ export class Feed<T> {
     this.#isStale = false;
     const startedAt = performance.now();
     const before = this.loaded.value;
+    const generation = this.#generation;
     try {
-      this.#store.set({ value: await this.#read(before), error: null });
+      const value = await this.#read(before);
+      if (generation === this.#generation) this.#store.set({ value, error: null });
     } catch (error) {
       const known = error instanceof ApiError ? error : new ApiError(0, String(error));
       if (known.status === 401) this.forget();

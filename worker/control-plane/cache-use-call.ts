@@ -1,8 +1,10 @@
 // The call that tells which URLs and tags clients ask the cache for most.
+
 import { z } from '@hono/zod-openapi';
 import type { FrequentName } from '../../core/metrics/heavy-hitters.ts';
 import { askTelemetry } from './call-object.ts';
 import { json, type Operation, operation } from './operation.ts';
+import { visibleTraffic } from './redaction.ts';
 
 const LIMIT_DEFAULT = 20;
 const LIMIT_MAX = 100;
@@ -65,7 +67,7 @@ export const CACHE_USE_CALL: Operation = operation({
     });
     return json({
       since,
-      urls: urls.map((one) => ({ url: one.name, ...countsOf(one) })),
+      urls: (await visibleTraffic(call, urls)).map((one) => ({ url: one.name, ...countsOf(one) })),
       tags: tags.map((one) => ({ tag: one.name, ...countsOf(one) })),
     });
   },

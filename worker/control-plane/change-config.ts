@@ -1,7 +1,9 @@
 // Changes the configuration for all calls that do so: an edit, the versions that the caller accepts as current, and
 // `dryRun`. Turns the Directory's answer into a response.
+
 import { z } from '@hono/zod-openapi';
 import type { ConfigEdit } from '../../core/config/edit.ts';
+import { redactionErrors } from '../../core/config/secrets.ts';
 import type { ChangeAnswer } from '../../durable-objects/interfaces/directory.ts';
 import { askDirectory } from './call-object.ts';
 import { tagCondition } from './entity-tags.ts';
@@ -77,6 +79,8 @@ export async function changeConfig(
     const message = 'cannot be combined with dryRun or If-Match';
     throw invalid([{ path: FILE_DIGEST_FIELD, message }]);
   }
+  const errors = redactionErrors(documentSentWith(edit));
+  if (errors.length > 0) return respond({ type: 'invalid', errors }, dryRun);
   const answer = await askDirectory(call, 'change the configuration', (directory) =>
     fileDigest !== null && edit.type === 'replace'
       ? directory.adoptFile(edit.document, fileDigest)
@@ -89,6 +93,14 @@ export async function changeConfig(
     );
   }
   return respond(answer, dryRun);
+}
+
+/** What the caller sent, at its place in a whole document. */
+function documentSentWith(edit: ConfigEdit): unknown {
+  if ('document' in edit) return edit.document;
+  const sent = 'patch' in edit ? edit.patch : 'value' in edit ? edit.value : undefined;
+  if (!('pool' in edit)) return sent;
+  return { pools: { [edit.pool]: 'backend' in edit ? { backends: [sent] } : sent } };
 }
 
 function versionConflict(current: number, more = ''): Problem {

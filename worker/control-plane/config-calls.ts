@@ -1,5 +1,6 @@
 // Calls for the whole configuration: read, replace, patch, try out, history and rollback. The Directory validates and
 // decides.
+
 import { z } from '@hono/zod-openapi';
 import { asSavedVersion } from '../../core/config/read-document.ts';
 import { askDirectory } from './call-object.ts';
@@ -7,6 +8,7 @@ import { changeConfig, changeHeaders, changeQuery, versionAnswers } from './chan
 import { asTime, timeForPeople } from './instants.ts';
 import { json, type Operation, operation } from './operation.ts';
 import { Problem } from './problem.ts';
+import { visibleVersion } from './redaction.ts';
 import { configVersionSchema, notModified, versionSummarySchema, versionTag } from './version-schemas.ts';
 
 /** The configuration in a body. The body may also be the answer of a GET, which names its version. */
@@ -20,11 +22,14 @@ export const CONFIG_CALLS: readonly Operation[] = [
     method: 'GET',
     path: '/v1/config',
     allowed: ['read'],
-    summary: 'The current configuration as it was written.',
+    summary: 'The current configuration as it was written. Secrets are redacted for the role read.',
     answers: { 200: { description: 'The current version.', schema: configVersionSchema } },
     async handle(call) {
       const current = await askDirectory(call, 'read the configuration', (directory) => directory.current());
-      return notModified(call.request, current.version) ?? json(current, versionTag(current.version));
+      return (
+        notModified(call.request, current.version) ??
+        json(visibleVersion(call, current), versionTag(current.version))
+      );
     },
   }),
 
@@ -95,7 +100,10 @@ export const CONFIG_CALLS: readonly Operation[] = [
           ? null
           : await askDirectory(call, 'read the history', (directory) => directory.version(number));
       if (!found) throw new Problem('not-found', `There is no configuration version ${text}`);
-      return notModified(call.request, found.version) ?? json(found, versionTag(found.version));
+      return (
+        notModified(call.request, found.version) ??
+        json(visibleVersion(call, found), versionTag(found.version))
+      );
     },
   }),
 

@@ -1,10 +1,12 @@
 // Calls for explanations of live requests: tokens that have a client's requests explained, and the stored
 // explanations.
+
 import { z } from '@hono/zod-openapi';
 import { askTelemetry, callObject, TELEMETRY_TIMEOUT_MS } from './call-object.ts';
 import { explanationSchema } from './explain-schemas.ts';
 import { json, type Operation, operation } from './operation.ts';
 import { Problem } from './problem.ts';
+import { visibleTraffic } from './redaction.ts';
 
 const TTL_SECONDS_DEFAULT = 300;
 const TTL_SECONDS_MAX = 3_600;
@@ -82,7 +84,8 @@ export const EXPLANATION_CALLS: readonly Operation[] = [
       const texts = await askTelemetry(call, 'read the explanations', (telemetry) =>
         telemetry.explanations(route ?? null, limit ?? LIMIT_DEFAULT),
       );
-      return json({ explanations: texts.map((text) => JSON.parse(text)) });
+      const explanations: unknown[] = texts.map((text) => JSON.parse(text));
+      return json(await visibleTraffic(call, { explanations }));
     },
   }),
 
@@ -96,7 +99,7 @@ export const EXPLANATION_CALLS: readonly Operation[] = [
     async handle(call) {
       const id = call.path.id ?? '';
       const text = await askTelemetry(call, 'read the explanation', (telemetry) => telemetry.explanation(id));
-      if (text !== null) return json(JSON.parse(text));
+      if (text !== null) return json(await visibleTraffic(call, JSON.parse(text)));
       throw new Problem('not-found', `There is no explanation "${id}": it may be a second away, or too old`, {
         headers: { 'retry-after': '1' },
       });

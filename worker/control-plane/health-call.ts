@@ -1,4 +1,5 @@
 // The call `GET health`: verdicts from the Directory, and what each monitor of each pool saw last.
+
 import type { z } from '@hono/zod-openapi';
 import { vantagesOf } from '../../core/config/health-checks.ts';
 import type { Config } from '../../core/config/schema.ts';
@@ -7,6 +8,7 @@ import { askDirectory, callObject } from './call-object.ts';
 import { healthSchema, type Probes, poolHealth } from './describe-health.ts';
 import { type Call, json, type Operation, operation } from './operation.ts';
 import { Problem } from './problem.ts';
+import { visibleDiagnostics } from './redaction.ts';
 
 const MONITOR_TIMEOUT_MS = 2_000;
 
@@ -41,7 +43,7 @@ export async function healthOf(
       return [name, poolHealth(pool, verdicts, probes, ejectionsOf(call, name))] as const;
     }),
   );
-  return { config, epoch: answer.healthEpoch, pools: Object.fromEntries(pools) };
+  return { config, epoch: answer.healthEpoch, pools: visibleDiagnostics(call, Object.fromEntries(pools)) };
 }
 
 /** Ejections by this edge. It knows none of a pool that it has not used. */

@@ -1,5 +1,6 @@
 // Calls for parts of the configuration: pools, their backends, and a backend's state. The Directory applies each edit
 // to the version that is current then, so concurrent calls do not undo each other.
+
 import { z } from '@hono/zod-openapi';
 import type { BackendState, ConfigDocument } from '../../core/config/schema.ts';
 import type { ConfigVersion } from '../../durable-objects/interfaces/directory.ts';
@@ -7,6 +8,7 @@ import { askDirectory } from './call-object.ts';
 import { changeConfig, changeHeaders, changeQuery, versionAnswers } from './change-config.ts';
 import { type Call, json, type Operation, operation } from './operation.ts';
 import { Problem } from './problem.ts';
+import { visibleVersion } from './redaction.ts';
 import { notModified, versionTag } from './version-schemas.ts';
 
 const POOL = '/v1/pools/{pool}';
@@ -14,8 +16,9 @@ const BACKEND = '/v1/pools/{pool}/backends/{backend}';
 
 type PoolDocument = NonNullable<ConfigDocument['pools']>[string];
 
-function readCurrent(call: Call<unknown, unknown>): Promise<ConfigVersion> {
-  return askDirectory(call, 'read the configuration', (directory) => directory.current());
+async function readCurrent(call: Call<unknown, unknown>): Promise<ConfigVersion> {
+  const current = await askDirectory(call, 'read the configuration', (directory) => directory.current());
+  return visibleVersion(call, current);
 }
 
 function poolIn(current: ConfigVersion, name: string): PoolDocument {

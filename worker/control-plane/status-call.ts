@@ -1,5 +1,6 @@
 // The call that tells whether all is well, and what to do if not. It asks every object once; core/status turns the
 // answers into sentences.
+
 import { z } from '@hono/zod-openapi';
 import { judge } from '../../core/status/judge.ts';
 import type { Answer, Known } from '../../core/status/known.ts';
@@ -9,6 +10,7 @@ import { healthOf } from './health-call.ts';
 import { asTime, timeForPeople } from './instants.ts';
 import { type Call, json, type Operation, operation } from './operation.ts';
 import { Problem } from './problem.ts';
+import { visibleDiagnostics } from './redaction.ts';
 import { shardsOf } from './shards-call.ts';
 
 /** A person waits for the answer. An object that takes longer is itself a problem. */
@@ -95,7 +97,15 @@ async function gather(call: Call<unknown, unknown>): Promise<Known> {
     answer('ask for purges', () => edge.purgeCoordinator().waiting(PURGES)),
     telemetryOf(call),
   ]);
-  return { nowMs: edge.now(), version, pools, shards, purges, stats, events };
+  return {
+    nowMs: edge.now(),
+    version,
+    pools,
+    shards,
+    purges,
+    stats,
+    events: visibleDiagnostics(call, events),
+  };
 }
 
 async function telemetryOf({ edge }: Call<unknown, unknown>): Promise<[Known['stats'], Known['events']]> {

@@ -72,3 +72,15 @@ it('asks rarely in a hidden tab', async () => {
   await vi.advanceTimersByTimeAsync(2_000);
   expect(readings).toBe(2);
 });
+
+it.each([
+  [false, 'secret'],
+  [true, null],
+])('a response in flight, with sign-out %s, leaves the value %s', async (signsOut, value) => {
+  const response = Promise.resolve('secret');
+  const feed = new Feed(1_000, () => response);
+  feed.refresh();
+  if (signsOut) feed.forget();
+  await response;
+  expect(feed.loaded.value).toBe(value);
+});

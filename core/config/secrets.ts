@@ -1,0 +1,83 @@
+// The fields of a configuration that may hold secrets, and their redaction for callers other than the admin.
+import { type FieldError, formatPath } from './field-error.ts';
+import { isJsonObject } from './json.ts';
+import type { ConfigDocument } from './schema.ts';
+
+/** Writes that contain it are refused, so it must not be a value that a real configuration has, as "[redacted]" may be. */
+export const REDACTED = '[redacted-by-roundel]';
+
+type Path = readonly (string | number)[];
+type Redactor = (value: string, path: Path) => string;
+
+/** Any other header may carry a credential, whatever its name. */
+const PUBLIC_HEADERS = new Set(['accept', 'cache-control', 'content-type', 'host', 'retry-after', 'vary']);
+
+const whole: Redactor = (value) => (value === '' || value === '*' ? value : REDACTED);
+const header: Redactor = (value, path) =>
+  PUBLIC_HEADERS.has(String(path.at(-1)).toLowerCase()) ? value : whole(value, path);
+const query: Redactor = (value) => value.replace(/\?.+/s, `?${REDACTED}`);
+const webhookUrl: Redactor = (value) => `${/^https?:\/\/[\w.:-]+\//.exec(value)?.[0] ?? ''}${REDACTED}`;
+
+/** `*` is any key or index. A test requires every string field of the schema to be listed here or declared public. */
+export const SECRET_FIELDS: Readonly<Record<string, Redactor>> = {
+  'pools.*.health.path': query,
+  'pools.*.health.headers.*': header,
+  'pools.*.health.expect.header.*': header,
+  'pools.*.health.expect.body': whole,
+  'pools.*.health.monitors.*.path': query,
+  'pools.*.health.monitors.*.headers.*': header,
+  'pools.*.health.monitors.*.expect.header.*': header,
+  'pools.*.health.monitors.*.expect.body': whole,
+  'routes.*.match.headers.*': whole,
+  'routes.*.match.headers.*.*': whole,
+  'routes.*.match.cookies.*': whole,
+  'routes.*.match.cookies.*.*': whole,
+  'routes.*.match.query.*': whole,
+  'routes.*.match.query.*.*': whole,
+  'routes.*.basicAuth.users.*': whole,
+  'routes.*.request.setHeaders.*': header,
+  // Clients receive these, but perhaps only clients that passed an access rule.
+  'routes.*.response.setHeaders.*': header,
+  'routes.*.respond.headers.*': header,
+  'routes.*.respond.body': whole,
+  'routes.*.errorPages.*.headers.*': header,
+  'routes.*.errorPages.*.body': whole,
+  'alerts.*.url': webhookUrl,
+  'alerts.*.headers.*': header,
+};
+
+/** A copy with the same structure. O(size). */
+export function redactConfig(document: ConfigDocument): ConfigDocument {
+  let redacted: unknown = document;
+  for (const [field, redact] of Object.entries(SECRET_FIELDS)) {
+    redacted = mapField(redacted, field.split('.'), redact);
+  }
+  return redacted as ConfigDocument;
+}
+
+const ERRORS_MAX = 100;
+
+/** The redacted values in an unvalidated document or merge patch. Storing one would overwrite the secret. O(size). */
+export function redactionErrors(document: unknown): FieldError[] {
+  const errors: FieldError[] = [];
+  const message = 'is redacted: read the configuration with the admin token, or fill in the real value';
+  for (const field of Object.keys(SECRET_FIELDS)) {
+    mapField(document, field.split('.'), (value, path) => {
+      if (value.includes(REDACTED) && errors.length < ERRORS_MAX)
+        errors.push({ path: formatPath(path), message });
+      return value;
+    });
+  }
+  return errors;
+}
+
+function mapField(value: unknown, field: readonly string[], map: Redactor, path: Path = []): unknown {
+  const step = field[path.length];
+  if (step === undefined) return typeof value === 'string' ? map(value, path) : value;
+  const visit = (child: unknown, key: string | number) => mapField(child, field, map, [...path, key]);
+  if (Array.isArray(value)) return step === '*' ? value.map(visit) : value;
+  if (!isJsonObject(value)) return value;
+  if (step !== '*')
+    return Object.hasOwn(value, step) ? { ...value, [step]: visit(value[step], step) } : value;
+  return Object.fromEntries(Object.entries(value).map(([key, child]) => [key, visit(child, key)]));
+}
