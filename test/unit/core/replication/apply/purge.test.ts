@@ -101,6 +101,8 @@ describe('keys and scopes', () => {
     expect(scopesOver(row, () => true)).toEqual([
       'tag:a',
       'tag:b',
+      'response-tag:a',
+      'response-tag:b',
       'all:',
       'url:http://o.test/shop/a?x=1',
       'prefix:http://o.test/',
