@@ -55,6 +55,15 @@ export function redactConfig(document: ConfigDocument): ConfigDocument {
   return redacted as ConfigDocument;
 }
 
+/** Warnings quote parts of a field's value. `path` is as `formatPath` writes it. */
+export function redactWarning({ path, message }: FieldError): string {
+  const keys = path.match(/"(?:\\.|[^"\\])*"|[\w-]+/g) ?? [];
+  const isSecret = Object.keys(SECRET_FIELDS).some((field) =>
+    field.split('.').every((step, i) => step === '*' || step === keys[i]),
+  );
+  return isSecret ? message.replace(/".*"/s, REDACTED) : message;
+}
+
 const ERRORS_MAX = 100;
 
 /** The redacted values in an unvalidated document or merge patch. Storing one would overwrite the secret. O(size). */

@@ -43,7 +43,7 @@ beforeAll(async () => {
             id: 'staff',
             match: { headers, cookies: { key: [SECRET] } },
             basicAuth: { users: { one: `$pbkdf2-sha256$10000$${SECRET.repeat(2)}$${'A'.repeat(43)}` } },
-            respond: { headers, body: SECRET },
+            respond: { headers, body: `{${SECRET}}` },
           },
           {
             id: 'all',
@@ -89,6 +89,7 @@ it('no GET call shows a secret to the read role', async () => {
     'cache config config/versions/{version} events explain explain/{id} health pools pools/{pool} status',
   );
   expect(await textOf('/v1/health', READER)).toContain('): status 500 instead of 2xx');
+  expect(await textOf('/v1/events', READER)).toContain('sends [redacted-by-roundel] literally');
 });
 
 it('explain names failed conditions without their values', async () => {

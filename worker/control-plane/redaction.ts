@@ -1,10 +1,12 @@
 // Keeps the secrets of the configuration from callers other than the admin. Redaction happens on the way out, so it also
 // covers old versions, and the events and verdicts that earlier releases stored.
+
 import { isJsonObject } from '../../core/config/json.ts';
-import { REDACTED, redactConfig } from '../../core/config/secrets.ts';
+import { REDACTED, redactConfig, redactWarning } from '../../core/config/secrets.ts';
 import { isListed } from '../../core/glob.ts';
 import { decodedOnce } from '../../core/http/named-values.ts';
 import type { ConfigVersion } from '../../durable-objects/interfaces/directory.ts';
+import type { NewEvent } from '../../durable-objects/interfaces/telemetry.ts';
 import { snapshotOf } from './call-object.ts';
 import type { Call } from './operation.ts';
 
@@ -25,6 +27,21 @@ export function visibleDiagnostics<T>({ role }: Caller, diagnostics: T): T {
   return mapStrings(diagnostics, (text) =>
     text.replace(FAILED_EXPECTATION, `$1 ${REDACTED}`).replace(QUERY, `?${REDACTED}`),
   );
+}
+
+export function visibleEvents<Event extends NewEvent>(
+  caller: Caller,
+  events: readonly Event[],
+): readonly Event[] {
+  if (caller.role === 'admin') return events;
+  const redacted = events.map((event) => {
+    if (event.type !== 'config-doubtful') return event;
+    return {
+      ...event,
+      detail: mapStrings(event.detail, (message) => redactWarning({ path: event.subject, message })),
+    };
+  });
+  return visibleDiagnostics(caller, redacted);
 }
 
 /** For records of traffic: a request that met a route's `match.query` has the secret in its URL. */

@@ -10,7 +10,7 @@ import { healthOf } from './health-call.ts';
 import { asTime, timeForPeople } from './instants.ts';
 import { type Call, json, type Operation, operation } from './operation.ts';
 import { Problem } from './problem.ts';
-import { visibleDiagnostics } from './redaction.ts';
+import { visibleEvents } from './redaction.ts';
 import { shardsOf } from './shards-call.ts';
 
 /** A person waits for the answer. An object that takes longer is itself a problem. */
@@ -104,16 +104,19 @@ async function gather(call: Call<unknown, unknown>): Promise<Known> {
     shards,
     purges,
     stats,
-    events: visibleDiagnostics(call, events),
+    events,
   };
 }
 
-async function telemetryOf({ edge }: Call<unknown, unknown>): Promise<[Known['stats'], Known['events']]> {
+async function telemetryOf(call: Call<unknown, unknown>): Promise<[Known['stats'], Known['events']]> {
+  const { edge } = call;
   // Includes what this edge has counted just now.
   await answer('hand over the counters', () => edge.telemetry.handOver());
   return Promise.all([
     answer('read the counters', () => edge.telemetryObject().stats(edge.now())),
-    answer('read the events', async () => (await edge.telemetryObject().events(null, EVENTS)).events),
+    answer('read the events', async () =>
+      visibleEvents(call, (await edge.telemetryObject().events(null, EVENTS)).events),
+    ),
   ]);
 }
 

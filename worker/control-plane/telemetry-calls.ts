@@ -6,7 +6,7 @@ import type { Stats } from '../../durable-objects/interfaces/telemetry.ts';
 import { askTelemetry } from './call-object.ts';
 import { asTime, timeForPeople } from './instants.ts';
 import { json, type Operation, operation } from './operation.ts';
-import { visibleDiagnostics } from './redaction.ts';
+import { visibleEvents } from './redaction.ts';
 
 const PAGE_DEFAULT = 100;
 const PAGE_MAX = 1_000;
@@ -141,7 +141,7 @@ export const TELEMETRY_CALLS: readonly Operation[] = [
       );
       // Events are stored in the order in which they arrive, which differs a little from the order in which they
       // happened.
-      const byTime = visibleDiagnostics(call, events).toSorted((a, b) => b.at - a.at || b.id - a.id);
+      const byTime = visibleEvents(call, events).toSorted((a, b) => b.at - a.at || b.id - a.id);
       return json({
         events: byTime.map((event) => {
           const { id, at, ...rest } = event;

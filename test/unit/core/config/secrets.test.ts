@@ -2,7 +2,13 @@
 import { expect, it } from 'vitest';
 import { z } from 'zod';
 import { type ConfigDocument, configSchema } from '../../../../core/config/schema.ts';
-import { REDACTED, redactConfig, redactionErrors, SECRET_FIELDS } from '../../../../core/config/secrets.ts';
+import {
+  REDACTED,
+  redactConfig,
+  redactionErrors,
+  redactWarning,
+  SECRET_FIELDS,
+} from '../../../../core/config/secrets.ts';
 
 const PUBLIC_FIELDS = Object.entries({
   'pools.*': 'strategy.key.* affinity.name fallbackPool refusals.field',
@@ -62,4 +68,12 @@ it('a document without secrets is unchanged', () => {
     routes: [{ id: 'all', pool: 'web', match: { cookies: { session: '*', beta: null } } }],
   };
   expect(redactConfig(document)).toStrictEqual(document);
+});
+
+it.each([
+  ['routes[0].request.setHeaders.X-Key', REDACTED],
+  ['routes[2].match.cookies["a.b"][1]', REDACTED],
+  ['routes[0].match.paths[0]', '"$hush"'],
+])('a warning about %s quotes %s', (path, quoted) => {
+  expect(redactWarning({ path, message: 'sends "$hush" literally' })).toBe(`sends ${quoted} literally`);
 });
