@@ -1,8 +1,8 @@
 // Rate limits and the wrong-password budget on a cached site with a near and a distant edge.
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { ConfigDocument } from '../../core/config/schema.ts';
-import { basic, passwordHash } from '../support/basic-auth.ts';
 import { fromClient, type Product, startProduct } from '../support/product.ts';
+import { basic, hashOf } from '../support/site-passwords.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { askEdge } from './ask-edge.ts';
 
@@ -72,9 +72,9 @@ it("keeps the origin's RateLimit headers on misses, hits and error pages", async
 });
 
 it('throttles wrong passwords by /64 and in explain, while the right one passes', async () => {
-  await configure({ id: 'staff', basicAuth: { users: { staff: passwordHash('right') } } });
+  await configure({ id: 'staff', basicAuth: { users: { staff: hashOf('right') } } });
   const login = (ip: string, password: string) =>
-    ask('/', { ...fromClient(ip), authorization: basic(`staff:${password}`) });
+    ask('/', { ...fromClient(ip), ...basic(`staff:${password}`) });
   expect((await login('2001:db8::1', 'right')).status).toBe(200);
   let guesses = 0;
   await waitUntil(async () => {
@@ -83,7 +83,7 @@ it('throttles wrong passwords by /64 and in explain, while the right one passes'
   });
   expect((await login('2001:db8::1', 'right')).status).toBe(200);
   await waitUntil(async () => {
-    const headers = { authorization: basic(`staff:${++guesses}`) };
+    const headers = basic(`staff:${++guesses}`);
     const json = { url: 'http://site.test/', clientIp: `2001:db8:${guesses}::1`, headers };
     return (await (await product.admin('/v1/explain', { method: 'POST', json })).text()).includes(
       'too many wrong passwords',

@@ -2,9 +2,9 @@
 import { afterEach, expect, it, vi } from 'vitest';
 import { PasswordBudget } from '../../../../core/site-rules/password-budget.ts';
 import { Passwords } from '../../../../worker/data-plane/rules/passwords.ts';
-import { basic, passwordHash } from '../../../support/basic-auth.ts';
+import { basic, hashOf } from '../../../support/site-passwords.ts';
 
-const USERS = Object.fromEntries(Array.from({ length: 30 }, (_, i) => [`u${i}`, passwordHash('right', 1)]));
+const USERS = Object.fromEntries(Array.from({ length: 30 }, (_, i) => [`u${i}`, hashOf('right')]));
 
 afterEach(() => void vi.restoreAllMocks());
 
@@ -13,7 +13,7 @@ function setUp() {
   const passwords = new Passwords(() => clock.nowMs, 30);
   const hashes = vi.spyOn(crypto.subtle, 'deriveBits');
   const check = async (client: string, credentials: string, users = USERS) =>
-    (await passwords.check(basic(credentials), users, client)).type;
+    (await passwords.check(basic(credentials).authorization, users, client)).type;
   const many = (count: number, client: string, credentials = (i: number) => `u0:${client}-${i}`) =>
     Promise.all(Array.from({ length: count }, (_, i) => check(client, credentials(i))));
   return { clock, hashes, check, many };
@@ -64,7 +64,7 @@ it('remembers a right password through any number of wrong ones, until its user 
   }
   expect(await check('c', 'u0:right')).toBe('right');
   expect(hashes).toHaveBeenCalledTimes(101);
-  expect(await check('a', 'u0:right', { u1: passwordHash('right', 1) })).toBe('wrong');
+  expect(await check('a', 'u0:right', { u1: hashOf('right') })).toBe('wrong');
 });
 
 it("throttles guesses from a user's own address, right and wrong alike", () => {
