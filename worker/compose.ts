@@ -1,5 +1,7 @@
 // Builds the edge: the only place where the clock, chance, and the parts that live as long as the isolate are made.
+
 import { waitUntil } from 'cloudflare:workers';
+import { BypassFetches } from '../core/cache/bypass-fetches.ts';
 import { Flights } from '../core/cache/flights.ts';
 import { MemoryTier } from '../core/cache/memory-tier.ts';
 import { SharedBodies } from '../core/cache/shared-body.ts';
@@ -92,6 +94,7 @@ function createEdge(env: Env): Edge {
     rateLimits: new RateLimits(now),
     passwords: new Passwords(now),
     flights: new Flights(),
+    bypassFetches: new BypassFetches(),
     platformCache: new PlatformCache({ open: () => caches.open('roundel'), now, prefix: prefixOf(env) }),
     contacts: new GroupFreshness(),
     changes: new GroupFreshness(),

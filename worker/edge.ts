@@ -1,4 +1,5 @@
 // What the two planes use of an isolate's edge. compose.ts builds it.
+import type { BypassFetches } from '../core/cache/bypass-fetches.ts';
 import type { Flights } from '../core/cache/flights.ts';
 import type { MemoryTier } from '../core/cache/memory-tier.ts';
 import type { SharedBodies } from '../core/cache/shared-body.ts';
@@ -44,6 +45,7 @@ export interface Edge {
   readonly rateLimits: RateLimits;
   readonly passwords: Passwords;
   readonly flights: Flights;
+  readonly bypassFetches: BypassFetches;
   readonly platformCache: PlatformCache;
   /** By each group's newest op. It decides whether copies in the data center's cache may be used. */
   readonly contacts: GroupFreshness;

@@ -58,6 +58,11 @@ export class HeldAnswers<H extends HeldAnswer> {
     return this.#entries.bytes;
   }
 
+  /** When this isolate last purged or changed anything. */
+  get forgottenAt(): number {
+    return this.#forgottenAt;
+  }
+
   /** The answers for the key that may still be used. O(variants). */
   usable(key: string, nowMs: number): readonly H[] {
     const known = this.#entries.get(key);

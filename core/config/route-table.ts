@@ -141,7 +141,7 @@ function listsAsOne(): (list: readonly string[]) => readonly string[] {
   };
 }
 
-/** A path matches as it was sent, or without needless escapes (RFC 3986 §6.2.2), as in its cache key. */
+/** A path matches as it was sent, or without needless escapes, as in its cache key. */
 function pathTest(path: string): (paths: RouteMatcher['paths']) => boolean {
   const literal = upperEscapes(path);
   const usual = usualSpelling(path);

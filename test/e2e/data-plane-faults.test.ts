@@ -119,15 +119,13 @@ describe('a shard', () => {
     const path = newPath();
     origin().script({ on: path, answer: FRESH });
     for (const name of await memberNames()) await breakObject('SHARD_REPLICA', name, { type: 'unreachable' });
-    for (let i = 0; i < 2; i++) {
-      const { status, headers, body } = await ask('cached.test', { path });
-      expect([status, body.toString()]).toEqual([200, 'hello']);
-      expect(headers['cache-status']).toBe('Roundel; fwd=bypass; fwd-status=200; detail=shard-unavailable');
-    }
+    const { status, headers, body } = await ask('cached.test', { path });
+    expect([status, body.toString()]).toEqual([200, 'hello']);
+    expect(headers['cache-status']).toBe('Roundel; fwd=bypass; fwd-status=200; detail=shard-unavailable');
     await product.faults('DELETE');
-    await ask('cached.test', { path });
-    expect((await ask('cached.test', { path })).headers['cache-status']).toMatch(/; hit/);
-    expect(origin().ledger.entries({ on: path })).toHaveLength(3);
+    await waitUntil(async () =>
+      /uri-miss.*stored/.test(`${(await ask('cached.test', { path })).headers['cache-status']}`),
+    );
   });
 
   it.each([5, 400_000])(

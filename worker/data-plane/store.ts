@@ -1,4 +1,5 @@
 // Stores an origin's response: a body is copied for the cache while it passes to the client.
+
 import { variantOf } from '../../core/cache/storable.ts';
 import type { Answered } from './attempts/make-attempt.ts';
 import type { BodyFault } from './attempts/watch-outcome.ts';
@@ -9,6 +10,7 @@ import { type FillPlan, finishFill, followFill, planFill, planToStore, shareFill
 import type { FromStale } from './cache/from-stale.ts';
 import { updateByHead } from './cache/head-update.ts';
 import { giveBackLease } from './cache/lease.ts';
+import { shareBypass } from './cache/without-shard.ts';
 import { hasNoContent } from './origin/origin-message.ts';
 import type { Visit } from './request/visit.ts';
 
@@ -44,14 +46,17 @@ export function store(
   }
   const updating = updateByHead(visit, cached, origin);
   if (updating) context.waitUntil(updating);
+  const bypass = cached.type === 'bypass' && cached.leads ? shareBypass(visit, cached.leads, origin) : null;
+  const keep = plan.type === 'fill' ? followFill(visit, plan) : (bypass?.keep ?? null);
   const onEnd = (end: BodyEnd): Promise<void> | undefined => {
     done(bodyFault(end, response.bodyBytes));
+    bypass?.finish(end);
     const filled = finishFill(visit, plan, end);
     return whole?.partIsOver ? Promise.resolve(filled).then(whole.partIsOver, whole.partIsOver) : filled;
   };
   if (response.body === null || request.method === 'HEAD' || hasNoContent(response.status)) {
     const bytes = new Uint8Array(0);
-    if (plan.type === 'fill') shareFill(visit, plan, bytes);
+    keep?.share(bytes);
     const ended = onEnd({ type: 'complete', bytes });
     if (ended) context.waitUntil(ended);
     return { plan, whole, body: null };
@@ -59,7 +64,7 @@ export function store(
   const options = {
     body: response.body,
     lengthBytes: response.bodyBytes,
-    keep: plan.type === 'fill' ? followFill(visit, plan) : null,
+    keep,
     first: origin.first,
     clientSignal: request.signal,
     silenceMs: pool.config.timeouts.idleMs,

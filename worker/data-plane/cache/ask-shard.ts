@@ -1,5 +1,6 @@
 // Looks a request up beyond the isolate's memory: in the data center's cache, then in the shard. If another request is
 // fetching the response, this one waits for it.
+
 import type { Confirmation } from '../../../core/cache/flights.ts';
 import { WAIT_LIMITS, WaitForFlight } from '../../../core/cache/wait-for-flight.ts';
 import { asksForPart, withoutRange } from '../../../core/cache/whole-of-part.ts';
@@ -14,6 +15,7 @@ import { joinFlight, partOfFlight, WAIT } from './join-flight.ts';
 import { noteContact, recall, remember } from './memory-copies.ts';
 import { takeCopy } from './platform-copies.ts';
 import { interpret } from './read-lookup.ts';
+import { withoutShard } from './without-shard.ts';
 
 export async function askShard(visit: Visit, keyed: KeyedLookup): Promise<CacheAnswer> {
   const { edge, method, fields, route } = visit;
@@ -98,7 +100,7 @@ class ShardInquiry {
     if (lookup.type !== 'decision') {
       if (question === null) {
         if (this.#mayWait) wait.ends(false);
-        return { type: 'answer', answer };
+        return { type: 'answer', answer: await withoutShard(this.#visit, this.#keyed) };
       }
       // The shard does not answer, but this isolate may still be fetching the response.
       wait.isLeftUnanswered();

@@ -1,4 +1,5 @@
 // What the cache can answer to a request: a hit, or what is stored and how an origin may help.
+import type { BypassFetch } from '../../../core/cache/bypass-fetches.ts';
 import type { ReusePolicy } from '../../../core/cache/policy.ts';
 import type { StoredResponse } from '../../../core/cache/stored-response.ts';
 import type { ForwardReason } from '../../../core/http/cache-status.ts';
@@ -66,6 +67,8 @@ export type CacheAnswer =
       readonly type: 'bypass';
       readonly forward: ForwardReason;
       readonly reason: string | null;
+      /** Set if the shard is unreachable, and this request fetches for others too. */
+      readonly leads?: BypassFetch;
       /** Set for a POST if a later GET may get its response. */
       readonly change?: { readonly key: string; readonly token: FillToken };
     }

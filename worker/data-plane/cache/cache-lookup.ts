@@ -1,5 +1,4 @@
-// Looks a request up in the cache, and tells what follows: answer, ask the origin, or go around the cache. If a shard
-// cannot be reached, the request goes to the origin, and nothing is stored.
+// Looks a request up in the cache, and tells what follows: answer, ask the origin, or go around the cache.
 
 import { bypassReason } from '../../../core/cache/bypass.ts';
 import type { ReusePolicy } from '../../../core/cache/policy.ts';

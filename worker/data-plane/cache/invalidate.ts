@@ -57,6 +57,8 @@ async function purge(
   if (tags.length > 0) purges.push(purgeTags(visit, tags));
   const confirmed = await within(Promise.all(purges), PURGE_WAIT_MS);
   if (confirmed?.every((isDone) => isDone)) return isStored ? 'done-and-stored' : 'done';
+  // Without a shard, isolates reuse their own fetches, and the client reads here next.
+  await forgetCopies(edge, { keys: tags.length > 0 ? null : [...keys], seen: [] });
   edge.telemetry.event(
     {
       at: edge.now(),

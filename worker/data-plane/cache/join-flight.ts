@@ -20,18 +20,24 @@ export type Joined =
   /** The response may not answer this request, which must ask the origin. */
   | { readonly type: 'alone' };
 
-export const WAIT: Joined = { type: 'wait' };
-const ALONE: Joined = { type: 'alone' };
+export const WAIT = { type: 'wait' } as const;
+const ALONE = { type: 'alone' } as const;
 
-export function joinFlight(
-  { edge, request, fields, route, context }: Visit,
-  wait: WaitForFlight,
-  { keyParts, isAlias }: KeyedLookup,
-): Joined {
-  const nowMs = edge.now();
-  const shared = wait.answer(nowMs);
+export function joinFlight(visit: Visit, wait: WaitForFlight, keyed: KeyedLookup): Joined {
+  const shared = wait.answer(visit.edge.now());
   if (shared === null) return WAIT;
-  const { stored, body, groupId, bookmark } = shared;
+  const { groupId, bookmark } = shared;
+  const hit = hitOfShared(visit, shared, keyed);
+  return hit.type === 'hit' ? { type: 'joined', hit, confirmation: { groupId, bookmark } } : hit;
+}
+
+/** The caller has made sure that no purge forbids the response. */
+export function hitOfShared(
+  { edge, request, fields, route, context }: Visit,
+  { stored, body }: SharedAnswer,
+  { keyParts, isAlias }: KeyedLookup,
+): CacheHit | typeof WAIT | typeof ALONE {
+  const nowMs = edge.now();
   const asked = { method: request.method, fields, keyParts, isAlias };
   const { decision } = decideReuse(asked, [stored], nowMs, route.cache);
   if (decision.type !== 'hit') {
@@ -41,13 +47,10 @@ export function joinFlight(
   if (decision.refresh) return WAIT;
   const { ttlSeconds } = decision;
   const hit = { type: 'hit', stored, span: null, ttlSeconds, refresh: null, collapsed: true } as const;
-  const confirmation = { groupId, bookmark };
-  if (body instanceof Uint8Array) {
-    return { type: 'joined', hit: { ...hit, body, bodyBytes: body.byteLength }, confirmation };
-  }
+  if (body instanceof Uint8Array) return { ...hit, body, bodyBytes: body.byteLength };
   if (!edge.sharedBodies.admit(body, nowMs)) return WAIT;
   const along = new ReadAlong(body, edge.now, context);
-  return { type: 'joined', hit: { ...hit, body: along, bodyBytes: body.lengthBytes ?? 0 }, confirmation };
+  return { ...hit, body: along, bodyBytes: body.lengthBytes ?? 0 };
 }
 
 /** A range is waited for if it begins at most this far behind the last byte that has come. */

@@ -1,6 +1,7 @@
 // A lease lets one request fetch a response for all that wait for it. The request renews the lease while it fetches,
 // and finishes even if its client leaves. A lease that is not renewed expires after a few seconds, and another
 // request takes over. Requests of the same isolate also learn of the fetch in memory.
+import type { BypassFetch } from '../../../core/cache/bypass-fetches.ts';
 import { LocalFetch } from '../../../core/cache/local-fetch.ts';
 import { asksForPart } from '../../../core/cache/whole-of-part.ts';
 import type { Fields } from '../../../core/http/fields.ts';
@@ -26,6 +27,7 @@ interface Leased {
 
 /** Renews the lease, and keeps the request alive, until the returned function is called. */
 export function holdLease(visit: Visit, cached: Miss): () => void {
+  if (cached.type === 'bypass' && cached.leads) return holdBypassFetch(visit, cached.leads);
   if (cached.type !== 'forward' || cached.lease === null || !holdsLease(visit)) return () => {};
   const { key, lease } = cached;
   const { edge } = visit;
@@ -44,12 +46,23 @@ export function holdLeaseAside(visit: Visit, { key, lease }: Leased): () => void
   return lease === null || !holdsLease(visit) ? () => {} : keepLease(visit, key, lease, () => {});
 }
 
-function keepLease(
-  { edge, snapshot, context }: Visit,
-  key: string,
-  lease: FillToken,
-  goesOn: () => void,
-): () => void {
+function holdBypassFetch(visit: Visit, running: BypassFetch): () => void {
+  const { edge } = visit;
+  const letGo = keepAlive(visit, () => running.goesOn(edge.now()));
+  return () => {
+    if (running.answer === null) edge.bypassFetches.end(running, null);
+    letGo();
+  };
+}
+
+function keepLease(visit: Visit, key: string, lease: FillToken, goesOn: () => void): () => void {
+  return keepAlive(visit, () => {
+    goesOn();
+    visit.edge.shards.renew(visit.snapshot.shardMap, key, lease).catch(() => {});
+  });
+}
+
+function keepAlive({ context }: Visit, heartbeat: () => void): () => void {
   let timer: ReturnType<typeof setTimeout>;
   let letGo = (): void => {};
   context.waitUntil(
@@ -59,8 +72,7 @@ function keepLease(
   );
   const renewLater = (): void => {
     timer = setTimeout(() => {
-      goesOn();
-      edge.shards.renew(snapshot.shardMap, key, lease).catch(() => {});
+      heartbeat();
       renewLater();
     }, RENEW_EVERY_MS);
   };

@@ -1,0 +1,108 @@
+// Serves requests whose shard is unreachable: they share fetches (core/cache/bypass-fetches.ts), and the responses stay
+// in the isolate's memory for the staleness bound. The usual rules decide what may be shared, and with whom.
+import type { BypassFetch, Waiter } from '../../../core/cache/bypass-fetches.ts';
+import { decideStorable } from '../../../core/cache/storable.ts';
+import { WAIT_LIMITS } from '../../../core/cache/wait-for-flight.ts';
+import { allowsCopies } from '../../../core/replication/client/read-level.ts';
+import { BOUND_MS } from '../../../core/replication/state/limits.ts';
+import { sleep } from '../../waiting.ts';
+import type { Answered } from '../attempts/make-attempt.ts';
+import type { BodyEnd, Keeping } from '../bodies/body-source.ts';
+import type { Visit } from '../request/visit.ts';
+import type { CacheAnswer, KeyedLookup } from './cache-answer.ts';
+import { hitOfShared } from './join-flight.ts';
+import { holdsLease } from './lease.ts';
+import { recall } from './memory-copies.ts';
+
+const BYPASS = { type: 'bypass', forward: 'bypass', reason: 'shard-unavailable' } as const;
+
+/** Responses to requests with these often cannot be shared, which must not stop plain requests from sharing. */
+const SPECIAL = new Set([
+  'authorization',
+  'cookie',
+  'cache-control',
+  'if-none-match',
+  'if-modified-since',
+  'range',
+]);
+
+export async function withoutShard(visit: Visit, keyed: KeyedLookup): Promise<CacheAnswer> {
+  const { edge, route } = visit;
+  const waiter = waiterOf(visit, keyed);
+  const givesUpAt = edge.now() + WAIT_LIMITS.waitMs;
+  let running: BypassFetch | null = null;
+  for (let pauseMs = WAIT_LIMITS.pauseMinMs; ; pauseMs = Math.min(2 * pauseMs, WAIT_LIMITS.pauseMaxMs)) {
+    const nowMs = edge.now();
+    const shared = running?.answerFor(waiter, nowMs);
+    const hit = shared ? hitOfShared(visit, shared, keyed) : null;
+    if (hit?.type === 'hit') return hit;
+    const copy = allowsCopies(route.cache.consistency) ? recall(visit, keyed, nowMs) : null;
+    if (copy !== null) return copy;
+    const isAlone = hit?.type === 'alone' || !holdsLease(visit) || edge.uncacheable.has(waiter.id);
+    if (isAlone || nowMs >= givesUpAt) return BYPASS;
+    running = edge.bypassFetches.join(waiter, nowMs);
+    if (running === null) return BYPASS;
+    if (running.leader === waiter) return { ...BYPASS, leads: running };
+    await sleep(pauseMs);
+  }
+}
+
+function waiterOf(visit: Visit, { key, keyParts, isAlias }: KeyedLookup): Waiter {
+  const { edge, snapshot, route, fields } = visit;
+  const special = fields.map(([name]) => name).filter((name) => SPECIAL.has(name));
+  const { forgottenAt } = edge.memory(snapshot.config.l1.bytesMax);
+  return {
+    id: JSON.stringify([key, keyParts, isAlias, special]),
+    fields,
+    number: edge.bypassFetches.arrive(),
+    acceptsAfter: allowsCopies(route.cache.consistency)
+      ? Math.max(edge.now() - reuseMsOf(visit), forgottenAt)
+      : Infinity,
+  };
+}
+
+/** Strict purges wait for the bound that the shard knows, and it may not have heard of one above the default. */
+function reuseMsOf({ snapshot }: Visit): number {
+  return Math.min(snapshot.config.staleness.boundMs, BOUND_MS);
+}
+
+export interface SharedBypass {
+  readonly keep: Keeping;
+  finish(end: BodyEnd): void;
+}
+
+/** Null if the leader's response can answer no other request. */
+export function shareBypass(visit: Visit, running: BypassFetch, origin: Answered): SharedBypass | null {
+  const { edge, snapshot, route, method, fields } = visit;
+  const { response, requestedAt, receivedAt } = origin;
+  const { key, isAlias } = visit.keyedUrl;
+  const keyParts = visit.keyPartsBy(fields);
+  const verdict = decideStorable(
+    { request: { method, fields, isAlias }, response, keyParts, requestedAt, receivedAt },
+    route.cache,
+  );
+  const stored = verdict.type === 'storable' ? verdict.stored : null;
+  const bytesMax = route.cache.maxObjectBytes;
+  const releaseWaiters = () => edge.uncacheable.remember(running.leader.id);
+  const isFresh = stored !== null && !stored.alwaysValidate && stored.freshUntilAt > receivedAt;
+  if (!isFresh || stored.part !== null || (response.bodyBytes ?? 0) > bytesMax) {
+    releaseWaiters();
+    return null;
+  }
+  return {
+    keep: {
+      bytesMax,
+      share: (body) => edge.bypassFetches.share(running, { stored, body }, edge.now()),
+      onProgress() {},
+      onCopyDropped: releaseWaiters,
+    },
+    finish(end) {
+      const body = end.type === 'complete' ? end.bytes : null;
+      edge.bypassFetches.end(running, body);
+      if (body === null || !allowsCopies(route.cache.consistency)) return;
+      const askedAt = running.beganAt;
+      const copy = { stored, body, askedAt, usableUntil: askedAt + reuseMsOf(visit) };
+      edge.memory(snapshot.config.l1.bytesMax).keep(key, copy, edge.now());
+    },
+  };
+}
