@@ -51,7 +51,11 @@ beforeAll(async () => {
           id: 'errors-of-origins',
           match: { hosts: ['errors.test'] },
           pool: 'stable',
-          errorPages: { origin: true, '404': { status: 200, body: 'Nothing at {path}' } },
+          errorPages: {
+            origin: true,
+            '410': { status: 205, body: 'unsent' },
+            '404': { status: 200, body: 'Nothing at {path}' },
+          },
         },
         { id: 'denied', match: { hosts: ['denied.test'] }, pool: 'stable', deny: ['0.0.0.0/0', '::/0'] },
         {
@@ -138,6 +142,11 @@ describe('error pages', () => {
         ({ type, detail }) => type === 'request-failed' && JSON.stringify(detail).includes(`${id}`),
       );
     });
+  });
+
+  it('have no body if their status allows none', async () => {
+    product.origins[0]?.script({ on: '/gone', answer: '410' });
+    expect((await ask('errors.test', { path: '/gone' })).status).toBe(205);
   });
 
   it('replace errors of origins if the route asks for it', async () => {

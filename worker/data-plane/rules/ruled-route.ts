@@ -1,8 +1,10 @@
 // What the rules of a route still do to the response: the RateLimit fields, and error pages in place of errors.
+
 import type { Fields } from '../../../core/http/fields.ts';
 import { errorPageFor } from '../../../core/site-rules/error-pages.ts';
 import { fixedAnswer } from '../../../core/site-rules/fixed-answer.ts';
 import { isRateHeader, mergedRateFields } from '../../../core/site-rules/rate-fields.ts';
+import { hasNoContent } from '../origin/origin-message.ts';
 import type { Finish, Visit } from '../request/visit.ts';
 import { fillingOf } from './apply-rules.ts';
 
@@ -55,6 +57,6 @@ export class RuledRoute implements Finish {
     headers.set('cache-control', response.headers.get('cache-control') ?? 'no-store');
     for (const [name, value] of fields) headers.set(name, value);
     response.body?.cancel().catch(() => {});
-    return new Response(request.method === 'HEAD' ? null : body, { status, headers });
+    return new Response(request.method === 'HEAD' || hasNoContent(status) ? null : body, { status, headers });
   }
 }
