@@ -22,19 +22,31 @@ afterAll(async () => {
 
 it('redlock', async () => {
   const redlock = new Redlock([client], { retryCount: 0 });
-  const lock = await redlock.lock(['a', 'b'], 60_000);
-  await expect(redlock.lock('b', 60_000)).rejects.toThrow();
-  const extended = await lock.extend(90_000);
-  expect(await client.pttl('a')).toBeGreaterThan(60_000);
+  const lock = await redlock.lock(['a', 'b'], 600_000);
+  await expect(redlock.lock('b', 600_000)).rejects.toThrow();
+  const extended = await lock.extend(1_800_000);
+  expect(await client.pttl('a')).toBeGreaterThan(600_000);
   await extended.unlock();
-  await (await redlock.lock('b', 60_000)).unlock();
+  await (await redlock.lock('b', 600_000)).unlock();
   expect(await client.exists('a', 'b')).toBe(0);
+});
+
+it("redlock neither extends nor releases another owner's lock", async () => {
+  const redlock = new Redlock([client], { retryCount: 0 });
+  const lost = await redlock.lock('job', 600_000);
+  await client.pexpire('job', 0);
+  const current = await redlock.lock('job', 600_000);
+  await expect(lost.extend(600_000)).rejects.toThrow(/Exceeded 0 attempts/);
+  await expect(lost.unlock()).rejects.toThrow(/Unable to fully release/);
+  expect(await client.get('job')).toBe(current.value);
+  await current.unlock();
+  expect(await client.get('job')).toBeNull();
 });
 
 it('rate-limit-redis', async () => {
   const sendCommand = (command: string, ...args: string[]) => client.call(command, ...args) as Promise<never>;
   const store = new RedisStore({ sendCommand, prefix: 'express:' });
-  store.init({ windowMs: 60_000 } as Parameters<typeof store.init>[0]);
+  store.init({ windowMs: 600_000 } as Parameters<typeof store.init>[0]);
   expect((await store.increment('client')).totalHits).toBe(1);
   expect((await store.increment('client')).totalHits).toBe(2);
   expect((await store.get?.('client'))?.totalHits).toBe(2);
@@ -43,7 +55,7 @@ it('rate-limit-redis', async () => {
 });
 
 it('rate-limiter-flexible', async () => {
-  const limiter = new RateLimiterRedis({ storeClient: client, points: 2, duration: 60 });
+  const limiter = new RateLimiterRedis({ storeClient: client, points: 2, duration: 600 });
   expect((await limiter.consume('client')).remainingPoints).toBe(1);
   expect((await limiter.consume('client')).remainingPoints).toBe(0);
   await expect(limiter.consume('client')).rejects.toMatchObject({ consumedPoints: 3, remainingPoints: 0 });
