@@ -7,6 +7,7 @@ import { MemoryTier } from '../core/cache/memory-tier.ts';
 import { SharedBodies } from '../core/cache/shared-body.ts';
 import { WholeFetches } from '../core/cache/whole-fetches.ts';
 import { ProofLog } from '../core/load-balancing/health/proof-log.ts';
+import { MemoryBudget } from '../core/memory-budget.ts';
 import { healthMonitor, homeOf, type SingleObject, singleObject } from '../core/named-objects.ts';
 import { seededRandom } from '../core/random.ts';
 import { GroupFreshness } from '../core/replication/client/group-freshness.ts';
@@ -55,6 +56,7 @@ function createEdge(env: Env): Edge {
   const random = seededRandom(seed);
   const isolateId = crypto.randomUUID().replaceAll('-', '');
   let requests = 0;
+  const budget = new MemoryBudget(now);
   let memory = new MemoryTier(0);
   const newRequestId = () => `${isolateId}-${(requests++).toString(36)}`;
 
@@ -98,10 +100,15 @@ function createEdge(env: Env): Edge {
     platformCache: new PlatformCache({ open: () => caches.open('roundel'), now, prefix: prefixOf(env) }),
     contacts: new GroupFreshness(),
     changes: new GroupFreshness(),
+    budget,
     sharedBodies: new SharedBodies(),
     wholeFetches: new WholeFetches(),
     memory(bytesMax) {
-      if (memory.bytesMax !== bytesMax) memory = new MemoryTier(bytesMax);
+      if (memory.bytesMax !== bytesMax) {
+        memory = new MemoryTier(bytesMax);
+        budget.attach(memory);
+      }
+      budget.sweep();
       return memory;
     },
     proofs,

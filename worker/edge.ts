@@ -6,6 +6,7 @@ import type { SharedBodies } from '../core/cache/shared-body.ts';
 import type { WholeFetches } from '../core/cache/whole-fetches.ts';
 import type { ParsedTarget } from '../core/http/target.ts';
 import type { ProofLog } from '../core/load-balancing/health/proof-log.ts';
+import type { MemoryBudget } from '../core/memory-budget.ts';
 import type { Random } from '../core/random.ts';
 import type { GroupFreshness } from '../core/replication/client/group-freshness.ts';
 import type { DirectoryRpc } from '../durable-objects/interfaces/directory.ts';
@@ -51,6 +52,7 @@ export interface Edge {
   readonly contacts: GroupFreshness;
   /** By the newest op that may have made a copy wrong. It decides how long copies in this isolate's memory last. */
   readonly changes: GroupFreshness;
+  readonly budget: MemoryBudget;
   readonly sharedBodies: SharedBodies;
   readonly wholeFetches: WholeFetches;
   /** Another size gives a new, empty memory. */

@@ -46,6 +46,7 @@ export class HeldAnswers<H extends HeldAnswer> {
   #entries: SizedCache<readonly H[]>;
   /** Answers to questions from before this time are no longer accepted. */
   #forgottenAt = Number.NEGATIVE_INFINITY;
+  #limitBytes = Number.POSITIVE_INFINITY;
 
   /** 0 = keep nothing. */
   constructor(bytesMax: number, kind: HeldKind<H>) {
@@ -83,6 +84,13 @@ export class HeldAnswers<H extends HeldAnswer> {
     const kept = [held, ...others].slice(0, VARIANTS_MAX);
     const bytes = kept.reduce((sum, one) => sum + this.#kind.bytesOf(one), key.length);
     this.#entries.set(key, kept, bytes);
+    this.limitTo(this.#limitBytes);
+  }
+
+  /** Evicts down to `bytes`, and stays within them as well as within `bytesMax`. */
+  limitTo(bytes: number): void {
+    this.#limitBytes = bytes;
+    while (this.#entries.bytes > bytes) if (this.#entries.takeVictim() === null) return;
   }
 
   /** Forgets a key that this isolate itself has just had changed. */
