@@ -84,6 +84,14 @@ export class Telemetry extends DurableObject<TelemetryEnv> implements TelemetryR
     this.alerts.take(events, Date.now());
   }
 
+  async recordHostEvents(events: readonly NewEvent[]): Promise<void> {
+    for (const event of events) {
+      if (this.eventStore.has(event)) continue;
+      if (event.type === 'disk-recovered' && !this.eventStore.isDiskFull(event.subject)) continue;
+      await this.record([event]);
+    }
+  }
+
   async events(
     after: string | null,
     limit: number,

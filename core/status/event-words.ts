@@ -18,6 +18,8 @@ type Words = (event: EventSeen) => string | null;
 const failed: Words = (event) => backendFails(event.subject, textOf(event, 'detail'));
 const ofMember = (event: EventSeen, what: string) =>
   `shard ${numberOf(event, 'shard')}: member ${numberOf(event, 'member')} ${what}`;
+const diskOf = ({ subject, detail }: EventSeen) =>
+  `the disk that holds ${plain(typeof detail.path === 'string' ? detail.path : subject)}`;
 
 const WORDS = new Map<string, Words>(
   Object.entries({
@@ -70,6 +72,16 @@ const WORDS = new Map<string, Words>(
     'majority-lost': (event) =>
       majorityLost(numberOf(event, 'shard'), 'a majority of its members lost their storage'),
     'shard-reborn': (event) => `shard ${numberOf(event, 'shard')} starts again, empty`,
+    'cache-bypassed': ({ subject }) =>
+      `requests bypassed the cache, because ${plain(subject)} was unavailable`,
+    'load-shed': ({ subject }) => `requests were shed with 503, because ${plain(subject)} was overloaded`,
+    'process-crashed': (event) => `${plain(event.subject)} crashed: ${plain(textOf(event, 'reason'))}`,
+    'process-hung': (event) =>
+      `${plain(event.subject)} hung and was killed: ${plain(textOf(event, 'reason'))}`,
+    'disk-full': (event) => `${diskOf(event)} is full`,
+    'disk-recovered': (event) => `${diskOf(event)} has free space again`,
+    'reload-failed': (event) =>
+      `reloading ${plain(event.subject)} failed, so the configuration is unchanged: ${plain(textOf(event, 'reason'))}`,
     'alert-failed': (event) =>
       event.detail.isGivenUp === true
         ? `an alert to ${plain(event.subject)} was given up after an hour: ${plain(textOf(event, 'reason'))}`
@@ -87,6 +99,7 @@ const GOOD = new Set([
   'backend-up-from-all',
   'circuit-closed',
   'config-changed',
+  'disk-recovered',
   'member-readmitted',
   'shard-reborn',
 ]);

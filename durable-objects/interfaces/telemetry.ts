@@ -203,6 +203,8 @@ export interface TelemetryRpc {
   append(batch: TelemetryBatch): Promise<AppendAnswer>;
   /** Called by other objects. */
   record(events: readonly NewEvent[]): Promise<void>;
+  /** Idempotent. Drops a `disk-recovered` that follows no `disk-full`. */
+  recordHostEvents(events: readonly NewEvent[]): Promise<void>;
   /** Newest first; `after` is a cursor from an earlier page. */
   events(after: string | null, limit: number): Promise<{ events: StoredEvent[]; cursor: string | null }>;
   /** `after`: return only later seconds (epoch s). */

@@ -38,6 +38,16 @@ export class EventStore {
     }
   }
 
+  has({ at, type, subject }: NewEvent): boolean {
+    const query = 'SELECT 1 FROM events WHERE at = ? AND type = ? AND subject = ? ORDER BY id DESC LIMIT 1';
+    return this.sql.exec(query, at, type, subject).toArray().length > 0;
+  }
+
+  isDiskFull(subject: string): boolean {
+    const query = "SELECT type FROM events WHERE type LIKE 'disk-%' AND subject = ? ORDER BY id DESC LIMIT 1";
+    return this.sql.exec(query, subject).toArray()[0]?.type === 'disk-full';
+  }
+
   /**
    * `after`: cursor from the previous page, or null for the newest events. The returned cursor is null on the last
    * page.

@@ -891,6 +891,7 @@ describe('openapi.json', () => {
         ...['GET', 'POST'].map((method) => `${method} /v1/kv/{namespace}`),
         'POST /v1/kv/{namespace}/aggregate',
         'GET /v1/events',
+        'POST /v1/events',
         'GET /v1/stats',
         'GET /v1/cache',
         'GET /v1/status',

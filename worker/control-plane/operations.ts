@@ -8,6 +8,7 @@ import { CONFIG_CALLS } from './config-calls.ts';
 import { EXPLAIN_CALL } from './explain-call.ts';
 import { EXPLANATION_CALLS } from './explanation-calls.ts';
 import { HEALTH_CALL } from './health-call.ts';
+import { HOST_EVENTS_CALL } from './host-events-call.ts';
 import { KV_CALLS } from './kv-calls.ts';
 import { METRICS_CALL } from './metrics-call.ts';
 import { json, type Operation, operation } from './operation.ts';
@@ -69,6 +70,7 @@ export const OPERATIONS: readonly Operation[] = [
   ...REPAIR_CALLS,
   ...KV_CALLS,
   ...TELEMETRY_CALLS,
+  HOST_EVENTS_CALL,
   CACHE_USE_CALL,
   METRICS_CALL,
 ];
