@@ -1,7 +1,6 @@
 // The information that all edges must agree on, and that no request waits for: configuration versions, health
 // verdicts, the shard map and the births of its members. It is one object, and each change is one synchronous
 // transaction, so if two administrators change the same version, exactly one succeeds.
-import { DurableObject } from 'cloudflare:workers';
 import { diffConfigs } from '../core/config/diff.ts';
 import { doubtsAbout } from '../core/config/doubts.ts';
 import { applyEdit } from '../core/config/edit.ts';
@@ -45,6 +44,7 @@ import type {
 } from './interfaces/directory.ts';
 import type { NewEvent } from './interfaces/telemetry.ts';
 import { healthMonitorOf, recordEvents } from './other-objects.ts';
+import { ResumableObject } from './resumable-object.ts';
 
 type ConfigRules = typeof import('./directory/config-rules.ts');
 
@@ -69,7 +69,7 @@ type ShardsAnswer =
   | { readonly type: 'chosen'; readonly settings: ShardsOfState }
   | { readonly type: 'ignored' | 'refused'; readonly error: FieldError };
 
-export class Directory extends DurableObject<DirectoryEnv> implements DirectoryRpc {
+export class Directory extends ResumableObject<DirectoryEnv> implements DirectoryRpc {
   readonly #meta: MetaStore;
   readonly #versions: VersionStore;
   readonly #shards: ShardRegistry;

@@ -1,6 +1,5 @@
 // Probes the backends of one pool for all edges, so that the cost does not grow with their number. It runs on alarms:
 // between probes the object may sleep, and a restart loses nothing.
-import { DurableObject } from 'cloudflare:workers';
 import { checksOf, vantagesOf } from '../core/config/health-checks.ts';
 import type { HealthCheck } from '../core/config/health-schema.ts';
 import type { Pool } from '../core/config/schema.ts';
@@ -30,6 +29,7 @@ import { skipProvenProbes } from './health-monitor/skip-proven-probes.ts';
 import { SuspicionGate } from './health-monitor/suspicion-gate.ts';
 import type { BackendProbeState, HealthMonitorRpc, ProbeRound } from './interfaces/health-monitor.ts';
 import { directoryOf, healthMonitorOf } from './other-objects.ts';
+import { ResumableObject } from './resumable-object.ts';
 import { within } from './within.ts';
 
 interface HealthMonitorEnv {
@@ -64,7 +64,7 @@ const PROOFS_WAIT_MS = 500;
 /** Limit for the sign of failure, which is stored with the verdict. */
 const SIGN_CHARACTERS_MAX = 100;
 
-export class HealthMonitor extends DurableObject<HealthMonitorEnv> implements HealthMonitorRpc {
+export class HealthMonitor extends ResumableObject<HealthMonitorEnv> implements HealthMonitorRpc {
   readonly #random: Random;
   readonly #store: MonitorStore;
   #assignment: Assignment | null = null;

@@ -2,7 +2,6 @@
 // when all have. Its alarm continues with whatever a deadline or a restart left open. A purge that is sent again
 // joins the running one or gets its report; it is never carried out twice.
 
-import { DurableObject } from 'cloudflare:workers';
 import { hexOf } from '../core/hex.ts';
 import type { Intent } from '../core/purging/intent.ts';
 import { isOnlyCopyOfResponses, type LoggedPurge } from '../core/purging/only-copy.ts';
@@ -27,6 +26,7 @@ import type { NewEvent } from './interfaces/telemetry.ts';
 import { directoryOf, recordEvents } from './other-objects.ts';
 import { countCovered } from './purge-coordinator/count-covered.ts';
 import { SqlIntentStore } from './purge-coordinator/intent-store.ts';
+import { ResumableObject } from './resumable-object.ts';
 import { ShardCaller } from './shard-caller.ts';
 import { sleep, within } from './within.ts';
 
@@ -50,7 +50,7 @@ interface CommittedAt extends ShardCommitted {
   readonly purge: LoggedPurge;
 }
 
-export class PurgeCoordinator extends DurableObject<PurgeCoordinatorEnv> implements PurgeCoordinatorRpc {
+export class PurgeCoordinator extends ResumableObject<PurgeCoordinatorEnv> implements PurgeCoordinatorRpc {
   readonly #book: PurgeBook;
   readonly #shards: ShardCaller;
   /** Rounds in progress, by purge id. */

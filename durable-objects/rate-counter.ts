@@ -1,14 +1,14 @@
 // Counts the requests of global rate limits. The output gate holds a grant back until its count is durable, so no
 // hibernation, eviction or crash can forget one.
-import { DurableObject } from 'cloudflare:workers';
 import { routePrefix } from '../core/site-rules/rate-key.ts';
 import { WriteAheadStore } from '../core/site-rules/rate-window-store.ts';
 import { RateWindows } from '../core/site-rules/rate-windows.ts';
 import type { SpendAnswer, SpendRequest } from './interfaces/shard-replica.ts';
+import { ResumableObject } from './resumable-object.ts';
 import { countedSql, WorkCount } from './shard-replica/work-count.ts';
 import { hasRateTable, RateTable } from './storage/rate-table.ts';
 
-export class RateCounter<Env> extends DurableObject<Env> {
+export class RateCounter<Env> extends ResumableObject<Env> {
   readonly #work = new WorkCount();
   #windows: RateWindows | null = null;
 

@@ -1,7 +1,8 @@
 // Stores what all isolates have counted, and events. Isolates send batches, outside the path of requests. Each call
 // is one transaction, and a batch that arrives twice counts once.
-import { DurableObject } from 'cloudflare:workers';
-import { receiversOf } from '../core/alerts/alert-book.ts';
+import { type Delivery, receiversOf } from '../core/alerts/alert-book.ts';
+import { isNewHostEvent } from '../core/status/incidents.ts';
+import type { Incidents } from '../core/status/known.ts';
 import type {
   AppendAnswer,
   Counted,
@@ -13,12 +14,14 @@ import type {
   TelemetryRpc,
 } from './interfaces/telemetry.ts';
 import { directoryOf } from './other-objects.ts';
+import { ResumableObject } from './resumable-object.ts';
 import { AlertSender } from './telemetry/alert-sender.ts';
 import { CacheUseBook } from './telemetry/cache-use-book.ts';
 import { CounterStore } from './telemetry/counter-store.ts';
 import { EventStore } from './telemetry/event-store.ts';
 import { ExplanationStore } from './telemetry/explanation-store.ts';
 import { InFlightBook } from './telemetry/in-flight.ts';
+import { IncidentStore } from './telemetry/incident-store.ts';
 import { readMeasureKey } from './telemetry/measures.ts';
 import { Onlookers } from './telemetry/onlookers.ts';
 import { SecondRing } from './telemetry/second-ring.ts';
@@ -30,11 +33,12 @@ interface TelemetryEnv {
   readonly ROUNDEL_ALERT_SECRET?: string;
 }
 
-export class Telemetry extends DurableObject<TelemetryEnv> implements TelemetryRpc {
+export class Telemetry extends ResumableObject<TelemetryEnv> implements TelemetryRpc {
   private readonly counters: CounterStore;
   private readonly ring: SecondRing;
   private readonly cacheUseBook = new CacheUseBook(() => this.ring.lastCacheUse());
   private readonly eventStore: EventStore;
+  private readonly incidentStore: IncidentStore;
   private readonly explanationStore: ExplanationStore;
   private readonly onlookers = new Onlookers();
   private readonly alerts: AlertSender;
@@ -45,6 +49,7 @@ export class Telemetry extends DurableObject<TelemetryEnv> implements TelemetryR
     this.counters = new CounterStore(ctx.storage.sql, Date.now());
     this.ring = ctx.storage.transactionSync(() => new SecondRing(ctx.storage.sql));
     this.eventStore = new EventStore(ctx.storage.sql);
+    this.incidentStore = new IncidentStore(ctx.storage.sql);
     this.explanationStore = new ExplanationStore(ctx.storage.sql);
     this.alerts = new AlertSender({
       storage: ctx.storage,
@@ -65,7 +70,7 @@ export class Telemetry extends DurableObject<TelemetryEnv> implements TelemetryR
         if (!this.counters.count(batch, nowMs)) return false;
         if (batch.cacheUse) this.cacheUseBook.count(batch.cacheUse, nowMs);
         this.ring.count(batch, this.cacheUseBook.text());
-        this.eventStore.add(batch.events);
+        this.#store(batch.events);
         if (batch.explanations) this.explanationStore.add(batch.explanations);
         return true;
       });
@@ -80,16 +85,24 @@ export class Telemetry extends DurableObject<TelemetryEnv> implements TelemetryR
   }
 
   async record(events: readonly NewEvent[]): Promise<void> {
-    this.ctx.storage.transactionSync(() => this.eventStore.add(events));
+    this.ctx.storage.transactionSync(() => this.#store(events));
     this.alerts.take(events, Date.now());
   }
 
-  async recordHostEvents(events: readonly NewEvent[]): Promise<void> {
-    for (const event of events) {
-      if (this.eventStore.has(event)) continue;
-      if (event.type === 'disk-recovered' && !this.eventStore.isDiskFull(event.subject)) continue;
-      await this.record([event]);
-    }
+  async recordHostEvents(events: readonly NewEvent[], delivered: readonly Delivery[]): Promise<void> {
+    const added: NewEvent[] = [];
+    this.ctx.storage.transactionSync(() => {
+      for (const event of events) {
+        if (!isNewHostEvent(this.incidentStore.read(), event) || this.eventStore.has(event)) continue;
+        this.#store([event]);
+        added.push(event);
+      }
+    });
+    this.alerts.take(added, Date.now(), delivered);
+  }
+
+  async incidents(): Promise<Incidents> {
+    return this.incidentStore.read();
   }
 
   async events(
@@ -126,6 +139,7 @@ export class Telemetry extends DurableObject<TelemetryEnv> implements TelemetryR
 
   async counted(): Promise<Counted> {
     return {
+      incidents: this.incidentStore.read(),
       requests: [...this.counters.readTotals()],
       measures: [...this.counters.readMeasures()].map(([key, numbers]) => ({
         ...readMeasureKey(key),
@@ -138,5 +152,9 @@ export class Telemetry extends DurableObject<TelemetryEnv> implements TelemetryR
 
   async cacheUse(limit: number): Promise<RecentCacheUse> {
     return this.cacheUseBook.recent(Date.now(), limit);
+  }
+
+  #store(events: readonly NewEvent[]): void {
+    this.incidentStore.add(this.eventStore.add(events), Date.now());
   }
 }

@@ -5,6 +5,7 @@ import { HOST_EVENTS_MAX, type HostEvent } from '../core/status/host-events.ts';
 import type { Control, ServedProcess } from './serve-edge.ts';
 
 const RETRY_MS = 1_000;
+const TIMEOUT_MS = 20_000;
 const SUBJECT_MAX = 512;
 const DETAIL_TEXT_MAX = 1_000;
 
@@ -20,15 +21,27 @@ export class EventPoster {
   /** By subject. Repeated while the disk is full, because edges hold this state only in memory. */
   readonly #fullDisks = new Map<string, HostEvent>();
   #isDelivering = false;
+  /** The process that stores events and sends alerts. It remembers which it sent, so it is kept while it answers. */
+  #recorder: number;
+  #newestAt = 0;
 
   constructor(target: Target, pause = (): Promise<void> => sleep(RETRY_MS, undefined, { ref: false })) {
     this.#target = target;
     this.#pause = pause;
+    // The last process outlives a crash of the objects.
+    this.#recorder = target.processes.length - 1;
   }
 
   post(type: HostEvent['type'], subject: string, detail: HostEvent['detail'] = {}): void {
     if (type === 'disk-full' && this.#fullDisks.has(subject)) return;
-    const event = { at: Date.now(), type, subject: subject.slice(-SUBJECT_MAX), detail: truncated(detail) };
+    // The edge orders and deduplicates by time.
+    this.#newestAt = Math.max(Date.now(), this.#newestAt + 1);
+    const event = {
+      at: this.#newestAt,
+      type,
+      subject: subject.slice(-SUBJECT_MAX),
+      detail: truncated(detail),
+    };
     if (type === 'disk-full') this.#fullDisks.set(subject, event);
     if (type === 'disk-recovered') this.#fullDisks.delete(subject);
     this.#unconfirmed = [...this.#unconfirmed, event].slice(this.#fullDisks.size - HOST_EVENTS_MAX);
@@ -47,12 +60,16 @@ export class EventPoster {
     this.#isDelivering = false;
   }
 
-  /** Always to the first process, so that only one sends the alert for a full disk. */
+  /** Every process gets the events, since any may be asked for the status. */
   async #send(events: readonly HostEvent[]): Promise<boolean> {
     const { control, processes } = this.#target;
-    const socketPath = processes[0]?.ownSocket;
-    const call = { method: 'POST', body: JSON.stringify({ events }), ...(socketPath ? { socketPath } : {}) };
-    const answer = await control('/v1/events', call).catch(() => null);
+    const answers = processes.map(({ ownSocket: socketPath }, index) => {
+      const body = JSON.stringify({ events, memoryOnly: index !== this.#recorder });
+      const call = { method: 'POST', body, timeoutMs: TIMEOUT_MS, ...(socketPath ? { socketPath } : {}) };
+      return control('/v1/events', call).catch(() => null);
+    });
+    const answer = await answers[this.#recorder];
+    if (!answer) this.#recorder = (this.#recorder + 1) % processes.length;
     return answer?.status === 204;
   }
 }

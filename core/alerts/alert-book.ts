@@ -2,6 +2,7 @@
 // of its state is plain data, which outlasts the object that keeps it.
 import type { ConfigDocument } from '../config/schema.ts';
 import { isTrouble, wordsOf } from '../status/event-words.ts';
+import { HOST_EVENT_TYPES } from '../status/host-events.ts';
 import type { EventSeen } from '../status/known.ts';
 import { severityOf, subjectOf, troubleOf } from './troubles.ts';
 
@@ -38,6 +39,12 @@ export interface Alert {
   readonly times: number;
 }
 
+/** An alert that an edge has delivered in place of Telemetry. */
+export interface Delivery {
+  readonly url: string;
+  readonly id: string;
+}
+
 interface Open {
   readonly type: string;
   readonly subject: string;
@@ -46,6 +53,8 @@ interface Open {
   times: number;
   /** Over at that time, unless it goes on; null: until an event says so. */
   overAt: number | null;
+  /** URLs to which an edge has delivered its beginning. */
+  deliveredTo?: readonly string[];
 }
 
 interface Queue {
@@ -80,6 +89,11 @@ const OPEN_MAX = 200;
 const QUEUED_MAX = 100;
 const GIVE_UP_AFTER_MS = 3_600_000;
 const RETRY_MS = [5_000, 15_000, 60_000, 120_000, 300_000, 600_000];
+
+/** An edge and Telemetry may both announce a supervisor's event, so they derive the same id for it. */
+function sharedIdOf({ type, subject, since }: Open): string | null {
+  return HOST_EVENT_TYPES.some((hostType) => hostType === type) ? `${type}:${subject}:${since}` : null;
+}
 
 export class AlertBook {
   readonly state: AlertState;
@@ -118,6 +132,23 @@ export class AlertBook {
     state.open.push(opened);
     this.#tell(opened, null);
     return true;
+  }
+
+  /** True if it changed something. */
+  skip({ url, id }: Delivery): boolean {
+    const trouble = this.state.open.find((open) => sharedIdOf(open) === id);
+    if (trouble === undefined || trouble.deliveredTo?.includes(url)) return false;
+    trouble.deliveredTo = [...(trouble.deliveredTo ?? []), url];
+    this.unqueue((alert, to) => alert.id === id && to === url);
+    return true;
+  }
+
+  unqueue(isDropped: (alert: Alert, url: string) => boolean): void {
+    for (const [url, queue] of Object.entries(this.state.queues)) {
+      const alerts = queue.alerts.filter((alert) => !isDropped(alert, url));
+      if (alerts.length === 0) delete this.state.queues[url];
+      else this.state.queues[url] = { ...queue, alerts };
+    }
   }
 
   /** What is over by now is told. */
@@ -186,6 +217,7 @@ export class AlertBook {
 
   #queue(receiver: Receiver, trouble: Open, endedAt: number | null): void {
     const { type, subject, what, since, times } = trouble;
+    if (endedAt === null && trouble.deliveredTo?.includes(receiver.url)) return;
     const severity = severityOf(type);
     const isAsked = receiver.events.length === 0 ? troubleOf(type).isTold : receiver.events.includes(type);
     if (!isAsked || (receiver.minSeverity === 'error' && severity !== 'error')) return;
@@ -193,7 +225,7 @@ export class AlertBook {
     this.state.queues[receiver.url] = queue;
     const state = endedAt === null ? 'began' : 'ended';
     const alert: Alert = {
-      id: `${++this.state.sent}`,
+      id: (endedAt === null ? sharedIdOf(trouble) : null) ?? `${++this.state.sent}`,
       state,
       severity,
       type,

@@ -16,6 +16,7 @@ const ENDS = new Map([
   ['backend-healthy', 'backend-unhealthy'],
   ['backend-up-from-all', 'backend-down-from-some'],
   ['circuit-closed', 'circuit-opened'],
+  ['disk-recovered', 'disk-full'],
   ['member-readmitted', 'member-lost'],
   ['shard-reborn', 'majority-lost'],
 ]);
@@ -36,6 +37,10 @@ const ERRORS = new Set([
   'pool-overloaded',
   'majority-lost',
   'purge-given-up',
+  'load-shed',
+  'process-crashed',
+  'process-hung',
+  'disk-full',
 ]);
 
 export function troubleOf(event: string): TroubleType {
@@ -46,6 +51,9 @@ export function troubleOf(event: string): TroubleType {
 /** Events of shards name their groups and members in several ways; their details do so in one. */
 export function subjectOf(event: EventSeen): string {
   const { type, subject, detail } = event;
+  // A spike affects all shards at once, and is worth one alert.
+  if (type === 'cache-bypassed') return 'cache';
+  if (type === 'load-shed') return 'load';
   if (!/^(member|majority|shard)-/.test(type) || !Object.hasOwn(detail, 'shard')) return subject;
   const shard = `shard-${numberOf(event, 'shard')}`;
   return type.startsWith('member-') ? `${shard}/${numberOf(event, 'member')}` : shard;

@@ -1,5 +1,6 @@
 // What the product tells Prometheus: names, labels and meaning of every metric.
 import type { Config } from '../config/schema.ts';
+import type { Incidents } from '../status/known.ts';
 import { Exposition, type HistogramSample, type Labels, type Sample } from './exposition.ts';
 
 export interface MetricsSeen {
@@ -9,10 +10,12 @@ export interface MetricsSeen {
   isDown(pool: string, backend: string): boolean;
   isEjected(pool: string, backend: string): boolean;
   readonly shards: readonly ShardSeen[];
+  readonly isDiskFull: boolean;
 }
 
 /** Since the state was created. */
 export interface CountedSeen {
+  readonly incidents?: Incidents;
   readonly requests: readonly {
     readonly route: string;
     readonly pool: string;
@@ -59,8 +62,38 @@ export function metricsText(seen: MetricsSeen): string {
   );
   addBackends(text, seen);
   addShards(text, seen.shards);
+  addIncidents(text, seen);
   if (seen.counted) addCounted(text, seen.counted);
   return text.text();
+}
+
+const INCIDENT_COUNTERS = [
+  [
+    'cache-bypassed',
+    'roundel_cache_bypassed_total',
+    'Requests that bypassed the cache because a shard was unavailable.',
+  ],
+  ['load-shed', 'roundel_load_shed_total', 'Requests that got 503 because a shard was overloaded.'],
+  ['process-crashed', 'roundel_process_crashes_total', 'Processes that exited unexpectedly.'],
+  ['process-hung', 'roundel_process_hangs_total', 'Processes that stopped responding and were killed.'],
+  ['reload-failed', 'roundel_reload_failures_total', 'Failed reloads of the configuration file.'],
+] as const;
+
+/** The counters have no labels and start at 0, because `increase()` misses the first sample of a new series. */
+function addIncidents(text: Exposition, { counted, isDiskFull }: MetricsSeen): void {
+  text.add('roundel_disk_full', 'gauge', '1: the disk of the state directory or the access log is full.', [
+    [{}, Number(isDiskFull)],
+  ]);
+  text.add(
+    'roundel_telemetry_up',
+    'gauge',
+    '0: the Telemetry object does not answer, so all counters are missing.',
+    [[{}, Number(counted !== null)]],
+  );
+  if (!counted?.incidents) return;
+  for (const [type, name, help] of INCIDENT_COUNTERS) {
+    text.add(name, 'counter', help, [[{}, counted.incidents.totals[type] ?? 0]]);
+  }
 }
 
 function addCounted(text: Exposition, { requests, measures, shardWork }: CountedSeen): void {

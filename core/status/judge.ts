@@ -1,6 +1,7 @@
 // Decides whether everything works. If not, says what is wrong and what to do, for people and programs.
 import { Commands } from './commands.ts';
 import { judgeConfig } from './judge-config.ts';
+import { judgeHost, judgeOverload } from './judge-incidents.ts';
 import { judgePools, type PoolSummary } from './judge-pools.ts';
 import { judgePurges } from './judge-purges.ts';
 import { judgeShards, type ShardsSummary } from './judge-shards.ts';
@@ -31,11 +32,13 @@ export function judge(known: Known, control: string): Status {
   const { shards, problems: ofShards } = judgeShards(known, commands);
   const { traffic, problems: ofTraffic } = judgeTraffic(known, commands);
   const found = [
+    ...judgeHost(known),
     ...judgeSilence(known),
     ...judgeConfig(known, commands),
     ...ofPools,
     ...ofShards,
     ...judgePurges(known, commands),
+    ...judgeOverload(known, commands),
     ...ofTraffic,
   ];
   const errors = found.filter(({ severity }) => severity === 'error');

@@ -65,6 +65,23 @@ export interface EventSeen {
   readonly detail: Readonly<Record<string, unknown>>;
 }
 
+/** Consecutive events of one type and subject. */
+export interface Incident {
+  /** The last to arrive. */
+  readonly event: EventSeen;
+  /** Epoch ms. */
+  readonly since: number;
+  readonly receivedAt: number;
+  /** Affected requests, or else occurrences. */
+  readonly count: number;
+}
+
+export interface Incidents {
+  /** Counts by event type since the state was created. */
+  readonly totals: Readonly<Record<string, number>>;
+  readonly recent: readonly Incident[];
+}
+
 export interface PurgeSeen {
   readonly purgeId: string;
   /** Epoch ms. */
@@ -81,6 +98,8 @@ export interface Known {
   readonly stats: Answer<StatsSeen>;
   /** The newest events, in any order. */
   readonly events: Answer<readonly EventSeen[]>;
+  /** The active ones. */
+  readonly incidents: readonly Incident[];
   /** The oldest purges that are not complete, and the number of all. */
   readonly purges: Answer<{ readonly oldest: readonly PurgeSeen[]; readonly total: number }>;
 }

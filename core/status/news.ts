@@ -20,9 +20,11 @@ const REPEATED = new Set([
   'client-address-ignored',
   'rate-limit-unchecked',
   'invalidation-not-confirmed',
+  'cache-bypassed',
+  'load-shed',
 ]);
-/** Clients choose the subject of these events, so one of them stands for all. */
-const BY_TYPE_ALONE = new Set(['invalidation-not-confirmed']);
+/** These come with many subjects at once, so one of them stands for all. */
+const BY_TYPE_ALONE = new Set(['invalidation-not-confirmed', 'cache-bypassed', 'load-shed']);
 /** Consequences of an unhealthy backend. */
 const OF_DOWN = new Set([
   'origin-unreachable',
@@ -53,7 +55,9 @@ export class News {
 
   /** `page`: the newest events, in any order. The first page brings no news. O(page + repeated events). */
   read(page: readonly EventSeen[]): Line[] {
-    const ascending = page.toSorted((a, b) => a.id - b.id);
+    // An event with a negative id comes again once it is stored.
+    const ascending = page.filter(({ id }) => id >= 0).sort((a, b) => a.id - b.id);
+    if (ascending.length === 0 && page.length > 0) return [];
     const newest = ascending.at(-1);
     const before = this.#newestId;
     this.#newestId = newest?.id ?? before ?? 0;

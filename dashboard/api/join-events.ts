@@ -10,5 +10,6 @@ export function joinEvents(
 ): readonly Happening[] {
   if (known === null) return fresh;
   const ids = new Set(fresh.map(({ id }) => id));
-  return [...fresh, ...known.filter(({ id }) => !ids.has(id))].slice(0, KEPT);
+  // An event with a negative id comes again under its final one.
+  return [...fresh, ...known.filter(({ id }) => id >= 0 && !ids.has(id))].slice(0, KEPT);
 }

@@ -52,5 +52,6 @@ export function linkOfSubject(subject: string, pools: readonly string[]): string
     return linkTo('pools', ...[pool, backend.join('/')].filter((part) => part !== ''));
   const shard = /^shard-(\d+)$/.exec(subject)?.[1];
   if (shard !== undefined) return linkTo('shards', shard);
+  if (subject === 'cache' || subject === 'load') return linkTo('shards');
   return subject === 'config' ? linkTo('configuration') : null;
 }

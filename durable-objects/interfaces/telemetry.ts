@@ -1,5 +1,8 @@
 // The calls of the Telemetry object, a single one named "telemetry".
+
+import type { Delivery } from '../../core/alerts/alert-book.ts';
 import type { FrequentName, FrequentNames } from '../../core/metrics/heavy-hitters.ts';
+import type { Incidents } from '../../core/status/known.ts';
 
 export interface CounterKey {
   readonly route: string;
@@ -184,6 +187,8 @@ export interface Stats {
 
 /** All counts since the state was created, for `GET metrics`. */
 export interface Counted {
+  /** Absent while an older release still runs the object. */
+  readonly incidents?: Incidents;
   readonly requests: readonly (CounterKey & { readonly count: number })[];
   readonly measures: readonly {
     readonly name: string;
@@ -204,7 +209,8 @@ export interface TelemetryRpc {
   /** Called by other objects. */
   record(events: readonly NewEvent[]): Promise<void>;
   /** Idempotent. Drops a `disk-recovered` that follows no `disk-full`. */
-  recordHostEvents(events: readonly NewEvent[]): Promise<void>;
+  recordHostEvents(events: readonly NewEvent[], delivered: readonly Delivery[]): Promise<void>;
+  incidents(): Promise<Incidents>;
   /** Newest first; `after` is a cursor from an earlier page. */
   events(after: string | null, limit: number): Promise<{ events: StoredEvent[]; cursor: string | null }>;
   /** `after`: return only later seconds (epoch s). */

@@ -1,17 +1,17 @@
 // Sends alerts from the object that stores all events, so that each is sent once for all edges. It wakes by an alarm only while
 // something is open, and a deployment without receivers costs nothing.
 
-import { alertBody } from '../../core/alerts/alert-body.ts';
 import {
   type Alert,
   AlertBook,
   type AlertState,
+  type Delivery,
   newAlertState,
   type Receiver,
 } from '../../core/alerts/alert-book.ts';
-import { hexOf } from '../../core/hex.ts';
 import type { EventSeen } from '../../core/status/known.ts';
 import type { NewEvent } from '../interfaces/telemetry.ts';
+import { postAlert } from './post-alert.ts';
 
 export interface AlertSenderParts {
   readonly storage: DurableObjectStorage;
@@ -22,7 +22,6 @@ export interface AlertSenderParts {
   readonly record: (event: NewEvent) => void;
 }
 
-const SEND_TIMEOUT_MS = 10_000;
 /** So that what belongs together is told together. */
 const GATHER_MS = 1_000;
 /** Until the configuration is asked for again, where it could not be read. */
@@ -43,9 +42,10 @@ export class AlertSender {
     this.#book = new AlertBook(row ? (JSON.parse(row.state) as AlertState) : newAlertState());
   }
 
-  take(events: readonly NewEvent[], nowMs: number): void {
+  take(events: readonly NewEvent[], nowMs: number, delivered: readonly Delivery[] = []): void {
     let isNews = false;
     for (const event of events) if (this.#book.take({ ...event, id: 0 } as EventSeen)) isNews = true;
+    for (const delivery of delivered) if (this.#book.skip(delivery)) isNews = true;
     if (isNews) this.#keep(nowMs + GATHER_MS);
   }
 
@@ -70,7 +70,7 @@ export class AlertSender {
   }
 
   async #send(receiver: Receiver, alert: Alert): Promise<void> {
-    const refusal = await this.#post(receiver, alertBody(alert));
+    const refusal = await postAlert(receiver, alert, this.#parts.secret);
     if (refusal === null) {
       this.#book.sent(receiver, alert);
       return;
@@ -86,38 +86,6 @@ export class AlertSender {
       subject,
       detail: { reason: refusal, isGivenUp: outcome === 'given-up' },
     });
-  }
-
-  /** null: it was taken. */
-  async #post({ url, headers }: Receiver, body: string): Promise<string | null> {
-    try {
-      const signature = await this.#signature(body);
-      const response = await fetch(url, {
-        method: 'POST',
-        redirect: 'manual',
-        headers: { 'user-agent': 'Roundel', ...headers, 'content-type': 'application/json', ...signature },
-        body,
-        signal: AbortSignal.timeout(SEND_TIMEOUT_MS),
-      });
-      await response.body?.cancel();
-      return response.status >= 200 && response.status < 300 ? null : `it answered ${response.status}`;
-    } catch (error) {
-      return error instanceof Error && error.name === 'TimeoutError'
-        ? `no answer within ${SEND_TIMEOUT_MS / 1_000} s`
-        : 'no connection';
-    }
-  }
-
-  /** HMAC-SHA-256 of the time, a dot and the body: a copy that is sent later can be told from the original. */
-  async #signature(body: string): Promise<Record<string, string>> {
-    const { secret } = this.#parts;
-    if (!secret) return {};
-    const seconds = Math.floor(Date.now() / 1_000);
-    const encoder = new TextEncoder();
-    const algorithm = { name: 'HMAC', hash: 'SHA-256' };
-    const key = await crypto.subtle.importKey('raw', encoder.encode(secret), algorithm, false, ['sign']);
-    const mac = new Uint8Array(await crypto.subtle.sign('HMAC', key, encoder.encode(`${seconds}.${body}`)));
-    return { 'roundel-signature': `t=${seconds},v1=${hexOf(mac)}` };
   }
 
   /** Writes the state down, and sets the alarm where there is something to come; not before `notBefore`. */

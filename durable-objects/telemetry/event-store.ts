@@ -16,36 +16,34 @@ export class EventStore {
       type TEXT NOT NULL, subject TEXT NOT NULL, detail TEXT NOT NULL)`);
   }
 
-  add(events: readonly NewEvent[]): void {
-    let newest = 0;
+  add(events: readonly NewEvent[]): StoredEvent[] {
+    const stored: StoredEvent[] = [];
     for (const event of events) {
-      const detail = JSON.stringify(event.detail);
+      const { length } = JSON.stringify(event.detail);
+      const detail = length <= DETAIL_MAX ? event.detail : { omitted: `${length} characters` };
       const { id } = this.sql
         .exec(
           'INSERT INTO events (at, type, subject, detail) VALUES (?, ?, ?, ?) RETURNING id',
           event.at,
           event.type.slice(0, TEXT_MAX),
           event.subject.slice(0, TEXT_MAX),
-          detail.length <= DETAIL_MAX ? detail : JSON.stringify({ omitted: `${detail.length} characters` }),
+          JSON.stringify(detail),
         )
         .one();
-      newest = Number(id);
+      stored.push({ ...event, detail, id: Number(id) });
     }
-    if (newest === 0) return;
+    const newest = stored.at(-1)?.id;
+    if (newest === undefined) return stored;
     const oldest = Number(this.sql.exec('SELECT min(id) AS id FROM events').one().id);
     if (newest - oldest >= EVENTS_MAX + TRIM_STEP) {
       this.sql.exec('DELETE FROM events WHERE id <= ?', newest - EVENTS_MAX);
     }
+    return stored;
   }
 
   has({ at, type, subject }: NewEvent): boolean {
     const query = 'SELECT 1 FROM events WHERE at = ? AND type = ? AND subject = ? ORDER BY id DESC LIMIT 1';
     return this.sql.exec(query, at, type, subject).toArray().length > 0;
-  }
-
-  isDiskFull(subject: string): boolean {
-    const query = "SELECT type FROM events WHERE type LIKE 'disk-%' AND subject = ? ORDER BY id DESC LIMIT 1";
-    return this.sql.exec(query, subject).toArray()[0]?.type === 'disk-full';
   }
 
   /**

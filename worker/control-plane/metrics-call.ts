@@ -1,10 +1,12 @@
 // What Prometheus collects. The counters come from one object, backends from what this edge serves by; the shards are asked once
 // a minute, since each question would keep their objects awake.
 import { metricsText } from '../../core/metrics/metrics.ts';
+import { isFullDisk } from '../../core/status/incidents.ts';
 import { VERSION } from '../../core/version.ts';
 import { ejectedUntil, verdictOf } from '../data-plane/pools/backend-condition.ts';
 import type { Edge } from '../edge.ts';
 import { askTelemetry, snapshotOf } from './call-object.ts';
+import { hostStateOf } from './host-state.ts';
 import { type Call, type Operation, operation } from './operation.ts';
 import { Problem } from './problem.ts';
 import { shardsOf } from './shards-call.ts';
@@ -33,9 +35,11 @@ export const METRICS_CALL: Operation = operation({
       recentShards(call).catch(nothing([])),
     ]);
     const nowMs = edge.now();
+    const { active } = hostStateOf(edge).held.mergeWith(counted?.incidents ?? null, nowMs);
     const text = metricsText({
       version: VERSION,
       counted,
+      isDiskFull: active.some(isFullDisk),
       config: { version: snapshot.version, pools: snapshot.config.pools },
       isDown: (pool, backend) => verdictOf(snapshot, pool, backend)?.state === 'unhealthy',
       isEjected(pool, backend) {

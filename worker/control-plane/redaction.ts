@@ -35,6 +35,8 @@ export function visibleEvents<Event extends NewEvent>(
 ): readonly Event[] {
   if (caller.role === 'admin') return events;
   const redacted = events.map((event) => {
+    // The reason may quote any part of a file that was never parsed.
+    if (event.type === 'reload-failed') return { ...event, detail: { reason: REDACTED } };
     if (event.type !== 'config-doubtful') return event;
     return {
       ...event,

@@ -7,6 +7,7 @@ import type { Answer, Known } from '../../core/status/known.ts';
 import { prefixOf } from '../control-prefix.ts';
 import { callObject } from './call-object.ts';
 import { healthOf } from './health-call.ts';
+import { hostStateOf } from './host-state.ts';
 import { asTime, timeForPeople } from './instants.ts';
 import { type Call, json, type Operation, operation } from './operation.ts';
 import { Problem } from './problem.ts';
@@ -87,7 +88,7 @@ export const STATUS_CALL: Operation = operation({
 
 async function gather(call: Call<unknown, unknown>): Promise<Known> {
   const { edge } = call;
-  const [version, pools, shards, purges, [stats, events]] = await Promise.all([
+  const [version, pools, shards, purges, [stats, events, incidents]] = await Promise.all([
     answer('read the configuration', async () => {
       const { version, createdAt, createdBy } = await edge.directory().current();
       return { version, createdAt, createdBy };
@@ -105,10 +106,13 @@ async function gather(call: Call<unknown, unknown>): Promise<Known> {
     purges,
     stats,
     events,
+    incidents,
   };
 }
 
-async function telemetryOf(call: Call<unknown, unknown>): Promise<[Known['stats'], Known['events']]> {
+async function telemetryOf(
+  call: Call<unknown, unknown>,
+): Promise<[Known['stats'], Known['events'], Known['incidents']]> {
   const { edge } = call;
   // Includes what this edge has counted just now.
   await answer('hand over the counters', () => edge.telemetry.handOver());
@@ -117,7 +121,20 @@ async function telemetryOf(call: Call<unknown, unknown>): Promise<[Known['stats'
     answer('read the events', async () =>
       visibleEvents(call, (await edge.telemetryObject().events(null, EVENTS)).events),
     ),
+    incidentsOf(call),
   ]);
+}
+
+async function incidentsOf(call: Call<unknown, unknown>): Promise<Known['incidents']> {
+  const { edge } = call;
+  const stored = await answer('read the incidents', () => edge.telemetryObject().incidents());
+  const { active } = hostStateOf(edge).held.mergeWith(
+    stored.type === 'known' ? stored.value : null,
+    edge.now(),
+  );
+  return active.flatMap((incident) =>
+    visibleEvents(call, [incident.event]).map((event) => ({ ...incident, event })),
+  );
 }
 
 async function answer<T>(action: string, ask: () => Promise<T>): Promise<Answer<T>> {

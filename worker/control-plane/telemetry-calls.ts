@@ -2,10 +2,12 @@
 
 import { z } from '@hono/zod-openapi';
 import { isTrouble, wordsOf } from '../../core/status/event-words.ts';
-import type { Stats } from '../../durable-objects/interfaces/telemetry.ts';
+import { numberOf } from '../../core/status/find-event.ts';
+import type { Stats, StoredEvent } from '../../durable-objects/interfaces/telemetry.ts';
 import { askTelemetry } from './call-object.ts';
+import { hostStateOf } from './host-state.ts';
 import { asTime, timeForPeople } from './instants.ts';
-import { json, type Operation, operation } from './operation.ts';
+import { type Call, json, type Operation, operation } from './operation.ts';
 import { visibleEvents } from './redaction.ts';
 
 const PAGE_DEFAULT = 100;
@@ -13,7 +15,7 @@ const PAGE_MAX = 1_000;
 
 const eventSchema = z
   .object({
-    id: z.int(),
+    id: z.int().describe('Negative for an event that comes from memory because storage is unavailable.'),
     at: z.int().describe('Epoch ms.'),
     time: timeForPeople,
     type: z.string(),
@@ -121,6 +123,43 @@ const statsSchema: z.ZodType<Stats> = z
   })
   .openapi('Stats');
 
+/**
+ * The supervisor polls the events, which is all that an idle edge hears. That edge must learn of new alert receivers
+ * while the Directory still works, since it sends the alert for a full disk.
+ */
+function followConfig({ edge, context }: Call<unknown, unknown>, events: readonly StoredEvent[]): void {
+  const known = edge.snapshots.peek()?.version ?? Number.POSITIVE_INFINITY;
+  if (events.some((event) => event.type === 'config-changed' && numberOf(event, 'version') > known)) {
+    context.waitUntil(Promise.resolve(edge.snapshots.current(context)));
+  }
+}
+
+interface EventsPage {
+  readonly events: readonly StoredEvent[];
+  readonly cursor: string | null;
+  readonly partial?: true;
+}
+
+/** The first page includes the supervisor's events that only this edge's memory holds. */
+async function eventsPage(
+  call: Call<unknown, unknown>,
+  after: string | null,
+  limit: number,
+): Promise<EventsPage> {
+  const { held } = hostStateOf(call.edge);
+  const inMemory = after === null ? held.mergeWith(null, call.edge.now()).unstored : [];
+  if (inMemory.length === 0)
+    return askTelemetry(call, 'read the events', (telemetry) => telemetry.events(after, limit));
+  return askTelemetry(call, 'read the events', async (telemetry): Promise<EventsPage> => {
+    // The cursor needs one stored event on the page.
+    const unstored = held
+      .mergeWith(await telemetry.incidents(), call.edge.now())
+      .unstored.slice(0, limit - 1);
+    const { events, cursor } = await telemetry.events(null, limit - unstored.length);
+    return { events: [...unstored, ...events], cursor };
+  }).catch(() => ({ events: inMemory.slice(0, limit), cursor: null, partial: true }));
+}
+
 export const TELEMETRY_CALLS: readonly Operation[] = [
   operation({
     method: 'GET',
@@ -131,14 +170,17 @@ export const TELEMETRY_CALLS: readonly Operation[] = [
     answers: {
       200: {
         description: 'One page. Its cursor is null on the last.',
-        schema: z.object({ events: z.array(eventSchema), cursor: z.string().nullable() }),
+        schema: z.object({
+          events: z.array(eventSchema),
+          cursor: z.string().nullable(),
+          partial: z.literal(true).optional().describe('The stored events are unavailable.'),
+        }),
       },
     },
     async handle(call) {
       const { after, limit } = call.query;
-      const { events, cursor } = await askTelemetry(call, 'read the events', (telemetry) =>
-        telemetry.events(after ?? null, limit ?? PAGE_DEFAULT),
-      );
+      const { events, ...page } = await eventsPage(call, after ?? null, limit ?? PAGE_DEFAULT);
+      followConfig(call, events);
       // Events are stored in the order in which they arrive, which differs a little from the order in which they
       // happened.
       const byTime = visibleEvents(call, events).toSorted((a, b) => b.at - a.at || b.id - a.id);
@@ -155,7 +197,7 @@ export const TELEMETRY_CALLS: readonly Operation[] = [
             isTrouble: words !== null && isTrouble(event.type),
           };
         }),
-        cursor,
+        ...page,
       });
     },
   }),

@@ -36,6 +36,56 @@ groups:
           summary: "Shard {{ $labels.shard }} takes no writes"
           description: "`roundel status` says which members are missing. If storage was lost: docs/operations.md."
 
+      - alert: RoundelCacheBypassed
+        expr: increase(roundel_cache_bypassed_total[5m]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "Requests bypass the cache"
+          description: "A shard is unavailable, so the origins get more load. `roundel status` names it."
+
+      - alert: RoundelLoadShed
+        expr: increase(roundel_load_shed_total[5m]) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "Requests get 503 from load shedding"
+          description: "A shard is overloaded. `roundel status` names it."
+
+      - alert: RoundelProcessCrashed
+        expr: increase(roundel_process_crashes_total[5m]) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "A process crashed"
+          description: "It is restarted automatically. `roundel events` shows the reason."
+
+      - alert: RoundelProcessHung
+        expr: increase(roundel_process_hangs_total[5m]) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "A process hung and was killed"
+          description: "It is restarted automatically. `roundel events` shows the reason."
+
+      - alert: RoundelDiskFull
+        expr: roundel_disk_full == 1
+        labels: { severity: critical }
+        annotations:
+          summary: "A disk is full"
+          description: "`roundel status` names it. Free some space; no restart is needed."
+
+      - alert: RoundelReloadFailed
+        expr: increase(roundel_reload_failures_total[5m]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "The configuration file was not reloaded"
+          description: "The previous configuration stays in use. `roundel events` shows the reason."
+
+      - alert: RoundelCountersMissing
+        expr: roundel_telemetry_up == 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "The counters are unavailable"
+          description: "Rules that use counters cannot fire. `roundel status` says why."
+
       - alert: RoundelNotMeasured
         expr: absent(roundel_build_info)
         for: 2m

@@ -75,6 +75,7 @@ describe('the metrics', () => {
     });
     const members = many(3).map((id) => ({ id, role: 'backup', lagOps: 1 }));
     const text = metricsText({
+      isDiskFull: false,
       version: '1',
       counted,
       config: { version: 1, pools: parsed.ok ? parsed.config.pools : {} },

@@ -46,6 +46,7 @@ describe('events', () => {
 
   it('stay known when newer ones fill the page', () => {
     const known = [event(2, 2, 'x'), event(1, 1, 'x')];
+    expect(joinEvents([event(-1, 3, 'x')], [event(3, 3, 'x')]).map(({ id }) => id)).toEqual([3]);
     expect(joinEvents(known, [event(3, 3, 'x'), event(2, 2, 'x')]).map(({ id }) => id)).toEqual([3, 2, 1]);
   });
 });

@@ -71,6 +71,7 @@ const statsOf = (...seconds: ReturnType<typeof second>[]) =>
   known({ seconds, durations: { all: { p50Ms: 12, p99Ms: 80 } } });
 
 const WELL: Known = {
+  incidents: [],
   nowMs: NOW,
   version: known({ version: 7, createdAt: NOW - 120_000, createdBy: 'admin' }),
   pools: poolsOf(document),

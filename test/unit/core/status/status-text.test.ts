@@ -48,6 +48,7 @@ const shard = (change: Partial<ShardSeen> = {}): ShardSeen => ({
 });
 
 const WELL: Known = {
+  incidents: [],
   nowMs: NOW,
   version: known({ version: 7, createdAt: NOW - 120_000, createdBy: 'admin' }),
   pools: poolsOf(document),

@@ -1,0 +1,60 @@
+// Decides which alerts an edge sends itself, because the Telemetry object cannot. It sends only the beginning of a
+// trouble: by the end, Telemetry works again.
+import type { HostEvent } from '../status/host-events.ts';
+import { type Alert, AlertBook, type Delivery, newAlertState, type Receiver } from './alert-book.ts';
+
+const DELIVERIES_MAX = 200;
+/** Longer than a webhook's timeout. The request that sends may be cancelled and never settle. */
+const CLAIM_MS = 15_000;
+
+export interface Due {
+  readonly receiver: Receiver;
+  readonly alert: Alert;
+}
+
+export class FallbackAlerts {
+  readonly #book = new AlertBook(newAlertState());
+  #newestAt = Number.NEGATIVE_INFINITY;
+  #deliveries: readonly Delivery[] = [];
+  /** By URL, while an alert is in flight. */
+  readonly #claimedUntil = new Map<string, number>();
+
+  /** Telemetry must not send these again. */
+  get deliveries(): readonly Delivery[] {
+    return this.#deliveries;
+  }
+
+  isSending(nowMs: number): boolean {
+    return [...this.#claimedUntil.values()].some((until) => until > nowMs);
+  }
+
+  /** `events`: oldest first, repeats included. The caller sends what this returns, and settles each. */
+  claim(events: readonly HostEvent[], receivers: readonly Receiver[], nowMs: number): Due[] {
+    const book = this.#book;
+    book.know(receivers);
+    book.pass(nowMs);
+    for (const event of events) if (event.at > this.#newestAt) book.take({ ...event, id: 0 });
+    this.#newestAt = Math.max(this.#newestAt, ...events.map(({ at }) => at));
+    book.unqueue(({ state }) => state === 'ended');
+    const due = book
+      .due(nowMs)
+      .filter(({ receiver }) => (this.#claimedUntil.get(receiver.url) ?? 0) <= nowMs);
+    for (const { receiver } of due) this.#claimedUntil.set(receiver.url, nowMs + CLAIM_MS);
+    return due;
+  }
+
+  settle({ receiver, alert }: Due, isDelivered: boolean, nowMs: number): void {
+    this.#claimedUntil.delete(receiver.url);
+    if (!isDelivered) {
+      this.#book.failed(receiver, alert, nowMs);
+      return;
+    }
+    this.#book.sent(receiver, alert);
+    this.#deliveries = [...this.#deliveries, { url: receiver.url, id: alert.id }].slice(-DELIVERIES_MAX);
+  }
+
+  /** Telemetry has stored the events and can send again, so the retries are its job. */
+  handOver(): void {
+    this.#book.unqueue(() => true);
+  }
+}

@@ -1,0 +1,36 @@
+// The supervisor's latest report, held in an edge's memory for when the Telemetry object cannot store or read it.
+import type { HostEvent } from './host-events.ts';
+import { activeIncidents, isNewHostEvent, NO_INCIDENTS, withEvent } from './incidents.ts';
+import type { EventSeen, Incident, Incidents } from './known.ts';
+
+/** The supervisor repeats whatever still matters, so an edge that missed the recovery does not stay wrong. */
+const TTL_MS = 30_000;
+
+export interface Merged {
+  readonly active: readonly Incident[];
+  /** Newest first, with negative ids. */
+  readonly unstored: readonly EventSeen[];
+}
+
+export class HeldEvents {
+  #events: readonly HostEvent[] = [];
+  #expiresAt = 0;
+
+  replace(events: readonly HostEvent[], nowMs: number): void {
+    this.#events = events;
+    this.#expiresAt = nowMs + TTL_MS;
+  }
+
+  /** `stored` is null if Telemetry does not answer. */
+  mergeWith(stored: Incidents | null, nowMs: number): Merged {
+    let incidents = stored ?? NO_INCIDENTS;
+    const unstored: EventSeen[] = [];
+    for (const held of nowMs < this.#expiresAt ? this.#events : []) {
+      if (!isNewHostEvent(incidents, held)) continue;
+      const event = { ...held, id: -1 - unstored.length };
+      unstored.unshift(event);
+      incidents = withEvent(incidents, event, nowMs);
+    }
+    return { active: activeIncidents(incidents, nowMs), unstored };
+  }
+}

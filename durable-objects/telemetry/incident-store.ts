@@ -1,0 +1,29 @@
+// Stores the summary of incidents as one row. Nothing is cached, so a failed transaction leaves nothing to undo.
+import { isIncidentEvent, NO_INCIDENTS, withEvent } from '../../core/status/incidents.ts';
+import type { EventSeen, Incidents } from '../../core/status/known.ts';
+
+export class IncidentStore {
+  readonly #sql: SqlStorage;
+
+  constructor(sql: SqlStorage) {
+    this.#sql = sql;
+    sql.exec(
+      'CREATE TABLE IF NOT EXISTS incidents (only_row INTEGER PRIMARY KEY CHECK (only_row = 1), state TEXT NOT NULL)',
+    );
+  }
+
+  read(): Incidents {
+    const [row] = this.#sql.exec<{ state: string }>('SELECT state FROM incidents').toArray();
+    return row ? (JSON.parse(row.state) as Incidents) : NO_INCIDENTS;
+  }
+
+  add(events: readonly EventSeen[], nowMs: number): void {
+    const relevant = events.filter(isIncidentEvent);
+    if (relevant.length === 0) return;
+    const incidents = relevant.reduce((sum, event) => withEvent(sum, event, nowMs), this.read());
+    this.#sql.exec(
+      'INSERT OR REPLACE INTO incidents (only_row, state) VALUES (1, ?)',
+      JSON.stringify(incidents),
+    );
+  }
+}

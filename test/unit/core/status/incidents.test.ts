@@ -1,0 +1,112 @@
+// How incidents begin, add up and clear, in the status and in alerts.
+import { describe, expect, it } from 'vitest';
+import { AlertBook, newAlertState, type Receiver } from '../../../../core/alerts/alert-book.ts';
+import { FallbackAlerts } from '../../../../core/alerts/fallback-alerts.ts';
+import { HeldEvents } from '../../../../core/status/held-events.ts';
+import { activeIncidents, NO_INCIDENTS, withEvent } from '../../../../core/status/incidents.ts';
+import type { EventSeen } from '../../../../core/status/known.ts';
+import { News } from '../../../../core/status/news.ts';
+
+const event = <T extends string>(type: T, at: number, subject = 'state') => ({
+  id: 1,
+  at,
+  type,
+  subject,
+  detail: { count: 7 },
+});
+const storedAt = (nowMs: number, ...events: EventSeen[]) =>
+  events.reduce((sum, one) => withEvent(sum, one, nowMs), NO_INCIDENTS);
+const receiver = (url: string): Receiver => ({ url, events: [], minSeverity: 'warning', headers: {} });
+const FULL = event('disk-full', 1);
+const RECOVERED = event('disk-recovered', 2);
+const TRANSIENT = [
+  ['cache-bypassed', 14],
+  ['load-shed', 14],
+  ['process-crashed', 2],
+  ['process-hung', 2],
+  ['reload-failed', 2],
+] as const;
+
+describe('incidents', () => {
+  it.each(TRANSIENT)('show %s for a minute after it arrives, however late', (type, count) => {
+    const incidents = storedAt(500_000, event(type, 2), event(type, 1));
+    expect(activeIncidents(incidents, 559_999)).toMatchObject([{ since: 1, count }]);
+    expect(activeIncidents(incidents, 560_000)).toEqual([]);
+    expect(withEvent(incidents, event(type, 600_000), 600_000)).toMatchObject({
+      totals: { [type]: 1.5 * count },
+      recent: [{ since: 600_000, count: count / 2 }],
+    });
+  });
+
+  it('are bounded, and keep a full disk until that disk recovers', () => {
+    const others = Array.from({ length: 300 }, (_, i) => event('load-shed', 2, `shard-${i}`));
+    const incidents = storedAt(2, FULL, event('disk-recovered', 2, 'access-log'), ...others);
+    expect(incidents.recent).toHaveLength(200);
+    expect(activeIncidents(incidents, 1e9)).toMatchObject([{ event: FULL }]);
+    expect(activeIncidents(withEvent(incidents, RECOVERED, 1e9), 1e9)).toEqual([]);
+  });
+});
+
+describe('held events', () => {
+  it('yield to what is stored, and expire', () => {
+    const held = new HeldEvents();
+    held.replace([FULL], 0);
+    expect(held.mergeWith(null, 29_999)).toMatchObject({ active: [{ count: 1 }], unstored: [{ id: -1 }] });
+    expect(held.mergeWith(storedAt(1, FULL), 5)).toMatchObject({ active: [{ count: 1 }], unstored: [] });
+    expect(held.mergeWith(storedAt(2, FULL, RECOVERED), 5).active).toEqual([]);
+    expect(held.mergeWith(null, 30_000).active).toEqual([]);
+  });
+
+  it('do not make the terminal repeat old events', () => {
+    const news = new News();
+    const old = event('process-hung', 0);
+    news.read([old]);
+    expect(news.read([{ ...FULL, id: -1 }])).toEqual([]);
+    expect(news.read([old, { ...FULL, id: 2 }])).toMatchObject([
+      { text: 'the disk that holds state is full' },
+    ]);
+  });
+});
+
+describe('alerts', () => {
+  const receivers = [receiver('a'), receiver('b')];
+
+  it.each(['cache-bypassed', 'load-shed'])('begin and end once for %s on several shards', (type) => {
+    const book = new AlertBook(newAlertState());
+    book.know(receivers);
+    for (const shard of ['shard-0', 'shard-1']) book.take(event(type, 0, shard));
+    book.pass(60_000);
+    expect(book.state.queues.a?.alerts).toMatchObject([
+      { type, state: 'began' },
+      { type, state: 'ended' },
+    ]);
+  });
+
+  it.each([true, false])(
+    'are left to Telemetry only where the edge failed (receivers known: %s)',
+    (isKnown) => {
+      const fallback = new FallbackAlerts();
+      const claimed = fallback.claim([FULL], receivers, 1);
+      expect(fallback.claim([FULL], receivers, 2)).toEqual([]);
+      for (const due of claimed) fallback.settle(due, due.receiver.url === 'a', 3);
+      expect(fallback.claim([FULL], receivers, 4)).toEqual([]);
+      const retried = fallback.claim([FULL], receivers, 6_000);
+      expect(retried).toMatchObject([{ receiver: { url: 'b' }, alert: { id: 'disk-full:state:1' } }]);
+
+      const book = new AlertBook(newAlertState());
+      if (isKnown) book.know(receivers);
+      book.take(FULL);
+      for (const delivery of fallback.deliveries) book.skip(delivery);
+      book.know(receivers);
+      expect(book.due(7_000)).toEqual(retried);
+    },
+  );
+
+  it('from an edge announce the next full disk, and no end', () => {
+    const fallback = new FallbackAlerts();
+    for (const due of fallback.claim([FULL, RECOVERED], [receiver('a')], 2)) fallback.settle(due, true, 3);
+    expect(fallback.claim([event('disk-full', 70_000)], [receiver('a')], 70_000)).toMatchObject([
+      { alert: { state: 'began', since: 70_000 } },
+    ]);
+  });
+});
