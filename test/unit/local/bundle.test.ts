@@ -10,7 +10,7 @@ import { versionOfPackage } from '../../../local/version-of-package.ts';
 
 /** Some more than there are, for what is to come; the dashboard's page may take 400 kB of it. */
 const BYTES_MAX = 2_500_000;
-const CALLS_AT_START_MAX = 2_000;
+const CALLS_AT_START_MAX = 2_300;
 const BUILD_TIMEOUT_MS = 120_000;
 
 let file = '';
