@@ -1,0 +1,69 @@
+// Seeded configurations that combine route features, played against the whole product and judged by test/model/oracle.ts.
+// ROUNDEL_TEST_CONFIGS=N plays N of them. ROUNDEL_TEST_SEED=S replays one, or is the first of those N.
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { CONTROLS } from '../model/coverage.ts';
+import { generateSite } from '../model/generator.ts';
+import { casesOf, PROPERTIES, violationsOf } from '../model/oracle.ts';
+import { describeViolation } from '../model/report.ts';
+import { type Runner, startRunner } from '../model/runner.ts';
+import { onlyIf } from '../support/only-if.ts';
+
+const DEFAULT_CONFIGS = 120;
+const SITES_AT_ONCE = 40;
+
+function setting(name: string): number | undefined {
+  const value = process.env[name];
+  if (!value) return undefined;
+  if (!/^[1-9]\d{0,8}$/.test(value)) throw new Error(`${name} must be from 1 to 999999999, not "${value}"`);
+  return Number(value);
+}
+
+const seed = setting('ROUNDEL_TEST_SEED');
+const configs = setting('ROUNDEL_TEST_CONFIGS') ?? (seed ? 1 : DEFAULT_CONFIGS);
+
+/** By kind of violation, with the first of each as its example. */
+const failures = new Map<string, { property: string; count: number; example: string }>();
+const coverage = new Map<string, number>();
+let runner: Runner;
+
+beforeAll(
+  async () => {
+    runner = await startRunner();
+    for (let played = 0; played < configs; played += SITES_AT_ONCE) {
+      const length = Math.min(SITES_AT_ONCE, configs - played);
+      const sites = Array.from({ length }, (_, n) => generateSite((seed ?? 1) + played + n));
+      for (const history of await runner.play(sites)) {
+        const cases = casesOf(history);
+        for (const violation of violationsOf(cases)) {
+          const { property, message } = violation;
+          const [kind = ''] = message.split(':');
+          const failure = failures.get(kind) ?? {
+            property,
+            count: 0,
+            example: describeViolation(history, violation),
+          };
+          failures.set(kind, { ...failure, count: failure.count + 1 });
+        }
+        for (const [name, control] of Object.entries(CONTROLS)) {
+          coverage.set(name, (coverage.get(name) ?? 0) + cases.filter(control).length);
+        }
+      }
+    }
+  },
+  600_000 + configs * 2_000,
+);
+afterAll(() => runner?.stop());
+
+describe(`in ${configs} generated configurations`, () => {
+  it.each(Object.keys(PROPERTIES))('%s', (name) => {
+    const found = [...failures.values()].filter(({ property }) => property === name);
+    if (found.length > 0)
+      expect.fail(found.map(({ count, example }) => `${count} like this. ${example}`).join('\n\n'));
+  });
+
+  const isEnough = onlyIf(configs >= DEFAULT_CONFIGS, `needs ${DEFAULT_CONFIGS} configurations`);
+  it('hits, refusals, purges and every transport occurred', isEnough, () => {
+    console.log(coverage);
+    expect(Object.keys(CONTROLS).filter((name) => !coverage.get(name))).toEqual([]);
+  });
+});

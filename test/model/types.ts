@@ -1,0 +1,135 @@
+// What the parts of the access model exchange: a generated site, and the history of playing it.
+import type { Server } from './path-readers.ts';
+import type { Resource } from './resources.ts';
+
+/** Names in lower case. */
+export type HeaderMap = Record<string, string>;
+export type Conditions = Record<string, string | string[] | null>;
+
+/** The fields of a route that the model generates. Declared here, so the oracle needs nothing of the product. */
+export interface Route {
+  id: string;
+  match: {
+    hosts: string[];
+    paths?: string[];
+    methods?: string[];
+    headers?: Conditions;
+    cookies?: Conditions;
+    query?: Conditions;
+  };
+  pool?: string;
+  split?: { pool: string; weight: number }[];
+  mirror?: { pool: string; unsafeMethods: boolean };
+  allow?: string[];
+  deny?: string[];
+  rateLimit?: { requests: number; windowSeconds: number; scope: 'edge' | 'global' };
+  basicAuth?: { users: Record<string, string> };
+  respond?: { status: number };
+  errorPages?: Record<string, { body: string }>;
+  request: { trustedProxies: string[]; setHeaders?: HeaderMap; removeHeaders?: string[] };
+  response: { setHeaders: HeaderMap; removeHeaders?: string[] };
+  cache: {
+    enabled?: boolean;
+    defaultTtlSeconds?: number;
+    statusTtlSeconds?: Record<string, number>;
+    staleWhileRevalidateSeconds?: number;
+    shareWithCookies?: boolean;
+    setCookie?: 'strip' | 'bypass';
+    consistency?: 'linearizable' | 'session';
+    key: {
+      query?: 'none' | { exclude: string[] };
+      sortQuery?: boolean;
+      headers?: string[];
+      cookies?: string[];
+    };
+  };
+}
+
+export interface User {
+  readonly name: string;
+  /** The true address, whatever the headers claim. */
+  readonly address: string;
+  /** The CIDR range that contains it. */
+  readonly network: string;
+}
+
+export interface ClientRequest {
+  /** `SEED.NUMBER`. Sent as `X-Trace`, so that origins can tell which request caused theirs. */
+  readonly id: string;
+  readonly user: User;
+  /** It carries the user's correct basic auth password. */
+  readonly hasPassword: boolean;
+  readonly edge: number;
+  /** The address that connects to the edge: the user's or a proxy's. */
+  readonly peer: string;
+  readonly method: string;
+  readonly isWebSocket: boolean;
+  /** As the user wrote it. A proxy may put another name in `headers.host`. */
+  readonly host: string;
+  readonly path: string;
+  /** With its `?`, or empty. */
+  readonly query: string;
+  readonly headers: HeaderMap;
+  /** Host and path are spelled as in the site's own links. */
+  readonly isOrdinary: boolean;
+  /** `explain` is asked just before it is sent. */
+  readonly isExplained: boolean;
+}
+
+export interface Purge {
+  readonly by: 'urls' | 'prefixes' | 'tags';
+  readonly value: string;
+  readonly isStrict: boolean;
+}
+
+/** Everything in a step runs concurrently. */
+export interface Step {
+  readonly requests: readonly ClientRequest[];
+  readonly purge?: Purge;
+}
+
+export interface Site {
+  readonly seed: number;
+  readonly host: string;
+  readonly server: Server;
+  readonly routes: readonly Route[];
+  readonly steps: readonly Step[];
+}
+
+/** A request that an origin received, and what it made of it. */
+export interface Delivery {
+  readonly requestId: string;
+  readonly pool: string;
+  readonly target: string;
+  readonly headers: HeaderMap;
+  /** Undefined: 404. */
+  readonly resource: Resource | undefined;
+  /** The user for whom the response was made, if it is personal. */
+  readonly user: string | undefined;
+  readonly version: number;
+}
+
+export interface Explanation {
+  readonly route: string | null;
+  readonly pool: string | null;
+  readonly cache: { readonly decision: string; readonly reason: string };
+}
+
+export interface Exchange {
+  readonly request: ClientRequest;
+  readonly status: number;
+  readonly headers: HeaderMap;
+  /** Where the response was made. Undefined: by the edge. */
+  readonly source: Delivery | undefined;
+  readonly explanation: Explanation | undefined;
+  /** Confirmed, and past the staleness bound, before the request was sent. The nth made way for version n. */
+  readonly purges: readonly Purge[];
+}
+
+export interface History {
+  readonly site: Site;
+  readonly exchanges: Exchange[];
+  readonly deliveries: Delivery[];
+  /** Of the site's content: 0, then one more before each purge. */
+  version: number;
+}
