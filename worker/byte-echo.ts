@@ -1,7 +1,11 @@
-// A Worker beside the edge on plain workerd, which converts header fields to bytes and back. JavaScript can only read
-// and write them as UTF-8 ("Received header values are UTF-8 decoded", workerd #6927), while a copy of Headers keeps
-// all bytes. So this Worker has the runtime itself write a message, over a connection that ends in `connect` below. A
-// GET is answered with its own head as the body; a POST with its body as the whole response, head included.
+// A Worker beside the edge on plain workerd, which runs the runtime's own HTTP client over a socket.
+//
+// http://echo/ converts headers to bytes and back. JavaScript can only read and write them as UTF-8 ("Received header
+// values are UTF-8 decoded", workerd #6927), while a copy of Headers keeps all bytes. So this Worker has the runtime
+// itself write a message, over a connection that ends in `connect` below. A GET is answered with its own head as the
+// body; a POST with its body as the whole response, head included.
+//
+// http://upgrade/ opens a WebSocket to a backend (data-plane/origin/native-websocket.ts).
 import * as sockets from 'cloudflare:sockets';
 
 interface Env {
@@ -14,10 +18,26 @@ const { internalNewHttpClient } = sockets as unknown as {
   internalNewHttpClient(socket: Socket): Promise<Fetcher>;
 };
 
+export interface UpgradeTarget {
+  readonly isTls: boolean;
+  readonly hostname: string;
+  readonly port: number;
+  readonly url: string;
+  readonly openMs: number;
+}
+
+export interface UpgradeFailure {
+  readonly stage: 'connect' | 'timeout' | 'handshake';
+  readonly message: string;
+}
+
 const HEAD_END = '\r\n\r\n';
 
 export default {
   async fetch(request: Request, env: Env): Promise<Response> {
+    // In the URL, because the headers are the client's.
+    const to = new URL(request.url).searchParams.get('to');
+    if (to !== null) return upgrade(request, JSON.parse(to));
     const client = await internalNewHttpClient(env.ITSELF.connect('echo:80'));
     return client.fetch('http://echo/', request);
   },
@@ -35,6 +55,28 @@ export default {
     await writer.close();
   },
 };
+
+async function upgrade({ headers }: Request, { isTls, url, openMs, ...address }: UpgradeTarget): Promise<Response> {
+  let stage: UpgradeFailure['stage'] = 'connect';
+  try {
+    const socket = sockets.connect(address, { secureTransport: isTls ? 'on' : 'off', allowHalfOpen: true });
+    socket.closed.catch(() => {});
+    await new Promise((resolve, reject) => {
+      const timer = setTimeout(() => {
+        stage = 'timeout';
+        reject(new Error('nothing answers at its address'));
+      }, openMs);
+      socket.opened.then(resolve, reject).finally(() => clearTimeout(timer));
+    });
+    stage = 'handshake';
+    const client = await internalNewHttpClient(socket);
+    return await client.fetch(url, { headers, redirect: 'manual', encodeResponseBody: 'manual' });
+  } catch (error) {
+    // The runtime would log a thrown error.
+    const failure: UpgradeFailure = { stage, message: error instanceof Error ? error.message : String(error) };
+    return Response.json(failure, { status: 502, headers: { 'roundel-upgrade-failed': '1' } });
+  }
+}
 
 /** The request has one character for each byte. null while it is incomplete. */
 function answerTo(request: string): string | null {

@@ -7,6 +7,7 @@ import {
   decideRetry,
   isPlainAnswer,
 } from '../../../core/load-balancing/attempts/retry-decision.ts';
+import { StreamStalled } from '../../read-stream.ts';
 import { sleep } from '../../waiting.ts';
 import { cancelBody } from '../origin/first-bytes.ts';
 import type { OriginBody } from '../origin/origin-message.ts';
@@ -35,7 +36,8 @@ export async function fetchOrigin(visit: Visit, pool: RuntimePool, fields: Field
     body = await bodyToSend(visit, pool);
   } catch (error) {
     const detail = `Cannot read the request's body: ${error instanceof Error ? error.message : error}`;
-    return { type: 'failed', error: { code: 'origin-unreachable', detail } };
+    const code = error instanceof StreamStalled ? 'origin-timeout' : 'origin-unreachable';
+    return { type: 'failed', error: { code, detail } };
   }
   const startedAt = edge.now();
   const sending: Sending = {

@@ -14,6 +14,7 @@ import type { RuntimePool } from '../pools/runtime-pool.ts';
 import type { Visit } from '../request/visit.ts';
 import { enterCircuit, leaveCircuit } from './circuit.ts';
 import { tellMirrorSkipped } from './pool-events.ts';
+import { bodyToSend } from './repetition.ts';
 import { watchOutcome } from './watch-outcome.ts';
 
 /** RFC 9110 §9.2.1. */
@@ -63,8 +64,8 @@ function limitMsOf({ timeouts }: RuntimePool['config']): number {
 
 async function sendCopy(visit: Visit, pool: RuntimePool, request: Request): Promise<void> {
   const { edge, fields, target, route } = visit;
-  // Lets the client's own request go first.
-  await Promise.resolve();
+  // Lets the client's own request go first. A slow upload does not use up the copy's time limit.
+  const body = await bodyToSend({ request, isUpgrade: false }, pool);
   const choice = chooseBackend(visit, pool, [], edge.now());
   if (choice.type === 'no-backend') {
     tellMirrorSkipped(visit, pool, 'no-backend');
@@ -74,7 +75,6 @@ async function sendCopy(visit: Visit, pool: RuntimePool, request: Request): Prom
   const limitMs = limitMsOf(pool.config);
   const controller = new AbortController();
   const requestedAt = edge.now();
-  const body = bodyOf(request);
   const era = enterCircuit(visit, pool, backend, requestedAt);
   backend.state.inFlight++;
   try {

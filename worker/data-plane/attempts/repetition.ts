@@ -3,6 +3,7 @@
 // one is streamed.
 import { type Fields, fieldValue } from '../../../core/http/fields.ts';
 import { type NotRepeatable, whyNotRepeatable } from '../../../core/load-balancing/attempts/repeatable.ts';
+import { readStream } from '../../read-stream.ts';
 import { bodyOf, isBodyOfGet, type OriginBody } from '../origin/origin-message.ts';
 import type { RuntimePool } from '../pools/runtime-pool.ts';
 import type { Visit } from '../request/visit.ts';
@@ -23,15 +24,16 @@ export function notRepeatable(
   });
 }
 
-/** Rejects if the client does not send all of the body. */
+/** Rejects if the client does not send all of the body: with StreamStalled if it pauses for `idleMs`. */
 export async function bodyToSend(
-  { request, isUpgrade }: Visit,
+  { request, isUpgrade }: Pick<Visit, 'request' | 'isUpgrade'>,
   { config }: RuntimePool,
 ): Promise<OriginBody> {
   const body = bodyOf(request);
   const length = Number(request.headers.get('content-length') ?? Number.NaN);
   const isShort = length <= config.retry.bodyBytesMax;
-  return body === null || !isShort || isUpgrade || isBodyOfGet(request, body) ? body : request.arrayBuffer();
+  if (body === null || !isShort || isUpgrade || isBodyOfGet(request, body)) return body;
+  return (await readStream(body, { idleMs: config.timeouts.idleMs, expectedBytes: length })).buffer;
 }
 
 /** The same for a request that is only described: its Content-Length stands for the body. */

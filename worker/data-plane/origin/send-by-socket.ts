@@ -4,6 +4,7 @@ import { parseOriginUrl } from '../../../core/config/origin-url.ts';
 import { fieldValue } from '../../../core/http/fields.ts';
 import { exactHeaders, fieldsOf } from '../request/headers.ts';
 import { exactFields, exactHead } from './exact-fields.ts';
+import { upgradeNatively } from './native-websocket.ts';
 import { bodyBytesOf, type OriginRequest, type OriginResponse } from './origin-message.ts';
 import { socketFetch } from './socket-fetch.ts';
 import { handshakeFor } from './socket-websocket.ts';
@@ -16,6 +17,14 @@ export async function sendBySocket(origin: OriginRequest): Promise<OriginRespons
   const isTls = scheme === 'https';
   const length = request.headers.get('content-length');
   const isUpgrade = fieldValue(fields, 'upgrade') !== undefined;
+  const address = {
+    isTls,
+    hostname: host,
+    port: port ?? (isTls ? 443 : 80),
+    host: origin.host ?? backend.origin.slice(backend.origin.indexOf('://') + 3),
+  };
+  const upgraded = isUpgrade ? await upgradeNatively(origin, address) : null;
+  if (upgraded !== null) return upgraded;
   const handshake = isUpgrade ? handshakeFor(fields) : null;
   const exact = await exactFields(fields, () => exactHeaders(fields, request.headers));
   const sent = handshake?.fields ?? exact ?? fields.filter(([name]) => name !== 'content-length');
@@ -24,10 +33,7 @@ export async function sendBySocket(origin: OriginRequest): Promise<OriginRespons
     switched,
     ...head
   } = await socketFetch({
-    isTls,
-    hostname: host,
-    port: port ?? (isTls ? 443 : 80),
-    host: origin.host ?? backend.origin.slice(backend.origin.indexOf('://') + 3),
+    ...address,
     method: request.method,
     target,
     fields: sent,

@@ -1,5 +1,6 @@
 // A WebSocket over a socket, for backends whose Host field fetch cannot send: the handshake of RFC 6455 §4.1, then
-// messages between the client's WebSocket and the backend's frames (core/http/websocket-frames.ts).
+// messages between the client's WebSocket and the backend's frames (core/http/websocket-frames.ts). Used only where
+// native-websocket.ts is not available.
 import { type Fields, fieldValue } from '../../../core/http/fields.ts';
 import { Http1ProtocolError, type ResponseHead } from '../../../core/http/response-head.ts';
 import type { ResponsePart } from '../../../core/http/response-reader.ts';
@@ -25,6 +26,11 @@ const OF_CONNECTION = new Set([
 const ACCEPT_SUFFIX = '258EAFA5-E914-47DA-95CA-C5AB0DC85B11';
 /** "The server was acting as a gateway …" (IANA's registry of close codes). */
 const BAD_GATEWAY = 1014;
+const TRY_AGAIN_LATER = 1013;
+/** The client cannot be paused, so the connection is closed when its backend is this far behind. */
+const BACKLOG_BYTES_MAX = 32 * 1024 * 1024;
+/** Roughly what a queued write costs besides its payload. */
+const WRITE_OVERHEAD_BYTES = 128;
 /** Codes that say how a connection ended, and are never sent. */
 const NO_CODE = 1005;
 const NO_CLOSE = 1006;
@@ -67,8 +73,21 @@ export async function switched(
   const { 0: client, 1: edge } = new WebSocketPair();
   edge.accept({ allowHalfOpen: true });
   edge.binaryType = 'arraybuffer';
-  const send = (opcode: number, payload: Uint8Array): Promise<void> =>
-    writer.write(frameBytes(opcode, payload, crypto.getRandomValues(new Uint8Array(4))));
+  let backlogBytes = 0;
+  const send: Send = async (opcode, payload) => {
+    if (backlogBytes > BACKLOG_BYTES_MAX) {
+      // No later message may follow one that was dropped.
+      backlogBytes = Number.POSITIVE_INFINITY;
+      end(edge, TRY_AGAIN_LATER, 'The origin reads too slowly');
+      writer.abort().catch(() => {});
+      return close();
+    }
+    const bytes = payload.byteLength + WRITE_OVERHEAD_BYTES;
+    backlogBytes += bytes;
+    return writer.write(frameBytes(opcode, payload, crypto.getRandomValues(new Uint8Array(4)))).then(() => {
+      backlogBytes -= bytes;
+    });
+  };
   toBackend(edge, send, close);
   void toClient(parts, edge, send).finally(close);
   return new Response(null, { status: 101, webSocket: client, headers: headersOf(withoutOwn(head.fields)) });

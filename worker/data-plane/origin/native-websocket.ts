@@ -1,0 +1,35 @@
+// A WebSocket with a custom Host header on plain workerd. JavaScript can neither pause a WebSocket nor see its send queue
+// (https://github.com/cloudflare/workerd/issues/988), so only a connection that the runtime itself relays has
+// backpressure. The Worker beside the edge (worker/byte-echo.ts) opens one.
+import { env } from 'cloudflare:workers';
+import { SocketNotOpened } from '../../../core/origins/way.ts';
+import type { UpgradeFailure, UpgradeTarget } from '../../byte-echo.ts';
+import { exactHeaders, fieldsOf } from '../request/headers.ts';
+import { bodyBytesOf, type OriginRequest, type OriginResponse } from './origin-message.ts';
+import type { SocketRequest } from './socket-fetch.ts';
+
+const { BYTE_ECHO: echo } = env as { readonly BYTE_ECHO?: Fetcher };
+
+/** Null where there is no such Worker, as on Cloudflare. Rejects as `socketFetch` does. */
+export async function upgradeNatively(
+  { request, target, fields, signal, openMs }: OriginRequest,
+  { host, ...address }: Pick<SocketRequest, 'isTls' | 'hostname' | 'port' | 'host'>,
+): Promise<OriginResponse | null> {
+  if (echo === undefined) return null;
+  // The URL only supplies the Host header and the path. It would drop its scheme's default port.
+  const url = `${host.endsWith(':80') ? 'https' : 'http'}://${host}${target}`;
+  const to: UpgradeTarget = { ...address, url, openMs };
+  const platform = await echo.fetch(`http://upgrade/?to=${encodeURIComponent(JSON.stringify(to))}`, {
+    headers: exactHeaders(fields, request.headers),
+    redirect: 'manual',
+    encodeResponseBody: 'manual',
+    signal,
+  });
+  if (platform.headers.has('roundel-upgrade-failed')) {
+    const { stage, message } = await platform.json<UpgradeFailure>();
+    throw stage === 'handshake' ? new Error(message) : new SocketNotOpened(message, stage === 'timeout');
+  }
+  const { status, statusText: reason, body, webSocket } = platform;
+  const received = fieldsOf(platform.headers);
+  return { status, reason, fields: received, platform, body, bodyBytes: bodyBytesOf(received), webSocket };
+}

@@ -1,0 +1,98 @@
+// Reads a stream with an idle timeout: a slow sender may take any time, a stalled one may not.
+import { discard } from './discard.ts';
+import { TimeLimit } from './waiting.ts';
+
+/** For transfers that no pool's `timeouts.idleMs` applies to: the APIs and the Redis port. */
+export const API_IDLE_MS = 30_000;
+
+const READ_BYTES = 256 * 1024;
+
+export class StreamStalled extends Error {
+  constructor(idleMs: number) {
+    super(`no data arrived for ${idleMs} ms`);
+  }
+}
+
+export interface ReadLimits {
+  readonly idleMs: number;
+  /** Sizes the buffers. The stream may be longer or shorter. */
+  readonly expectedBytes?: number | undefined;
+  /** Default: no limit. */
+  readonly maxBytes?: number;
+  /** A stream over `maxBytes` is read on up to this length, so that its sender gets to read the error. */
+  readonly drainBytes?: number;
+}
+
+export class StreamTooLong extends Error {
+  /** As far as it was read. */
+  readonly bytes: number;
+
+  constructor(bytes: number) {
+    super(`it has at least ${bytes} bytes`);
+    this.bytes = bytes;
+  }
+}
+
+/** The result spans its whole buffer. Rejects with StreamStalled, StreamTooLong or the stream's own error. */
+export async function readStream(
+  stream: ReadableStream<Uint8Array>,
+  { idleMs, expectedBytes = 0, maxBytes = Number.POSITIVE_INFINITY, drainBytes = 0 }: ReadLimits,
+): Promise<Uint8Array<ArrayBuffer>> {
+  const reader = chunkReader(stream, Math.min(expectedBytes || READ_BYTES, READ_BYTES));
+  let fail = (_: unknown) => {};
+  const idle = new TimeLimit(Date.now, () => fail(new StreamStalled(idleMs)));
+  let whole = new Uint8Array(Math.min(expectedBytes, maxBytes));
+  let bytes = 0;
+  try {
+    while (bytes <= Math.max(maxBytes, drainBytes)) {
+      idle.allow(idleMs);
+      const chunk = await new Promise<Uint8Array | null>((resolve, reject) => {
+        fail = reject;
+        reader.read().then(resolve, reject);
+      });
+      if (chunk === null) break;
+      bytes += chunk.byteLength;
+      if (bytes > maxBytes) continue;
+      if (bytes > whole.length) {
+        const grown = new Uint8Array(Math.min(maxBytes, Math.max(bytes, 2 * whole.length)));
+        grown.set(whole);
+        whole = grown;
+      }
+      whole.set(chunk, bytes - chunk.byteLength);
+    }
+    if (bytes > maxBytes) throw new StreamTooLong(bytes);
+    return bytes === whole.length ? whole : whole.slice(0, bytes);
+  } catch (error) {
+    discard(reader);
+    throw error;
+  } finally {
+    idle.stop();
+  }
+}
+
+interface ChunkReader {
+  /** Null at the end. A chunk is valid until the next read. */
+  read(): Promise<Uint8Array | null>;
+  cancel(): Promise<void>;
+}
+
+/** The default reader allocates a few KiB for each read, so one buffer is reused where the stream allows it. */
+function chunkReader(stream: ReadableStream<Uint8Array>, bufferBytes: number): ChunkReader {
+  try {
+    const reader = stream.getReader({ mode: 'byob' });
+    let buffer = new ArrayBuffer(bufferBytes);
+    return {
+      async read() {
+        const { done, value } = await reader.read(new Uint8Array(buffer));
+        if (done) return null;
+        buffer = value.buffer as ArrayBuffer;
+        return value;
+      },
+      cancel: () => reader.cancel(),
+    };
+  } catch {
+    // A Worker that uses the library may pass a stream that is not a byte stream.
+    const reader = stream.getReader();
+    return { read: async () => (await reader.read()).value ?? null, cancel: () => reader.cancel() };
+  }
+}
