@@ -174,7 +174,12 @@ export class ShardReplica extends WatchedMember<ShardReplicaEnv> implements Shar
   }
 
   kvRead(request: KvReadRequest): Promise<KvReadAnswer> {
-    return this.#served('kvRead', request, (replica) => readKv(replica, this.#readChunk, request));
+    return this.#served(
+      'kvRead',
+      request,
+      (replica) => readKv(replica, this.#readChunk, request),
+      cancelBody,
+    );
   }
 
   async gathered(request: GatheredRequest): Promise<GatheredAnswer> {

@@ -56,7 +56,10 @@ export default {
   },
 };
 
-async function upgrade({ headers }: Request, { isTls, url, openMs, ...address }: UpgradeTarget): Promise<Response> {
+async function upgrade(
+  { headers }: Request,
+  { isTls, url, openMs, ...address }: UpgradeTarget,
+): Promise<Response> {
   let stage: UpgradeFailure['stage'] = 'connect';
   try {
     const socket = sockets.connect(address, { secureTransport: isTls ? 'on' : 'off', allowHalfOpen: true });
@@ -73,7 +76,10 @@ async function upgrade({ headers }: Request, { isTls, url, openMs, ...address }:
     return await client.fetch(url, { headers, redirect: 'manual', encodeResponseBody: 'manual' });
   } catch (error) {
     // The runtime would log a thrown error.
-    const failure: UpgradeFailure = { stage, message: error instanceof Error ? error.message : String(error) };
+    const failure: UpgradeFailure = {
+      stage,
+      message: error instanceof Error ? error.message : String(error),
+    };
     return Response.json(failure, { status: 502, headers: { 'roundel-upgrade-failed': '1' } });
   }
 }

@@ -15,7 +15,7 @@ export default {
   fetch: (request, env, context) => serve(request, edgeOf(env), context),
   /** Connections to `--redis-port`; Cloudflare lets none in. */
   async connect(socket, env, context) {
-    const { serveRedis } = await import('./redis/connection.ts');
+    const { serveRedis } = await import('./redis/serve-redis.ts');
     await serveRedis(socket, edgeOf(env), context);
   },
 } satisfies ExportedHandler<Env>;

@@ -20,13 +20,17 @@ import { gatherPage, nameIn } from './control-plane/kv-page.ts';
 import { totalsOf } from './control-plane/kv-totals.ts';
 import { invalid } from './control-plane/problem.ts';
 import type { Env } from './env.ts';
+import { readBuffered, valueBuffer, valueStream } from './kv-value.ts';
 import type { UnstagedCommand } from './shards/staging.ts';
+import { withValueMemory } from './value-memory.ts';
 
 /** Reads see every write that was confirmed before them. Failures are thrown, with a `code` as in docs/api.md. */
 export interface KeyValue {
   /** null if there is no such key. */
   get(key: string, type?: 'text'): Promise<string | null>;
   get(key: string, type: 'arrayBuffer'): Promise<ArrayBuffer | null>;
+  /** Does not buffer a large value. */
+  get(key: string, type: 'stream'): Promise<ReadableStream<Uint8Array> | null>;
   get<Value = unknown>(key: string, type: 'json'): Promise<Value | null>;
   /** With the value's tag, for `ifMatch`. */
   getWithEtag(key: string): Promise<{ readonly value: string; readonly etag: string } | null>;
@@ -149,10 +153,21 @@ export function createKeyValue(env: Env, namespace: string): KeyValue {
     kvAddress({ namespace, key });
     return kvEntryKey(namespace, key);
   };
-  const read = async (key: string) => {
+  const open = async (key: string) => {
     const wanted = entryKey(key);
     const { edge, map } = await reach();
-    const found = await edge.shards.kvRead(map, wanted, LINEARIZABLE, true);
+    return edge.shards.kvRead(map, wanted, LINEARIZABLE, true);
+  };
+  const stream = async (key: string) => {
+    const found = await open(key);
+    if (found.type === 'absent') return null;
+    if (found.type !== 'found') throw failureProblem(found);
+    return valueStream(found);
+  };
+  const read = async (key: string) => {
+    const found = await withValueMemory(edgeOf(env).budget, (memory) =>
+      readBuffered(memory, () => open(key)),
+    );
     if (found.type === 'absent') return null;
     if (found.type !== 'found') throw failureProblem(found);
     return { etag: found.etag, bytes: found.body ?? new Uint8Array() };
@@ -183,14 +198,15 @@ export function createKeyValue(env: Env, namespace: string): KeyValue {
     return { etag: written.etag, fence: fenceOf(written.etag, groupId) };
   };
 
-  async function get(key: string, type: 'text' | 'json' | 'arrayBuffer' = 'text') {
+  async function get(key: string, type: 'text' | 'json' | 'arrayBuffer' | 'stream' = 'text') {
+    if (type === 'stream') return stream(key);
     const found = await read(key);
     if (found === null) return null;
-    if (type === 'arrayBuffer') return found.bytes.slice().buffer;
+    if (type === 'arrayBuffer') return valueBuffer(found.bytes);
     const text = new TextDecoder().decode(found.bytes);
     if (type === 'text') return text;
     if (type === 'json') return JSON.parse(text) as unknown;
-    throw refused('type', 'must be "text", "json" or "arrayBuffer"');
+    throw refused('type', 'must be "text", "json", "arrayBuffer" or "stream"');
   }
 
   return {

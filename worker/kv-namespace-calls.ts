@@ -2,13 +2,14 @@
 // https://developers.cloudflare.com/kv/api/
 import { LINEARIZABLE, type ReadWish } from '../core/replication/client/read-level.ts';
 import { kvEntryKey } from '../core/sharding/entry-key.ts';
-import type { BatchOutcome } from '../durable-objects/interfaces/shard-replica.ts';
+import type { KvOpened } from '../durable-objects/interfaces/shard-replica.ts';
 import { edgeOf } from './compose.ts';
 import { shardMapOf } from './control-plane/call-object.ts';
 import { kvNamespace } from './control-plane/kv-address.ts';
 import { failureProblem, type ValueMeta, writtenOf } from './control-plane/kv-answers.ts';
 import { encodeCursor } from './control-plane/kv-cursor.ts';
 import { gatherPage, nameIn } from './control-plane/kv-page.ts';
+import { discard } from './discard.ts';
 import type { Env } from './env.ts';
 import {
   checkedGet,
@@ -23,6 +24,13 @@ import {
   LIST_MAX,
   type ValueType,
 } from './kv-namespace-checks.ts';
+import { readBuffered, valueBuffer, valueStream } from './kv-value.ts';
+import { withValueMemory } from './value-memory.ts';
+
+/** The runtime's limit for an RPC message, which carries the result of a bulk read. */
+const BULK_BYTES_MAX = 32 * 1024 * 1024;
+/** Each open stream holds a chunk in its replica. */
+const LARGE_READS_AT_ONCE = 8;
 
 interface Found {
   readonly value: unknown;
@@ -71,7 +79,6 @@ export class KvNamespaceCalls {
     checkMetadata(metadata);
     const entryKey = this.#entryKey(key, 'PUT');
     const ttlMs = checkedTtlMs(options, edge.now());
-    const body = await checkedValue(value);
     const isBytes = typeof value === 'object' && value !== null;
     const contentType = isBytes ? 'application/octet-stream' : 'text/plain; charset=utf-8';
     const meta: ValueMeta = { contentType, ...(metadata === null ? {} : { metadata }) };
@@ -79,12 +86,14 @@ export class KvNamespaceCalls {
       type: 'put',
       key: entryKey,
       meta: JSON.stringify(meta),
-      body,
       condition: null,
       ttlMs,
       tags: [],
     } as const;
-    const outcome = await edge.shards.write(await this.#map(), command.key, edge.newRequestId(), command);
+    const outcome = await withValueMemory(edge.budget, async (memory) => {
+      const body = await checkedValue(value, memory);
+      return edge.shards.write(await this.#map(), command.key, edge.newRequestId(), { ...command, body });
+    });
     if (outcome.type !== 'result') throw failureProblem(outcome);
     writtenOf(outcome.result, this.#context.props.namespace, key);
   }
@@ -140,32 +149,55 @@ export class KvNamespaceCalls {
     checkKeys(keys);
     const reads = keys.map((key) => ({ type: 'read', key: this.#entryKey(key, 'GET') }) as const);
     const { outcomes } = await edgeOf(this.#env).shards.kvBatch(await this.#map(), reads, wish);
-    const found = await Promise.all(
-      outcomes.map((outcome, i): [string, Found][] | Promise<Map<string, Found>> => {
-        if (outcome.type === 'found') return [[keys[i] ?? '', as(type, outcome)]];
-        if (outcome.type === 'absent') return [];
-        // There was no room for its value among the others.
-        if (outcome.type === 'too-much') return this.#readOne(keys[i] ?? '', type, wish);
-        if (outcome.type === 'result') throw new Error('A read was answered with the result of a write');
-        throw failureProblem(outcome);
-      }),
-    );
-    return new Map(found.flatMap((one) => [...one]));
+    const found = new Map<string, Found>();
+    const large: string[] = [];
+    for (const [i, outcome] of outcomes.entries()) {
+      if (outcome.type === 'found') found.set(keys[i] ?? '', as(type, outcome));
+      else if (outcome.type === 'too-much') large.push(keys[i] ?? '');
+      else if (outcome.type === 'result') throw new Error('A read was answered with the result of a write');
+      else if (outcome.type !== 'absent') throw failureProblem(outcome);
+    }
+    const sizes = new Map<string, number>();
+    while (large.length > 0) {
+      const reading = large
+        .splice(0, LARGE_READS_AT_ONCE)
+        .map((key) => this.#readOne(key, type, wish, sizes));
+      for (const one of await Promise.all(reading)) for (const [key, value] of one) found.set(key, value);
+    }
+    return found;
   }
 
-  async #readOne(key: string, type: ValueType, wish: ReadWish): Promise<Map<string, Found>> {
+  /** `sizes`: of the values that the same call has read, by key. */
+  async #readOne(
+    key: string,
+    type: ValueType,
+    wish: ReadWish,
+    sizes = new Map<string, number>(),
+  ): Promise<Map<string, Found>> {
     const entryKey = this.#entryKey(key, 'GET');
-    const found = await edgeOf(this.#env).shards.kvRead(await this.#map(), entryKey, wish, true);
+    const { shards, budget } = edgeOf(this.#env);
+    const open = async () => {
+      const found = await shards.kvRead(await this.#map(), entryKey, wish, true);
+      if (found.type !== 'found') return found;
+      sizes.set(key, found.bodyBytes);
+      if ([...sizes.values()].reduce((sum, bytes) => sum + bytes) <= BULK_BYTES_MAX) return found;
+      discard(found.body);
+      throw new Error(`KV GET_BULK failed: 413 Total size of values exceeds limit of ${BULK_BYTES_MAX}.`);
+    };
+    const found = await (type === 'stream'
+      ? open()
+      : withValueMemory(budget, (memory) => readBuffered(memory, open)));
     if (found.type !== 'found' && found.type !== 'absent') throw failureProblem(found);
     return found.type === 'found' ? new Map([[key, as(type, found)]]) : new Map();
   }
 }
 
-function as(type: ValueType, found: Extract<BatchOutcome, { type: 'found' }>): Found {
+function as(type: ValueType, found: Extract<KvOpened, { type: 'found' }>): Found {
   const { metadata = null }: ValueMeta = JSON.parse(found.meta);
+  if (type === 'stream' || found.body instanceof ReadableStream)
+    return { value: valueStream(found), metadata };
   const bytes = found.body ?? new Uint8Array();
-  if (type === 'arrayBuffer') return { value: bytes.slice().buffer, metadata };
-  if (type === 'stream') return { value: new Blob([bytes.slice()]).stream(), metadata };
+  if (type === 'arrayBuffer') return { value: valueBuffer(bytes), metadata };
   const text = new TextDecoder().decode(bytes);
   return { value: type === 'json' ? JSON.parse(text) : text, metadata };
 }

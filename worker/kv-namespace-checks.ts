@@ -1,5 +1,7 @@
 // Refuses what Workers KV refuses, with its status and nearly its words, since code may look for them:
 // https://developers.cloudflare.com/kv/platform/limits/
+import { API_IDLE_MS, readStream, StreamTooLong } from './read-stream.ts';
+import type { ValueMemory } from './value-memory.ts';
 
 const VALUE_BYTES_MAX = 26_214_400;
 const METADATA_BYTES_MAX = 1_024;
@@ -87,7 +89,7 @@ export function checkMetadata(metadata: unknown): void {
   throw new Error(`KV PUT failed: 413 Metadata length of ${bytes} exceeds limit of ${METADATA_BYTES_MAX}.`);
 }
 
-export async function checkedValue(value: unknown): Promise<Uint8Array> {
+export async function checkedValue(value: unknown, memory: ValueMemory): Promise<Uint8Array> {
   const isPlain = value === null || typeof value !== 'object';
   const isValue =
     isPlain || value instanceof ArrayBuffer || ArrayBuffer.isView(value) || value instanceof ReadableStream;
@@ -96,14 +98,27 @@ export async function checkedValue(value: unknown): Promise<Uint8Array> {
       'KV put() accepts only strings, ArrayBuffers, ArrayBufferViews, and ReadableStreams as values.',
     );
   }
-  const body = new Uint8Array(
-    await new Response(isPlain ? String(value) : (value as BodyInit)).arrayBuffer(),
-  );
-  if (body.byteLength <= VALUE_BYTES_MAX) return body;
-  throw new Error(
-    `KV PUT failed: 413 Value length of ${body.byteLength} exceeds limit of ${VALUE_BYTES_MAX}.`,
-  );
+  if (value instanceof ReadableStream) {
+    return readStream(value, {
+      idleMs: API_IDLE_MS,
+      maxBytes: VALUE_BYTES_MAX,
+      reserve: (bytes) => memory.growTowards(bytes, VALUE_BYTES_MAX),
+    }).catch((error) => {
+      throw error instanceof StreamTooLong ? tooLong(error.bytes) : error;
+    });
+  }
+  const body = ArrayBuffer.isView(value)
+    ? new Uint8Array(value.buffer, value.byteOffset, value.byteLength)
+    : value instanceof ArrayBuffer
+      ? new Uint8Array(value)
+      : new TextEncoder().encode(String(value));
+  if (body.byteLength > VALUE_BYTES_MAX) throw tooLong(body.byteLength);
+  await memory.growTo(body.byteLength);
+  return body;
 }
+
+const tooLong = (bytes: number) =>
+  new Error(`KV PUT failed: 413 Value length of ${bytes} exceeds limit of ${VALUE_BYTES_MAX}.`);
 
 /** 0 stands for the default. */
 export function checkedLimit(limit: number): number {

@@ -1,11 +1,11 @@
 // Reads a stream with an idle timeout: a slow sender may take any time, a stalled one may not.
 import { discard } from './discard.ts';
-import { TimeLimit } from './waiting.ts';
+import { within } from './waiting.ts';
 
 /** For transfers that no pool's `timeouts.idleMs` applies to: the APIs and the Redis port. */
 export const API_IDLE_MS = 30_000;
 
-const READ_BYTES = 256 * 1024;
+const READ_BYTES = 64 * 1024;
 
 export class StreamStalled extends Error {
   constructor(idleMs: number) {
@@ -21,6 +21,8 @@ export interface ReadLimits {
   readonly maxBytes?: number;
   /** A stream over `maxBytes` is read on up to this length, so that its sender gets to read the error. */
   readonly drainBytes?: number;
+  /** Awaited before a buffer of this size is allocated. */
+  readonly reserve?: ((bytes: number) => Promise<void>) | undefined;
 }
 
 export class StreamTooLong extends Error {
@@ -36,38 +38,53 @@ export class StreamTooLong extends Error {
 /** The result spans its whole buffer. Rejects with StreamStalled, StreamTooLong or the stream's own error. */
 export async function readStream(
   stream: ReadableStream<Uint8Array>,
-  { idleMs, expectedBytes = 0, maxBytes = Number.POSITIVE_INFINITY, drainBytes = 0 }: ReadLimits,
+  { idleMs, expectedBytes = 0, maxBytes = Number.POSITIVE_INFINITY, drainBytes = 0, reserve }: ReadLimits,
 ): Promise<Uint8Array<ArrayBuffer>> {
-  const reader = chunkReader(stream, Math.min(expectedBytes || READ_BYTES, READ_BYTES));
-  let fail = (_: unknown) => {};
-  const idle = new TimeLimit(Date.now, () => fail(new StreamStalled(idleMs)));
-  let whole = new Uint8Array(Math.min(expectedBytes, maxBytes));
+  let whole = new Uint8Array();
   let bytes = 0;
-  try {
-    while (bytes <= Math.max(maxBytes, drainBytes)) {
-      idle.allow(idleMs);
-      const chunk = await new Promise<Uint8Array | null>((resolve, reject) => {
-        fail = reject;
-        reader.read().then(resolve, reject);
-      });
-      if (chunk === null) break;
-      bytes += chunk.byteLength;
-      if (bytes > maxBytes) continue;
-      if (bytes > whole.length) {
-        const grown = new Uint8Array(Math.min(maxBytes, Math.max(bytes, 2 * whole.length)));
-        grown.set(whole);
-        whole = grown;
-      }
-      whole.set(chunk, bytes - chunk.byteLength);
+  for await (const chunk of streamChunks(stream, idleMs, Math.min(expectedBytes || READ_BYTES, READ_BYTES))) {
+    bytes += chunk.byteLength;
+    if (bytes > Math.max(maxBytes, drainBytes)) break;
+    if (bytes > maxBytes) continue;
+    if (bytes > whole.length) {
+      const capacity = Math.min(maxBytes, Math.max(bytes, expectedBytes, 2 * whole.length));
+      await reserve?.(capacity);
+      const grown = new Uint8Array(capacity);
+      grown.set(whole);
+      whole = grown;
     }
-    if (bytes > maxBytes) throw new StreamTooLong(bytes);
-    return bytes === whole.length ? whole : whole.slice(0, bytes);
-  } catch (error) {
-    discard(reader);
-    throw error;
-  } finally {
-    idle.stop();
+    whole.set(chunk, bytes - chunk.byteLength);
   }
+  if (bytes > maxBytes) throw new StreamTooLong(bytes);
+  return bytes === whole.length ? whole : whole.slice(0, bytes);
+}
+
+/** A chunk is valid until the next one is requested. A stream that is not read to its end is cancelled. */
+export async function* streamChunks(
+  stream: ReadableStream<Uint8Array>,
+  idleMs: number,
+  bufferBytes = READ_BYTES,
+): AsyncGenerator<Uint8Array> {
+  const reader = chunkReader(stream, bufferBytes);
+  try {
+    for (;;) {
+      const chunk = await unlessStalled(reader.read(), idleMs);
+      if (chunk === null) return;
+      yield chunk;
+    }
+  } finally {
+    discard(reader);
+  }
+}
+
+/** Rejects with StreamStalled if the read or write takes longer than `idleMs`. */
+export async function unlessStalled<T>(transfer: Promise<T>, idleMs: number): Promise<T> {
+  const done = await within(
+    transfer.then((value) => ({ value })),
+    idleMs,
+  );
+  if (done === null) throw new StreamStalled(idleMs);
+  return done.value;
 }
 
 interface ChunkReader {

@@ -26,12 +26,17 @@ export type Change =
   | { readonly type: 'delete' }
   | { readonly type: 'store'; readonly stored: StoredValue; readonly ttlMs: number | null | 'keep' };
 
+const stringBytes = (stored: StoredValue | undefined): number =>
+  stored?.kind === 'string' ? stored.value.length : 0;
+
 export class Keyspace {
   /** Epoch ms, for commands that name an instant. */
   readonly nowMs: number;
   /** From 0 to below 1, for commands that choose members at random. */
   readonly random: () => number;
   readonly changes = new Map<string, Change>();
+  /** Net growth of all strings. A short SETRANGE or COPY can add megabytes. */
+  addedStringBytes = 0;
   readonly #entries: Map<string, Entry>;
   /** Keys whose lifetime was set, or ended, by a command. */
   readonly #hasOwnTtl = new Set<string>();
@@ -63,6 +68,7 @@ export class Keyspace {
       return;
     }
     const before = this.#entries.get(key);
+    this.addedStringBytes += stringBytes(stored) - stringBytes(before?.stored);
     const leftMs = ttlMs === 'keep' ? (before?.leftMs ?? null) : ttlMs;
     // The store knows exactly when the pair ends, as long as no command has said otherwise.
     const isStoresOwn = ttlMs === 'keep' && before !== undefined && !this.#hasOwnTtl.has(key);
@@ -78,6 +84,7 @@ export class Keyspace {
   }
 
   remove(key: string): boolean {
+    this.addedStringBytes -= stringBytes(this.#entries.get(key)?.stored);
     if (!this.#entries.delete(key)) return false;
     this.#hasOwnTtl.add(key);
     this.changes.set(key, { type: 'delete' });

@@ -1,14 +1,16 @@
 // The Redis wire protocol (RESP 2 and 3) over binary strings: https://redis.io/docs/latest/develop/reference/protocol-spec/
 import { floatText } from './numbers.ts';
-import { type PlainReply, plainReply, type Reply } from './reply.ts';
+import { plainReply, type Reply } from './reply.ts';
 import type { Request } from './run.ts';
 
 const ARGUMENTS_MAX = 10_000;
 /** More than a value may have, so that a client hears what the limit is. */
 const ARGUMENT_BYTES_MAX = 32 * 1024 * 1024;
 /** Of requests that have begun and not ended. */
-const PENDING_BYTES_MAX = 64 * 1024 * 1024;
+const PENDING_BYTES_MAX = 33 * 1024 * 1024;
 const LINE_MAX = 64 * 1024;
+/** Before AUTH, as in Redis. */
+const UNAUTHENTICATED_MAX = { multibulk: 10, bulk: 16_384 } as const;
 
 /** The client does not speak the protocol: it is told why, and the connection ends. */
 export class ProtocolError extends Error {}
@@ -20,8 +22,16 @@ export class RespReader {
   /** Less than this cannot hold the next request. */
   #neededLength = 0;
 
-  /** O(bytes), also where a long argument comes in many pieces. */
-  read(bytes: string): Request[] {
+  /** Length of the incomplete request, as far as it is announced; 0 between requests. */
+  get pendingBytes(): number {
+    return this.#length === 0 ? 0 : this.#neededLength;
+  }
+
+  /**
+   * O(bytes), also where a long argument comes in many pieces. Before AUTH it returns one request at a time, since that
+   * one may lift the limits for the next: call again with '' until there is none.
+   */
+  read(bytes: string, isAuthenticated = true): Request[] {
     this.#pieces.push(bytes);
     this.#length += bytes.length;
     if (this.#length > PENDING_BYTES_MAX) throw new ProtocolError('Protocol error: too big request');
@@ -29,7 +39,7 @@ export class RespReader {
     const text = this.#pieces.join('');
     const requests: Request[] = [];
     for (let at = 0; ; ) {
-      const next = requestAt(text, at);
+      const next = isAuthenticated || requests.length === 0 ? requestAt(text, at, isAuthenticated) : at;
       if (typeof next === 'number') {
         const rest = text.slice(at);
         [this.#pieces, this.#length, this.#neededLength] = [[rest], rest.length, next - at];
@@ -44,12 +54,12 @@ export class RespReader {
 /** A number: the request is not whole before the text has this length. */
 type Reading<T> = { readonly found: T; readonly end: number } | number;
 
-function requestAt(text: string, start: number): Reading<Request> {
+function requestAt(text: string, start: number, isAuthenticated: boolean): Reading<Request> {
   const line = lineAt(text, start);
   if (typeof line === 'number') return line;
   // People type commands without the protocol, and so do health checks.
   if (!line.found.startsWith('*')) return { found: line.found.split(' ').filter(Boolean), end: line.end };
-  const count = lengthOf(line.found, ARGUMENTS_MAX, 'multibulk');
+  const count = lengthOf(line.found, ARGUMENTS_MAX, 'multibulk', isAuthenticated);
   const args: string[] = [];
   let at = line.end;
   for (let i = 0; i < count; i++) {
@@ -58,7 +68,7 @@ function requestAt(text: string, start: number): Reading<Request> {
     if (!head.found.startsWith('$')) {
       throw new ProtocolError(`Protocol error: expected '$', got '${head.found.slice(0, 1)}'`);
     }
-    const end = head.end + lengthOf(head.found, ARGUMENT_BYTES_MAX, 'bulk');
+    const end = head.end + lengthOf(head.found, ARGUMENT_BYTES_MAX, 'bulk', isAuthenticated);
     if (text.length < end + 2) return end + 2;
     args.push(text.slice(head.end, end));
     at = end + 2;
@@ -76,42 +86,38 @@ function lineAt(text: string, start: number): Reading<string> {
   return { found: text.slice(start, isCrLf ? end - 1 : end), end: end + 1 };
 }
 
-function lengthOf(line: string, max: number, what: string): number {
+function lengthOf(line: string, max: number, what: 'multibulk' | 'bulk', isAuthenticated: boolean): number {
   const length = /^.-?\d{1,10}$/.test(line) ? Number(line.slice(1)) : Number.NaN;
+  if (!isAuthenticated && length > UNAUTHENTICATED_MAX[what]) {
+    throw new ProtocolError(`Protocol error: unauthenticated ${what} length`);
+  }
   if (!(length <= max)) throw new ProtocolError(`Protocol error: invalid ${what} length`);
   return Math.max(0, length);
 }
 
 /** `protocol`: 3 once the client has asked for it by HELLO. */
 export function encodeReply(reply: Reply, protocol: 2 | 3): string {
-  return protocol === 3 ? encode3(reply) : encode2(plainReply(reply));
+  return [...replyPieces(reply, protocol)].join('');
 }
 
-function encode2(reply: PlainReply): string {
-  if (reply === null) return '$-1\r\n';
-  if (typeof reply === 'object' && !('status' in reply) && !('error' in reply)) {
-    return list('*', reply.length, reply.map(encode2));
-  }
-  return single(reply);
+/** The same in pieces, which share the memory of the reply's strings. */
+export function replyPieces(reply: Reply, protocol: 2 | 3): Iterable<string> {
+  return protocol === 3 ? piecesOf(reply, '_\r\n') : piecesOf(plainReply(reply), '$-1\r\n');
 }
 
-function encode3(reply: Reply): string {
-  if (reply === null) return '_\r\n';
-  if (typeof reply !== 'object' || 'status' in reply || 'error' in reply) return single(reply);
-  if ('score' in reply) return `,${floatText(reply.score)}\r\n`;
-  if ('pairs' in reply) return list('%', reply.pairs.length / 2, reply.pairs.map(encode3));
-  if ('members' in reply) return list('~', reply.members.length, reply.members.map(encode3));
-  const parts = 'tuples' in reply ? reply.tuples : reply;
-  return list('*', parts.length, parts.map(encode3));
+function piecesOf(reply: Reply, nil: string): Iterable<string> {
+  if (reply === null) return [nil];
+  if (typeof reply === 'number') return [`:${reply}\r\n`];
+  if (typeof reply === 'string') return [`$${reply.length}\r\n`, reply, '\r\n'];
+  if ('status' in reply) return [`+${reply.status}\r\n`];
+  if ('error' in reply) return [`-${reply.error.replace(/[\r\n]+/g, ' ')}\r\n`];
+  if ('score' in reply) return [`,${floatText(reply.score)}\r\n`];
+  if ('pairs' in reply) return list('%', reply.pairs, nil);
+  if ('members' in reply) return list('~', reply.members, nil);
+  return list('*', 'tuples' in reply ? reply.tuples : reply, nil);
 }
 
-type Single = Exclude<PlainReply, null | readonly PlainReply[]>;
-
-function single(reply: Single): string {
-  if (typeof reply === 'number') return `:${reply}\r\n`;
-  if (typeof reply === 'string') return `$${reply.length}\r\n${reply}\r\n`;
-  return 'status' in reply ? `+${reply.status}\r\n` : `-${reply.error.replace(/[\r\n]+/g, ' ')}\r\n`;
+function* list(type: '*' | '%' | '~', parts: readonly Reply[], nil: string): Generator<string> {
+  yield `${type}${type === '%' ? parts.length / 2 : parts.length}\r\n`;
+  for (const part of parts) yield* piecesOf(part, nil);
 }
-
-const list = (type: '*' | '%' | '~', length: number, parts: readonly string[]) =>
-  `${type}${length}\r\n${parts.join('')}`;

@@ -1,6 +1,7 @@
 // Runs commands over keys that were read: alone, or several as one transaction.
 import { commandNamed } from './command-table.ts';
 import type { Keyspace } from './keyspace.ts';
+import { checkReplyBytes, checkTransactionBytes, replyBytes } from './limits.ts';
 import { RedisError, type Reply } from './reply.ts';
 
 /** Name first. */
@@ -14,17 +15,28 @@ export function keysOf(requests: readonly Request[]): string[] {
 
 /** Throws the command's error; then nothing is written. */
 export function runOne(space: Keyspace, [name = '', ...args]: Request): Reply {
-  return commandNamed(name, args).run(space, args);
+  const reply = commandNamed(name, args).run(space, args);
+  checkReplyBytes(replyBytes(reply));
+  return reply;
 }
 
-/** As Redis does: one that fails leaves the others as they are. */
+/** As Redis does: one that fails leaves the others as they are. Throws if they exceed a limit; then nothing is written. */
 export function runAll(space: Keyspace, requests: readonly Request[]): Reply[] {
+  let bytes = 0;
   return requests.map((request) => {
-    try {
-      return runOne(space, request);
-    } catch (error) {
-      if (error instanceof RedisError) return { error: error.message };
-      throw error;
-    }
+    const reply = replyOrError(space, request);
+    bytes += replyBytes(reply);
+    checkReplyBytes(bytes);
+    checkTransactionBytes(space.addedStringBytes);
+    return reply;
   });
+}
+
+function replyOrError(space: Keyspace, [name = '', ...args]: Request): Reply {
+  try {
+    return commandNamed(name, args).run(space, args);
+  } catch (error) {
+    if (error instanceof RedisError) return { error: error.message };
+    throw error;
+  }
 }

@@ -78,6 +78,8 @@ export interface KvReadRequest {
   readonly key: string;
   readonly need: ReadNeed;
   readonly withBody: boolean;
+  /** Edges of earlier releases do not send this, and expect bytes. */
+  readonly acceptsStream?: boolean;
 }
 
 export type BatchOp =
@@ -225,7 +227,7 @@ export type LookupsAnswer = Answered &
   );
 
 /** What a member shows of a pair. */
-export type KvFound =
+export type KvFound<Body = Uint8Array> =
   | {
       readonly type: 'found';
       readonly meta: string;
@@ -235,13 +237,16 @@ export type KvFound =
       /** The group's logged time now. */
       readonly t: number;
       readonly tags: readonly string[];
-      readonly body: Uint8Array | null;
+      readonly body: Body | null;
       readonly bodyBytes: number;
       readonly bookmark: Viewstamp;
     }
   | { readonly type: 'absent'; readonly bookmark: Viewstamp };
 
-export type KvReadAnswer = Answered & (KvFound | MemberRefusal);
+/** A large value that is read alone comes as a stream. */
+export type KvOpened = KvFound<Uint8Array | ReadableStream<Uint8Array>>;
+
+export type KvReadAnswer = Answered & (KvOpened | MemberRefusal);
 
 export type GatheredOutcome =
   | {

@@ -4,6 +4,7 @@
 import { wavesOf } from '../../core/replication/client/batch-waves.ts';
 import type { BatchPlace } from '../../core/replication/state/client-requests.ts';
 import { commandDigest } from '../../core/replication/state/digest.ts';
+import { bodyBytes } from '../../core/replication/state/sizes.ts';
 import { isNewer, type Viewstamp } from '../../core/replication/state/viewstamp.ts';
 import type {
   BatchAnswer,
@@ -14,6 +15,7 @@ import type {
   MemberRefusal,
 } from '../interfaces/shard-replica.ts';
 import type { RunningReplica } from '../run-effects.ts';
+import { joinBody } from './join-body.ts';
 import { askKvs, describeKv } from './kv-read.ts';
 import { afterPart } from './refusal.ts';
 import { submitAll } from './submit.ts';
@@ -86,7 +88,9 @@ export async function runBatch(
       reads.map(({ key }) => key),
       need,
       (ask, place) => {
-        const found = describeKv(replica, ask, readChunk, true);
+        const found = describeKv(replica, ask, (body) =>
+          bodyBytes(body) > VALUES_BYTES_MAX ? null : joinBody(body, readChunk),
+        );
         if (found.type !== 'found' || found.body === null) return found;
         room.put(reads[place] as Read, found.body);
         return { ...found, body: null };

@@ -3,9 +3,11 @@
 
 import { promiseOf } from '../../core/replication/client/read-level.ts';
 import type { ClientRequest } from '../../core/replication/state/client-requests.ts';
+import { bodyBytes } from '../../core/replication/state/sizes.ts';
 import type { GatheredOp, GatheredOutcome } from '../interfaces/shard-replica.ts';
 import type { Ask, RunningReplica } from '../run-effects.ts';
-import { describeKv } from './kv-read.ts';
+import { joinBody } from './join-body.ts';
+import { describeKv, isStreamed } from './kv-read.ts';
 import { refusalOf } from './refusal.ts';
 
 /** Most bytes of values in one answer. Larger values must be asked for alone. */
@@ -22,9 +24,12 @@ export function runGathered(
     if (op.type === 'command') {
       return ask.type === 'answered' && ask.answer.type === 'result' ? ask.answer : refusalOf(ask);
     }
-    const found = describeKv(replica, ask, readChunk, op.withBody);
-    if (found.type === 'found' && found.body !== null) bytesLeft -= found.bodyBytes;
-    return bytesLeft < 0 ? { type: 'too-much' } : found;
+    const found = describeKv(replica, ask, (body) => {
+      if (!op.withBody || isStreamed(body) || bodyBytes(body) > bytesLeft) return null;
+      bytesLeft -= bodyBytes(body);
+      return joinBody(body, readChunk);
+    });
+    return op.withBody && found.type === 'found' && found.body === null ? { type: 'too-much' } : found;
   };
   return new Promise((resolve, reject) => {
     const outcomes = new Array<GatheredOutcome>(ops.length);

@@ -1,19 +1,28 @@
 // Reads of key-value pairs inside the member.
 
 import { promiseOf, type ReadNeed } from '../../core/replication/client/read-level.ts';
+import type { Body } from '../../core/replication/state/commands.ts';
 import { etagOf } from '../../core/replication/state/etag.ts';
-import { bodyBytes } from '../../core/replication/state/sizes.ts';
-import type { KvFound, KvReadRequest, MemberRefusal } from '../interfaces/shard-replica.ts';
+import { bodyBytes, CHUNK_BYTES } from '../../core/replication/state/sizes.ts';
+import type { KvFound, KvOpened, KvReadRequest, MemberRefusal } from '../interfaces/shard-replica.ts';
 import type { Ask, RunningReplica } from '../run-effects.ts';
 import { joinBody, type ReadChunk } from './join-body.ts';
+import { openBody } from './read-body.ts';
 import { refusalOf } from './refusal.ts';
+
+/** A stream holds one chunk at a time, so it would save nothing for smaller values. */
+export const isStreamed = (body: Body): boolean => bodyBytes(body) > CHUNK_BYTES;
 
 export async function readKv(
   replica: RunningReplica,
   readChunk: ReadChunk,
-  { key, need, withBody }: Pick<KvReadRequest, 'key' | 'need' | 'withBody'>,
-): Promise<KvFound | MemberRefusal> {
-  const [found] = await askKvs(replica, [key], need, (ask) => describeKv(replica, ask, readChunk, withBody));
+  { key, need, withBody, acceptsStream }: KvReadRequest,
+): Promise<KvOpened | MemberRefusal> {
+  const read = (body: Body) => {
+    if (!withBody) return null;
+    return acceptsStream && isStreamed(body) ? openBody(body, readChunk) : joinBody(body, readChunk);
+  };
+  const [found] = await askKvs(replica, [key], need, (ask) => describeKv(replica, ask, read));
   if (found === undefined) throw new Error('A read has no answer');
   return found;
 }
@@ -45,12 +54,11 @@ export function askKvs<T>(
 }
 
 /** The result of reading a pair's key. Call it in the turn of the answer, as `askKvs` says. */
-export function describeKv(
+export function describeKv<T>(
   { state }: Pick<RunningReplica, 'state'>,
   ask: Ask,
-  readChunk: ReadChunk,
-  withBody: boolean,
-): KvFound | MemberRefusal {
+  read: (body: Body) => T | null,
+): KvFound<T> | MemberRefusal {
   if (ask.type !== 'answered' || ask.answer.type !== 'rows') return refusalOf(ask);
   const { rows, bookmark, t } = ask.answer;
   const row = rows[0];
@@ -64,7 +72,7 @@ export function describeKv(
     expireAt,
     t,
     tags,
-    body: withBody ? joinBody(value.body, readChunk) : null,
+    body: read(value.body),
     bodyBytes: bodyBytes(value.body),
     bookmark,
   };

@@ -142,3 +142,8 @@ it("runs unstorage's driver for Workers KV", async () => {
   await ask('storage', ['clear']);
   expect(await ask('storage', ['hasItem', 'user:1'])).toBe(false);
 });
+
+it('streams a large value to the other Worker', async () => {
+  await ask('OURS', ['put', 'streamed', { $large: 3_000_000 }]);
+  expect(await ask('OURS', ['get', 'streamed', 'stream'])).toHaveProperty('stream.length', 3_000_000);
+});

@@ -9,6 +9,7 @@ import { edgeOf } from '../../worker/compose.ts';
 import type { Env } from '../../worker/env.ts';
 import { KvNamespaceCalls } from '../../worker/kv-namespace-calls.ts';
 import { RedisStore } from '../../worker/redis/redis-store.ts';
+import { ValueMemory } from '../../worker/value-memory.ts';
 import { clearFaults } from '../support/faults/fault-table.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { backupsOf, client, cutOff, env, map, memberStub, primaryOf, useShards } from './use-shards.ts';
@@ -50,7 +51,8 @@ describe('a key with a TTL', () => {
     ['session', ['HSET session user 1', 'EXPIRE session 3600']],
     ['counter', ['INCR counter', 'EXPIRE counter 3600', 'INCR counter']],
   ])('cannot be evicted if Redis wrote it: a %s', async (key, commands) => {
-    const redis = new RedisStore(edgeOf(env as Env), context, 'app');
+    const edge = edgeOf(env as Env);
+    const redis = new RedisStore(edge, context, 'app', new ValueMemory(edge.budget));
     for (const command of commands) await retried(() => redis.run(command.split(' ')));
     expect(await isEvictable(key)).toBe(false);
   });
@@ -73,4 +75,20 @@ it('Workers KV reads need a quorum, unless cacheTtl accepts a stale value', asyn
     return byDefault;
   });
   expect(reads.map(({ status }) => status)).toEqual(['rejected', 'rejected', 'rejected']);
+});
+
+it('a large value streams while the memory budget is full, and is buffered once there is room', async () => {
+  const library = createKeyValue(env as Env, 'app');
+  const value = 'abcdefg'.repeat(500_000);
+  await retried(() => kv.put('large', new Blob([value]).stream()));
+  const others = new ValueMemory(edgeOf(env as Env).budget);
+  await others.growTo(33 * 2 ** 20);
+  let isFull = true;
+  const buffered = [kv.get('large'), library.get('large')].map(async (read) => (await read) === value && !isFull);
+  for (const stream of [await kv.get('large', 'stream'), await library.get('large', 'stream')]) {
+    expect((await new Response(stream as ReadableStream).text()) === value).toBe(true);
+  }
+  isFull = false;
+  others.release();
+  expect(await Promise.all(buffered)).toEqual([true, true]);
 });

@@ -36,7 +36,6 @@ import {
   put,
   read,
   statusOf,
-  text,
   tokenOf,
   urlKeyIn,
   useShards,
@@ -145,7 +144,7 @@ describe('an edge that cannot reach the primary', () => {
     });
     const found = await edge.kvRead(map, key, LINEARIZABLE, true);
     if (found.type !== 'found') throw new Error(found.type);
-    expect(text(found.body)).toBe('by way of another');
+    expect(await new Response(found.body).text()).toBe('by way of another');
     const url = urlKeyIn(3, 60);
     const query = { method: 'GET', fields: [], keyParts: [], policy: DEFAULT_CACHE_POLICY };
     const wish = { level: 'linearizable', bookmark: {} } as const;

@@ -264,7 +264,8 @@ describe('a shard', () => {
       const found = await client.kvRead(map, key, LINEARIZABLE, true);
       if (found.type !== 'found') throw new Error(found.type);
       expect(found.bodyBytes).toBe(size);
-      expect(Buffer.from(found.body ?? []).equals(Buffer.from(value))).toBe(true);
+      expect(found.body instanceof ReadableStream).toBe(size > 1_048_576);
+      expect(Buffer.from(await new Response(found.body).arrayBuffer()).equals(Buffer.from(value))).toBe(true);
     }
     // The backups hold the same chunks. The 1 MiB value is also the first chunk of the last one, and is stored once.
     const primary = await statusOf(1, 0);

@@ -185,7 +185,7 @@ export async function read(key: string) {
     if (answer.type === 'unavailable' || answer.type === 'outcome-unknown') throw new Error(answer.detail);
     return answer;
   });
-  return answer.type === 'found' ? text(answer.body) : null;
+  return answer.type === 'found' ? new Response(answer.body).text() : null;
 }
 
 /**

@@ -3,7 +3,10 @@
 import { z } from '@hono/zod-openapi';
 import type { Consistency } from '../../core/replication/client/read-level.ts';
 import { kvEntryKey, kvRoom, roomOf } from '../../core/sharding/entry-key.ts';
+import { discard } from '../discard.ts';
+import { API_IDLE_MS, streamChunks } from '../read-stream.ts';
 import type { UnstagedCommand } from '../shards/staging.ts';
+import { writeStream } from '../write-stream.ts';
 import { shardMapOf } from './call-object.ts';
 import { matchesStrongly, matchesWeakly, tagCondition } from './entity-tags.ts';
 import { VALUE_MAX_BYTES } from './kv-address.ts';
@@ -171,7 +174,10 @@ async function get(
   if (found.type !== 'found' && found.type !== 'absent') throw failureProblem(found);
   session.saw(found.groupId, found.bookmark);
   const etag = found.type === 'found' ? found.etag : null;
-  if (ifMatch && !matchesStrongly(ifMatch, etag)) throw conditionFailed(etag);
+  if (ifMatch && !matchesStrongly(ifMatch, etag)) {
+    if (found.type === 'found') discard(found.body);
+    throw conditionFailed(etag);
+  }
   if (found.type === 'absent') throw noSuchKey(namespace, key);
 
   const answer = {
@@ -181,12 +187,22 @@ async function get(
       ? {}
       : { 'roundel-expires-in': String(Math.max(0, found.expireAt - found.t) / 1000) }),
   };
-  if (ifNoneMatch && matchesWeakly(ifNoneMatch, etag))
+  if (ifNoneMatch && matchesWeakly(ifNoneMatch, etag)) {
+    discard(found.body);
     return new Response(null, { status: 304, headers: answer });
+  }
   const { contentType }: ValueMeta = JSON.parse(found.meta);
-  return new Response(found.body, {
+  const body = found.body instanceof ReadableStream ? download(found.body, found.bodyBytes) : found.body;
+  return new Response(body, {
     headers: { ...answer, 'content-type': contentType, 'content-length': String(found.bodyBytes) },
   });
+}
+
+/** Not piped, so that a client that stalls does not keep the replica's stream open. */
+function download(value: ReadableStream<Uint8Array>, bytes: number): ReadableStream<Uint8Array> {
+  const { readable, writable } = new FixedLengthStream(bytes);
+  void writeStream(streamChunks(value, API_IDLE_MS), writable);
+  return readable;
 }
 
 async function put(

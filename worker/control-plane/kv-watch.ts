@@ -2,6 +2,7 @@
 
 import { type Bookmark, decodeBookmark } from '../../core/replication/client/bookmark.ts';
 import { LINEARIZABLE } from '../../core/replication/client/read-level.ts';
+import { isOnCloudflare } from '../on-cloudflare.ts';
 import { holdersOf } from '../shards/shard-kv-calls.ts';
 import { sessionCheck } from './browser-session.ts';
 import { shardMapOf } from './call-object.ts';
@@ -61,6 +62,7 @@ export async function watchPairs(
     since,
     newestPlace,
     map: () => shardMapOf(call),
+    probesClient: !isOnCloudflare(request),
     isAuthorized: sessionCheck(request, edge),
   });
   request.signal.addEventListener('abort', () => watch.end());

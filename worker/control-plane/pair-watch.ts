@@ -11,6 +11,8 @@ import { sleep, within } from '../waiting.ts';
 
 /** Proxies cut connections that are silent for longer, some after 30 s. */
 const KEEP_ALIVE_MS = 15_000;
+/** Plain workerd notices that a client has closed its connection only by writing to it. */
+const PROBE_MS = 2_000;
 /** Pause before a broken connection is opened again; it doubles up to the longest. */
 const RECONNECT_MS_MIN = 100;
 const RECONNECT_MS_MAX = 5_000;
@@ -30,6 +32,8 @@ export interface PairWatchParts {
   newestPlace(): Promise<Bookmark>;
   /** The newest map that this isolate knows. */
   map(): Promise<ShardMap>;
+  /** The runtime does not report every disconnect, and a closed watch must not count against the shard's limit. */
+  readonly probesClient?: boolean;
   /** For clients whose access can be revoked. Checked before events are sent, and periodically. Never rejects. */
   readonly isAuthorized?: (() => Promise<boolean>) | undefined;
 }
@@ -68,7 +72,7 @@ export class PairWatch {
   async tell(writer: WritableStreamDefaultWriter<Uint8Array>): Promise<void> {
     const encoder = new TextEncoder();
     const write = (text: string) => writer.write(encoder.encode(text));
-    const { isAuthorized } = this.#parts;
+    const { isAuthorized, probesClient } = this.#parts;
     if (isAuthorized) void this.#endWhenRevoked(isAuthorized);
     try {
       await write(`retry: ${RETRY_MS}\n${this.#place()}\n`);
@@ -78,7 +82,7 @@ export class PairWatch {
           const news = new Promise<true>((resolve) => {
             this.#wake = () => resolve(true);
           });
-          if ((await within(news, KEEP_ALIVE_MS)) === null) await write(':\n\n');
+          if ((await within(news, probesClient ? PROBE_MS : KEEP_ALIVE_MS)) === null) await write(':\n\n');
           continue;
         }
         const { group, socket, answer } = told;

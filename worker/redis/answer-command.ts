@@ -1,6 +1,7 @@
 // One Redis command: those on keys by the store, and those on a whole namespace, which cannot be part of a transaction.
 import { hexOf } from '../../core/hex.ts';
 import { scanOptions } from '../../core/redis/commands/scan.ts';
+import { checkReplyBytes, replyBytes } from '../../core/redis/limits.ts';
 import { compilePattern, fixedStart } from '../../core/redis/pattern.ts';
 import { OK, RedisError, type Reply, wrongArguments } from '../../core/redis/reply.ts';
 import type { Request } from '../../core/redis/run.ts';
@@ -13,6 +14,7 @@ import { purgeSchema } from '../control-plane/purge-wish.ts';
 import { runPurge } from '../control-plane/run-purge.ts';
 import { binaryOfText, bytesOf, textOf } from './binary-text.ts';
 import type { RedisStore } from './redis-store.ts';
+import type { AnyReply } from './reply-chunks.ts';
 import { kindOf } from './stored-value.ts';
 
 const PAGE_MAX = 1_000;
@@ -43,9 +45,10 @@ const OF_NAMESPACE: Readonly<Record<string, OfNamespace>> = {
 };
 
 /** Throws a RedisError. */
-export async function answerCommand(store: RedisStore, asked: Request): Promise<Reply> {
+export async function answerCommand(store: RedisStore, asked: Request): Promise<AnyReply> {
   const request = await withKnownScript(asked);
   const [name = '', ...args] = request;
+  if (args.length === 1 && name.toUpperCase() === 'GET') return store.get(args[0] ?? '');
   const command = ofNamespace(name);
   if (command === null) return isReset(request) ? reset(store, request) : store.run(request);
   if (args.length < command.argumentsMin || args.length > command.argumentsMax) throw wrongArguments(name);
@@ -98,15 +101,20 @@ async function script(_: RedisStore, [what = '', ...args]: readonly string[]): P
   throw unknownScript('script load');
 }
 
-/** All names with the prefix, as they were at one moment in each shard. */
-async function allNames(store: RedisStore, prefix: string): Promise<string[]> {
+/** All names that match, as they were at one moment in each shard. */
+async function keys(store: RedisStore, [pattern = '']: readonly string[]): Promise<string[]> {
+  const [prefix, matches] = [prefixOf(pattern), compilePattern(pattern)];
   for (let tries = 0; tries < LISTINGS_MAX; tries++) {
     const names: string[] = [];
+    let bytes = 0;
     /** Places in the logs at which the pages were read. */
     const seen = new Map<string, Set<string>>();
     for (let after: string | null = null; ; ) {
       const page = await pageOf(store, prefix, after, NAMES_AT_ONCE);
-      for (const { name } of page.entries) names.push(name);
+      const found = page.entries.map(({ name }) => binaryOfText(name)).filter(matches);
+      bytes += replyBytes(found);
+      checkReplyBytes(bytes);
+      for (const name of found) names.push(name);
       for (const [group, { view, op }] of page.seen) {
         seen.set(group, (seen.get(group) ?? new Set()).add(`${view} ${op}`));
       }
@@ -154,10 +162,6 @@ function nameIn(cursor: string): string {
   const name = /^1(..)+$/.test(hex) ? textOf(bytes.join('')) : null;
   if (name === null) throw new RedisError('ERR invalid cursor');
   return name;
-}
-
-async function keys(store: RedisStore, [pattern = '']: readonly string[]): Promise<string[]> {
-  return (await allNames(store, prefixOf(pattern))).map(binaryOfText).filter(compilePattern(pattern));
 }
 
 async function flush(

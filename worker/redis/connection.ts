@@ -1,53 +1,29 @@
-// A connection of a Redis client (RESP), on one machine: Cloudflare lets no TCP connections in. The user name is the
-// namespace, the password a token that may use key-value data.
+// The state of a RESP connection: authentication, protocol and transaction. The user name is the namespace, the password
+// a token that may use key-value data.
+import { checkTransactionBytes, requestBytes, WATCHED_KEYS_MAX } from '../../core/redis/limits.ts';
 import { RedisError, type Reply, wrongArguments } from '../../core/redis/reply.ts';
-import { encodeReply, ProtocolError, RespReader } from '../../core/redis/resp.ts';
 import { keysOf, type Request as RedisRequest } from '../../core/redis/run.ts';
 import { roleFor, rolesOf } from '../control-plane/auth.ts';
 import { kvNamespace } from '../control-plane/kv-address.ts';
 import { Problem } from '../control-plane/problem.ts';
 import type { Edge } from '../edge.ts';
+import type { ValueMemory } from '../value-memory.ts';
 import { forTransaction } from './answer-command.ts';
-import { binaryOf, binaryOfText, bytesOf } from './binary-text.ts';
+import { binaryOfText } from './binary-text.ts';
 import { answerClient, answerInfo, answerSelect, VERSION } from './client-commands.ts';
 import { answerInTurn } from './in-turn.ts';
-import { RedisStore, type WatchedKeys } from './redis-store.ts';
-
-/** Short replies to commands that came together leave together. */
-const WRITTEN_AT_ONCE = 256 * 1024;
-
-/** Resolves when the client has gone. */
-export async function serveRedis(socket: Socket, edge: Edge, context: ExecutionContext): Promise<void> {
-  const connection = new RedisConnection(edge, context);
-  const writer = socket.writable.getWriter();
-  const reader = new RespReader();
-  try {
-    for await (const chunk of socket.readable as ReadableStream<Uint8Array>) {
-      let answer = '';
-      for await (const reply of connection.answer(reader.read(binaryOf(chunk)))) {
-        answer += reply;
-        if (answer.length < WRITTEN_AT_ONCE) continue;
-        await writer.write(bytesOf(answer));
-        answer = '';
-      }
-      if (answer !== '') await writer.write(bytesOf(answer));
-      if (connection.isOver) break;
-    }
-  } catch (error) {
-    if (error instanceof ProtocolError)
-      await writer.write(bytesOf(`-ERR ${error.message}\r\n`)).catch(() => {});
-  } finally {
-    await writer.close().catch(() => {});
-    await socket.close().catch(() => {});
-  }
-}
+import { RedisStore } from './redis-store.ts';
+import { type AnyReply, type Piece, respPieces } from './reply-chunks.ts';
 
 const OK = { status: 'OK' };
 
 type OfConnection = (args: readonly string[]) => Reply | Promise<Reply>;
 
-class RedisConnection {
+export class RedisConnection {
   isOver = false;
+  /** Of the open transaction. */
+  queuedBytes = 0;
+  readonly #memory: ValueMemory;
   readonly #edge: Edge;
   readonly #context: ExecutionContext;
   #protocol: 2 | 3 = 2;
@@ -56,7 +32,7 @@ class RedisConnection {
   #queued: RedisRequest[] | null = null;
   /** A queued command was refused: the transaction is, too. */
   #isSpoilt = false;
-  #watched: WatchedKeys | undefined;
+  #watched: { readonly etags: Map<string, string | null> } | undefined;
 
   /** Commands that are not about keys. */
   readonly #own: Readonly<Record<string, OfConnection>> = {
@@ -70,6 +46,7 @@ class RedisConnection {
     INFO: answerInfo,
     SELECT: answerSelect,
     MULTI: () => {
+      this.#signedIn();
       this.#queued = [];
       return OK;
     },
@@ -86,13 +63,18 @@ class RedisConnection {
     },
   };
 
-  constructor(edge: Edge, context: ExecutionContext) {
+  constructor(edge: Edge, context: ExecutionContext, memory: ValueMemory) {
+    this.#memory = memory;
     this.#edge = edge;
     this.#context = context;
   }
 
+  get isAuthenticated(): boolean {
+    return this.#store !== null;
+  }
+
   /** Answers in order, until the client says good-bye. */
-  async *answer(requests: readonly RedisRequest[]): AsyncGenerator<string> {
+  async *answer(requests: readonly RedisRequest[]): AsyncGenerator<Iterable<Piece>> {
     for (let at = 0; at < requests.length && !this.isOver; ) {
       const own = requests.slice(at).findIndex(([name = '']) => this.#ownCommand(name) !== null);
       // Commands on keys that came together go to the store together.
@@ -100,14 +82,14 @@ class RedisConnection {
       const isAlone = onKeys.length === 0 || this.#queued !== null || this.#store === null;
       const asked = isAlone ? requests.slice(at, at + 1) : onKeys;
       for await (const reply of this.#replies(asked, isAlone ? null : this.#store)) {
-        yield encodeReply(reply, this.#protocol);
+        yield respPieces(reply, this.#protocol);
       }
       at += asked.length;
     }
   }
 
   /** `store`: for commands on keys outside of a transaction. */
-  async *#replies(requests: readonly RedisRequest[], store: RedisStore | null): AsyncGenerator<Reply> {
+  async *#replies(requests: readonly RedisRequest[], store: RedisStore | null): AsyncGenerator<AnyReply> {
     let answered = 0;
     try {
       if (store === null) yield await this.#replyTo(requests[0] ?? []);
@@ -118,7 +100,7 @@ class RedisConnection {
         }
       }
     } catch (error) {
-      if (this.#queued !== null) this.#isSpoilt = true;
+      if (this.#queued !== null) [this.#queued, this.queuedBytes, this.#isSpoilt] = [[], 0, true];
       const reply = { error: errorText(error) };
       for (; answered < requests.length; answered++) yield reply;
     }
@@ -146,6 +128,7 @@ class RedisConnection {
     if (name === 'EXEC' || name === 'DISCARD') {
       const [watched, isSpoilt] = [this.#watched, this.#isSpoilt];
       [this.#queued, this.#watched, this.#isSpoilt] = [null, undefined, false];
+      this.queuedBytes = 0;
       if (name === 'DISCARD') return OK;
       if (isSpoilt) throw new RedisError('EXECABORT Transaction discarded because of previous errors.');
       return this.#signedIn().runTogether(queued, watched);
@@ -155,19 +138,30 @@ class RedisConnection {
     if (this.#ownCommand(name) !== null) {
       throw new RedisError('ERR Command not allowed inside a transaction');
     }
-    this.#signedIn();
     const known = await forTransaction(request);
     // Throws for what could not run.
     keysOf([known]);
-    queued.push(known);
+    if (!this.#isSpoilt) {
+      this.queuedBytes += requestBytes(known);
+      checkTransactionBytes(this.queuedBytes);
+      await this.#memory.growTo(this.queuedBytes);
+      // A parsed argument is a slice, which would keep all that was received with it in memory.
+      queued.push(structuredClone(known));
+    }
     return { status: 'QUEUED' };
   }
 
   async #watch(keys: readonly string[]): Promise<Reply> {
     if (keys.length === 0) throw wrongArguments('watch');
-    const looked = await this.#signedIn().look(keys);
+    const store = this.#signedIn();
+    const etags = this.#watched?.etags ?? new Map<string, string | null>();
     // What was watched before counts from then on.
-    this.#watched = { etags: new Map([...looked, ...(this.#watched?.etags ?? [])]) };
+    const added = [...new Set(keys)].filter((key) => !etags.has(key));
+    if (etags.size + added.length > WATCHED_KEYS_MAX) {
+      throw new RedisError(`ERR too many watched keys: the limit is ${WATCHED_KEYS_MAX}`);
+    }
+    for (const [key, etag] of await store.look(added)) etags.set(structuredClone(key), etag);
+    this.#watched = { etags };
     return OK;
   }
 
@@ -198,7 +192,7 @@ class RedisConnection {
     try {
       const request = new Request('http://edge/', { headers: { authorization: `Bearer ${password}` } });
       roleFor(await rolesOf(request, this.#edge.env), ['kv'], 'use key-value data');
-      this.#store = new RedisStore(this.#edge, this.#context, kvNamespace({ namespace: user }));
+      this.#store = new RedisStore(this.#edge, this.#context, kvNamespace({ namespace: user }), this.#memory);
       return OK;
     } catch (error) {
       if (!(error instanceof Problem)) throw error;

@@ -6,22 +6,26 @@ import type { Request } from '../../core/redis/run.ts';
 import { answerCommand } from './answer-command.ts';
 import { quickWrite } from './quick-writes.ts';
 import type { RedisStore } from './redis-store.ts';
+import type { AnyReply } from './reply-chunks.ts';
 
 const TOGETHER_MAX = 100;
 
 type Together = (store: RedisStore, requests: readonly Request[]) => Promise<Reply[] | null>;
 
 /** One that fails leaves the others as they are. Replies come as they are known: all at once they may be too large. */
-export async function* answerInTurn(store: RedisStore, requests: readonly Request[]): AsyncGenerator<Reply> {
+export async function* answerInTurn(
+  store: RedisStore,
+  requests: readonly Request[],
+): AsyncGenerator<AnyReply> {
   for (let at = 0; at < requests.length; ) {
     const left = requests.slice(at, at + TOGETHER_MAX);
     const together = togetherOf(left[0] ?? []);
     const other = left.findIndex((request) => togetherOf(request) !== together);
     const alike = left.slice(0, other < 0 ? undefined : other);
     const answered = together !== null && alike.length > 1 ? await tried(() => together(store, alike)) : null;
-    const replies = answered ?? [await answerOne(store, left[0] ?? [])];
-    yield* replies;
-    at += replies.length;
+    if (answered !== null) yield* answered;
+    else for (const request of alike) yield await answerOne(store, request);
+    at += alike.length;
   }
 }
 
@@ -43,7 +47,7 @@ async function tried(run: () => Promise<Reply[] | null>): Promise<Reply[] | null
   }
 }
 
-async function answerOne(store: RedisStore, request: Request): Promise<Reply> {
+async function answerOne(store: RedisStore, request: Request): Promise<AnyReply> {
   try {
     return await answerCommand(store, request);
   } catch (error) {

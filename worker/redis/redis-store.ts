@@ -2,7 +2,8 @@
 // them; otherwise it begins again. So each command and each transaction is atomic, as long as its keys lie in one shard.
 import { VALUE_BYTES_MAX } from '../../core/redis/commands/strings.ts';
 import { type Change, type Entry, Keyspace } from '../../core/redis/keyspace.ts';
-import { notAnInteger, RedisError, type Reply } from '../../core/redis/reply.ts';
+import { checkTransactionBytes } from '../../core/redis/limits.ts';
+import { notAnInteger, RedisError, type Reply, wrongType } from '../../core/redis/reply.ts';
 import { keysOf, type Request, runAll, runOne } from '../../core/redis/run.ts';
 import { LINEARIZABLE } from '../../core/replication/client/read-level.ts';
 import type { CommandResult, Condition, PairWrite } from '../../core/replication/state/commands.ts';
@@ -12,13 +13,17 @@ import type { ShardMap } from '../../durable-objects/interfaces/directory.ts';
 import type { BatchOutcome } from '../../durable-objects/interfaces/shard-replica.ts';
 import { shardMapOf } from '../control-plane/call-object.ts';
 import { keyBytesProblem } from '../control-plane/kv-address.ts';
+import { discard } from '../discard.ts';
 import type { Edge } from '../edge.ts';
+import { readBuffered, valueStream } from '../kv-value.ts';
 import type { ShardFailure } from '../shards/shard-call.ts';
 import { ATOMIC_BYTES_MAX, INLINE_BODY_BYTES, type UnstagedCommand } from '../shards/staging.ts';
+import type { ValueMemory } from '../value-memory.ts';
 import { type Background, sleep } from '../waiting.ts';
-import { textOf } from './binary-text.ts';
+import { binaryOf, binaryOfText, textOf } from './binary-text.ts';
 import { type QuickWrite, quickWrite } from './quick-writes.ts';
-import { decodeValue, encodeValue, lifetimeOf } from './stored-value.ts';
+import { type AnyReply, StreamedReply } from './reply-chunks.ts';
+import { decodeValue, encodeValue, kindOf, lifetimeOf } from './stored-value.ts';
 
 /** A command that others overtake again and again gives up. */
 const TRIES_MAX = 60;
@@ -49,8 +54,11 @@ export class RedisStore {
   readonly edge: Edge;
   readonly context: Background;
   readonly namespace: string;
+  readonly #memory: ValueMemory;
 
-  constructor(edge: Edge, context: Background, namespace: string) {
+  /** The caller releases `memory` when it has sent the replies. */
+  constructor(edge: Edge, context: Background, namespace: string, memory: ValueMemory) {
+    this.#memory = memory;
     this.edge = edge;
     this.context = context;
     this.namespace = namespace;
@@ -62,6 +70,24 @@ export class RedisStore {
     const answered = quick && (await this.#writeAtOnce(request[1] ?? '', quick));
     if (answered) return answered.reply;
     return this.#transact([request], (space) => runOne(space, request), new Map());
+  }
+
+  /** GET, without buffering a large value. */
+  async get(key: string): Promise<AnyReply> {
+    const found = await this.edge.shards.kvRead(
+      await shardMapOf(this),
+      this.#entryKey(key),
+      LINEARIZABLE,
+      true,
+    );
+    if (found.type === 'absent') return null;
+    if (found.type !== 'found') throw failed(found);
+    if (kindOf(found.meta) !== 'string') {
+      discard(found.body);
+      throw wrongType();
+    }
+    if (found.body instanceof ReadableStream) return new StreamedReply(valueStream(found), found.bodyBytes);
+    return binaryOf(found.body ?? new Uint8Array());
   }
 
   /** Null if a watched key has changed. */
@@ -147,7 +173,8 @@ export class RedisStore {
   #entryKey(key: string): string {
     const text = textOf(key);
     const problem = text === null ? 'must be UTF-8' : keyBytesProblem(text);
-    if (text === null || problem !== null) throw new RedisError(`ERR invalid key: it ${problem}`);
+    if (text === null || problem !== null)
+      throw new RedisError(binaryOfText(`ERR invalid key: it ${problem}`));
     return kvEntryKey(this.namespace, text);
   }
 
@@ -183,7 +210,8 @@ export class RedisStore {
   ): Promise<readonly (BatchOutcome | ShardFailure)[]> {
     const { shards } = this.edge;
     const [only = ''] = entryKeys;
-    if (entryKeys.length === 1) return [await shards.kvRead(map, only, LINEARIZABLE, true)];
+    if (entryKeys.length === 1)
+      return [await readBuffered(this.#memory, () => shards.kvRead(map, only, LINEARIZABLE, true))];
     const reads = entryKeys.map((key) => ({ type: 'read', key }) as const);
     return (await shards.kvBatch(map, reads, LINEARIZABLE)).outcomes;
   }
@@ -206,9 +234,14 @@ export class RedisStore {
     loaded: ReadonlyMap<string, Loaded>,
     changes: ReadonlyMap<string, Change>,
   ): Promise<boolean> {
+    let bodyBytes = 0;
     const writes = [...loaded].map(([key, { entryKey, etag }]) => {
       const condition: Condition = etag === null ? { type: 'absent' } : { type: 'etag', etags: [etag] };
-      return writeOf(entryKey, condition, changes.get(key));
+      const write = writeOf(entryKey, condition, changes.get(key));
+      // Copies of a collection share their memory until they are encoded.
+      if (write.type === 'put') bodyBytes += write.body.byteLength;
+      checkTransactionBytes(bodyBytes);
+      return write;
     });
     const [first] = writes;
     if (first === undefined) return true;
@@ -278,7 +311,7 @@ function isDone(result: CommandResult): boolean {
 const isFull = () => new RedisError("OOM command not allowed when used memory > 'maxmemory'.");
 
 function failed(outcome: BatchOutcome | ShardFailure): RedisError {
-  const detail = 'detail' in outcome ? outcome.detail : `unexpected answer "${outcome.type}"`;
+  const detail = 'detail' in outcome ? binaryOfText(outcome.detail) : `unexpected answer "${outcome.type}"`;
   if (outcome.type !== 'outcome-unknown') return new RedisError(`ERR nothing was done: ${detail}`);
   return new RedisError(`ERR the write may or may not have happened: ${detail}`);
 }

@@ -1,22 +1,39 @@
 // The REST protocol of Upstash Redis, for its clients: https://upstash.com/docs/redis/features/restapi
-import { type PlainReply, plainReply, RedisError, type Reply } from '../../core/redis/reply.ts';
-import { encodeReply } from '../../core/redis/resp.ts';
+
+import { concatenated } from '../../core/http/message-bytes.ts';
+import { REPLY_BYTES_MAX } from '../../core/redis/limits.ts';
+import { OK, RedisError } from '../../core/redis/reply.ts';
 import type { Request as RedisRequest } from '../../core/redis/run.ts';
 import { roleFor, rolesOf } from '../control-plane/auth.ts';
 import { kvNamespace } from '../control-plane/kv-address.ts';
 import { Problem, problemResponse, statusOf } from '../control-plane/problem.ts';
 import { readBytes } from '../control-plane/read-body.ts';
+import { discard } from '../discard.ts';
 import type { Edge } from '../edge.ts';
+import { ValueMemory } from '../value-memory.ts';
+import { writeStream } from '../write-stream.ts';
 import { answerCommand, forTransaction } from './answer-command.ts';
-import { binaryOf, binaryOfText, bytesOf, textOf } from './binary-text.ts';
+import { binaryOf, binaryOfText, bytesOf } from './binary-text.ts';
 import { answerInTurn } from './in-turn.ts';
 import { RedisStore } from './redis-store.ts';
+import {
+  type AnyReply,
+  coalesce,
+  type Encoding,
+  jsonList,
+  jsonPieces,
+  respPieces,
+  StreamedReply,
+  shownText,
+  sizeOf,
+  utf8Of,
+} from './reply-chunks.ts';
 
 /** What Upstash takes at most, too. */
 const BODY_BYTES_MAX = 10 * 1024 * 1024;
 const COMMANDS_MAX = 1_000;
-/** Most bytes of all replies to a pipeline, unless it is a single one. */
-const REPLIES_BYTES_MAX = 32 * 1024 * 1024;
+/** Larger replies are streamed. */
+const BUFFERED_BYTES_MAX = 1024 * 1024;
 const METHODS = ['GET', 'HEAD', 'POST', 'PUT'];
 
 /** `rest`: the path behind "/redis/", raw. Never throws. */
@@ -26,7 +43,11 @@ export async function answerRedis(
   edge: Edge,
   context: ExecutionContext,
 ): Promise<Response> {
-  const response = await answer(request, rest, edge, context).catch((error) => failure(error, edge));
+  const memory = new ValueMemory(edge.budget);
+  const response = await answer(request, rest, edge, context, memory).catch((error) => {
+    memory.release();
+    return failure(error, edge);
+  });
   response.headers.set('cache-control', 'no-store');
   // Clients send the last one back to see their own writes. Reads here see all that were confirmed before them.
   response.headers.set('upstash-sync-token', edge.newRequestId());
@@ -38,6 +59,7 @@ async function answer(
   rest: string,
   edge: Edge,
   context: ExecutionContext,
+  memory: ValueMemory,
 ): Promise<Response> {
   if (!METHODS.includes(request.method)) {
     return Response.json(
@@ -50,40 +72,60 @@ async function answer(
     .split('/')
     .filter((part, i) => i === 0 || part !== '')
     .map(decodeURIComponent);
-  const store = new RedisStore(edge, context, kvNamespace({ namespace }));
+  const store = new RedisStore(edge, context, kvNamespace({ namespace }), memory);
   const format = formatOf(request.headers);
-  const body = await bodyOf(request);
+  const body = await bodyOf(request, memory);
   if (path[0] === 'multi-exec') {
     if (format === 'resp2') throw new RedisError('ERR transactions answer in JSON only');
     const commands = await Promise.all(commandsIn(body).map(forTransaction));
-    return json(((await store.runTogether(commands)) ?? []).map((reply) => told(reply, format)));
+    return respond((await store.runTogether(commands)) ?? [], 'list', format, memory);
   }
-  if (path[0] === 'pipeline') {
-    const replies = await repliesTo(store, commandsIn(body));
-    return format === 'resp2' ? wire(replies) : json(replies.map((reply) => told(reply, format)));
-  }
-  const command = path.length === 0 ? commandIn(JSON.parse(body.text())) : inPath(path, request, body.binary);
-  const reply = await answerCommand(store, command);
-  return format === 'resp2' ? wire([reply]) : json(told(reply, format));
+  if (path[0] === 'pipeline')
+    return respond(await repliesTo(store, commandsIn(body)), 'list', format, memory);
+  const command =
+    path.length === 0 ? commandIn(JSON.parse(body.text())) : inPath(path, request, body.binary());
+  return respond([await answerCommand(store, command)], 'single', format, memory);
 }
 
-async function repliesTo(store: RedisStore, commands: readonly RedisRequest[]): Promise<Reply[]> {
-  const replies: Reply[] = [];
-  let bytesLeft = REPLIES_BYTES_MAX;
+async function repliesTo(store: RedisStore, commands: readonly RedisRequest[]): Promise<AnyReply[]> {
+  const replies: AnyReply[] = [];
+  // The allowance is for framing, so that values can add up to the limit itself.
+  let bytesLeft = REPLY_BYTES_MAX + commands.length * sizeOf(OK);
   for await (const reply of answerInTurn(store, commands)) {
-    bytesLeft -= bytesIn(plainReply(reply));
-    const isTooMuch = bytesLeft < 0 && replies.length > 0;
-    replies.push(isTooMuch ? { error: 'ERR the replies of this pipeline are too large together' } : reply);
+    bytesLeft -= sizeOf(reply);
+    if (bytesLeft < 0 && reply instanceof StreamedReply) discard(reply.body);
+    // A short slice of a large value would keep all of it in memory.
+    const kept = typeof reply === 'string' ? structuredClone(reply) : reply;
+    replies.push(bytesLeft < 0 ? { error: 'ERR the replies of this pipeline are too large together' } : kept);
   }
   return replies;
 }
 
-function bytesIn(reply: PlainReply): number {
-  if (typeof reply === 'string') return reply.length;
-  return Array.isArray(reply) ? reply.reduce((sum, part) => sum + bytesIn(part), 0) : 0;
+/** Releases `memory` when the replies are sent. */
+async function respond(
+  replies: readonly AnyReply[],
+  shape: 'list' | 'single',
+  format: Format,
+  memory: ValueMemory,
+): Promise<Response> {
+  const isResp = format === 'resp2';
+  const piecesOf = (reply: AnyReply) => (isResp ? respPieces(reply, 2) : jsonPieces(reply, format));
+  const pieces = shape === 'list' && !isResp ? [jsonList(replies, piecesOf)] : replies.map(piecesOf);
+  const chunks = coalesce(pieces, isResp ? bytesOf : utf8Of);
+  const headers = { 'content-type': isResp ? 'application/octet-stream' : 'application/json' };
+  const isLarge = replies.reduce<number>((sum, reply) => sum + sizeOf(reply), 0) > BUFFERED_BYTES_MAX;
+  if (isLarge || replies.some((reply) => reply instanceof StreamedReply)) {
+    const { readable, writable } = new IdentityTransformStream();
+    void writeStream(chunks, writable).then(() => memory.release());
+    return new Response(readable, { headers });
+  }
+  const whole: Uint8Array[] = [];
+  for await (const chunk of chunks) whole.push(chunk);
+  memory.release();
+  return new Response(concatenated(whole), { headers });
 }
 
-type Format = 'text' | 'base64' | 'resp2';
+type Format = Encoding | 'resp2';
 
 function formatOf(headers: Headers): Format {
   const isBase64 = headers.get('upstash-encoding')?.toLowerCase() === 'base64';
@@ -99,7 +141,7 @@ async function authorize(request: Request, edge: Edge): Promise<void> {
 }
 
 function failure(error: unknown, edge: Edge): Response {
-  if (error instanceof RedisError) return json({ error: error.message }, 400);
+  if (error instanceof RedisError) return json({ error: shownText(error.message) }, 400);
   if (error instanceof SyntaxError || error instanceof URIError)
     return json({ error: 'ERR failed to parse the request' }, 400);
   if (error instanceof Problem) {
@@ -117,13 +159,14 @@ function failure(error: unknown, edge: Edge): Response {
 }
 
 interface Body {
-  readonly binary: string;
+  binary(): string;
   text(): string;
 }
 
-async function bodyOf(request: Request): Promise<Body> {
-  const bytes = request.body === null ? new Uint8Array() : await readBytes(request, BODY_BYTES_MAX);
-  return { binary: binaryOf(bytes), text: () => new TextDecoder().decode(bytes) };
+async function bodyOf(request: Request, memory: ValueMemory): Promise<Body> {
+  const maxBytes = Number(request.headers.get('content-length')) || BODY_BYTES_MAX;
+  const bytes = await readBytes(request, BODY_BYTES_MAX, (size) => memory.growTowards(size, maxBytes));
+  return { binary: () => binaryOf(bytes), text: () => new TextDecoder().decode(bytes) };
 }
 
 /** `/set/foo/bar?EX=100`: the path, then the body as one more argument, then the query. */
@@ -152,28 +195,4 @@ function commandIn(value: unknown): RedisRequest {
   throw new RedisError('ERR expected a command as a list of texts');
 }
 
-type Shown = null | number | string | readonly Shown[];
-
-function told(reply: Reply, format: Format): { readonly result: Shown } | { readonly error: string } {
-  const plain = plainReply(reply);
-  if (plain !== null && typeof plain === 'object' && 'error' in plain) return plain;
-  return { result: shown(plain, format === 'base64' ? inBase64 : inText) };
-}
-
-function shown(reply: PlainReply, encode: (binary: string) => string): Shown {
-  if (reply === null || typeof reply === 'number') return reply;
-  if (typeof reply === 'string') return encode(reply);
-  // Clients know this one word by sight.
-  if ('status' in reply) return reply.status === 'OK' ? reply.status : encode(reply.status);
-  return 'error' in reply ? reply.error : reply.map((part) => shown(part, encode));
-}
-
-const inText = (binary: string): string => textOf(binary) ?? new TextDecoder().decode(bytesOf(binary));
-const inBase64 = (binary: string): string => btoa(binary);
-
-const json = (value: unknown, status = 200): Response => Response.json(value, { status });
-
-const wire = (replies: readonly Reply[]): Response =>
-  new Response(bytesOf(replies.map((reply) => encodeReply(reply, 2)).join('')), {
-    headers: { 'content-type': 'application/octet-stream' },
-  });
+const json = (value: unknown, status: number): Response => Response.json(value, { status });

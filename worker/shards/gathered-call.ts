@@ -4,6 +4,7 @@ import type {
   GatheredAnswer,
   GatheredOp,
   GatheredOutcome,
+  KvOpened,
   LookupAnswer,
   LookupOutcome,
   LookupQuery,
@@ -15,8 +16,8 @@ import type {
 /** What concurrent requests of an isolate can ask together. */
 export type CommonOp = GatheredOp | { readonly type: 'lookup'; readonly query: LookupQuery };
 
-/** The body of a lookup that travelled alone may be a stream. */
-export type CommonOutcome = GatheredOutcome | LookupOutcome;
+/** The body of a lookup or read that travelled alone may be a stream. */
+export type CommonOutcome = GatheredOutcome | LookupOutcome | KvOpened;
 
 export interface CommonAnswer {
   /** What the member answered, with its header. */

@@ -21,7 +21,7 @@ import { slotOfKey } from '../../core/sharding/slot-map.ts';
 import type { ShardGroup, ShardMap } from '../../durable-objects/interfaces/directory.ts';
 import type {
   EdgeHeader,
-  KvFound,
+  KvOpened,
   KvReadAnswer,
   LookedUp,
   LookupAnswer,
@@ -47,7 +47,7 @@ import { STAGINGS_MAX, stage, stageable, type UnstagedCommand, writeDeadlineMs }
 import { watchSocket } from './watch-socket.ts';
 
 export type Lookup = LookedUp & { readonly groupId: string };
-export type KvRead = KvFound & { readonly groupId: string };
+export type KvRead = KvOpened & { readonly groupId: string };
 
 export interface LookupWish {
   readonly key: string;
@@ -239,8 +239,9 @@ export class ShardClient {
       group,
       KV_READ_DEADLINE_MS,
       { type: 'read', key, need, withBody },
-      (member, to, header): Promise<KvReadAnswer> => member.kvRead({ to, header, key, need, withBody }),
-      { anyMember },
+      (member, to, header): Promise<KvReadAnswer> =>
+        member.kvRead({ to, header, key, need, withBody, acceptsStream: true }),
+      { discard: discardBody, anyMember },
     );
     if (outcome.type === 'failed') return unavailable(outcome.detail);
     const { answer } = outcome;
@@ -341,5 +342,5 @@ function unavailable(detail: string): ShardFailure {
 }
 
 function discardBody(answer: CommonOutcome): void {
-  if (answer.type === 'decision') discard(answer.body);
+  if (answer.type === 'decision' || answer.type === 'found') discard(answer.body);
 }

@@ -1,0 +1,34 @@
+// Limits on what a Redis client can make the edge hold, and how requests and replies count against them.
+import { RedisError, type Reply } from './reply.ts';
+
+const MIB = 1_048_576;
+/** Of one command, transaction or REST pipeline. Room for the largest value. */
+export const REPLY_BYTES_MAX = 32 * MIB;
+/** Of the commands that a transaction queues, and of the strings that it builds. */
+export const TRANSACTION_BYTES_MAX = 32 * MIB;
+export const WATCHED_KEYS_MAX = 10_000;
+
+/** Empty elements and arguments take memory too. */
+const ELEMENT_BYTES = 8;
+const ARGUMENT_BYTES = 32;
+
+export const requestBytes = (request: readonly string[]): number =>
+  request.reduce((sum, { length }) => sum + ARGUMENT_BYTES + length, ARGUMENT_BYTES);
+
+/** About its length in RESP. O(elements). */
+export function replyBytes(reply: Reply): number {
+  if (typeof reply === 'string') return ELEMENT_BYTES + reply.length;
+  if (reply === null || typeof reply === 'number') return ELEMENT_BYTES;
+  const parts: readonly Reply[] = Array.isArray(reply) ? reply : Object.values(reply);
+  return parts.reduce<number>((sum, part) => sum + replyBytes(part), ELEMENT_BYTES);
+}
+
+export function checkReplyBytes(bytes: number): void {
+  if (bytes <= REPLY_BYTES_MAX) return;
+  throw new RedisError(`ERR the reply is too large: the limit is ${REPLY_BYTES_MAX} bytes`);
+}
+
+export function checkTransactionBytes(bytes: number): void {
+  if (bytes <= TRANSACTION_BYTES_MAX) return;
+  throw new RedisError(`ERR the transaction is too large: the limit is ${TRANSACTION_BYTES_MAX} bytes`);
+}

@@ -1,0 +1,139 @@
+// What a Redis client can make the edge hold, and large values through every protocol.
+import IoRedis from 'ioredis';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { encodeReply } from '../../core/redis/resp.ts';
+import { type Product, startProduct } from '../support/product.ts';
+import { needs } from '../support/program-path.ts';
+import { openRaw } from '../support/raw-http.ts';
+import { startRedisServer, wireClient } from '../support/redis-server.ts';
+
+const MIB = 2 ** 20;
+/** 3 MB, with characters that span chunks and that JSON escapes. */
+const LARGE = '€"\n😀ab'.repeat(280_001);
+
+let product: Product;
+let io: IoRedis;
+/** Opened first, so that its timeout passes during the other tests. */
+let unauthenticated: Promise<{ readonly received: string }>;
+const connect = () => openRaw(`http://127.0.0.1:${product.redisPort}`);
+const wire = (...commands: string[][]) => commands.map((command) => encodeReply(command, 2)).join('');
+const auth = () => ['AUTH', 'app', product.adminToken];
+const rest = (path: string, json: unknown, headers = {}) => product.admin(`/redis/app${path}`, { method: 'POST', json, headers });
+
+beforeAll(async () => {
+  product = await startProduct({ redis: true, config: { pools: {}, routes: [], shards: { count: 1, replicas: 1, regions: ['weur'] } } });
+  io = new IoRedis({ port: product.redisPort, username: 'app', password: product.adminToken, retryStrategy: () => null });
+  await io.set('large', LARGE);
+  await io.set('medium', 'x'.repeat(200_000));
+  await io.sadd('set', 'x'.repeat(200));
+  unauthenticated = (await connect()).end();
+});
+afterAll(async () => {
+  io?.disconnect();
+  await product?.stop();
+});
+
+describe('a transaction', () => {
+  it('is refused while it is queued, and the connection goes on', async () => {
+    const client = await connect();
+    const sets = Array(33).fill(['SET', 'queued', 'x'.repeat(MIB)]);
+    client.send(wire(auth(), ['MULTI'], ...sets, ['EXEC'], ['EXISTS', 'queued'], ['MULTI'], ...sets.slice(0, 2), ['EXEC'], ['QUIT']));
+    expect((await client.end()).received.replaceAll('\r\n', ' ')).toMatch(
+      /^(\+OK ){2}(\+QUEUED ){31}-ERR the transaction is too large.* \+QUEUED -EXECABORT.* :0 \+OK (\+QUEUED ){2}\*2 (\+OK ){3}$/,
+    );
+  });
+
+  it.each([
+    ['reply', () => ['GET', 'medium']],
+    ['transaction', (i: number) => ['SETRANGE', `grown-${i}`, 20 * MIB, 'x']],
+  ])('writes nothing if the %s grows too large', async (what, command) => {
+    const response = await rest('/multi-exec', [['SET', 'unwritten', 1], ...Array.from({ length: 200 }, (_, i) => command(i))]);
+    expect(await response.text()).toContain(`ERR the ${what} is too large`);
+    expect(await io.exists('unwritten')).toBe(0);
+  });
+
+  it('watches 10,000 different keys', async () => {
+    for (let i = 0; i < 10; i++) await io.watch(Array.from({ length: 1_000 }, (_, j) => `${i}-${j}`));
+    expect(await io.watch('0-0')).toBe('OK');
+    await expect(io.watch('more')).rejects.toThrow('too many watched keys');
+    await io.unwatch();
+    expect(await io.watch('more')).toBe('OK');
+  });
+});
+
+describe('a reply', () => {
+  it.each([
+    ['SRANDMEMBER', ['set', '-1000000']],
+    ['MGET', Array(500).fill('medium')],
+  ])('to %s is limited', async (name, args) => {
+    await expect(io.call(name, args)).rejects.toThrow('the reply is too large');
+    expect(await (await rest('', [name, ...args])).text()).toContain('the reply is too large');
+  });
+
+  it('is not limited by the others of a RESP pipeline', async () => {
+    const replies = await io.pipeline(Array(14).fill(['get', 'large'])).exec();
+    expect(replies?.map(([, value]) => value === LARGE)).toEqual(Array(14).fill(true));
+  });
+
+  it('has its error in UTF-8', async () => {
+    await expect(io.get('')).rejects.toThrow('1–512 bytes');
+    expect(await (await rest('', ['GET', ''])).text()).toContain('1–512 bytes');
+    expect(await (await rest('/pipeline', [['GET', '']])).text()).toContain('1–512 bytes');
+  });
+});
+
+describe('a large value', () => {
+  it.each([[['GET', 'large']], [['GETRANGE', 'large', 0, -1]]])('arrives whole in every REST format: %j', async (command) => {
+    const read = async (headers: object) => (await rest('', command, headers)).text();
+    const bytes = Buffer.from(LARGE);
+    expect([
+      JSON.parse(await read({})).result === LARGE,
+      JSON.parse(await read({ 'upstash-encoding': 'base64' })).result === bytes.toString('base64'),
+      (await read({ 'upstash-response-format': 'resp2' })) === `$${bytes.length}\r\n${LARGE}\r\n`,
+    ]).toEqual([true, true, true]);
+  });
+
+  it('is read over HTTP with its length and conditions', async () => {
+    const response = await product.admin('/v1/kv/app/large');
+    expect(Number(response.headers.get('content-length'))).toBe(Buffer.byteLength(LARGE));
+    expect((await response.text()) === LARGE).toBe(true);
+    const headers = { 'if-none-match': response.headers.get('etag') ?? '' };
+    expect((await product.admin('/v1/kv/app/large', { headers })).status).toBe(304);
+  });
+
+  it('is buffered for more clients at once than the budget holds', async () => {
+    const lengths = await Promise.all(Array.from({ length: 16 }, async () => (await rest('', ['STRLEN', 'large'])).json()));
+    expect(lengths).toEqual(Array(16).fill({ result: Buffer.byteLength(LARGE) }));
+  });
+});
+
+describe('before AUTH', () => {
+  it('requests are limited as in Redis', needs('redis-server'), async ({ onTestFinished }) => {
+    const server = await startRedisServer();
+    onTestFinished(() => server.stop());
+    const admin = await server.connect();
+    await admin.ask(['CONFIG', 'SET', 'requirepass', 'secret']);
+    admin.close();
+    for (const request of [['MULTI'], ['GET', 'x'.repeat(16_384)], ['GET', 'x'.repeat(16_385)], Array(10).fill('DEL'), Array(11).fill('DEL')]) {
+      const [ours, theirs] = [await wireClient({ port: product.redisPort }), await server.connect()];
+      expect(await ours.ask(request)).toEqual(await theirs.ask(request));
+      ours.close();
+      theirs.close();
+    }
+  });
+
+  it('a pipelined AUTH lifts the limits only if it succeeds', async () => {
+    const after = async (first: string[]) => {
+      const client = await connect();
+      client.send(wire(first, Array(11).fill('DEL'), ['QUIT']));
+      return (await client.end()).received;
+    };
+    expect(await after(auth())).toBe('+OK\r\n:0\r\n+OK\r\n');
+    expect(await after(['AUTH', 'wrong'])).toMatch(/^-WRONGPASS.*unauthenticated multibulk length\r\n$/s);
+  });
+
+  it('a connection times out, while an older, authenticated one stays', async () => {
+    expect((await unauthenticated).received).toBe('-NOAUTH Authentication required within 10000 ms.\r\n');
+    expect(await io.ping()).toBe('PONG');
+  });
+});

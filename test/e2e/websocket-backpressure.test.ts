@@ -1,0 +1,119 @@
+// WebSockets to backends with a custom Host header, which fetch cannot send.
+import { createHash } from 'node:crypto';
+import { once } from 'node:events';
+import { createServer, type IncomingMessage, request } from 'node:http';
+import type { AddressInfo, Socket } from 'node:net';
+import { gzipSync } from 'node:zlib';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { closedUrl } from '../support/closed-url.ts';
+import { onlyIf } from '../support/only-if.ts';
+import { defaultWorld, type Product, startProduct } from '../support/product.ts';
+import { waitUntil } from '../support/wait-until.ts';
+
+const PAYLOAD_BYTES = 60_000;
+/** Far more than the kernel's buffers hold. */
+const FRAMES = 1_600;
+const FRAME = {
+  origin: Buffer.concat([Buffer.of(0x82, 126, 0xea, 0x60), Buffer.alloc(PAYLOAD_BYTES)]),
+  client: Buffer.concat([Buffer.of(0x82, 254, 0xea, 0x60, 1, 2, 3, 4), Buffer.alloc(PAYLOAD_BYTES)]),
+};
+const REFUSAL = gzipSync('not for you');
+
+let product: Product;
+const sockets: Socket[] = [];
+const server = createServer().on('upgrade', ({ url, headers }: IncomingMessage, socket: Socket) => {
+  sockets.push(socket.on('error', () => {}));
+  if (url === '/refused') {
+    socket.write(`HTTP/1.1 403 Forbidden\r\nContent-Encoding: gzip\r\nContent-Length: ${REFUSAL.length}\r\n\r\n`);
+    socket.end(REFUSAL);
+    return;
+  }
+  if (url === '/silent') return;
+  const accept = createHash('sha1').update(`${headers['sec-websocket-key']}258EAFA5-E914-47DA-95CA-C5AB0DC85B11`).digest('base64');
+  socket.write(`HTTP/1.1 101 OK\r\nUpgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Accept: ${accept}\r\n\r\n`);
+});
+
+beforeAll(async () => {
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const pools = {
+    passed: { passHost: true, backends: [{ id: 'a', url }] },
+    named: { backends: [{ id: 'a', url, hostHeader: 'inner.test:80' }] },
+    hasty: { passHost: true, backends: [{ id: 'a', url }], timeouts: { totalMs: 2_000 } },
+    down: { passHost: true, backends: [{ id: 'a', url: await closedUrl() }] },
+  };
+  const routes = Object.keys(pools).map((pool) => ({ id: pool, match: { hosts: [`${pool}.test`] }, pool }));
+  product = await startProduct({ config: { pools, routes } });
+});
+afterAll(async () => {
+  for (const socket of sockets) socket.destroy();
+  server.close();
+  await product?.stop();
+});
+
+const handshake = (pool: string, path: string) =>
+  request(product.url + path, {
+    agent: false,
+    headers: { host: `${pool}.test`, connection: 'Upgrade', upgrade: 'websocket', 'sec-websocket-version': '13', 'sec-websocket-key': 'AAAAAAAAAAAAAAAAAAAAAA==' },
+  }).end();
+
+async function open(pool: string): Promise<{ client: Socket; origin: Socket; seen: IncomingMessage }> {
+  const [[seen, origin], [, client]] = await Promise.all([once(server, 'upgrade'), once(handshake(pool, '/a%2Cb?to=1&c=%20+'), 'upgrade')]);
+  sockets.push(client.on('error', () => {}));
+  return { client, origin, seen };
+}
+
+/** Resolves with the number of frames written when the writes stop. They go on when the peer reads. */
+async function flood(socket: Socket, frame: Buffer): Promise<number> {
+  let [sent, before] = [0, -1];
+  const feed = (error?: Error | null) => {
+    if (!error && sent++ < FRAMES) socket.write(frame, feed);
+  };
+  feed();
+  await waitUntil(() => {
+    const hasStopped = sent === before;
+    before = sent;
+    return hasStopped;
+  }, { pollMs: 500 });
+  return sent;
+}
+
+describe('on plain workerd', onlyIf(defaultWorld === 'plain', 'needs plain workerd'), () => {
+  it.each([
+    ['origin', 'client', 'passed', 'passed.test'],
+    ['client', 'origin', 'named', 'inner.test:80'],
+  ] as const)('the %s is paused while the %s does not read, and nothing is lost', async (from, to, pool, host) => {
+    const ends = await open(pool);
+    expect([ends.seen.headers.host, ends.seen.url]).toEqual([host, '/a%2Cb?to=1&c=%20+']);
+    expect(await flood(ends[from], FRAME[from])).toBeLessThan(FRAMES);
+    let bytes = 0;
+    ends[to].on('data', ({ length }) => {
+      bytes += length;
+    });
+    await waitUntil(() => bytes === FRAMES * FRAME[from].length);
+    ends[from].destroy();
+    await waitUntil(() => ends[to].readableEnded || ends[to].destroyed);
+  });
+
+  it('a handshake that times out closes its connection', async () => {
+    const [[, origin], [response]] = await Promise.all([once(server, 'upgrade'), once(handshake('hasty', '/silent'), 'response')]);
+    expect(response.resume().statusCode).toBe(504);
+    await waitUntil(() => origin.resume().readableEnded);
+  });
+});
+
+it('closes with 1013 where the client cannot be paused', onlyIf(defaultWorld === 'cloudflare', 'needs the Cloudflare world'), async () => {
+  const { client } = await open('passed');
+  const [[frame]] = await Promise.all([once(client, 'data'), flood(client, FRAME.client)]);
+  expect([frame[0], frame.readUInt16BE(2)]).toEqual([0x88, 1013]);
+});
+
+it('passes a refused handshake on unchanged', async () => {
+  const [response] = await once(handshake('passed', '/refused'), 'response');
+  expect([response.statusCode, Buffer.concat(await response.toArray())]).toEqual([403, REFUSAL]);
+});
+
+it('answers 502 for a backend that is down', async () => {
+  const [response] = await once(handshake('down', '/'), 'response');
+  expect(JSON.parse((await response.toArray()).join(''))).toMatchObject({ status: 502, type: 'urn:roundel:problem:origin-unreachable' });
+});
