@@ -7,6 +7,7 @@ import { kvEntryKey } from '../../core/sharding/entry-key.ts';
 import { tagsIn } from '../../durable-objects/storage/row-codec.ts';
 import { edgeOf } from '../../worker/compose.ts';
 import type { Env } from '../../worker/env.ts';
+import { createKeyValue } from '../../worker/key-value.ts';
 import { KvNamespaceCalls } from '../../worker/kv-namespace-calls.ts';
 import { RedisStore } from '../../worker/redis/redis-store.ts';
 import { ValueMemory } from '../../worker/value-memory.ts';

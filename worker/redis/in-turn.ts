@@ -3,6 +3,7 @@
 import { isRead } from '../../core/redis/command-table.ts';
 import { RedisError, type Reply } from '../../core/redis/reply.ts';
 import type { Request } from '../../core/redis/run.ts';
+import { Problem } from '../control-plane/problem.ts';
 import { answerCommand } from './answer-command.ts';
 import { quickWrite } from './quick-writes.ts';
 import type { RedisStore } from './redis-store.ts';
@@ -52,6 +53,8 @@ async function answerOne(store: RedisStore, request: Request): Promise<AnyReply>
     return await answerCommand(store, request);
   } catch (error) {
     if (error instanceof RedisError) return { error: error.message };
+    // Earlier commands have run, so the client must not repeat the whole pipeline.
+    if (error instanceof Problem && error.code === 'out-of-memory') return { error: `ERR ${error.message}` };
     throw error;
   }
 }

@@ -36,7 +36,7 @@ export async function fetchOrigin(visit: Visit, pool: RuntimePool, fields: Field
     body = await bodyToSend(visit, pool);
   } catch (error) {
     const detail = `Cannot read the request's body: ${error instanceof Error ? error.message : error}`;
-    const code = error instanceof StreamStalled ? 'origin-timeout' : 'origin-unreachable';
+    const code = error instanceof StreamStalled ? 'request-timeout' : 'origin-unreachable';
     return { type: 'failed', error: { code, detail } };
   }
   const startedAt = edge.now();

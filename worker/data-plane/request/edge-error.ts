@@ -8,6 +8,7 @@ export const EDGE_ERRORS = {
   'wrong-credentials': { status: 401, title: 'A user name and password are needed' },
   'address-refused': { status: 403, title: 'Clients with this address are not served' },
   'no-route': { status: 404, title: 'No route matches the request' },
+  'request-timeout': { status: 408, title: 'The request body did not arrive in time' },
   'target-too-long': { status: 414, title: 'The request target is too long' },
   'rate-limited': { status: 429, title: 'Too many requests' },
   'fields-too-large': { status: 431, title: 'The header fields are too large' },

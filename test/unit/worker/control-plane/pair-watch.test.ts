@@ -31,7 +31,7 @@ class Member extends EventTarget {
 const group = (groupId: string): ShardGroup =>
   ({ groupId, shard: 0, members: [0, 1, 2].map((i) => ({ name: `m${i}`, region: 'weur' })) }) as ShardGroup;
 
-function start({ groupId = 'g', refuses = (_: number): boolean => false } = {}) {
+function start({ groupId = 'g', probesClient = false, refuses = (_: number): boolean => false } = {}) {
   const members: Member[][] = [[], [], []];
   let mapped = groupId;
   const watch = new PairWatch({
@@ -44,6 +44,7 @@ function start({ groupId = 'g', refuses = (_: number): boolean => false } = {}) 
       },
     },
     groups: [group(groupId)],
+    probesClient,
     room: 'ns',
     prefix: 'k',
     since: { [groupId]: { view: 0, op: 5 } },
@@ -119,6 +120,16 @@ describe('a watch', () => {
     await vi.advanceTimersByTimeAsync(15_000);
     expect(await comment).toBe(':\n\n');
     watch.end();
+  });
+
+  it('probes for a client that has left without notice', async () => {
+    const { watch, member, tell, read, leave } = start({ probesClient: true });
+    await watch.connect();
+    tell();
+    await read();
+    await leave();
+    await vi.advanceTimersByTimeAsync(2_000);
+    expect(member(0).isClosed).toBe(true);
   });
 
   it('connects again to a member that was lost, from where the client is', async () => {
