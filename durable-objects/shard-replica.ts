@@ -42,8 +42,8 @@ import { checked, hasHash } from './shard-replica/chunk-hash.ts';
 import { countPurged } from './shard-replica/count-purged.ts';
 import { runGathered } from './shard-replica/gathered.ts';
 import { foldKv } from './shard-replica/kv-aggregate.ts';
+import { readKv } from './shard-replica/kv-open.ts';
 import { pageKv } from './shard-replica/kv-page.ts';
-import { readKv } from './shard-replica/kv-read.ts';
 import { cancelBody, lookUp, lookUpEach } from './shard-replica/lookup.ts';
 import { statusOf, unbornStatus } from './shard-replica/member-status.ts';
 import { MemoryShare } from './shard-replica/memory-share.ts';
@@ -174,12 +174,7 @@ export class ShardReplica extends WatchedMember<ShardReplicaEnv> implements Shar
   }
 
   kvRead(request: KvReadRequest): Promise<KvReadAnswer> {
-    return this.#served(
-      'kvRead',
-      request,
-      (replica) => readKv(replica, this.#readChunk, request),
-      cancelBody,
-    );
+    return this.#served('kvRead', request, (own) => readKv(own, this.#readChunk, request), cancelBody);
   }
 
   async gathered(request: GatheredRequest): Promise<GatheredAnswer> {

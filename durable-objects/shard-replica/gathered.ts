@@ -7,7 +7,8 @@ import { bodyBytes } from '../../core/replication/state/sizes.ts';
 import type { GatheredOp, GatheredOutcome } from '../interfaces/shard-replica.ts';
 import type { Ask, RunningReplica } from '../run-effects.ts';
 import { joinBody } from './join-body.ts';
-import { describeKv, isStreamed } from './kv-read.ts';
+import { isStreamed } from './kv-open.ts';
+import { describeKv } from './kv-read.ts';
 import { refusalOf } from './refusal.ts';
 
 /** Most bytes of values in one answer. Larger values must be asked for alone. */

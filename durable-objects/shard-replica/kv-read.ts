@@ -3,29 +3,10 @@
 import { promiseOf, type ReadNeed } from '../../core/replication/client/read-level.ts';
 import type { Body } from '../../core/replication/state/commands.ts';
 import { etagOf } from '../../core/replication/state/etag.ts';
-import { bodyBytes, CHUNK_BYTES } from '../../core/replication/state/sizes.ts';
-import type { KvFound, KvOpened, KvReadRequest, MemberRefusal } from '../interfaces/shard-replica.ts';
+import { bodyBytes } from '../../core/replication/state/sizes.ts';
+import type { KvFound, MemberRefusal } from '../interfaces/shard-replica.ts';
 import type { Ask, RunningReplica } from '../run-effects.ts';
-import { joinBody, type ReadChunk } from './join-body.ts';
-import { openBody } from './read-body.ts';
 import { refusalOf } from './refusal.ts';
-
-/** A stream holds one chunk at a time, so it would save nothing for smaller values. */
-export const isStreamed = (body: Body): boolean => bodyBytes(body) > CHUNK_BYTES;
-
-export async function readKv(
-  replica: RunningReplica,
-  readChunk: ReadChunk,
-  { key, need, withBody, acceptsStream }: KvReadRequest,
-): Promise<KvOpened | MemberRefusal> {
-  const read = (body: Body) => {
-    if (!withBody) return null;
-    return acceptsStream && isStreamed(body) ? openBody(body, readChunk) : joinBody(body, readChunk);
-  };
-  const [found] = await askKvs(replica, [key], need, (ask) => describeKv(replica, ask, read));
-  if (found === undefined) throw new Error('A read has no answer');
-  return found;
-}
 
 /** One answer for each key, in order. `describe` is called in the turn of the answer, since a body may have to be read. */
 export function askKvs<T>(

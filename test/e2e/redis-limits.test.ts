@@ -18,11 +18,20 @@ let unauthenticated: Promise<{ readonly received: string }>;
 const connect = () => openRaw(`http://127.0.0.1:${product.redisPort}`);
 const wire = (...commands: string[][]) => commands.map((command) => encodeReply(command, 2)).join('');
 const auth = () => ['AUTH', 'app', product.adminToken];
-const rest = (path: string, json: unknown, headers = {}) => product.admin(`/redis/app${path}`, { method: 'POST', json, headers });
+const rest = (path: string, json: unknown, headers = {}) =>
+  product.admin(`/redis/app${path}`, { method: 'POST', json, headers });
 
 beforeAll(async () => {
-  product = await startProduct({ redis: true, config: { pools: {}, routes: [], shards: { count: 1, replicas: 1, regions: ['weur'] } } });
-  io = new IoRedis({ port: product.redisPort, username: 'app', password: product.adminToken, retryStrategy: () => null });
+  product = await startProduct({
+    redis: true,
+    config: { pools: {}, routes: [], shards: { count: 1, replicas: 1, regions: ['weur'] } },
+  });
+  io = new IoRedis({
+    port: product.redisPort,
+    username: 'app',
+    password: product.adminToken,
+    retryStrategy: () => null,
+  });
   await io.set('large', LARGE);
   await io.set('medium', 'x'.repeat(200_000));
   await io.sadd('set', 'x'.repeat(200));
@@ -37,7 +46,19 @@ describe('a transaction', () => {
   it('is refused while it is queued, and the connection goes on', async () => {
     const client = await connect();
     const sets = Array(33).fill(['SET', 'queued', 'x'.repeat(MIB)]);
-    client.send(wire(auth(), ['MULTI'], ...sets, ['EXEC'], ['EXISTS', 'queued'], ['MULTI'], ...sets.slice(0, 2), ['EXEC'], ['QUIT']));
+    client.send(
+      wire(
+        auth(),
+        ['MULTI'],
+        ...sets,
+        ['EXEC'],
+        ['EXISTS', 'queued'],
+        ['MULTI'],
+        ...sets.slice(0, 2),
+        ['EXEC'],
+        ['QUIT'],
+      ),
+    );
     expect((await client.end()).received.replaceAll('\r\n', ' ')).toMatch(
       /^(\+OK ){2}(\+QUEUED ){31}-ERR the transaction is too large.* \+QUEUED -EXECABORT.* :0 \+OK (\+QUEUED ){2}\*2 (\+OK ){3}$/,
     );
@@ -47,7 +68,10 @@ describe('a transaction', () => {
     ['reply', () => ['GET', 'medium']],
     ['transaction', (i: number) => ['SETRANGE', `grown-${i}`, 20 * MIB, 'x']],
   ])('writes nothing if the %s grows too large', async (what, command) => {
-    const response = await rest('/multi-exec', [['SET', 'unwritten', 1], ...Array.from({ length: 200 }, (_, i) => command(i))]);
+    const response = await rest('/multi-exec', [
+      ['SET', 'unwritten', 1],
+      ...Array.from({ length: 200 }, (_, i) => command(i)),
+    ]);
     expect(await response.text()).toContain(`ERR the ${what} is too large`);
     expect(await io.exists('unwritten')).toBe(0);
   });
@@ -83,15 +107,18 @@ describe('a reply', () => {
 });
 
 describe('a large value', () => {
-  it.each([[['GET', 'large']], [['GETRANGE', 'large', 0, -1]]])('arrives whole in every REST format: %j', async (command) => {
-    const read = async (headers: object) => (await rest('', command, headers)).text();
-    const bytes = Buffer.from(LARGE);
-    expect([
-      JSON.parse(await read({})).result === LARGE,
-      JSON.parse(await read({ 'upstash-encoding': 'base64' })).result === bytes.toString('base64'),
-      (await read({ 'upstash-response-format': 'resp2' })) === `$${bytes.length}\r\n${LARGE}\r\n`,
-    ]).toEqual([true, true, true]);
-  });
+  it.each([[['GET', 'large']], [['GETRANGE', 'large', 0, -1]]])(
+    'arrives whole in every REST format: %j',
+    async (command) => {
+      const read = async (headers: object) => (await rest('', command, headers)).text();
+      const bytes = Buffer.from(LARGE);
+      expect([
+        JSON.parse(await read({})).result === LARGE,
+        JSON.parse(await read({ 'upstash-encoding': 'base64' })).result === bytes.toString('base64'),
+        (await read({ 'upstash-response-format': 'resp2' })) === `$${bytes.length}\r\n${LARGE}\r\n`,
+      ]).toEqual([true, true, true]);
+    },
+  );
 
   it('is read over HTTP with its length and conditions', async () => {
     const response = await product.admin('/v1/kv/app/large');
@@ -102,7 +129,9 @@ describe('a large value', () => {
   });
 
   it('is buffered for more clients at once than the budget holds', async () => {
-    const lengths = await Promise.all(Array.from({ length: 16 }, async () => (await rest('', ['STRLEN', 'large'])).json()));
+    const lengths = await Promise.all(
+      Array.from({ length: 16 }, async () => (await rest('', ['STRLEN', 'large'])).json()),
+    );
     expect(lengths).toEqual(Array(16).fill({ result: Buffer.byteLength(LARGE) }));
   });
 });
@@ -114,7 +143,13 @@ describe('before AUTH', () => {
     const admin = await server.connect();
     await admin.ask(['CONFIG', 'SET', 'requirepass', 'secret']);
     admin.close();
-    for (const request of [['MULTI'], ['GET', 'x'.repeat(16_384)], ['GET', 'x'.repeat(16_385)], Array(10).fill('DEL'), Array(11).fill('DEL')]) {
+    for (const request of [
+      ['MULTI'],
+      ['GET', 'x'.repeat(16_384)],
+      ['GET', 'x'.repeat(16_385)],
+      Array(10).fill('DEL'),
+      Array(11).fill('DEL'),
+    ]) {
       const [ours, theirs] = [await wireClient({ port: product.redisPort }), await server.connect()];
       expect(await ours.ask(request)).toEqual(await theirs.ask(request));
       ours.close();
@@ -123,13 +158,13 @@ describe('before AUTH', () => {
   });
 
   it('a pipelined AUTH lifts the limits only if it succeeds', async () => {
-    const after = async (first: string[]) => {
+    const repliesAfter = async (first: string[]) => {
       const client = await connect();
       client.send(wire(first, Array(11).fill('DEL'), ['QUIT']));
       return (await client.end()).received;
     };
-    expect(await after(auth())).toBe('+OK\r\n:0\r\n+OK\r\n');
-    expect(await after(['AUTH', 'wrong'])).toMatch(/^-WRONGPASS.*unauthenticated multibulk length\r\n$/s);
+    expect(await repliesAfter(auth())).toBe('+OK\r\n:0\r\n+OK\r\n');
+    expect(await repliesAfter(['AUTH', 'wrong'])).toMatch(/^-WRONGPASS.*unauthenticated multibulk length\r\n$/s);
   });
 
   it('a connection times out, while an older, authenticated one stays', async () => {

@@ -12,11 +12,19 @@ beforeAll(async () => {
   product = await startProduct({
     mocks: 2,
     config(origins) {
-      const pool = (i: number) => ({ backends: [{ id: 'a', url: origins[i]?.url ?? '' }], timeouts: { totalMs: IDLE_MS, idleMs: IDLE_MS } });
+      const pool = (i: number) => ({
+        backends: [{ id: 'a', url: origins[i]?.url ?? '' }],
+        timeouts: { totalMs: IDLE_MS, idleMs: IDLE_MS },
+      });
       return {
         pools: { web: pool(0), shadow: pool(1) },
         routes: [
-          { id: 'mirrored', match: { paths: ['/mirrored'] }, pool: 'web', mirror: { pool: 'shadow', ratio: 1, unsafeMethods: true } },
+          {
+            id: 'mirrored',
+            match: { paths: ['/mirrored'] },
+            pool: 'web',
+            mirror: { pool: 'shadow', ratio: 1, unsafeMethods: true },
+          },
           { id: 'rest', pool: 'web' },
         ],
       };
@@ -49,6 +57,7 @@ describe.concurrent.each([
     client.send(end);
     expect(await client.until('\r\n')).toMatch(/^HTTP\/1.1 200 /);
     client.destroy();
-    if (kind === 'mirrored') await waitUntil(() => product.origins[1]?.ledger.entries({ on: '/mirrored' })[0]?.bodyBytes === PIECES);
+    if (kind === 'mirrored')
+      await waitUntil(() => product.origins[1]?.ledger.entries({ on: '/mirrored' })[0]?.bodyBytes === PIECES);
   });
 });

@@ -24,13 +24,19 @@ const sockets: Socket[] = [];
 const server = createServer().on('upgrade', ({ url, headers }: IncomingMessage, socket: Socket) => {
   sockets.push(socket.on('error', () => {}));
   if (url === '/refused') {
-    socket.write(`HTTP/1.1 403 Forbidden\r\nContent-Encoding: gzip\r\nContent-Length: ${REFUSAL.length}\r\n\r\n`);
+    socket.write(
+      `HTTP/1.1 403 Forbidden\r\nContent-Encoding: gzip\r\nContent-Length: ${REFUSAL.length}\r\n\r\n`,
+    );
     socket.end(REFUSAL);
     return;
   }
   if (url === '/silent') return;
-  const accept = createHash('sha1').update(`${headers['sec-websocket-key']}258EAFA5-E914-47DA-95CA-C5AB0DC85B11`).digest('base64');
-  socket.write(`HTTP/1.1 101 OK\r\nUpgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Accept: ${accept}\r\n\r\n`);
+  const accept = createHash('sha1')
+    .update(`${headers['sec-websocket-key']}258EAFA5-E914-47DA-95CA-C5AB0DC85B11`)
+    .digest('base64');
+  socket.write(
+    `HTTP/1.1 101 OK\r\nUpgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Accept: ${accept}\r\n\r\n`,
+  );
 });
 
 beforeAll(async () => {
@@ -54,11 +60,20 @@ afterAll(async () => {
 const handshake = (pool: string, path: string) =>
   request(product.url + path, {
     agent: false,
-    headers: { host: `${pool}.test`, connection: 'Upgrade', upgrade: 'websocket', 'sec-websocket-version': '13', 'sec-websocket-key': 'AAAAAAAAAAAAAAAAAAAAAA==' },
+    headers: {
+      host: `${pool}.test`,
+      connection: 'Upgrade',
+      upgrade: 'websocket',
+      'sec-websocket-version': '13',
+      'sec-websocket-key': 'AAAAAAAAAAAAAAAAAAAAAA==',
+    },
   }).end();
 
 async function open(pool: string): Promise<{ client: Socket; origin: Socket; seen: IncomingMessage }> {
-  const [[seen, origin], [, client]] = await Promise.all([once(server, 'upgrade'), once(handshake(pool, '/a%2Cb?to=1&c=%20+'), 'upgrade')]);
+  const [[seen, origin], [, client]] = await Promise.all([
+    once(server, 'upgrade'),
+    once(handshake(pool, '/a%2Cb?to=1&c=%20+'), 'upgrade'),
+  ]);
   sockets.push(client.on('error', () => {}));
   return { client, origin, seen };
 }
@@ -70,11 +85,14 @@ async function flood(socket: Socket, frame: Buffer): Promise<number> {
     if (!error && sent++ < FRAMES) socket.write(frame, feed);
   };
   feed();
-  await waitUntil(() => {
-    const hasStopped = sent === before;
-    before = sent;
-    return hasStopped;
-  }, { pollMs: 500 });
+  await waitUntil(
+    () => {
+      const hasStopped = sent === before;
+      before = sent;
+      return hasStopped;
+    },
+    { pollMs: 500 },
+  );
   return sent;
 }
 
@@ -82,31 +100,41 @@ describe('on plain workerd', onlyIf(defaultWorld === 'plain', 'needs plain worke
   it.each([
     ['origin', 'client', 'passed', 'passed.test'],
     ['client', 'origin', 'named', 'inner.test:80'],
-  ] as const)('the %s is paused while the %s does not read, and nothing is lost', async (from, to, pool, host) => {
-    const ends = await open(pool);
-    expect([ends.seen.headers.host, ends.seen.url]).toEqual([host, '/a%2Cb?to=1&c=%20+']);
-    expect(await flood(ends[from], FRAME[from])).toBeLessThan(FRAMES);
-    let bytes = 0;
-    ends[to].on('data', ({ length }) => {
-      bytes += length;
-    });
-    await waitUntil(() => bytes === FRAMES * FRAME[from].length);
-    ends[from].destroy();
-    await waitUntil(() => ends[to].readableEnded || ends[to].destroyed);
-  });
+  ] as const)(
+    'the %s is paused while the %s does not read, and nothing is lost',
+    async (from, to, pool, host) => {
+      const ends = await open(pool);
+      expect([ends.seen.headers.host, ends.seen.url]).toEqual([host, '/a%2Cb?to=1&c=%20+']);
+      expect(await flood(ends[from], FRAME[from])).toBeLessThan(FRAMES);
+      let bytes = 0;
+      ends[to].on('data', ({ length }) => {
+        bytes += length;
+      });
+      await waitUntil(() => bytes === FRAMES * FRAME[from].length);
+      ends[from].destroy();
+      await waitUntil(() => ends[to].readableEnded || ends[to].destroyed);
+    },
+  );
 
   it('a handshake that times out closes its connection', async () => {
-    const [[, origin], [response]] = await Promise.all([once(server, 'upgrade'), once(handshake('hasty', '/silent'), 'response')]);
+    const [[, origin], [response]] = await Promise.all([
+      once(server, 'upgrade'),
+      once(handshake('hasty', '/silent'), 'response'),
+    ]);
     expect(response.resume().statusCode).toBe(504);
     await waitUntil(() => origin.resume().readableEnded);
   });
 });
 
-it('closes with 1013 where the client cannot be paused', onlyIf(defaultWorld === 'cloudflare', 'needs the Cloudflare world'), async () => {
-  const { client } = await open('passed');
-  const [[frame]] = await Promise.all([once(client, 'data'), flood(client, FRAME.client)]);
-  expect([frame[0], frame.readUInt16BE(2)]).toEqual([0x88, 1013]);
-});
+it(
+  'closes with 1013 where the client cannot be paused',
+  onlyIf(defaultWorld === 'cloudflare', 'needs the Cloudflare world'),
+  async () => {
+    const { client } = await open('passed');
+    const [[frame]] = await Promise.all([once(client, 'data'), flood(client, FRAME.client)]);
+    expect([frame[0], frame.readUInt16BE(2)]).toEqual([0x88, 1013]);
+  },
+);
 
 it('passes a refused handshake on unchanged', async () => {
   const [response] = await once(handshake('passed', '/refused'), 'response');
@@ -115,5 +143,8 @@ it('passes a refused handshake on unchanged', async () => {
 
 it('answers 502 for a backend that is down', async () => {
   const [response] = await once(handshake('down', '/'), 'response');
-  expect(JSON.parse((await response.toArray()).join(''))).toMatchObject({ status: 502, type: 'urn:roundel:problem:origin-unreachable' });
+  expect(JSON.parse((await response.toArray()).join(''))).toMatchObject({
+    status: 502,
+    type: 'urn:roundel:problem:origin-unreachable',
+  });
 });

@@ -85,7 +85,9 @@ it('a large value streams while the memory budget is full, and is buffered once 
   const others = new ValueMemory(edgeOf(env as Env).budget);
   await others.growTo(33 * 2 ** 20);
   let isFull = true;
-  const buffered = [kv.get('large'), library.get('large')].map(async (read) => (await read) === value && !isFull);
+  const buffered = [kv.get('large'), library.get('large')].map(
+    async (read) => (await read) === value && !isFull,
+  );
   for (const stream of [await kv.get('large', 'stream'), await library.get('large', 'stream')]) {
     expect((await new Response(stream as ReadableStream).text()) === value).toBe(true);
   }

@@ -2,6 +2,7 @@
 // replies so far are written, so a pipeline of any length takes bounded memory.
 import { encodeReply, ProtocolError, RespReader } from '../../core/redis/resp.ts';
 import { Problem } from '../control-plane/problem.ts';
+import { isDraining, onDrain } from '../drain.ts';
 import type { Edge } from '../edge.ts';
 import { API_IDLE_MS, StreamStalled, unlessStalled } from '../read-stream.ts';
 import { ValueMemory } from '../value-memory.ts';
@@ -24,13 +25,21 @@ export async function serveRedis(socket: Socket, edge: Edge, context: ExecutionC
   const authDeadlineAt = edge.now() + AUTH_TIMEOUT_MS;
   const timeoutMs = () => (connection.isAuthenticated ? API_IDLE_MS : authDeadlineAt - edge.now());
   let isReplying = false;
+  let stopWaiting = () => {};
+  // A request that has begun to arrive is still served.
+  const unsubscribe = onDrain(() => parser.pendingBytes === 0 && stopWaiting());
 
   const receive = async (): Promise<Uint8Array | undefined> => {
+    if (isDraining() && parser.pendingBytes === 0) return undefined;
     if (timeoutMs() <= 0) throw new StreamStalled(AUTH_TIMEOUT_MS);
     await memory.growTo(connection.queuedBytes + parser.pendingBytes);
     // Connection pools keep idle connections, as Redis allows by default.
     const mayIdle = connection.isAuthenticated && parser.pendingBytes === 0 && !memory.isHeld;
-    return (await (mayIdle ? reader.read() : unlessStalled(reader.read(), timeoutMs()))).value;
+    const chunk = new Promise<Uint8Array | undefined>((resolve, reject) => {
+      stopWaiting = () => resolve(undefined);
+      reader.read().then(({ value }) => resolve(value), reject);
+    });
+    return mayIdle ? chunk : unlessStalled(chunk, timeoutMs());
   };
   const reply = async (received: string): Promise<void> => {
     for (let bytes = received; !connection.isOver; bytes = '') {
@@ -56,6 +65,7 @@ export async function serveRedis(socket: Socket, edge: Edge, context: ExecutionC
     const error = isReplying ? null : closingError(cause, connection.isAuthenticated);
     if (error !== null) writer.write(bytesOf(encodeReply({ error }, 2))).catch(() => {});
   } finally {
+    unsubscribe();
     memory.release();
     // Closing waits for pending writes. The runtime drops the socket when this function returns.
     await within(

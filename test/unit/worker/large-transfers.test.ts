@@ -16,7 +16,9 @@ it.each([
   [API_IDLE_MS + 1, 'request-timeout'],
 ])('an upload with pauses of %i ms gives %s', async (pauseMs, result) => {
   const { readable: body, writable } = new TransformStream();
-  const read = readBytes(new Request('http://edge/', { method: 'PUT', body, duplex: 'half' }), 10).catch(({ code }) => code);
+  const read = readBytes(new Request('http://edge/', { method: 'PUT', body, duplex: 'half' }), 10).catch(
+    ({ code }) => code,
+  );
   const writer = writable.getWriter();
   for (let i = 0; i < 3; i++) {
     writer.write(Uint8Array.of(i)).catch(() => {});

@@ -153,6 +153,7 @@ function attemptAt(
 
 function outcomeOf(pool: RuntimePool, { backend, end }: Attempt): OriginOutcome {
   if (end.type === 'answered') return end;
+  if (end.isUploadStalled) return { type: 'failed', error: { code: 'request-timeout', detail: end.detail } };
   const detail = `${pool.name}/${backend.id}: ${end.detail}`;
   return { type: 'failed', error: { code: end.code, detail } };
 }

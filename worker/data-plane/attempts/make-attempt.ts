@@ -154,6 +154,7 @@ export async function makeAttempt(
     const explained = {
       ...(await explainFailure(visit, pool, backend, end, limitMs)),
       isPassedOver: isOut,
+      isUploadStalled: controller.signal.aborted && upload?.awaitsClient() === true,
     };
     tellFailure(visit, pool, backend, explained);
     return countAttempt(visit, pool, { backend, kind, startedAt, endedAt, end: explained });

@@ -10,6 +10,8 @@ export interface Upload {
   readonly body: OriginBody;
   /** Why the time was over, if the client caused it; null otherwise. */
   lateness(): string | null;
+  /** Whether the client owes the next piece. */
+  awaitsClient(): boolean;
   /** When the origin took the last piece; epoch ms. */
   takenAt(): number;
   /** Call when the response headers have come, or the attempt has ended. */
@@ -50,6 +52,7 @@ export function watchUpload(
       if (isBroken) return "the client broke off the request's body";
       return awaited === 'client' ? `the client sent nothing of the request's body for ${idleMs} ms` : null;
     },
+    awaitsClient: () => awaited === 'client' && !isBroken,
     takenAt: () => takenAt,
     end() {
       hasEnded = true;

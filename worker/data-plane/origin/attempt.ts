@@ -18,6 +18,8 @@ export interface AttemptFailure {
   readonly reach?: 'unsent' | 'unreachable';
   /** The backend is passed over while others are healthy, so a retry adds no load to it. */
   readonly isPassedOver?: boolean;
+  /** The time ran out while the client's upload was awaited. */
+  readonly isUploadStalled?: boolean;
   /** Set if it is known already that nothing answers at the backend's address. */
   readonly look?: 'silent';
   /** What Cloudflare answered instead of the backend; missing if nothing answered. */
