@@ -164,7 +164,9 @@ describe('before AUTH', () => {
       return (await client.end()).received;
     };
     expect(await repliesAfter(auth())).toBe('+OK\r\n:0\r\n+OK\r\n');
-    expect(await repliesAfter(['AUTH', 'wrong'])).toMatch(/^-WRONGPASS.*unauthenticated multibulk length\r\n$/s);
+    expect(await repliesAfter(['AUTH', 'wrong'])).toMatch(
+      /^-WRONGPASS.*unauthenticated multibulk length\r\n$/s,
+    );
   });
 
   it('a connection times out, while an older, authenticated one stays', async () => {
