@@ -1,10 +1,11 @@
 // The workerd processes that serve an edge together. The first one has the Durable Objects and their storage, and the
 // others call them there. Each can start again by itself.
-import { rmSync, writeFileSync } from 'node:fs';
+import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { AmongOthers } from './among-others.ts';
 import type { ProcessScripts } from './build-scripts.ts';
 import { bracketed } from './call-edge.ts';
+import { overwriteFile } from './overwrite-file.ts';
 import { processScripts } from './process-scripts.ts';
 import { type RunningWorkerd, runWorkerd } from './run-workerd.ts';
 import { openSharedSockets, type SharedSocket } from './shared-port.ts';
@@ -102,18 +103,24 @@ export class EdgeProcesses {
     const amongOthers = await this.#amongOthers(process, role);
     // Last: until the process runs, this one would take the connections.
     const shared = isPortShared ? await this.#openSockets() : [];
-    writeFileSync(
-      configFile,
-      workerdConfig({
-        ...config,
-        addresses: this.#ports.map(addressOf),
-        otherAddresses: shared.slice(1).map(({ port }) => addressOf(port)),
-        redisAddress: hasRedis ? addressOf(this.#redisPort ?? 0) : undefined,
-        configFolder: state.path,
-        amongOthers,
-      }),
-    );
+    try {
+      overwriteFile(
+        configFile,
+        workerdConfig({
+          ...config,
+          addresses: this.#ports.map(addressOf),
+          otherAddresses: shared.slice(1).map(({ port }) => addressOf(port)),
+          redisAddress: hasRedis ? addressOf(this.#redisPort ?? 0) : undefined,
+          configFolder: state.path,
+          amongOthers,
+        }),
+      );
+    } catch (error) {
+      for (const socket of shared) void socket.close();
+      throw error;
+    }
     const running = await runWorkerd({
+      lockFd: state.lockFd,
       configFile,
       edges: isPrivate ? 0 : this.#ports.length,
       inherited: Object.fromEntries(shared.map((socket, i) => [socketName(0, i), socket])),

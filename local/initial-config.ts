@@ -1,5 +1,6 @@
 // Which configuration a start brings with it, and whether the state has it already.
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync } from 'node:fs';
+import { writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { adoptConfig } from './adopt-config.ts';
 import { configFile } from './config-file.ts';
@@ -35,13 +36,16 @@ export function adoptionOf(
   if (existsSync(noteFile) && readFileSync(noteFile, 'utf8') === note) return null;
   return async (control) => {
     if (config.type === 'file' || (await mayShowDemo(control))) {
+      // If the response is lost, the old note would name a file that is not the last one given.
+      rmSync(noteFile, { force: true });
       await adoptConfig(
         control,
         config.text,
         config.type === 'file' ? config.path : 'the demo configuration',
         say,
       );
-      writeFileSync(noteFile, note);
+      // Without the note, the next start only repeats this step.
+      await writeFile(noteFile, note).catch(() => {});
     }
   };
 }

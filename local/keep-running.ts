@@ -9,6 +9,7 @@ export interface Lasting {
 export interface KeepOptions<T extends Lasting> {
   readonly first: T;
   readonly startAgain: () => Promise<T>;
+  readonly onExit?: (reason: string) => void;
   /** Whoever ended it did so on purpose. */
   readonly isOver: () => boolean;
   readonly say: (line: string) => void;
@@ -31,7 +32,9 @@ export async function keepRunning<T extends Lasting>(options: KeepOptions<T>): P
   let pauseMs = FIRST_PAUSE_MS;
   for (;;) {
     const since = now();
-    let why = `workerd has ended: ${inOneLine(await running.exited)}`;
+    const reason = inOneLine(await running.exited);
+    options.onExit?.(reason);
+    let why = `workerd has ended: ${reason}`;
     if (now() - since >= LASTING_MS) pauseMs = FIRST_PAUSE_MS;
     for (let isRunning = false; !isRunning; ) {
       if (isOver()) return;

@@ -1,7 +1,9 @@
 // Runs the workerd binary of the npm package over a configuration file and tells when it listens and when it ends.
 import { type ChildProcess, spawn } from 'node:child_process';
+import { existsSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import type { Readable } from 'node:stream';
+import { isAccessLine } from '../core/access-log/access-line.ts';
 import { programFile } from './repository.ts';
 import type { SharedSocket } from './shared-port.ts';
 import { REDIS_SOCKET, socketName } from './workerd-config.ts';
@@ -13,6 +15,8 @@ export interface RunningWorkerd {
   /** Where Redis clients connect; null = nowhere. */
   readonly redisPort: number | null;
   readonly exited: Promise<string>;
+  /** Closes its listeners and idle connections; resolves when its last request has finished. */
+  drain(): Promise<void>;
   /** Asks, then insists after a second: its storage bears both. */
   stop(): Promise<void>;
   /** SIGKILL, as a crash of the machine would end it. */
@@ -25,6 +29,8 @@ export interface RunOptions {
   readonly edges: number;
   /** Sockets that are open already, by their names in the configuration. */
   readonly inherited?: Readonly<Record<string, SharedSocket>>;
+  /** The state directory's lock, which must last as long as any workerd uses the directory. */
+  readonly lockFd?: number | null;
   readonly hasRedis?: boolean;
   readonly environment: Readonly<Record<string, string>>;
   /** Lines that workerd writes, warnings and the Worker's console included. */
@@ -33,6 +39,14 @@ export interface RunOptions {
 
 // The package (CommonJS, untyped) finds the binary of this machine.
 const { default: workerdPath } = createRequire(import.meta.url)('workerd') as { default: string };
+
+/**
+ * Signals to the process group are meant for the starter, and these would kill workerd. Node cannot start a child that
+ * ignores signals; a shell can.
+ */
+const IGNORING_SIGNALS = existsSync('/bin/sh')
+  ? ['/bin/sh', '-c', 'trap "" INT HUP USR2; exec "$@"', 'sh']
+  : [];
 
 const CONTROL_FD = 3;
 const STOP_PATIENCE_MS = 1_000;
@@ -44,6 +58,7 @@ export async function runWorkerd({
   configFile,
   edges,
   inherited = {},
+  lockFd = null,
   hasRedis = false,
   environment,
   onLine,
@@ -52,8 +67,9 @@ export async function runWorkerd({
   const handed = Object.entries(inherited);
   const sockets = handed.map(([name], i) => `--socket-fd=${name}=${CONTROL_FD + 1 + i}`);
   const args = ['serve', '--experimental', `--control-fd=${CONTROL_FD}`, ...sockets, configFile];
-  const child = spawn(workerdPath, args, {
-    stdio: ['ignore', 'pipe', 'pipe', 'pipe', ...handed.map(([, { fd }]) => fd)],
+  const [program = workerdPath, ...rest] = [...IGNORING_SIGNALS, workerdPath, ...args];
+  const child = spawn(program, rest, {
+    stdio: ['ignore', 'pipe', 'pipe', 'pipe', ...handed.map(([, { fd }]) => fd), lockFd ?? 'ignore'],
     env: { ...process.env, ...environment },
   });
   for (const [, socket] of handed) void socket.close();
@@ -65,8 +81,7 @@ export async function runWorkerd({
   let said: string[] = [];
   const listen = (stream: Readable | null) =>
     eachLine(stream, (line) => {
-      // The access log has thousands of lines a second.
-      if (said.push(line) >= 2 * SAID_LINES_MAX) said = said.slice(-SAID_LINES_MAX);
+      if (!isAccessLine(line) && said.push(line) >= 2 * SAID_LINES_MAX) said = said.slice(-SAID_LINES_MAX);
       onLine(line);
     });
   listen(child.stdout);
@@ -101,6 +116,7 @@ export async function runWorkerd({
     ports: listening.slice(0, edges),
     redisPort: listening[edges] ?? null,
     exited,
+    drain: () => end('SIGTERM'),
     async stop() {
       const insist = setTimeout(() => child.kill('SIGKILL'), STOP_PATIENCE_MS);
       await end('SIGTERM');

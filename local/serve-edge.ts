@@ -1,5 +1,6 @@
 // Brings up the product on plain workerd over a state folder: bundle, configuration, process, readiness. What
 // `npm start` and the end-to-end tests share.
+import type { RequestOptions } from 'node:http';
 import type { Bundle } from './build-bundle.ts';
 import { bracketed, callEdge, type EdgeAnswer, type EdgeCall, reachable } from './call-edge.ts';
 import { EdgeProcesses, type ProcessRole } from './edge-processes.ts';
@@ -55,6 +56,8 @@ export interface ServedProcess {
   readonly first: RunningWorkerd;
   /** Unix socket that leads to no other process; null if there is none. */
   readonly ownSocket: string | null;
+  /** Where its heartbeats go. They need the variable ROUNDEL_HEARTBEAT_KEY. */
+  readonly heartbeat: RequestOptions;
   /** After it has ended: on the same ports, with the same objects. Resolves when it is ready. */
   startAgain(): Promise<RunningWorkerd>;
 }
@@ -125,6 +128,11 @@ async function bringUp(bundle: Bundle, options: ServeOptions): Promise<ServedEdg
         ...call.headers,
       },
     });
+  const heartbeatTo = (socketPath: string | null): RequestOptions => ({
+    ...(socketPath === null ? { host: reachable(host), port: processes.ports[0] } : { socketPath }),
+    path: `${prefix}/heartbeat`,
+    headers: { Host: adminHost || 'localhost', 'Roundel-Heartbeat': variables.ROUNDEL_HEARTBEAT_KEY ?? '' },
+  });
   const start = async (number: number): Promise<RunningWorkerd> => {
     const running = await processes.start(number).catch((error: unknown) => {
       throw new StartError(`Cannot start workerd: ${sentenceOf(error)}`);
@@ -151,6 +159,7 @@ async function bringUp(bundle: Bundle, options: ServeOptions): Promise<ServedEdg
       processes: [first, ...others].map((running, number) => ({
         first: running,
         ownSocket: processes.ownSocket(number),
+        heartbeat: heartbeatTo(processes.ownSocket(number)),
         startAgain: () => start(number),
       })),
       control,

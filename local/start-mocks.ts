@@ -30,6 +30,8 @@ export async function startMocks({ names, firstPort, onEnd }: MockOptions): Prom
     const args = ['--host', HOST, '--port', String(port), '--name', name, '--seed', String(i + 1)];
     const child = fork(programFile('origin-mock/server.ts'), args, {
       stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
+      // A signal to the process group must not end it before the drain. It exits when the IPC channel closes.
+      detached: true,
     });
     children.push(child);
     return untilListening(child, name).then((bound) => {

@@ -14,15 +14,17 @@ export interface StartOptions {
   readonly redisPort: number | null;
   /** null: as many as suit this machine. */
   readonly processes: number | null;
+  readonly drainSeconds: number;
   readonly mocks: boolean;
   readonly mockPort: number;
 }
 
 const COMMAND = isPackage ? 'roundel start' : 'npm start --';
 const PORT_MAX = 65_535;
+const DRAIN_SECONDS_MAX = 86_400;
 const PROCESSES_MAX = 128;
 
-function portUpTo(max: number): (text: string) => number {
+function integerUpTo(max: number): (text: string) => number {
   return (text) => {
     if (!/^\d{1,5}$/.test(text) || Number(text) > max) throw new InvalidArgumentError(`It must be 0–${max}.`);
     return Number(text);
@@ -46,7 +48,7 @@ export function parseStartOptions(args: readonly string[]): StartOptions | { rea
   const command = new Command(COMMAND)
     .description('Serves the edge on this machine, on plain workerd, until Ctrl-C.')
     .usage('[options]')
-    .option('--port <n>', 'port of the edge, 0 = any free one', portUpTo(PORT_MAX), 8787)
+    .option('--port <n>', 'port of the edge, 0 = any free one', integerUpTo(PORT_MAX), 8787)
     .option('--host <address>', 'address to listen on', notEmpty, '127.0.0.1')
     .option(
       '--config <file>',
@@ -61,7 +63,7 @@ export function parseStartOptions(args: readonly string[]): StartOptions | { rea
     .option(
       '--redis-port <n>',
       'port for Redis clients, 0 = any free one (default: none)',
-      portUpTo(PORT_MAX),
+      integerUpTo(PORT_MAX),
     )
     .option(
       '--processes <n>',
@@ -69,17 +71,24 @@ export function parseStartOptions(args: readonly string[]): StartOptions | { rea
       processCount,
     )
     .option('--access-log <file>', 'a JSON line for each request; - for stdout', notEmpty)
+    .option(
+      '--drain-seconds <n>',
+      'how long requests in flight may take after a stop signal',
+      integerUpTo(DRAIN_SECONDS_MAX),
+      30,
+    )
     .option('--no-mocks', 'without the four mock origins and their demo configuration')
     .option(
       '--mock-port <n>',
       'port of the first mock origin, 0 = any free ones',
-      portUpTo(PORT_MAX - 3),
+      integerUpTo(PORT_MAX - 3),
       9001,
     )
     .version(versionOfPackage(), '--version', 'print the version')
     .addHelpText(
       'after',
-      '\nROUNDEL_ADMIN_TOKEN sets the admin token; without it one is kept in the state folder.' +
+      '\nSIGTERM, SIGINT and SIGHUP drain and stop. SIGUSR2 reloads --config and reopens the access log.\n' +
+        '\nROUNDEL_ADMIN_TOKEN sets the admin token; without it one is kept in the state folder.' +
         '\nROUNDEL_AFFINITY_SECRET signs affinity cookies; the same one at every start keeps them good.' +
         '\nROUNDEL_REGION (weur, EU, …) says where this edge stands, for pools with preferRegion.',
     )

@@ -1,56 +1,96 @@
 // `npm start` in a clone, `roundel start` of a package: the edge on plain workerd with durable state, four mock origins and a demo configuration.
+import { randomUUID } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
+import { isAccessLine } from '../core/access-log/access-line.ts';
 import { openAccessLog } from './access-log.ts';
 import { ADDRESS_FILE } from './admin/connection.ts';
 import { bracketed } from './call-edge.ts';
 import { checkPorts } from './check-ports.ts';
-import { ClockWatch } from './clock-watch.ts';
 import { DEMO_ORIGINS, demoConfig, isDemoConfig } from './demo-config.ts';
+import { checkDescriptorLimit } from './descriptor-limit.ts';
+import { monitorDisk } from './disk-monitor.ts';
 import { rolesOf } from './edge-processes.ts';
+import { EventPoster } from './event-poster.ts';
 import { adoptionOf, type InitialConfig, readConfigFile } from './initial-config.ts';
-import { keepRunning } from './keep-running.ts';
 import { limitsInFlight, processesToRun } from './processes-to-run.ts';
+import { reloadConfig } from './reload-config.ts';
 import { callersFolder, isPackage, ROUNDEL, repository } from './repository.ts';
-import { type ServedEdge, type ServeOptions, serveEdge } from './serve-edge.ts';
+import { type Control, type ServedEdge, type ServeOptions, serveEdge } from './serve-edge.ts';
 import { shellQuoted } from './shell-quoted.ts';
+import { handleSignals } from './signals.ts';
 import { StartError, sentenceOf } from './start-error.ts';
 import { startMocks } from './start-mocks.ts';
 import { parseStartOptions, type StartOptions } from './start-options.ts';
 import { openStateFolder } from './state-folder.ts';
+import { Supervisor } from './supervisor.ts';
 import { NewsTeller } from './tell-news.ts';
 import { welcome } from './welcome.ts';
-import { whenAbandoned } from './when-abandoned.ts';
 import { workerSettings } from './worker-settings.ts';
 
 const log = (line: string) => console.error(line);
 const say = (line: string) => log(`roundel: ${line}`);
 
-const LOOK_AT_CLOCK_EVERY_MS = 1_000;
+/** The port opens shortly before the start is complete, so a stop waits that long for something to drain. */
+const START_GRACE_MS = 1_000;
+const FLUSH_TIMEOUT_MS = 2_000;
+/** An idle edge has stopped by then, without a message. */
+const QUIET_DRAIN_MS = 500;
 
 /** What was started, in order: undone backwards, once. */
 const undo: (() => Promise<void> | void)[] = [];
-let ending: Promise<void> | null = null;
+let ending = false;
+const stopAtOnce = new AbortController();
+/** The start, then one reload after another. */
+let work = Promise.resolve();
+let reload = async (): Promise<void> => {};
 
-function stopAll(): Promise<void> {
-  ending ??= (async () => {
-    for (const step of undo.splice(0).reverse()) await step();
-  })();
-  return ending;
+async function end(status: number): Promise<void> {
+  if (ending) return;
+  ending = true;
+  await Promise.race([work, pause(START_GRACE_MS)]);
+  for (const step of undo.splice(0).reverse()) await step();
+  process.exit(status);
 }
 
-async function end(status: number): Promise<never> {
-  await stopAll();
-  process.exit(status);
+async function drain(supervisor: Supervisor, seconds: number): Promise<void> {
+  const notice = setTimeout(
+    say,
+    QUIET_DRAIN_MS,
+    `draining: requests in flight have up to ${seconds} s; a second signal stops at once`,
+  );
+  const limit = pause(seconds * 1_000, `the drain limit of ${seconds} s has passed`, {
+    signal: stopAtOnce.signal,
+  });
+  const reason = await Promise.race([supervisor.drain(), limit.catch(() => 'second signal')]);
+  clearTimeout(notice);
+  if (reason) say(`${reason}: closing the remaining connections`);
+  await supervisor.kill();
 }
 
 async function start(options: StartOptions): Promise<void> {
   const settings = workerSettings(process.env);
   const folder = callersFolder();
-  const takeAccessLine = options.accessLog === null ? null : openAccessLog(options.accessLog, folder, say);
+  let connectEvents: (events: EventPoster) => void = () => {};
+  const laterEvents = new Promise<EventPoster>((resolve) => {
+    connectEvents = resolve;
+  });
+  const accessLog =
+    options.accessLog === null
+      ? null
+      : await openAccessLog(options.accessLog, folder, {
+          say,
+          onDisk: (type, path) =>
+            void laterEvents.then((events) => events.post(type, 'access-log', { path })),
+        });
+  undo.push(() => Promise.race([accessLog?.close(), pause(FLUSH_TIMEOUT_MS)]));
   const file = options.config === null ? null : readConfigFile(options.config, folder);
   const usualState = join(isPackage ? folder : repository, '.roundel/state');
-  const state = await openStateFolder(options.state === null ? usualState : resolve(folder, options.state));
+  const state = await openStateFolder(
+    options.state === null ? usualState : resolve(folder, options.state),
+    say,
+  );
   undo.push(state.release);
   await checkPorts([
     { host: options.host, port: options.port, what: 'the edge', flag: '--port' },
@@ -64,6 +104,7 @@ async function start(options: StartOptions): Promise<void> {
       flag: '--mock-port',
     })),
   ]);
+  checkDescriptorLimit(say);
 
   let config: InitialConfig | null = file;
   if (options.mocks) {
@@ -71,7 +112,7 @@ async function start(options: StartOptions): Promise<void> {
       names: DEMO_ORIGINS,
       firstPort: options.mockPort,
       onEnd: (name) => {
-        // A signal to the whole group reaches them as well.
+        // A service manager may signal them as well.
         if (!ending) say(`mock origin ${name} has ended`);
       },
     });
@@ -86,10 +127,12 @@ async function start(options: StartOptions): Promise<void> {
     variables: {
       ...settings,
       ROUNDEL_ADMIN_TOKEN: adminToken,
-      ...(takeAccessLine ? { ROUNDEL_ACCESS_LOG: 'all' } : {}),
+      ROUNDEL_HEARTBEAT_KEY: randomUUID(),
+      ...(accessLog ? { ROUNDEL_ACCESS_LOG: 'all' } : {}),
     },
     onLine: (line: string) => {
-      if (!takeAccessLine?.(line)) log(line);
+      if (accessLog && isAccessLine(line)) accessLog.write(line);
+      else log(line);
     },
     roles: rolesOf(processes),
     ports: [options.port],
@@ -105,31 +148,24 @@ async function start(options: StartOptions): Promise<void> {
     await edge.workerd.stop();
     edge = await serveEdge({ ...serving, roles: rolesOf(1), prepare: null });
   }
-  undo.push(() => edge.workerd.stop());
-  for (const { first, startAgain } of edge.processes) {
-    void keepRunning({
-      first,
-      async startAgain() {
-        const again = await startAgain();
-        wakeMonitors(edge);
-        return again;
-      },
-      isOver: () => ending !== null,
-      say,
-      now: Date.now,
-      pause: (ms) => new Promise((resolve) => setTimeout(resolve, ms)),
-    });
-  }
-  wakeMonitors(edge);
-  const clock = new ClockWatch(Date.now, () => performance.now());
-  setInterval(() => {
-    const backMs = clock.setBackMs();
-    if (backMs === 0 || ending) return;
-    log(
-      `roundel: the clock was set back by ${Math.round(backMs / 1_000)} s: workerd must start anew, or its time stands still`,
-    );
-    void edge.workerd.stop();
-  }, LOOK_AT_CLOCK_EVERY_MS).unref();
+  const events = new EventPoster(edge);
+  connectEvents(events);
+  const supervisor = new Supervisor({ edge, events, say });
+  undo.push(() => drain(supervisor, options.drainSeconds));
+  await supervisor.start();
+  void monitorDisk(state.path, events, say);
+  // Closes what an earlier run with a log file left open.
+  if (options.accessLog === null || options.accessLog === '-')
+    events.post('disk-recovered', 'access-log', {});
+  // Not through the shared port, where a hung process may get the call.
+  const socketPath = edge.processes[0]?.ownSocket;
+  const control: Control = (path, call) => edge.control(path, socketPath ? { ...call, socketPath } : call);
+  reload = async () => {
+    await accessLog?.reopen();
+    if (file?.type === 'file')
+      await reloadConfig({ path: file.path, statePath: state.path, control, events, say });
+    else say('no configuration to reload: started without --config');
+  };
   if (!options.mocks && !file && (await servesDemo(edge))) {
     say(
       'this state has the demo configuration, whose four origins --no-mocks leaves out: every page will fail; ' +
@@ -144,17 +180,12 @@ async function start(options: StartOptions): Promise<void> {
   if (options.accessLog === '-') log(greeting);
   else console.log(greeting);
   new NewsTeller({
-    control: edge.control,
+    control,
     log: (line) => {
       if (!ending) log(line);
     },
     hint: `roundel: what to do: ${ROUNDEL} status${options.state === null ? '' : ` --state ${shellQuoted(options.state)}`}`,
   }).start();
-}
-
-/** Their alarms may lie far ahead: the clock may have been set back since they were set. */
-function wakeMonitors({ control }: ServedEdge): void {
-  control('/v1/health').catch(() => {});
 }
 
 const publicUrl = (edge: ServedEdge, host: string) =>
@@ -165,20 +196,27 @@ async function servesDemo({ control }: ServedEdge): Promise<boolean> {
   return status === 200 && isDemoConfig((JSON.parse(body) as { config: unknown }).config);
 }
 
-// Serving goes on when nobody reads the output any more.
-for (const stream of [process.stdout, process.stderr]) stream.on('error', () => {});
-for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
-  process.on(signal, () => void end(0));
-}
-whenAbandoned(() => void end(1));
-
-try {
+async function main(): Promise<void> {
   const options = parseStartOptions(process.argv.slice(2));
   if ('help' in options) process.stdout.write(options.help);
   else await start(options);
-} catch (error) {
-  if (!(error instanceof StartError)) throw error;
-  await stopAll();
-  say(sentenceOf(error));
-  process.exit(1);
 }
+
+// Serving goes on when nobody reads the output any more.
+for (const stream of [process.stdout, process.stderr]) stream.on('error', () => {});
+handleSignals({
+  stop: (status) => void end(status),
+  stopAtOnce: () => stopAtOnce.abort(),
+  reload() {
+    work = work.then(() => (ending ? undefined : reload()));
+  },
+  say,
+});
+
+work = main().catch((error: unknown) => {
+  // The stop signal may have reached a workerd that was starting.
+  if (ending) return;
+  if (!(error instanceof StartError)) throw error;
+  say(sentenceOf(error));
+  void end(1);
+});

@@ -1,9 +1,20 @@
-// The folder that survives restarts: the objects' storage, the admin token, and a note of who is using it, since two
-// workerds on one storage would destroy it.
+// The folder that survives restarts: the objects' storage, the admin token, and a note of who is using it. It is locked,
+// since two workerds on one storage would destroy it.
 import { randomBytes } from 'node:crypto';
-import { chmodSync, existsSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  closeSync,
+  existsSync,
+  mkdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { dirname, join } from 'node:path';
 import { decodeText } from '../core/decode-text.ts';
+import { type LockResult, lockDirectory } from './directory-lock.ts';
+import { overwriteFile } from './overwrite-file.ts';
 import { commandOf, isRunning } from './process-table.ts';
 import { StartError, sentenceOf } from './start-error.ts';
 import { checkToken } from './worker-settings.ts';
@@ -12,6 +23,8 @@ export interface StateFolder {
   readonly path: string;
   readonly objectsFolder: string;
   readonly configFile: string;
+  /** Holds the lock; null after `release`, and where the system has no locks. */
+  readonly lockFd: number | null;
   /** Generated once, mode 600. */
   adminToken(): string;
   /** Notes the workerds that this start runs, so that a later start can end them if this one is killed. */
@@ -35,14 +48,33 @@ const HANDOVER_MS = 5_000;
 const HANDOVER_POLL_MS = 50;
 
 /** Throws a StartError when the folder cannot be written or another run is using it. */
-export async function openStateFolder(path: string): Promise<StateFolder> {
+export async function openStateFolder(
+  path: string,
+  say: (line: string) => void = () => {},
+): Promise<StateFolder> {
   const noteFile = join(path, 'running.json');
   const objectsFolder = join(path, 'objects');
   const configFile = join(path, 'workerd.capnp');
+  let lockFd: number | null = null;
+  const unlock = () => {
+    if (lockFd !== null) closeSync(lockFd);
+    lockFd = null;
+  };
+  const writeNote = (workerdPids: readonly number[]) => {
+    const note: Note = { ...me(), workerdPid: workerdPids[0] ?? null, workerdPids, folder: identityOf(path) };
+    overwriteFile(noteFile, `${JSON.stringify(note)}\n`);
+  };
   try {
     makeFolder(objectsFolder);
-    await takeNote(noteFile, configFile);
+    const lock = await acquire(noteFile, configFile);
+    if (lock.type === 'locked') lockFd = lock.fd;
+    else
+      say(
+        `warning: cannot lock ${path} (${lock.reason}); a second start from another container would go unnoticed`,
+      );
+    writeNote([]);
   } catch (error) {
+    unlock();
     if (error instanceof StartError) throw error;
     throw new StartError(
       `Cannot write the state folder ${path}: ${sentenceOf(error)}; choose another with --state`,
@@ -53,15 +85,19 @@ export async function openStateFolder(path: string): Promise<StateFolder> {
     objectsFolder,
     configFile,
     adminToken: () => keptToken(join(path, 'admin-token')),
-    noteWorkerds: (workerdPids) =>
-      writeNote(noteFile, {
-        ...me(),
-        workerdPid: workerdPids[0] ?? null,
-        workerdPids,
-        folder: identityOf(path),
-      }),
+    get lockFd() {
+      return lockFd;
+    },
+    noteWorkerds(pids) {
+      try {
+        writeNote(pids);
+      } catch {
+        // A full disk must not fail a restart. The lock protects the storage without the note.
+      }
+    },
     release: () => {
       if (readNote(noteFile)?.pid === process.pid) rmSync(noteFile, { force: true });
+      unlock();
     },
   };
 }
@@ -79,29 +115,27 @@ function identityOf(folder: string): string {
   return `${dev}:${ino}`;
 }
 
-async function takeNote(noteFile: string, configFile: string): Promise<void> {
-  const folder = identityOf(dirname(noteFile));
+/** The note counts as well as the lock, since earlier releases take none. */
+async function acquire(noteFile: string, configFile: string): Promise<Exclude<LockResult, { type: 'busy' }>> {
+  const path = dirname(noteFile);
+  const folder = identityOf(path);
   const deadlineAt = Date.now() + HANDOVER_MS;
   for (;;) {
-    try {
-      writeNote(noteFile, { ...me(), workerdPid: null, folder }, 'wx');
-      return;
-    } catch (error) {
-      if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error;
-    }
     const note = readNote(noteFile);
-    const isCopy = note?.folder !== undefined && note.folder !== folder;
-    const owner = note && !isCopy && note.pid !== process.pid && isOwner(note) ? note.pid : null;
+    const isForeign = note !== null && (note.folder ?? folder) === folder && note.pid !== process.pid;
+    const owner = isForeign && isOwner(note) ? note.pid : null;
     if (owner === null) {
-      if (note && !isCopy) endOrphans(note, configFile);
-      rmSync(noteFile, { force: true });
-    } else if (Date.now() > deadlineAt) {
-      throw new StartError(
-        `The state folder is in use by the process ${owner}, which serves it already: stop that one, or choose another folder with --state`,
-      );
-    } else {
-      await new Promise((resolve) => setTimeout(resolve, HANDOVER_POLL_MS));
+      if (isForeign) endOrphans(note, configFile);
+      const lock = lockDirectory(path);
+      if (lock.type !== 'busy') return lock;
     }
+    if (Date.now() > deadlineAt) {
+      const user = owner === null ? 'another process (perhaps in another container)' : `the process ${owner}`;
+      throw new StartError(
+        `The state folder is in use by ${user}, which serves it already: stop that one, or choose another folder with --state`,
+      );
+    }
+    await new Promise((resolve) => setTimeout(resolve, HANDOVER_POLL_MS));
   }
 }
 
@@ -124,10 +158,6 @@ function readNote(file: string): Note | null {
   } catch {
     return null;
   }
-}
-
-function writeNote(file: string, note: Note, flag = 'w'): void {
-  writeFileSync(file, `${JSON.stringify(note)}\n`, { flag, mode: 0o600 });
 }
 
 function keptToken(file: string): string {

@@ -3,15 +3,18 @@ import { commandOf, parentOf } from './process-table.ts';
 
 const POLL_MS = process.platform === 'linux' ? 100 : 1_000;
 
+/** npm sets its process title: "npm start". */
+const isNpm = (pid: number): boolean => /^npm\b/.test(commandOf(pid) ?? '');
+
 /** Calls back at most once. Does nothing outside of npm: a process started by hand may outlive its shell. */
 export function whenAbandoned(callBack: () => void): void {
   if (!process.env.npm_lifecycle_event) return;
-  // npm runs scripts through a shell, which does not end with it.
-  const shell = process.ppid;
-  const npm = parentOf(shell);
-  const watchesNpm = npm !== null && /\bnpm\b/.test(commandOf(npm) ?? '');
+  // Unless the script uses `exec`, a shell stands in between, which does not end with npm.
+  const parent = process.ppid;
+  const npm = isNpm(parent) ? null : parentOf(parent);
+  const watchesNpm = npm !== null && isNpm(npm);
   const timer = setInterval(() => {
-    if (process.ppid === shell && (!watchesNpm || parentOf(shell) === npm)) return;
+    if (process.ppid === parent && (!watchesNpm || parentOf(parent) === npm)) return;
     clearInterval(timer);
     callBack();
   }, POLL_MS);

@@ -30,6 +30,8 @@ export interface Env {
   ROUNDEL_ALERT_SECRET?: string;
   /** "all": every request is logged, whatever the configuration says. `npm start -- --access-log` sets it. */
   ROUNDEL_ACCESS_LOG?: string;
+  /** Authenticates the heartbeats of `npm start`, which generates it. */
+  ROUNDEL_HEARTBEAT_KEY?: string;
   /** Other processes that serve the same port. `npm start` sets it where there are several (worker/processes). */
   ROUNDEL_OTHERS?: readonly Fetcher[];
   /** If set, the control plane answers only on this host name. */

@@ -43,4 +43,5 @@ export const Telemetry: ObjectClass = product.Telemetry;
 export type Telemetry = DurableObject<unknown>;
 
 /** For a Worker that adds nothing: `export { default, Directory, … } from 'roundel'`. */
-export default createEdge();
+// Not `createEdge()`: `roundel start --redis-port` needs the handler for TCP connections too.
+export default product.default as Edge;

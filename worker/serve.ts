@@ -2,6 +2,7 @@
 import { isControlPlane } from './control-prefix.ts';
 import { handleRequest } from './data-plane/handle-request.ts';
 import type { Edge } from './edge.ts';
+import { answerHeartbeat, isHeartbeat } from './heartbeat.ts';
 import { hearOthers } from './processes/other-edges.ts';
 
 export function serve(request: Request, edge: Edge, context: ExecutionContext): Response | Promise<Response> {
@@ -21,6 +22,7 @@ async function purge(request: Request, edge: Edge, context: ExecutionContext): P
  * than everything else at the start.
  */
 async function control(request: Request, edge: Edge, context: ExecutionContext): Promise<Response> {
+  if (isHeartbeat(request, edge)) return answerHeartbeat(request, edge, context);
   const { handleControl } = await import('./control-plane/handle-control.ts');
   return handleControl(request, edge, context);
 }

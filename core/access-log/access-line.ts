@@ -143,3 +143,6 @@ function nameOf(text: string): string {
     return text;
   }
 }
+
+/** Tells these lines from other console output. */
+export const isAccessLine = (line: string): boolean => line.startsWith('{"time":"');

@@ -61,6 +61,7 @@ describe('the command line', () => {
     ['an unknown flag', () => ['--nonsense'], /unknown option '--nonsense'/],
     ['an argument too many', () => ['something'], /too many arguments/],
     ['a port that is none', () => ['--port', '70000'], /'70000' is invalid/],
+    ['a negative drain limit', () => ['--drain-seconds', '-1'], /'-1' is invalid/],
     ['a port without a number', () => ['--port'], /argument missing/],
     ['two things on one port', () => ['--port', '9102', '--mock-port', '9101'], /port 9102 .*mock origin b/],
     [
@@ -156,11 +157,12 @@ describe('a run', () => {
     }
 
     const group = processesOfGroup(command.pid);
-    // npm, its shell, the starter, four origins; and as many workerds as suit this machine.
-    expect(group.length).toBeGreaterThanOrEqual(7);
     expect(group.filter(isWorkerd)).toHaveLength(await processesToRun(null, () => {}));
+    const origins = (await configOf(at)).config.pools?.demo?.backends ?? [];
+    expect(origins).toHaveLength(4);
     command.signalGroup('SIGINT');
     await command.ended;
+    for (const { url } of origins) await expect(fetch(url)).rejects.toThrow();
     await waitUntil(() => processesOfGroup(command.pid).length === 0);
     await expect(fetch(at.url)).rejects.toThrow();
   });

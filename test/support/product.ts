@@ -110,7 +110,7 @@ export async function startProduct(options: ProductOptions = {}): Promise<Produc
   let endWatch = (): void => {};
 
   const up = async (prepared: ConfigDocument | undefined) => {
-    state = await openStateFolder(stateDir);
+    state ??= await openStateFolder(stateDir);
     edge = await serveEdge({
       state,
       host: '127.0.0.1',

@@ -6,6 +6,7 @@ import { type Bookmark, encodeBookmark } from '../../core/replication/client/boo
 import { WatchProgress } from '../../core/replication/watches/watch-progress.ts';
 import type { ShardGroup, ShardMap } from '../../durable-objects/interfaces/directory.ts';
 import type { ToldPair, WatchAnswer, WatchQuestion } from '../../durable-objects/interfaces/watch.ts';
+import { onDrain } from '../drain.ts';
 import type { ShardClient } from '../shards/shard-client.ts';
 import { sleep, within } from '../waiting.ts';
 
@@ -51,6 +52,7 @@ export class PairWatch {
   /** At most one for each socket: it is asked again only after its answer was passed on. */
   readonly #told: Told[] = [];
   #wake = () => {};
+  readonly #unsubscribe = onDrain(() => this.end());
   #connects = 0;
   #isOver = false;
 
@@ -101,6 +103,7 @@ export class PairWatch {
 
   end(): void {
     this.#isOver = true;
+    this.#unsubscribe();
     this.#wake();
     for (const socket of this.#sockets) socket.close();
     this.#sockets.clear();

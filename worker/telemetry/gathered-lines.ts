@@ -1,7 +1,8 @@
 // Lines for the console of plain workerd, several at a time: each call of it costs more than making its line.
+import { isDraining } from '../drain.ts';
 import { type Background, sleep } from '../waiting.ts';
 
-const GATHER_MS = 100;
+export const GATHER_MS = 100;
 /** So many usual lines take less than 64 KiB, which a pipe has room for. */
 const LINES_MAX = 100;
 
@@ -18,7 +19,8 @@ export class GatheredLines {
   /** `context`: of the request that the line is about. Its end is waited for, not its response. */
   add(line: string, context: Background, nowMs: number): void {
     this.#lines.push(line);
-    if (this.#lines.length >= LINES_MAX) {
+    // A draining process exits with its last response, before any timer.
+    if (this.#lines.length >= LINES_MAX || isDraining()) {
       this.#flush();
       return;
     }

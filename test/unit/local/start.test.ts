@@ -25,6 +25,7 @@ afterAll(() => rmSync(folder, { recursive: true, force: true }));
 describe('options', () => {
   it('have the documented defaults', () => {
     expect(parseStartOptions([])).toEqual({
+      drainSeconds: 30,
       port: 8787,
       host: '127.0.0.1',
       config: null,
@@ -43,10 +44,11 @@ describe('options', () => {
 
   it('are all understood', () => {
     const args =
-      '--port 1 --host ::1 --config c.json --state s --access-log - --redis-port 3 --processes 4 --no-mocks --mock-port=2'.split(
+      '--port 1 --host ::1 --config c.json --state s --access-log - --redis-port 3 --processes 4 --drain-seconds 0 --no-mocks --mock-port=2'.split(
         ' ',
       );
     expect(parseStartOptions(args)).toEqual({
+      drainSeconds: 0,
       port: 1,
       host: '::1',
       config: 'c.json',

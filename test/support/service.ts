@@ -1,0 +1,111 @@
+// The start command in front of an origin whose responses the test releases, for tests of signals and host faults.
+import { once } from 'node:events';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer, type ServerResponse } from 'node:http';
+import { type AddressInfo, connect } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import type { TestContext } from 'vitest';
+import { callEdge } from '../../local/call-edge.ts';
+import { commandOf, parentOf } from '../../local/process-table.ts';
+import { processesOfGroup } from './processes-of-group.ts';
+import { type RunInput, runStart } from './start-command.ts';
+
+const HOST = '127.0.0.1';
+
+/** `/version` returns `version`; everything else goes through the cache to the origin. */
+const configOf = (originPort: number, version: string) => ({
+  pools: { web: { backends: [{ id: 'a', url: `http://${HOST}:${originPort}` }] } },
+  routes: [
+    { id: 'version', match: { paths: ['/version'] }, respond: { body: version } },
+    { id: 'all', pool: 'web', cache: { enabled: true } },
+  ],
+});
+
+/** The origin holds requests below `/held`. Everything is removed when the test ends. */
+export async function startService({ onTestFinished }: TestContext, input: Partial<RunInput> = {}) {
+  const folder = mkdtempSync(join(tmpdir(), 'roundel-service-'));
+  const held: ServerResponse[] = [];
+  const origin = createServer((request, response) => {
+    response.setHeader('Cache-Control', 'max-age=600');
+    if (request.url?.startsWith('/held')) held.push(response);
+    else response.end('origin');
+  }).listen(0, HOST);
+  await once(origin, 'listening');
+  const configFile = join(folder, 'config.json');
+  const state = join(folder, 'state');
+  const accessLog = join(folder, 'access.log');
+  const writeConfig = (version: string) =>
+    writeFileSync(configFile, JSON.stringify(configOf((origin.address() as AddressInfo).port, version)));
+  writeConfig('one');
+  const files = ['--config', configFile, '--state', state, '--access-log', accessLog];
+  const defaults = '--port 0 --redis-port 0 --no-mocks --processes 1 --drain-seconds 3600'.split(' ');
+  const command = runStart({ folder, ...input, args: [...files, ...defaults, ...(input.args ?? [])] });
+  onTestFinished(async () => {
+    command.signalGroup('SIGKILL');
+    await command.ended;
+    origin.close().closeAllConnections();
+    rmSync(folder, { recursive: true, force: true });
+  });
+  const { url, token } = await command.ready();
+  const port = Number(new URL(url).port);
+  const call = (path: string, method = 'GET', body = '', headers = {}) =>
+    callEdge({ host: HOST, port, path, method, body, headers, timeoutMs: 120_000 });
+  const admin = (path: string, method?: string, body?: string) =>
+    call(`/_roundel/v1/${path}`, method, body, { Authorization: `Bearer ${token}` });
+  const workerd = (number: number): number => {
+    const file = number === 0 ? 'workerd.capnp' : `workerd.capnp.${number}`;
+    const pid = processesOfGroup(command.pid).find((pid) => commandOf(pid)?.endsWith(file));
+    if (pid === undefined) throw new Error(`Process ${number} is not running`);
+    return pid;
+  };
+  return {
+    command,
+    folder,
+    state,
+    configFile,
+    accessLog,
+    held,
+    port,
+    token,
+    writeConfig,
+    call,
+    admin,
+    workerd,
+    starter: parentOf(workerd(0)) ?? command.pid,
+    redisPort: Number(/redis-cli -p (\d+)/.exec(command.stdout())?.[1]),
+    /** "TYPE SUBJECT" of those whose type starts with `prefix`, sorted. */
+    async events(prefix: string): Promise<string[]> {
+      const { events } = JSON.parse((await admin('events')).body) as {
+        events: { type: string; subject: string }[];
+      };
+      return events
+        .map(({ type, subject }) => `${type} ${subject}`)
+        .filter((text) => text.startsWith(prefix))
+        .sort();
+    },
+  };
+}
+
+/** A connection that sends `text` and stays open until the edge closes it. */
+export async function openConnection(port: number, text: string) {
+  const socket = connect(port, HOST);
+  let received = '';
+  socket
+    .on('error', () => {})
+    .on('data', (data) => {
+      received += data;
+    });
+  await once(socket, 'connect');
+  socket.write(text);
+  return { socket, received: () => received };
+}
+
+export const isRefused = (port: number): Promise<boolean> =>
+  openConnection(port, '').then(
+    ({ socket }) => {
+      socket.destroy();
+      return false;
+    },
+    ({ code }: NodeJS.ErrnoException) => code === 'ECONNREFUSED',
+  );

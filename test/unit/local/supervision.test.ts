@@ -1,0 +1,84 @@
+// The parts that keep a service running: hang detection, signals, the directory lock and the log file.
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { closeSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, expect, it } from 'vitest';
+import { lockDirectory } from '../../../local/directory-lock.ts';
+import { HangDetector } from '../../../local/hang-detector.ts';
+import { BUFFER_MAX, LogFile } from '../../../local/log-file.ts';
+import { type Activity, activityOf } from '../../../local/process-table.ts';
+import { waitUntil } from '../../support/wait-until.ts';
+
+const folder = mkdtempSync(join(tmpdir(), 'roundel-supervision-'));
+afterAll(() => rmSync(folder, { recursive: true, force: true }));
+
+const stopped = (): Activity => ({ isActive: false, cpuTime: '1' });
+const working = (second: number): Activity => ({ isActive: false, cpuTime: `${second}` });
+
+it.each([
+  ['stopped', stopped, Infinity, 20],
+  ['paused for 16 s again and again', stopped, 17, null],
+  ['busy for 100 s again and again', working, 101, null],
+  ['starved of CPU', () => ({ isActive: true, cpuTime: '1' }), 101, null],
+  ['in an endless loop', working, Infinity, 120],
+  ['silent and cannot be inspected', () => null, Infinity, 120],
+])('judges a process that is %s', (_, activity, answersEvery, hungAt) => {
+  let second = 1;
+  const detector = new HangDetector(() => activity(second));
+  while (second < 500 && detector.check(second % answersEvery === 0 ? 'answered' : 'silent') === null)
+    second++;
+  expect(second).toBe(hungAt ?? 500);
+});
+
+it('sees whether a process uses the CPU', async ({ onTestFinished }) => {
+  const child = spawn('sh', ['-c', 'while :; do :; done']);
+  onTestFinished(() => void child.kill('SIGKILL'));
+  const activity = () => activityOf(child.pid ?? 0);
+  const before = activity()?.cpuTime;
+  await waitUntil(() => activity()?.isActive && activity()?.cpuTime !== before);
+  child.kill('SIGSTOP');
+  await waitUntil(() => activity()?.isActive === false);
+});
+
+it('takes a forwarded signal for the first one, and a later one for the second', async () => {
+  const script = `
+    import { handleSignals } from ${JSON.stringify(new URL('../../../local/signals.ts', import.meta.url))};
+    handleSignals({ stop: () => console.log('drain'), stopAtOnce: () => console.log('kill') });
+    for (const at of [1000, 1100, 1400]) {
+      performance.now = () => at;
+      process.emit('SIGTERM');
+    }`;
+  const { stdout } = spawn(process.execPath, ['--input-type=module', '-e', script]);
+  expect((await stdout.toArray()).join('')).toBe('drain\ndrain\nkill\n');
+});
+
+it('keeps a directory locked until the last holder is killed', async () => {
+  const lock = lockDirectory(folder);
+  if (lock.type !== 'locked') throw new Error(JSON.stringify(lock));
+  const child = spawn('cat', { stdio: ['pipe', 'ignore', 'ignore', lock.fd] });
+  closeSync(lock.fd);
+  expect(lockDirectory(folder).type).toBe('busy');
+  child.kill('SIGKILL');
+  await once(child, 'exit');
+  const again = lockDirectory(folder);
+  expect(again.type).toBe('locked');
+  if (again.type === 'locked') closeSync(again.fd);
+});
+
+it('keeps the old log file if the new one cannot be opened, and bounds its buffer', async () => {
+  const path = join(folder, 'log');
+  const said: string[] = [];
+  const log = await LogFile.open(path, { say: (line) => said.push(line), onDisk: () => {} });
+  renameSync(path, `${path}.1`);
+  mkdirSync(path);
+  await log.reopen();
+  for (let i = 0; i < 5; i++) log.write('x'.repeat(BUFFER_MAX / 2 - 1));
+  await log.close();
+  expect(readFileSync(`${path}.1`).length).toBe(BUFFER_MAX);
+  expect(said).toEqual([
+    expect.stringContaining('cannot reopen'),
+    expect.stringContaining('3 lines were dropped'),
+  ]);
+});
