@@ -8,14 +8,29 @@ export type RequestCookies = 'none' | 'keyed' | 'unkeyed';
 
 /** `fields` as the origin gets them. `selecting`: the key parts and the headers in Vary. O(cookies × parts). */
 export function requestCookies(fields: Fields, selecting: SelectingFields): RequestCookies {
-  const cookies = fieldLines(fields, 'cookie')
-    .flatMap((line) => line.split(';'))
-    .filter((cookie) => cookie.trim() !== '');
+  const cookies = cookiesOf(fields);
   if (cookies.length === 0) return 'none';
   if (selecting.some(([name]) => name === 'cookie')) return 'keyed';
-  const parts = selecting.filter(([name]) => name.startsWith('cookie:')).map(([name]) => compileGlob(name));
-  const names = cookies.map((cookie) => cookie.slice(0, Math.max(0, cookie.indexOf('='))).trim());
-  const isKeyed = (name: string) => name !== '' && parts.some((matches) => matches(`cookie:${name}`));
   // Of two cookies with one name the key has the first, and many origins read the last.
-  return names.every(isKeyed) && new Set(names).size === names.length ? 'keyed' : 'unkeyed';
+  const isUnique = new Set(cookies.map(nameOf)).size === cookies.length;
+  return isUnique && cookies.every(isKeyedBy(selecting)) ? 'keyed' : 'unkeyed';
+}
+
+export function withoutUnkeyedCookies(fields: Fields, keyParts: SelectingFields): Fields {
+  const keyed = cookiesOf(fields).filter(isKeyedBy(keyParts));
+  const others = fields.filter(([name]) => name !== 'cookie');
+  return keyed.length === 0 ? others : [...others, ['cookie', keyed.join(';').trim()]];
+}
+
+function cookiesOf(fields: Fields): string[] {
+  return fieldLines(fields, 'cookie')
+    .flatMap((line) => line.split(';'))
+    .filter((cookie) => cookie.trim() !== '');
+}
+
+const nameOf = (cookie: string): string => cookie.slice(0, Math.max(0, cookie.indexOf('='))).trim();
+
+function isKeyedBy(keyParts: SelectingFields): (cookie: string) => boolean {
+  const globs = keyParts.filter(([name]) => name.startsWith('cookie:')).map(([name]) => compileGlob(name));
+  return (cookie) => nameOf(cookie) !== '' && globs.some((matches) => matches(`cookie:${nameOf(cookie)}`));
 }

@@ -1,11 +1,13 @@
 // Asks the origin whether a stored response is still valid, and applies its answer (RFC 9111 §4.3).
+
 import { type EntityTag, weakMatch } from '../http/etag.ts';
 import { type Fields, fieldLines } from '../http/fields.ts';
 import { withoutHopByHop } from '../http/hop-by-hop.ts';
 import { formatHttpDate } from '../http/http-date.ts';
 import { isUndecodable, type SelectingFields, selectingFields, varyNames } from '../http/vary.ts';
 import type { CachePolicy } from './policy.ts';
-import { judge, type NotStoredReason, variantOf } from './storable.ts';
+import { withoutUnkeyedCookies } from './request-cookies.ts';
+import { decideStorable, judge, type NotStoredReason, variantOf } from './storable.ts';
 import type { StoredResponse } from './stored-response.ts';
 import { entityTagOf, hasValidator, lastModifiedAt } from './validators.ts';
 
@@ -151,3 +153,13 @@ const BODY_FIELDS = new Set([
   'digest',
   'etag',
 ]);
+
+/**
+ * The headers for a background refresh. If the client's cookies would keep the response from being stored, the stored
+ * one was fetched without them, and so is its successor. Otherwise only anonymous clients could refresh it.
+ */
+export function fieldsToRefresh(fields: Fields, stored: StoredResponse, policy: CachePolicy): Fields {
+  const verdict = decideStorable({ ...stored, request: { method: 'GET', fields }, response: stored }, policy);
+  const isPersonal = verdict.type === 'not-stored' && verdict.reason === 'cookie';
+  return isPersonal ? withoutUnkeyedCookies(fields, stored.keyParts) : fields;
+}

@@ -244,7 +244,8 @@ function forbiddenByCookie(
 
 /**
  * Personal pages often have no caching headers, whatever their URLs look like. So if the request had cookies, only the
- * origin can allow reuse without validation, fresh or stale. A route TTL does if the route has dealt with the cookies.
+ * origin can allow sharing, or a route that has dealt with the cookies. Validation does not make it safe: many
+ * validators name the version of an article, not the user for whom it was rendered.
  */
 function mayBePersonal(
   cacheControl: CacheControl,
@@ -253,11 +254,11 @@ function mayBePersonal(
   { shareWithCookies }: CachePolicy,
 ): boolean {
   const says = (...names: string[]) => names.some((name) => hasDirective(cacheControl, name));
-  if (cookies === 'none' || says('public') || limitedTo(cacheControl, 'no-cache') === 'all') return false;
-  if (ms === 0 && says('must-revalidate', 'proxy-revalidate')) return false;
+  if (cookies === 'none' || says('public')) return false;
   if (from === 'response' && (ms > 0 || says('s-maxage', 'stale-while-revalidate', 'stale-if-error')))
     return false;
-  const isStated = from === 'route' || from === 'response';
+  const isStated =
+    from === 'route' || from === 'response' || says('no-cache', 'must-revalidate', 'proxy-revalidate');
   return !(isStated && (cookies === 'keyed' || shareWithCookies));
 }
 

@@ -45,9 +45,7 @@ function hostDoubt(glob: string): string | null {
   // In an IPv6 address, a wildcard may stand for any number of groups.
   if (isPattern(glob) && /[[\]]/.test(glob)) return null;
   const host = canonicalHost(glob.replace(/(?<=\d)\*+/g, '').replace(/\*+/g, '1'), 'http');
-  if (host === null) return 'never matches: it is not a valid host and port';
-  const address = host.slice(0, host.indexOf(']') + 1);
-  return glob.toLowerCase().startsWith(address) ? null : `never matches: write the address as "${address}"`;
+  return host === null ? 'never matches: it is not a valid host and port' : null;
 }
 
 function pathDoubt(glob: string, others: ReadonlySet<string>): string | null {
@@ -55,6 +53,9 @@ function pathDoubt(glob: string, others: ReadonlySet<string>): string | null {
   const target = parseTarget(`http://host${sample}`);
   if (target.type !== 'target') return 'never matches: requests with such a path get 400';
   if (target.path !== sample) return 'never matches: "." and ".." segments are resolved before routing';
+  if (/^\/_roundel[/*]/.test(glob)) {
+    return 'does not cover the admin API and the dashboard, which come before all routes: see ROUNDEL_ADMIN_HOST';
+  }
   const syntax = FOREIGN_SYNTAX.exec(glob)?.[0];
   if (syntax) return `matches "${syntax}" literally: the only wildcard is "*"`;
   // In other servers, "/shop/" also matches everything below it.

@@ -3,7 +3,7 @@
 // Sending it to another route instead would be wrong for every origin that reads the URL literally.
 import { anyGlob, type Glob } from '../glob.ts';
 import type { Fields } from '../http/fields.ts';
-import { foldedCase, pathReadings, withoutTrailingSlash } from '../http/path-readings.ts';
+import { foldedCase, pathReadings, upperEscapes, withoutTrailingSlash } from '../http/path-readings.ts';
 import type { Target } from '../http/target.ts';
 import { usualSpelling } from '../http/url-spelling.ts';
 import { locationOf } from '../site-rules/fixed-answer.ts';
@@ -21,86 +21,119 @@ export type FindGuards = (
 
 const NONE: readonly Route[] = [];
 
+/** The four ways in which an origin may compare paths, as bits of a set. */
+const [EXACT, ANY_CASE, ANY_SLASH, ANY_CASE_AND_SLASH, ALL_WAYS] = [1, 2, 4, 8, 15];
+
 export function compileGuards(matchers: readonly RouteMatcher[]): FindGuards {
-  const all = matchers.map((matcher) => ({ matcher, guard: compileGuard(matcher.route) }));
-  const routes = all.slice(0, all.findLastIndex(({ guard }) => guard !== null) + 1);
+  const routes = matchers
+    .slice(0, matchers.findLastIndex(({ route }) => hasRules(route)) + 1)
+    .map((matcher) => ({
+      matcher,
+      waysOf: compileWays(matcher),
+      isOnOtherPort: compileOtherPort(matcher.route),
+    }))
+    .filter(({ matcher, waysOf }) => !isMove(matcher.route, waysOf));
+
   return (taken, target, method, received) => {
     if (routes.length === 0 || taken.route.respond !== undefined) return NONE;
     const readings = pathReadings(target.path);
     if (readings === null) return null;
-    const fits = ({ methods, conditions }: RouteMatcher, readAs = method): boolean =>
-      methods(readAs) && (conditions === null || conditions(received, target.query) === null);
-    const { name } = splitHost(target.host);
     const found: Route[] = [];
-    for (const reading of readings) {
+
+    /** For each way of comparing, the first route that matches decides. */
+    const search = (reading: string, readMethod: string): void => {
       const folded = foldedCase(reading);
+      let undecided = ALL_WAYS;
       // The route was taken by the Host that a trusted proxy sent, but the origin is told the forwarded host.
       let isHostLeft = false;
-      for (const { matcher, guard } of routes) {
-        const { route } = matcher;
-        if (isHostLeft && route.match.hosts.length === 0) continue;
-        const isHost = matcher.hosts(target);
+      for (const { matcher, waysOf, isOnOtherPort } of routes) {
+        const { route, hosts, paths, methods, conditions } = matcher;
         if (matcher === taken) {
-          isHostLeft = matcher.paths(reading) || readPatternsOf(route)(reading);
-          if (isHostLeft && isHost) break;
+          isHostLeft = paths(reading) || readPatternsOf(route)(reading);
+          if (isHostLeft && hosts(target)) return;
           continue;
         }
-        const isGuard = guard?.paths(folded) && (isHost || guard.hostOnAnyPort(name, taken.route));
-        // Origins answer HEAD with their handler for GET.
-        const applies = isGuard && (fits(matcher) || (method === 'HEAD' && fits(matcher, 'GET')));
-        if (applies && !found.includes(route)) found.push(route);
-        if (isHost && matcher.paths(reading) && fits(matcher)) break;
+        if (isHostLeft && route.match.hosts.length === 0) continue;
+        const ways = waysOf(reading, folded) & undecided;
+        if (ways === 0 || !methods(readMethod)) continue;
+        const isHost = hosts(target);
+        if (!(isHost || isOnOtherPort(target.host, taken.route)) || conditions?.(received, target.query))
+          continue;
+        if (hasRules(route) && !found.includes(route)) found.push(route);
+        if (isHost) undecided &= ~ways;
+        if (undecided === 0) return;
       }
+    };
+
+    for (const reading of readings) {
+      search(reading, method);
+      // Origins answer HEAD with their handler for GET.
+      if (method === 'HEAD') search(reading, 'GET');
     }
     return found;
   };
 }
 
-interface Guard {
-  /** Takes a path in folded case. */
-  readonly paths: Glob;
-  hostOnAnyPort(name: string, taken: Route): boolean;
+/** The ways of comparing in which a path matches. `folded`: the same path in folded case. */
+type WaysOf = (path: string, folded: string) => number;
+
+function compileWays({ route: { match }, paths }: RouteMatcher): WaysOf {
+  const patterns = [...new Set([...match.paths.map(upperEscapes), ...match.paths.map(decodedPattern)])];
+  const anyCase = anyGlob(patterns.map(foldedCase));
+  const anySlash = withAnySlash(patterns);
+  const anyCaseAndSlash = withAnySlash(patterns.map(foldedCase));
+  return (path, folded) => {
+    if (paths(path)) return ALL_WAYS;
+    if (!anyCaseAndSlash(folded)) return 0;
+    return ANY_CASE_AND_SLASH | (anyCase(folded) ? ANY_CASE : 0) | (anySlash(path) ? ANY_SLASH : 0);
+  };
 }
 
-function compileGuard(route: Route): Guard | null {
-  if (!hasRules(route)) return null;
-  const matches = anyGlob([...new Set(route.match.paths.flatMap(loosePatterns))]);
-  const paths: Glob = (path) => matches(path) || (path.endsWith('/') && matches(withoutTrailingSlash(path)));
-  if (isMove(route, paths)) return null;
+/** "*%2e*" stays: it looks for the escape itself, not for every dot. */
+function decodedPattern(pattern: string): string {
+  return pattern
+    .split('*')
+    .map((piece) => (/^(?:%[\da-f]{2}|\W)*$|%2a/i.test(piece) ? piece : usualSpelling(piece)))
+    .join('*');
+}
+
+/** Express and Rails read "/admin" and "/admin/" as the same. */
+function withAnySlash(patterns: readonly string[]): Glob {
+  const directories = patterns.flatMap((pattern) => /^(.*[^*/])\/\*?$/.exec(pattern)?.[1] ?? []);
+  const matches = anyGlob([...patterns, ...directories]);
+  return (path) => matches(path) || (path.endsWith('/') && matches(withoutTrailingSlash(path)));
+}
+
+/** Origins choose a virtual host by its name, and the client chooses the port in Host. */
+function compileOtherPort(route: Route): (host: string, taken: Route) => boolean {
   const names = hostPatternsOf(route)
     .filter(({ name, port }) => port !== null && name !== '*')
     .map(({ name }) => name);
+  if (names.length === 0) return () => false;
   const isNamed = anyGlob(names);
-  // Origins choose a virtual host by its name, and the client chooses the port in Host. But a configuration may have
-  // a whole other site on another port.
+  // A configuration may have a whole other site on another port.
   const isOtherSite = (taken: Route): boolean =>
     route.match.paths.length === 0 &&
     ((route.pool !== undefined && taken.pool !== undefined && route.pool !== taken.pool) ||
       hostPatternsOf(taken).some(({ name }) => names.includes(name)));
-  return { paths, hostOnAnyPort: (name, taken) => names.length > 0 && isNamed(name) && !isOtherSite(taken) };
-}
-
-function loosePatterns(pattern: string): string[] {
-  const decoded = pattern
-    .split('*')
-    // "*%2e*" looks for the escape itself, not for every dot.
-    .map((piece) => (/^(?:%[\da-f]{2}|\W)*$|%2a/i.test(piece) ? piece : usualSpelling(piece)))
-    .join('*');
-  // Express and Rails read "/admin" as "/admin/".
-  const directory = /^(\/[^*]*[^*/])\/\*?$/.exec(decoded)?.[1] ?? decoded;
-  return [pattern, decoded, directory].map(foldedCase);
+  return (host, taken) => isNamed(splitHost(host).name) && !isOtherSite(taken);
 }
 
 /**
  * True for a redirect that moves or canonicalizes URLs, which would loop or mislead if it took other spellings. One that
- * sends a whole area to a single page elsewhere blocks that area.
+ * sends a whole area to a single page, such as a login form, blocks that area.
  */
-function isMove({ match, respond }: Route, paths: Glob): boolean {
+function isMove({ match, respond }: Route, waysOf: WaysOf): boolean {
   const location = locationOf(respond?.headers ?? {})?.split(/[?#]/, 1)[0];
   if (location === undefined) return false;
-  if (/\{(?:path|url)/.test(location) || match.paths.some((path) => path.endsWith('/index.php'))) return true;
-  const readings = pathReadings(location.replace(/^[^/]*\/\/[^/]*/, '') || '/');
-  return readings?.some((reading) => paths(foldedCase(reading))) ?? true;
+  if (/\{(?:path|url)/.test(location)) return true;
+  const path = location.replace(/^[^/]*\/\/[^/]*/, '') || '/';
+  const isOneSpelling = (pattern: string) =>
+    /^[^*]*[A-Z][^*]*$|\/index\.php$/.test(pattern) || path.startsWith(pattern);
+  if (match.paths.length > 0 && match.paths.every(isOneSpelling)) return true;
+  // If the page itself matches, it is on another host or has an earlier route.
+  if (waysOf(upperEscapes(path), foldedCase(path)) & EXACT) return false;
+  return pathReadings(path)?.some((reading) => waysOf(reading, foldedCase(reading)) !== 0) ?? true;
 }
 
 const readPatterns = new WeakMap<Route, Glob>();

@@ -18,6 +18,8 @@ const STEPS: readonly ((path: string) => string)[] = [
   withoutParameters,
   // nginx and Apache.
   (path) => withoutDotSegments(path.replace(/\/{2,}/g, '/')),
+  // WordPress, Laravel and Symfony route by what follows their front controller.
+  (path) => path.replace(/\/index\.php\//i, '/'),
   // What follows the name of a script is its PATH_INFO (RFC 3875 §4.1.5).
   (path) => path.replace(/(\.(?:php\d?|phtml|cgi|as[hmp]x))\/.*/is, '$1'),
 ];

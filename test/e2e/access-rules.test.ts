@@ -35,6 +35,15 @@ beforeAll(async () => {
         },
         { ...area('read'), match: { paths: ['/read/*'], methods: ['GET'] }, basicAuth },
         { ...area('bare'), request: { removeHeaders: ['c*', 'v*'] } },
+        {
+          ...area('news'),
+          cache: {
+            enabled: true,
+            defaultTtlSeconds: 1,
+            staleWhileRevalidateSeconds: 600,
+            key: { cookies: ['lang'] },
+          },
+        },
         { ...area('closed'), allow: [] },
         { ...area('login'), rateLimit: { requests: 2, windowSeconds: 3_600 } },
         { ...area('office'), allow: ['192.0.2.0/24'], request: { trustedProxies: ['127.0.0.1'] } },
@@ -122,6 +131,16 @@ it('shares a response to a request with cookies only where the route opts in', a
   expect((await atOrigin('/account')).cookie).toBeUndefined();
   await untilHit('/static/x', { cookie });
   expect((await atOrigin('/static/x')).cookie).toBe(cookie);
+});
+
+it('refreshes a shared page without the cookies that would make it personal', async () => {
+  await untilHit('/news/x', { cookie: 'lang=de' });
+  const headers = { cookie: 'session=ann; lang=de', 'x-visit': 'later' };
+  const refreshed = await waitUntil(async () => {
+    const page = await atOrigin('/news/x', headers);
+    return page['x-visit'] && page;
+  });
+  expect(refreshed.cookie).toBe('lang=de');
 });
 
 it('shares pages, but no redirects, between URLs of one key', async () => {

@@ -12,6 +12,7 @@ const counts = new Map<string, number>();
 const origin = createServer(({ url = '', headers }, response) => {
   counts.set(url, (counts.get(url) ?? 0) + 1);
   response.setHeader('vary', 'x-kind');
+  if (url.includes('?click')) response.writeHead(301, { location: '/landing' });
   const padding = ' '.repeat(url === '/large' ? 600_000 : 0);
   response.end(
     JSON.stringify({ version: counts.get(url), kind: headers['x-kind'], cookie: headers.cookie }) + padding,
@@ -21,7 +22,7 @@ const origin = createServer(({ url = '', headers }, response) => {
 let product: Product;
 beforeAll(async () => {
   await once(origin.listen(0, '127.0.0.1'), 'listening');
-  const cache = { enabled: true, defaultTtlSeconds: 600 };
+  const cache = { enabled: true, defaultTtlSeconds: 600, key: { query: { exclude: ['click'] } } };
   product = await startProduct({
     entry: 'test/support/faulty-worker.ts',
     config: {
@@ -70,6 +71,11 @@ describe('without a shard', () => {
     const anonymous = await Promise.all(Array.from({ length: 20 }, () => get('/account')));
     expect(anonymous.filter(({ cookie }) => cookie)).toEqual([]);
     expect(counts.get('/account')).toBeLessThan(13);
+  });
+
+  it.concurrent('a redirect stays with its URL', async ({ expect }) => {
+    const statusOf = async (path: string) => (await askEdge(product.url, 'site.test', { path })).status;
+    expect([await statusOf('/landing?click=1'), await statusOf('/landing')]).toEqual([301, 200]);
   });
 
   it.concurrent('a linearizable route reuses no earlier fetch', async ({ expect }) => {

@@ -1,6 +1,7 @@
 // Fetches for the cache's own sake. After a stale response was served (stale-while-revalidate, RFC 5861 §3), one request
 // of all edges asks the origin for a new one. It carries that client's fields, since no other credentials would be
 // right, but not its conditions: they are about the client's own copy.
+import { fieldsToRefresh } from '../../core/cache/revalidation.ts';
 import { hasValidator } from '../../core/cache/validators.ts';
 import type { CacheForward, CacheHit } from './cache/cache-answer.ts';
 import { holdLeaseAside } from './cache/lease.ts';
@@ -29,7 +30,12 @@ export function refreshInBackground(visit: Visit, hit: CacheHit): void {
     part: null,
     offered: [],
   };
-  visit.context.waitUntil(renew(visit.forCache(), cached));
+  visit.context.waitUntil(
+    renew(
+      visit.forCache((fields) => fieldsToRefresh(fields, stored, visit.route.cache)),
+      cached,
+    ),
+  );
 }
 
 async function renew(visit: Visit, cached: CacheForward): Promise<void> {

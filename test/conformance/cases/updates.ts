@@ -180,10 +180,11 @@ export const UPDATES: readonly ConformanceCase[] = [
     ],
     REUSED,
   ),
-  unsaid('cookie-no-cache', [['cache-control', 'no-cache'], TAG], {
+  unsaid('cookie-public-no-cache', [['cache-control', 'public, no-cache'], TAG], {
     ...stored(TAG),
     expect: { from: 'validated' },
   }),
+  unsaid('cookie-no-cache', [['cache-control', 'no-cache'], TAG], FETCHED),
   {
     id: 'purge-method',
     section: 'RFC 9111 §4.4',

@@ -149,10 +149,10 @@ export class Visit {
   /**
    * A visit that fetches for the cache: the whole response, without the client's conditions, affinity or explanation.
    */
-  forCache(): Visit {
+  forCache(edit = (fields: Fields) => fields): Visit {
     const aside = new Visit({ ...this, tally: { ...this.tally, record: null } });
-    aside.#ownFields = withoutRange(withoutConditions(this.#ownFields));
-    aside.#fields = withoutRange(withoutConditions(this.fields));
+    aside.#ownFields = edit(withoutRange(withoutConditions(this.#ownFields)));
+    aside.#fields = edit(withoutRange(withoutConditions(this.fields)));
     aside.#half = this.half;
     return aside;
   }

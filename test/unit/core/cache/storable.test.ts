@@ -356,10 +356,10 @@ describe('a response to a request with cookies, on a route with a TTL', () => {
     ['must-revalidate', 'cookie'],
     ['no-cache="set-cookie"', 'cookie'],
     ['max-age=0', 'cookie'],
-    ['max-age=0, must-revalidate', 'stored'],
+    ['max-age=0, must-revalidate', 'cookie'],
     ['max-age=0, stale-while-revalidate=9', 'stored'],
     ['max-age=9', 'stored'],
-    ['no-cache', 'stored'],
+    ['no-cache', 'cookie'],
     ['public', 'stored'],
   ])('with Cache-Control: %s is judged %s', (control, expected) => {
     expect(verdict('sid=1', [['cache-control', control]])).toBe(expected);

@@ -33,6 +33,9 @@ describe('a guarded path before an open catch-all', () => {
     ],
     ['/admin/*', 'refused', '/x/..;/admin/ /x/.%2e%3b/admin/ /x%2f..;/admin /admin\\x'],
     ['/admin/*', 'open', '/administrator /x/admin/y /files//a%2Fb /%2561dmin/x /100% /%ff;a'],
+    ['/admin/*', 'open+guard', '/index.php/admin/x'],
+    ['/*/admin/*', 'open+guard', '/en/admin'],
+    ['/users/*/edit/', 'open+guard', '/users/1/edit'],
     ['/rpc.php', 'open+guard', '/rpc.php/ /rpc.php/x /RPC.PHP%2Fx /rpc.php;x'],
     ['/caf%c3%a9/*', 'guard', '/caf%C3%A9/x /café/x'],
     ['/caf%c3%a9/*', 'open+guard', '/CAF%C3%89/x /cafe%CC%81/x'],
@@ -51,6 +54,18 @@ describe('a guarded path before an open catch-all', () => {
     const routes = [guard({ paths, headers: { 'X-Key': null } }), open()];
     expect(routed(routes, '//admin/x')).toBe('open+guard');
     expect(routed(routes, '//admin/x', { 'x-key': '1' })).toBe('open');
+  });
+
+  it('yields to an earlier route that admits the same reading, but not to a redirect', () => {
+    const paths = ['/app/*'];
+    const routes = [open({ paths, cookies: { sid: '*' } }), guard({ paths }), open()];
+    expect([routed(routes, '/App', { cookie: 'sid=1' }), routed(routes, '/App')]).toEqual([
+      'open',
+      'open+guard',
+    ]);
+    const addSlash = { id: 'slash', match: { paths: ['/app'] }, respond: { headers: { Location: '/app/' } } };
+    expect(routed([addSlash, ...routes], '/app;x')).toBe('open+guard');
+    expect(routed([open({ paths: ['/app/help/*'] }), ...routes], '/App/help')).toBe('open+guard');
   });
 
   it('refuses a path that takes too long to check', () => {
@@ -74,6 +89,11 @@ it.each([
 
 it.each([
   ['/admin/*', '/login?next={url}', '//admin/x', 'open+guard'],
+  ['/panel/*', '/panel/login', '/Panel/x', 'open+guard'],
+  ['/sso/*', 'https://other.test/sso/', '/SSO/x', 'open+guard'],
+  ['/wiki/RED', '/wiki/Film', '/wiki/Red', 'open'],
+  ['/app', '/app/login', '/app/', 'open'],
+  ['/Docs/*', '/docs/', '/docs/x', 'open'],
   ['/About', '/about', '/about', 'open'],
   ['/docs', 'https://{host}/docs/', '/docs/', 'open'],
   ['/Docs/*', '/v2/{path.1}', '/docs/x', 'open'],
