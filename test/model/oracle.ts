@@ -94,7 +94,14 @@ const endToEnd = (headers: HeaderMap) =>
       .sort(),
   );
 
-function* forwarding({ request, route, guards, possibleGuards, deliveries, source }: Case): Faults {
+/** A background refresh may leave out the cookies that are not in the cache key. */
+function withKeyedCookies(route: Route, { cookie = '', ...others }: HeaderMap): HeaderMap {
+  const key = (headers: HeaderMap) => JSON.stringify(keyOf(route, '', headers));
+  const keyed = cookie.split('; ').filter((one) => key({ cookie: one }) !== key({}));
+  return keyed.length === 0 ? others : { ...others, cookie: keyed.join('; ') };
+}
+
+function* forwarding({ isHit, request, route, guards, possibleGuards, deliveries, source }: Case): Faults {
   const expected = [guards, possibleGuards].map((routes) =>
     forwardedHeaders(
       route,
@@ -102,8 +109,11 @@ function* forwarding({ request, route, guards, possibleGuards, deliveries, sourc
       routes.some(({ basicAuth }) => basicAuth),
     ),
   );
+  const allowed = isHit
+    ? expected.flatMap((headers) => [headers, withKeyedCookies(route, headers)])
+    : expected;
   for (const { pool, target, headers } of deliveries) {
-    if (!expected.map(endToEnd).includes(endToEnd(headers)))
+    if (!allowed.map(endToEnd).includes(endToEnd(headers)))
       yield `wrong headers: ${pool} got ${endToEnd(headers)}`;
     if (target !== withoutDotSegments(request.path) + request.query)
       yield `wrong target: ${pool} got ${target}`;
