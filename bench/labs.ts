@@ -16,6 +16,8 @@ import type { NumberRow } from './number-row.ts';
 import { overheadPlots } from './overhead/overhead-plots.ts';
 import { overheadTable } from './overhead/overhead-table.ts';
 import { runOverhead } from './overhead/run-overhead.ts';
+import { addOverloadOptions, type OverloadFlags, overloadTable, runOverload } from './overload/run-overload.ts';
+import { SCENARIOS as OVERLOADS } from './overload/scenarios.ts';
 import { processesPlots } from './processes/processes-plots.ts';
 import { processesTable } from './processes/processes-table.ts';
 import { runProcesses } from './processes/run-processes.ts';
@@ -218,6 +220,17 @@ export const LABS: Readonly<Record<string, Lab>> = {
     async run(flags) {
       const report = await runStreams(flags);
       return { report, table: streamsTable(report), plots: streamsPlots(report), numbers: report.numbers };
+    },
+  },
+  overload: {
+    summary: 'origin fetches, failures and memory under spikes and faults, beside nginx, on plain workerd',
+    notInQuick: 'it fills its caches first',
+    addOptions: addOverloadOptions,
+    workloads: OVERLOADS.map(({ name, summary }) => `${name.padEnd(13)} ${summary}`),
+    async run(flags, own: OverloadFlags) {
+      const report = await runOverload({ ...own, ...flags });
+      const plot = goalsPlot('Overload', report.numbers);
+      return { report, table: overloadTable(report), plots: plot === null ? [] : [plot], numbers: report.numbers };
     },
   },
   torture: {

@@ -6,6 +6,8 @@ import { ConnectionPool, type WireRequest } from './connection-pool.ts';
 export interface ClosedOrder extends Asked {
   readonly connections: number;
   readonly ms: number;
+  /** Ends the round early, once this many have been sent. */
+  readonly requests?: number;
 }
 
 export interface ClosedResult {
@@ -22,14 +24,14 @@ export interface ClosedResult {
 }
 
 export async function closedRound(order: ClosedOrder): Promise<ClosedResult> {
-  const { url, connections, ms } = order;
+  const { url, connections, ms, requests = Infinity } = order;
   const wire = wireRequestsOf(order);
   const pool = new ConnectionPool(url, connections);
   const counts = { requests: 0, failures: 0, bodyBytes: 0 };
   let next = 0;
   const startedAt = performance.now();
   const cpu = process.cpuUsage();
-  const isOver = () => performance.now() - startedAt >= ms;
+  const isOver = () => next >= requests || performance.now() - startedAt >= ms;
   const connection = () =>
     new Promise<void>((resolve) => {
       const ask = (): void => {

@@ -27,10 +27,15 @@ function childrenOf(pid: number, thread: string): number[] {
 
 /** The id of the process that `pid` started with a command that contains `word`; null if the system does not tell. */
 export function childRunning(pid: number, word: string): number | null {
+  return childrenRunning(pid, word)[0] ?? null;
+}
+
+/** All such processes, oldest first. */
+export function childrenRunning(pid: number, word: string): number[] {
   try {
     const isIt = (child: number) => readFileSync(`/proc/${child}/cmdline`, 'utf8').includes(word);
-    return childrenOf(pid, String(pid)).find(isIt) ?? null;
+    return childrenOf(pid, String(pid)).filter(isIt);
   } catch {
-    return null;
+    return [];
   }
 }
