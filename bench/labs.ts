@@ -16,7 +16,12 @@ import type { NumberRow } from './number-row.ts';
 import { overheadPlots } from './overhead/overhead-plots.ts';
 import { overheadTable } from './overhead/overhead-table.ts';
 import { runOverhead } from './overhead/run-overhead.ts';
-import { addOverloadOptions, type OverloadFlags, overloadTable, runOverload } from './overload/run-overload.ts';
+import {
+  addOverloadOptions,
+  type OverloadFlags,
+  overloadTable,
+  runOverload,
+} from './overload/run-overload.ts';
 import { SCENARIOS as OVERLOADS } from './overload/scenarios.ts';
 import { processesPlots } from './processes/processes-plots.ts';
 import { processesTable } from './processes/processes-table.ts';
@@ -230,7 +235,12 @@ export const LABS: Readonly<Record<string, Lab>> = {
     async run(flags, own: OverloadFlags) {
       const report = await runOverload({ ...own, ...flags });
       const plot = goalsPlot('Overload', report.numbers);
-      return { report, table: overloadTable(report), plots: plot === null ? [] : [plot], numbers: report.numbers };
+      return {
+        report,
+        table: overloadTable(report),
+        plots: plot === null ? [] : [plot],
+        numbers: report.numbers,
+      };
     },
   },
   torture: {

@@ -60,7 +60,7 @@ export class PurgeCoordinator extends ResumableObject<PurgeCoordinatorEnv> imple
   constructor(ctx: DurableObjectState, env: PurgeCoordinatorEnv) {
     super(ctx, env);
     this.#book = new PurgeBook(new SqlIntentStore(ctx.storage));
-    this.#shards = new ShardCaller(env.SHARD_REPLICA, () => Date.now());
+    this.#shards = new ShardCaller(env.SHARD_REPLICA, () => Date.now(), { next: Math.random });
   }
 
   async purge({ purgeId, by, guarantee, counts = false, ...selected }: PurgeRequest): Promise<PurgeAnswer> {

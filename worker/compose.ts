@@ -76,7 +76,7 @@ function createEdge(env: Env): Edge {
     random,
     inFlight: () => pools.inFlight(),
   });
-  const snapshots = new SnapshotSource({ now, directory, sleep, proofs });
+  const snapshots = new SnapshotSource({ now, random, directory, sleep, proofs });
   const fetchKey = async (): Promise<string> => {
     const key = await within(telemetryObject().explainKey(), EXPLAIN_KEY_WAIT_MS);
     if (key === null) throw new Error(`no key within ${EXPLAIN_KEY_WAIT_MS} ms`);
@@ -93,7 +93,7 @@ function createEdge(env: Env): Edge {
     pools,
     affinitySigner: affinitySignerWith(env.ROUNDEL_AFFINITY_SECRET),
     uncacheable: new UncacheableKeys(now),
-    rateLimits: new RateLimits(now),
+    rateLimits: new RateLimits(now, random),
     passwords: new Passwords(now),
     flights: new Flights(),
     bypassFetches: new BypassFetches(),
@@ -119,6 +119,8 @@ function createEdge(env: Env): Edge {
       now,
       newRequestId,
       waitUntil,
+      random,
+      shed: (shard) => telemetry.shardTrouble('load-shed', shard, { waitUntil }),
       nextTurn: () => sleep(0),
       heardOf: (...news) => snapshots.heardOf(...news),
       costs: {

@@ -6,6 +6,8 @@
 
 import type { Config } from '../core/config/schema.ts';
 import type { ProofLog } from '../core/load-balancing/health/proof-log.ts';
+import { Backoff, type BackoffRange, isOverloaded, OVERLOAD_BACKOFF } from '../core/overload/backoff.ts';
+import type { Random } from '../core/random.ts';
 import { RoundTrip } from '../core/round-trip.ts';
 import type {
   DirectoryRpc,
@@ -46,12 +48,16 @@ const FIRST_WAIT_MS = 2000;
 const CHECK_EXPIRES_MS = 1500;
 /** Shortest time between two checks. */
 const CHECK_SPACING_MS = 50;
-const POLL_MS = 4;
+const RETRY_BACKOFF: BackoffRange = { minMs: CHECK_SPACING_MS, maxMs: 500 };
+/** Polls slow down with the crowd, or thousands of them would keep the isolate from reading the answer. */
+const POLL_MS_MIN = 4;
+const POLL_MS_PER_WAITER = 0.1;
 /** Proofs are sent with the questions. They must arrive before the next probe, which may come each second. */
 const TELL_EVERY_MS = 500;
 
 export interface SnapshotSourceParts {
   now(): number;
+  readonly random: Random;
   directory(): Pick<DirectoryRpc, 'snapshot'>;
   /** Resolves after `ms`, by a timer of the calling request. */
   sleep(ms: number): Promise<void>;
@@ -62,17 +68,21 @@ export interface SnapshotSourceParts {
 export class SnapshotSource {
   readonly #parts: SnapshotSourceParts;
   readonly #roundTrip = new RoundTrip();
+  readonly #backoff: Backoff;
   #snapshot: EdgeSnapshot | null = null;
   /** When the last answered check was sent. */
   #checkedAt = Number.NEGATIVE_INFINITY;
   /** When a request last waited in vain. Others then wait no more for a while, as if that had been a check. */
   #gaveUpAt = Number.NEGATIVE_INFINITY;
   #checkStartedAt = Number.NEGATIVE_INFINITY;
+  /** Requests that have begun to wait since then. */
+  #waiters = 0;
   #isChecking = false;
   #newerExists = false;
 
   constructor(parts: SnapshotSourceParts) {
     this.#parts = parts;
+    this.#backoff = new Backoff(parts.random);
   }
 
   /** The copy as it is. */
@@ -127,16 +137,19 @@ export class SnapshotSource {
   async #waitFor(isDone: () => boolean, limitMs: number, background: Background): Promise<void> {
     const { now, sleep } = this.#parts;
     const deadlineAt = now() + limitMs;
+    this.#waiters += 1;
     while (!isDone() && now() < deadlineAt) {
       const mine = this.#startCheck(background);
-      await (mine ? Promise.race([mine, sleep(deadlineAt - now())]) : sleep(POLL_MS));
+      const pollMs = Math.max(POLL_MS_MIN, Math.min(this.#waiters * POLL_MS_PER_WAITER, deadlineAt - now()));
+      await (mine ? Promise.race([mine, sleep(deadlineAt - now())]) : sleep(pollMs));
     }
   }
 
-  /** Starts a check; null if another one is under way or has just ended. */
+  /** Starts a check; null if another one is under way or has just ended, or during a backoff. */
   #startCheck(background: Background): Promise<void> | null {
     const sinceMs = this.#parts.now() - this.#checkStartedAt;
     if (sinceMs < (this.#isChecking ? CHECK_EXPIRES_MS : CHECK_SPACING_MS)) return null;
+    if (this.#backoff.leftMs(this.#parts.now()) > 0) return null;
     const mine = this.#check();
     background.waitUntil(mine);
     return mine;
@@ -146,6 +159,7 @@ export class SnapshotSource {
     const { now, directory, proofs: proofLog } = this.#parts;
     const startedAt = now();
     this.#checkStartedAt = startedAt;
+    this.#waiters = 0;
     this.#isChecking = true;
     this.#newerExists = false;
     const known = this.#snapshot;
@@ -157,11 +171,13 @@ export class SnapshotSource {
         mapEpoch: known?.shardMap.epoch ?? -1,
         ...(proofs ? { proofs } : {}),
       });
+      this.#backoff.succeeded();
       this.#roundTrip.measured(now() - startedAt);
       this.#snapshot = merge(this.#snapshot, answer);
       this.#checkedAt = Math.max(this.#checkedAt, startedAt);
-    } catch {
+    } catch (error) {
       // The edge goes on with the copy that it has.
+      this.#backoff.failed(now(), isOverloaded(error) ? OVERLOAD_BACKOFF : RETRY_BACKOFF);
     } finally {
       if (this.#checkStartedAt === startedAt) this.#isChecking = false;
     }

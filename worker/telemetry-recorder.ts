@@ -3,6 +3,7 @@
 // the time until which the leader counts as alive, since a leader may be cancelled.
 
 import type { StoredResponse } from '../core/cache/stored-response.ts';
+import { Backoff, type BackoffRange, isOverloaded, OVERLOAD_BACKOFF } from '../core/overload/backoff.ts';
 import type {
   AttemptCount,
   InFlight,
@@ -56,8 +57,9 @@ const EVERY_MS = 10_000;
 /** After this long without a request the counts are handed over at once. */
 const PAUSE_MS = 1_500;
 const SEND_TIMEOUT_MS = 5_000;
-/** Pauses between the tries of one leader. After the last, the next leader goes on with the same batch. */
-const RETRY_AFTER_MS = [250, 500, 1_000, 2_000];
+const RETRY_BACKOFF: BackoffRange = { minMs: 250, maxMs: 4_000 };
+/** About a minute, which outlasts a restart of the objects. Then the next leader goes on with the same batch. */
+const RETRIES_MAX = 20;
 
 /** Distinct counts of requests between two batches, and as many of attempts. Further requests are counted as OTHER. */
 const COUNTS_MAX = 2_000;
@@ -115,6 +117,8 @@ export class TelemetryRecorder {
   #work: ShardWork = NO_WORK;
   /** Failures with the same cause share an event: its request ids, by that cause, until it is sent. */
   #failures = new Map<string, string[]>();
+  /** Events that count requests, by type and shard. One of each goes with a batch, whatever else is dropped. */
+  readonly #troubles = new Map<string, NewEvent & { readonly detail: { count: number } }>();
   #explanations: KeptExplanation[] = [];
 
   #sequence = 0;
@@ -122,6 +126,9 @@ export class TelemetryRecorder {
   #unconfirmed: TelemetryBatch | null = null;
   #everyMs = EVERY_MS;
   #handedOverAt = Number.NEGATIVE_INFINITY;
+  readonly #backoff: Backoff;
+  /** A batch is in flight, at most until then. */
+  #sendingUntil = 0;
   #leaderUntil = 0;
   #leaders = 0;
 
@@ -129,6 +136,7 @@ export class TelemetryRecorder {
     this.#parts = parts;
     this.#wait = parts.wait ?? sleep;
     const { random } = parts;
+    this.#backoff = new Backoff(random);
     this.#requests = new DurationCounts({
       random,
       countsMax: COUNTS_MAX,
@@ -165,6 +173,15 @@ export class TelemetryRecorder {
     this.#ensureLeader(context);
   }
 
+  /** Counts a request that a shard did not serve. */
+  shardTrouble(type: 'cache-bypassed' | 'load-shed', shard: number, context: Background): void {
+    const key = `${type} ${shard}`;
+    const at = this.#parts.now();
+    const count = (this.#troubles.get(key)?.detail.count ?? 0) + 1;
+    this.#troubles.set(key, { at, type, subject: `shard-${shard}`, detail: { count } });
+    this.#ensureLeader(context, at);
+  }
+
   /** Recorded as an event `request-failed`, which failures with the same cause share. */
   failure({ at, id, route, code, detail }: FailedRequest, context: Background): void {
     const cause = `${route}\n${code}\n${detail}`;
@@ -199,7 +216,7 @@ export class TelemetryRecorder {
 
   /** Hands over at once. Never rejects; what does not arrive is sent again later. */
   handOver(): Promise<void> {
-    return this.#handOver([]);
+    return this.#handOver(() => false);
   }
 
   /** False if an explanation would be dropped: between two batches 200 by token are kept, and 10 samples. */
@@ -231,18 +248,18 @@ export class TelemetryRecorder {
     }
     // A request that counts something from here on becomes the next leader, so nothing is left behind.
     if (me === this.#leaders) this.#leaderUntil = 0;
-    await this.#handOver(RETRY_AFTER_MS);
+    await this.#handOver((failures) => failures <= RETRIES_MAX && me === this.#leaders);
   }
 
   /** Events and explanations go soon, since a person may wait for them. Counts wait for more. */
   #isTime(nowMs: number): boolean {
+    if (nowMs < this.#sendingUntil || this.#backoff.leftMs(nowMs) > 0) return false;
     const isAwaited = this.#events.length > 0 || this.#eventsDropped > 0 || this.#explanations.length > 0;
-    if (this.#unconfirmed !== null || isAwaited) return true;
+    if (this.#unconfirmed !== null || isAwaited || this.#troubles.size > 0) return true;
     return nowMs - this.#handedOverAt >= this.#everyMs || nowMs - this.#countedAt >= PAUSE_MS;
   }
 
-  /** Tries again after each of the pauses. */
-  async #handOver(pausesMs: readonly number[]): Promise<void> {
+  async #handOver(mayRetry: (failures: number) => boolean): Promise<void> {
     let failures = 0;
     for (;;) {
       const isRepeat = this.#unconfirmed !== null;
@@ -254,9 +271,9 @@ export class TelemetryRecorder {
         if (!isRepeat) return;
         continue;
       }
-      const pauseMs = pausesMs[failures++];
-      if (pauseMs === undefined) return;
-      await this.#wait(pauseMs);
+      if (!mayRetry(++failures)) return;
+      await this.#wait(this.#backoff.leftMs(this.#parts.now()));
+      if (!mayRetry(failures)) return;
     }
   }
 
@@ -265,7 +282,7 @@ export class TelemetryRecorder {
     if (this.#unconfirmed) return this.#unconfirmed;
     const { isolateId, now, inFlight = () => [] } = this.#parts;
     const flying = inFlight();
-    const events = this.#events;
+    const events = [...this.#troubles.values(), ...this.#events];
     const explanations = this.#explanations;
     const isEmpty =
       this.#requests.isEmpty &&
@@ -323,6 +340,7 @@ export class TelemetryRecorder {
     if (!isEmpty || attempts.length > 0) this.#unconfirmed = batch;
     this.#told = { at: now(), inFlight: String(flying) };
     this.#events = [];
+    this.#troubles.clear();
     this.#failures = new Map();
     this.#eventsDropped = 0;
     this.#explanations = [];
@@ -338,6 +356,7 @@ export class TelemetryRecorder {
 
   async #send(batch: TelemetryBatch): Promise<boolean> {
     this.#handedOverAt = this.#parts.now();
+    this.#sendingUntil = this.#handedOverAt + SEND_TIMEOUT_MS;
     const sent = this.#parts
       .telemetryObject()
       .append(batch)
@@ -345,10 +364,14 @@ export class TelemetryRecorder {
         (answer) => {
           // The first release's Telemetry object, which may still run during a deployment, answers nothing.
           this.#everyMs = answer?.everyMs ?? EVERY_MS;
-          return true;
+          return null;
         },
-        () => false,
+        (error) => (isOverloaded(error) ? OVERLOAD_BACKOFF : RETRY_BACKOFF),
       );
-    return Promise.race([sent, this.#wait(SEND_TIMEOUT_MS).then(() => false)]);
+    const backoff = await Promise.race([sent, this.#wait(SEND_TIMEOUT_MS).then(() => RETRY_BACKOFF)]);
+    this.#sendingUntil = 0;
+    if (backoff === null) this.#backoff.succeeded();
+    else this.#backoff.failed(this.#parts.now(), backoff);
+    return backoff === null;
   }
 }

@@ -30,12 +30,26 @@ export interface OverloadReport {
 
 export function addOverloadOptions(command: Command): void {
   command
-    .option('--scenario <list>', 'which of the workloads below (default: all)', namedList('scenario', SCENARIOS))
-    .option('--contender <list>', 'which of: roundel,nginx (default: both)', namedList('contender', CONTENDERS));
+    .option(
+      '--scenario <list>',
+      'which of the workloads below (default: all)',
+      namedList('scenario', SCENARIOS),
+    )
+    .option(
+      '--contender <list>',
+      'which of: roundel,nginx (default: both)',
+      namedList('contender', CONTENDERS),
+    );
 }
 
 export async function runOverload(options: OverloadOptions): Promise<OverloadReport> {
-  const { quick, seed, progress, scenario: scenarios = SCENARIOS, contender: contenders = CONTENDERS } = options;
+  const {
+    quick,
+    seed,
+    progress,
+    scenario: scenarios = SCENARIOS,
+    contender: contenders = CONTENDERS,
+  } = options;
   const generator = startIpcProcess('bench/load/load-process.ts');
   const origin = startIpcProcess('bench/overload/sized-origin.ts');
   const originFetches = async () => (await origin.ask<{ requests: number }>({})).requests;

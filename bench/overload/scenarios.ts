@@ -169,9 +169,21 @@ export const SCENARIOS: readonly Scenario[] = [
   { name: 'spike', summary: '3 spikes of 2,000 connections, 5,000 pages of 20 KB', processes: 2, run: spike },
   { name: 'hot-large', summary: 'one URL of 1.5 MB, 500 connections', processes: 2, run: hotLarge },
   // Of three processes, the first serves no clients.
-  { name: 'paused', summary: 'one URL, 500 connections, objects paused for 15 s', processes: 3, isRoundelOnly: true, run: paused },
+  {
+    name: 'paused',
+    summary: 'one URL, 500 connections, objects paused for 15 s',
+    processes: 3,
+    isRoundelOnly: true,
+    run: paused,
+  },
   { name: 'large-misses', summary: '8 concurrent misses of 24 MiB', processes: 1, run: largeMisses },
   { name: 'plateau', summary: '2 million hits of 2 KB (--quick: 300,000)', processes: 2, run: plateau },
   // nginx drains on SIGQUIT, and only with a master process.
-  { name: 'drain', summary: 'SIGTERM during 20 requests of 3 s', processes: 2, isRoundelOnly: true, run: drain },
+  {
+    name: 'drain',
+    summary: 'SIGTERM during 20 requests of 3 s',
+    processes: 2,
+    isRoundelOnly: true,
+    run: drain,
+  },
 ];

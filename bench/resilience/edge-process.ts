@@ -67,7 +67,7 @@ export async function startEdgeProcess(options: EdgeProcessOptions = {}): Promis
     });
     const text = await response.text();
     if (!response.ok) throw new Error(`Cannot ${method} ${path}: ${response.status} ${text}`);
-    return JSON.parse(text) as T;
+    return JSON.parse(text || 'null') as T;
   };
   return {
     pid: child.pid ?? 0,

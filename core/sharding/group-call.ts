@@ -1,6 +1,8 @@
 // What a caller of a shard's group does after an attempt without an answer: try another member, try again later with
 // the same request id, or give up and say whether something may have been carried out. The edge and the objects that
 // call shards share this policy.
+import { type BackoffRange, backoffMs, isOverloaded } from '../overload/backoff.ts';
+import type { Ticket } from '../overload/call-gate.ts';
 
 /**
  * Why an attempt brought no answer. `isPartlyDone`: some of several commands in one call were carried out, or may
@@ -48,10 +50,14 @@ export interface GroupCall {
 
 export type NextMove =
   | { readonly type: 'try'; readonly call: GroupCall; readonly afterMs: number }
-  | { readonly type: 'give-up'; readonly maybeDone: boolean; readonly detail: string };
+  | {
+      readonly type: 'give-up';
+      readonly maybeDone: boolean;
+      readonly isShed: boolean;
+      readonly detail: string;
+    };
 
-const PAUSE_MIN_MS = 20;
-const PAUSE_MAX_MS = 400;
+const BACKOFF: BackoffRange = { minMs: 20, maxMs: 400 };
 /** Switches that happen without a pause. More of them mean that the group is choosing a new primary. */
 const PROMPT_TURNS = 3;
 /** After this many attempts at a member that is recovering, another one is tried. */
@@ -74,11 +80,18 @@ export function betterHint(known: PrimaryHint, told: PrimaryHint): PrimaryHint {
   return told.view >= known.view ? told : known;
 }
 
-/** `leftMs`: time until the caller's deadline. `members`: number of members in the group. O(1). */
-export function afterFailure(call: GroupCall, failure: FailedTry, leftMs: number, members: number): NextMove {
+/** `leftMs`: time until the caller's deadline. `members`: number of members in the group. `jitter`: in [0, 1). */
+export function afterFailure(
+  call: GroupCall,
+  failure: FailedTry,
+  leftMs: number,
+  members: number,
+  jitter = 0,
+): NextMove {
   const tries = call.tries + 1;
   const maybeDone = call.maybeDone || mayHaveRun(failure);
-  const giveUp: NextMove = { type: 'give-up', maybeDone, detail: describe(failure, call.target) };
+  const isShed = failure.type === 'overloaded' || (failure.type === 'threw' && failure.overloaded);
+  const giveUp: NextMove = { type: 'give-up', maybeDone, isShed, detail: describe(failure, call.target) };
   if (isFinal(failure)) return giveUp;
   const told = failure.type === 'not-primary' || failure.type === 'deposed' ? failure : null;
   const hint = told === null ? call.hint : betterHint(call.hint, told);
@@ -104,10 +117,20 @@ export function afterFailure(call: GroupCall, failure: FailedTry, leftMs: number
   // The pause does not depend on how long an earlier member was given: a caller that has to try two more members must
   // not wait that long for each.
   const isPrompt = turns > call.turns && (turns <= PROMPT_TURNS || isNews);
-  const afterMs = isPrompt ? 0 : Math.min(PAUSE_MIN_MS * 2 ** Math.min(tries - 1, 16), PAUSE_MAX_MS);
+  const afterMs = isPrompt ? 0 : backoffMs(BACKOFF, tries, jitter);
   return leftMs > afterMs
     ? { type: 'try', call: { hint, target, suspects, isCutOff, isDenied, tries, turns, maybeDone }, afterMs }
     : giveUp;
+}
+
+/** The failure of an attempt whose patience has ended. */
+export function unanswered({ state }: Ticket): FailedTry {
+  return state === 'shed' ? { type: 'overloaded', isPartlyDone: true } : { type: 'timed-out' };
+}
+
+export function thrown(error: unknown): FailedTry {
+  const message = error instanceof Error ? error.message : String(error);
+  return { type: 'threw', overloaded: isOverloaded(error), message };
 }
 
 /** True if the request or part of it may have been carried out. */
@@ -162,4 +185,19 @@ function describe(failure: FailedTry, member: number): string {
     case 'threw':
       return `member ${member} could not be reached: ${failure.message}`;
   }
+}
+
+const FAILURES: ReadonlySet<string> = new Set<FailedTry['type']>([
+  'not-primary',
+  'deposed',
+  'not-ready',
+  'overloaded',
+  'unknown-protocol',
+  'timed-out',
+  'too-large',
+  'threw',
+]);
+
+export function isFailure(answer: { readonly type: string }): answer is FailedTry {
+  return FAILURES.has(answer.type);
 }

@@ -1,7 +1,7 @@
 // The error that a check throws: the number of the broken invariant, and a sentence that says what happened.
 
 /**
- * I1 to I16 and I18, R0 and R0b as in docs/testing.md; also `time`, `liveness`, `idle`, and `assertion` if the code itself
+ * I1 to I16, I18, I20, R0 and R0b as in docs/testing.md; also `time`, `liveness`, `idle`, and `assertion` if the code itself
  * stopped.
  */
 export type Invariant =
@@ -22,6 +22,7 @@ export type Invariant =
   | 'I15'
   | 'I16'
   | 'I18'
+  | 'I20'
   | 'R0'
   | 'R0b'
   | 'time'

@@ -1,6 +1,7 @@
 // A caller's connection to one group. It remembers the primary, follows corrections, and tries again with the same
-// request ids, by the same policy as the product (core/sharding/group-call).
+// request ids, by the same policy as the product (core/sharding/group-call, core/overload).
 
+import { CALL_LIMITS, CallGate, type Ticket } from '../../core/overload/call-gate.ts';
 import type { BoundNews, ClientAnswer, ClientRequest } from '../../core/replication/state/client-requests.ts';
 import { isRefusal } from '../../core/replication/state/client-requests.ts';
 import { primaryOf } from '../../core/replication/state/quorum.ts';
@@ -13,6 +14,7 @@ import {
   type GroupCall,
   mayHaveRun,
   type PrimaryHint,
+  unanswered,
 } from '../../core/sharding/group-call.ts';
 import { Relays } from '../../core/sharding/relays.ts';
 import type { Cluster } from '../engine/cluster.ts';
@@ -40,6 +42,7 @@ export interface CallOptions {
 interface OpenCall {
   readonly requests: readonly ClientRequest[];
   readonly options: CallOptions;
+  readonly ticket: Ticket;
   /** True time. */
   readonly deadlineAt: number;
   done(outcome: LinkOutcome): void;
@@ -52,6 +55,7 @@ export class GroupLink {
   private readonly place: number;
   private readonly cluster: Cluster;
   private readonly news: () => BoundNews | null;
+  private readonly gate: CallGate;
   private hint = FIRST_PRIMARY;
   private readonly relays = new Relays();
 
@@ -60,6 +64,8 @@ export class GroupLink {
     this.place = place;
     this.cluster = cluster;
     this.news = news;
+    // Its few clients never queue. The profile `overload` runs the queue and the circuit breaker.
+    this.gate = new CallGate(CALL_LIMITS, cluster.chance);
   }
 
   /** Forgets what it has learnt. */
@@ -75,12 +81,17 @@ export class GroupLink {
     const call = beginCall(this.hint, via);
     const target = options.anyMember && via === null ? chance.below(members.length) : call.target;
     const deadlineAt = scheduler.now + options.deadlineMs;
-    this.tryOnce({ requests, options, deadlineAt, done }, { ...call, target });
+    const ticket = this.gate.enter(scheduler.now);
+    const leave = (outcome: LinkOutcome): void => {
+      this.gate.leave(ticket, outcome.type === 'failed', scheduler.now);
+      done(outcome);
+    };
+    this.tryOnce({ requests, options, ticket, deadlineAt, done: leave }, { ...call, target });
   }
 
   private tryOnce(open: OpenCall, call: GroupCall): void {
-    const { scheduler, members, groupId } = this.cluster;
-    const { requests, options, deadlineAt, done } = open;
+    const { scheduler, members, groupId, chance } = this.cluster;
+    const { requests, options, ticket, deadlineAt, done } = open;
     const { suspects, target } = call;
     let isOpen = true;
     const fail = (failure: FailedTry): void => {
@@ -88,7 +99,7 @@ export class GroupLink {
         this.hint = betterHint(this.hint, failure);
       }
       if (asksRelay(call)) this.relays.forget(groupId);
-      const move = afterFailure(call, failure, deadlineAt - scheduler.now, members.length);
+      const move = afterFailure(call, failure, deadlineAt - scheduler.now, members.length, chance.next());
       if (move.type === 'give-up') done({ type: 'failed', maybeDone: move.maybeDone });
       else if (move.afterMs === 0) this.tryOnce(open, move.call);
       else scheduler.after(move.afterMs, () => this.tryOnce(open, move.call));
@@ -99,9 +110,15 @@ export class GroupLink {
       timer.run = null;
       end();
     };
-    const timer = scheduler.after(Math.min(options.tryMs, deadlineAt - scheduler.now), () =>
-      settle(() => fail({ type: 'timed-out' })),
-    );
+    const startedAt = scheduler.now;
+    const leftMs = Math.max(1, deadlineAt - startedAt);
+    const patience = this.gate.patience(ticket, Math.min(options.tryMs, leftMs), leftMs <= options.tryMs);
+    const tick = (): void => {
+      const waitMs = patience(scheduler.now);
+      if (waitMs > 0) timer = scheduler.after(waitMs, tick);
+      else settle(() => fail(unanswered(ticket)));
+    };
+    let timer = scheduler.after(patience(startedAt), tick);
     // If a primary is silent, the next member that is asked is told so, and checks it.
     if (suspects !== null)
       this.cluster.ask(this.place, target, [{ type: 'suspect', view: suspects }], () => {});
@@ -126,6 +143,7 @@ export class GroupLink {
           fail(isPartlyDone ? { ...refused, isPartlyDone } : refused);
           return;
         }
+        this.gate.answered(scheduler.now - startedAt, scheduler.now);
         // Only a primary answers requests that need one, directly or through another member.
         const primary = primaryOf(outcome.view, members.length);
         if (!options.anyMember) this.hint = betterHint(this.hint, { view: outcome.view, primary });

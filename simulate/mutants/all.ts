@@ -6,6 +6,7 @@ import { LOCK_MUTANTS } from './lock-mutants.ts';
 import { LOG_MUTANTS } from './log-mutants.ts';
 import { LOSS_MUTANTS } from './loss-mutants.ts';
 import type { Mutant } from './mutant.ts';
+import { OVERLOAD_MUTANTS } from './overload-mutants.ts';
 import { PURGE_MUTANTS } from './purge-mutants.ts';
 import { SNAPSHOT_MUTANTS } from './snapshot-mutants.ts';
 import { VIEW_MUTANTS } from './view-mutants.ts';
@@ -24,4 +25,5 @@ export const MUTANTS: readonly Mutant[] = [
   ...LOCK_MUTANTS,
   ...WATCH_MUTANTS,
   ...WALK_MUTANTS,
+  ...OVERLOAD_MUTANTS,
 ];

@@ -38,6 +38,7 @@ export class Coverage {
 
 /** A fault of an object in memory cannot happen without one, and clocks jump only when an object begins. */
 export function isImpossible(fault: FaultName, phase: Phase, profile: ProfileName): boolean {
+  if (profile === 'overload') return true;
   if (profile === 'only-copy') return !OF_ONLY_COPIES.has(fault) || (phase !== 'quiet' && phase !== 'away');
   if (profile !== 'invalidation' && OF_RESPONSES.has(fault)) return true;
   if (fault === 'clock-jump') return !BEGINS_IN.has(phase);

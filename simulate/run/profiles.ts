@@ -1,4 +1,5 @@
-// The kinds of runs: what clients do, and which parts of the protocol that tests. `only-copy` is a world of its own.
+// The kinds of runs: what clients do, and which parts of the protocol that tests.
+// `only-copy` and `overload` are worlds of their own.
 import type { ReplicaLimits } from '../../core/replication/state/limits.ts';
 import { coreOperations } from '../clients/core-operations.ts';
 import { invalidationOperations } from '../clients/invalidation-operations.ts';
@@ -8,7 +9,7 @@ import type { Operate } from '../clients/workload.ts';
 import type { Chance } from '../engine/chance.ts';
 import type { Faults } from '../engine/faults.ts';
 
-export const PROFILES = ['core', 'invalidation', 'locks', 'only-copy'] as const;
+export const PROFILES = ['core', 'invalidation', 'locks', 'only-copy', 'overload'] as const;
 export type ProfileName = (typeof PROFILES)[number];
 
 export function operationsOf(profile: ProfileName, chance: Chance, origin: Origin): Operate {

@@ -30,6 +30,7 @@ import { Scheduler } from '../engine/scheduler.ts';
 import { Trace } from '../engine/trace.ts';
 import { World } from '../engine/world.ts';
 import { runOnlyCopy } from '../only-copy/run-only-copy.ts';
+import { runOverload } from '../overload/run-overload.ts';
 import { Coverage } from './coverage.ts';
 import { checkLiveness } from './healed-phase.ts';
 import { phaseOf } from './phase.ts';
@@ -53,6 +54,7 @@ const OPERATION_MS_MAX = 12_000;
 /** Throws a Violation if an invariant broke. */
 export function runSeed(seed: number, options: RunOptions): Run {
   if (options.profile === 'only-copy') return runOnlyCopy(seed, options);
+  if (options.profile === 'overload') return runOverload(seed, options);
   const clusters: Cluster[] = [];
   try {
     return options.profile === 'locks'

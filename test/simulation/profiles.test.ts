@@ -25,6 +25,11 @@ interface ProfileResult {
 const isWhole = process.env.ROUNDEL_TEST_CAMPAIGN === 'whole';
 
 describe('the simulator', () => {
+  it('finds no violation in the profile overload', { timeout: 600_000 }, () => {
+    const { stdout } = simulate('--profile', 'overload', '--seeds', '300', '--ops', '400', '--json');
+    expect(JSON.parse(stdout).profiles).toMatchObject([{ seeds: 300, violations: [] }]);
+  });
+
   it.each([
     ['core', isWhole ? 1_000 : 400, 80],
     ['invalidation', isWhole ? 1_000 : 300, 120],
@@ -72,7 +77,7 @@ describe('the simulator', () => {
   it.each([
     {
       args: ['--profile', 'all-of-it'],
-      says: 'Allowed choices are core, invalidation, locks, only-copy, all.',
+      says: 'Allowed choices are core, invalidation, locks, only-copy, overload, all.',
     },
     { args: ['--seeds', '0'], says: 'It must be a whole number from 1 to 10000000.' },
     { args: ['--ops', 'many'], says: 'It must be a whole number from 1 to 100000.' },

@@ -27,6 +27,7 @@ let requests = 0;
 const newRequestId = () => `test-${++requests}`;
 let map: ShardMap;
 const client = new ShardClient({
+  random: { next: () => 0 },
   namespace: env.SHARD_REPLICA,
   now: () => Date.now(),
   newRequestId,

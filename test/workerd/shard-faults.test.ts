@@ -111,6 +111,7 @@ describe('an edge that cannot reach the primary', () => {
   /** The edge's own calls to the object fail; those of other members do not. */
   const cutOffFrom = (name: string) =>
     new ShardClient({
+      random: { next: () => 0 },
       namespace: {
         idFromName: (asked) => env.SHARD_REPLICA.idFromName(asked),
         get(id, options) {

@@ -83,6 +83,7 @@ describe('a shard', () => {
   it('an answer states the work behind it: calls between objects, and rows that all members wrote', async () => {
     const sum = { operations: 0, objectCalls: 0, rowsWritten: 0 };
     const counting = new ShardClient({
+      random: { next: () => 0 },
       namespace: env.SHARD_REPLICA,
       now: () => Date.now(),
       newRequestId,

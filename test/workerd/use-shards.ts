@@ -76,6 +76,7 @@ export const nextTurn = () => sleep(0);
 
 export const clientWith = (configVersion: number, now = () => Date.now()) =>
   new ShardClient({
+    random: { next: () => 0 },
     namespace: env.SHARD_REPLICA,
     now,
     newRequestId,

@@ -149,8 +149,15 @@ function answerVisit(visit: Visit): Answer | Promise<Answer> {
       return respondFromCache(visit, cached, looked instanceof Promise ? edge.now() : visit.startedAt);
     }
     if (cached.type === 'not-cached') return { code: 'not-cached', detail: cached.detail };
-    return answerFromOrigin(visit, cached);
+    return cached.type === 'shed' ? shedError(edge) : answerFromOrigin(visit, cached);
   });
+}
+
+function shedError({ random }: Edge): EdgeError {
+  // Jitter keeps the clients from returning together.
+  const retryAfterSeconds = 1 + Math.floor(3 * random.next());
+  const detail = `Too many requests are waiting for the cache; try again in ${retryAfterSeconds} s`;
+  return { code: 'cache-overloaded', detail, retryAfterSeconds };
 }
 
 async function answerFromOrigin(visit: Visit, cached: Miss): Promise<Answer> {

@@ -1,4 +1,5 @@
 // Calls that came together and are answered as they end: a slow one delays the answers of others by a moment only.
+import { isOverloaded } from '../../core/overload/backoff.ts';
 import { within } from '../waiting.ts';
 import type { CallAnswers, CallOutcome } from './door-protocol.ts';
 
@@ -45,7 +46,6 @@ export class RunningCalls {
 }
 
 function failed(error: unknown): CallOutcome {
-  const overloaded =
-    typeof error === 'object' && error !== null && 'overloaded' in error && error.overloaded === true;
+  const overloaded = isOverloaded(error);
   return { error: { message: error instanceof Error ? error.message : String(error), overloaded } };
 }

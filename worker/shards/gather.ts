@@ -4,10 +4,11 @@
 // a timer of its own, so that no request depends on another one living on. A request that is alone does not wait.
 
 import { headerBlockBytes } from '../../core/http/request-limits.ts';
+import type { Patience } from '../../core/overload/call-gate.ts';
 import { commandBytes } from '../../core/replication/state/sizes.ts';
 import { RecentTexts } from '../recent-texts.ts';
-import { within } from '../waiting.ts';
 import type { CommonOp, CommonOutcome } from './gathered-call.ts';
+import { waitPatiently } from './wait-patiently.ts';
 
 export interface GatherParts {
   now(): number;
@@ -66,8 +67,6 @@ const OPEN_MAX_MS = 100;
 const COMPANY_MS = 50;
 /** More than there are. */
 const KINDS_MAX = 4_096;
-/** A waiting request looks for its outcome this often: the leader may be gone before it wakes the others. */
-const LOOK_EVERY_MS = 50;
 
 export class Gatherer<O = CommonOutcome> {
   readonly #parts: GatherParts;
@@ -79,7 +78,7 @@ export class Gatherer<O = CommonOutcome> {
   }
 
   /**
-   * The outcome, or null after `limitMs`. Rejects as the call does. Operations for the same `place` share calls, so all
+   * The outcome, or null if `patience` ends. Rejects as the call does. Operations for the same `place` share calls, so all
    * of them must pass a `call` that does the same. `onLate` gets an outcome that comes later, as part of the request
    * that leads.
    */
@@ -87,7 +86,7 @@ export class Gatherer<O = CommonOutcome> {
     { kind, place }: Destination,
     op: CommonOp,
     call: GatheredCall<O>,
-    limitMs: number,
+    patience: Patience,
     onLate?: (outcome: O) => void,
   ): Promise<O | null> {
     const { now, waitUntil } = this.#parts;
@@ -102,11 +101,9 @@ export class Gatherer<O = CommonOutcome> {
       const loads = new Map([[place, { all: [own], bytes, call }]]);
       waitUntil(this.#lead(kind, { loads, openedAt: now() }));
     }
-    for (let leftMs = limitMs; own.heard === null && leftMs > 0; leftMs -= LOOK_EVERY_MS) {
-      // `within` uses Promise.race. Under load, the code after an `await` of `woken` itself has run as part of the
-      // request that wakes.
-      await within(woken, Math.min(leftMs, LOOK_EVERY_MS));
-    }
+    // The leader may be gone before it wakes the others, so each tick looks for the outcome. Under load, the code after
+    // an `await` of `woken` itself has run as part of the request that wakes.
+    await waitPatiently(woken, (nowMs) => (own.heard === null ? patience(nowMs) : 0), now);
     const { heard } = own;
     if (heard === null) {
       // The outcome may come after this request has ended, and the runtime warns if `woken` is resolved then.

@@ -48,3 +48,12 @@ export async function callGathered(
   const answer = await member.lookups({ to, header, queries });
   return { answer, outcomes: answer.type === 'looked-up' ? answer.outcomes : ops.map(() => answer) };
 }
+
+/**
+ * Operations whose answers take different times do not share a call. Lookups leave with others for the same place only:
+ * a large body is a stream, which only the request that makes the call can read.
+ */
+export function kindOf(op: CommonOp, place: string): string {
+  if (op.type === 'command') return op.type;
+  return op.type === 'read' ? op.need.level : `lookup ${op.query.level} ${place}`;
+}

@@ -1,6 +1,8 @@
 // Calls a shard's group for one request: the primary first, then the member that an answer names, with the same content
 // until the deadline. Each try makes a stub of its own, since a stub is dead after an exception and belongs to the
 // request that made it. Gathered operations share the stub of the request that leads.
+import { NO_RUNTIME_RETRIES } from '../../core/overload/backoff.ts';
+import { type Patience, SILENCE_MAX_MS } from '../../core/overload/call-gate.ts';
 import { primaryOf } from '../../core/replication/state/quorum.ts';
 import {
   afterFailure,
@@ -9,7 +11,10 @@ import {
   betterHint,
   type FailedTry,
   type GroupCall,
+  isFailure,
   type PrimaryHint,
+  thrown,
+  unanswered,
 } from '../../core/sharding/group-call.ts';
 import { Relays } from '../../core/sharding/relays.ts';
 import type { ShardGroup } from '../../durable-objects/interfaces/directory.ts';
@@ -23,24 +28,25 @@ import type {
 import { RecentTexts } from '../recent-texts.ts';
 import { sleep, within } from '../waiting.ts';
 import { Gatherer, type GatherParts } from './gather.ts';
-import { type CommonOp, type CommonOutcome, callGathered } from './gathered-call.ts';
+import { type CommonOp, type CommonOutcome, callGathered, kindOf } from './gathered-call.ts';
 import { LateAnswers } from './late-answers.ts';
 import { NearestMember } from './nearest-member.ts';
+import { type Admission, type CallFailed, type GateParts, type Lane, ShardGates } from './shard-gates.ts';
+import { waitPatiently } from './wait-patiently.ts';
 
 export type ShardFailure =
-  /** Nothing was done, or the shard was not asked. */
-  | { readonly type: 'unavailable'; readonly detail: string }
+  /** Nothing was done, or the shard was not asked. `isShed`: it is overloaded. */
+  | { readonly type: 'unavailable'; readonly detail: string; readonly isShed?: boolean | undefined }
   /** A write may or may not have happened. */
   | { readonly type: 'outcome-unknown'; readonly detail: string };
 
 /** What calls need of the replicas' Durable Object namespace. */
 export interface ReplicaNamespace {
   idFromName(name: string): object;
-  /** Makes a stub; `locationHint` is the only option used. */
   get(id: object, options: object): unknown;
 }
 
-export interface ShardCallParts extends GatherParts {
+export interface ShardCallParts extends GatherParts, GateParts {
   readonly namespace: ReplicaNamespace;
   header(): EdgeHeader;
   /** Gets the header of each answer. */
@@ -56,7 +62,7 @@ export type Attempt<A> = (member: ShardReplicaRpc, to: MemberAddress, header: Ed
 
 export type CallOutcome<A> =
   | { readonly type: 'answered'; readonly answer: Exclude<A, MemberRefusal> }
-  | { readonly type: 'failed'; readonly maybeDone: boolean; readonly detail: string };
+  | CallFailed;
 
 interface AnyAnswer {
   readonly type: string;
@@ -66,7 +72,10 @@ interface AnyAnswer {
 }
 
 export interface CallOptions<A> {
-  /** Time limit for one member. */
+  readonly lane?: Lane;
+  /** Finds out, without effects, whether a shard that was silent serves this lane again. */
+  readonly probe?: Attempt<AnyAnswer>;
+  /** Time limit for one member, unless the shard is slow. */
   readonly tryMs?: number;
   /** True if a backup may answer as well: then the nearest member is asked first. */
   readonly anyMember?: boolean;
@@ -96,10 +105,10 @@ export interface AskOptions<A> extends Omit<CallOptions<A>, 'isTypical' | 'isAsi
   readonly read?: (outcome: Answered<CommonOutcome>) => A;
 }
 
-/** Makes one try. `onLate` gets what comes after `limitMs`. */
+/** Makes one try. `onLate` gets what comes after `patience` has ended. */
 type TryCall<A> = (
   call: GroupCall,
-  limitMs: number,
+  patience: Patience,
   onLate: (answer: A | FailedTry) => void,
 ) => Promise<A | FailedTry>;
 
@@ -125,12 +134,14 @@ export class ShardCaller {
   readonly #hints = new RecentTexts<PrimaryHint>(REMEMBERED_MAX);
   /** Object ids by name: the runtime hashes the name for each. */
   readonly #ids = new RecentTexts<object>(REMEMBERED_MAX);
+  readonly #gates: ShardGates;
   readonly #nearest = new NearestMember();
   readonly #relays = new Relays();
 
   constructor(parts: ShardCallParts) {
     this.#parts = parts;
     this.#gatherer = new Gatherer(parts);
+    this.#gates = new ShardGates(parts);
   }
 
   /** Calls the group by itself. */
@@ -141,8 +152,8 @@ export class ShardCaller {
     options: CallOptions<A> = {},
   ): Promise<CallOutcome<A>> {
     if (!options.isAside) this.#parts.operation?.();
-    return this.#untilAnswered(group, deadlineMs, options, (call, limitMs, onLate) =>
-      this.#tryAlone(group, call, limitMs, attempt, onLate),
+    return this.#admitted(group, deadlineMs, options, (call, patience, onLate) =>
+      this.#tryAlone(group, call, patience, attempt, onLate),
     );
   }
 
@@ -156,8 +167,8 @@ export class ShardCaller {
     this.#parts.operation?.();
     const answerOf = (outcome: Answered<CommonOutcome> | FailedTry): A | FailedTry =>
       read !== undefined && 'groupId' in outcome ? read(outcome) : (outcome as never);
-    return this.#untilAnswered(group, deadlineMs, options, async (call, limitMs, onLate) =>
-      answerOf(await this.#tryTogether(group, call, limitMs, op, (late) => onLate(answerOf(late)))),
+    return this.#admitted(group, deadlineMs, options, async (call, patience, onLate) =>
+      answerOf(await this.#tryTogether(group, call, patience, op, (late) => onLate(answerOf(late)))),
     );
   }
 
@@ -174,15 +185,50 @@ export class ShardCaller {
     return answer;
   }
 
+  #admitted<A extends AnyAnswer>(
+    group: ShardGroup,
+    deadlineMs: number,
+    options: CallOptions<A>,
+    tryCall: TryCall<A>,
+  ): Promise<CallOutcome<A>> {
+    const { lane = 'other', probe, anyMember = false } = options;
+    return this.#gates.pass(group, {
+      lane,
+      deadlineMs,
+      run: (admission) => this.#untilAnswered(admission, group, deadlineMs, options, tryCall),
+      probe: probe && ((admission) => this.#probe(admission, group, probe, anyMember)),
+    });
+  }
+
+  /** A silent member gets one call, which ends with the probe. */
+  #probe(
+    admission: Admission,
+    group: ShardGroup,
+    attempt: Attempt<AnyAnswer>,
+    anyMember: boolean,
+  ): Promise<unknown> {
+    const options = { anyMember, tryMs: SILENCE_MAX_MS / group.members.length, takesLateAnswers: true };
+    return this.#untilAnswered(admission, group, SILENCE_MAX_MS, options, (call, patience, onLate) =>
+      this.#tryAlone(group, call, patience, attempt, onLate),
+    );
+  }
+
   async #untilAnswered<A extends AnyAnswer>(
+    { gate, ticket }: Admission,
     group: ShardGroup,
     deadlineMs: number,
     options: CallOptions<A>,
     tryCall: TryCall<A>,
   ): Promise<CallOutcome<A>> {
     const { groupId, members, shard } = group;
-    const { tryMs = TRY_MS, anyMember = false, takesLateAnswers = false, discard } = options;
-    const { now } = this.#parts;
+    const {
+      tryMs = TRY_MS,
+      anyMember = false,
+      isTypical = true,
+      takesLateAnswers = false,
+      discard,
+    } = options;
+    const { now, random } = this.#parts;
     let deadlineAt = now() + deadlineMs;
     const via = this.#relays.via(groupId, now());
     let call = beginCall(this.#hints.get(groupId) ?? FIRST_PRIMARY, via);
@@ -195,10 +241,17 @@ export class ShardCaller {
     if (!takesLateAnswers) late.close();
     for (;;) {
       const begun = { call, startedAt: now() };
-      const limitMs = Math.min(Math.max(0, deadlineAt - begun.startedAt), tryMs);
-      const trying = tryCall(call, limitMs, (answer) => {
-        if (!isFailure(answer)) late.add({ ...begun, answer });
-      }).then((answer) => ({ ...begun, answer }));
+      const leftMs = Math.max(1, deadlineAt - begun.startedAt);
+      const limitMs = Math.min(leftMs, tryMs);
+      const hear = (answer: A | FailedTry): EndedTry<A> => {
+        const nowMs = now();
+        if (!isFailure(answer)) gate.answered(isTypical ? nowMs - begun.startedAt : 0, nowMs);
+        else if (answer.type === 'threw' && answer.overloaded) gate.overloaded(nowMs);
+        return { ...begun, answer: answer.type === 'timed-out' ? unanswered(ticket) : answer };
+      };
+      const trying = tryCall(call, gate.patience(ticket, limitMs, leftMs <= tryMs), (answer) => {
+        if (!isFailure(answer)) late.add(hear(answer));
+      }).then(hear);
       const first = await (takesLateAnswers && call.tries > 0 ? late.orElse(trying) : trying);
       const ended = isFailure(first.answer) ? (late.take() ?? first) : first;
       const { answer } = ended;
@@ -207,11 +260,11 @@ export class ShardCaller {
         this.#learnFrom(group, ended, answer.view ?? 0, options);
         return { type: 'answered', answer: answer as never };
       }
-      // An isolate that is too busy to read answers would read those of an origin no sooner.
+      // Waiting for a slow member, or for this isolate's own event loop, leaves the other members their time.
       deadlineAt += Math.max(0, now() - begun.startedAt - limitMs);
       if (answer.type === 'not-primary' || answer.type === 'deposed') this.#remember(groupId, answer);
       if (asksRelay(call)) this.#relays.forget(groupId);
-      let move = afterFailure(call, answer, deadlineAt - now(), members.length);
+      let move = afterFailure(call, answer, deadlineAt - now(), members.length, random.next());
       if (move.type === 'try' && move.afterMs > 0) {
         await sleep(move.afterMs);
         // A try that has no time left would only make the outcome unknown.
@@ -219,8 +272,8 @@ export class ShardCaller {
       }
       if (move.type === 'give-up') {
         late.close();
-        const { maybeDone, detail } = move;
-        return { type: 'failed', maybeDone, detail: `shard ${shard}: ${detail}` };
+        const { maybeDone, isShed, detail } = move;
+        return { type: 'failed', maybeDone, isShed, detail: `shard ${shard}: ${detail}` };
       }
       call = move.call;
     }
@@ -244,7 +297,7 @@ export class ShardCaller {
   async #tryAlone<A extends AnyAnswer>(
     group: ShardGroup,
     call: GroupCall,
-    limitMs: number,
+    patience: Patience,
     attempt: Attempt<A>,
     onLate: (answer: A) => void,
   ): Promise<A | FailedTry> {
@@ -252,7 +305,7 @@ export class ShardCaller {
     try {
       const { stub, to, told } = this.#reach(group, call.target, toldBy(call));
       const running = attempt(stub, to, told);
-      const answer = await within(running, limitMs);
+      const answer = await waitPatiently(running, patience, this.#parts.now);
       if (answer === null) {
         running.then(
           (late) => {
@@ -273,7 +326,7 @@ export class ShardCaller {
   async #tryTogether(
     group: ShardGroup,
     call: GroupCall,
-    limitMs: number,
+    patience: Patience,
     op: CommonOp,
     onLate: (outcome: Answered<CommonOutcome>) => void,
   ): Promise<Answered<CommonOutcome> | FailedTry> {
@@ -289,7 +342,7 @@ export class ShardCaller {
       return outcomes.map((outcome) => ({ ...outcome, groupId, view }));
     };
     try {
-      const outcome = await this.#gatherer.ask(destination, op, callTogether, limitMs, onLate);
+      const outcome = await this.#gatherer.ask(destination, op, callTogether, patience, onLate);
       return outcome ?? { type: 'timed-out' };
     } catch (error) {
       return thrown(error);
@@ -305,7 +358,10 @@ export class ShardCaller {
     const own = header();
     worked?.(ONE_CALL);
     return {
-      stub: namespace.get(this.#idOf(name), { locationHint: region }) as ShardReplicaRpc,
+      stub: namespace.get(this.#idOf(name), {
+        locationHint: region,
+        ...NO_RUNTIME_RETRIES,
+      }) as ShardReplicaRpc,
       to: { shard: group.shard, member, name, newestPurge: group.newestPurge },
       told: suspects === null && !relay ? own : { ...own, suspects, relay },
     };
@@ -327,36 +383,6 @@ export class ShardCaller {
   }
 }
 
-/**
- * Operations whose answers take different times do not share a call. Lookups leave with others for the same place only:
- * a large body is a stream, which only the request that makes the call can read.
- */
-function kindOf(op: CommonOp, place: string): string {
-  if (op.type === 'command') return op.type;
-  return op.type === 'read' ? op.need.level : `lookup ${op.query.level} ${place}`;
-}
-
 function toldBy(call: GroupCall): ToldInHeader {
   return { suspects: call.suspects, relay: asksRelay(call) };
-}
-
-const FAILURES: ReadonlySet<string> = new Set<FailedTry['type']>([
-  'not-primary',
-  'deposed',
-  'not-ready',
-  'overloaded',
-  'unknown-protocol',
-  'timed-out',
-  'too-large',
-  'threw',
-]);
-
-function isFailure(answer: AnyAnswer | FailedTry): answer is FailedTry {
-  return FAILURES.has(answer.type);
-}
-
-function thrown(error: unknown): FailedTry {
-  const overloaded =
-    typeof error === 'object' && error !== null && 'overloaded' in error && error.overloaded === true;
-  return { type: 'threw', overloaded, message: error instanceof Error ? error.message : String(error) };
 }

@@ -42,6 +42,7 @@ import {
   type ShardCallParts,
   type ShardFailure,
 } from './shard-call.ts';
+import type { GateParts } from './shard-gates.ts';
 import { type KvBatch, type KvOp, type KvPage, kvBatch, kvPage } from './shard-kv-calls.ts';
 import { STAGINGS_MAX, stage, stageable, type UnstagedCommand, writeDeadlineMs } from './staging.ts';
 import { watchSocket } from './watch-socket.ts';
@@ -93,7 +94,7 @@ export interface NewestNews {
   readonly at: number;
 }
 
-export interface ShardClientParts extends GatherParts {
+export interface ShardClientParts extends GatherParts, GateParts {
   readonly namespace: ReplicaNamespace;
   newRequestId(): string;
   /** An answer mentioned these numbers. `newest`: nothing newer existed at that time. */
@@ -104,7 +105,7 @@ export interface ShardClientParts extends GatherParts {
   readonly costs?: Pick<ShardCallParts, 'operation' | 'worked'>;
 }
 
-/** After that the origin is asked. Long enough to try a second member. */
+/** After that the origin is asked, unless the gate finds the shard only slow. Long enough to try a second member. */
 const LOOKUP_DEADLINE_MS = 1_000;
 const LOOKUP_TRY_MS = 400;
 /** Key-value data has no other source, so there is time for the election of a new primary. */
@@ -168,9 +169,19 @@ export class ShardClient {
         LOOKUP_DEADLINE_MS,
         { type: 'lookup', query },
         (member, to, header): Promise<LookupAnswer> => member.lookup({ to, header, ...query }),
-        { discard: discardBody, tryMs: LOOKUP_TRY_MS, takesLateAnswers: true, anyMember },
+        {
+          lane: `lookup ${need.level}`,
+          probe: (member, to, header) =>
+            member.lookup({ to, header, ...query, method: 'HEAD', wantLease: false }),
+          discard: discardBody,
+          // A second call would only queue behind the first.
+          tryMs: group.members.length === 1 ? LOOKUP_DEADLINE_MS : LOOKUP_TRY_MS,
+          takesLateAnswers: true,
+          anyMember,
+        },
       );
-      if (outcome.type === 'failed') return unavailable(outcome.detail);
+      if (outcome.type === 'failed')
+        return { type: 'unavailable', detail: outcome.detail, isShed: outcome.isShed };
       const { answer } = outcome;
       if (answer.type === 'decision') return answer;
       throw new Error(`Unexpected answer "${answer.type}" to a lookup`);
@@ -208,7 +219,8 @@ export class ShardClient {
         reqId: reqId === '' ? this.#newRequestId() : reqId,
         command: logged,
       } as const;
-      const outcome = await this.#caller.ask(group, leftMs(), op, { read: orChunksMissing });
+      const lane = command.type === 'fill' ? 'fill' : 'other';
+      const outcome = await this.#caller.ask(group, leftMs(), op, { lane, read: orChunksMissing });
       if (outcome.type === 'failed') {
         const { maybeDone, detail } = outcome;
         return { type: maybeDone ? 'outcome-unknown' : 'unavailable', detail };

@@ -3,6 +3,8 @@
 export type Fault =
   /** Every call fails before it is carried out, as when the network is cut. */
   | { readonly type: 'unreachable' }
+  /** Every call is refused, as Cloudflare does when an object's queue is too long. */
+  | { readonly type: 'overloaded' }
   /** Every call is carried out so much later. */
   | { readonly type: 'delayed'; readonly delayMs: number }
   /** Every call is carried out, and its answer lost. */
@@ -44,6 +46,8 @@ export async function sufferFaults<T>(objectId: string, method: string, call: ()
   switch (fault.type) {
     case 'unreachable':
       throw networkError();
+    case 'overloaded':
+      throw Object.assign(new Error('Durable Object is overloaded.'), { overloaded: true });
     case 'delayed':
       await new Promise((resolve) => setTimeout(resolve, fault.delayMs));
       return call();

@@ -16,6 +16,7 @@ function setUp() {
     /** How many ms an answer takes; null = it never comes. */
     latencyMs: 1 as number | null,
     fails: false,
+    overloaded: false,
   };
   const sleep = (ms: number) =>
     new Promise<void>((resolve) => {
@@ -23,6 +24,7 @@ function setUp() {
     });
   const proofs = new ProofLog();
   const source = new SnapshotSource({
+    random: { next: () => 0 },
     proofs,
     now: () => nowMs,
     sleep,
@@ -32,7 +34,8 @@ function setUp() {
         const answer = answerTo(question, directory.version, directory.healthEpoch);
         if (directory.latencyMs === null) return new Promise<never>(() => {});
         await sleep(directory.latencyMs);
-        if (directory.fails) throw new Error('unreachable');
+        if (directory.fails)
+          throw Object.assign(new Error('unreachable'), { overloaded: directory.overloaded });
         return answer;
       },
     }),
@@ -114,9 +117,8 @@ describe('SnapshotSource', () => {
     expect(version).toBeNull();
     expect(tookMs).toBeGreaterThanOrEqual(2_000);
     expect(tookMs).toBeLessThan(2_100);
-    expect(questions.length).toBeGreaterThan(10);
-    // At most one question in 50 ms.
-    expect(questions.length).toBeLessThanOrEqual(42);
+    // After 0, 50, 150, 350, 750, 1,250 and 1,750 ms.
+    expect(questions.length).toBe(7);
   });
 
   it('uses a recent snapshot at once, and asks in the background after 1.2 s', async () => {
@@ -301,4 +303,15 @@ describe('SnapshotSource', () => {
     expect(after?.config).toBe(before?.config);
     expect(after?.shardMap).toBe(before?.shardMap);
   });
+});
+
+it('backs off from an overloaded directory, and serves from its copy', async () => {
+  const { ask, advance, directory, questions } = setUp();
+  await ask();
+  Object.assign(directory, { fails: true, overloaded: true });
+  for (let i = 0; i < 90; i++) {
+    await advance(100);
+    expect((await ask()).version).toBe(1);
+  }
+  expect(questions).toHaveLength(1 + 3);
 });

@@ -18,7 +18,7 @@ function recorderBench() {
   const waits: { readonly until: number; readonly resolve: () => void }[] = [];
   let nowMs = NOW_MS;
   let everyMs = 10_000;
-  let mode: 'up' | 'slow' | 'down' | 'lost-answer' | 'silent' = 'up';
+  let mode: 'up' | 'slow' | 'down' | 'lost-answer' | 'silent' | 'overloaded' = 'up';
   const wait = (afterMs: number) =>
     new Promise<void>((resolve) => waits.push({ until: nowMs + afterMs, resolve }));
   const telemetry = {
@@ -26,6 +26,7 @@ function recorderBench() {
       if (mode === 'down') throw new Error('unreachable');
       arrived.push(structuredClone(sent));
       if (mode === 'lost-answer') throw new Error('lost after execution');
+      if (mode === 'overloaded') throw Object.assign(new Error('overloaded'), { overloaded: true });
       if (mode === 'slow') await wait(100);
       if (mode === 'silent') await new Promise(() => {});
       return { everyMs };
@@ -356,4 +357,21 @@ describe('requests counted by an isolate', () => {
     ]);
     expect(counted.map(({ count }) => count)).toEqual([3, 2, 1, 3, 1, 1, 1]);
   });
+});
+
+it('backs off from an overloaded object, and delivers exact counts after the last request', async () => {
+  const { recorder, context, arrived, pass, become } = recorderBench();
+  become('overloaded');
+  for (let i = 0; i < 100; i++) {
+    for (let other = 0; other < 20; other++) recorder.event(event('other'), context);
+    recorder.shardTrouble('load-shed', 3, context);
+    await pass(100);
+  }
+  expect(arrived).toHaveLength(3);
+  await pass(30_000);
+  arrived.length = 0;
+  become('up');
+  await pass(10_000);
+  const shed = arrived.flatMap(({ events }) => events).filter(({ subject }) => subject === 'shard-3');
+  expect(shed.map(({ detail }) => detail)).toEqual([{ count: 10 }, { count: 90 }]);
 });

@@ -8,6 +8,7 @@ import { type Fields, fieldValue } from '../../../core/http/fields.ts';
 import { type Bookmark, decodeBookmark, mergeBookmarks } from '../../../core/replication/client/bookmark.ts';
 import { allowsCopies } from '../../../core/replication/client/read-level.ts';
 import { fetchIdOf } from '../../../core/replication/state/commands.ts';
+import type { ShardFailure } from '../../shards/shard-call.ts';
 import { sleep } from '../../waiting.ts';
 import type { Visit } from '../request/visit.ts';
 import { type CacheAnswer, type CacheForward, discardBodies, type KeyedLookup } from './cache-answer.ts';
@@ -100,7 +101,7 @@ class ShardInquiry {
     if (lookup.type !== 'decision') {
       if (question === null) {
         if (this.#mayWait) wait.ends(false);
-        return { type: 'answer', answer: await withoutShard(this.#visit, this.#keyed) };
+        return { type: 'answer', answer: await this.#afterFailure(lookup) };
       }
       // The shard does not answer, but this isolate may still be fetching the response.
       wait.isLeftUnanswered();
@@ -126,6 +127,17 @@ class ShardInquiry {
     discardBodies(answer);
     const mayJoin = question !== null && fetchId !== null && wait.confirms(question, fetchId, lookup);
     return { type: mayJoin ? 'join' : 'wait' };
+  }
+
+  async #afterFailure(failure: ShardFailure): Promise<CacheAnswer> {
+    if (failure.type === 'unavailable' && failure.isShed) return { type: 'shed' };
+    const { edge, snapshot, context } = this.#visit;
+    edge.telemetry.shardTrouble(
+      'cache-bypassed',
+      edge.shards.shardOf(snapshot.shardMap, this.#keyed.key),
+      context,
+    );
+    return withoutShard(this.#visit, this.#keyed);
   }
 }
 

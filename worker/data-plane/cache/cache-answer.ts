@@ -57,7 +57,7 @@ export interface StaleEntry {
 }
 
 /** The cache cannot answer, and an origin is asked. */
-export type Miss = Exclude<CacheAnswer, { type: 'hit' | 'not-cached' }>;
+export type Miss = Exclude<CacheAnswer, { type: 'hit' | 'not-cached' | 'shed' }>;
 
 export type CacheAnswer =
   /** The route does not cache. */
@@ -74,6 +74,8 @@ export type CacheAnswer =
     }
   /** The client wants only a stored response (RFC 9111 §5.2.1.7). */
   | { readonly type: 'not-cached'; readonly detail: string }
+  /** The shard is overloaded. Going around it would only overload the origin too. */
+  | { readonly type: 'shed' }
   | CacheHit
   | CacheForward;
 
@@ -102,6 +104,8 @@ export function cacheDecisionOf(method: string, answer: CacheAnswer): CacheDecis
       };
     case 'not-cached':
       return { decision: 'not-cached', reason: answer.detail };
+    case 'shed':
+      return { decision: 'shed', reason: 'the shard is overloaded' };
     default:
       answer satisfies never;
       throw new Error(`Cannot explain what the cache answered: ${JSON.stringify(answer)}`);

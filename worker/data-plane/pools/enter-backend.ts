@@ -45,6 +45,8 @@ function enterForLong(state: BackendState, signal: AbortSignal): () => void {
     isIn = false;
   };
   state.inFlight++;
-  signal.addEventListener('abort', leave);
+  // The client may have left during the cache lookup.
+  if (signal.aborted) leave();
+  else signal.addEventListener('abort', leave);
   return leave;
 }

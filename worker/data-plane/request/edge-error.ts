@@ -17,6 +17,7 @@ export const EDGE_ERRORS = {
   'origin-protocol': { status: 502, title: "The origin's answer is not valid HTTP" },
   'no-backend': { status: 503, title: 'No backend is available' },
   overloaded: { status: 503, title: 'All backends are full, and so is the queue' },
+  'cache-overloaded': { status: 503, title: 'The cache is overloaded' },
   'no-config': { status: 503, title: 'The edge has no configuration yet' },
   'origin-timeout': { status: 504, title: 'The origin did not answer in time' },
   'cannot-revalidate': { status: 504, title: 'The stored response could not be validated' },

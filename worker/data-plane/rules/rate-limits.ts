@@ -1,4 +1,11 @@
 // The counts behind the rate limits of routes: this isolate's own, and its share of the global ones.
+import {
+  Backoff,
+  type BackoffRange,
+  isOverloaded,
+  OVERLOAD_BACKOFF,
+} from '../../../core/overload/backoff.ts';
+import type { Random } from '../../../core/random.ts';
 import { RoundTrip } from '../../../core/round-trip.ts';
 import { RateShares } from '../../../core/site-rules/rate-shares.ts';
 import {
@@ -14,8 +21,8 @@ import { type Background, sleep, within } from '../../waiting.ts';
 const TIMEOUT_MS_MIN = 1_000;
 const TIMEOUT_MS_MAX = 3_000;
 /** How long a shard is not called after a failure. A late grant ends the pause. */
-const PAUSE_AFTER_ERROR_MS = 1_000;
-const PAUSE_AFTER_TIMEOUT_MS = 5_000;
+const ERROR_BACKOFF: BackoffRange = { minMs: 1_000, maxMs: 2_000 };
+const TIMEOUT_BACKOFF: BackoffRange = { minMs: 5_000, maxMs: 10_000 };
 const POLL_MS_MAX = 16;
 
 /** The object that counts a key for all edges, as one request reaches it. */
@@ -29,7 +36,7 @@ export interface GlobalCounter {
 
 interface ShardLink {
   readonly roundTrip: RoundTrip;
-  pausedUntil: number;
+  readonly backoff: Backoff;
 }
 
 /** Requests that wait for a grant, oldest first. They poll, since none may await another request's promise. */
@@ -48,13 +55,15 @@ interface Waiter {
 
 export class RateLimits {
   readonly #now: () => number;
+  readonly #random: Random;
   readonly #windows = new RateWindows();
   readonly #shares = new RateShares();
   readonly #queues = new Map<string, Queue>();
   readonly #links = new Map<number, ShardLink>();
 
-  constructor(now: () => number) {
+  constructor(now: () => number, random: Random) {
     this.#now = now;
+    this.#random = random;
   }
 
   /** Counts a request in this isolate alone. */
@@ -80,14 +89,17 @@ export class RateLimits {
 
   /** Waits for the call in flight and, if its grant is too small, for the next. Null: the counter is unreachable. */
   async #waitForGrant(key: string, rule: RateRule, counter: GlobalCounter): Promise<RateStanding | null> {
-    const link = this.#links.get(counter.shard) ?? { roundTrip: new RoundTrip(), pausedUntil: 0 };
+    const link = this.#links.get(counter.shard) ?? {
+      roundTrip: new RoundTrip(),
+      backoff: new Backoff(this.#random),
+    };
     this.#links.set(counter.shard, link);
     const id = `${rule.version} ${key}`;
     const queue: Queue = this.#queues.get(id) ?? { key, rule, waiters: new Set(), deadlineAt: null };
     this.#queues.set(id, queue);
     const waiter: Waiter = { arrivedAt: this.#now(), standing: null };
     queue.waiters.add(waiter);
-    for (let pollMs = 1; waiter.standing === null && this.#now() >= link.pausedUntil; pollMs *= 2) {
+    for (let pollMs = 1; waiter.standing === null && link.backoff.leftMs(this.#now()) === 0; pollMs *= 2) {
       if (queue.deadlineAt === null) {
         const timeoutMs = link.roundTrip.timeoutMs(TIMEOUT_MS_MIN, TIMEOUT_MS_MAX);
         queue.deadlineAt = this.#now() + timeoutMs;
@@ -99,7 +111,7 @@ export class RateLimits {
         const { deadlineAt } = queue;
         const isOverdue = this.#now() >= deadlineAt;
         await sleep(isOverdue ? POLL_MS_MAX : Math.min(pollMs, POLL_MS_MAX));
-        if (isOverdue && queue.deadlineAt === deadlineAt) this.#pause(link, PAUSE_AFTER_TIMEOUT_MS, counter);
+        if (isOverdue && queue.deadlineAt === deadlineAt) this.#pause(link, TIMEOUT_BACKOFF, counter);
       }
     }
     queue.waiters.delete(waiter);
@@ -115,12 +127,12 @@ export class RateLimits {
     // A call fails when the object restarts under it. The retry may count twice, which errs on the safe side.
     const grant = await counter
       .spend(request)
-      .catch(() => counter.spend(request))
-      .catch(() => null);
+      .catch((error) => (isOverloaded(error) ? Promise.reject(error) : counter.spend(request)))
+      .catch((error) => ({ backoff: isOverloaded(error) ? OVERLOAD_BACKOFF : ERROR_BACKOFF }));
     queue.deadlineAt = null;
-    if (grant === null) return this.#pause(link, PAUSE_AFTER_ERROR_MS, counter);
+    if ('backoff' in grant) return this.#pause(link, grant.backoff, counter);
     link.roundTrip.measured(this.#now() - askedAt);
-    link.pausedUntil = 0;
+    link.backoff.succeeded();
     this.#shares.granted(key, rule, request.wanted, grant, askedAt);
     for (const waiter of waiters) {
       waiter.standing = this.#shares.take(key, rule, this.#now(), waiter.arrivedAt);
@@ -129,9 +141,9 @@ export class RateLimits {
     }
   }
 
-  #pause(link: ShardLink, ms: number, counter: GlobalCounter): void {
-    if (this.#now() < link.pausedUntil) return;
-    link.pausedUntil = this.#now() + ms;
+  #pause(link: ShardLink, range: BackoffRange, counter: GlobalCounter): void {
+    if (link.backoff.leftMs(this.#now()) > 0) return;
+    link.backoff.failed(this.#now(), range);
     counter.reportUnreachable();
   }
 }

@@ -10,16 +10,16 @@ beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
 
 function setUp(latencyMs = 2) {
-  const limits = new RateLimits(() => Date.now());
+  const limits = new RateLimits(() => Date.now(), { next: () => 0 });
   const object = new RateWindows();
-  const link = { latencyMs, failures: 0, calls: 0, reports: 0 };
+  const link = { latencyMs, failures: 0, overloaded: false, calls: 0, reports: 0 };
   const counter: GlobalCounter = {
     shard: 0,
     background: { waitUntil: () => {} },
     reportUnreachable: () => link.reports++,
     async spend({ key, wanted, needed, rule }) {
       link.calls++;
-      if (link.failures-- > 0) throw new Error('Planted: unreachable');
+      if (link.failures-- > 0) throw Object.assign(new Error('Planted'), { overloaded: link.overloaded });
       const grant = object.spend(key, wanted, needed, rule, Date.now());
       await sleep(link.latencyMs);
       return grant;
@@ -100,4 +100,10 @@ it('follows a changed rule at once, whatever it was granted before', async () =>
   expect(await passing(1, { ...RULE, version: 3 })).toBe(0);
   vi.advanceTimersByTime(1_000);
   expect(await passing(11, { ...RULE, windowMs: 1_000, version: 4 })).toBe(10);
+});
+
+it('does not retry at an overloaded counter', async () => {
+  const { link, passing } = setUp();
+  Object.assign(link, { failures: 1, overloaded: true });
+  expect([await passing(1), await passing(1), link.calls]).toEqual([1, 1, 1]);
 });

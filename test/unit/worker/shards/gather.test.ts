@@ -2,6 +2,7 @@
 // another.
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { DEFAULT_CACHE_POLICY } from '../../../../core/cache/policy.ts';
+import type { Patience } from '../../../../core/overload/call-gate.ts';
 import type { ShardGroup } from '../../../../durable-objects/interfaces/directory.ts';
 import type {
   LookedUp,
@@ -18,6 +19,10 @@ import type { CommonOp } from '../../../../worker/shards/gathered-call.ts';
 import { ShardCaller } from '../../../../worker/shards/shard-call.ts';
 
 const LIMIT_MS = 1_000;
+function patience(): Patience {
+  const endsAt = Date.now() + LIMIT_MS;
+  return (nowMs) => Math.min(50, endsAt - nowMs);
+}
 const HERE = { kind: 'any', place: 'here' };
 const read = (key: string): CommonOp => ({ type: 'read', key, need: { level: 'bounded' }, withBody: true });
 const put = (bytes: number): CommonOp => ({
@@ -61,7 +66,7 @@ function world() {
           calls.push(ops.map(keyOf));
           return ops.map((one) => `of ${keyOf(one)}`);
         },
-        LIMIT_MS,
+        patience(),
       ),
   };
 }
@@ -126,7 +131,7 @@ describe('operations that arrive while a call is under way', () => {
     const { ask, gatherer, nextTurn } = world();
     const first = ask(read('first'));
     const to = (place: string, answer: Promise<string[]>) =>
-      gatherer.ask({ kind: 'any', place }, read('a'), () => answer, LIMIT_MS);
+      gatherer.ask({ kind: 'any', place }, read('a'), () => answer, patience());
     const slow = to('slow', new Promise(() => {}));
     const broken = to('broken', Promise.reject(new Error('gone')));
     const good = to('good', Promise.resolve(['good']));
@@ -140,7 +145,12 @@ describe('operations that arrive while a call is under way', () => {
   it('do not leave together with operations of another kind', async () => {
     const { ask, calls, gatherer, nextTurn } = world();
     await ask(read('first'));
-    const other = gatherer.ask({ kind: 'other', place: 'here' }, read('a'), async () => ['other'], LIMIT_MS);
+    const other = gatherer.ask(
+      { kind: 'other', place: 'here' },
+      read('a'),
+      async () => ['other'],
+      patience(),
+    );
     expect(await other).toBe('other');
     nextTurn();
     expect(calls).toEqual([['first']]);
@@ -173,7 +183,7 @@ describe('operations that arrive while a call is under way', () => {
   it('all fail if the call fails', async () => {
     const { gatherer, nextTurn } = world();
     const asked = ['first', 'a', 'b'].map((key) =>
-      gatherer.ask(HERE, read(key), () => Promise.reject(new Error('gone')), LIMIT_MS),
+      gatherer.ask(HERE, read(key), () => Promise.reject(new Error('gone')), patience()),
     );
     const heard = Promise.allSettled(asked);
     nextTurn();
@@ -183,7 +193,7 @@ describe('operations that arrive while a call is under way', () => {
   it('fail if the member answers fewer operations than there are', async () => {
     const { gatherer, nextTurn } = world();
     const asked = ['first', 'a', 'b'].map((key) =>
-      gatherer.ask(HERE, read(key), async () => ['one'], LIMIT_MS),
+      gatherer.ask(HERE, read(key), async () => ['one'], patience()),
     );
     const heard = Promise.allSettled(asked);
     nextTurn();
@@ -243,6 +253,7 @@ describe('a call to a member', () => {
   function callerOf(member: Partial<ShardReplicaRpc>) {
     const counts = { operations: 0, calls: 0 };
     const caller = new ShardCaller({
+      random: { next: () => 0 },
       namespace: { idFromName: (name) => ({ name }), get: () => member },
       now: () => Date.now(),
       waitUntil: () => {},

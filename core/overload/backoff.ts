@@ -1,0 +1,49 @@
+// Exponential backoff with jitter, for all calls to Durable Objects.
+import type { Random } from '../random.ts';
+
+export interface BackoffRange {
+  readonly minMs: number;
+  readonly maxMs: number;
+}
+
+/** For an overloaded object that requests can do without for a while. */
+export const OVERLOAD_BACKOFF: BackoffRange = { minMs: 2_000, maxMs: 10_000 };
+
+/** Stub options for callers that retry by themselves. By default, Cloudflare retries each attempt up to four times. */
+export const NO_RUNTIME_RETRIES = { retry: { maxRetries: 0 } } as const;
+
+/** Doubles with each failure. `jitter`, in [0, 1), takes off up to half, so that callers do not return in step. */
+export function backoffMs({ minMs, maxMs }: BackoffRange, failures: number, jitter: number): number {
+  return Math.ceil(Math.min(minMs * 2 ** (failures - 1), maxMs) * (1 - jitter / 2));
+}
+
+/** True if the runtime refused a call because the object's queue is too long. */
+export function isOverloaded(error: unknown): boolean {
+  return typeof error === 'object' && error !== null && 'overloaded' in error && error.overloaded === true;
+}
+
+/** One delay that all callers of an object share. */
+export class Backoff {
+  readonly #random: Random;
+  #failures = 0;
+  #until = Number.NEGATIVE_INFINITY;
+
+  constructor(random: Random) {
+    this.#random = random;
+  }
+
+  /** 0 if the object may be called. */
+  leftMs(nowMs: number): number {
+    return Math.max(0, this.#until - nowMs);
+  }
+
+  /** Calls that were in flight together count as one failure. */
+  failed(nowMs: number, range: BackoffRange): void {
+    if (nowMs >= this.#until) this.#until = nowMs + backoffMs(range, ++this.#failures, this.#random.next());
+  }
+
+  succeeded(): void {
+    this.#failures = 0;
+    this.#until = Number.NEGATIVE_INFINITY;
+  }
+}

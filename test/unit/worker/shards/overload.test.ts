@@ -1,0 +1,119 @@
+// An edge's lookups and reads at a shard that is slow, overloaded or silent, with the real limits.
+import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { seededRandom } from '../../../../core/random.ts';
+import type { ShardGroup } from '../../../../durable-objects/interfaces/directory.ts';
+import { type CallOptions, ShardCaller } from '../../../../worker/shards/shard-call.ts';
+import { sleep } from '../../../../worker/waiting.ts';
+
+beforeEach(() => void vi.useFakeTimers());
+afterEach(() => void vi.useRealTimers());
+
+const GROUP = {
+  shard: 0,
+  groupId: 'g',
+  members: ['a', 'b', 'c'].map((name) => ({ name })),
+} as unknown as ShardGroup;
+const NEVER = new Promise<void>(() => {});
+
+function setUp(serve: (member: number) => Promise<void>) {
+  const shard = { serve, calledAt: [] as number[], shed: 0 };
+  const get = vi.fn();
+  const caller = new ShardCaller({
+    namespace: { idFromName: (name) => ({ name }), get },
+    now: () => Date.now(),
+    random: seededRandom(1),
+    waitUntil: () => {},
+    nextTurn: () => sleep(0),
+    header: () => ({ protocol: 2, mapEpoch: 1, configVersion: 1, healthEpoch: 1 }),
+    heard: () => {},
+    shed: () => shard.shed++,
+  });
+  const attempt = async (_: unknown, { member }: { member: number }) => {
+    shard.calledAt.push(Date.now());
+    await shard.serve(member);
+    return { type: 'decision' };
+  };
+  /** Starts concurrent lookups. The result fills with the latencies of each outcome. */
+  const start = (count: number, own: CallOptions<unknown> = {}) => {
+    const options = {
+      lane: 'lookup bounded',
+      probe: attempt,
+      tryMs: 400,
+      takesLateAnswers: true,
+      ...own,
+    } as const;
+    const ended = { hit: [] as number[], shed: [] as number[], bypass: [] as number[] };
+    const startedAt = Date.now();
+    for (let i = 0; i < count; i++) {
+      void caller.call(GROUP, 1_000, attempt, options).then((outcome) => {
+        ended[outcome.type === 'answered' ? 'hit' : outcome.isShed ? 'shed' : 'bypass'].push(
+          Date.now() - startedAt,
+        );
+      });
+    }
+    return ended;
+  };
+  const run = async (count: number, ms: number, own?: CallOptions<unknown>) => {
+    const ended = start(count, own);
+    await vi.advanceTimersByTimeAsync(ms);
+    return ended;
+  };
+  return { shard, get, start, run };
+}
+
+/** Serves one call after the other. */
+function inTurn(ms: number) {
+  let last = Promise.resolve();
+  return () => {
+    last = last.then(() => sleep(ms));
+    return last;
+  };
+}
+
+it('waits for a slow shard without a retry, and sheds after ten seconds', async () => {
+  const { shard, run } = setUp(inTurn(100));
+  const { hit, shed, bypass } = await run(120, 11_000);
+  expect(hit.length).toBeGreaterThanOrEqual(99);
+  expect(shed).toEqual(Array(120 - hit.length).fill(10_000));
+  expect([bypass, shard.calledAt.length, shard.shed]).toEqual([[], 120, shed.length]);
+});
+
+it('has 128 lookups in flight and 2,048 queued, sheds the rest at once, and lets other calls pass', async () => {
+  const { shard, start, run } = setUp(() => sleep(10));
+  const { hit, shed } = start(128 + 2_048 + 2);
+  expect(shard.calledAt).toHaveLength(128);
+  expect((await run(1, 200, { lane: 'other' })).hit).toEqual([10]);
+  expect([hit.length, shed]).toEqual([128 + 2_048, [0, 0]]);
+});
+
+it('bypasses a paused shard at once after the first timeout, and hits as soon as it resumes', async () => {
+  let resume = () => {};
+  const paused = new Promise<void>((resolve) => {
+    resume = resolve;
+  });
+  const { shard, run } = setUp(() => paused);
+  expect((await run(1, 1_000)).bypass).toEqual([1_000]);
+  expect((await run(1, 200)).bypass).toEqual([100]);
+  expect((await run(500, 200)).bypass).toEqual(Array(500).fill(0));
+  expect(shard.calledAt).toHaveLength(3 + 1);
+  resume();
+  await vi.advanceTimersByTimeAsync(0);
+  expect((await run(1, 0)).hit).toEqual([0]);
+});
+
+it('sits out the silence at the start of a spike', async () => {
+  const busy = sleep(2_500);
+  expect((await setUp(() => busy).run(60, 3_000)).hit).toHaveLength(60);
+});
+
+it('fails over from a silent primary after one attempt, also under load', async () => {
+  const { run } = setUp(async (member) => (member === 0 ? NEVER : undefined));
+  expect((await run(300, 500)).hit).toEqual(Array(300).fill(400));
+});
+
+it('spreads the retries of calls that failed together, and turns off those of the runtime', async () => {
+  const { shard, get, run } = setUp(() => Promise.reject(new Error('Planted: unreachable')));
+  await run(20, 160);
+  expect(new Set(shard.calledAt).size).toBeGreaterThan(10);
+  expect(get.mock.lastCall?.[1]).toMatchObject({ retry: { maxRetries: 0 } });
+});

@@ -1,0 +1,105 @@
+// Takes an isolate's shard operations through their gates (core/overload/call-gate.ts).
+import { CALL_LIMITS, CallGate, LOOKUP_LIMITS, type Ticket } from '../../core/overload/call-gate.ts';
+import type { Random } from '../../core/random.ts';
+import type { ReadNeed } from '../../core/replication/client/read-level.ts';
+import type { ShardGroup } from '../../durable-objects/interfaces/directory.ts';
+import { RecentTexts } from '../recent-texts.ts';
+import { type Background, sleep } from '../waiting.ts';
+import { waitPatiently } from './wait-patiently.ts';
+
+/**
+ * Each lane of a shard has its own gate. So purges never queue behind lookups or fills, and a shard without a majority
+ * still serves the consistency levels that need none.
+ */
+export type Lane = `lookup ${ReadNeed['level']}` | 'fill' | 'other';
+
+export interface GateParts extends Background {
+  now(): number;
+  readonly random: Random;
+  /** Called for each operation that fails because its shard is overloaded, except fills. */
+  shed?(shard: number): void;
+}
+
+export interface Admission {
+  readonly gate: CallGate;
+  readonly ticket: Ticket;
+}
+
+export interface CallFailed {
+  readonly type: 'failed';
+  readonly maybeDone: boolean;
+  readonly isShed?: boolean;
+  readonly detail: string;
+}
+
+interface Operation<O> {
+  readonly lane: Lane;
+  readonly deadlineMs: number;
+  run(admission: Admission): Promise<O | CallFailed>;
+  /** A call without effects, for an open circuit breaker. */
+  readonly probe: ((admission: Admission) => Promise<unknown>) | undefined;
+}
+
+/** More than a shard map has lanes. */
+const GATES_MAX = 8_192;
+
+export class ShardGates {
+  readonly #parts: GateParts;
+  readonly #gates = new RecentTexts<CallGate>(GATES_MAX);
+
+  constructor(parts: GateParts) {
+    this.#parts = parts;
+  }
+
+  pass<O extends { readonly type: 'answered' }>(
+    group: ShardGroup,
+    operation: Operation<O>,
+  ): Promise<O | CallFailed> {
+    const passing = this.#pass(group, operation);
+    // The queue must move on even if this client disconnects.
+    this.#parts.waitUntil(passing);
+    return passing;
+  }
+
+  async #pass<O extends { readonly type: 'answered' }>(
+    { groupId, shard }: ShardGroup,
+    { lane, deadlineMs, run, probe }: Operation<O>,
+  ): Promise<O | CallFailed> {
+    const { now, waitUntil, shed } = this.#parts;
+    const gate = this.#gateOf(groupId, lane);
+    if (probe !== undefined && gate.isOpen(now())) {
+      const ticket = gate.beginProbe(now());
+      if (ticket !== null) waitUntil(probe({ gate, ticket }).finally(() => gate.endProbe(now())));
+      const graceMs = gate.graceMs(now());
+      if (graceMs > 0) await sleep(graceMs);
+    }
+    const ticket = gate.enter(now());
+    if (ticket.state === 'queued') {
+      let wake = () => {};
+      const woken = new Promise<true>((resolve) => {
+        wake = () => resolve(true);
+      });
+      await waitPatiently(woken, gate.queuePatience(ticket, deadlineMs, wake), now);
+    }
+    const isAdmitted = ticket.state === 'admitted';
+    const outcome = isAdmitted ? await run({ gate, ticket }) : refusal(shard, ticket);
+    if (isAdmitted) gate.leave(ticket, outcome.type === 'failed' && !outcome.isShed, now());
+    if (outcome.type === 'failed' && outcome.isShed && lane !== 'fill') shed?.(shard);
+    return outcome;
+  }
+
+  #gateOf(groupId: string, lane: Lane): CallGate {
+    const key = `${groupId} ${lane}`;
+    const gate =
+      this.#gates.get(key) ??
+      new CallGate(lane.startsWith('lookup') ? LOOKUP_LIMITS : CALL_LIMITS, this.#parts.random);
+    this.#gates.set(key, gate);
+    return gate;
+  }
+}
+
+function refusal(shard: number, { state }: Ticket): CallFailed {
+  const isShed = state === 'shed';
+  const detail = `shard ${shard} ${isShed ? 'is overloaded' : 'does not answer'}`;
+  return { type: 'failed', maybeDone: false, isShed, detail };
+}
