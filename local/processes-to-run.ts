@@ -16,7 +16,7 @@ export interface Machine {
  * takes memory, busy or not.
  */
 const DEFAULT_MAX = 8;
-/** A process takes up to 230 MB. The system and the origins need some, too. */
+/** A process levels off below 300 MB. The system and the origins need some, too. */
 const MEMORY_OF_EACH_BYTES = 400e6;
 
 /** @param wanted null = as many as suit the machine */

@@ -47,6 +47,12 @@ export interface EdgeNetwork {
   readonly bindings?: readonly string[];
 }
 
+/**
+ * V8 collects late, and does not see the native memory that finished requests hold until then: with its defaults a process
+ * grows to twice the size. These make it collect sooner. A heap limit would too, but aborts a process that needs more.
+ */
+const V8_FLAGS = ['--heap-growing-percent=50', '--max-semi-space-size=8'];
+
 export const REDIS_SOCKET = 'redis';
 /** `address`: a host may have several. */
 export const socketName = (edge: number, address = 0): string =>
@@ -129,6 +135,7 @@ export function workerdConfig(input: WorkerdConfigInput): string {
   return `using Workerd = import "/workerd/workerd.capnp";
 
 const config :Workerd.Config = (
+  v8Flags = [${V8_FLAGS.map(text).join(', ')}],
   services = [
     (name = "internet", network = (allow = ["public", "private"], tlsOptions = (trustBrowserCas = true))),
     ${[...(hasObjects ? [disk] : []), ...beside, ...edges].join(',\n    ')}
