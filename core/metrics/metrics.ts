@@ -67,6 +67,13 @@ export function metricsText(seen: MetricsSeen): string {
   return text.text();
 }
 
+/** All that an edge knows if it started on a full disk and could not read a configuration. */
+export function fullDiskMetricsText(): string {
+  const text = new Exposition();
+  addIncidents(text, { counted: null, isDiskFull: true });
+  return text.text();
+}
+
 const INCIDENT_COUNTERS = [
   [
     'cache-bypassed',
@@ -80,7 +87,10 @@ const INCIDENT_COUNTERS = [
 ] as const;
 
 /** The counters have no labels and start at 0, because `increase()` misses the first sample of a new series. */
-function addIncidents(text: Exposition, { counted, isDiskFull }: MetricsSeen): void {
+function addIncidents(
+  text: Exposition,
+  { counted, isDiskFull }: Pick<MetricsSeen, 'counted' | 'isDiskFull'>,
+): void {
   text.add('roundel_disk_full', 'gauge', '1: the disk of the state directory or the access log is full.', [
     [{}, Number(isDiskFull)],
   ]);

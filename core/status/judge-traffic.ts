@@ -1,5 +1,6 @@
 // Summarizes the requests of the last minute, and reports if too many of them failed.
 import type { Commands } from './commands.ts';
+import { wordsOf } from './event-words.ts';
 import { newestEvent, textOf } from './find-event.ts';
 import type { Known, Problem, StatsSeen } from './known.ts';
 import { plain } from './plain-text.ts';
@@ -28,7 +29,10 @@ export interface TrafficJudged {
   readonly traffic: TrafficSummary | null;
 }
 
-export function judgeTraffic({ stats, events, pools, nowMs }: Known, commands: Commands): TrafficJudged {
+export function judgeTraffic(
+  { stats, events, incidents, pools, nowMs }: Known,
+  commands: Commands,
+): TrafficJudged {
   if (stats.type === 'silent') return { problems: [], traffic: null };
   const { requests, failed, asked, hits, lost } = sumOf(stats.value, Math.floor(nowMs / 1_000) - WINDOW_S);
   const { p50Ms, p99Ms } = stats.value.durations.all;
@@ -46,12 +50,12 @@ export function judgeTraffic({ stats, events, pools, nowMs }: Known, commands: C
   if (failed < COUNTED_MIN || failed <= ERROR_RATIO_MAX * requests) return { problems, traffic };
   const since = nowMs - WINDOW_S * 1_000;
   const told = newestEvent(events, ['request-failed'], ({ at }) => at >= since);
-  const cause =
-    told === null ? 'the backends answered with errors of their own' : plain(textOf(told, 'detail'));
-  const todo =
-    told === null
-      ? `Read the logs of your servers. See which backend answers so: ${commands.get('stats')}`
-      : `Repair what the message names. See all failures: ${commands.get('events')}`;
+  const shed = incidents.find(({ event }) => event.type === 'load-shed')?.event;
+  const ownCause = told ? plain(textOf(told, 'detail')) : shed && wordsOf(shed);
+  const cause = ownCause ?? 'the backends answered with errors of their own';
+  const todo = !ownCause
+    ? `Read the logs of your servers. See which backend answers so: ${commands.get('stats')}`
+    : `Repair what the message names. See all failures: ${commands.get('events')}`;
   const what = `${sentence(failedShare(failed, requests))}: ${cause}`;
   const problem: Problem = {
     severity: 'error',
@@ -59,7 +63,7 @@ export function judgeTraffic({ stats, events, pools, nowMs }: Known, commands: C
     since,
     what,
     todo,
-    event: told?.id ?? null,
+    event: (told ?? shed)?.id ?? null,
   };
   return { problems: [problem, ...problems], traffic };
 }

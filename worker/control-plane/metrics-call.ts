@@ -1,6 +1,6 @@
 // What Prometheus collects. The counters come from one object, backends from what this edge serves by; the shards are asked once
 // a minute, since each question would keep their objects awake.
-import { metricsText } from '../../core/metrics/metrics.ts';
+import { fullDiskMetricsText, metricsText } from '../../core/metrics/metrics.ts';
 import { isFullDisk } from '../../core/status/incidents.ts';
 import { VERSION } from '../../core/version.ts';
 import { ejectedUntil, verdictOf } from '../data-plane/pools/backend-condition.ts';
@@ -12,6 +12,7 @@ import { Problem } from './problem.ts';
 import { shardsOf } from './shards-call.ts';
 
 const SHARDS_EVERY_MS = 60_000;
+const HEADERS = { 'content-type': 'text/plain; version=0.0.4; charset=utf-8' };
 
 type Shards = Awaited<ReturnType<typeof shardsOf>>;
 
@@ -26,6 +27,10 @@ export const METRICS_CALL: Operation = operation({
   answers: { 200: { description: 'Text format 0.0.4. Shards as they were within the last minute.' } },
   async handle(call) {
     const { edge } = call;
+    const { held } = hostStateOf(edge);
+    if (edge.snapshots.peek() === null && held.mergeWith(null, edge.now()).active.some(isFullDisk)) {
+      return new Response(fullDiskMetricsText(), { headers: HEADERS });
+    }
     const snapshot = await snapshotOf(call);
     const [counted, shards] = await Promise.all([
       askTelemetry(call, 'read the counters', async (telemetry) => {
@@ -35,7 +40,7 @@ export const METRICS_CALL: Operation = operation({
       recentShards(call).catch(nothing([])),
     ]);
     const nowMs = edge.now();
-    const { active } = hostStateOf(edge).held.mergeWith(counted?.incidents ?? null, nowMs);
+    const { active } = held.mergeWith(counted?.incidents ?? null, nowMs);
     const text = metricsText({
       version: VERSION,
       counted,
@@ -48,7 +53,7 @@ export const METRICS_CALL: Operation = operation({
       },
       shards,
     });
-    return new Response(text, { headers: { 'content-type': 'text/plain; version=0.0.4; charset=utf-8' } });
+    return new Response(text, { headers: HEADERS });
   },
 });
 
