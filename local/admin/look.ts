@@ -91,11 +91,15 @@ const FOLLOW_EVERY_MS = 2_000;
 /** Oldest first, so that the newest stands above the prompt. With `follow` it never ends. */
 export async function showEvents(api: Api, output: Output, limit: number, follow: boolean): Promise<void> {
   let last = 0;
+  let heldAt = 0;
   for (;;) {
     const { events } = await api.json<{ events: Event[] }>(`/v1/events?limit=${last === 0 ? limit : 200}`);
     const fresh = events.filter(({ id }) => id > last).sort((a, b) => a.id - b.id);
     last = fresh.at(-1)?.id ?? last;
-    for (const event of fresh) show(output, event, lineOf);
+    // Events that a full disk has kept from being stored have negative ids.
+    const held = events.filter(({ id, at }) => id < 0 && at > heldAt).reverse();
+    heldAt = held.at(-1)?.at ?? heldAt;
+    for (const event of [...fresh, ...held]) show(output, event, lineOf);
     if (!follow) return;
     await new Promise((resolve) => setTimeout(resolve, FOLLOW_EVERY_MS));
   }
