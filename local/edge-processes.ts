@@ -8,10 +8,10 @@ import { bracketed } from './call-edge.ts';
 import { overwriteFile } from './overwrite-file.ts';
 import { processScripts } from './process-scripts.ts';
 import { type RunningWorkerd, runWorkerd } from './run-workerd.ts';
-import { openSharedSockets, type SharedSocket } from './shared-port.ts';
+import { openExclusiveSockets, openSharedSockets, type SharedSocket } from './shared-port.ts';
 import { socketFolder } from './socket-folder.ts';
 import type { StateFolder } from './state-folder.ts';
-import { socketName, type WorkerdConfigInput, workerdConfig } from './workerd-config.ts';
+import { REDIS_SOCKET, socketName, type WorkerdConfigInput, workerdConfig } from './workerd-config.ts';
 
 /** "objects": has the objects and serves no clients. "edge": the reverse. */
 export type ProcessRole = 'both' | 'objects' | 'edge';
@@ -101,9 +101,14 @@ export class EdgeProcesses {
     const hasRedis = process === 0 && this.#redisPort !== undefined;
     const configFile = process === 0 ? state.configFile : `${state.configFile}.${process}`;
     const amongOthers = await this.#amongOthers(process, role);
+    let shared: readonly SharedSocket[] = [];
     // Last: until the process runs, this one would take the connections.
-    const shared = isPortShared ? await this.#openSockets() : [];
+    const redis = hasRedis ? await this.#openRedisSocket() : undefined;
     try {
+      if (isPortShared) shared = await this.#openSockets();
+      // Opened here too, since the guard needs them for a drain.
+      else if (!isPrivate && this.#ports.length === 1)
+        shared = await openExclusiveSockets(host, this.#ports[0] ?? 0);
       overwriteFile(
         configFile,
         workerdConfig({
@@ -116,14 +121,17 @@ export class EdgeProcesses {
         }),
       );
     } catch (error) {
-      for (const socket of shared) void socket.close();
+      for (const socket of [...shared, redis]) void socket?.close();
       throw error;
     }
     const running = await runWorkerd({
       lockFd: state.lockFd,
       configFile,
       edges: isPrivate ? 0 : this.#ports.length,
-      inherited: Object.fromEntries(shared.map((socket, i) => [socketName(0, i), socket])),
+      inherited: {
+        ...Object.fromEntries(shared.map((socket, i) => [socketName(0, i), socket])),
+        ...(redis && { [REDIS_SOCKET]: redis }),
+      },
       hasRedis,
       environment,
       onLine,
@@ -146,6 +154,14 @@ export class EdgeProcesses {
   async kill9(): Promise<void> {
     await Promise.allSettled(this.#starting);
     await Promise.all([...this.#running.keys()].map((process) => this.#end(process, 'kill9')));
+  }
+
+  /** None for a host with several addresses: only workerd can join those into one socket of its configuration. */
+  async #openRedisSocket(): Promise<SharedSocket | undefined> {
+    const sockets = await openExclusiveSockets(this.#input.host, this.#redisPort ?? 0);
+    if (sockets.length === 1) return sockets[0];
+    await Promise.all(sockets.map((socket) => socket.close()));
+    return undefined;
   }
 
   /** The first time it looks whether the port is free. */

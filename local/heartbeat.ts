@@ -1,14 +1,17 @@
 // The supervisor's connection to one workerd (worker/heartbeat.ts). Each heartbeat stays open until the next is answered:
-// a SIGTERM to the whole process group closes workerd's listeners, and an open request is then the only way in.
+// after a SIGTERM to the whole process group workerd accepts no connection, so an open request is the only way in.
 import { type ClientRequest, type RequestOptions, request } from 'node:http';
 
 export type HeartbeatResult = 'answered' | 'refused' | 'silent';
+
+const RELEASE_AFTER_MISSED = 5;
 
 export class Heartbeat {
   readonly #target: RequestOptions;
   #open: ClientRequest | null = null;
   #pending: ClientRequest | null = null;
   #result: HeartbeatResult = 'silent';
+  #missed = 0;
 
   constructor(target: RequestOptions) {
     this.#target = target;
@@ -18,6 +21,12 @@ export class Heartbeat {
   beat(): HeartbeatResult {
     const result = this.#result;
     this.#result = 'silent';
+    this.#missed = result === 'answered' ? 0 : this.#missed + 1;
+    // If this workerd alone got SIGTERM, the open request keeps it from exiting.
+    if (this.#missed === RELEASE_AFTER_MISSED) {
+      this.#open?.end();
+      this.#open = null;
+    }
     // A full accept queue drops the attempt, and the kernel's own retries become ever rarer.
     if (this.#pending?.socket?.connecting) this.#pending.destroy();
     else if (this.#pending === null) void this.send();

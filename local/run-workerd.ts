@@ -15,7 +15,7 @@ export interface RunningWorkerd {
   /** Where Redis clients connect; null = nowhere. */
   readonly redisPort: number | null;
   readonly exited: Promise<string>;
-  /** Closes its listeners and idle connections; resolves when its last request has finished. */
+  /** Rejects new connections and closes idle ones; resolves when its last request has finished. */
   drain(): Promise<void>;
   /** Asks, then insists after a second: its storage bears both. */
   stop(): Promise<void>;
@@ -48,7 +48,8 @@ const IGNORING_SIGNALS = existsSync('/bin/sh')
   ? ['/bin/sh', '-c', 'trap "" INT HUP USR2; exec "$@"', 'sh']
   : [];
 
-const CONTROL_FD = 3;
+const FIRST_FREE_FD = 3;
+const CONTROL_FD = FIRST_FREE_FD;
 const STOP_PATIENCE_MS = 1_000;
 const SAID_CHARACTERS_MAX = 4_000;
 const SAID_LINES_MAX = 100;
@@ -72,12 +73,14 @@ export async function runWorkerd({
     stdio: ['ignore', 'pipe', 'pipe', 'pipe', ...handed.map(([, { fd }]) => fd), lockFd ?? 'ignore'],
     env: { ...process.env, ...environment },
   });
-  for (const [, socket] of handed) void socket.close();
-  const guard = spawn(process.execPath, [programFile('local/guard-workerd.ts'), String(child.pid)], {
-    stdio: ['pipe', 'ignore', 'ignore'],
+  const guardArgs = [child.pid, ...handed.map((_, i) => FIRST_FREE_FD + i)].map(String);
+  const guard = spawn(process.execPath, [programFile('local/guard-workerd.ts'), ...guardArgs], {
+    stdio: ['pipe', 'ignore', 'ignore', ...handed.map(([, { fd }]) => fd)],
     detached: true,
   });
-  guard.unref();
+  guard.stdin?.on('error', () => {});
+  const guardExited = new Promise((resolve) => guard.on('exit', resolve).on('error', resolve));
+  for (const [, socket] of handed) void socket.close();
   let said: string[] = [];
   const listen = (stream: Readable | null) =>
     eachLine(stream, (line) => {
@@ -93,7 +96,7 @@ export async function runWorkerd({
     child.on('error', (error) => resolve(error.message));
     child.on('close', () => {
       process.off('exit', kill);
-      guard.kill();
+      guard.kill('SIGKILL');
     });
     // What it said last explains an end of its own, not one from outside.
     child.on('close', (code, signal) =>
@@ -109,14 +112,18 @@ export async function runWorkerd({
   if (typeof listening === 'string') throw new Error(listening);
   const end = async (signal: NodeJS.Signals) => {
     child.kill(signal);
-    await exited;
+    // The ports are free only when both have exited.
+    await Promise.all([exited, guardExited]);
   };
   return {
     pid: child.pid ?? 0,
     ports: listening.slice(0, edges),
     redisPort: listening[edges] ?? null,
     exited,
-    drain: () => end('SIGTERM'),
+    drain() {
+      guard.stdin?.write('drain');
+      return end('SIGTERM');
+    },
     async stop() {
       const insist = setTimeout(() => child.kill('SIGKILL'), STOP_PATIENCE_MS);
       await end('SIGTERM');

@@ -3,6 +3,9 @@
 import { lookup } from 'node:dns/promises';
 import { createServer, type Server } from 'node:net';
 
+/** The kernel caps it at its own maximum. Node's default of 511 drops connections in a spike. */
+const BACKLOG = 65_535;
+
 export interface SharedSocket {
   readonly port: number;
   /** For the process that takes the socket over. */
@@ -17,14 +20,22 @@ export interface SharedSocket {
  * @param port 0 = any free one
  * @param isFirst nobody else may listen there: the system would give another product half of the connections
  */
-export async function openSharedSockets(
+export const openSharedSockets = (host: string, port: number, isFirst: boolean) =>
+  openAll(host, port, { reusePort: true, isFirst });
+
+/** The same for a port that only one process listens on. Works on every system. */
+export const openExclusiveSockets = (host: string, port: number) =>
+  openAll(host, port, { reusePort: false, isFirst: false });
+
+async function openAll(
   host: string,
   port: number,
-  isFirst: boolean,
+  { reusePort, isFirst }: { readonly reusePort: boolean; readonly isFirst: boolean },
 ): Promise<readonly SharedSocket[]> {
   const opened: SharedSocket[] = [];
   try {
-    for (const { address } of await lookup(host, { all: true })) {
+    const found = await lookup(host, { all: true });
+    for (const address of new Set(found.map(({ address }) => address))) {
       let wanted = opened[0]?.port ?? port;
       if (isFirst) {
         const alone = await openSocket(address, wanted, false);
@@ -32,7 +43,7 @@ export async function openSharedSockets(
         // Not awaited: nobody else should have the time to open one in between.
         void alone.close();
       }
-      opened.push(await openSocket(address, wanted, true));
+      opened.push(await openSocket(address, wanted, reusePort));
     }
     return opened;
   } catch (error) {
@@ -43,9 +54,9 @@ export async function openSharedSockets(
 
 function openSocket(host: string, port: number, reusePort: boolean): Promise<SharedSocket> {
   return new Promise((resolve, reject) => {
-    const server = createServer();
+    const server = createServer((early) => early.destroy());
     server.once('error', reject);
-    server.listen({ host, port, reusePort }, () => {
+    server.listen({ host, port, reusePort, backlog: BACKLOG }, () => {
       const address = server.address();
       const fd = descriptorOf(server);
       if (fd === null || address === null || typeof address === 'string') {

@@ -40,7 +40,7 @@ export class Supervisor {
   }
 
   /**
-   * Closes the listeners, and resolves when all requests have finished. The process with the objects exits last, since
+   * Stops accepting, and resolves when all requests have finished. The process with the objects exits last, since
    * the others' connections to it count as requests.
    */
   async drain(): Promise<void> {

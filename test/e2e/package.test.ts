@@ -20,6 +20,7 @@ import { repository } from '../../local/repository.ts';
 import { commitRelease } from '../../package/commit-release.ts';
 import { bundleOnMiniflare, type OnMiniflare } from '../support/on-miniflare.ts';
 import { processesOfGroup } from '../support/processes-of-group.ts';
+import { isRefused, openConnection, startService } from '../support/service.ts';
 import { endAllStarts, runStart } from '../support/start-command.ts';
 import { waitUntil } from '../support/wait-until.ts';
 
@@ -146,6 +147,26 @@ describe('the roundel command', PATIENT, () => {
       status: 1,
       said: 'roundel: there is no command "toString" (roundel --help lists them)\n',
     });
+  });
+
+  it('serves Redis clients, reloads and drains', async (test) => {
+    const service = await startService(test, {
+      command: [join(installed, 'dist/cli.js'), 'start'],
+      env: { ...env },
+    });
+    const { command, call, held } = service;
+    const redis = await openConnection(service.redisPort, `AUTH n ${service.token}\r\n`);
+    await waitUntil(() => redis.received() === '+OK\r\n');
+    service.writeConfig('two');
+    command.signalGroup('SIGUSR2');
+    await waitUntil(async () => (await call('/version')).body === 'two');
+    const response = call('/held');
+    await waitUntil(() => held.length === 1);
+    command.signalGroup('SIGTERM');
+    await waitUntil(() => isRefused(service.port));
+    held[0]?.end('done');
+    expect((await response).body).toBe('done');
+    expect(await command.ended).toBe(0);
   });
 
   it('serves the demo from any folder, stores its state there, and writes nothing into the package', async () => {

@@ -31,14 +31,14 @@ describe.concurrent('the service', () => {
     const restarts = () => command.stderr().match(/workerd runs again/g)?.length;
     process.kill(workerd(0), 'SIGSTOP');
     await waitUntil(() => restarts() === 1);
-    process.kill(workerd(2), 'SIGTERM');
-    process.kill(workerd(0), 'SIGKILL');
+    process.kill(workerd(0), 'SIGTERM');
+    await waitUntil(() => restarts() === 2);
+    process.kill(workerd(2), 'SIGKILL');
     await waitUntil(async () => restarts() === 3 && (await events('process-')).length >= 3);
-    expect(await events('process-')).toEqual([
-      'process-crashed process-0',
-      'process-hung process-0',
-      'process-hung process-2',
-    ]);
+    const reported = await events('process-');
+    // After SIGTERM it exits or is killed, depending on whether another process is connected to it.
+    expect(reported).toHaveLength(3);
+    expect(reported).toEqual(expect.arrayContaining(['process-crashed process-2', 'process-hung process-0']));
     expect(workerd(1)).toBe(healthy);
     await waitUntil(async () => (await admin('kv/n/key')).body === 'kept');
   });

@@ -101,11 +101,10 @@ export async function openConnection(port: number, text: string) {
   return { socket, received: () => received };
 }
 
+/** Whether a new connection ends without a response. Does not resolve while it waits in the accept queue. */
 export const isRefused = (port: number): Promise<boolean> =>
-  openConnection(port, '').then(
-    ({ socket }) => {
-      socket.destroy();
-      return false;
-    },
-    ({ code }: NodeJS.ErrnoException) => code === 'ECONNREFUSED',
-  );
+  new Promise((resolve) => {
+    const socket = connect(port, HOST, () => socket.write('PING\r\n\r\n'));
+    socket.on('error', () => {}).on('close', () => resolve(socket.bytesRead === 0));
+    socket.on('data', () => socket.destroy());
+  });

@@ -1,0 +1,112 @@
+// Drain and reload. The drain limit is an hour, so whatever holds up a stop fails the test.
+import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { describe, expect, it } from 'vitest';
+import { processesOfGroup } from '../support/processes-of-group.ts';
+import { isRefused, openConnection, startService } from '../support/service.ts';
+import { waitUntil } from '../support/wait-until.ts';
+
+const times = <T>(count: number, run: (i: number) => Promise<T>) =>
+  Promise.all(Array.from({ length: count }, (_, i) => run(i)));
+
+describe('a stop', () => {
+  it.for([
+    ['SIGTERM', 'npm', 1],
+    ['SIGTERM', 'the group', 3],
+    ['SIGINT', 'the group', 2],
+    ['SIGHUP', 'the group', 1],
+  ] as const)(
+    'by %s to %s with %i processes finishes requests and closes idle connections',
+    async ([signal, target, processes], test) => {
+      const service = await startService(test, {
+        npm: target === 'npm',
+        args: ['--processes', `${processes}`],
+      });
+      const { command, port, redisPort, token, held } = service;
+      const headers = `HTTP/1.1\r\nHost: edge\r\nAuthorization: Bearer ${token}\r\n`;
+      const watches = await times(4, () =>
+        openConnection(port, `GET /_roundel/v1/kv/n?watch=1 ${headers}\r\n`),
+      );
+      const idle = await Promise.all([
+        openConnection(redisPort, `AUTH n ${token}\r\n`),
+        openConnection(redisPort, 'PING\r\n'),
+        openConnection(port, `GET /version ${headers}\r\n`),
+      ]);
+      await waitUntil(() => [...watches, ...idle].every(({ received }) => received() !== ''));
+      expect(watches[0]?.received()).toContain('text/event-stream');
+      // These first need the objects after the signal.
+      const writes = await times(6, (i) =>
+        openConnection(port, `PUT /_roundel/v1/kv/n/${i} ${headers}Content-Length: 2\r\n\r\na`),
+      );
+      const responses = times(12, (i) => service.call(`/held/${i}`, i % 2 ? 'GET' : 'POST'));
+      await waitUntil(() => held.length === 12);
+      for (const response of held.slice(6)) response.write('do');
+
+      if (target === 'npm') command.child.kill(signal);
+      else command.signalGroup(signal);
+      await waitUntil(async () => (await isRefused(port)) && isRefused(redisPort));
+      await waitUntil(() => [...watches, ...idle].every(({ socket }) => socket.closed));
+      await waitUntil(() => command.stderr().includes('draining'));
+      for (const { socket } of writes) socket.write('b');
+      await waitUntil(() => writes.every(({ socket }) => socket.closed));
+      for (const { received } of writes) expect(received()).toMatch(/^HTTP\/1.1 201/);
+      for (const response of held) response.end(response.headersSent ? 'ne' : 'done');
+
+      expect(await responses).toEqual(Array(12).fill({ status: 200, body: 'done' }));
+      expect(await command.ended).toBe(0);
+      expect(readFileSync(service.accessLog, 'utf8').match(/"path":"\/held/g)).toHaveLength(12);
+      expect(processesOfGroup(command.pid)).toEqual([]);
+    },
+  );
+
+  it.for([
+    ['second signal', '3600'],
+    ['the drain limit of 1 s has passed', '1'],
+  ] as const)('cuts requests: %s', async ([reason, seconds], test) => {
+    const { command, call, held } = await startService(test, { args: ['--drain-seconds', seconds] });
+    const response = call('/held').catch(() => 'cut');
+    await waitUntil(() => held.length === 1);
+    command.child.kill('SIGTERM');
+    await waitUntil(() => command.stderr().includes('draining'));
+    if (reason === 'second signal') command.child.kill('SIGTERM');
+    expect(await command.ended).toBe(0);
+    expect(await response).toBe('cut');
+    expect(command.stderr()).toContain(reason);
+  });
+});
+
+it('SIGUSR2 reloads the configuration and reopens the access log, and a bad file changes nothing', async (test) => {
+  const service = await startService(test, { npm: true, args: ['--processes', '2'] });
+  const { command, call, admin, held, accessLog, configFile, starter } = service;
+  const serves = async (version: string) =>
+    (await times(12, () => call('/version'))).every(({ body }) => body === version);
+  const inFlight = call('/held');
+  await waitUntil(() => held.length === 1);
+  service.writeConfig('two');
+  command.signalGroup('SIGUSR2');
+  await waitUntil(() => serves('two'));
+  held[0]?.end('done');
+  expect((await inFlight).body).toBe('done');
+
+  // Rotating the log must not undo a change made through the API.
+  await admin('config', 'PUT', readFileSync(configFile, 'utf8').replace('two', 'api'));
+  process.kill(starter, 'SIGUSR2');
+  await waitUntil(() => command.stderr().includes('which is unchanged'));
+  await waitUntil(() => serves('api'));
+
+  renameSync(accessLog, `${accessLog}.1`);
+  writeFileSync(configFile, '{"routes":[{"id":"r","pool":"missing"}]}');
+  process.kill(starter, 'SIGUSR2');
+  await waitUntil(async () => (await service.events('reload-failed')).length === 1);
+  expect(command.stderr()).toMatch(/reload failed: .*routes\[0\]\.pool/);
+  expect(existsSync(accessLog)).toBe(true);
+  expect(await serves('api')).toBe(true);
+  await call('/rotated');
+  await waitUntil(() => readFileSync(accessLog, 'utf8').includes('/rotated'));
+  expect(await service.events('process-')).toEqual([]);
+
+  for (const key of ['', 'x'.repeat(36)]) {
+    expect((await call('/_roundel/heartbeat', 'POST', 'drain', { 'Roundel-Heartbeat': key })).status).toBe(
+      401,
+    );
+  }
+});
