@@ -21,6 +21,8 @@ export interface Reservation {
   renew(): void;
   /** Lets the budget take the bytes back when others need them. `free` must drop the buffer, and do no I/O. */
   offer(free: () => void): void;
+  /** Takes the offer back. */
+  retain(): void;
   /** Idempotent. */
   release(): void;
 }
@@ -79,6 +81,7 @@ export class MemoryBudget {
         this.#renew(entry);
         if (!entry.isReleased) this.#offers.set(entry, free);
       },
+      retain: () => this.#offers.delete(entry),
       release: () => this.#release(entry),
     };
   }

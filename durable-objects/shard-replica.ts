@@ -1,6 +1,7 @@
 // One member of a shard's group: the replication core in a Durable Object. This class keeps the order of things
 // (birth before identity, boot before anything else, one event at a time) and turns calls into events.
 // core/replication decides about the protocol, core/cache about stored responses.
+import { free } from '../core/cache/segments.ts';
 import { OnlyCopy } from '../core/purging/only-copy.ts';
 import { relayTarget } from '../core/replication/backup/relay.ts';
 import type { ClientRequest } from '../core/replication/state/client-requests.ts';
@@ -38,7 +39,7 @@ import { RunningReplica } from './run-effects.ts';
 import { runBatch } from './shard-replica/batch.ts';
 import { Birth } from './shard-replica/birth.ts';
 import { BirthRecord } from './shard-replica/birth-record.ts';
-import { checked, hasHash } from './shard-replica/chunk-hash.ts';
+import { checked, checkStaged } from './shard-replica/chunk-hash.ts';
 import { countPurged } from './shard-replica/count-purged.ts';
 import { runGathered } from './shard-replica/gathered.ts';
 import { foldKv } from './shard-replica/kv-aggregate.ts';
@@ -130,6 +131,7 @@ export class ShardReplica extends WatchedMember<ShardReplicaEnv> implements Shar
       throw new Error(`Cannot take a message: this member is not ready (${ready.type})`);
     const { body } = message;
     const answer = ready.replica.receive(body.type === 'chunk' ? await checked(message) : message);
+    if (body.type === 'chunk') free(body.bytes);
     return answer && this.#work.tellWith(answer);
   }
 
@@ -211,11 +213,12 @@ export class ShardReplica extends WatchedMember<ShardReplicaEnv> implements Shar
   async stage(to: MemberAddress, header: EdgeHeader, hash: string, bytes: Uint8Array): Promise<StageAnswer> {
     const ready = await this.#ready(to, header);
     if (ready.type !== 'ready') return ready;
-    if (!(await hasHash(bytes, hash))) {
-      throw new Error(`Cannot stage a chunk: its bytes do not have the hash ${hash}`);
-    }
+    await checkStaged(bytes, hash);
     const ask = await ready.replica.ask({ type: 'stage', hash, bytes });
-    if (ask.type === 'answered' && ask.answer.type === 'staged') return ask.answer;
+    if (ask.type === 'answered' && ask.answer.type === 'staged') {
+      free(bytes); // It is written, and the calls to the backups have copied it.
+      return ask.answer;
+    }
     const own = refusalOf(ask);
     const primary = header.relay && isForPrimary(own) ? relayTarget(ready.replica.state, Date.now()) : null;
     if (primary === null) return own;

@@ -4,7 +4,6 @@ import { waitUntil } from 'cloudflare:workers';
 import { BypassFetches } from '../core/cache/bypass-fetches.ts';
 import { Flights } from '../core/cache/flights.ts';
 import { MemoryTier } from '../core/cache/memory-tier.ts';
-import { SharedBodies } from '../core/cache/shared-body.ts';
 import { WholeFetches } from '../core/cache/whole-fetches.ts';
 import { ProofLog } from '../core/load-balancing/health/proof-log.ts';
 import { MemoryBudget } from '../core/memory-budget.ts';
@@ -101,7 +100,6 @@ function createEdge(env: Env): Edge {
     contacts: new GroupFreshness(),
     changes: new GroupFreshness(),
     budget,
-    sharedBodies: new SharedBodies(),
     wholeFetches: new WholeFetches(),
     memory(bytesMax) {
       if (memory.bytesMax !== bytesMax) {

@@ -2,7 +2,6 @@
 import type { BypassFetches } from '../core/cache/bypass-fetches.ts';
 import type { Flights } from '../core/cache/flights.ts';
 import type { MemoryTier } from '../core/cache/memory-tier.ts';
-import type { SharedBodies } from '../core/cache/shared-body.ts';
 import type { WholeFetches } from '../core/cache/whole-fetches.ts';
 import type { ParsedTarget } from '../core/http/target.ts';
 import type { ProofLog } from '../core/load-balancing/health/proof-log.ts';
@@ -53,7 +52,6 @@ export interface Edge {
   /** By the newest op that may have made a copy wrong. It decides how long copies in this isolate's memory last. */
   readonly changes: GroupFreshness;
   readonly budget: MemoryBudget;
-  readonly sharedBodies: SharedBodies;
   readonly wholeFetches: WholeFetches;
   /** Another size gives a new, empty memory. */
   memory(bytesMax: number): MemoryTier;

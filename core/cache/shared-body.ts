@@ -1,14 +1,15 @@
-// A body in memory while it is being fetched for the cache: the copy that will be stored, which other requests of
-// this isolate can read along. It is plain data. Each reader polls it with its own timers and writes only its own
-// position, so no request depends on another; a reader whose request was ended is forgotten.
+// A body in memory on its way into the cache, which requests of this isolate read at their own pace. It is plain data.
+// Each reader polls it with its own timers, so no request depends on another. A slow reader holds up nobody: when its
+// bytes have to go, it is detached, and gets the rest elsewhere.
+import type { Reservation } from '../memory-budget.ts';
+import { checksumOf, EMPTY_CHECKSUM, free, type Segments, sliceOf } from './segments.ts';
 
-/**
- * Size of the first buffer, which then doubles. If the length is known, the full size is reserved once EARNEST_BYTES
- * have arrived.
- */
-const FIRST_BYTES = 262_144;
-const EARNEST_BYTES = 1_048_576;
-/** Greatest distance between the newest byte and the slowest reader, for a body that has outgrown its limit. */
+/** What a body of unknown length reserves at first. Each further segment doubles its capacity, up to a limit. */
+export const FIRST_BYTES = 4_096;
+const SEGMENT_BYTES_MAX = 262_144;
+/** How far a passing body is fetched ahead of its fastest reader, which may be polling. */
+const READ_AHEAD_BYTES = 262_144;
+/** Readers may be this far apart even if the budget has no room. */
 export const WINDOW_BYTES = 1_048_576;
 /** A running fetch reports every second. */
 const FETCH_LOST_MS = 5_000;
@@ -16,35 +17,44 @@ const FETCH_LOST_MS = 5_000;
 const READER_LOST_MS = 15_000;
 
 export interface Reader {
-  /** Number of bytes that the client has taken. */
+  /** Position of the next byte to send. */
   at: number;
   /** Epoch ms. */
   seenAt: number;
-  /** The reader was too slow for a body that cannot be kept, so its client's response breaks off. */
-  isDropped: boolean;
+  /** Set once it is detached: the checksum of the bytes before `at`. */
+  checksum: number | null;
 }
 
 export class SharedBody {
   /** From Content-Length; null if unknown. */
   readonly lengthBytes: number | null;
-  /** Most bytes that it may take. */
-  readonly bytesMax: number;
-  /** True once another request has read it. Then the fetch no longer waits for its own client. */
-  isShared = false;
-  #end: 'open' | 'whole' | 'cut' = 'open';
-  #buffer: Uint8Array;
-  /** Position in the body of the first byte still held. */
+  readonly #bytesMax: number;
+  readonly #memory: Reservation | null;
+  readonly #readers = new Set<Reader>();
+  /** They cover the positions from `#from` to `#capacity`. */
+  readonly #segments: Uint8Array[] = [];
   #from = 0;
   #received = 0;
-  #isKept = true;
+  #capacity = 0;
+  /** Of the bytes before `#from`, as long as a reader could be detached. */
+  #checksum = EMPTY_CHECKSUM;
+  #end: 'open' | 'whole' | 'cut' = 'open';
+  /** `passing`: too large for the cache or the budget. `closed`: the cache is done with it. */
+  #state: 'kept' | 'passing' | 'closed' = 'kept';
+  /** A reader has left with all of it. */
+  #isDelivered = false;
   #aliveAt: number;
-  readonly #readers = new Set<Reader>();
 
-  /** @param keepBytesMax limit for a body of unknown length */
-  constructor(lengthBytes: number | null, keepBytesMax: number, nowMs: number) {
+  /** `keepBytesMax` limits a body of unknown length. The body resizes, renews and releases `memory`. */
+  constructor(
+    lengthBytes: number | null,
+    keepBytesMax: number,
+    nowMs: number,
+    memory: Reservation | null = null,
+  ) {
     this.lengthBytes = lengthBytes;
-    this.bytesMax = lengthBytes ?? keepBytesMax;
-    this.#buffer = new Uint8Array(Math.min(FIRST_BYTES, this.bytesMax));
+    this.#bytesMax = lengthBytes ?? keepBytesMax;
+    this.#memory = memory;
     this.#aliveAt = nowMs;
   }
 
@@ -56,37 +66,43 @@ export class SharedBody {
     return this.#end;
   }
 
-  /** False once the body has outgrown its limit. Then only its current readers can use it. */
+  /** If false, it is held only for its current readers, and no other may enter. */
   get isKept(): boolean {
-    return this.#isKept;
+    return this.#state === 'kept';
   }
 
-  /** Amortized O(bytes). */
+  /** Copies the bytes. */
   add(bytes: Uint8Array): void {
-    if (this.#received + bytes.byteLength > this.bytesMax) this.#isKept = false;
-    const heldBytes = this.#received - this.#from;
-    if (heldBytes + bytes.byteLength > this.#buffer.byteLength) this.#move(heldBytes + bytes.byteLength);
-    this.#buffer.set(bytes, this.#received - this.#from);
-    this.#received += bytes.byteLength;
+    if (this.#received + bytes.byteLength > this.#bytesMax) this.#state = 'passing';
+    for (let rest = bytes; rest.byteLength > 0; ) {
+      if (this.#received === this.#capacity) this.#grow();
+      const last = this.#segments.at(-1) as Uint8Array;
+      const room = this.#capacity - this.#received;
+      last.set(rest.subarray(0, room), last.byteLength - room);
+      this.#received += Math.min(room, rest.byteLength);
+      rest = rest.subarray(room);
+    }
   }
 
-  /** The bytes held from position `at` on, or null if there are none yet. A view: do not change it. */
+  /** Some bytes from position `at` on, or null if there are none yet. Copy them at once: they may be freed. */
   after(at: number): Uint8Array | null {
     if (at >= this.#received) return null;
     if (at < this.#from)
       throw new Error(`Cannot read a body from byte ${at}: it is held from ${this.#from} on`);
-    return this.#buffer.subarray(at - this.#from, this.#received - this.#from);
+    // Most readers are near the end.
+    let start = this.#capacity;
+    for (let index = this.#segments.length - 1; ; index--) {
+      const segment = this.#segments[index] as Uint8Array;
+      start -= segment.byteLength;
+      if (start <= at) return segment.subarray(at - start, this.#received - start);
+    }
   }
 
-  /**
-   * Marks the body as complete. Returns its bytes in their own buffer, or null if they are too many or not as many as
-   * announced.
-   */
-  finish(): Uint8Array | null {
+  /** Marks the body as complete. Returns its bytes, valid until `close`; null if it is not kept or is short. */
+  finish(): Segments | null {
     this.#end = 'whole';
-    if (!this.#isKept || (this.lengthBytes !== null && this.#received !== this.lengthBytes)) return null;
-    if (this.#buffer.byteLength !== this.#received) this.#buffer = this.#buffer.slice(0, this.#received);
-    return this.#buffer;
+    const isWhole = this.isKept && this.#received === (this.lengthBytes ?? this.#received);
+    return isWhole ? this.#slice(0, this.#received) : null;
   }
 
   /** Marks that no more bytes will come. Does nothing if the body is complete. */
@@ -94,96 +110,131 @@ export class SharedBody {
     if (this.#end === 'open') this.#end = 'cut';
   }
 
-  fetchGoesOn(nowMs: number): void {
-    this.#aliveAt = nowMs;
+  /** The fetch and the fill are over. The memory is freed with the last reader, or when the budget needs it. */
+  close(): void {
+    this.cut();
+    // The fastest reader of a passing body is never detached: there is no stored copy to turn to.
+    if (this.isKept || this.#isDelivered) this.#offerAll();
+    this.#state = 'closed';
+    if (this.#readers.size === 0) this.#freeAll();
   }
 
-  /** False if the fetch has not reported for too long, because its request was ended. */
+  fetchGoesOn(nowMs: number): void {
+    this.#aliveAt = nowMs;
+    this.#memory?.renew();
+  }
+
+  /** False if the fetch has not reported for too long, because its request was cancelled. */
   isAlive(nowMs: number): boolean {
     return this.#end !== 'open' || nowMs - this.#aliveAt < FETCH_LOST_MS;
   }
 
   /** The reader starts with the first byte. */
   enter(nowMs: number): Reader {
-    const reader: Reader = { at: 0, seenAt: nowMs, isDropped: false };
+    const reader: Reader = { at: 0, seenAt: nowMs, checksum: null };
     this.#readers.add(reader);
     return reader;
   }
 
+  readerGoesOn(reader: Reader, nowMs: number): void {
+    reader.seenAt = nowMs;
+    this.#memory?.renew();
+  }
+
   leave(reader: Reader): void {
     this.#readers.delete(reader);
+    this.#isDelivered ||= this.#end === 'whole' && reader.at >= this.#received;
+    if (this.#state === 'closed' && this.#isDelivered) this.#offerAll();
+    // A laggard may have become the fastest reader, whose bytes stay.
+    if (this.#state === 'passing') this.#memory?.retain();
+    if (this.#state === 'closed' && this.#readers.size === 0) this.#freeAll();
   }
 
-  /** O(readers). */
+  /** False if all readers have left, or were cancelled. O(readers). */
   isRead(nowMs: number): boolean {
-    this.#forgetLost(nowMs);
-    return this.#readers.size > 0;
+    return [...this.#readers].some(({ seenAt }) => nowMs - seenAt < READER_LOST_MS);
   }
 
-  /** How far the slowest reader is behind. O(readers). */
-  lagBytes(nowMs: number): number {
-    this.#forgetLost(nowMs);
-    let at = this.#received;
-    for (const reader of this.#readers) at = Math.min(at, reader.at);
-    return this.#received - at;
+  /**
+   * Frees what all readers of a passing body have taken, and says whether to fetch more. `ahead`: even the fastest
+   * reader has enough left. `full`: there is no room for what the slowest has left. O(readers).
+   */
+  pace(): 'more' | 'ahead' | 'full' {
+    const { slowest, fastest } = this.#positions();
+    this.#freeBefore(slowest);
+    const hasRoom = this.#memory?.resize(this.#capacity - this.#from) ?? false;
+    if (this.#received - fastest > READ_AHEAD_BYTES) return 'ahead';
+    if (fastest - slowest <= WINDOW_BYTES) return 'more';
+    this.#memory?.offer(() => this.detachLaggards());
+    return hasRoom ? 'more' : 'full';
   }
 
-  /** Drops all readers except `own` that are behind by more than the window. O(readers). */
-  dropLaggards(own: Reader): void {
-    for (const reader of this.#readers) {
-      if (reader === own || this.#received - reader.at <= WINDOW_BYTES) continue;
-      reader.isDropped = true;
+  /** Detaches the readers that are behind the fastest by more than the window. */
+  detachLaggards(): void {
+    const { fastest } = this.#positions();
+    this.#detach(({ at }) => fastest - at > WINDOW_BYTES);
+    this.#freeBefore(this.#positions().slowest);
+  }
+
+  #grow(): void {
+    const wanted = Math.max(this.lengthBytes ?? this.#capacity, FIRST_BYTES);
+    let bytes = Math.min(wanted, SEGMENT_BYTES_MAX, this.#bytesMax - this.#capacity);
+    if (this.isKept && this.lengthBytes === null && this.#memory?.resize(this.#capacity + bytes) === false) {
+      this.#state = 'passing';
+    }
+    if (!this.isKept) bytes = Math.min(wanted, SEGMENT_BYTES_MAX / 2);
+    this.#segments.push(new Uint8Array(bytes));
+    this.#capacity += bytes;
+  }
+
+  #slice(start: number, end: number): Segments {
+    return sliceOf(this.#segments, start - this.#from, end - this.#from);
+  }
+
+  #positions(): { slowest: number; fastest: number } {
+    let [slowest, fastest] = [this.#received, 0];
+    for (const { at } of this.#readers) {
+      slowest = Math.min(slowest, at);
+      fastest = Math.max(fastest, at);
+    }
+    return { slowest, fastest };
+  }
+
+  /** One pass over the bytes, however many readers go. */
+  #detach(goes: (reader: Reader) => boolean): void {
+    let [at, checksum] = [this.#from, this.#checksum];
+    for (const reader of [...this.#readers].filter(goes).sort((a, b) => a.at - b.at)) {
+      for (const bytes of this.#slice(at, reader.at)) checksum = checksumOf(bytes, checksum);
+      at = reader.at;
+      reader.checksum = checksum;
       this.#readers.delete(reader);
     }
   }
 
-  /** Always a new buffer, since clients may still be receiving views of the old one. */
-  #move(bytesNeeded: number): void {
-    const held = this.#buffer.subarray(0, this.#received - this.#from);
-    if (this.#isKept) {
-      const isEarnest = this.lengthBytes !== null && bytesNeeded > EARNEST_BYTES;
-      const size = isEarnest ? this.bytesMax : Math.max(2 * this.#buffer.byteLength, bytesNeeded);
-      this.#buffer = new Uint8Array(Math.min(this.bytesMax, size));
-      this.#buffer.set(held);
-      return;
-    }
-    let at = this.#received;
-    for (const reader of this.#readers) at = Math.min(at, reader.at);
-    const wanted = held.subarray(at - this.#from);
-    this.#buffer = new Uint8Array(
-      Math.max(2 * WINDOW_BYTES, wanted.byteLength + bytesNeeded - held.byteLength),
-    );
-    this.#buffer.set(wanted);
-    this.#from = at;
-  }
-
-  #forgetLost(nowMs: number): void {
-    for (const reader of this.#readers) {
-      if (nowMs - reader.seenAt < READER_LOST_MS) continue;
-      reader.isDropped = true;
-      this.#readers.delete(reader);
+  #freeBefore(at: number): void {
+    for (
+      let first = this.#segments[0];
+      first && this.#from + first.byteLength <= at;
+      first = this.#segments[0]
+    ) {
+      // A lone reader is the fastest, so it is never detached.
+      if (this.#readers.size > 1) this.#checksum = checksumOf(first, this.#checksum);
+      this.#from += first.byteLength;
+      this.#segments.shift();
+      free(first);
     }
   }
-}
 
-/** Memory for shared bodies in an isolate, which has 128 MiB in all. */
-const SHARED_BYTES_MAX = 33_554_432;
+  #offerAll(): void {
+    this.#memory?.offer(() => {
+      this.#detach(({ at }) => at < this.#received);
+      this.#freeAll();
+    });
+  }
 
-/** Decides which bodies are shared. Requests for others wait until the response is stored. */
-export class SharedBodies {
-  readonly #bodies = new Set<SharedBody>();
-
-  /** O(shared bodies and their readers) for a body that is not shared yet. */
-  admit(body: SharedBody, nowMs: number): boolean {
-    if (this.#bodies.has(body)) return true;
-    let bytes = body.bytesMax;
-    for (const other of this.#bodies) {
-      if (other.end === 'open' ? other.isAlive(nowMs) : other.isRead(nowMs)) bytes += other.bytesMax;
-      else this.#bodies.delete(other);
-    }
-    if (bytes > SHARED_BYTES_MAX) return false;
-    this.#bodies.add(body);
-    body.isShared = true;
-    return true;
+  #freeAll(): void {
+    for (const segment of this.#segments.splice(0)) free(segment);
+    this.#from = this.#capacity;
+    this.#memory?.release();
   }
 }

@@ -1,6 +1,7 @@
 // Decides whether a response may be stored in a shared cache, and in what form (RFC 9111 §3). Every refusal has a
 // name, and each condition follows the sentence that it implements. The route's policy decides what the RFC leaves
 // open (policy.ts).
+
 import { ageFieldSeconds, initialAgeMs } from '../http/age.ts';
 import {
   type CacheControl,
@@ -10,6 +11,7 @@ import {
   namesDirective,
   parseCacheControl,
 } from '../http/cache-control.ts';
+import { isEventStream } from '../http/event-stream.ts';
 import { type Fields, fieldLines, fieldValue } from '../http/fields.ts';
 import { withoutHopByHop } from '../http/hop-by-hop.ts';
 import { formatHttpDate } from '../http/http-date.ts';
@@ -53,6 +55,7 @@ export type NotStoredReason =
   | 'cookie'
   | 'redirect'
   | 'error-to-odd-request'
+  | 'event-stream'
   | 'no-freshness'
   | 'stale-on-arrival'
   /** It came from Cloudflare's own cache, so it may be older than a purge, or another client's page. */
@@ -178,6 +181,9 @@ export function judge(response: ReceivedResponse, context: ResponseContext, poli
   const dateField = dateFieldAt(fields, context.receivedAt);
   const dateAt = dateField ?? context.receivedAt;
   const lifetime = lifetimeOf({ status, fields, control, dateAt, receivedAt: context.receivedAt }, policy);
+  // Events are live: only the origin can say that they may be replayed.
+  const isReplayable = lifetime.from === 'response' && lifetime.ms > 0 && noCacheOn !== 'all';
+  if (!isReplayable && isEventStream(fields)) return notStored('event-stream');
   const bornAt = bornAtOf(fields, dateField, context);
   const freshUntilAt = bornAt + lifetime.ms;
   const neverStale = forbidsStale(cacheControl, policy);

@@ -8,6 +8,13 @@ export async function hasHash(bytes: Uint8Array, hash: string): Promise<boolean>
   return hexOf(new Uint8Array(digest)) === hash;
 }
 
+/** Throws if a chunk from an edge has a wrong hash. */
+export async function checkStaged(bytes: Uint8Array, hash: string): Promise<void> {
+  if (!(await hasHash(bytes, hash))) {
+    throw new Error(`Cannot stage a chunk: its bytes do not have the hash ${hash}`);
+  }
+}
+
 /** The message, unless it brings a chunk with a wrong hash. */
 export async function checked<M extends Message | null>(message: M): Promise<M> {
   const body = message?.body;

@@ -1,5 +1,6 @@
 // A stored body as it leaves the object: as bytes if it is inline, otherwise as a stream that reads chunk after
 // chunk. So the object never holds a whole large body, however many requests read it.
+import { free } from '../../core/cache/segments.ts';
 import type { ByteRange } from '../../core/http/ranges.ts';
 import type { Body } from '../../core/replication/state/commands.ts';
 import { CHUNK_BYTES } from '../../core/replication/state/sizes.ts';
@@ -36,18 +37,10 @@ async function writeChunks(
         throw new Error(`Cannot read a body: its chunk ${hash} has ${chunk.byteLength} bytes`);
       }
       await writer.write(bytes);
-      free(chunk.buffer);
+      free(chunk);
     }
     await writer.close();
   } catch (error) {
     await writer.abort(error).catch(() => {});
   }
-}
-
-/**
- * Frees the memory at once. The garbage collector does not hurry for memory outside of its heap, and popular large
- * bodies left hundreds of MiB of it. `transfer` is ES2024, which the compiler's library does not know.
- */
-function free(buffer: ArrayBufferLike & { transfer?(bytes: number): unknown }): void {
-  buffer.transfer?.(0);
 }

@@ -1,8 +1,11 @@
 // A request for a part of a response that is not stored brings the whole into the cache. The whole is fetched beside the
 // part, so that a client that seeks to the end of a film does not wait for all before it, and under a lease, so that
 // only one edge does it. "bytes=0-" asks for the whole itself and needs none of this.
+
 import { wishForWhole } from '../../core/cache/whole-of-part.ts';
+import type { Reservation } from '../../core/memory-budget.ts';
 import { discard } from '../discard.ts';
+import { holdMemory } from '../hold-memory.ts';
 import type { Answered } from './attempts/make-attempt.ts';
 import { discardBodies, type Miss } from './cache/cache-answer.ts';
 import { reusePolicyOf } from './cache/cache-lookup.ts';
@@ -32,8 +35,13 @@ export function bringWhole(visit: Visit, cached: Miss, origin: Answered): WholeB
   };
   const wish = wishForWhole(exchange, route.cache, route.cache.maxObjectBytes);
   if (wish.type === 'leave') return wish.reason === null ? null : { detail: wish.reason, partIsOver: null };
-  if (!edge.wholeFetches.begin(cached.key, wish.bytesMax, edge.now())) return null;
-  const begin = () => fetchWhole(visit, cached.key);
+  if (!edge.wholeFetches.begin(cached.key, edge.now())) return null;
+  const room = edge.budget.reserve(wish.bytesMax);
+  if (room === null) {
+    edge.wholeFetches.end(cached.key, false, edge.now());
+    return { detail: 'no-memory', partIsOver: null };
+  }
+  const begin = () => holdMemory(room, () => fetchWhole(visit, cached.key, room));
   if (response.bodyBytes !== null && response.bodyBytes <= STORED_FIRST_BYTES_MAX) {
     return { detail: 'whole-follows', partIsOver: begin };
   }
@@ -41,18 +49,18 @@ export function bringWhole(visit: Visit, cached: Miss, origin: Answered): WholeB
   return { detail: 'whole-follows', partIsOver: null };
 }
 
-async function fetchWhole(visit: Visit, key: string): Promise<void> {
+async function fetchWhole(visit: Visit, key: string, room: Reservation): Promise<void> {
   const { edge } = visit;
   let isStored = false;
   try {
-    isStored = await lookUpAndFetch(visit.forCache(), key);
+    isStored = await lookUpAndFetch(visit.forCache(), key, room);
   } finally {
     edge.wholeFetches.end(key, isStored, edge.now());
   }
 }
 
 /** True if the whole is stored, as far as that is known. */
-async function lookUpAndFetch(visit: Visit, key: string): Promise<boolean> {
+async function lookUpAndFetch(visit: Visit, key: string, room: Reservation): Promise<boolean> {
   const { edge, snapshot, fields, route } = visit;
   const lookup = await edge.shards.lookup(snapshot.shardMap, {
     key,
@@ -77,7 +85,7 @@ async function lookUpAndFetch(visit: Visit, key: string): Promise<boolean> {
   }
   const letGo = holdLease(visit, cached);
   try {
-    return await fetchForCache(visit, cached);
+    return await fetchForCache(visit, cached, room);
   } finally {
     letGo();
   }

@@ -8,7 +8,7 @@ import { discard } from '../discard.ts';
 import { fetchOrigin, type OriginOutcome } from './attempts/fetch-origin.ts';
 import type { Answered } from './attempts/make-attempt.ts';
 import type { CacheForward, StaleEntry } from './cache/cache-answer.ts';
-import { type FromStale, readWhole } from './cache/from-stale.ts';
+import { type FromStale, openStale } from './cache/from-stale.ts';
 import { fetchUnderLease, giveBackLease } from './cache/lease.ts';
 import { cancelBody } from './origin/first-bytes.ts';
 import type { RuntimePool } from './pools/runtime-pool.ts';
@@ -46,11 +46,9 @@ async function confirmedBy(
   const freshened = freshen(stale.stored, update, visit.route.cache);
   const request = { method: visit.request.method, fields: visit.fields };
   if (freshened.type !== 'freshened' || !canAnswer(freshened.stored, request, visit.edge.now())) return null;
-  const body = await readWhole(visit, stale);
-  if (body === null) return null;
   const { stored, keepMs, notStoredReason } = freshened;
-  const reason = notStoredReason ?? cached.reason;
-  return { type: 'from-stale', cached, stored, ...body, origin, keepMs, reason };
+  const body = await openStale(visit, stale, { keepMs, reason: notStoredReason ?? cached.reason });
+  return body && { type: 'from-stale', cached, stored, ...body, origin };
 }
 
 /** The origin has failed, or sent another response. */
@@ -64,7 +62,8 @@ async function staleInstead(
     outcome.type === 'failed' ? { type: 'unreachable' } : { type: 'status', status: outcome.response.status };
   const request = { method: visit.request.method, fields: visit.fields };
   const answer = answerOnFailure(stale.stored, request, failure, visit.edge.now(), visit.route.cache);
-  const body = answer === 'serve-stale' ? await readWhole(visit, stale) : null;
+  const body =
+    answer === 'serve-stale' ? await openStale(visit, stale, { keepMs: 0, reason: 'stale-if-error' }) : null;
   if (body !== null) {
     giveBackLease(visit, cached);
     if (outcome.type === 'answered') {
@@ -73,7 +72,7 @@ async function staleInstead(
     }
     const { stored } = stale;
     const origin = outcome.type === 'answered' ? outcome : null;
-    return { type: 'from-stale', cached, stored, ...body, origin, keepMs: 0, reason: 'stale-if-error' };
+    return { type: 'from-stale', cached, stored, ...body, origin };
   }
   discard(stale.body);
   if (outcome.type === 'answered') return outcome;

@@ -7,7 +7,7 @@ import type { OriginOutcome } from './attempts/fetch-origin.ts';
 import type { Answered } from './attempts/make-attempt.ts';
 import type { CacheForward } from './cache/cache-answer.ts';
 import { reusePolicyOf } from './cache/cache-lookup.ts';
-import { type FromStale, readWhole } from './cache/from-stale.ts';
+import { type FromStale, openStale } from './cache/from-stale.ts';
 import { fetchUnderLease } from './cache/lease.ts';
 import { interpret } from './cache/read-lookup.ts';
 import type { RuntimePool } from './pools/runtime-pool.ts';
@@ -54,12 +54,16 @@ async function adoptVariant(
   const authorized = fieldValue(fields, 'authorization') !== undefined;
   const notModified = { fields: response.fields, requestedAt, receivedAt, authorized };
   const adopted = adopt(stale.stored, keyed, notModified, route.cache);
-  const body = adopted.type === 'freshened' ? await readWhole(visit, stale) : null;
+  const body =
+    adopted.type === 'freshened'
+      ? await openStale(visit, stale, {
+          keepMs: adopted.keepMs,
+          reason: adopted.notStoredReason ?? cached.reason,
+        })
+      : null;
   if (adopted.type === 'mismatch' || body === null) {
     discard(stale.body);
     return null;
   }
-  const { stored, keepMs, notStoredReason } = adopted;
-  const reason = notStoredReason ?? cached.reason;
-  return { type: 'from-stale', cached, stored, ...body, origin, keepMs, reason };
+  return { type: 'from-stale', cached, stored: adopted.stored, ...body, origin };
 }

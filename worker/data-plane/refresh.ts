@@ -3,8 +3,10 @@
 // right, but not its conditions: they are about the client's own copy.
 import { fieldsToRefresh } from '../../core/cache/revalidation.ts';
 import { hasValidator } from '../../core/cache/validators.ts';
+import type { Reservation } from '../../core/memory-budget.ts';
+import { discard } from '../discard.ts';
 import type { CacheForward, CacheHit } from './cache/cache-answer.ts';
-import { holdLeaseAside } from './cache/lease.ts';
+import { giveBackLease, holdLeaseAside } from './cache/lease.ts';
 import { forward } from './forward.ts';
 import type { Visit } from './request/visit.ts';
 import { selectPool } from './select-pool.ts';
@@ -16,6 +18,10 @@ import { store, storeRenewed } from './store.ts';
 export function refreshInBackground(visit: Visit, hit: CacheHit): void {
   if (hit.refresh === null) return;
   const { stored, body, bodyBytes, refresh } = hit;
+  if (!visit.edge.budget.hasRoom(bodyBytes)) {
+    giveBackLease(visit.forCache(), refresh);
+    return;
+  }
   // A stream belongs to the client. A 304 would be useless without the body, so the whole response is fetched then.
   const mayBeConfirmed = body instanceof Uint8Array && bodyBytes > 0;
   const cached: CacheForward = {
@@ -47,15 +53,28 @@ async function renew(visit: Visit, cached: CacheForward): Promise<void> {
   }
 }
 
-/** Call while holding the lease. True if the response came whole and may be stored. */
-export async function fetchForCache(visit: Visit, cached: CacheForward): Promise<boolean> {
+/**
+ * Call while holding the lease. True if the response came whole and may be stored. `room` was set aside for the body,
+ * and is released just before the fill reserves it.
+ */
+export async function fetchForCache(
+  visit: Visit,
+  cached: CacheForward,
+  room?: Reservation,
+): Promise<boolean> {
+  // A revalidation reserves for itself, before it returns.
+  if (cached.stale !== null) room?.release();
   const origin = await forward(visit, cached, await selectPool(visit));
+  room?.release();
   if (origin.type === 'failed') return false;
-  if (origin.type === 'from-stale') storeRenewed(visit, origin);
-  else {
+  if (origin.type === 'from-stale') {
+    storeRenewed(visit, origin);
+    discard(origin.body);
+  } else {
     // The copy for the shard is made while the body passes.
-    const { body } = store(visit, cached, origin);
-    if (!(await readUpTo(body, origin.response.bodyBytes, visit.route.cache.maxObjectBytes))) return false;
+    const { body, plan } = store(visit, cached, origin);
+    const bytesMax = plan.type === 'fill' ? visit.route.cache.maxObjectBytes : 0;
+    if (!(await readUpTo(body, origin.response.bodyBytes, bytesMax))) return false;
   }
   return !visit.edge.uncacheable.has(cached.key);
 }

@@ -1,4 +1,5 @@
 // Builds the responses for clients: from the cache, from a stale response that answers after all, from an origin.
+
 import { withOwnCookies } from '../../core/cache/own-cookies.ts';
 import { answerFromStored, isWholeAsked } from '../../core/cache/respond.ts';
 import type { StoredResponse } from '../../core/cache/stored-response.ts';
@@ -15,11 +16,12 @@ import type { CacheHit, Miss } from './cache/cache-answer.ts';
 import type { FromStale } from './cache/from-stale.ts';
 import { hitHeaders } from './cache/hit-headers.ts';
 import type { Invalidation } from './cache/invalidate.ts';
-import { storedBody } from './cache/stored-body.ts';
+import { isShort, multipartBody, storedBody } from './cache/stored-body.ts';
 import { hasNoContent, type OriginResponse } from './origin/origin-message.ts';
 import { affinityCookie } from './pools/client-affinity.ts';
 import { editHeaders, headersOf } from './request/headers.ts';
 import type { Visit } from './request/visit.ts';
+import { recipientOf } from './resume-body.ts';
 import type { Stored } from './store.ts';
 
 export function respondFromCache(visit: Visit, hit: CacheHit, nowMs: number): Response {
@@ -36,12 +38,14 @@ export function respondFromCache(visit: Visit, hit: CacheHit, nowMs: number): Re
     const fields = withOwnCookies(answer.fields, null, route.cache);
     return headersOf(clientFields(visit, fields, stored.receivedAt, status, null));
   });
-  const whole = storedBody({ type: 'whole' }, { body, bodyBytes, span: null }, headers);
+  const whole = isShort(body)
+    ? body
+    : storedBody({ type: 'whole' }, { body, bodyBytes, span: null }, recipientOf(visit, stored));
   return new Response(whole, { status: stored.status, headers, encodeBody: 'manual' });
 }
 
 export function respondFromStale(visit: Visit, answer: FromStale, isStored: boolean): Response {
-  const { cached, origin, stored, bytes, bodyBytes, reason } = answer;
+  const { cached, origin, stored, body, bodyBytes, reason } = answer;
   visit.tally.stored = stored;
   const cacheStatus: CacheStatus = {
     type: 'forward',
@@ -50,7 +54,7 @@ export function respondFromStale(visit: Visit, answer: FromStale, isStored: bool
     stored: isStored,
     ...detailOf(cached.forward, reason),
   };
-  return fromStored(visit, { stored, body: bytes, bodyBytes }, cacheStatus, origin);
+  return fromStored(visit, { stored, body, bodyBytes }, cacheStatus, origin);
 }
 
 export async function respondFromOrigin(
@@ -117,13 +121,23 @@ function fromStored(
   const { request, ownFields, edge, route } = visit;
   // A body whose length is not known yet has no ranges.
   const isEndless = body instanceof ReadAlong && bodyBytes === 0;
-  const asked = { method: request.method, fields: isEndless ? withoutRange(ownFields) : ownFields };
-  const answer = answerFromStored(stored, asked, bodyBytes, edge.now());
+  const answerTo = (fields: Fields) =>
+    answerFromStored(stored, { method: request.method, fields }, bodyBytes, edge.now());
+  let answer = answerTo(isEndless ? withoutRange(ownFields) : ownFields);
+  const isBuffered = answer.body.type === 'ranges' && !isShort(body);
+  const memory = isBuffered ? edge.budget.reserve(bodyBytes) : null;
+  // RFC 9110 §14.2: "A server MAY ignore the Range header field."
+  if (isBuffered && memory === null && stored.part === null) answer = answerTo(withoutRange(ownFields));
   const confirmation = origin?.response.status === 304 ? origin.response.fields : null;
   const fields = withOwnCookies(answer.fields, confirmation, route.cache);
   const headers = headersOf(clientFields(visit, fields, stored.receivedAt, cacheStatus, origin));
   const init = { status: answer.status, headers, encodeBody: 'manual' } as const;
-  return new Response(storedBody(answer.body, { body, bodyBytes, span }, headers), init);
+  const client = recipientOf(visit, stored);
+  const content =
+    answer.body.type === 'ranges'
+      ? multipartBody(answer.body, body, headers, client, memory)
+      : storedBody(answer.body, { body, bodyBytes, span }, client);
+  return new Response(content, init);
 }
 
 const BACKEND_FIELD = 'roundel-backend';

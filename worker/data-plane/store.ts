@@ -4,15 +4,16 @@ import { variantOf } from '../../core/cache/storable.ts';
 import type { Answered } from './attempts/make-attempt.ts';
 import type { BodyFault } from './attempts/watch-outcome.ts';
 import type { BodyEnd } from './bodies/body-source.ts';
-import { relayBody } from './bodies/relay-body.ts';
+import { handOverWhole, relayBody } from './bodies/relay-body.ts';
 import type { Miss } from './cache/cache-answer.ts';
-import { type FillPlan, finishFill, followFill, planFill, planToStore, shareFill } from './cache/fill.ts';
+import { type FillPlan, finishFill, planFill, planToStore, shareFill } from './cache/fill.ts';
 import type { FromStale } from './cache/from-stale.ts';
 import { updateByHead } from './cache/head-update.ts';
 import { giveBackLease } from './cache/lease.ts';
 import { shareBypass } from './cache/without-shard.ts';
 import { hasNoContent } from './origin/origin-message.ts';
 import type { Visit } from './request/visit.ts';
+import { recipientOf } from './resume-body.ts';
 
 /** What happens to the whole response if the client gets a part. */
 export interface WholeBeside {
@@ -37,7 +38,7 @@ export function store(
 ): Stored {
   const { request, context, edge, tally } = visit;
   const { response, pool, done } = origin;
-  const plan = planFill(visit, cached, origin);
+  const { plan, keep: filling } = planFill(visit, cached, origin);
   if (plan.type === 'fill') tally.stored = plan.stored;
   if (response.webSocket) {
     // The runtime connects both ends of a WebSocket, and does not tell when they close.
@@ -47,7 +48,7 @@ export function store(
   const updating = updateByHead(visit, cached, origin);
   if (updating) context.waitUntil(updating);
   const bypass = cached.type === 'bypass' && cached.leads ? shareBypass(visit, cached.leads, origin) : null;
-  const keep = plan.type === 'fill' ? followFill(visit, plan) : (bypass?.keep ?? null);
+  const keep = filling ?? bypass?.keep ?? null;
   const onEnd = (end: BodyEnd): Promise<void> | undefined => {
     done(bodyFault(end, response.bodyBytes));
     bypass?.finish(end);
@@ -55,10 +56,7 @@ export function store(
     return whole?.partIsOver ? Promise.resolve(filled).then(whole.partIsOver, whole.partIsOver) : filled;
   };
   if (response.body === null || request.method === 'HEAD' || hasNoContent(response.status)) {
-    const bytes = new Uint8Array(0);
-    keep?.share(bytes);
-    const ended = onEnd({ type: 'complete', bytes });
-    if (ended) context.waitUntil(ended);
+    handOverWhole({ keep, onEnd }, new Uint8Array(0), visit);
     return { plan, whole, body: null };
   }
   const options = {
@@ -66,12 +64,11 @@ export function store(
     lengthBytes: response.bodyBytes,
     keep,
     first: origin.first,
-    clientSignal: request.signal,
     silenceMs: pool.config.timeouts.idleMs,
     now: edge.now,
     onEnd,
   };
-  return { plan, whole, body: relayBody(options, context) };
+  return { plan, whole, body: relayBody(options, recipientOf(visit, response, options.silenceMs)) };
 }
 
 /**
@@ -87,18 +84,21 @@ const RENEWED = { cameBytes: null, join: null, isStored: true } as const;
 
 /** Stores a response again after a 304 has renewed it. True if it will be stored. */
 export function storeRenewed(visit: Visit, answer: FromStale): boolean {
-  const { cached, stored, keepMs, bytes } = answer;
-  if (bytes === null || keepMs === 0) {
+  const { cached, stored, keepMs, buffered } = answer;
+  if (buffered === null) {
+    // Otherwise the waiting requests would revalidate one after the other.
+    if (answer.reason === 'no-memory') visit.edge.uncacheable.remember(cached.key);
     giveBackLease(visit, cached);
     return false;
   }
   const plan = planToStore(visit, cached, { stored, variant: variantOf(stored), keepMs }, RENEWED);
   if (plan.type === 'none') {
+    buffered.close();
     giveBackLease(visit, cached);
     return false;
   }
-  shareFill(visit, plan, bytes);
-  const filled = finishFill(visit, plan, { type: 'complete', bytes });
-  if (filled) visit.context.waitUntil(filled);
+  shareFill(visit, plan, buffered.body);
+  const filled = finishFill(visit, plan, { type: 'complete', bytes: buffered.segments });
+  if (filled) visit.context.waitUntil(filled.finally(buffered.close));
   return true;
 }

@@ -1,6 +1,7 @@
 // Commands as the edge makes them, with plain bytes as body, and as a shard logs them: with the body inline, or in chunks
 // that are sent ahead, so that no log entry grows with the body. Chunks are not sent while the body still comes in: one
 // that is cut, too long or overtaken by a purge would have been written for nothing.
+import { concat, free, lengthOf, type Segments, sliceOf } from '../../core/cache/segments.ts';
 import { hexOf } from '../../core/hex.ts';
 import { CHUNKS_AT_ONCE } from '../../core/replication/state/body-chunks.ts';
 import type { Command } from '../../core/replication/state/commands.ts';
@@ -10,17 +11,17 @@ import type { ShardGroup } from '../../durable-objects/interfaces/directory.ts';
 import type { ShardCaller } from './shard-call.ts';
 
 export type UnstagedCommand =
-  | Unstaged<Extract<Command, { type: 'put' }>>
-  | Unstaged<Extract<Command, { type: 'fill' }>>
+  | Unstaged<Extract<Command, { type: 'put' }>, Uint8Array>
+  | Unstaged<Extract<Command, { type: 'fill' }>, Uint8Array | Segments>
   | Exclude<Command, { type: 'put' | 'fill' }>;
 
-type Unstaged<C> = Omit<C, 'value'> & { readonly meta: string; readonly body: Uint8Array };
+type Unstaged<C, Body> = Omit<C, 'value'> & { readonly meta: string; readonly body: Body };
 
 export interface Chunk {
   /** SHA-256 in hex. */
   readonly hash: string;
-  /** A view of the body, copied only when it is sent. */
-  readonly bytes: Uint8Array;
+  /** Views of the body, copied only when they are sent. */
+  readonly segments: Segments;
 }
 
 /** A body up to this size travels in its command. */
@@ -43,27 +44,43 @@ export async function stageable(
 ): Promise<{ logged: Command; chunks: readonly Chunk[] }> {
   if (command.type !== 'put' && command.type !== 'fill') return { logged: command, chunks: [] };
   const { meta, body, ...rest } = command;
-  if (body.byteLength <= INLINE_BODY_BYTES) {
+  const segments = body instanceof Uint8Array ? [body] : body;
+  const bodyBytes = lengthOf(segments);
+  if (bodyBytes <= INLINE_BODY_BYTES) {
     // A view would be sent with the whole buffer behind it.
-    const bytes = body.byteLength === body.buffer.byteLength ? body : body.slice();
+    const bytes =
+      body instanceof Uint8Array && bodyBytes === body.buffer.byteLength ? body : concat(segments);
     return { logged: { ...rest, value: { meta, body: { type: 'inline', bytes } } }, chunks: [] };
   }
-  const chunks = await chunksOf(body);
+  const chunks = await chunksOf(segments);
   const hashes = chunks.map(({ hash }) => hash);
   return {
-    logged: { ...rest, value: { meta, body: { type: 'chunks', hashes, bytes: body.byteLength } } },
+    logged: { ...rest, value: { meta, body: { type: 'chunks', hashes, bytes: bodyBytes } } },
     chunks,
   };
 }
 
 /** Hashes one chunk after the other, so that no second copy of the body is in memory. */
-export async function chunksOf(body: Uint8Array): Promise<Chunk[]> {
+export async function chunksOf(body: Segments): Promise<Chunk[]> {
   const chunks: Chunk[] = [];
-  for (let start = 0; start < body.byteLength; start += CHUNK_BYTES) {
-    const bytes = body.subarray(start, start + CHUNK_BYTES) as Uint8Array<ArrayBuffer>;
-    chunks.push({ hash: hexOf(new Uint8Array(await crypto.subtle.digest('SHA-256', bytes))), bytes });
+  for (let start = 0; start < lengthOf(body); start += CHUNK_BYTES) {
+    const segments = sliceOf(body, start, start + CHUNK_BYTES);
+    const digest = await withCopy(segments, (bytes) => crypto.subtle.digest('SHA-256', bytes));
+    chunks.push({ hash: hexOf(new Uint8Array(digest)), segments });
   }
   return chunks;
+}
+
+async function withCopy<T>(
+  segments: Segments,
+  use: (bytes: Uint8Array<ArrayBuffer>) => Promise<T>,
+): Promise<T> {
+  const bytes = concat(segments);
+  try {
+    return await use(bytes);
+  } finally {
+    free(bytes);
+  }
 }
 
 /** Sends the chunks to the group. null if all are there, else what went wrong. */
@@ -74,10 +91,15 @@ export async function stage(
   leftMs: () => number,
 ): Promise<string | null> {
   for (let first = 0; first < chunks.length; first += CHUNKS_AT_ONCE) {
-    const calls = chunks.slice(first, first + CHUNKS_AT_ONCE).map(({ hash, bytes }) =>
-      caller.call(group, leftMs(), (member, to, header) => member.stage(to, header, hash, bytes.slice()), {
-        isAside: true,
-      }),
+    const calls = chunks.slice(first, first + CHUNKS_AT_ONCE).map(({ hash, segments }) =>
+      caller.call(
+        group,
+        leftMs(),
+        (member, to, header) => withCopy(segments, (bytes) => member.stage(to, header, hash, bytes)),
+        {
+          isAside: true,
+        },
+      ),
     );
     for (const outcome of await Promise.all(calls)) {
       if (outcome.type === 'failed') return outcome.detail;

@@ -498,8 +498,10 @@ describe('the plan of a purge by several criteria', () => {
 describe('the chunks of a large body', () => {
   it('have at most 1 MiB each, and equal chunks have equal hashes', async () => {
     const body = new Uint8Array(2.5 * 1024 * 1024).fill(7);
-    const chunks = await chunksOf(body);
-    expect(chunks.map(({ bytes }) => bytes.byteLength)).toEqual([1_048_576, 1_048_576, 524_288]);
+    const chunks = await chunksOf([body.subarray(0, 5), body.subarray(5)]);
+    expect(chunks.map(({ segments }) => Buffer.concat(segments).byteLength)).toEqual([
+      1_048_576, 1_048_576, 524_288,
+    ]);
     expect(chunks[0]?.hash).toBe(chunks[1]?.hash);
     expect(chunks[2]?.hash).not.toBe(chunks[1]?.hash);
     expect(chunks[0]?.hash).toMatch(/^[0-9a-f]{64}$/);

@@ -1,6 +1,8 @@
 // Reads an origin's body piece by piece, with a limit for the origin's silence. All pieces share one buffer, so a
 // piece must be used before the next one is read.
+import type { Segments } from '../../../core/cache/segments.ts';
 import type { SharedBody } from '../../../core/cache/shared-body.ts';
+import type { Reservation } from '../../../core/memory-budget.ts';
 import { discard } from '../../discard.ts';
 import { within } from '../../waiting.ts';
 import type { ChunkResult, FirstBytes } from '../origin/first-bytes.ts';
@@ -30,6 +32,8 @@ export class BodySource {
   #pending: Promise<ChunkResult> | null;
   #buffer = new ArrayBuffer(PIECE_BYTES_MIN);
   #receivedBytes = 0;
+  /** What `skip` has left of the last piece. */
+  #unread: Uint8Array | null = null;
 
   constructor({ body, lengthBytes, first, silenceMs }: BodySourceOptions) {
     this.#reader = first?.reader ?? body.getReader({ mode: 'byob' });
@@ -39,6 +43,9 @@ export class BodySource {
   }
 
   async next(): Promise<Piece> {
+    const unread = this.#unread;
+    this.#unread = null;
+    if (unread !== null) return { type: 'bytes', bytes: unread };
     const result = await read(
       this.#pending ?? this.#reader.read(new Uint8Array(this.#buffer)),
       this.#silenceMs,
@@ -57,6 +64,18 @@ export class BodySource {
     this.#buffer =
       nextBytes > value.buffer.byteLength ? new ArrayBuffer(nextBytes) : (value.buffer as ArrayBuffer);
     return { type: 'bytes', bytes: value };
+  }
+
+  /** False if the body ends first. */
+  async skip(bytes: number, onSkipped?: (bytes: Uint8Array) => void): Promise<boolean> {
+    for (let left = bytes; left > 0; ) {
+      const piece = await this.next();
+      if (piece.type !== 'bytes') return false;
+      onSkipped?.(piece.bytes.subarray(0, left));
+      if (piece.bytes.byteLength > left) this.#unread = piece.bytes.subarray(left);
+      left -= piece.bytes.byteLength;
+    }
+    return true;
   }
 
   cancel(): void {
@@ -78,34 +97,30 @@ async function read(
 export type StoredBody = Uint8Array | ReadableStream<Uint8Array> | null;
 
 export type BodyEnd =
-  /** The whole body came. `bytes` is its copy, if one was wanted and was not too large. */
-  | { readonly type: 'complete'; readonly bytes: Uint8Array | null }
+  /** The whole body came. `bytes` is its copy, if one was kept, and is freed after `onEnd`. */
+  | { readonly type: 'complete'; readonly bytes: Segments | null }
   | { readonly type: 'cut'; readonly reason: 'origin-aborted' | 'origin-silent' | 'client-left' };
 
 /** What to do with a body that may be stored. */
 export interface Keeping {
   /** Largest copy. */
   readonly bytesMax: number;
+  /** Room for the copy. The relay releases it. */
+  readonly memory: Reservation;
+  /** The body may never end, so it is not fetched for the cache alone. */
+  readonly endsWithReaders: boolean;
   /** Lets others read the body, whole or while it comes in. */
   share(body: SharedBody | Uint8Array): void;
   /** Called for each piece. */
   onProgress(): void;
-  /** The body is larger than `bytesMax`, and goes on without a copy. */
+  /** The body has outgrown `bytesMax` or the budget, and goes on without a copy. */
   onCopyDropped(): void;
 }
 
 export interface RelayOptions extends BodySourceOptions {
   /** null if no copy is wanted. */
   readonly keep: Keeping | null;
-  /** Aborts when the client disconnects. Nothing else tells it if the response was never read. */
-  readonly clientSignal: AbortSignal;
   now(): number;
   /** Called once. The promise may outlive the response. */
   onEnd(end: BodyEnd): Promise<void> | undefined;
-}
-
-/** Calls `leave` when the client disconnects, or at once if it has already. */
-export function whenClientLeaves(signal: AbortSignal, leave: () => void): void {
-  if (signal.aborted) leave();
-  else signal.addEventListener('abort', leave, { once: true });
 }

@@ -1,5 +1,4 @@
-// Joins the pieces of one body: a stored beginning and the rest from an origin, as a stream; or all known parts, as
-// bytes to store.
+// Joins a stored beginning and the rest from an origin into one stream.
 import { discard } from '../../discard.ts';
 import type { FirstBytes } from '../origin/first-bytes.ts';
 import type { OriginResponse } from '../origin/origin-message.ts';
@@ -49,25 +48,3 @@ async function copy(
 }
 
 const PIECE_BYTES = 65_536;
-
-/** null if the stored part cannot be read any more. */
-export async function joinBytes(
-  stored: StoredBody,
-  came: Uint8Array,
-  bytesBefore: number,
-  restFrom: number,
-): Promise<Uint8Array | null> {
-  let held = stored;
-  try {
-    if (held instanceof ReadableStream) held = new Uint8Array(await new Response(held).arrayBuffer());
-  } catch {
-    return null;
-  }
-  if (held === null) return null;
-  const after = held.subarray(restFrom);
-  const whole = new Uint8Array(bytesBefore + came.byteLength + after.byteLength);
-  whole.set(held.subarray(0, bytesBefore));
-  whole.set(came, bytesBefore);
-  whole.set(after, bytesBefore + came.byteLength);
-  return whole;
-}

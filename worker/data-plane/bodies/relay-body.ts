@@ -4,68 +4,57 @@
 // aborted: it never ends as if it were complete. (The runtime could pass the body on at less cost, but no timer would
 // run, and a stalled body would hang. Piping it into a FixedLengthStream, whose end could be awaited, costs more than
 // reading it here.)
-import { BodySource, type RelayOptions, whenClientLeaves } from './body-source.ts';
+import { BodySource, type RelayOptions } from './body-source.ts';
+import { type Client, Download } from './download.ts';
 import { relayFill } from './relay-fill.ts';
+import type { Recipient } from './send-shared.ts';
 
-export function relayBody(options: RelayOptions, context: ExecutionContext): BodyInit {
+export function relayBody(options: RelayOptions, client: Recipient): BodyInit {
   const { lengthBytes, first, keep } = options;
-  if (lengthBytes === 0) return handOverWhole(options, new Uint8Array(0), context);
+  if (lengthBytes === 0) return handOverWhole(options, new Uint8Array(0), client);
   const chunk = first?.chunk;
   if (chunk && !chunk.done && chunk.value.length >= (lengthBytes ?? 0)) {
-    return handOverWhole(options, chunk.value, context);
+    return handOverWhole(options, chunk.value, client);
   }
   const source = new BodySource(options);
-  const pipe = lengthBytes === null ? new IdentityTransformStream() : new FixedLengthStream(lengthBytes);
-  const writer = pipe.writable.getWriter();
-  context.waitUntil(
-    keep === null ? relay(options, source, writer) : relayFill({ ...options, keep }, source, writer),
+  const download = new Download(client, lengthBytes);
+  client.context.waitUntil(
+    keep === null
+      ? relay(options, source, download)
+      : relayFill({ ...options, keep }, source, download, client),
   );
-  return pipe.readable;
+  return download.readable;
 }
 
 /** `bytes` has as many bytes as Content-Length says, so it is the whole body (RFC 9112 §6.3). */
-function handOverWhole(options: RelayOptions, bytes: Uint8Array, context: ExecutionContext): Uint8Array {
-  const { keep } = options;
+export function handOverWhole(
+  { keep, onEnd }: Pick<RelayOptions, 'keep' | 'onEnd'>,
+  bytes: Uint8Array,
+  { context }: Pick<Client, 'context'>,
+): Uint8Array {
   const isKept = keep !== null && bytes.byteLength <= keep.bytesMax;
   if (isKept) keep.share(bytes);
-  const ended = options.onEnd({ type: 'complete', bytes: isKept ? bytes : null });
-  if (ended) context.waitUntil(ended);
+  const ended = onEnd({ type: 'complete', bytes: isKept ? [bytes] : null });
+  if (ended) context.waitUntil(ended.finally(() => keep?.memory.release()));
+  else keep?.memory.release();
   return bytes;
 }
 
-async function relay(
-  { clientSignal, onEnd }: RelayOptions,
-  source: BodySource,
-  writer: WritableStreamDefaultWriter<Uint8Array>,
-): Promise<void> {
-  let clientLeft = false;
-  // Runs also while no write is under way.
-  writer.closed.catch(() => {
-    clientLeft = true;
-    source.cancel();
-  });
-  whenClientLeaves(clientSignal, () => {
-    clientLeft = true;
-    writer.abort(new Error('The client has disconnected')).catch(() => {});
-  });
-  for (;;) {
+async function relay({ onEnd }: RelayOptions, source: BodySource, download: Download): Promise<void> {
+  download.onBreak = () => source.cancel();
+  while (!download.isBroken) {
     const piece = await source.next();
-    if (piece.type === 'end') break;
-    if (piece.type === 'bytes') {
-      if (!clientLeft) {
-        await writer.write(piece.bytes).catch(() => {
-          clientLeft = true;
-        });
-      }
-      if (!clientLeft) continue;
+    if (download.isBroken) break;
+    if (piece.type === 'cut') {
+      download.abort(piece.reason);
+      return onEnd(piece);
     }
-    const reason = clientLeft || piece.type === 'bytes' ? 'client-left' : piece.reason;
-    writer.abort(new Error(`The origin's body was cut: ${reason}`)).catch(() => {});
-    source.cancel();
-    await onEnd({ type: 'cut', reason });
-    return;
+    if (piece.type === 'end') {
+      await Promise.all([onEnd({ type: 'complete', bytes: null }), download.close()]);
+      return;
+    }
+    await download.write(piece.bytes);
   }
-  const ended = onEnd({ type: 'complete', bytes: null });
-  await writer.close().catch(() => {});
-  await ended;
+  source.cancel();
+  await onEnd({ type: 'cut', reason: 'client-left' });
 }

@@ -1,106 +1,106 @@
 // Passes on a body that may be stored: from the origin into memory, and from there to the request's own client and to
-// other clients that read along. Without other clients, the next piece is read when the client has taken the last.
-// With them, the client's pace holds up nothing, and the fetch goes on if the client leaves. A body that outgrows the
-// cache's limit goes on at the pace of the slowest reader.
-import { type Reader, SharedBody, WINDOW_BYTES } from '../../../core/cache/shared-body.ts';
+// others that read along. It is fetched at the origin's pace, even if the client leaves, because requests at other
+// edges may be waiting for it. A body that outgrows the cache's limit or the budget goes on at its fastest reader's pace.
+import { SharedBody } from '../../../core/cache/shared-body.ts';
 import { within } from '../../waiting.ts';
-import { type BodySource, type Keeping, type RelayOptions, whenClientLeaves } from './body-source.ts';
-import { sendShared } from './send-shared.ts';
+import type { BodyEnd, BodySource, Keeping, RelayOptions } from './body-source.ts';
+import type { Download } from './download.ts';
+import { type Recipient, sendShared } from './send-shared.ts';
 
 const BEAT_MS = 1_000;
-/** How often to look whether another client has begun to read, or has read on. */
-const LOOK_MS = 50;
-/** How long the others wait for a slow reader of a body that is too large to keep. */
-const LAGGARD_MS = 5_000;
+/** Readers in other requests are polled, less often the longer none of them moves. */
+const POLL_MS_MAX = 100;
+/** Without room, a fetch waits this long in all for its slower readers: they may only be between two polls. */
+const GRACE_MS = 500;
+const CLIENT_LEFT = { type: 'cut', reason: 'client-left' } as const;
 
 export async function relayFill(
-  options: RelayOptions & { readonly keep: Keeping },
+  { lengthBytes, keep, now, onEnd }: RelayOptions & { readonly keep: Keeping },
   source: BodySource,
-  writer: WritableStreamDefaultWriter<Uint8Array>,
+  download: Download,
+  { resume }: Recipient,
 ): Promise<void> {
-  const { lengthBytes, keep, clientSignal, now, onEnd } = options;
-  const body = new SharedBody(lengthBytes, keep.bytesMax, now());
-  const own = body.enter(now());
-  const client = new OwnClient();
-  whenClientLeaves(clientSignal, () =>
-    writer.abort(new Error('The client has disconnected')).catch(() => {}),
-  );
-  writer.closed.catch(client.wake);
-  const sent = sendShared(body, own, writer, { now, more: client.more, taken: client.moved }).then((how) => {
-    client.hasLeft = how === 'left';
-    client.moved();
-  });
-  keep.share(body);
-  const beat = setInterval(() => body.fetchGoesOn(now()), BEAT_MS);
-  try {
-    for (;;) {
-      await untilReadFrom(body, own, client, now);
-      // If the client has left, the rest is fetched only for the copy or for other readers.
-      const isWanted = !client.hasLeft || body.isKept || body.isRead(now());
-      const piece = isWanted ? await source.next() : CLIENT_LEFT;
-      if (piece.type === 'end') break;
-      if (piece.type === 'cut') {
-        body.cut();
-        client.wake();
-        source.cancel();
-        await onEnd({ type: 'cut', reason: client.hasLeft ? 'client-left' : piece.reason });
-        return;
-      }
+  const body = new SharedBody(lengthBytes, keep.bytesMax, now(), keep.memory);
+  const [arrived, taken] = [new Wakeup(), new Wakeup()];
+  let isAbandoned = false;
+  let graceMs = GRACE_MS;
+
+  /** Cancels a fetch that serves neither the cache nor a reader. */
+  function isWanted(): boolean {
+    isAbandoned ||= (keep.endsWithReaders || !body.isKept) && !body.isRead(now());
+    if (isAbandoned) source.cancel();
+    return !isAbandoned;
+  }
+
+  async function waitForReaders(): Promise<void> {
+    for (let pauseMs = 1; isWanted(); pauseMs = Math.min(2 * pauseMs, POLL_MS_MAX)) {
+      const pace = body.pace();
+      if (pace === 'more') return;
+      if (pace === 'full' && graceMs <= 0) return body.detachLaggards();
+      const pausedAt = now();
+      await within(taken.wait(), pauseMs);
+      if (pace === 'full') graceMs -= now() - pausedAt;
+    }
+  }
+
+  async function receive(): Promise<BodyEnd> {
+    while (isWanted()) {
+      const piece = await source.next();
+      // A cancelled source ends like a complete one.
+      if (isAbandoned) break;
+      if (piece.type === 'end') return { type: 'complete', bytes: body.finish() };
+      if (piece.type === 'cut') return download.isBroken ? CLIENT_LEFT : piece;
       const wasKept = body.isKept;
       body.add(piece.bytes);
       body.fetchGoesOn(now());
-      if (wasKept && !body.isKept) keep.onCopyDropped();
-      keep.onProgress();
-      client.wake();
+      arrived.wake();
+      if (body.isKept) keep.onProgress();
+      else {
+        if (wasKept) keep.onCopyDropped();
+        await waitForReaders();
+      }
     }
-    // The copy is stored before the client's stream ends, so that the client's next request finds it.
-    const ended = onEnd({ type: 'complete', bytes: body.finish() });
-    client.wake();
+    return CLIENT_LEFT;
+  }
+
+  download.onBreak = arrived.wake;
+  const sent = sendShared(body, body.enter(now()), download, {
+    now,
+    resume,
+    more: arrived.wait,
+    taken: taken.wake,
+  });
+  keep.share(body);
+  const beat = setInterval(() => {
+    body.fetchGoesOn(now());
+    isWanted();
+  }, BEAT_MS);
+  try {
+    const end = await receive();
+    if (end.type === 'cut') {
+      body.cut();
+      source.cancel();
+    }
+    // The fill starts before the client's stream ends, so that the client's next request finds it.
+    const ended = onEnd(end);
+    arrived.wake();
     await ended;
   } finally {
     clearInterval(beat);
+    body.close();
+    arrived.wake();
     await sent;
   }
 }
 
-const CLIENT_LEFT = { type: 'cut', reason: 'client-left' } as const;
+/** The fetch and its own client may wait for each other by a promise, since both belong to one request. */
+class Wakeup {
+  #resolve = (): void => {};
 
-/** Resolves when the next piece may be read into memory. */
-async function untilReadFrom(
-  body: SharedBody,
-  own: Reader,
-  client: OwnClient,
-  now: () => number,
-): Promise<void> {
-  while (!body.isShared && !client.hasLeft && own.at < body.receivedBytes) {
-    await within(client.untilMoved(), LOOK_MS);
-  }
-  if (body.isKept) return;
-  const startedAt = now();
-  while (body.lagBytes(now()) > WINDOW_BYTES) {
-    if (now() - startedAt > LAGGARD_MS) body.dropLaggards(own);
-    await within(client.untilMoved(), LOOK_MS);
-  }
-}
+  readonly wake = (): void => this.#resolve();
 
-/** The request's own client. Only here may one side wait for the other by a promise: both belong to one request. */
-class OwnClient {
-  hasLeft = false;
-  #onMove = (): void => {};
-  #onMore = (): void => {};
-
-  readonly moved = (): void => this.#onMove();
-
-  readonly more = (): Promise<void> =>
+  readonly wait = (): Promise<void> =>
     new Promise((resolve) => {
-      this.#onMore = resolve;
+      this.#resolve = resolve;
     });
-
-  untilMoved(): Promise<void> {
-    return new Promise((resolve) => {
-      this.#onMove = resolve;
-    });
-  }
-
-  readonly wake = (): void => this.#onMore();
 }

@@ -1,13 +1,24 @@
 // Sends a shared body to one client, at that client's pace.
 import type { Reader, SharedBody } from '../../../core/cache/shared-body.ts';
 import { type ByteRange, rangeBytes } from '../../../core/http/ranges.ts';
-import { sleep, within } from '../../waiting.ts';
+import { sleep } from '../../waiting.ts';
+import type { BodySource } from './body-source.ts';
+import { type Client, Download, WRITE_BYTES_MAX } from './download.ts';
 
-const PIECE_BYTES_MAX = 131_072;
 /** Shorter than the silence after which a reader counts as gone (shared-body.ts). */
 const SEEN_EVERY_MS = 5_000;
 const FIRST_PAUSE_MS = 2;
 const PAUSE_MAX_MS = 32;
+
+export interface Rest {
+  readonly source: BodySource;
+  done(): void;
+}
+
+export interface Recipient extends Client {
+  /** The body from a detached reader's position on. Null if the response has changed or is unavailable. */
+  resume(body: SharedBody, reader: Reader): Promise<Rest | null>;
+}
 
 /**
  * Sends a body, or a range of it, that another request is fetching. If that fetch breaks off, this body breaks off,
@@ -17,22 +28,21 @@ export class ReadAlong {
   readonly #body: SharedBody;
   readonly #reader: Reader;
   readonly #now: () => number;
-  readonly #context: ExecutionContext;
 
-  constructor(body: SharedBody, now: () => number, context: ExecutionContext) {
+  constructor(body: SharedBody, now: () => number) {
     this.#body = body;
     this.#reader = body.enter(now());
     this.#now = now;
-    this.#context = context;
   }
 
   /** Call once. A `range` needs a body of known length. */
-  open(range: ByteRange | null = null): ReadableStream<Uint8Array> {
+  open(client: Recipient, range: ByteRange | null = null): ReadableStream<Uint8Array> {
     const bytes = range === null ? this.#body.lengthBytes : rangeBytes(range);
-    const pipe = bytes === null ? new IdentityTransformStream() : new FixedLengthStream(bytes);
+    const download = new Download(client, bytes);
     this.#reader.at = range?.first ?? 0;
     let pauseMs = FIRST_PAUSE_MS;
-    const sending = sendShared(this.#body, this.#reader, pipe.writable.getWriter(), {
+    const sending = sendShared(this.#body, this.#reader, download, {
+      resume: client.resume,
       now: this.#now,
       async more() {
         await sleep(pauseMs);
@@ -43,8 +53,8 @@ export class ReadAlong {
       },
       endsAt: range === null ? null : range.last + 1,
     });
-    this.#context.waitUntil(sending);
-    return pipe.readable;
+    client.context.waitUntil(sending);
+    return download.readable;
   }
 
   /** For a body that is not opened. */
@@ -53,7 +63,7 @@ export class ReadAlong {
   }
 }
 
-export interface Sending {
+export interface Sending extends Pick<Recipient, 'resume'> {
   now(): number;
   /** Resolves when there may be more to send. */
   more(): Promise<void>;
@@ -63,48 +73,58 @@ export interface Sending {
   readonly endsAt?: number | null;
 }
 
-/** 'left': the client disconnected first. Never rejects. */
+/** Never rejects. */
 export async function sendShared(
   body: SharedBody,
   reader: Reader,
-  writer: WritableStreamDefaultWriter<Uint8Array>,
-  { now, more, taken, endsAt = null }: Sending,
-): Promise<'sent' | 'broken' | 'left'> {
-  let hasLeft = false;
-  // Runs also while no write is under way.
-  writer.closed.catch(() => {
-    hasLeft = true;
-  });
+  download: Download,
+  sending: Sending,
+): Promise<void> {
+  const endsAt = sending.endsAt ?? Number.POSITIVE_INFINITY;
   try {
-    for (;;) {
-      reader.seenAt = now();
-      if (hasLeft) return 'left';
-      if (reader.isDropped) return await broken(writer, 'its client was too slow');
-      const bytesLeft = endsAt === null ? PIECE_BYTES_MAX : endsAt - reader.at;
-      const bytes = bytesLeft === 0 ? null : body.after(reader.at);
-      if (bytes !== null) {
-        const piece = bytes.subarray(0, Math.min(bytesLeft, PIECE_BYTES_MAX));
-        const written = writer.write(piece);
-        while ((await within(written, SEEN_EVERY_MS)) === null) reader.seenAt = now();
-        reader.at += piece.byteLength;
-        taken();
-      } else if (bytesLeft === 0 || body.end === 'whole') {
-        await writer.close();
-        return 'sent';
-      } else if (body.end === 'cut' || !body.isAlive(now())) {
-        return await broken(writer, 'the origin did not send all of it');
-      } else {
-        await more();
-      }
-    }
-  } catch {
-    return 'left';
-  } finally {
-    body.leave(reader);
+    await sendBuffered(body, reader, download, sending, endsAt);
+    if (download.isBroken) return;
+    if (isSent(body, reader, endsAt)) return await download.close();
+    const rest = await sending.resume(body, reader);
+    if (rest === null) return download.abort('the client fell behind, and the response has changed');
+    await download.finishFrom(rest.source, endsAt - reader.at);
+    rest.done();
+  } catch (error) {
+    download.abort(String(error));
   }
 }
 
-async function broken(writer: WritableStreamDefaultWriter<Uint8Array>, why: string): Promise<'broken'> {
-  await writer.abort(new Error(`The body breaks off: ${why}`)).catch(() => {});
-  return 'broken';
+function isSent(body: SharedBody, { at }: Reader, endsAt: number): boolean {
+  return at >= endsAt || (body.end === 'whole' && at >= body.receivedBytes);
+}
+
+/** Returns when all is sent, the download is broken, or the reader is detached. */
+async function sendBuffered(
+  body: SharedBody,
+  reader: Reader,
+  download: Download,
+  { now, more, taken }: Sending,
+  endsAt: number,
+): Promise<void> {
+  const heartbeat = setInterval(() => body.readerGoesOn(reader, now()), SEEN_EVERY_MS);
+  // The body may be freed while a write is pending, so each write is from a copy.
+  let copy = new Uint8Array(0);
+  try {
+    while (!download.isBroken && reader.checksum === null && !isSent(body, reader, endsAt)) {
+      body.readerGoesOn(reader, now());
+      const piece = body.after(reader.at)?.subarray(0, Math.min(endsAt - reader.at, WRITE_BYTES_MAX));
+      if (piece !== undefined) {
+        if (copy.byteLength < piece.byteLength) copy = new Uint8Array(piece.byteLength);
+        copy.set(piece);
+        reader.at += piece.byteLength;
+        await download.write(copy.subarray(0, piece.byteLength));
+        taken();
+      } else if (body.end === 'cut' || !body.isAlive(now()))
+        download.abort('the origin did not send all of it');
+      else await more();
+    }
+  } finally {
+    clearInterval(heartbeat);
+    body.leave(reader);
+  }
 }

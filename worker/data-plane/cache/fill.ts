@@ -1,24 +1,28 @@
 // Stores an origin's response in its shard, while the client gets it. The lease from the lookup makes sure that only
 // one of many requests stores it, and only if no purge came between.
+
 import { type JoinedParts, joinParts } from '../../../core/cache/join-parts.ts';
 import type { LocalFetch } from '../../../core/cache/local-fetch.ts';
 import { bytesNamed } from '../../../core/cache/parts.ts';
 import { decidePostStorable } from '../../../core/cache/post-answer.ts';
 import { tagsOf } from '../../../core/cache/response-tags.ts';
-import type { SharedBody } from '../../../core/cache/shared-body.ts';
+import { lengthOf, type Segments, sliceOf } from '../../../core/cache/segments.ts';
+import { FIRST_BYTES, type SharedBody } from '../../../core/cache/shared-body.ts';
 import { decideStorable, type NotStoredReason } from '../../../core/cache/storable.ts';
 import { encodeStored, type StoredResponse } from '../../../core/cache/stored-response.ts';
+import { isEventStream } from '../../../core/http/event-stream.ts';
 import { fieldValue } from '../../../core/http/fields.ts';
+import type { Reservation } from '../../../core/memory-budget.ts';
 import type { FillToken } from '../../../core/replication/state/commands.ts';
 import { fetchIdOf } from '../../../core/replication/state/commands.ts';
 import { discard } from '../../discard.ts';
-import type { UnstagedCommand } from '../../shards/staging.ts';
+import { INLINE_BODY_BYTES, type UnstagedCommand } from '../../shards/staging.ts';
 import type { Answered } from '../attempts/make-attempt.ts';
 import type { BodyEnd, Keeping } from '../bodies/body-source.ts';
-import { joinBytes } from '../bodies/join-bodies.ts';
+import { bufferStored } from '../bodies/buffer-stored.ts';
 import type { Visit } from '../request/visit.ts';
 import type { CacheAnswer, CacheForward, PartEntry } from './cache-answer.ts';
-import { giveBackLease, holdsLease, release, reportProgress } from './lease.ts';
+import { giveBackLease, holdLeaseAside, holdsLease, release, reportProgress } from './lease.ts';
 import { keepFilled } from './memory-copies.ts';
 import { keyOfPosts } from './uncacheable-keys.ts';
 
@@ -48,12 +52,32 @@ interface Join extends Pick<JoinedParts, 'bytesBefore' | 'restFrom'> {
 }
 
 /** Decides whether the response will be stored. A lease that is not needed is given back. */
-export function planFill(visit: Visit, cached: CacheAnswer, origin: Answered): FillPlan {
-  if (cached.type !== 'forward') return { type: 'none', reason: null };
-  const plan = planToFill(visit, cached, origin);
+export function planFill(
+  visit: Visit,
+  cached: CacheAnswer,
+  origin: Answered,
+): { plan: FillPlan; keep: Keeping | null } {
+  if (cached.type !== 'forward') return { plan: { type: 'none', reason: null }, keep: null };
+  let plan = planToFill(visit, cached, origin);
+  const memory = plan.type === 'fill' ? reserveBody(visit, origin) : null;
+  if (plan.type === 'fill' && memory === null) {
+    dropFill(visit, plan);
+    plan = { type: 'none', reason: 'no-memory' };
+  }
   const { part } = cached;
   if (part !== null && !part.rest && (plan.type === 'none' || plan.join === null)) discard(part.body);
-  return plan;
+  return { plan, keep: plan.type === 'fill' && memory !== null ? followFill(visit, plan, memory) : null };
+}
+
+/** A body of unknown length reserves more as it grows. */
+export function reserveBody({ edge }: Visit, { response }: Answered): Reservation | null {
+  return edge.budget.reserve(response.bodyBytes ?? FIRST_BYTES);
+}
+
+/** Releases the lease, and the requests that wait for the response. */
+function dropFill(visit: Visit, { key, token }: Pick<FillToMake, 'key' | 'token'>): void {
+  if (holdsLease(visit)) visit.edge.uncacheable.remember(key);
+  giveBackLease(visit, { key, lease: token });
 }
 
 function planToFill(visit: Visit, cached: CacheForward, origin: Answered): FillPlan {
@@ -185,42 +209,48 @@ export function finishFill(visit: Visit, plan: FillPlan, end: BodyEnd): Promise<
 }
 
 async function fill(visit: Visit, plan: FillToMake, end: BodyEnd): Promise<void> {
+  const { key, token, cameBytes, join } = plan;
+  const came = end.type === 'complete' ? end.bytes : null;
+  if (came !== null && (cameBytes === null || lengthOf(came) === cameBytes)) {
+    if (join === null) return write(visit, plan, came);
+    const held = await bufferStored(visit.edge, join.part.body, join.part.bodyBytes);
+    if (held !== null && held !== 'no-memory') {
+      const joined = [
+        ...sliceOf(held.segments, 0, join.bytesBefore),
+        ...came,
+        ...sliceOf(held.segments, join.restFrom),
+      ];
+      return write(visit, plan, joined).finally(held.close);
+    }
+  }
+  discard(join?.part.body);
+  if (end.type === 'complete' && holdsLease(visit)) visit.edge.uncacheable.remember(key);
+  await release(visit, key, token);
+}
+
+async function write(visit: Visit, plan: FillToMake, body: Segments): Promise<void> {
   const { edge, snapshot } = visit;
   const { key, variant, token, keepMs, stored, tags, isStored } = plan;
-  const body = await bodyToStore(plan, end);
-  if (body === null) {
-    if (end.type === 'complete' && holdsLease(visit)) edge.uncacheable.remember(key);
-    await release(visit, key, token);
-    return;
-  }
   const sentAt = edge.now();
   const meta = encodeStored({ ...stored, sentAt });
   const command = { type: 'fill', key, variant, meta, body, token, ttlMs: keepMs, tags } as const;
-  const outcome = await edge.shards.write(snapshot.shardMap, key, edge.newRequestId(), command, isStored);
+  // Sending the chunks can take longer than a lease lasts.
+  const letGo = lengthOf(body) > INLINE_BODY_BYTES ? holdLeaseAside(visit, { key, lease: token }) : undefined;
+  const outcome = await edge.shards
+    .write(snapshot.shardMap, key, edge.newRequestId(), command, isStored)
+    .finally(letGo);
   keepFilled(visit, key, { stored, body }, outcome, sentAt);
 }
 
-/** null if the body is not whole, or differs from what its fields said. */
-async function bodyToStore({ cameBytes, join }: FillToMake, end: BodyEnd): Promise<Uint8Array | null> {
-  const bytes = end.type === 'complete' ? end.bytes : null;
-  const isWhole = bytes !== null && (cameBytes === null || bytes.byteLength === cameBytes);
-  if (join === null) return isWhole ? bytes : null;
-  const { part, bytesBefore, restFrom } = join;
-  if (isWhole) return joinBytes(part.body, bytes, bytesBefore, restFrom);
-  discard(part.body);
-  return null;
-}
-
 /** Shares the body while it comes in, and reports progress or that it became too large. */
-export function followFill(visit: Visit, plan: FillToMake): Keeping {
+function followFill(visit: Visit, plan: FillToMake, memory: Reservation): Keeping {
   const { key, token } = plan;
   return {
     bytesMax: visit.route.cache.maxObjectBytes,
+    memory,
+    endsWithReaders: isEventStream(plan.stored.fields),
     share: (body) => shareFill(visit, plan, body),
     onProgress: reportProgress(visit, key, token),
-    onCopyDropped() {
-      if (holdsLease(visit)) visit.edge.uncacheable.remember(key);
-      visit.context.waitUntil(release(visit, key, token));
-    },
+    onCopyDropped: () => dropFill(visit, plan),
   };
 }

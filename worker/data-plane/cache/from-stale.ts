@@ -1,6 +1,10 @@
 // A stored response that could not answer at first, and can after the origin was asked.
+
 import type { StoredResponse } from '../../../core/cache/stored-response.ts';
 import type { Answered } from '../attempts/make-attempt.ts';
+import type { StoredBody } from '../bodies/body-source.ts';
+import { type Buffered, bufferStored } from '../bodies/buffer-stored.ts';
+import { ReadAlong } from '../bodies/send-shared.ts';
 import type { Visit } from '../request/visit.ts';
 import type { CacheForward, StaleEntry } from './cache-answer.ts';
 
@@ -10,7 +14,9 @@ export interface FromStale {
   readonly cached: CacheForward;
   readonly stored: StoredResponse;
   /** null for HEAD. */
-  readonly bytes: Uint8Array | null;
+  readonly body: StoredBody | ReadAlong;
+  /** The copy to store again, if any. */
+  readonly buffered: Buffered | null;
   readonly bodyBytes: number;
   /** The answer to the question; null if no origin answered. */
   readonly origin: Answered | null;
@@ -20,17 +26,21 @@ export interface FromStale {
   readonly reason: string;
 }
 
-/** Reads the whole stored body; null if that fails. */
-export async function readWhole(
-  { request }: Visit,
+type Renewal = Pick<FromStale, 'keepMs' | 'reason'>;
+
+/** Buffers the body if it is to be stored again and there is room; otherwise it streams. Null if it is incomplete. */
+export async function openStale(
+  { request, edge }: Visit,
   { body, bodyBytes }: Pick<StaleEntry, 'body' | 'bodyBytes'>,
-): Promise<Pick<FromStale, 'bytes' | 'bodyBytes'> | null> {
-  if (request.method === 'HEAD') return { bytes: null, bodyBytes };
-  try {
-    const bytes =
-      body instanceof ReadableStream ? new Uint8Array(await new Response(body).arrayBuffer()) : body;
-    return bytes?.byteLength === bodyBytes ? { bytes, bodyBytes } : null;
-  } catch {
-    return null;
-  }
+  renewal: Renewal,
+): Promise<(Renewal & Pick<FromStale, 'body' | 'bodyBytes' | 'buffered'>) | null> {
+  const streamed = { ...renewal, body, bodyBytes, buffered: null };
+  if (request.method === 'HEAD') return streamed;
+  if (renewal.keepMs === 0)
+    return body instanceof ReadableStream || body?.byteLength === bodyBytes ? streamed : null;
+  const buffered = await bufferStored(edge, body, bodyBytes);
+  if (buffered === null) return null;
+  if (buffered === 'no-memory') return { ...streamed, reason: buffered };
+  const own = buffered.body instanceof Uint8Array ? buffered.body : new ReadAlong(buffered.body, edge.now);
+  return { ...streamed, body: own, buffered };
 }

@@ -1,5 +1,6 @@
 // Uses the answer to a HEAD for the stored response to a GET: renews it, or makes it stale (RFC 9111 §4.3.5). The
 // client does not wait for this.
+
 import { judgeHead } from '../../../core/cache/head-update.ts';
 import { tagsOf } from '../../../core/cache/response-tags.ts';
 import { decodeStored, encodeStored, type StoredResponse } from '../../../core/cache/stored-response.ts';
@@ -7,6 +8,7 @@ import { fieldValue } from '../../../core/http/fields.ts';
 import { discard } from '../../discard.ts';
 import { forgetCopies } from '../../processes/other-edges.ts';
 import type { Answered } from '../attempts/make-attempt.ts';
+import { bufferStored } from '../bodies/buffer-stored.ts';
 import { type Visit, withoutConditions } from '../request/visit.ts';
 import type { CacheAnswer } from './cache-answer.ts';
 import { reusePolicyOf } from './cache-lookup.ts';
@@ -63,14 +65,23 @@ async function storeAnew(
     if (token !== null) await edge.shards.release(snapshot.shardMap, key, token);
     return;
   }
-  const bytes =
-    body instanceof ReadableStream ? new Uint8Array(await new Response(body).arrayBuffer()) : body;
-  if (bytes === null || bytes.byteLength !== bodyBytes) {
+  const buffered = await bufferStored(edge, body, bodyBytes);
+  if (buffered === null || buffered === 'no-memory') {
+    discard(body);
     await edge.shards.release(snapshot.shardMap, key, token);
     return;
   }
   const meta = encodeStored({ ...stored, sentAt: edge.now() });
   const { tags } = read;
-  const command = { type: 'fill', key, variant, meta, body: bytes, token, ttlMs: keepMs, tags } as const;
-  await edge.shards.write(snapshot.shardMap, key, edge.newRequestId(), command, true);
+  const command = {
+    type: 'fill',
+    key,
+    variant,
+    meta,
+    body: buffered.segments,
+    token,
+    ttlMs: keepMs,
+    tags,
+  } as const;
+  await edge.shards.write(snapshot.shardMap, key, edge.newRequestId(), command, true).finally(buffered.close);
 }

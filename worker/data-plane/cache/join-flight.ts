@@ -33,7 +33,7 @@ export function joinFlight(visit: Visit, wait: WaitForFlight, keyed: KeyedLookup
 
 /** The caller has made sure that no purge forbids the response. */
 export function hitOfShared(
-  { edge, request, fields, route, context }: Visit,
+  { edge, request, fields, route }: Visit,
   { stored, body }: SharedAnswer,
   { keyParts, isAlias }: KeyedLookup,
 ): CacheHit | typeof WAIT | typeof ALONE {
@@ -48,8 +48,8 @@ export function hitOfShared(
   const { ttlSeconds } = decision;
   const hit = { type: 'hit', stored, span: null, ttlSeconds, refresh: null, collapsed: true } as const;
   if (body instanceof Uint8Array) return { ...hit, body, bodyBytes: body.byteLength };
-  if (!edge.sharedBodies.admit(body, nowMs)) return WAIT;
-  const along = new ReadAlong(body, edge.now, context);
+  if (!body.isKept) return WAIT;
+  const along = new ReadAlong(body, edge.now);
   return { ...hit, body: along, bodyBytes: body.lengthBytes ?? 0 };
 }
 
@@ -94,8 +94,8 @@ export async function partOfFlight(
   if (body instanceof Uint8Array) {
     return { hit: { ...hit, body, bodyBytes: body.byteLength }, confirmation };
   }
-  if (body.lengthBytes === null || !edge.sharedBodies.admit(body, nowMs)) return null;
-  const along = new ReadAlong(body, edge.now, context);
+  if (body.lengthBytes === null || !body.isKept) return null;
+  const along = new ReadAlong(body, edge.now);
   return { hit: { ...hit, body: along, bodyBytes: body.lengthBytes }, confirmation };
 }
 

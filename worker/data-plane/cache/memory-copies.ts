@@ -3,6 +3,7 @@
 
 import { freshUntil, type Lasting } from '../../../core/cache/held-answers.ts';
 import type { AskingRequest } from '../../../core/cache/memory-tier.ts';
+import { concat, lengthOf, type Segments } from '../../../core/cache/segments.ts';
 import type { StoredResponse } from '../../../core/cache/stored-response.ts';
 import { allowsCopies } from '../../../core/replication/client/read-level.ts';
 import type { CopyTerms } from '../../../core/replication/state/client-requests.ts';
@@ -45,7 +46,7 @@ const BODY_BYTES_MAX = 256 * 1024;
 export function keepFilled(
   { edge, snapshot, route }: Visit,
   key: string,
-  { stored, body }: { readonly stored: StoredResponse; readonly body: Uint8Array },
+  { stored, body }: { readonly stored: StoredResponse; readonly body: Segments },
   outcome: WriteOutcome | ShardFailure,
   askedAt: number,
 ): void {
@@ -54,11 +55,11 @@ export function keepFilled(
   const usableUntil = askedAt + copy.boundMs;
   edge.changes.heard(groupId, copy.changedT, usableUntil, copy.boundMs);
   const isOnlyChoice = stored.vary.length === 0 && stored.keyParts.length === 0 && stored.part === null;
-  if (!isOnlyChoice || !allowsCopies(route.cache.consistency) || body.byteLength > BODY_BYTES_MAX) return;
+  if (!isOnlyChoice || !allowsCopies(route.cache.consistency) || lengthOf(body) > BODY_BYTES_MAX) return;
   const lasting = lastingBy(edge, groupId, copy, freshUntil(askedAt, stored.freshUntilAt - askedAt));
   edge
     .memory(snapshot.config.l1.bytesMax)
-    .keep(key, { stored, body, askedAt, usableUntil, lasting }, edge.now());
+    .keep(key, { stored, body: concat(body), askedAt, usableUntil, lasting }, edge.now());
 }
 
 /** Looks in the isolate's memory. null if the shard must be asked. */

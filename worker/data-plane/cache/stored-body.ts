@@ -1,63 +1,70 @@
 // The body of a response from the cache: all that is stored, one range of it, or several as multipart/byteranges (RFC
 // 9110 §14.6).
+
 import type { AnswerBody, RangeOfBody } from '../../../core/cache/respond.ts';
+import { concat } from '../../../core/cache/segments.ts';
 import { type ByteRange, rangeBytes } from '../../../core/http/ranges.ts';
+import type { Reservation } from '../../../core/memory-budget.ts';
 import { discard } from '../../discard.ts';
-import type { StoredBody } from '../bodies/body-source.ts';
-import { ReadAlong } from '../bodies/send-shared.ts';
+import { holdMemory } from '../../hold-memory.ts';
+import { INLINE_BODY_BYTES } from '../../shards/staging.ts';
+import { BodySource, type StoredBody } from '../bodies/body-source.ts';
+import { Download, stallMsOf } from '../bodies/download.ts';
+import { ReadAlong, type Recipient } from '../bodies/send-shared.ts';
 
 interface Held {
-  /** A body that another request is fetching (ReadAlong) is available only as a whole. */
   readonly body: StoredBody | ReadAlong;
   /** Length of the whole stored body. `span`: the range that `body` holds; null = all. */
   readonly bodyBytes: number;
   readonly span: ByteRange | null;
 }
 
-/** For several ranges, puts their boundary into `headers`. */
+/** The runtime copies bytes for each response, so only short ones are handed over as they are. */
+export function isShort(body: Held['body']): body is Uint8Array | null {
+  return body === null || (body instanceof Uint8Array && body.byteLength <= INLINE_BODY_BYTES);
+}
+
 export function storedBody(
-  answer: AnswerBody,
+  answer: Exclude<AnswerBody, { type: 'ranges' }>,
   { body, bodyBytes, span }: Held,
-  headers: Headers,
+  client: Recipient,
 ): BodyInit | null {
-  if (body instanceof ReadAlong) {
-    if (answer.type === 'whole') return body.open();
-    if (answer.type === 'range') return body.open(answer.range);
+  if (answer.type === 'none' || body === null) {
     discard(body);
     return null;
   }
-  switch (answer.type) {
-    case 'none':
-      discard(body);
-      return null;
-    case 'whole':
-      return withLength(body, bodyBytes);
-    case 'range':
-      return rangeOf(body, answer.range, span ?? { first: 0, last: bodyBytes - 1 });
-    case 'ranges':
-      return multipart(body, answer, headers);
-    default:
-      answer satisfies never;
-      throw new Error('Cannot answer with a body of an unknown kind');
+  const range = answer.type === 'range' ? answer.range : null;
+  if (body instanceof ReadAlong) return body.open(client, range);
+  const start = range === null ? 0 : range.first - (span?.first ?? 0);
+  const bytes = range === null ? bodyBytes : rangeBytes(range);
+  if (body instanceof Uint8Array && bytes <= INLINE_BODY_BYTES) return body.subarray(start, start + bytes);
+  const download = new Download(client, bytes);
+  if (body instanceof Uint8Array) {
+    client.context.waitUntil(
+      download.write(body.subarray(start, start + bytes)).then(() => download.close()),
+    );
+  } else {
+    const lengthBytes = span === null ? bodyBytes : rangeBytes(span);
+    const source = new BodySource({ body, lengthBytes, first: null, silenceMs: stallMsOf(client) });
+    // Reading to the end spares the shard a cancelled stream.
+    const limit = start + bytes < lengthBytes ? bytes : undefined;
+    client.context.waitUntil(
+      source.skip(start).then((isThere) => {
+        if (!isThere) download.abort('the stored body is incomplete');
+        return download.finishFrom(source, limit);
+      }),
+    );
   }
+  return download.readable;
 }
 
-/** Gives a stream a known length, so that the response has a Content-Length. */
-function withLength(body: StoredBody, bytes: number): BodyInit | null {
-  return body instanceof ReadableStream ? body.pipeThrough(new FixedLengthStream(bytes)) : body;
-}
-
-/** A shard cuts a stream to the range that was asked for. */
-function rangeOf(body: StoredBody, range: ByteRange, span: ByteRange): BodyInit | null {
-  if (rangeBytes(range) === rangeBytes(span)) return withLength(body, rangeBytes(range));
-  if (body instanceof ReadableStream) throw new Error('Cannot cut a range out of a stream');
-  return body?.subarray(range.first, range.last + 1) ?? null;
-}
-
-function multipart(
-  body: StoredBody,
+/** Puts the boundary into `headers`. Ranges come in any order, so a long body is buffered in `memory`. */
+export function multipartBody(
   { ranges, contentType }: Extract<AnswerBody, { type: 'ranges' }>,
+  body: Held['body'],
   headers: Headers,
+  client: Recipient,
+  memory: Reservation | null,
 ): BodyInit | null {
   // Cannot be guessed, so no stored body can contain it on purpose.
   const boundary = crypto.randomUUID();
@@ -67,35 +74,24 @@ function multipart(
     `\r\n--${boundary}\r\n${typeLine}Content-Range: ${contentRange}\r\n\r\n`;
   const end = `\r\n--${boundary}--\r\n`;
   const encoder = new TextEncoder();
-  const join = (whole: Uint8Array): Uint8Array => {
+  const join = (whole: Uint8Array): Uint8Array[] => {
     const pieces = ranges.flatMap((one) => [
       encoder.encode(headOf(one)),
       whole.subarray(one.range.first, one.range.last + 1),
     ]);
-    return concat([...pieces, encoder.encode(end)]);
+    return [...pieces, encoder.encode(end)];
   };
-  if (!(body instanceof ReadableStream)) return body === null ? null : join(body);
-  // core/cache/respond.ts allows only short bodies here.
-  const pipe = new IdentityTransformStream();
-  const write = async (): Promise<void> => {
-    const writer = pipe.writable.getWriter();
+  if (isShort(body)) return body && concat(join(body));
+  const download = new Download(client, null);
+  const send = async (): Promise<void> => {
     try {
-      await writer.write(join(new Uint8Array(await new Response(body).arrayBuffer())));
-      await writer.close();
-    } catch (error) {
-      await writer.abort(error).catch(() => {});
+      const whole = await new Response(body instanceof ReadAlong ? body.open(client) : body).arrayBuffer();
+      for (const piece of join(new Uint8Array(whole))) await download.write(piece);
+      await download.close();
+    } catch {
+      download.abort('the stored body is incomplete');
     }
   };
-  write().catch(() => {});
-  return pipe.readable;
-}
-
-function concat(pieces: readonly Uint8Array[]): Uint8Array {
-  const whole = new Uint8Array(pieces.reduce((sum, { byteLength }) => sum + byteLength, 0));
-  let at = 0;
-  for (const piece of pieces) {
-    whole.set(piece, at);
-    at += piece.byteLength;
-  }
-  return whole;
+  client.context.waitUntil(memory === null ? send() : holdMemory(memory, send));
+  return download.readable;
 }

@@ -1,8 +1,11 @@
 // Serves requests whose shard is unreachable: they share fetches (core/cache/bypass-fetches.ts), and the responses stay
 // in the isolate's memory for the staleness bound. The usual rules decide what may be shared, and with whom.
+
 import type { BypassFetch, Waiter } from '../../../core/cache/bypass-fetches.ts';
+import { concat, lengthOf } from '../../../core/cache/segments.ts';
 import { decideStorable } from '../../../core/cache/storable.ts';
 import { WAIT_LIMITS } from '../../../core/cache/wait-for-flight.ts';
+import { isEventStream } from '../../../core/http/event-stream.ts';
 import { allowsCopies } from '../../../core/replication/client/read-level.ts';
 import { BOUND_MS } from '../../../core/replication/state/limits.ts';
 import { sleep } from '../../waiting.ts';
@@ -10,6 +13,7 @@ import type { Answered } from '../attempts/make-attempt.ts';
 import type { BodyEnd, Keeping } from '../bodies/body-source.ts';
 import type { Visit } from '../request/visit.ts';
 import type { CacheAnswer, KeyedLookup } from './cache-answer.ts';
+import { reserveBody } from './fill.ts';
 import { hitOfShared } from './join-flight.ts';
 import { holdsLease } from './lease.ts';
 import { recall } from './memory-copies.ts';
@@ -85,19 +89,24 @@ export function shareBypass(visit: Visit, running: BypassFetch, origin: Answered
   const bytesMax = route.cache.maxObjectBytes;
   const releaseWaiters = () => edge.uncacheable.remember(running.leader.id);
   const isFresh = stored !== null && !stored.alwaysValidate && stored.freshUntilAt > receivedAt;
-  if (!isFresh || stored.part !== null || (response.bodyBytes ?? 0) > bytesMax) {
+  const isShared = isFresh && stored.part === null && (response.bodyBytes ?? 0) <= bytesMax;
+  const memory = isShared ? reserveBody(visit, origin) : null;
+  if (!isShared || memory === null) {
     releaseWaiters();
     return null;
   }
   return {
     keep: {
       bytesMax,
+      memory,
+      endsWithReaders: isEventStream(stored.fields),
       share: (body) => edge.bypassFetches.share(running, { stored, body }, edge.now()),
       onProgress() {},
       onCopyDropped: releaseWaiters,
     },
     finish(end) {
-      const body = end.type === 'complete' ? end.bytes : null;
+      const came = end.type === 'complete' ? end.bytes : null;
+      const body = came !== null && edge.budget.hasRoom(lengthOf(came)) ? concat(came) : null;
       edge.bypassFetches.end(running, body);
       if (body === null || !allowsCopies(route.cache.consistency)) return;
       const askedAt = running.beganAt;

@@ -1,129 +1,108 @@
-// A body in memory while it comes in, and those who read it as it comes.
+// A body in memory while it comes in, its readers, and its share of the memory budget.
 import { describe, expect, it } from 'vitest';
-import { SharedBodies, SharedBody } from '../../../../core/cache/shared-body.ts';
+import { checksumOf, EMPTY_CHECKSUM } from '../../../../core/cache/segments.ts';
+import { FIRST_BYTES, type Reader, SharedBody } from '../../../../core/cache/shared-body.ts';
+import { MemoryBudget, RESERVATION_TTL_MS } from '../../../../core/memory-budget.ts';
 
-const MiB = 2 ** 20;
-/** Bytes that tell where they stand in the body. */
-const pattern = new Uint8Array(3 * MiB + 251);
-for (let i = 0; i < pattern.length; i++) pattern[i] = i % 251;
-const piece = (from: number, bytes: number) => pattern.slice(from % 251, (from % 251) + bytes);
+const MIB = 2 ** 20;
+const pattern = Buffer.alloc(
+  8 * MIB,
+  Uint8Array.from({ length: 251 }, (_, i) => i),
+);
+const checksumUpTo = (at: number) => checksumOf(pattern.subarray(0, at), EMPTY_CHECKSUM);
+
+function open(lengthBytes: number | null, bytesMax: number, budget = new MemoryBudget(() => 0)) {
+  const body = new SharedBody(lengthBytes, bytesMax, 0, budget.reserve(lengthBytes ?? FIRST_BYTES));
+  const add = (bytes: number) => body.add(pattern.subarray(body.receivedBytes, body.receivedBytes + bytes));
+  const drain = (reader: Reader) => {
+    for (let bytes = body.after(reader.at); bytes !== null; bytes = body.after(reader.at)) {
+      expect(pattern.subarray(reader.at, reader.at + bytes.byteLength).equals(bytes)).toBe(true);
+      reader.at += bytes.byteLength;
+    }
+    expect(reader.at).toBe(body.receivedBytes);
+  };
+  return { body, budget, add, drain };
+}
 
 describe('a shared body', () => {
-  it.each([1_000_000, null])('gives every reader every byte, in order (length %s)', (lengthBytes) => {
-    const body = new SharedBody(lengthBytes, 2 * MiB, 0);
-    const fast = body.enter(0);
-    const read: Uint8Array[] = [];
-    for (let from = 0; from < 1_000_000; from += 10_000) {
-      body.add(piece(from, 10_000));
-      const bytes = body.after(fast.at);
-      if (bytes === null) throw new Error('unreachable');
-      read.push(bytes.slice());
-      fast.at += bytes.byteLength;
-      expect(body.after(fast.at)).toBeNull();
-    }
-    const whole = body.finish();
-    expect(whole?.byteLength).toBe(1_000_000);
-    expect(whole?.buffer.byteLength).toBe(1_000_000);
-    expect(Buffer.concat(read).equals(piece(0, 1_000_000))).toBe(true);
-    const late = body.enter(1);
-    expect(Buffer.from(body.after(late.at) ?? []).equals(piece(0, 1_000_000))).toBe(true);
-  });
+  it.each([1_000_000, null])(
+    'gives every reader every byte, and is freed with the last (length %s)',
+    (length) => {
+      const { body, budget, add, drain } = open(length, 1_000_000);
+      const [fast, late] = [body.enter(0), body.enter(0)];
+      for (let i = 0; i < 100; i++) {
+        add(10_000);
+        drain(fast);
+      }
+      expect(Buffer.concat(body.finish() ?? []).equals(pattern.subarray(0, 1_000_000))).toBe(true);
+      body.close();
+      body.leave(fast);
+      drain(late);
+      expect(budget.reservedBytes).toBe(1_000_000);
+      body.leave(late);
+      expect(budget.reservedBytes).toBe(0);
+    },
+  );
 
   it('is not copied for the cache if it is short', () => {
-    const body = new SharedBody(10, 10, 0);
-    body.add(piece(0, 9));
+    const { body, add } = open(10, 10);
+    add(9);
     expect(body.finish()).toBeNull();
   });
 
-  it('reserves all its memory at once if its length is known, but only after the first part has arrived', () => {
-    const roomOf = (lengthBytes: number | null, bytes: number) => {
-      const body = new SharedBody(lengthBytes, 24 * MiB, 0);
-      for (let from = 0; from < bytes; from += 65_536) body.add(piece(from, 65_536));
-      return body.after(0)?.buffer.byteLength;
-    };
-    expect([roomOf(24 * MiB, MiB), roomOf(24 * MiB, MiB + 1)]).toEqual([MiB, 24 * MiB]);
-    expect(roomOf(null, MiB + 1)).toBe(2 * MiB);
+  it('reserves by what has come if its length is unknown', () => {
+    const { budget, add } = open(null, 25 * MIB);
+    add(5_000);
+    expect(budget.reservedBytes).toBe(8_192);
   });
 
-  it('does not change the bytes that a client is receiving, even if the body moves in memory', () => {
-    const body = new SharedBody(null, MiB, 0);
+  it.each([
+    ['its limit', MIB, 0],
+    ['the budget', 25 * MIB, 36 * MIB],
+  ])('passes through in little memory once it outgrows %s', (_, bytesMax, taken) => {
+    const { body, budget, add, drain } = open(null, bytesMax);
+    const others = budget.reserve(Math.max(0, taken - FIRST_BYTES))?.bytes ?? 0;
     const reader = body.enter(0);
-    body.add(piece(0, MiB));
-    const sent = body.after(0)?.subarray(0, 100_000) ?? new Uint8Array();
-    const before = sent.slice();
-    reader.at = 100_000;
-    for (let from = MiB; from < 6 * MiB; from += 65_536) {
-      body.add(piece(from, 65_536));
-      reader.at = from;
-    }
-    expect(Buffer.from(sent).equals(before)).toBe(true);
+    add(4 * MIB);
+    expect([body.isKept, body.pace()]).toEqual([false, 'ahead']);
+    drain(reader);
+    expect([body.pace(), budget.reservedBytes - others, body.finish()]).toEqual(['more', 0, null]);
   });
 
-  it('goes on for its readers after it exceeds its limit, in bounded memory while they keep up', () => {
-    const body = new SharedBody(null, MiB, 0);
-    const own = body.enter(0);
-    const other = body.enter(0);
-    let heldBytesMax = 0;
-    for (let from = 0; from < 12 * MiB; from += 65_536) {
-      body.add(piece(from, 65_536));
-      expect(body.isKept).toBe(from + 65_536 <= MiB);
-      for (const [reader, lag] of [
-        [own, 0],
-        [other, 400_000],
-      ] as const) {
-        const bytes = body.after(reader.at) ?? new Uint8Array();
-        heldBytesMax = Math.max(heldBytesMax, bytes.buffer.byteLength);
-        const taken = Math.max(0, bytes.byteLength - lag);
-        expect(taken === 0 || bytes[0] === reader.at % 251).toBe(true);
-        reader.at += taken;
-      }
-      expect(body.lagBytes(0)).toBeLessThanOrEqual(400_000);
-    }
-    expect(heldBytesMax).toBeLessThan(4 * MiB);
-    expect(body.finish()).toBeNull();
+  it('follows its fastest reader, and detaches a slow one when the room is needed', () => {
+    const { body, budget, add, drain } = open(null, MIB);
+    const [slow, near, fast] = [body.enter(0), body.enter(0), body.enter(0)];
+    for (let i = 0; i < 8; i++) add(MIB);
+    [slow.at, near.at] = [1_500_001, 7 * MIB];
+    drain(fast);
+    expect([body.pace(), slow.checksum]).toEqual(['more', null]);
+    budget.reserve(35 * MIB);
+    expect([slow, near, fast].map(({ checksum }) => checksum)).toEqual([checksumUpTo(1_500_001), null, null]);
+    drain(near);
   });
 
-  it('drops readers that are too slow if it cannot be kept, but not its own client', () => {
-    const body = new SharedBody(null, MiB, 0);
-    const [own, slow, near] = [body.enter(0), body.enter(0), body.enter(0)];
-    body.add(piece(0, 3 * MiB));
-    near.at = 2 * MiB;
-    body.dropLaggards(own);
-    expect([own, slow, near].map(({ isDropped }) => isDropped)).toEqual([false, true, false]);
-    expect(body.lagBytes(0)).toBe(3 * MiB);
-  });
-
-  it('notices readers that are silently gone, and whether its fetch is', () => {
-    const body = new SharedBody(null, MiB, 0);
-    const reader = body.enter(0);
-    expect([body.isRead(14_999), body.isAlive(4_999), body.isAlive(5_000)]).toEqual([true, true, false]);
-    body.fetchGoesOn(5_000);
-    expect(body.isAlive(9_999)).toBe(true);
-    reader.seenAt = 10_000;
-    expect([body.isRead(24_999), body.isRead(25_000), reader.isDropped]).toEqual([true, false, true]);
+  it('gives way to others only after it is stored', () => {
+    const { body, budget, add } = open(8 * MIB, 8 * MIB);
+    const places = [700_000, 0, 5];
+    const readers = places.map((at) => Object.assign(body.enter(0), { at }));
+    add(8 * MIB);
     body.finish();
-    body.cut();
-    expect([body.end, body.isAlive(1_000_000)]).toEqual(['whole', true]);
+    expect(budget.reserve(30 * MIB)).toBeNull();
+    body.close();
+    expect(budget.reserve(30 * MIB)?.bytes).toBe(30 * MIB);
+    expect(readers.map(({ checksum }) => checksum)).toEqual(places.map(checksumUpTo));
   });
-});
 
-describe('the bodies that an isolate shares', () => {
-  it('are bounded by the memory that they may need, until they have no readers', () => {
-    const bodies = new SharedBodies();
-    const large = () => {
-      const body = new SharedBody(null, 16 * MiB, 0);
-      return { body, reader: body.enter(0) };
-    };
-    const first = large();
-    const second = large();
-    expect([bodies.admit(first.body, 0), bodies.admit(second.body, 0)]).toEqual([true, true]);
-    expect(bodies.admit(new SharedBody(1, 1, 0), 0)).toBe(false);
-    expect([first.body.isShared, bodies.admit(first.body, 0)]).toEqual([true, true]);
-    first.body.finish();
-    expect(bodies.admit(new SharedBody(1, 1, 0), 0)).toBe(false);
-    first.body.leave(first.reader);
-    expect(bodies.admit(new SharedBody(1, 1, 0), 0)).toBe(true);
-    // The other's fetch is gone without a word.
-    expect(bodies.admit(new SharedBody(16 * MiB, 16 * MiB, 5_000), 5_000)).toBe(true);
+  it('notices that its readers and its fetch were cancelled', () => {
+    let nowMs = 0;
+    const { body, budget } = open(MIB, MIB, new MemoryBudget(() => nowMs));
+    const reader = body.enter(0);
+    expect([body.isAlive(4_999), body.isAlive(5_000)]).toEqual([true, false]);
+    nowMs = 10_000;
+    body.readerGoesOn(reader, nowMs);
+    nowMs = RESERVATION_TTL_MS;
+    expect([body.isRead(nowMs), budget.reservedBytes]).toEqual([true, MIB]);
+    nowMs += 10_000;
+    expect([body.isRead(nowMs), budget.reservedBytes]).toEqual([false, 0]);
   });
 });

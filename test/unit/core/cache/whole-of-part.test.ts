@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { DEFAULT_CACHE_POLICY } from '../../../../core/cache/policy.ts';
 import { decideStorable } from '../../../../core/cache/storable.ts';
-import { AGAIN_MS, WHOLES_BYTES_MAX, WholeFetches } from '../../../../core/cache/whole-fetches.ts';
+import { AGAIN_MS, WholeFetches } from '../../../../core/cache/whole-fetches.ts';
 import { asksForPart, wishForWhole, withoutRange } from '../../../../core/cache/whole-of-part.ts';
 import type { Fields } from '../../../../core/http/fields.ts';
 
@@ -103,22 +103,19 @@ describe('the whole response for a range', () => {
 describe('whole responses that are fetched next to ranges', () => {
   it('are fetched one at a time, and after a failure only after a pause', () => {
     const fetches = new WholeFetches();
-    expect([fetches.begin('a', 1, 0), fetches.begin('a', 1, 1), fetches.begin('b', 1, 1)]).toEqual([
+    expect([fetches.begin('a', 0), fetches.begin('a', 1), fetches.begin('b', 1)]).toEqual([
       true,
       false,
       true,
     ]);
     fetches.end('a', true, 2);
     fetches.end('b', false, 2);
-    expect([fetches.begin('a', 1, 3), fetches.begin('b', 1, 1 + AGAIN_MS)]).toEqual([true, false]);
-    expect(fetches.begin('b', 1, 2 + AGAIN_MS)).toBe(true);
+    expect([fetches.begin('a', 3), fetches.begin('b', 1 + AGAIN_MS)]).toEqual([true, false]);
+    expect(fetches.begin('b', 2 + AGAIN_MS)).toBe(true);
   });
 
-  it('use a bounded number of bytes together, which is freed even if a fetch ends silently', () => {
+  it('are forgotten if a fetch ends silently', () => {
     const fetches = new WholeFetches();
-    expect([fetches.begin('a', WHOLES_BYTES_MAX, 0), fetches.begin('b', 1, 0)]).toEqual([true, false]);
-    expect(fetches.begin('b', 1, 60_000)).toBe(true);
-    fetches.end('b', false, 60_001);
-    expect(fetches.begin('c', WHOLES_BYTES_MAX, 60_002)).toBe(true);
+    expect([0, 59_999, 60_000].map((nowMs) => fetches.begin('a', nowMs))).toEqual([true, false, true]);
   });
 });

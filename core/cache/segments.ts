@@ -1,0 +1,47 @@
+// A body as a list of buffers, so that it can grow, be cut and be joined without a second copy of all of it.
+
+export type Segments = readonly Uint8Array[];
+
+export function lengthOf(segments: Segments): number {
+  return segments.reduce((sum, { byteLength }) => sum + byteLength, 0);
+}
+
+/** Views of the bytes from `start` up to, but without, `end`. O(segments). */
+export function sliceOf(segments: Segments, start: number, end = Number.POSITIVE_INFINITY): Segments {
+  const views: Uint8Array[] = [];
+  let at = 0;
+  for (const segment of segments) {
+    if (at >= end) break;
+    if (at + segment.byteLength > start) views.push(segment.subarray(Math.max(0, start - at), end - at));
+    at += segment.byteLength;
+  }
+  return views;
+}
+
+/** Always a copy. */
+export function concat(segments: Segments): Uint8Array<ArrayBuffer> {
+  const whole = new Uint8Array(lengthOf(segments));
+  let at = 0;
+  for (const segment of segments) {
+    whole.set(segment, at);
+    at += segment.byteLength;
+  }
+  return whole;
+}
+
+/**
+ * Frees the buffer behind `bytes` at once: the garbage collector is slow to notice memory outside its heap. `transfer`
+ * is ES2024, which the compiler's library does not know.
+ */
+export function free(bytes: Uint8Array): void {
+  (bytes.buffer as { transfer?(bytes: number): unknown }).transfer?.(0);
+}
+
+export const EMPTY_CHECKSUM = 0x811c9dc5 | 0;
+
+/** Continues an FNV-1a checksum. It tells versions of a response apart; it is no defence against their origin. */
+export function checksumOf(bytes: Uint8Array, before: number): number {
+  let sum = before;
+  for (let i = 0; i < bytes.length; i++) sum = Math.imul(sum ^ (bytes[i] as number), 0x01000193);
+  return sum;
+}

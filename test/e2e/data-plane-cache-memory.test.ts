@@ -1,0 +1,227 @@
+// The cache with little memory left, and with clients that read slowly or not at all.
+import { once } from 'node:events';
+import { createServer, get, type IncomingMessage, type RequestListener } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { buffer } from 'node:stream/consumers';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { type Product, startProduct } from '../support/product.ts';
+import { outlast, waitUntil } from '../support/wait-until.ts';
+
+const MIB = 2 ** 20;
+const FRESH = { 'cache-control': 'max-age=600' };
+const STALL_MS = 15_000;
+const pattern = Buffer.alloc(
+  64 * MIB,
+  Uint8Array.from({ length: 251 }, (_, i) => i),
+);
+const paths = new Map<string, RequestListener>();
+const origin = createServer((request, response) => {
+  const listener = paths.get(request.url ?? '');
+  if (listener) listener(request, response);
+  else response.end();
+});
+let product: Product;
+
+beforeAll(async () => {
+  await once(origin.listen(0, '127.0.0.1'), 'listening');
+  const backends = [{ id: 'a', url: `http://127.0.0.1:${(origin.address() as AddressInfo).port}` }];
+  const cache = { enabled: true, maxObjectBytes: 25 * MIB, defaultTtlSeconds: 600 };
+  product = await startProduct({
+    edges: 2,
+    config: {
+      pools: {
+        web: { backends, timeouts: { idleMs: 300_000 } },
+        strict: { backends, timeouts: { idleMs: STALL_MS } },
+      },
+      routes: [
+        { id: 'strict', match: { paths: ['/strict/*'] }, pool: 'strict', cache },
+        { id: 'all', pool: 'web', cache },
+      ],
+      shards: { count: 1, replicas: 1 },
+    },
+  });
+  await untilStored(file(10).path);
+});
+afterAll(async () => {
+  await product?.stop();
+  origin.closeAllConnections();
+  origin.close();
+});
+
+function serve(listener: RequestListener, folder = '') {
+  const served = { path: `${folder}/${paths.size}`, fetches: 0, open: 0 };
+  paths.set(served.path, (request, response) => {
+    served.fetches++;
+    served.open++;
+    response.on('close', () => served.open--);
+    listener(request, response);
+  });
+  return served;
+}
+
+/** The origin sends one byte, and the rest once `gate` resolves. */
+function file(bytes: number, { gate = Promise.resolve(), isChunked = false, folder = '' } = {}) {
+  return serve((_, response) => {
+    response
+      .writeHead(200, isChunked ? FRESH : { ...FRESH, 'content-length': bytes })
+      .write(pattern.subarray(0, 1));
+    void gate.then(() => response.end(pattern.subarray(1, bytes)));
+  }, folder);
+}
+
+function closedGate() {
+  let release = (): void => {};
+  const gate = new Promise<void>((resolve) => {
+    release = resolve;
+  });
+  return { gate, release };
+}
+
+/** Reads nothing of the body. */
+function open(path: string, headers = {}, edge = 0): Promise<IncomingMessage> {
+  return new Promise((resolve, reject) => {
+    get(
+      `${product.urls[edge]}${path}`,
+      { agent: false, headers: { host: 'site.test', ...headers } },
+      (response) => resolve(response.on('error', () => {})),
+    ).on('error', reject);
+  });
+}
+
+const statusOf = ({ headers }: IncomingMessage) => String(headers['cache-status']);
+
+async function expectBody(response: IncomingMessage, bytes: number, from = 0): Promise<void> {
+  const body = await buffer(response);
+  expect([body.length, body.equals(pattern.subarray(from, from + bytes))]).toEqual([bytes, true]);
+}
+
+/** Asks again while the fill of an earlier test still has the room. */
+function openUntil(path: string, status: RegExp): Promise<IncomingMessage> {
+  return waitUntil(
+    async () => {
+      const response = await open(path);
+      if (status.test(statusOf(response))) return response;
+      response.destroy();
+      return null;
+    },
+    { pollMs: 200 },
+  );
+}
+
+async function untilStored(path: string): Promise<void> {
+  (await openUntil(path, /; hit(?!.*collapsed)/)).destroy();
+}
+
+/** Takes 25 MiB of the first edge's budget, until the returned function is called. */
+async function takeRoom(): Promise<() => void> {
+  const { gate, release } = closedGate();
+  const { path } = serve((_, response) => {
+    response.writeHead(200, { ...FRESH, 'content-length': 25 * MIB }).write('x');
+    void gate.then(() => response.destroy());
+  });
+  (await openUntil(path, /; stored/)).resume();
+  return release;
+}
+
+describe('without room in the budget', () => {
+  it('large bodies stream through, small ones are stored, and the room comes back', async () => {
+    const release = await takeRoom();
+    const large = file(12 * MIB);
+    const passed = await open(large.path);
+    expect(statusOf(passed)).toBe('Roundel; fwd=uri-miss; fwd-status=200; detail=no-memory');
+    await expectBody(passed, 12 * MIB);
+    await expectBody(await open(file(14 * MIB, { isChunked: true }).path), 14 * MIB);
+
+    const ends = closedGate();
+    const pages = Array.from({ length: 40 }, () => file(9_000, { gate: ends.gate, isChunked: true }));
+    const responses = await Promise.all(pages.map(({ path }) => open(path)));
+    ends.release();
+    await Promise.all(responses.map((response) => expectBody(response, 9_000)));
+    await Promise.all(pages.map(({ path }) => untilStored(path)));
+    expect(pages.map(({ fetches }) => fetches)).toEqual(pages.map(() => 1));
+    release();
+    await untilStored(large.path);
+  });
+
+  it('a revalidated body streams from its shard, whole or as a range', async () => {
+    const { path } = serve((request, response) => {
+      const headers = { ...FRESH, etag: '"1"' };
+      if (request.headers['if-none-match']) response.writeHead(304, headers).end();
+      else response.writeHead(200, headers).end(pattern.subarray(0, 12 * MIB));
+    });
+    await untilStored(path);
+    const noCache = { 'cache-control': 'max-age=0' };
+    const release = await takeRoom();
+    const streamed = await open(path, noCache);
+    expect(statusOf(streamed)).toMatch(/fwd-status=304; detail=no-memory/);
+    await expectBody(streamed, 12 * MIB);
+    await expectBody(await open(path, { ...noCache, range: 'bytes=2000000-2000099' }), 100, 2_000_000);
+    release();
+    await waitUntil(async () => {
+      const renewed = await open(path, noCache);
+      await expectBody(renewed, 12 * MIB);
+      return statusOf(renewed).includes('304; stored');
+    });
+  });
+});
+
+describe('a paused client', () => {
+  it('delays no other edge, gives up its buffer, and gets the rest from the shard', async () => {
+    const largest = file(25 * MIB);
+    const paused = await openUntil(largest.path, /; stored/);
+    const { fetches } = largest;
+    (await takeRoom())();
+    await expectBody(await open(largest.path, {}, 1), 25 * MIB);
+    await expectBody(paused, 25 * MIB);
+    expect(largest.fetches).toBe(fetches);
+  });
+
+  it.each(['the same', 'changed'])(
+    'delays no reader of an oversized body, which is then %s at the origin',
+    async (version) => {
+      const { gate, release } = closedGate();
+      const archive = file(64 * MIB, { gate, isChunked: true });
+      const [paused, fast] = [await open(archive.path), await open(archive.path)];
+      release();
+      await expectBody(fast, 64 * MIB);
+      expect(archive.fetches).toBe(1);
+      if (version === 'the same') return expectBody(paused, 64 * MIB);
+      paths.set(archive.path, (_, response) => response.writeHead(200, FRESH).end(pattern.subarray(1)));
+      await expect(buffer(paused)).rejects.toThrow('aborted');
+    },
+  );
+
+  it('times out and releases the origin, while a slow one goes on', async () => {
+    const folder = '/strict';
+    const stored = file(20 * MIB, { folder });
+    await untilStored(stored.path);
+    const files = [stored, file(64 * MIB, { folder }), file(64 * MIB, { folder, isChunked: true })];
+    const stalled = await Promise.all(files.map(({ path }) => open(path)));
+    let bytes = 0;
+    for await (const piece of await open(file(64 * MIB, { folder }).path)) {
+      bytes += piece.length;
+      if (bytes % (4 * MIB) < piece.length) await outlast(STALL_MS / 12);
+    }
+    expect(bytes).toBe(64 * MIB);
+    await waitUntil(() => files.every((served) => served.open === 0));
+    for (const response of stalled) await expect(buffer(response)).rejects.toThrow('aborted');
+  });
+});
+
+describe('an event stream', () => {
+  it.each([
+    [{}, /detail=event-stream$/],
+    [{ 'last-modified': 'Mon, 01 Jan 2024 00:00:00 GMT' }, /detail=event-stream$/],
+    [FRESH, /fwd-status=200$/],
+  ])('with %j ends with its subscriber', async (headers, status) => {
+    const events = serve((_, response) => {
+      response.writeHead(200, { ...headers, 'content-type': 'Text/Event-Stream; charset=utf-8' });
+      const timer = setInterval(() => response.write('data: tick\n\n'), 50);
+      response.on('close', () => clearInterval(timer));
+    });
+    const response = await open(events.path);
+    expect([statusOf(response), events.open]).toEqual([expect.stringMatching(status), 1]);
+    response.destroy();
+    await waitUntil(() => events.open === 0);
+  });
+});

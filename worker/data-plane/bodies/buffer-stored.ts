@@ -1,0 +1,41 @@
+// Reads a body from a shard into memory, within the budget, in order to store it again.
+import type { Segments } from '../../../core/cache/segments.ts';
+import { SharedBody } from '../../../core/cache/shared-body.ts';
+import type { Edge } from '../../edge.ts';
+import { BodySource, type StoredBody } from './body-source.ts';
+
+const SILENCE_MS = 10_000;
+const RENEW_EVERY_MS = 5_000;
+
+export interface Buffered {
+  readonly segments: Segments;
+  readonly body: SharedBody | Uint8Array;
+  /** Frees `segments`. Readers of `body` go on. */
+  close(): void;
+}
+
+/** `no-memory` leaves the body unread. Null: it is incomplete. */
+export async function bufferStored(
+  { budget, now }: Edge,
+  stored: StoredBody,
+  lengthBytes: number,
+): Promise<Buffered | 'no-memory' | null> {
+  if (stored === null || (stored instanceof Uint8Array && stored.byteLength !== lengthBytes)) return null;
+  const memory = budget.reserve(lengthBytes);
+  if (memory === null) return 'no-memory';
+  if (stored instanceof Uint8Array) return { segments: [stored], body: stored, close: memory.release };
+  const body = new SharedBody(lengthBytes, lengthBytes, now(), memory);
+  const source = new BodySource({ body: stored, lengthBytes, first: null, silenceMs: SILENCE_MS });
+  const timer = setInterval(memory.renew, RENEW_EVERY_MS);
+  const close = (): void => {
+    clearInterval(timer);
+    body.close();
+  };
+  for (let piece = await source.next(); piece.type === 'bytes'; piece = await source.next())
+    body.add(piece.bytes);
+  const segments = body.finish();
+  if (segments !== null) return { segments, body, close };
+  source.cancel();
+  close();
+  return null;
+}

@@ -1,0 +1,85 @@
+// A response body on its way to one client, which must keep reading it.
+import { within } from '../../waiting.ts';
+import type { BodySource } from './body-source.ts';
+
+/** Socket buffers hide the progress of a slow client for seconds, so a shorter `idleMs` applies only to origins. */
+const STALL_MS_MIN = 15_000;
+export const WRITE_BYTES_MAX = 131_072;
+
+export interface Client {
+  readonly context: ExecutionContext;
+  /** Aborts when the client disconnects. Nothing else tells it if the response was never read. */
+  readonly signal: AbortSignal;
+  /** From the pool's timeouts. */
+  readonly idleMs: number;
+}
+
+export function stallMsOf({ idleMs }: Client): number {
+  return Math.max(idleMs, STALL_MS_MIN);
+}
+
+export class Download {
+  readonly readable: ReadableStream<Uint8Array>;
+  /** Called once, when the client leaves or stalls, or the body is aborted. */
+  onBreak = (): void => {};
+  readonly #writer: WritableStreamDefaultWriter<Uint8Array>;
+  readonly #stallMs: number;
+  #isBroken = false;
+
+  constructor(client: Client, lengthBytes: number | null) {
+    const pipe = lengthBytes === null ? new IdentityTransformStream() : new FixedLengthStream(lengthBytes);
+    this.readable = pipe.readable;
+    this.#writer = pipe.writable.getWriter();
+    this.#stallMs = stallMsOf(client);
+    const leave = () => this.abort('the client has disconnected');
+    // Runs also while no write is under way.
+    this.#writer.closed.catch(leave);
+    if (client.signal.aborted) leave();
+    else client.signal.addEventListener('abort', leave, { once: true });
+  }
+
+  get isBroken(): boolean {
+    return this.#isBroken;
+  }
+
+  /** Resolves when the client has taken the bytes, or the download is broken. */
+  async write(bytes: Uint8Array): Promise<void> {
+    for (let at = 0; at < bytes.byteLength && !this.#isBroken; at += WRITE_BYTES_MAX) {
+      await this.#inTime(this.#writer.write(bytes.subarray(at, at + WRITE_BYTES_MAX)));
+    }
+  }
+
+  /** Sends the next `bytes` of `source`, or all that is left, and ends both. */
+  async finishFrom(source: BodySource, bytes = Number.POSITIVE_INFINITY): Promise<void> {
+    this.onBreak = () => source.cancel();
+    for (let left = bytes; left > 0 && !this.#isBroken; ) {
+      const piece = await source.next();
+      if (piece.type === 'cut') this.abort(piece.reason);
+      if (piece.type !== 'bytes') break;
+      await this.write(piece.bytes.subarray(0, left));
+      left -= piece.bytes.byteLength;
+    }
+    source.cancel();
+    await this.close();
+  }
+
+  async close(): Promise<void> {
+    if (!this.#isBroken) await this.#inTime(this.#writer.close());
+  }
+
+  /** The response never ends as if it were complete. */
+  abort(why: string): void {
+    if (this.#isBroken) return;
+    this.#isBroken = true;
+    this.#writer.abort(new Error(`The body breaks off: ${why}`)).catch(() => {});
+    this.onBreak();
+  }
+
+  async #inTime(writing: Promise<void>): Promise<void> {
+    try {
+      if ((await within(writing, this.#stallMs)) === null) this.abort('the client has stopped reading');
+    } catch {
+      this.abort('the client has disconnected');
+    }
+  }
+}

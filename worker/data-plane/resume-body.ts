@@ -1,0 +1,107 @@
+// Finds the rest of a body for a slow client whose buffer had to go: in the shard, or else at the origin. The new copy
+// must have the same headers and begin with the bytes that were sent, so a client never gets a mix of two versions.
+import { checksumOf, EMPTY_CHECKSUM } from '../../core/cache/segments.ts';
+import type { Reader, SharedBody } from '../../core/cache/shared-body.ts';
+import type { ReceivedResponse } from '../../core/cache/storable.ts';
+import { fieldValue } from '../../core/http/fields.ts';
+import { discard } from '../discard.ts';
+import { fetchOrigin } from './attempts/fetch-origin.ts';
+import { BodySource } from './bodies/body-source.ts';
+import { stallMsOf } from './bodies/download.ts';
+import type { Recipient, Rest } from './bodies/send-shared.ts';
+import { reusePolicyOf } from './cache/cache-lookup.ts';
+import { readStored } from './cache/read-stored.ts';
+import { type Visit, withoutConditions } from './request/visit.ts';
+import { selectPool } from './select-pool.ts';
+
+/** For hits on a route that has no single pool. */
+const SPLIT_IDLE_MS = 60_000;
+const IDENTIFYING = ['etag', 'last-modified', 'content-type', 'content-encoding'];
+
+/** `sent`: the response whose body the client gets. */
+export function recipientOf(visit: Visit, sent: ReceivedResponse, idleMs = idleMsOf(visit)): Recipient {
+  const client: Recipient = {
+    context: visit.context,
+    get signal() {
+      return visit.request.signal;
+    },
+    idleMs,
+    resume: async (body, reader) =>
+      (await advance(await fromShard(visit.forCache(), sent, body, stallMsOf(client)), reader)) ??
+      advance(await fromOrigin(visit, sent, body), reader),
+  };
+  return client;
+}
+
+function idleMsOf({ snapshot, route }: Visit): number {
+  return snapshot.config.pools[route.pool ?? '']?.timeouts.idleMs ?? SPLIT_IDLE_MS;
+}
+
+async function fromShard(
+  visit: Visit,
+  sent: ReceivedResponse,
+  shared: SharedBody,
+  silenceMs: number,
+): Promise<Rest | null> {
+  if (shared.end !== 'whole') return null;
+  const { edge, snapshot, route, fields } = visit;
+  const lookup = await edge.shards.lookup(snapshot.shardMap, {
+    key: visit.keyedUrl.key,
+    method: 'GET',
+    fields,
+    keyParts: visit.keyPartsBy(fields),
+    policy: reusePolicyOf(route),
+    wish: { level: 'linearizable', bookmark: {} },
+    wantLease: false,
+  });
+  if (lookup.type !== 'decision') return null;
+  const stored = lookup.meta === null ? null : readStored(lookup.meta);
+  const body = lookup.body instanceof Uint8Array ? new Response(lookup.body).body : lookup.body;
+  const lengthBytes = shared.receivedBytes;
+  if (
+    body !== null &&
+    stored?.part === null &&
+    lookup.bodyBytes === lengthBytes &&
+    agree(stored, sent, IDENTIFYING)
+  ) {
+    return { source: new BodySource({ body, lengthBytes, first: null, silenceMs }), done() {} };
+  }
+  discard(body);
+  return null;
+}
+
+async function fromOrigin(visit: Visit, sent: ReceivedResponse, shared: SharedBody): Promise<Rest | null> {
+  const aside = visit.forCache();
+  const fields = sent.status === 206 ? withoutConditions(visit.fields) : aside.fields;
+  const origin = await fetchOrigin(aside, await selectPool(aside), fields);
+  if (origin.type === 'failed') return null;
+  const { response, first, pool, done } = origin;
+  const { body, bodyBytes: lengthBytes } = response;
+  const source = body && new BodySource({ body, lengthBytes, first, silenceMs: pool.config.timeouts.idleMs });
+  const isSame =
+    response.status === sent.status &&
+    (shared.lengthBytes === null || lengthBytes === shared.lengthBytes) &&
+    // A private response must not go out under the headers of a public one.
+    agree(response, sent, [...IDENTIFYING, 'content-range', 'cache-control']);
+  if (source && isSame) return { source, done };
+  source?.cancel();
+  done();
+  return null;
+}
+
+function agree(a: ReceivedResponse, b: ReceivedResponse, names: readonly string[]): boolean {
+  return names.every((name) => fieldValue(a.fields, name) === fieldValue(b.fields, name));
+}
+
+/** Skips what the client has. Null if those bytes differ. */
+async function advance(rest: Rest | null, reader: Reader): Promise<Rest | null> {
+  if (rest === null) return null;
+  let checksum = EMPTY_CHECKSUM;
+  const isThere = await rest.source.skip(reader.at, (bytes) => {
+    checksum = checksumOf(bytes, checksum);
+  });
+  if (isThere && checksum === reader.checksum) return rest;
+  rest.source.cancel();
+  rest.done();
+  return null;
+}
