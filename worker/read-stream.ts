@@ -66,14 +66,15 @@ export async function* streamChunks(
   bufferBytes = READ_BYTES,
 ): AsyncGenerator<Uint8Array> {
   const reader = chunkReader(stream, bufferBytes);
+  let hasEnded = false;
   try {
-    for (;;) {
+    while (!hasEnded) {
       const chunk = await unlessStalled(reader.read(), idleMs);
-      if (chunk === null) return;
-      yield chunk;
+      if (chunk === null) hasEnded = true;
+      else yield chunk;
     }
   } finally {
-    discard(reader);
+    if (!hasEnded) discard(reader);
   }
 }
 

@@ -57,10 +57,11 @@ afterAll(async () => {
   await product?.stop();
 });
 
-const handshake = (pool: string, path: string) =>
+const handshake = (pool: string, path: string, headers = {}) =>
   request(product.url + path, {
     agent: false,
     headers: {
+      ...headers,
       host: `${pool}.test`,
       connection: 'Upgrade',
       upgrade: 'websocket',
@@ -115,6 +116,22 @@ describe('on plain workerd', onlyIf(defaultWorld === 'plain', 'needs plain worke
       await waitUntil(() => ends[to].readableEnded || ends[to].destroyed);
     },
   );
+
+  it.each([
+    ['permessage-deflate; client_max_window_bits', 'permessage-deflate'],
+    ['x-unknown', undefined],
+  ])('the offer "%s" is negotiated, with backpressure', async (offer, agreed) => {
+    const [[, origin], [response, client]] = await Promise.all([
+      once(server, 'upgrade'),
+      once(handshake('passed', '/', { 'sec-websocket-extensions': offer }), 'upgrade'),
+    ]);
+    sockets.push(client.on('error', () => {}));
+    expect(response.headers['sec-websocket-extensions']?.split(';')[0]).toBe(agreed);
+    const incompressible = createHash('shake128', { outputLength: PAYLOAD_BYTES }).digest();
+    expect(await flood(origin, Buffer.concat([FRAME.origin.subarray(0, 4), incompressible]))).toBeLessThan(
+      FRAMES,
+    );
+  });
 
   it('a handshake that times out closes its connection', async () => {
     const [[, origin], [response]] = await Promise.all([

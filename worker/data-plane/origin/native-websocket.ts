@@ -19,7 +19,7 @@ export async function upgradeNatively(
   // The URL only supplies the Host header and the path. It would drop its scheme's default port.
   const url = `${host.endsWith(':80') ? 'https' : 'http'}://${host}${target}`;
   const to: UpgradeTarget = { ...address, url, openMs };
-  const platform = await echo.fetch(`http://upgrade/?to=${encodeURIComponent(JSON.stringify(to))}`, {
+  let platform = await echo.fetch(`http://upgrade/?to=${encodeURIComponent(JSON.stringify(to))}`, {
     headers: exactHeaders(fields, request.headers),
     redirect: 'manual',
     encodeResponseBody: 'manual',
@@ -28,6 +28,12 @@ export async function upgradeNatively(
   if (platform.headers.has('roundel-upgrade-failed')) {
     const { stage, message } = await platform.json<UpgradeFailure>();
     throw stage === 'handshake' ? new Error(message) : new SocketNotOpened(message, stage === 'timeout');
+  }
+  const offered = request.headers.get('sec-websocket-extensions');
+  if (platform.webSocket !== null && offered !== null) {
+    // The connection to the backend cannot be compressed. This lets the runtime still negotiate it with the client.
+    platform = new Response(null, platform);
+    platform.headers.set('sec-websocket-extensions', offered);
   }
   const { status, statusText: reason, body, webSocket } = platform;
   const received = fieldsOf(platform.headers);
