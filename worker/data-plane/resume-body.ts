@@ -64,7 +64,10 @@ async function fromShard(
     lookup.bodyBytes === lengthBytes &&
     agree(stored, sent, IDENTIFYING)
   ) {
-    return { source: new BodySource({ body, lengthBytes, first: null, silenceMs }), done() {} };
+    return {
+      source: new BodySource({ body, lengthBytes, first: null, isStored: true, silenceMs }),
+      done() {},
+    };
   }
   discard(body);
   return null;

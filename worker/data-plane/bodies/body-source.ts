@@ -20,6 +20,8 @@ export interface BodySourceOptions {
   readonly first: FirstBytes | null;
   /** The longest pause, also before the first byte. */
   readonly silenceMs: number;
+  /** A stored body is all there, so it is read in full pieces, which costs less CPU. */
+  readonly isStored?: boolean;
 }
 
 const PIECE_BYTES_MIN = 16_384;
@@ -30,12 +32,15 @@ export class BodySource {
   readonly #lengthBytes: number | null;
   readonly #silenceMs: number;
   #pending: Promise<ChunkResult> | null;
-  #buffer = new ArrayBuffer(PIECE_BYTES_MIN);
+  readonly #isStored: boolean;
+  #buffer: ArrayBuffer;
   #receivedBytes = 0;
   /** What `skip` has left of the last piece. */
   #unread: Uint8Array | null = null;
 
-  constructor({ body, lengthBytes, first, silenceMs }: BodySourceOptions) {
+  constructor({ body, lengthBytes, first, silenceMs, isStored = false }: BodySourceOptions) {
+    this.#isStored = isStored;
+    this.#buffer = new ArrayBuffer(isStored ? PIECE_BYTES_MAX : PIECE_BYTES_MIN);
     this.#reader = first?.reader ?? body.getReader({ mode: 'byob' });
     this.#pending = first?.read ?? null;
     this.#lengthBytes = lengthBytes;
@@ -46,10 +51,7 @@ export class BodySource {
     const unread = this.#unread;
     this.#unread = null;
     if (unread !== null) return { type: 'bytes', bytes: unread };
-    const result = await read(
-      this.#pending ?? this.#reader.read(new Uint8Array(this.#buffer)),
-      this.#silenceMs,
-    );
+    const result = await read(this.#pending ?? this.#readPiece(), this.#silenceMs);
     this.#pending = null;
     if (typeof result === 'string') return { type: 'cut', reason: result };
     const { done, value } = result;
@@ -80,6 +82,14 @@ export class BodySource {
 
   cancel(): void {
     discard(this.#reader);
+  }
+
+  #readPiece(): Promise<ChunkResult> {
+    const view = new Uint8Array(this.#buffer);
+    const left = (this.#lengthBytes ?? 0) - this.#receivedBytes;
+    return this.#isStored && left > 0
+      ? this.#reader.readAtLeast(Math.min(left, view.byteLength), view)
+      : this.#reader.read(view);
   }
 }
 

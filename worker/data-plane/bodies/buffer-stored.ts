@@ -25,7 +25,13 @@ export async function bufferStored(
   if (memory === null) return 'no-memory';
   if (stored instanceof Uint8Array) return { segments: [stored], body: stored, close: memory.release };
   const body = new SharedBody(lengthBytes, lengthBytes, now(), memory);
-  const source = new BodySource({ body: stored, lengthBytes, first: null, silenceMs: SILENCE_MS });
+  const source = new BodySource({
+    body: stored,
+    lengthBytes,
+    first: null,
+    isStored: true,
+    silenceMs: SILENCE_MS,
+  });
   const timer = setInterval(memory.renew, RENEW_EVERY_MS);
   const close = (): void => {
     clearInterval(timer);

@@ -45,7 +45,13 @@ export function storedBody(
     );
   } else {
     const lengthBytes = span === null ? bodyBytes : rangeBytes(span);
-    const source = new BodySource({ body, lengthBytes, first: null, silenceMs: stallMsOf(client) });
+    const source = new BodySource({
+      body,
+      lengthBytes,
+      first: null,
+      isStored: true,
+      silenceMs: stallMsOf(client),
+    });
     // Reading to the end spares the shard a cancelled stream.
     const limit = start + bytes < lengthBytes ? bytes : undefined;
     client.context.waitUntil(
