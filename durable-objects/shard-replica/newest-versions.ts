@@ -2,6 +2,7 @@
 // not use them. It passes them on with every answer, so that an edge with older ones learns of the newer from the
 // shards that it asks anyway. While it gets many calls, it also asks the Directory on behalf of all its edges. Its
 // answers say how long ago that was, so the edges need not ask.
+import { Backoff, isOverloaded, OVERLOAD_BACKOFF } from '../../core/overload/backoff.ts';
 import { PROTOCOL_VERSION } from '../../core/replication/state/messages.ts';
 import type { NewestThereIs } from '../interfaces/directory.ts';
 import type { EdgeHeader } from '../interfaces/shard-replica.ts';
@@ -16,6 +17,7 @@ const BUSY_CALLS = 3;
 export class NewestVersions {
   #newest: EdgeHeader = { protocol: PROTOCOL_VERSION, mapEpoch: 0, configVersion: 0, healthEpoch: 0 };
   readonly #ask: () => Promise<NewestThereIs>;
+  readonly #backoff = new Backoff({ next: Math.random });
   /** Most calls in a row without a pause. */
   #calls = 0;
   #calledAt = Number.NEGATIVE_INFINITY;
@@ -39,14 +41,18 @@ export class NewestVersions {
     this.#calls = nowMs - this.#calledAt < BUSY_MS ? this.#calls + 1 : 1;
     this.#calledAt = nowMs;
     if (this.#calls < BUSY_CALLS || nowMs - this.#askedAt < ASK_EVERY_MS) return;
+    if (this.#backoff.leftMs(nowMs) > 0) return;
     this.#askedAt = nowMs;
     this.#ask().then(
       (newest) => {
+        this.#backoff.succeeded();
         this.#take(newest);
         this.#newestAt = Math.max(this.#newestAt, nowMs);
       },
       // Edges that get no age ask the Directory themselves.
-      () => {},
+      (error) => {
+        if (isOverloaded(error)) this.#backoff.failed(this.#calledAt, OVERLOAD_BACKOFF);
+      },
     );
   }
 

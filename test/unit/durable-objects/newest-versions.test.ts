@@ -51,3 +51,19 @@ describe("the version header in a shard member's answers", () => {
     expect(heard.current(2_000)).not.toHaveProperty('newestAgoMs');
   });
 });
+
+it.each([
+  [false, 2],
+  [true, 1],
+])('after a failure with overloaded = %s, a second has %i questions', async (overloaded, expected) => {
+  let questions = 0;
+  const heard = new NewestVersions(async () => {
+    questions++;
+    throw Object.assign(new Error('Planted'), { overloaded });
+  });
+  for (let nowMs = 0; nowMs < 1_000; nowMs += 50) {
+    heard.hear(heard.current(nowMs), nowMs);
+    await Promise.resolve();
+  }
+  expect(questions).toBe(expected);
+});
