@@ -1,7 +1,7 @@
 // Installs the locked dependencies when they are missing or the lock file has changed since.
 // Runs before everything else, on whatever Node the machine has (≥ 20): built-ins only.
 import { spawnSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
@@ -26,6 +26,9 @@ if (!isInstalled()) {
     process.exit(status ?? 1);
   }
 }
+
+// `npm start` uses `exec`, so that signals reach the starter instead of a shell. cmd.exe has no such command.
+if (process.platform === 'win32') writeFileSync(`${root}node_modules/.bin/exec.cmd`, '@%*\r\n');
 
 /** npm notes at the end of each installation what it has installed, also if a user called it. */
 function isInstalled() {

@@ -1,5 +1,6 @@
 // What the methods of a bound namespace do (kv-namespace.ts): the interface of Workers KV over the key-value store.
 // https://developers.cloudflare.com/kv/api/
+
 import { LINEARIZABLE, type ReadWish } from '../core/replication/client/read-level.ts';
 import { kvEntryKey } from '../core/sharding/entry-key.ts';
 import type { KvOpened } from '../durable-objects/interfaces/shard-replica.ts';
@@ -19,11 +20,9 @@ import {
   checkKey,
   checkKeys,
   checkMetadata,
-  type GetOptions,
-  type KvPutOptions,
   LIST_MAX,
-  type ValueType,
 } from './kv-namespace-checks.ts';
+import type { GetOptions, KvPutOptions, ValueType } from './kv-namespace-options.ts';
 import { readBuffered, valueBuffer, valueStream } from './kv-value.ts';
 import { withValueMemory } from './value-memory.ts';
 

@@ -1,5 +1,6 @@
 // Refuses what Workers KV refuses, with its status and nearly its words, since code may look for them:
 // https://developers.cloudflare.com/kv/platform/limits/
+import type { GetOptions, KvPutOptions, ValueType } from './kv-namespace-options.ts';
 import { API_IDLE_MS, readStream, StreamTooLong } from './read-stream.ts';
 import type { ValueMemory } from './value-memory.ts';
 
@@ -11,21 +12,6 @@ const CACHE_TTL_MIN_SECONDS = 30;
 const TTL_MIN_SECONDS = 60;
 const TYPES = ['text', 'json', 'arrayBuffer', 'stream'];
 export const LIST_MAX = 1_000;
-
-export type ValueType = 'text' | 'json' | 'arrayBuffer' | 'stream';
-
-export interface GetOptions {
-  readonly type?: ValueType;
-  /** Reads may be as old as `staleness.boundMs`. */
-  readonly cacheTtl?: number;
-}
-
-export interface KvPutOptions {
-  /** Epoch seconds. */
-  readonly expiration?: number;
-  readonly expirationTtl?: number;
-  readonly metadata?: unknown;
-}
 
 const byteLength = (text: string) => new TextEncoder().encode(text).byteLength;
 

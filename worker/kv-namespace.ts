@@ -3,7 +3,7 @@
 import { WorkerEntrypoint } from 'cloudflare:workers';
 import type { Env } from './env.ts';
 import type { KvListOptions, KvNamespaceCalls } from './kv-namespace-calls.ts';
-import type { GetOptions, KvPutOptions, ValueType } from './kv-namespace-checks.ts';
+import type { GetOptions, KvPutOptions, ValueType } from './kv-namespace-options.ts';
 
 /** Bound with `entrypoint = "KeyValue"` and `props = { namespace = "…" }`. */
 export class KeyValue extends WorkerEntrypoint<Env, { readonly namespace: string }> {

@@ -95,6 +95,13 @@ async function expectBody(response: IncomingMessage, bytes: number, from = 0): P
   expect([body.length, body.equals(pattern.subarray(from, from + bytes))]).toEqual([bytes, true]);
 }
 
+/** The length of the body, or why it broke off. A failed assertion on the body itself would print megabytes. */
+const outcomeOf = (response: IncomingMessage): Promise<number | string> =>
+  buffer(response).then(
+    ({ length }) => length,
+    ({ message }) => message,
+  );
+
 /** Asks again while the fill of an earlier test still has the room. */
 function openUntil(path: string, status: RegExp): Promise<IncomingMessage> {
   return waitUntil(
@@ -187,7 +194,7 @@ describe('a paused client', () => {
       expect(archive.fetches).toBe(1);
       if (version === 'the same') return expectBody(paused, 64 * MIB);
       paths.set(archive.path, (_, response) => response.writeHead(200, FRESH).end(pattern.subarray(1)));
-      await expect(buffer(paused)).rejects.toThrow('aborted');
+      expect(await outcomeOf(paused)).toBe('aborted');
     },
   );
 
@@ -195,7 +202,8 @@ describe('a paused client', () => {
     const folder = '/strict';
     const stored = file(20 * MIB, { folder });
     await untilStored(stored.path);
-    const files = [stored, file(64 * MIB, { folder }), file(64 * MIB, { folder, isChunked: true })];
+    const hits = await Promise.all(Array.from({ length: 5 }, () => open(stored.path)));
+    const files = [file(64 * MIB, { folder }), file(64 * MIB, { folder, isChunked: true })];
     const stalled = await Promise.all(files.map(({ path }) => open(path)));
     let bytes = 0;
     for await (const piece of await open(file(64 * MIB, { folder }).path)) {
@@ -204,7 +212,16 @@ describe('a paused client', () => {
     }
     expect(bytes).toBe(64 * MIB);
     await waitUntil(() => files.every((served) => served.open === 0));
-    for (const response of stalled) await expect(buffer(response)).rejects.toThrow('aborted');
+    for (const response of stalled) expect(await outcomeOf(response)).toBe('aborted');
+    // Only reading shows whether a hit has timed out, and on a slow machine its stall begins late.
+    const outcomes = [];
+    for (const hit of hits) {
+      outcomes.push(await outcomeOf(hit));
+      if (outcomes.at(-1) !== 20 * MIB) break;
+      await outlast(STALL_MS);
+    }
+    for (const hit of hits) hit.destroy();
+    expect(outcomes.at(-1)).toBe('aborted');
   });
 });
 

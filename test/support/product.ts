@@ -200,9 +200,10 @@ export async function startProduct(options: ProductOptions = {}): Promise<Produc
       const text = body === undefined ? '' : JSON.stringify(body);
       return (await callEdge({ ...address, path: '/__test/faults', method, body: text })).status;
     },
-    kill9() {
+    async kill9() {
       endWatch();
-      return running().workerd.kill9();
+      await running().workerd.kill9();
+      state?.release();
     },
     async restart() {
       endWatch();
