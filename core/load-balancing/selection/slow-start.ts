@@ -80,8 +80,9 @@ export class SlowStart {
       let oldest = Number.POSITIVE_INFINITY;
       for (const id of this.#known.keys()) {
         const verdict = verdictOf(id);
-        if ((verdict?.state ?? initial) === 'unhealthy') continue;
-        oldest = Math.min(oldest, verdict?.since ?? Number.NEGATIVE_INFINITY);
+        // A backend whose first verdict is still on its way is no older than those that have theirs.
+        if (verdict === null || verdict.state === 'unhealthy') continue;
+        oldest = Math.min(oldest, verdict.since);
       }
       for (const [id, known] of this.#known) this.#see(known, verdictOf(id), initial, oldest, nowMs);
       this.#verdicts = verdicts;

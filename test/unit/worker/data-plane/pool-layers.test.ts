@@ -161,6 +161,7 @@ describe('slow start at an edge', () => {
   it('can be switched on while a backend warms up', () => {
     const { slowStart, ...off } = slow;
     const edge = edgeOf(off);
+    for (const id of ['a', 'b', 'c']) edge.judge(id, 'healthy', edge.clock.at - 60_000);
     edge.judge('d', 'unhealthy');
     edge.choose();
     edge.judge('d', 'healthy');

@@ -258,3 +258,10 @@ describe('a backend that warms up', () => {
     expect(cold.every(({ reason, accepted }) => accepted === (reason === 'healthy'))).toBe(true);
   });
 });
+
+it('the backend with the first verdict of a new pool is as warm as the others', () => {
+  const slowStart = new SlowStart();
+  slowStart.redefine({ windowMs: 60_000, fromRatio: 0.1 }, ['a', 'b'], ['a', 'b'], 1_000);
+  slowStart.look({}, (id) => (id === 'a' ? { state: 'healthy', since: 990 } : null), 'healthy', 1_000);
+  expect(['a', 'b'].map((id) => slowStart.warmth(id, -Infinity, 1_000))).toEqual([1, 1]);
+});
