@@ -9,10 +9,18 @@ import { askEdge } from './ask-edge.ts';
 
 /** By path: how many requests the origin has had. */
 const counts = new Map<string, number>();
+let finishHeld = (): void => {};
 const origin = createServer(({ url = '', headers }, response) => {
   counts.set(url, (counts.get(url) ?? 0) + 1);
   response.setHeader('vary', 'x-kind');
   if (url.includes('?click')) response.writeHead(301, { location: '/landing' });
+  if (headers['if-none-match']) response.statusCode = 304;
+  if (url === '/blip' && counts.get(url) === 1) response.statusCode = 500;
+  if (url === '/held' && headers['x-hold']) {
+    response.write('{"version":');
+    finishHeld = () => response.end('1}');
+    return;
+  }
   const padding = ' '.repeat(url === '/large' ? 600_000 : 0);
   response.end(
     JSON.stringify({ version: counts.get(url), kind: headers['x-kind'], cookie: headers.cookie }) + padding,
@@ -93,6 +101,25 @@ describe('without a shard', () => {
       return version > 1;
     });
     expect(lastHitAt - fetchedBefore).toBeLessThanOrEqual(5_000);
+  });
+
+  it.for([
+    ['/conditional', { 'if-none-match': '"1"' }],
+    ['/blip', {}],
+  ] as const)('requests for %s share a fetch too', async ([path, headers], { expect }) => {
+    for (let i = 0; i < 12; i++) await askEdge(product.url, 'site.test', { path, headers });
+    expect(counts.get(path)).toBeLessThan(7);
+  });
+
+  it('a client does not join a fetch from before its own change', async ({ expect }) => {
+    const before = get('/held', { 'x-hold': 'yes' });
+    await waitUntil(() => counts.has('/held'));
+    await askEdge(product.url, 'site.test', { method: 'PUT', path: '/held', body: 'x' });
+    const after = get('/held');
+    // A later request that has been through the same steps.
+    await get('/other');
+    finishHeld();
+    expect([await before, await after]).toEqual([{ version: 1 }, { version: 3 }]);
   });
 
   it('a client sees its own change', async ({ expect }) => {

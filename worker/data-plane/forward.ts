@@ -9,7 +9,7 @@ import { completePart } from './complete-part.ts';
 import { confirmStale } from './confirm-stale.ts';
 import { offerVariants } from './offer-variants.ts';
 import type { RuntimePool } from './pools/runtime-pool.ts';
-import type { Visit } from './request/visit.ts';
+import { type Visit, withoutConditions } from './request/visit.ts';
 
 export async function forward(
   visit: Visit,
@@ -17,6 +17,9 @@ export async function forward(
   pool: RuntimePool,
 ): Promise<OriginOutcome | FromStale> {
   mirror(visit);
+  // A 304 would answer only this client.
+  if (cached.type === 'bypass' && cached.leads)
+    return fetchOrigin(visit, pool, withoutConditions(visit.fields));
   if (cached.type !== 'forward') return fetchOrigin(visit, pool, visit.fields);
   const { part, offered, stale } = cached;
   if (part?.rest) return completePart(visit, cached, part, pool);

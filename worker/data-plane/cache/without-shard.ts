@@ -21,14 +21,7 @@ import { recall } from './memory-copies.ts';
 const BYPASS = { type: 'bypass', forward: 'bypass', reason: 'shard-unavailable' } as const;
 
 /** Responses to requests with these often cannot be shared, which must not stop plain requests from sharing. */
-const SPECIAL = new Set([
-  'authorization',
-  'cookie',
-  'cache-control',
-  'if-none-match',
-  'if-modified-since',
-  'range',
-]);
+const SPECIAL = new Set(['authorization', 'cookie', 'cache-control', 'range']);
 
 export async function withoutShard(visit: Visit, keyed: KeyedLookup): Promise<CacheAnswer> {
   const { edge, route } = visit;
@@ -42,11 +35,12 @@ export async function withoutShard(visit: Visit, keyed: KeyedLookup): Promise<Ca
     if (hit?.type === 'hit') return hit;
     const copy = allowsCopies(route.cache.consistency) ? recall(visit, keyed, nowMs) : null;
     if (copy !== null) return copy;
-    const isAlone = hit?.type === 'alone' || !holdsLease(visit) || edge.uncacheable.has(waiter.id);
-    if (isAlone || nowMs >= givesUpAt) return BYPASS;
+    if (hit?.type === 'alone' || !holdsLease(visit) || nowMs >= givesUpAt) return BYPASS;
     running = edge.bypassFetches.join(waiter, nowMs);
     if (running === null) return BYPASS;
     if (running.leader === waiter) return { ...BYPASS, leads: running };
+    // One request still leads, so that sharing resumes with the first good response after an error.
+    if (edge.uncacheable.has(waiter.id)) return BYPASS;
     await sleep(pauseMs);
   }
 }
@@ -95,6 +89,7 @@ export function shareBypass(visit: Visit, running: BypassFetch, origin: Answered
     releaseWaiters();
     return null;
   }
+  edge.uncacheable.forget(running.leader.id);
   return {
     keep: {
       bytesMax,
