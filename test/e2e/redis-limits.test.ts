@@ -76,6 +76,11 @@ describe('a transaction', () => {
     expect(await io.exists('unwritten')).toBe(0);
   });
 
+  it('counts each transaction of a connection by itself', async () => {
+    const value = 'x'.repeat(MIB);
+    for (let i = 0; i < 34; i++) expect((await io.multi().echo(value).exec())?.[0]?.[0]).toBeNull();
+  });
+
   it('watches 10,000 different keys', async () => {
     for (let i = 0; i < 10; i++) await io.watch(Array.from({ length: 1_000 }, (_, j) => `${i}-${j}`));
     expect(await io.watch('0-0')).toBe('OK');

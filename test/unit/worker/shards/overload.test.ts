@@ -1,5 +1,7 @@
 // An edge's lookups and reads at a shard that is slow, overloaded or silent, with the real limits.
+
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { CallGate, LOOKUP_LIMITS } from '../../../../core/overload/call-gate.ts';
 import { seededRandom } from '../../../../core/random.ts';
 import type { ShardGroup } from '../../../../durable-objects/interfaces/directory.ts';
 import { type CallOptions, ShardCaller } from '../../../../worker/shards/shard-call.ts';
@@ -116,4 +118,11 @@ it('spreads the retries of calls that failed together, and turns off those of th
   await run(20, 160);
   expect(new Set(shard.calledAt).size).toBeGreaterThan(10);
   expect(get.mock.lastCall?.[1]).toMatchObject({ retry: { maxRetries: 0 } });
+});
+
+it('sheds queued lookups when the shard reports overload, instead of sending them to the origin', () => {
+  const gate = new CallGate({ ...LOOKUP_LIMITS, inFlightMax: 1 }, seededRandom(1));
+  const tickets = [gate.enter(0), gate.enter(0)];
+  gate.overloaded(1);
+  expect(tickets.map(({ state }) => state)).toEqual(['admitted', 'shed']);
 });
