@@ -38,7 +38,8 @@ beforeEach(() => {
 async function startBusyServer(): Promise<Server> {
   let held = 0;
   const server = createServer((request, response) => {
-    if (held === PLACES) {
+    // The first order is always refused: on a slow machine no server may ever fill up.
+    if (held === PLACES || refusals === 0) {
       refusals++;
       request.resume();
       response.writeHead(BUSY).end();
