@@ -1,8 +1,8 @@
 // The dashboard: starts the page, its session and its theme.
 import { render } from 'preact';
 import { keepSession } from './api/session.ts';
+import { followTheme } from './browser/theme.ts';
 import { Page } from './frame/page.tsx';
-import { followTheme } from './frame/theme.ts';
 
 followTheme();
 keepSession();

@@ -2,20 +2,20 @@
 // verdicts, the shard map and the births of its members. It is one object, and each change is one synchronous
 // transaction, so if two administrators change the same version, exactly one succeeds.
 import { diffConfigs } from '../core/config/diff.ts';
-import { doubtsAbout } from '../core/config/doubts.ts';
 import { applyEdit } from '../core/config/edit.ts';
-import type { FieldError } from '../core/config/field-error.ts';
-import { jsonEquals } from '../core/config/json.ts';
+import { homeProblem } from '../core/config/named-objects.ts';
 import { previewConfig } from '../core/config/preview.ts';
-import type { ConfigDocument } from '../core/config/schema.ts';
+import type { FieldError } from '../core/config/schema/field-error.ts';
+import { jsonEquals } from '../core/config/schema/json.ts';
+import type { ConfigDocument } from '../core/config/schema/schema.ts';
+import { doubtsAbout } from '../core/config/validate/doubts.ts';
 import {
   areDefaultsOfOld,
   type ShardsOfState,
   shardsAsked,
   shardsOfNewState,
-} from '../core/config/shards-of-state.ts';
+} from '../core/config/validate/shards-of-state.ts';
 import { previewPool } from '../core/load-balancing/selection/preview-shares.ts';
-import { homeProblem } from '../core/named-objects.ts';
 import type { LoggedPurge } from '../core/purging/only-copy.ts';
 import type { BoundNews } from '../core/replication/state/client-requests.ts';
 import { BOUND_MS } from '../core/replication/state/limits.ts';
@@ -43,8 +43,8 @@ import type {
   SnapshotQuestion,
 } from './interfaces/directory.ts';
 import type { NewEvent } from './interfaces/telemetry.ts';
-import { healthMonitorOf, recordEvents } from './other-objects.ts';
-import { ResumableObject } from './resumable-object.ts';
+import { healthMonitorOf, recordEvents } from './shared/other-objects.ts';
+import { ResumableObject } from './shared/resumable-object.ts';
 
 type ConfigRules = typeof import('./directory/config-rules.ts');
 

@@ -1,8 +1,8 @@
 // Probes the backends of one pool for all edges, so that the cost does not grow with their number. It runs on alarms:
 // between probes the object may sleep, and a restart loses nothing.
-import { checksOf, vantagesOf } from '../core/config/health-checks.ts';
-import type { HealthCheck } from '../core/config/health-schema.ts';
-import type { Pool } from '../core/config/schema.ts';
+import { checksOf, vantagesOf } from '../core/config/schema/health-checks.ts';
+import type { HealthCheck } from '../core/config/schema/health-schema.ts';
+import type { Pool } from '../core/config/schema/schema.ts';
 import type { SuspicionAnswer } from '../core/load-balancing/health/suspicion-pacer.ts';
 import { aliveEveryMs } from '../core/load-balancing/health/vantage-majority.ts';
 import { newWaysMet, type WaysMet } from '../core/origins/way.ts';
@@ -28,9 +28,9 @@ import {
 import { skipProvenProbes } from './health-monitor/skip-proven-probes.ts';
 import { SuspicionGate } from './health-monitor/suspicion-gate.ts';
 import type { BackendProbeState, HealthMonitorRpc, ProbeRound } from './interfaces/health-monitor.ts';
-import { directoryOf, healthMonitorOf } from './other-objects.ts';
-import { ResumableObject } from './resumable-object.ts';
-import { within } from './within.ts';
+import { directoryOf, healthMonitorOf } from './shared/other-objects.ts';
+import { ResumableObject } from './shared/resumable-object.ts';
+import { within } from './shared/within.ts';
 
 interface HealthMonitorEnv {
   readonly DIRECTORY: DurableObjectNamespace;

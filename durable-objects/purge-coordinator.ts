@@ -23,12 +23,12 @@ import type {
   WaitingPurges,
 } from './interfaces/purge-coordinator.ts';
 import type { NewEvent } from './interfaces/telemetry.ts';
-import { directoryOf, recordEvents } from './other-objects.ts';
 import { countCovered } from './purge-coordinator/count-covered.ts';
 import { SqlIntentStore } from './purge-coordinator/intent-store.ts';
-import { ResumableObject } from './resumable-object.ts';
-import { ShardCaller } from './shard-caller.ts';
-import { sleep, within } from './within.ts';
+import { directoryOf, recordEvents } from './shared/other-objects.ts';
+import { ResumableObject } from './shared/resumable-object.ts';
+import { ShardCaller } from './shared/shard-caller.ts';
+import { sleep, within } from './shared/within.ts';
 
 interface PurgeCoordinatorEnv {
   readonly DIRECTORY: DurableObjectNamespace;

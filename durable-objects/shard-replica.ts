@@ -34,8 +34,6 @@ import type {
   SubmitAnswer,
   SubmitRequest,
 } from './interfaces/shard-replica.ts';
-import { directoryOf, recordEvents } from './other-objects.ts';
-import { RunningReplica } from './run-effects.ts';
 import { runBatch } from './shard-replica/batch.ts';
 import { Birth } from './shard-replica/birth.ts';
 import { BirthRecord } from './shard-replica/birth-record.ts';
@@ -60,13 +58,15 @@ import {
   relayRefused,
   withoutRelay,
 } from './shard-replica/relay.ts';
+import { RunningReplica } from './shard-replica/run-effects.ts';
 import { submitAll } from './shard-replica/submit.ts';
+import { type Watched, WatchedMember } from './shard-replica/watched-member.ts';
 import { Watchers } from './shard-replica/watchers.ts';
 import { countedSql, WorkCount } from './shard-replica/work-count.ts';
+import { directoryOf, recordEvents } from './shared/other-objects.ts';
+import { within } from './shared/within.ts';
 import { createTables } from './storage/schema.ts';
 import { SqliteStore } from './storage/sqlite-store.ts';
-import { type Watched, WatchedMember } from './watched-member.ts';
-import { within } from './within.ts';
 
 interface ShardReplicaEnv {
   readonly DIRECTORY: DurableObjectNamespace;

@@ -13,8 +13,8 @@ import type {
   TelemetryBatch,
   TelemetryRpc,
 } from './interfaces/telemetry.ts';
-import { directoryOf } from './other-objects.ts';
-import { ResumableObject } from './resumable-object.ts';
+import { directoryOf } from './shared/other-objects.ts';
+import { ResumableObject } from './shared/resumable-object.ts';
 import { AlertSender } from './telemetry/alert-sender.ts';
 import { CacheUseBook } from './telemetry/cache-use-book.ts';
 import { CounterStore } from './telemetry/counter-store.ts';

@@ -2,9 +2,9 @@
 import { Command, InvalidArgumentError } from 'commander';
 import type { Api } from './admin/call-api.ts';
 import type { Output } from './admin/look.ts';
-import { ROUNDEL } from './repository.ts';
-import { shellQuoted } from './shell-quoted.ts';
-import { StartError } from './start-error.ts';
+import { ROUNDEL } from './support/repository.ts';
+import { shellQuoted } from './support/shell-quoted.ts';
+import { StartError } from './support/start-error.ts';
 
 const TOP_EVERY_MS = 2_000;
 

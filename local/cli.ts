@@ -46,7 +46,7 @@ if (program) {
 } else if (name === '--help' || name === '-h' || name === 'help') {
   process.stdout.write(HELP);
 } else if (name === '--version') {
-  const { versionOfPackage } = await import('./version-of-package.ts');
+  const { versionOfPackage } = await import('./support/version-of-package.ts');
   console.log(versionOfPackage());
 } else {
   console.error(`roundel: there is no command ${JSON.stringify(name)} (roundel --help lists them)`);

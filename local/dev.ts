@@ -2,7 +2,7 @@
 import { spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { repository } from './repository.ts';
+import { repository } from './support/repository.ts';
 
 const given = process.argv.slice(2);
 const args = ['dev', ...given];

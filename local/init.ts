@@ -2,8 +2,8 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, join, resolve } from 'node:path';
 import { Command } from 'commander';
-import { callersFolder, repository } from './repository.ts';
-import { sentenceOf } from './start-error.ts';
+import { callersFolder, repository } from './support/repository.ts';
+import { sentenceOf } from './support/start-error.ts';
 
 const EXAMPLE = join(repository, 'docs/examples/own-worker');
 const NAME_MAX = 63;

@@ -29,7 +29,7 @@ const texts = paths
 describe('the house is tidy', () => {
   it('finds its files', () => {
     expect(listed.status, listed.stderr).toBe(0);
-    expect(sources.some((file) => file.path === 'worker/env.ts')).toBe(true);
+    expect(sources.some((file) => file.path === 'worker/types/env.ts')).toBe(true);
   });
 
   it('keeps the arrows, the purity of core and the habits of style', () => {
@@ -70,7 +70,10 @@ describe('the rules bite', () => {
       rulesBroken('origin-mock/planted.ts', "import { hashKey } from '../core/sharding/key-hash.ts';"),
     ).toEqual(['arrow']);
     expect(
-      rulesBroken('linearize/planted.ts', "import { step } from '../core/replication/state/step.ts';"),
+      rulesBroken(
+        'tools/linearize/planted.ts',
+        "import { step } from '../../core/replication/state/step.ts';",
+      ),
     ).toEqual(['arrow']);
     expect(rulesBroken('core/planted.ts', "const x = import('hono');")).toEqual(['arrow']);
   });

@@ -1,7 +1,7 @@
 // The Worker's module: its handler, and the Durable Object classes that the platform looks for here.
-import { edgeOf } from './compose.ts';
-import type { Env } from './env.ts';
+import { edgeOf } from './isolate/compose.ts';
 import { serve } from './serve.ts';
+import type { Env } from './types/env.ts';
 
 export { Directory } from '../durable-objects/directory.ts';
 export { HealthMonitor } from '../durable-objects/health-monitor.ts';
@@ -9,13 +9,13 @@ export { PurgeCoordinator } from '../durable-objects/purge-coordinator.ts';
 export { ShardReplica } from '../durable-objects/shard-replica.ts';
 export { Telemetry } from '../durable-objects/telemetry.ts';
 
-export { KeyValue } from './kv-namespace.ts';
+export { KeyValue } from './kv/bindings/kv-namespace.ts';
 
 export default {
   fetch: (request, env, context) => serve(request, edgeOf(env), context),
   /** Connections to `--redis-port`; Cloudflare lets none in. */
   async connect(socket, env, context) {
-    const { serveRedis } = await import('./redis/serve-redis.ts');
+    const { serveRedis } = await import('./kv/redis/serve-redis.ts');
     await serveRedis(socket, edgeOf(env), context);
   },
 } satisfies ExportedHandler<Env>;

@@ -1,14 +1,14 @@
 // What other Workers import from "roundel" (docs/library.md). Exports must stay, so there are few, and none shows how
 // the objects work inside.
 import type { DurableObject } from 'cloudflare:workers';
-import type { Env } from './env.ts';
 import * as product from './index.ts';
-import { addReducers, type RoundelOptions } from './reducers.ts';
+import type { Env } from './types/env.ts';
+import { addReducers, type RoundelOptions } from './types/reducers.ts';
 
-export type { Env } from './env.ts';
-export { createKeyValue, type KeyValue } from './key-value.ts';
-export { KeyValue as KeyValueNamespace } from './kv-namespace.ts';
-export type { ReducedPair, Reducer, RoundelOptions } from './reducers.ts';
+export { createKeyValue, type KeyValue } from './kv/bindings/key-value.ts';
+export { KeyValue as KeyValueNamespace } from './kv/bindings/kv-namespace.ts';
+export type { Env } from './types/env.ts';
+export type { ReducedPair, Reducer, RoundelOptions } from './types/reducers.ts';
 
 export interface Edge {
   fetch(request: Request, env: Env, context: ExecutionContext): Response | Promise<Response>;

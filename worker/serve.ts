@@ -1,8 +1,9 @@
 // Passes each request to the data plane or the control plane.
-import { isControlPlane } from './control-prefix.ts';
+
 import { handleRequest } from './data-plane/handle-request.ts';
-import type { Edge } from './edge.ts';
-import { answerHeartbeat, isHeartbeat } from './heartbeat.ts';
+import { isControlPlane } from './isolate/control-prefix.ts';
+import type { Edge } from './isolate/edge.ts';
+import { answerHeartbeat, isHeartbeat } from './processes/heartbeat.ts';
 import { hearOthers } from './processes/other-edges.ts';
 
 export function serve(request: Request, edge: Edge, context: ExecutionContext): Response | Promise<Response> {
@@ -13,7 +14,7 @@ export function serve(request: Request, edge: Edge, context: ExecutionContext): 
 async function purge(request: Request, edge: Edge, context: ExecutionContext): Promise<Response> {
   const heard = await hearOthers(request, edge);
   if (heard !== null) return heard;
-  const { answerPurge } = await import('./purge-method.ts');
+  const { answerPurge } = await import('./purge/purge-method.ts');
   return (await answerPurge(request, edge, context)) ?? handleRequest(request, edge, context);
 }
 

@@ -1,8 +1,8 @@
 // What users import from "roundel/testing": a check of their reducers, which runs in plain Node too.
 import { seededRandom } from '../core/random.ts';
-import type { ReducedPair, Reducer } from './reducers.ts';
+import type { ReducedPair, Reducer } from './types/reducers.ts';
 
-export type { ReducedPair, Reducer } from './reducers.ts';
+export type { ReducedPair, Reducer } from './types/reducers.ts';
 
 export interface CheckOptions {
   /** How many orders to try. Default: 100. */

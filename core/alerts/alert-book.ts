@@ -1,6 +1,6 @@
 // Which troubles are told to whom, and when: each once when it begins and once when it is over, whatever happens in between. All
 // of its state is plain data, which outlasts the object that keeps it.
-import type { ConfigDocument } from '../config/schema.ts';
+import type { ConfigDocument } from '../config/schema/schema.ts';
 import { isTrouble, wordsOf } from '../status/event-words.ts';
 import { HOST_EVENT_TYPES } from '../status/host-events.ts';
 import type { EventSeen } from '../status/known.ts';

@@ -1,10 +1,11 @@
 // All ways to change the configuration, as data. The Directory applies an edit to the current document, validates the
 // result and stores it as a new version, in one step.
-import type { FieldError } from './field-error.ts';
-import { formatPath } from './field-error.ts';
-import { DEPTH_MAX, isJsonObject, isNestedTooDeep, member } from './json.ts';
+
 import { mergePatch } from './merge-patch.ts';
-import type { BackendState, ConfigDocument } from './schema.ts';
+import type { FieldError } from './schema/field-error.ts';
+import { formatPath } from './schema/field-error.ts';
+import { DEPTH_MAX, isJsonObject, isNestedTooDeep, member } from './schema/json.ts';
+import type { BackendState, ConfigDocument } from './schema/schema.ts';
 
 export type ConfigEdit =
   | { readonly type: 'replace'; readonly document: unknown }

@@ -1,7 +1,7 @@
 // Packs a configuration for sending. With its defaults filled in it is many times as long as the document and repeats
 // itself: thousands of routes cache alike. Packed, equal parts are there once; unpacked, pools and routes share them
 // as one object, which saves memory, and time wherever the whole is copied.
-import type { Config } from './schema.ts';
+import type { Config } from './schema/schema.ts';
 
 export interface PackedConfig {
   readonly parts: readonly object[];

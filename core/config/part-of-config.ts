@@ -1,6 +1,6 @@
 // The configuration for one of several processes that serve the same port. What each edge counts by itself is divided, so
 // that all of them together keep the limits that were configured.
-import type { Backend, Config, Pool } from './schema.ts';
+import type { Backend, Config, Pool } from './schema/schema.ts';
 
 export interface Part {
   /** From 0. */

@@ -1,5 +1,5 @@
 // Shows, before a change is made, how it would distribute the keys of each pool.
-import type { Config, Pool } from './schema.ts';
+import type { Config, Pool } from './schema/schema.ts';
 
 export interface PoolPreview {
   /** 0–1: the share of the keys that would move to another backend. */

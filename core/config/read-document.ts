@@ -3,8 +3,8 @@
 // silently), `__proto__`, and very deep nesting.
 import { type ParseErrorCode, parse, visit } from 'jsonc-parser';
 import { decodeText } from '../decode-text.ts';
-import { type FieldError, formatPath } from './field-error.ts';
-import { isJsonObject, type JsonObject } from './json.ts';
+import { type FieldError, formatPath } from './schema/field-error.ts';
+import { isJsonObject, type JsonObject } from './schema/json.ts';
 
 /** The deepest valid document has 6 levels. Documents with thousands would overflow the stack of recursive code. */
 const DEPTH_MAX = 64;

@@ -1,7 +1,7 @@
 // The fields of a configuration that may hold secrets, and their redaction for callers other than the admin.
-import { type FieldError, formatPath } from './field-error.ts';
-import { isJsonObject } from './json.ts';
-import type { ConfigDocument } from './schema.ts';
+import { type FieldError, formatPath } from './schema/field-error.ts';
+import { isJsonObject } from './schema/json.ts';
+import type { ConfigDocument } from './schema/schema.ts';
 
 /** Writes that contain it are refused, so it must not be a value that a real configuration has, as "[redacted]" may be. */
 export const REDACTED = '[redacted-by-roundel]';

@@ -1,5 +1,5 @@
 // What the product tells Prometheus: names, labels and meaning of every metric.
-import type { Config } from '../config/schema.ts';
+import type { Config } from '../config/schema/schema.ts';
 import type { Incidents } from '../status/known.ts';
 import { Exposition, type HistogramSample, type Labels, type Sample } from './exposition.ts';
 

@@ -1,15 +1,15 @@
 // All commands that work on keys, by name in upper case, and how a request for one is checked.
-import type { Command, Commands } from './command.ts';
+import type { Command, Commands } from './commands/command.ts';
 import { HASH_COMMANDS } from './commands/hashes.ts';
 import { KEY_COMMANDS } from './commands/keys.ts';
 import { LIST_COMMANDS } from './commands/lists.ts';
+import { RedisError, wrongArguments } from './commands/reply.ts';
 import { SERVER_COMMANDS } from './commands/server.ts';
 import { SET_COMMANDS } from './commands/sets.ts';
 import { SORTED_SET_RANGE_COMMANDS } from './commands/sorted-set-ranges.ts';
 import { SORTED_SET_UNION_COMMANDS } from './commands/sorted-set-unions.ts';
 import { SORTED_SET_COMMANDS } from './commands/sorted-sets.ts';
 import { STRING_COMMANDS } from './commands/strings.ts';
-import { RedisError, wrongArguments } from './reply.ts';
 import { EVALSHA } from './scripts.ts';
 
 const COMMANDS: Commands = {

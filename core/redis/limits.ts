@@ -1,5 +1,5 @@
 // Limits on what a Redis client can make the edge hold, and how requests and replies count against them.
-import { RedisError, type Reply } from './reply.ts';
+import { RedisError, type Reply } from './commands/reply.ts';
 
 const MIB = 1_048_576;
 /** Of one command, transaction or REST pipeline. Room for the largest value. */

@@ -1,8 +1,8 @@
 // The scripts by which @upstash/ratelimit counts in several databases at once: each request leaves a field in a hash, so that
 // the databases can be brought together later.
-import type { Script } from './command.ts';
-import type { Keyspace } from './keyspace.ts';
-import { integerOf } from './reply.ts';
+import type { Script } from './commands/command.ts';
+import type { Keyspace } from './commands/keyspace.ts';
+import { integerOf } from './commands/reply.ts';
 
 const fieldsAt = (space: Keyspace, key: string): readonly string[] =>
   [...(space.read('hash', key) ?? [])].flat();

@@ -1,8 +1,8 @@
 // The scripts of redlock 4, rate-limit-redis 6 and rate-limiter-flexible 11, by their SHA-1.
-import type { Script } from './command.ts';
+import type { Script } from './commands/command.ts';
+import type { Keyspace } from './commands/keyspace.ts';
+import { integerOf } from './commands/reply.ts';
 import { add } from './commands/strings.ts';
-import type { Keyspace } from './keyspace.ts';
-import { integerOf } from './reply.ts';
 
 const setAll = (space: Keyspace, keys: readonly string[], value: string, ttlMs: number): number => {
   for (const key of keys) space.write(key, { kind: 'string', value }, ttlMs);

@@ -1,6 +1,6 @@
 // The Redis wire protocol (RESP 2 and 3) over binary strings: https://redis.io/docs/latest/develop/reference/protocol-spec/
-import { floatText } from './numbers.ts';
-import { plainReply, type Reply } from './reply.ts';
+import { floatText } from './commands/numbers.ts';
+import { plainReply, type Reply } from './commands/reply.ts';
 import type { Request } from './run.ts';
 
 const ARGUMENTS_MAX = 10_000;

@@ -1,8 +1,8 @@
 // Runs commands over keys that were read: alone, or several as one transaction.
 import { commandNamed } from './command-table.ts';
-import type { Keyspace } from './keyspace.ts';
+import type { Keyspace } from './commands/keyspace.ts';
+import { RedisError, type Reply } from './commands/reply.ts';
 import { checkReplyBytes, checkTransactionBytes, replyBytes } from './limits.ts';
-import { RedisError, type Reply } from './reply.ts';
 
 /** Name first. */
 export type Request = readonly string[];

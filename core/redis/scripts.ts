@@ -1,11 +1,11 @@
 // The Lua scripts that popular packages send, rewritten: known by the SHA-1 of their text. Others are refused, since there
 // is no Lua here.
-import { type Command, MANY, type Script } from './command.ts';
+import { type Command, MANY, type Script } from './commands/command.ts';
+import type { Keyspace } from './commands/keyspace.ts';
+import { integerOf, RedisError } from './commands/reply.ts';
 import { add } from './commands/strings.ts';
-import type { Keyspace } from './keyspace.ts';
 import { multiRegionScripts } from './multi-region-scripts.ts';
 import { nodePackageScripts } from './node-package-scripts.ts';
-import { integerOf, RedisError } from './reply.ts';
 
 const numberAt = (space: Keyspace, key: string | undefined): number => {
   const value = key === undefined ? null : space.read('string', key);

@@ -1,6 +1,7 @@
 // Reports a configuration with which requests cannot be answered: no route, or a pool without a usable backend.
-import { findTakers } from '../config/pool-doubts.ts';
-import type { Backend } from '../config/schema.ts';
+
+import type { Backend } from '../config/schema/schema.ts';
+import { findTakers } from '../config/validate/pool-doubts.ts';
 import type { Commands } from './commands.ts';
 import type { Known, Problem } from './known.ts';
 import { listed, plain } from './plain-text.ts';

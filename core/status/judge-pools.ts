@@ -1,5 +1,5 @@
 // Reports backends that get no requests or fail them, and pools with too few other backends.
-import type { Backend, Pool } from '../config/schema.ts';
+import type { Backend, Pool } from '../config/schema/schema.ts';
 import type { Commands } from './commands.ts';
 import { newestEvent, textOf } from './find-event.ts';
 import type { BackendSeen, EventSeen, Known, Problem } from './known.ts';

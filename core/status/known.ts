@@ -1,6 +1,6 @@
 // The information from which the status is derived: the answers of the product's objects, or the reason why one is
 // missing.
-import type { Config } from '../config/schema.ts';
+import type { Config } from '../config/schema/schema.ts';
 
 export type Answer<T> =
   | { readonly type: 'known'; readonly value: T }

@@ -4,10 +4,10 @@ import type { Problem } from '../api/answers.ts';
 import { status } from '../api/feeds.ts';
 import { useFeed, useNow, useRights, useSilence, useStore } from '../api/hooks.ts';
 import { signOut } from '../api/session.ts';
+import { linkOfSubject, linkTo, type Route, VIEWS, type View, viewsFor } from '../browser/route.ts';
+import { switchTheme, theme } from '../browser/theme.ts';
 import { Sign } from '../parts/sign.tsx';
 import { WallClock } from '../words/times.ts';
-import { linkOfSubject, linkTo, type Route, VIEWS, type View, viewsFor } from './route.ts';
-import { switchTheme, theme } from './theme.ts';
 
 const clock = new WallClock();
 

@@ -4,12 +4,12 @@ import type { Status } from '../api/answers.ts';
 import type { ApiError } from '../api/call.ts';
 import { status } from '../api/feeds.ts';
 import { useFeed, useNow, useSilence } from '../api/hooks.ts';
+import { linkTo } from '../browser/route.ts';
 import { Failure } from '../parts/section.tsx';
 import { Sign, type SignName } from '../parts/sign.tsx';
 import { headlineOf } from '../words/headline.ts';
 import { count } from '../words/numbers.ts';
 import { span, WallClock } from '../words/times.ts';
-import { linkTo } from './route.ts';
 
 const clock = new WallClock();
 

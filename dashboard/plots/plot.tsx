@@ -3,7 +3,7 @@ import type { ComponentChildren } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import uPlot from 'uplot';
 import { useStore } from '../api/hooks.ts';
-import { theme } from '../frame/theme.ts';
+import { theme } from '../browser/theme.ts';
 import { WallClock } from '../words/times.ts';
 import { colourOf } from './colours.ts';
 import { type ColourOf, drawGrid, footOf, type Marks, writeLabels } from './draw-marks.ts';

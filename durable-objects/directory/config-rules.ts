@@ -1,11 +1,12 @@
 // Everything for which the Directory needs the configuration's schema. It is loaded separately, because creating the
 // schema takes longer than all other work at an isolate's start.
-import { parseConfig } from '../../core/config/parse-config.ts';
-import type { Config } from '../../core/config/schema.ts';
-import { configSchema } from '../../core/config/schema.ts';
 
-export { unsignedAffinities } from '../../core/config/affinity-schema.ts';
-export { parserMark } from '../../core/config/parser-mark.ts';
+import type { Config } from '../../core/config/schema/schema.ts';
+import { configSchema } from '../../core/config/schema/schema.ts';
+import { parseConfig } from '../../core/config/validate/parse-config.ts';
+
+export { unsignedAffinities } from '../../core/config/schema/affinity-schema.ts';
+export { parserMark } from '../../core/config/validate/parser-mark.ts';
 export { parseConfig };
 
 /** The configuration of an empty document. */

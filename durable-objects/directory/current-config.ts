@@ -1,8 +1,8 @@
 // The current configuration with its defaults. It is kept in memory, since every edge asks for it every second, and
 // in the storage if parsing the document again would take long.
 import { type PackedConfig, packConfig, unpackConfig } from '../../core/config/packed-config.ts';
-import type { Config } from '../../core/config/schema.ts';
-import type { ShardsOfState } from '../../core/config/shards-of-state.ts';
+import type { Config } from '../../core/config/schema/schema.ts';
+import type { ShardsOfState } from '../../core/config/validate/shards-of-state.ts';
 import { ParsedConfigStore } from './parsed-config.ts';
 import type { VersionStore } from './version-store.ts';
 

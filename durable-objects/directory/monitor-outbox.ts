@@ -1,8 +1,8 @@
 // The HealthMonitors that must be told about a change. An entry is written together with the change and removed when
 // the monitor has answered. Monitors always get the current definition, so repeated and late deliveries do no harm.
-import { vantagesOf } from '../../core/config/health-checks.ts';
-import { jsonEquals } from '../../core/config/json.ts';
-import type { Config, Pool } from '../../core/config/schema.ts';
+import { vantagesOf } from '../../core/config/schema/health-checks.ts';
+import { jsonEquals } from '../../core/config/schema/json.ts';
+import type { Config, Pool } from '../../core/config/schema/schema.ts';
 import type { HealthMonitorRpc } from '../interfaces/health-monitor.ts';
 
 interface Current {

@@ -14,7 +14,7 @@ export class ParsedConfigStore {
   readonly #sql: SqlStorage;
   readonly #parserMark: () => string;
 
-  /** `parserMark`: from core/config/parser-mark.ts. */
+  /** `parserMark`: from core/config/validate/parser-mark.ts. */
   constructor(sql: SqlStorage, parserMark: () => string) {
     this.#sql = sql;
     this.#parserMark = parserMark;

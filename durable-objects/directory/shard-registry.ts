@@ -1,6 +1,10 @@
 // The shard map: which shard owns which slot, who its members are, and which of them have been born. The hash ring
 // chooses the owners once; after that the stored map decides.
-import { type CacheShards, regionsOfCache, type ShardsOfState } from '../../core/config/shards-of-state.ts';
+import {
+  type CacheShards,
+  regionsOfCache,
+  type ShardsOfState,
+} from '../../core/config/validate/shards-of-state.ts';
 import { isOnlyCopyOfResponses, type LoggedPurge } from '../../core/purging/only-copy.ts';
 import { newGroupId } from '../../core/replication/state/fence.ts';
 import { isNewer } from '../../core/replication/state/viewstamp.ts';

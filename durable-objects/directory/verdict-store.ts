@@ -1,7 +1,7 @@
 // The verdict on every backend, by which edges act. It is counted from the votes of the pool's vantages, again each
 // time one of them reports, falls silent, is added or is removed.
-import { vantagesOf } from '../../core/config/health-checks.ts';
-import type { Config, Pool } from '../../core/config/schema.ts';
+import { vantagesOf } from '../../core/config/schema/health-checks.ts';
+import type { Config, Pool } from '../../core/config/schema/schema.ts';
 import type { HealthState } from '../../core/load-balancing/health/health.ts';
 import { downFrom, majorityVerdict, silenceMs } from '../../core/load-balancing/health/vantage-majority.ts';
 import type { HealthVerdict, HealthVerdicts } from '../interfaces/directory.ts';

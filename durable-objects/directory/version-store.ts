@@ -1,5 +1,5 @@
 // Stores the configuration versions in SQLite. They are never changed; the newest is the current one.
-import type { ConfigDocument } from '../../core/config/schema.ts';
+import type { ConfigDocument } from '../../core/config/schema/schema.ts';
 import type { ConfigVersion, ConfigVersionSummary } from '../interfaces/directory.ts';
 
 /** Number of versions kept, which is how far a rollback can go back. Each has at most 1 MiB. */

@@ -1,9 +1,9 @@
 // Sends one check's request to a backend, and follows redirects as long as they stay at the backend.
-import { requestPathProblem } from '../../core/config/field-rules.ts';
-import type { ProbeCheck } from '../../core/config/health-checks.ts';
-import type { OriginUrl } from '../../core/config/origin-url.ts';
-import { parseOriginUrl } from '../../core/config/origin-url.ts';
-import type { Backend } from '../../core/config/schema.ts';
+import { requestPathProblem } from '../../core/config/schema/field-rules.ts';
+import type { ProbeCheck } from '../../core/config/schema/health-checks.ts';
+import type { OriginUrl } from '../../core/config/schema/origin-url.ts';
+import { parseOriginUrl } from '../../core/config/schema/origin-url.ts';
+import type { Backend } from '../../core/config/schema/schema.ts';
 import { resolveReference } from '../../core/http/resolve-reference.ts';
 import type { WaysMet } from '../../core/origins/way.ts';
 import type { ProbeAnswer } from './judge-answer.ts';

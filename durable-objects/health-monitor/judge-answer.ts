@@ -1,6 +1,6 @@
 // Checks whether a backend's response to a probe is as expected.
-import { parseStatusRange } from '../../core/config/field-rules.ts';
-import type { ProbeCheck } from '../../core/config/health-checks.ts';
+import { parseStatusRange } from '../../core/config/schema/field-rules.ts';
+import type { ProbeCheck } from '../../core/config/schema/health-checks.ts';
 import { compileGlob } from '../../core/glob.ts';
 
 export interface ProbeAnswer {

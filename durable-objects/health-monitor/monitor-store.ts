@@ -1,6 +1,6 @@
 // A monitor's storage: its assignment in one row, and its backends in rows of a hundred each. So a round of probes
 // for a usual pool writes one row, and the largest pool still fits.
-import type { Pool } from '../../core/config/schema.ts';
+import type { Pool } from '../../core/config/schema/schema.ts';
 import type { MonitorState, ProbedBackend } from './probed-backends.ts';
 import { EMPTY_STATE } from './probed-backends.ts';
 
@@ -34,7 +34,7 @@ export class MonitorStore {
     if (assignment === null) return null;
     const { definition } = assignment;
     if (!definition?.health) return assignment;
-    const { healthSchema } = await import('../../core/config/health-schema.ts');
+    const { healthSchema } = await import('../../core/config/schema/health-schema.ts');
     return {
       ...assignment,
       definition: { ...definition, health: healthSchema.parse(definition.health) },

@@ -1,5 +1,5 @@
 // Probes all backends of a pool once for a user who asks. Nothing of it is stored.
-import type { Pool } from '../../core/config/schema.ts';
+import type { Pool } from '../../core/config/schema/schema.ts';
 import { newWaysMet } from '../../core/origins/way.ts';
 import type { ProbeResult, ProbeRound } from '../interfaces/health-monitor.ts';
 import type { CauseOfError } from './cause-of-error.ts';

@@ -1,8 +1,8 @@
 // A probe: sends every check of a pool to one backend, one after the other. Every failure is a result, never an
 // exception.
-import { checksOf, type ProbeCheck, VANTAGE_DEFAULT } from '../../core/config/health-checks.ts';
-import type { HealthCheck } from '../../core/config/health-schema.ts';
-import type { Backend, Pool } from '../../core/config/schema.ts';
+import { checksOf, type ProbeCheck, VANTAGE_DEFAULT } from '../../core/config/schema/health-checks.ts';
+import type { HealthCheck } from '../../core/config/schema/health-schema.ts';
+import type { Backend, Pool } from '../../core/config/schema/schema.ts';
 import { isRefusal } from '../../core/load-balancing/attempts/after-refusal.ts';
 import { FailedByPlatform } from '../../core/origins/platform-failure.ts';
 import { newWaysMet, type WaysMet } from '../../core/origins/way.ts';

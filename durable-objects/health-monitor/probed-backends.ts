@@ -1,6 +1,6 @@
 // What a monitor remembers about a pool's backends between probes, and how a new definition changes it. Plain data
 // without input or output.
-import type { Pool } from '../../core/config/schema.ts';
+import type { Pool } from '../../core/config/schema/schema.ts';
 import type { BackendHealth } from '../../core/load-balancing/health/health.ts';
 import { newBackendHealth, probeDelayMs, stepHealth } from '../../core/load-balancing/health/health.ts';
 import type { Random } from '../../core/random.ts';

@@ -1,6 +1,6 @@
 // Sends one request of a check, in the way by which its backend can be reached (core/origins/way.ts), as for requests
 // of clients.
-import type { OriginUrl } from '../../core/config/origin-url.ts';
+import type { OriginUrl } from '../../core/config/schema/origin-url.ts';
 import { FailedByPlatform } from '../../core/origins/platform-failure.ts';
 import {
   adviceOnHost,

@@ -1,9 +1,9 @@
 // The calls of the Directory, a single object named "directory". The Worker imports only these types.
 import type { ConfigDiff } from '../../core/config/diff.ts';
 import type { ConfigEdit } from '../../core/config/edit.ts';
-import type { FieldError } from '../../core/config/field-error.ts';
 import type { ConfigPreview } from '../../core/config/preview.ts';
-import type { Config, ConfigDocument } from '../../core/config/schema.ts';
+import type { FieldError } from '../../core/config/schema/field-error.ts';
+import type { Config, ConfigDocument } from '../../core/config/schema/schema.ts';
 import type { HealthState } from '../../core/load-balancing/health/health.ts';
 import type { Proof } from '../../core/load-balancing/health/proof-log.ts';
 import type { LoggedPurge } from '../../core/purging/only-copy.ts';

@@ -1,5 +1,5 @@
 // The calls of a HealthMonitor. There is one object for each pool and vantage, named "POOL/VANTAGE".
-import type { Config } from '../../core/config/schema.ts';
+import type { Config } from '../../core/config/schema/schema.ts';
 import type { HealthState } from '../../core/load-balancing/health/health.ts';
 import type { SuspicionAnswer } from '../../core/load-balancing/health/suspicion-pacer.ts';
 

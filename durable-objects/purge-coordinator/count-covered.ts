@@ -2,8 +2,8 @@
 import type { ShardPurge } from '../../core/purging/plan-purge.ts';
 import type { ShardGroup } from '../interfaces/directory.ts';
 import type { PurgedMemberRpc } from '../interfaces/purged-member.ts';
-import { memberAt } from '../shard-caller.ts';
-import { within } from '../within.ts';
+import { memberAt } from '../shared/shard-caller.ts';
+import { within } from '../shared/within.ts';
 
 const ANSWER_MS = 1_000;
 

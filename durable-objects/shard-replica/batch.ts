@@ -14,10 +14,10 @@ import type {
   KvFound,
   MemberRefusal,
 } from '../interfaces/shard-replica.ts';
-import type { RunningReplica } from '../run-effects.ts';
 import { joinBody } from './join-body.ts';
 import { askKvs, describeKv } from './kv-read.ts';
 import { afterPart } from './refusal.ts';
+import type { RunningReplica } from './run-effects.ts';
 import { submitAll } from './submit.ts';
 import { ValueRoom } from './value-room.ts';
 

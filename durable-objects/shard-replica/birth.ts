@@ -4,8 +4,8 @@
 // (core/replication).
 import type { BirthAnswer, DirectoryRpc } from '../interfaces/directory.ts';
 import type { MemberAddress } from '../interfaces/shard-replica.ts';
+import { within } from '../shared/within.ts';
 import type { SqliteStore } from '../storage/sqlite-store.ts';
-import { within } from '../within.ts';
 import type { BirthRecord } from './birth-record.ts';
 
 export type BirthOutcome =

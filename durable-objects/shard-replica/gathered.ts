@@ -5,11 +5,11 @@ import { promiseOf } from '../../core/replication/client/read-level.ts';
 import type { ClientRequest } from '../../core/replication/state/client-requests.ts';
 import { bodyBytes } from '../../core/replication/state/sizes.ts';
 import type { GatheredOp, GatheredOutcome } from '../interfaces/shard-replica.ts';
-import type { Ask, RunningReplica } from '../run-effects.ts';
 import { joinBody } from './join-body.ts';
 import { isStreamed } from './kv-open.ts';
 import { describeKv } from './kv-read.ts';
 import { refusalOf } from './refusal.ts';
+import type { Ask, RunningReplica } from './run-effects.ts';
 
 /** Most bytes of values in one answer. Larger values must be asked for alone. */
 const VALUES_BYTES_MAX = 4 * 1024 * 1024;

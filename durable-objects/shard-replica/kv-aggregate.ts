@@ -9,10 +9,10 @@ import { nameOf } from '../../core/sharding/entry-key.ts';
 import { type FoldedPair, ReducerFailure } from '../../core/sharding/fold-pairs.ts';
 import { REDUCERS } from '../../core/sharding/reducers.ts';
 import type { KvFolded, KvFoldRequest, MemberRefusal } from '../interfaces/shard-replica.ts';
-import type { RunningReplica } from '../run-effects.ts';
 import { joinBody, type ReadChunk } from './join-body.ts';
 import { askKvs } from './kv-read.ts';
 import { refusalOf } from './refusal.ts';
+import type { RunningReplica } from './run-effects.ts';
 
 /** Pairs of one turn: less than a millisecond. A write waits for a turn of each shard on its way, several times. */
 const TURN_PAIRS = 128;

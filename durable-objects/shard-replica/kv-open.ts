@@ -2,10 +2,10 @@
 import type { Body } from '../../core/replication/state/commands.ts';
 import { bodyBytes, CHUNK_BYTES } from '../../core/replication/state/sizes.ts';
 import type { KvOpened, KvReadRequest, MemberRefusal } from '../interfaces/shard-replica.ts';
-import type { RunningReplica } from '../run-effects.ts';
 import { joinBody, type ReadChunk } from './join-body.ts';
 import { askKvs, describeKv } from './kv-read.ts';
 import { openBody } from './read-body.ts';
+import type { RunningReplica } from './run-effects.ts';
 
 /** A stream holds one chunk at a time, so it would save nothing for smaller values. */
 export const isStreamed = (body: Body): boolean => bodyBytes(body) > CHUNK_BYTES;

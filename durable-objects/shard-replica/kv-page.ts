@@ -2,8 +2,8 @@
 // member may answer, and tells how fresh it is. The page follows in the same turn.
 import { promiseOf } from '../../core/replication/client/read-level.ts';
 import type { KvPageAnswer, KvPageRequest, MemberRefusal } from '../interfaces/shard-replica.ts';
-import type { RunningReplica } from '../run-effects.ts';
 import { refusalOf } from './refusal.ts';
+import type { RunningReplica } from './run-effects.ts';
 
 export type KvPage = Omit<Extract<KvPageAnswer, { type: 'page' }>, 'header' | 'groupId' | 'view'>;
 

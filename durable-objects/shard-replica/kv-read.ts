@@ -5,8 +5,8 @@ import type { Body } from '../../core/replication/state/commands.ts';
 import { etagOf } from '../../core/replication/state/etag.ts';
 import { bodyBytes } from '../../core/replication/state/sizes.ts';
 import type { KvFound, MemberRefusal } from '../interfaces/shard-replica.ts';
-import type { Ask, RunningReplica } from '../run-effects.ts';
 import { refusalOf } from './refusal.ts';
+import type { Ask, RunningReplica } from './run-effects.ts';
 
 /** One answer for each key, in order. `describe` is called in the turn of the answer, since a body may have to be read. */
 export function askKvs<T>(

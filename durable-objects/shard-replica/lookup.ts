@@ -27,9 +27,9 @@ import type {
   MemberRefusal,
   TooMuch,
 } from '../interfaces/shard-replica.ts';
-import type { Ask, RunningReplica } from '../run-effects.ts';
 import { openBody } from './read-body.ts';
 import { refusalOf } from './refusal.ts';
+import type { Ask, RunningReplica } from './run-effects.ts';
 
 interface Candidate {
   readonly row: LiveRow;

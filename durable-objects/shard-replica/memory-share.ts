@@ -1,9 +1,9 @@
 // How much one member may keep in memory: its store's caches, and what is applied and not yet written. It depends on
 // the member's share of the isolate.
 import { DEFAULT_LIMITS } from '../../core/replication/state/limits.ts';
-import type { RunningReplica } from '../run-effects.ts';
 import { MEMBER_SHARES, type Sharer } from '../storage/isolate-shares.ts';
 import type { SqliteStore } from '../storage/sqlite-store.ts';
+import type { RunningReplica } from './run-effects.ts';
 
 /** For all members in an isolate. A single one keeps to its own limit. */
 const OVERLAYS_BYTES_MAX = 16 * 1024 * 1024;

@@ -1,7 +1,7 @@
 // Turns refusals of the core, and time-outs, into the refusals that callers of a member get.
 import { isRefusal } from '../../core/replication/state/client-requests.ts';
 import type { MemberRefusal } from '../interfaces/shard-replica.ts';
-import type { Ask } from '../run-effects.ts';
+import type { Ask } from './run-effects.ts';
 
 /** For an answer that is not the expected one. Throws if it belongs to another kind of request. */
 export function refusalOf(ask: Ask): MemberRefusal {

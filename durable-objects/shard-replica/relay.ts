@@ -9,7 +9,7 @@ import type {
   MemberRefusal,
   ShardReplicaRpc,
 } from '../interfaces/shard-replica.ts';
-import { within } from '../within.ts';
+import { within } from '../shared/within.ts';
 
 /** Calls another member of the group. */
 export type CallMember = <A>(

@@ -6,8 +6,8 @@ import type { CommandResult } from '../../core/replication/state/commands.ts';
 import { isNewer, type Viewstamp } from '../../core/replication/state/viewstamp.ts';
 import { mayHaveRun } from '../../core/sharding/group-call.ts';
 import type { MemberRefusal, SubmitAnswer, SubmitRequest } from '../interfaces/shard-replica.ts';
-import type { Ask, RunningReplica } from '../run-effects.ts';
 import { afterPart, refusalOf } from './refusal.ts';
+import type { Ask, RunningReplica } from './run-effects.ts';
 
 export type Results = Omit<Extract<SubmitAnswer, { type: 'results' }>, 'header' | 'groupId' | 'view'> & {
   /** Of each result: whether it is that of an earlier call. */

@@ -1,8 +1,8 @@
 // Calls of the control plane from the command line. What is refused ends the command with the sentence of the refusal.
 import { plain } from '../../core/status/plain-text.ts';
-import { eventsIn, type StreamEvent } from '../event-stream.ts';
-import { StartError } from '../start-error.ts';
+import { StartError } from '../support/start-error.ts';
 import type { Connection } from './connection.ts';
+import { eventsIn, type StreamEvent } from './event-stream.ts';
 
 export interface ApiCall {
   readonly method?: string;

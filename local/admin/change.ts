@@ -2,8 +2,8 @@
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { counted, plain } from '../../core/status/plain-text.ts';
-import { callersFolder } from '../repository.ts';
-import { StartError, sentenceOf } from '../start-error.ts';
+import { callersFolder } from '../support/repository.ts';
+import { StartError, sentenceOf } from '../support/start-error.ts';
 import type { Api } from './call-api.ts';
 import { type Output, show } from './look.ts';
 import { clockTime, percent, table } from './tables.ts';

@@ -1,8 +1,8 @@
 // Which edge the command line talks to, and with which token: given, from the environment, or those of an edge that runs here.
 import { readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { callersFolder, isPackage, repository } from '../repository.ts';
-import { StartError } from '../start-error.ts';
+import { callersFolder, isPackage, repository } from '../support/repository.ts';
+import { StartError } from '../support/start-error.ts';
 
 export interface Named {
   readonly url?: string;

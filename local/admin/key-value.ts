@@ -2,7 +2,7 @@
 import { Buffer } from 'node:buffer';
 import { readFileSync } from 'node:fs';
 import { plain, visible } from '../../core/status/plain-text.ts';
-import { StartError } from '../start-error.ts';
+import { StartError } from '../support/start-error.ts';
 import type { Api } from './call-api.ts';
 import { type Output, show } from './look.ts';
 import { table } from './tables.ts';

@@ -1,15 +1,15 @@
-// A run of the live lab as a user starts it. test/unit/bench/live.test.ts tests its arithmetic and command line.
+// A run of the live lab as a user starts it. test/unit/tools/bench/live.test.ts tests its arithmetic and command line.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { describe, expect, it } from 'vitest';
-import type { LiveReport } from '../../bench/live/run-live.ts';
-import { repository } from '../../local/repository.ts';
+import { repository } from '../../local/support/repository.ts';
+import type { LiveReport } from '../../tools/bench/live/run-live.ts';
 import { processesOfGroup } from '../support/processes-of-group.ts';
 
 describe('npm run bench -- live', () => {
   it('measures the product next to plain Workers and other proxies, and leaves no process behind', async () => {
     const turns = ['--rounds', '1', '--seconds', '0.3', '--connections', '4', '--rate', '50'];
-    const args = ['bench/main.ts', 'live', '--workload', 'constant,cache', ...turns, '--json'];
+    const args = ['tools/bench/main.ts', 'live', '--workload', 'constant,cache', ...turns, '--json'];
     const child = spawn(process.execPath, args, { cwd: repository, detached: true });
     let out = '';
     child.stdout.on('data', (data) => {

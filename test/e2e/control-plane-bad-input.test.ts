@@ -1,7 +1,7 @@
 // Every wrong request to the admin API, over HTTP on plain workerd: the right status and code, each bad field named,
 // and nothing changed.
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { ConfigDocument } from '../../core/config/schema.ts';
+import type { ConfigDocument } from '../../core/config/schema/schema.ts';
 import { adminCalls, answerOf, badFields, expectProblem, type Problem } from '../support/admin-calls.ts';
 import { type AdminInit, type Product, startProduct } from '../support/product.ts';
 

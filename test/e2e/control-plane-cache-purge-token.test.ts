@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { repository } from '../../local/repository.ts';
+import { repository } from '../../local/support/repository.ts';
 import { adminCalls } from '../support/admin-calls.ts';
 import { type Product, startProduct } from '../support/product.ts';
 import { askEdge } from './ask-edge.ts';

@@ -2,8 +2,8 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import type { ConfigDocument } from '../../core/config/schema.ts';
-import { configFile } from '../../local/config-file.ts';
+import type { ConfigDocument } from '../../core/config/schema/schema.ts';
+import { configFile } from '../../local/start/config-file.ts';
 import { adminCalls, badFields, type Problem } from '../support/admin-calls.ts';
 import { type Product, startProduct } from '../support/product.ts';
 import { waitUntil } from '../support/wait-until.ts';

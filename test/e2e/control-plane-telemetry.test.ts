@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Stats } from '../../durable-objects/interfaces/telemetry.ts';
-import { repository } from '../../local/repository.ts';
+import { repository } from '../../local/support/repository.ts';
 import { adminCalls } from '../support/admin-calls.ts';
 import { closedUrl } from '../support/closed-url.ts';
 import { type Product, startProduct } from '../support/product.ts';
@@ -192,7 +192,7 @@ describe('the access log', () => {
       join(folder, 'config.json'),
       JSON.stringify((await read<{ config: unknown }>('/v1/config')).config),
     );
-    const args = ['bench/main.ts', '--config', 'config.json', '--access-log', 'access.log', '--json'];
+    const args = ['tools/bench/main.ts', '--config', 'config.json', '--access-log', 'access.log', '--json'];
     const { status, stdout, stderr } = spawnSync(process.execPath, args, {
       cwd: repository,
       env: { ...process.env, INIT_CWD: folder },

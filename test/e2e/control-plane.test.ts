@@ -3,7 +3,7 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { ConfigDocument } from '../../core/config/schema.ts';
+import type { ConfigDocument } from '../../core/config/schema/schema.ts';
 import type { Stats } from '../../durable-objects/interfaces/telemetry.ts';
 import { adminCalls, badFields, expectProblem, type Problem } from '../support/admin-calls.ts';
 import { closedUrl } from '../support/closed-url.ts';

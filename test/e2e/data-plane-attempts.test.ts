@@ -2,8 +2,7 @@
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { startLoop } from '../../bench/open-loop.ts';
-import type { ConfigDocument } from '../../core/config/schema.ts';
+import type { ConfigDocument } from '../../core/config/schema/schema.ts';
 import {
   comeBackLater,
   failFast,
@@ -17,6 +16,7 @@ import {
 } from '../../origin-mock/recipes.ts';
 import type { ScriptInput } from '../../origin-mock/script.ts';
 import type { RunningOrigin } from '../../origin-mock/start-origin.ts';
+import { startLoop } from '../../tools/bench/load/open-loop.ts';
 import { type Product, startProduct } from '../support/product.ts';
 import { openRaw, type RawConnection } from '../support/raw-http.ts';
 import { outlast, waitUntil } from '../support/wait-until.ts';

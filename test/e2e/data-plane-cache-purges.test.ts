@@ -1,6 +1,6 @@
 // What changes and purges remove from the cache, and when every edge sees it.
 import { describe, expect, it } from 'vitest';
-import type { ConfigDocument } from '../../core/config/schema.ts';
+import type { ConfigDocument } from '../../core/config/schema/schema.ts';
 import { cachedSite } from '../support/cached-site.ts';
 import { TEST_ADMIN_TOKEN } from '../support/product.ts';
 import { slackMs } from '../support/slack.ts';

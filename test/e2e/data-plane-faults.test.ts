@@ -1,7 +1,7 @@
 // The data plane while something behind it fails: objects that cannot be reached, backends that fall ill, clients that
 // leave in the middle of work that others wait for.
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import type { ConfigDocument } from '../../core/config/schema.ts';
+import type { ConfigDocument } from '../../core/config/schema/schema.ts';
 import { patternBytes } from '../../origin-mock/reply.ts';
 import type { RunningOrigin } from '../../origin-mock/start-origin.ts';
 import { closedUrl } from '../support/closed-url.ts';

@@ -5,7 +5,7 @@ import { createServer } from 'node:http';
 import { gzipSync } from 'node:zlib';
 import fc from 'fast-check';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import type { ConfigDocument } from '../../core/config/schema.ts';
+import type { ConfigDocument } from '../../core/config/schema/schema.ts';
 import type { LedgerEntry } from '../../origin-mock/ledger.ts';
 import type { RunningOrigin } from '../../origin-mock/start-origin.ts';
 import { anyAnswer } from '../support/any-answer.ts';

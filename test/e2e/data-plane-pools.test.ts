@@ -1,7 +1,7 @@
 // How a pool is chosen, and how clients stay with a backend. The ledgers of the origins show which backend got each
 // request.
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import type { ConfigDocument } from '../../core/config/schema.ts';
+import type { ConfigDocument } from '../../core/config/schema/schema.ts';
 import type { RunningOrigin } from '../../origin-mock/start-origin.ts';
 import { closedUrl } from '../support/closed-url.ts';
 import { type Product, startProduct } from '../support/product.ts';

@@ -2,7 +2,7 @@
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import type { ConfigDocument } from '../../core/config/schema.ts';
+import type { ConfigDocument } from '../../core/config/schema/schema.ts';
 import { failFast } from '../../origin-mock/recipes.ts';
 import type { RunningOrigin } from '../../origin-mock/start-origin.ts';
 import { adminCalls } from '../support/admin-calls.ts';

@@ -2,7 +2,7 @@
 // stored explanation says, and what the origins' ledgers contain. Also which clients get an explanation of a live
 // request.
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { ConfigDocument } from '../../core/config/schema.ts';
+import type { ConfigDocument } from '../../core/config/schema/schema.ts';
 import { type Random, seededRandom } from '../../core/random.ts';
 import { comeBackLater, failFast, silent, slow } from '../../origin-mock/recipes.ts';
 import { adminCalls, badFields, expectProblem, type Problem } from '../support/admin-calls.ts';

@@ -1,6 +1,6 @@
 // What header fields say in both worlds: the tags by which a response can be purged, and the address of the client.
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { ConfigDocument } from '../../core/config/schema.ts';
+import type { ConfigDocument } from '../../core/config/schema/schema.ts';
 import type { RunningOrigin } from '../../origin-mock/start-origin.ts';
 import { onlyIf } from '../support/only-if.ts';
 import { type Product, startProduct, type World } from '../support/product.ts';

@@ -6,7 +6,7 @@ import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { ConfigDocument } from '../../core/config/schema.ts';
+import type { ConfigDocument } from '../../core/config/schema/schema.ts';
 import type { ProbeResult } from '../../durable-objects/interfaces/health-monitor.ts';
 import { startOrigin } from '../../origin-mock/start-origin.ts';
 import { adminCalls, badFields, expectProblem, type Problem } from '../support/admin-calls.ts';

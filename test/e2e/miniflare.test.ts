@@ -1,7 +1,7 @@
 // The whole product on miniflare, which wrangler dev and the tests of many Workers use: the same bundle and the same
 // answers, over real sockets to scripted origins.
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import type { ConfigDocument } from '../../core/config/schema.ts';
+import type { ConfigDocument } from '../../core/config/schema/schema.ts';
 import { type RunningOrigin, startOrigins } from '../../origin-mock/start-origin.ts';
 import { type OnMiniflare, onMiniflare } from '../support/on-miniflare.ts';
 import { waitUntil } from '../support/wait-until.ts';

@@ -1,7 +1,7 @@
 // Promises that plain workerd cannot break, tested in both worlds: Cloudflare's network has a cache of its own, answers
 // in place of failed origins, hides Cache-Tag, and restricts where sockets and URLs may lead.
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { ConfigDocument } from '../../core/config/schema.ts';
+import type { ConfigDocument } from '../../core/config/schema/schema.ts';
 import type { RunningOrigin } from '../../origin-mock/start-origin.ts';
 import { onlyIf } from '../support/only-if.ts';
 import { type Product, startProduct, type World } from '../support/product.ts';

@@ -2,7 +2,7 @@
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { ConfigDocument } from '../../core/config/schema.ts';
+import type { ConfigDocument } from '../../core/config/schema/schema.ts';
 import { type Product, startProduct, type World } from '../support/product.ts';
 import { openRaw, rawExchange } from '../support/raw-http.ts';
 import { waitUntil } from '../support/wait-until.ts';

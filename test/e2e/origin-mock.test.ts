@@ -4,7 +4,7 @@ import { spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { repository } from '../../local/repository.ts';
+import { repository } from '../../local/support/repository.ts';
 import { patternBytes } from '../../origin-mock/reply.ts';
 import type { ScriptInput } from '../../origin-mock/script.ts';
 import { type RunningOrigin, startOrigin, startOrigins } from '../../origin-mock/start-origin.ts';

@@ -16,8 +16,8 @@ import { delimiter, join } from 'node:path';
 import { publint } from 'publint';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { unstable_readConfig } from 'wrangler';
-import { repository } from '../../local/repository.ts';
-import { commitRelease } from '../../package/commit-release.ts';
+import { repository } from '../../local/support/repository.ts';
+import { commitRelease } from '../../tools/package/commit-release.ts';
 import { bundleOnMiniflare, type OnMiniflare } from '../support/on-miniflare.ts';
 import { processesOfGroup } from '../support/processes-of-group.ts';
 import { isRefused, openConnection, startService } from '../support/service.ts';
@@ -90,7 +90,7 @@ describe('the package', PATIENT, () => {
     expect(Object.keys(dependencies)).toEqual(['workerd']);
     const files = readdirSync(installed, { recursive: true, encoding: 'utf8' });
     expect(files.filter((name) => name.endsWith('.ts') && !/\.d\.ts$|^docs/.test(name))).toEqual([
-      'worker/byte-echo.ts',
+      'worker/processes/byte-echo.ts',
     ]);
     expect(readdirSync(join(installed, 'dist/processes')).sort()).toEqual(['door.js', 'elsewhere.js']);
     expect((await publint({ pkgDir: installed, strict: true })).messages).toEqual([]);

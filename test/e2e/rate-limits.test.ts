@@ -1,6 +1,6 @@
 // Rate limits and the wrong-password budget on a cached site with a near and a distant edge.
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import type { ConfigDocument } from '../../core/config/schema.ts';
+import type { ConfigDocument } from '../../core/config/schema/schema.ts';
 import { fromClient, type Product, startProduct } from '../support/product.ts';
 import { basic, hashOf } from '../support/site-passwords.ts';
 import { waitUntil } from '../support/wait-until.ts';

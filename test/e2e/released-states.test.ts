@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Stats } from '../../durable-objects/interfaces/telemetry.ts';
-import { repository } from '../../local/repository.ts';
+import { repository } from '../../local/support/repository.ts';
 import type { HeldState } from '../states/held-state.ts';
 import { adminCalls } from '../support/admin-calls.ts';
 import { fromClient, type Product, startProduct } from '../support/product.ts';

@@ -3,7 +3,7 @@
 import { type ClientRequest, request as httpRequest } from 'node:http';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { mergePatch } from '../../core/config/merge-patch.ts';
-import type { ConfigDocument } from '../../core/config/schema.ts';
+import type { ConfigDocument } from '../../core/config/schema/schema.ts';
 import type { LedgerEntry } from '../../origin-mock/ledger.ts';
 import type { ScriptInput } from '../../origin-mock/script.ts';
 import { closedUrl } from '../support/closed-url.ts';

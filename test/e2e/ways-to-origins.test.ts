@@ -2,7 +2,7 @@
 // cannot reach hosts that Cloudflare proxies, and other zones have caches of their own.
 import { createHash } from 'node:crypto';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import type { ConfigDocument } from '../../core/config/schema.ts';
+import type { ConfigDocument } from '../../core/config/schema/schema.ts';
 import type { RunningOrigin } from '../../origin-mock/start-origin.ts';
 import { type Product, startProduct } from '../support/product.ts';
 import { waitUntil } from '../support/wait-until.ts';

@@ -4,7 +4,7 @@ import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
 
-const main = fileURLToPath(new URL('../../simulate/main.ts', import.meta.url));
+const main = fileURLToPath(new URL('../../tools/simulate/main.ts', import.meta.url));
 const simulate = (...args: string[]) =>
   spawnSync(process.execPath, [main, ...args], { encoding: 'utf8', maxBuffer: 64 * 2 ** 20 });
 

@@ -4,12 +4,12 @@ import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../core/random.ts';
 import type { ClientAnswer } from '../../core/replication/state/client-requests.ts';
 import { kvEntryKey } from '../../core/sharding/entry-key.ts';
-import { Edge } from '../../simulate/clients/edge.ts';
-import { Chance } from '../../simulate/engine/chance.ts';
-import { Cluster } from '../../simulate/engine/cluster.ts';
-import { EDGES_FROM } from '../../simulate/engine/network.ts';
-import { World } from '../../simulate/engine/world.ts';
-import { runSeed } from '../../simulate/run/run-seed.ts';
+import { runSeed } from '../../tools/simulate/campaign/run-seed.ts';
+import { Edge } from '../../tools/simulate/clients/edge.ts';
+import { Chance } from '../../tools/simulate/engine/chance.ts';
+import { Cluster } from '../../tools/simulate/engine/cluster.ts';
+import { EDGES_FROM } from '../../tools/simulate/engine/network.ts';
+import { World } from '../../tools/simulate/engine/world.ts';
 import { put } from '../support/solo.ts';
 
 describe('a seed', () => {

@@ -4,9 +4,9 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { build } from 'esbuild';
 import { convertV4MiniflareOptions, Miniflare } from 'miniflare';
-import { buildBundle } from '../../local/build-bundle.ts';
-import { repository } from '../../local/repository.ts';
-import { readWranglerConfig } from '../../local/wrangler-config.ts';
+import { buildBundle } from '../../local/bundle/build-bundle.ts';
+import { readWranglerConfig } from '../../local/bundle/wrangler-config.ts';
+import { repository } from '../../local/support/repository.ts';
 import { waitUntil } from './wait-until.ts';
 
 export interface BoundWorker {

@@ -1,6 +1,6 @@
 // Redis commands over a map instead of the shards.
-import { type Entry, Keyspace } from '../../core/redis/keyspace.ts';
-import { RedisError } from '../../core/redis/reply.ts';
+import { type Entry, Keyspace } from '../../core/redis/commands/keyspace.ts';
+import { RedisError } from '../../core/redis/commands/reply.ts';
 import { encodeReply } from '../../core/redis/resp.ts';
 import { keysOf, runOne } from '../../core/redis/run.ts';
 import { readReply, type WireReply } from './redis-server.ts';

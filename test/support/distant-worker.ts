@@ -1,7 +1,8 @@
 // The product's Worker for tests, as far from its objects as the edge's DISTANCE_MS says: a call of an object takes that
 // much longer, half of it on the way there.
-import type { Env } from '../../worker/env.ts';
+
 import product from '../../worker/index.ts';
+import type { Env } from '../../worker/types/env.ts';
 
 export { Directory, HealthMonitor, PurgeCoordinator, ShardReplica, Telemetry } from '../../worker/index.ts';
 

@@ -1,8 +1,8 @@
 // The product's Worker, whose alarms fail as on a full disk between `POST` and `DELETE /__test/faults`. Each alarm logs
 // its object's class and whether it is a retry.
 import type { DurableObject } from 'cloudflare:workers';
-import type { Env } from '../../worker/env.ts';
 import product, * as objects from '../../worker/index.ts';
+import type { Env } from '../../worker/types/env.ts';
 
 let isFailing = false;
 

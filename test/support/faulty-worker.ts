@@ -3,7 +3,6 @@
 // takes back (null) the fault of one object, `DELETE /__test/faults` all of them; in a process with several edges ask
 // the first, whose isolate the objects share.
 
-import type { Env } from '../../worker/env.ts';
 import product, {
   Directory as ProductDirectory,
   HealthMonitor as ProductHealthMonitor,
@@ -11,6 +10,7 @@ import product, {
   ShardReplica as ProductShardReplica,
   Telemetry as ProductTelemetry,
 } from '../../worker/index.ts';
+import type { Env } from '../../worker/types/env.ts';
 import { clearFault, clearFaults, type Fault, setFault } from './faults/fault-table.ts';
 import { faulty } from './faults/faulty.ts';
 

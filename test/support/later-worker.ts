@@ -1,6 +1,6 @@
 // The distant Worker for tests, whose clock goes forward when it is told: a request with `Test-Later-Ms` comes so much
 // later, for its edge. Objects keep the time of the first edge.
-import type { Env } from '../../worker/env.ts';
+import type { Env } from '../../worker/types/env.ts';
 import distant from './distant-worker.ts';
 
 export { Directory, HealthMonitor, PurgeCoordinator, ShardReplica, Telemetry } from './distant-worker.ts';

@@ -1,7 +1,7 @@
 // Histories for the linearizability checker's tests: made by playing operations one after another, so that an order is
 // known, and by spoiling those. And a judge that tries every order, for histories of a few operations.
 import fc from 'fast-check';
-import type { Action, Operation, Value } from '../../linearize/operation.ts';
+import type { Action, Operation, Value } from '../../tools/linearize/operation.ts';
 
 export interface Step {
   readonly kind: 'read' | 'write' | 'append' | 'cas';

@@ -2,8 +2,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { convertV4MiniflareOptions, Miniflare } from 'miniflare';
-import { type Bundle, buildBundle } from '../../local/build-bundle.ts';
-import { readWranglerConfig } from '../../local/wrangler-config.ts';
+import { type Bundle, buildBundle } from '../../local/bundle/build-bundle.ts';
+import { readWranglerConfig } from '../../local/bundle/wrangler-config.ts';
 
 export interface OnMiniflare {
   /** Without a slash at the end. */

@@ -3,11 +3,11 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { ConfigDocument } from '../../core/config/schema.ts';
-import { adoptConfig } from '../../local/adopt-config.ts';
-import { callEdge } from '../../local/call-edge.ts';
-import { type ServedEdge, serveEdge } from '../../local/serve-edge.ts';
-import { openStateFolder, type StateFolder } from '../../local/state-folder.ts';
+import type { ConfigDocument } from '../../core/config/schema/schema.ts';
+import { adoptConfig } from '../../local/start/adopt-config.ts';
+import { callEdge } from '../../local/workerd/call-edge.ts';
+import { type ServedEdge, serveEdge } from '../../local/workerd/serve-edge.ts';
+import { openStateFolder, type StateFolder } from '../../local/workerd/state-folder.ts';
 import { type OriginSpec, type RunningOrigin, startOrigins } from '../../origin-mock/start-origin.ts';
 import { type Network, type NetworkOptions, startNetwork } from './network/network.ts';
 import { CLIENT_FIELD } from './network/side-fields.ts';

@@ -6,8 +6,8 @@ import { type AddressInfo, connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { TestContext } from 'vitest';
-import { callEdge } from '../../local/call-edge.ts';
-import { commandOf, parentOf } from '../../local/process-table.ts';
+import { callEdge } from '../../local/workerd/call-edge.ts';
+import { commandOf, parentOf } from '../../local/workerd/process-table.ts';
 import { processesOfGroup } from './processes-of-group.ts';
 import { type RunInput, runStart } from './start-command.ts';
 

@@ -10,7 +10,7 @@ import { DEFAULT_LIMITS } from '../../core/replication/state/limits.ts';
 import type { LogEntry } from '../../core/replication/state/log-entry.ts';
 import type { Message, MessageBody, ReplicaEvent } from '../../core/replication/state/messages.ts';
 import { PROTOCOL_VERSION } from '../../core/replication/state/messages.ts';
-import { MemoryStore } from '../../simulate/memory-store.ts';
+import { MemoryStore } from '../../tools/simulate/engine/memory-store.ts';
 
 export class Solo {
   readonly store: MemoryStore;

@@ -2,8 +2,8 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
-import { isRunning } from '../../local/process-table.ts';
-import { repository } from '../../local/repository.ts';
+import { repository } from '../../local/support/repository.ts';
+import { isRunning } from '../../local/workerd/process-table.ts';
 import { waitUntil } from './wait-until.ts';
 
 export interface StartCommand {

@@ -14,7 +14,7 @@ export interface Finding {
   readonly detail: string;
 }
 
-/** What each room may import, besides itself. A room is a top-level folder. */
+/** What each room may import, besides itself. A room is a top-level folder, or a folder of tools/. */
 const ARROWS: Record<string, readonly string[]> = {
   core: [],
   worker: ['core', 'durable-objects'],
@@ -61,8 +61,12 @@ export function withoutComments(text: string): string {
   return text.replace(/\/\*[\s\S]*?\*\//g, '').replace(/(^|[^:'"`\\])\/\/.*$/gm, '$1');
 }
 
+function roomOf(path: string): string {
+  return path.replace(/^tools\//, '').split('/')[0] ?? '';
+}
+
 function arrows(file: SourceFile): Finding[] {
-  const room = file.path.split('/')[0] ?? '';
+  const room = roomOf(file.path);
   const allowed = ARROWS[room];
   if (!allowed) return [];
   const findings: Finding[] = [];
@@ -74,7 +78,7 @@ function arrows(file: SourceFile): Finding[] {
       continue;
     }
     const target = posix.normalize(posix.join(posix.dirname(file.path), specifier));
-    const targetRoom = target.split('/')[0] ?? '';
+    const targetRoom = roomOf(target);
     if (targetRoom === room) {
       if (room === 'core') {
         const from = file.path.split('/')[1] ?? '';

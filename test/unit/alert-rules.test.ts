@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { repository } from '../../local/repository.ts';
+import { repository } from '../../local/support/repository.ts';
 import { needs, programPath } from '../support/program-path.ts';
 
 /** One sample a minute. The counter is missing during the fault. */

@@ -2,7 +2,7 @@
 
 import { evictDurableObject, runInDurableObject as runInObject } from 'cloudflare:test';
 import { describe, expect, it } from 'vitest';
-import type { ConfigDocument } from '../../core/config/schema.ts';
+import type { ConfigDocument } from '../../core/config/schema/schema.ts';
 import { VERSIONS_MAX, VersionStore } from '../../durable-objects/directory/version-store.ts';
 import type { DirectoryRpc } from '../../durable-objects/interfaces/directory.ts';
 import { eventually } from '../support/eventually.ts';

@@ -1,7 +1,7 @@
 // Origins in place of the network, for objects that ask them.
 import { afterEach, vi } from 'vitest';
-import { parseConfig } from '../../core/config/parse-config.ts';
-import type { Pool } from '../../core/config/schema.ts';
+import type { Pool } from '../../core/config/schema/schema.ts';
+import { parseConfig } from '../../core/config/validate/parse-config.ts';
 
 /** Origins by host, in place of the network: each answers or throws as its script says at the moment. */
 export function scriptOrigins(script: Record<string, (request: Request) => Response | Promise<Response>>) {

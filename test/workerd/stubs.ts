@@ -2,7 +2,7 @@
 import { runInDurableObject as runInObject } from 'cloudflare:test';
 import { env as untypedEnv } from 'cloudflare:workers';
 import { vi } from 'vitest';
-import type { ConfigDocument } from '../../core/config/schema.ts';
+import type { ConfigDocument } from '../../core/config/schema/schema.ts';
 import type { ChangeAnswer, DirectoryRpc } from '../../durable-objects/interfaces/directory.ts';
 import type { HealthMonitorRpc } from '../../durable-objects/interfaces/health-monitor.ts';
 import type { StoredEvent, TelemetryRpc } from '../../durable-objects/interfaces/telemetry.ts';

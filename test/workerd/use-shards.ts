@@ -16,9 +16,9 @@ import { httpEntryKey, kvEntryKey } from '../../core/sharding/entry-key.ts';
 import type { DirectoryRpc, ShardGroup, ShardMap } from '../../durable-objects/interfaces/directory.ts';
 import type { PurgeAnswer, PurgeCoordinatorRpc } from '../../durable-objects/interfaces/purge-coordinator.ts';
 import type { MemberStatus, ShardReplicaRpc } from '../../durable-objects/interfaces/shard-replica.ts';
+import { sleep } from '../../worker/runtime/waiting.ts';
 import { type Lookup, ShardClient } from '../../worker/shards/shard-client.ts';
 import type { UnstagedCommand } from '../../worker/shards/staging.ts';
-import { sleep } from '../../worker/waiting.ts';
 import { clearFaults, setFault } from '../support/faults/fault-table.ts';
 import { waitUntil } from '../support/wait-until.ts';
 

@@ -1,8 +1,8 @@
 // Health verdicts on backends at the Directory, from one vantage and from several.
 import { evictDurableObject, runInDurableObject as runInObject } from 'cloudflare:test';
 import { describe, expect, it } from 'vitest';
-import { parseConfig } from '../../core/config/parse-config.ts';
-import type { Config } from '../../core/config/schema.ts';
+import type { Config } from '../../core/config/schema/schema.ts';
+import { parseConfig } from '../../core/config/validate/parse-config.ts';
 import { seededRandom } from '../../core/random.ts';
 import { MetaStore } from '../../durable-objects/directory/meta-store.ts';
 import { eventOfVerdict } from '../../durable-objects/directory/verdict-event.ts';

@@ -5,10 +5,10 @@ import type { ReplicaStore } from '../../core/replication/state/store.ts';
 import type { Viewstamp } from '../../core/replication/state/viewstamp.ts';
 import type { WatchAnswer, WatchQuestion } from '../../durable-objects/interfaces/watch.ts';
 import { Watchers } from '../../durable-objects/shard-replica/watchers.ts';
-import { edgeOf } from '../../worker/compose.ts';
-import { watchPairs } from '../../worker/control-plane/kv-watch.ts';
-import type { Call } from '../../worker/control-plane/operation.ts';
-import type { Env } from '../../worker/env.ts';
+import type { Call } from '../../worker/api/operation.ts';
+import { edgeOf } from '../../worker/isolate/compose.ts';
+import { watchPairs } from '../../worker/kv/http/kv-watch.ts';
+import type { Env } from '../../worker/types/env.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { client, env, groupOf, keyIn, memberStub, put, statusOf, useShards, write } from './use-shards.ts';
 

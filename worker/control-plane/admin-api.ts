@@ -1,15 +1,15 @@
 // The control plane's operations as a hono application: routing, authentication, validation, and errors as problem
 // documents. Routes match the raw path below the prefix; hono's own decoding is switched off.
 import { Hono } from 'hono';
-import type { Edge } from '../edge.ts';
-import { type Role, roleFor } from './auth.ts';
-import { rolesOfCaller } from './browser-session.ts';
-import type { BodyDefinition, Operation } from './operation.ts';
-import { pathValues } from './path-values.ts';
-import { Problem, problemResponse } from './problem.ts';
-import { readQuery } from './query.ts';
-import { readJson } from './read-body.ts';
-import { validated } from './validate.ts';
+import { type Role, roleFor } from '../api/auth.ts';
+import { rolesOfCaller } from '../api/browser-session.ts';
+import type { BodyDefinition, Operation } from '../api/operation.ts';
+import { pathValues } from '../api/path-values.ts';
+import { Problem, problemResponse } from '../api/problem.ts';
+import { readQuery } from '../api/query.ts';
+import { readJson } from '../api/read-body.ts';
+import { validated } from '../api/validate.ts';
+import type { Edge } from '../isolate/edge.ts';
 
 export interface ControlBindings {
   readonly edge: Edge;

@@ -1,6 +1,6 @@
 // Answers all requests below the control plane's prefix.
-import { prefixOf, splitUrl } from '../control-prefix.ts';
-import type { Edge } from '../edge.ts';
+import { prefixOf, splitUrl } from '../isolate/control-prefix.ts';
+import type { Edge } from '../isolate/edge.ts';
 import { createAdminApi } from './admin-api.ts';
 import { OPERATIONS } from './operations.ts';
 import { pageAnswer } from './serve-page.ts';
@@ -31,7 +31,7 @@ export async function handleControl(
   // Paths are not resolved here: "/x/../_roundel/v1/config" finds nothing.
   const rawPath = path.startsWith(`${prefix}/`) ? path.slice(prefix.length) : '';
   if (rawPath.startsWith(REDIS)) {
-    const { answerRedis } = await import('../redis/rest.ts');
+    const { answerRedis } = await import('../kv/redis/rest.ts');
     return answerRedis(request, rawPath.slice(REDIS.length), edge, context);
   }
   const bindings = { edge, prefix, rawPath, requestId: edge.newRequestId() };

@@ -1,8 +1,8 @@
 // The OpenAPI document, made from the operations, from the schemas that validate their input, and from the JSON
 // Schema of the configuration.
 import { OpenAPIHono, type RouteConfig, z } from '@hono/zod-openapi';
-import { backendSchema, configSchema, poolSchema } from '../../core/config/schema.ts';
-import type { BodyDefinition, DocumentName, Operation } from './operation.ts';
+import { backendSchema, configSchema, poolSchema } from '../../core/config/schema/schema.ts';
+import type { BodyDefinition, DocumentName, Operation } from '../api/operation.ts';
 
 const DOCUMENTS: Readonly<Record<DocumentName, z.ZodType>> = {
   Config: configSchema,

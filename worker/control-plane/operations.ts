@@ -1,25 +1,25 @@
 // All calls of the control plane, in the order of the documentation.
 import { z } from '@hono/zod-openapi';
-import { prefixOf } from '../control-prefix.ts';
-import { CACHE_USE_CALL } from './cache-use-call.ts';
-import { snapshotOf } from './call-object.ts';
-import { CLOUDFLARE_PURGE_CALLS } from './cloudflare-purge.ts';
-import { CONFIG_CALLS } from './config-calls.ts';
-import { EXPLAIN_CALL } from './explain-call.ts';
-import { EXPLANATION_CALLS } from './explanation-calls.ts';
-import { HEALTH_CALL } from './health-call.ts';
-import { HOST_EVENTS_CALL } from './host-events-call.ts';
-import { KV_CALLS } from './kv-calls.ts';
-import { METRICS_CALL } from './metrics-call.ts';
-import { json, type Operation, operation } from './operation.ts';
-import { POOL_CALLS } from './pool-calls.ts';
-import { PROBE_CALL } from './probe-call.ts';
-import { PURGE_CALL } from './purge-call.ts';
-import { REPAIR_CALLS } from './repair-calls.ts';
+import { snapshotOf } from '../api/call-object.ts';
+import { json, type Operation, operation } from '../api/operation.ts';
+import { prefixOf } from '../isolate/control-prefix.ts';
+import { KV_CALLS } from '../kv/http/kv-calls.ts';
+import { CLOUDFLARE_PURGE_CALLS } from '../purge/cloudflare-purge.ts';
+import { PURGE_CALL } from '../purge/purge-call.ts';
+import { CONFIG_CALLS } from './config/config-calls.ts';
+import { POOL_CALLS } from './config/pool-calls.ts';
+import { EXPLAIN_CALL } from './explain/explain-call.ts';
+import { EXPLANATION_CALLS } from './explain/explanation-calls.ts';
+import { HOST_EVENTS_CALL } from './host/host-events-call.ts';
 import { SESSION_CALLS } from './session-calls.ts';
-import { SHARDS_CALL } from './shards-call.ts';
-import { STATUS_CALL } from './status-call.ts';
-import { TELEMETRY_CALLS } from './telemetry-calls.ts';
+import { CACHE_USE_CALL } from './status/cache-use-call.ts';
+import { HEALTH_CALL } from './status/health-call.ts';
+import { METRICS_CALL } from './status/metrics-call.ts';
+import { PROBE_CALL } from './status/probe-call.ts';
+import { REPAIR_CALLS } from './status/repair-calls.ts';
+import { SHARDS_CALL } from './status/shards-call.ts';
+import { STATUS_CALL } from './status/status-call.ts';
+import { TELEMETRY_CALLS } from './status/telemetry-calls.ts';
 
 const READY_CALL = operation({
   method: 'GET',

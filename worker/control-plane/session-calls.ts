@@ -1,11 +1,11 @@
 // Signing in and out of a browser.
 
 import { z } from '@hono/zod-openapi';
-import { prefixOf } from '../control-prefix.ts';
-import { ROLES } from './auth.ts';
-import { endSession, forgottenCookie, openSession } from './browser-session.ts';
-import { callObject } from './call-object.ts';
-import { json, type Operation, operation } from './operation.ts';
+import { ROLES } from '../api/auth.ts';
+import { endSession, forgottenCookie, openSession } from '../api/browser-session.ts';
+import { callObject } from '../api/call-object.ts';
+import { json, type Operation, operation } from '../api/operation.ts';
+import { prefixOf } from '../isolate/control-prefix.ts';
 
 const ENDING_TIMEOUT_MS = 5_000;
 

@@ -4,8 +4,8 @@
 
 import { wishForWhole } from '../../core/cache/whole-of-part.ts';
 import type { Reservation } from '../../core/memory-budget.ts';
-import { discard } from '../discard.ts';
-import { holdMemory } from '../hold-memory.ts';
+import { discard } from '../runtime/discard.ts';
+import { holdMemory } from '../runtime/hold-memory.ts';
 import type { Answered } from './attempts/make-attempt.ts';
 import { discardBodies, type Miss } from './cache/cache-answer.ts';
 import { reusePolicyOf } from './cache/cache-lookup.ts';

@@ -5,13 +5,13 @@ import { fieldsForRest, heldPart } from '../../core/cache/parts.ts';
 import type { ReceivedResponse } from '../../core/cache/storable.ts';
 import { type Fields, fieldValue } from '../../core/http/fields.ts';
 import { contentRange } from '../../core/http/ranges.ts';
-import { discard } from '../discard.ts';
+import type { RuntimePool } from '../isolate/runtime-pool.ts';
+import { discard } from '../runtime/discard.ts';
 import type { OriginOutcome } from './attempts/fetch-origin.ts';
 import { joinStreams } from './bodies/join-bodies.ts';
 import type { CacheForward, PartEntry } from './cache/cache-answer.ts';
 import { fetchUnderLease } from './cache/lease.ts';
 import { cancelBody } from './origin/first-bytes.ts';
-import type { RuntimePool } from './pools/runtime-pool.ts';
 import type { Visit } from './request/visit.ts';
 
 /** Statuses that answer the question for the rest, and would not answer the client's. */

@@ -4,14 +4,14 @@ import { answerOnFailure, type OriginFailure } from '../../core/cache/origin-fai
 import { canAnswer } from '../../core/cache/respond.ts';
 import { fieldsToRevalidate, freshen } from '../../core/cache/revalidation.ts';
 import { fieldValue } from '../../core/http/fields.ts';
-import { discard } from '../discard.ts';
+import type { RuntimePool } from '../isolate/runtime-pool.ts';
+import { discard } from '../runtime/discard.ts';
 import { fetchOrigin, type OriginOutcome } from './attempts/fetch-origin.ts';
 import type { Answered } from './attempts/make-attempt.ts';
 import type { CacheForward, StaleEntry } from './cache/cache-answer.ts';
 import { type FromStale, openStale } from './cache/from-stale.ts';
 import { fetchUnderLease, giveBackLease } from './cache/lease.ts';
 import { cancelBody } from './origin/first-bytes.ts';
-import type { RuntimePool } from './pools/runtime-pool.ts';
 import type { EdgeError } from './request/edge-error.ts';
 import { type Visit, withoutConditions } from './request/visit.ts';
 

@@ -2,17 +2,18 @@
 // nothing is sent to an origin, no lease is taken, and no strategy advances.
 
 import { keyedUrlOf, keyPartsOf } from '../../core/cache/cache-key.ts';
-import { isKeptApart } from '../../core/config/conditions.ts';
-import { routeTableOf } from '../../core/config/route-table.ts';
-import type { Route } from '../../core/config/schema.ts';
+import { isKeptApart } from '../../core/config/routing/conditions.ts';
+import { routeTableOf } from '../../core/config/routing/route-table.ts';
+import type { Route } from '../../core/config/schema/schema.ts';
 import type { Fields } from '../../core/http/fields.ts';
 import { parseTarget, type Target } from '../../core/http/target.ts';
 import type { SelectingFields } from '../../core/http/vary.ts';
 import type { Peer } from '../../core/http/visitor.ts';
 import { explainSelection } from '../../core/load-balancing/selection/explain-selection.ts';
-import { discard } from '../discard.ts';
-import type { Edge, EdgeSnapshot } from '../edge.ts';
-import { isOnCloudflare } from '../on-cloudflare.ts';
+import type { ClientPlace } from '../isolate/client-region.ts';
+import type { Edge, EdgeSnapshot } from '../isolate/edge.ts';
+import { discard } from '../runtime/discard.ts';
+import { isOnCloudflare } from '../runtime/on-cloudflare.ts';
 import { plannedBackends, planOf } from './attempts/plan-attempts.ts';
 import { notRepeatableAs } from './attempts/repetition.ts';
 import { cacheDecisionOf, discardBodies } from './cache/cache-answer.ts';
@@ -29,7 +30,6 @@ import {
 import { selectionQuestion } from './pools/choose-backend.ts';
 import { choosePool, halfOf } from './pools/choose-pool.ts';
 import { withoutAffinityCookies } from './pools/client-affinity.ts';
-import type { ClientPlace } from './pools/client-region.ts';
 import { directClientIp, peerOf } from './request/client-address.ts';
 import { fieldsOf } from './request/headers.ts';
 import { isWebSocketHandshake, outboundFields } from './request/outbound-fields.ts';

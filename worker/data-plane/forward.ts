@@ -1,5 +1,7 @@
 // Asks the origins for what the cache cannot answer. What is stored decides the question: a stale response may be
 // confirmed, a part completed, or stored variants offered.
+
+import type { RuntimePool } from '../isolate/runtime-pool.ts';
 import { fetchOrigin, type OriginOutcome } from './attempts/fetch-origin.ts';
 import { mirror } from './attempts/mirror.ts';
 import type { Miss } from './cache/cache-answer.ts';
@@ -8,7 +10,6 @@ import { fetchUnderLease } from './cache/lease.ts';
 import { completePart } from './complete-part.ts';
 import { confirmStale } from './confirm-stale.ts';
 import { offerVariants } from './offer-variants.ts';
-import type { RuntimePool } from './pools/runtime-pool.ts';
 import { type Visit, withoutConditions } from './request/visit.ts';
 
 export async function forward(

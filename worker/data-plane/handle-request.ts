@@ -1,13 +1,13 @@
 // One request, from its target to its response: route, rules, cache, lease, select, fetch, invalidate, store, respond. Each
 // result of a step has a name, and the same words appear in Cache-Status, in the counters and in `explain`.
 
-import { routeTableOf } from '../../core/config/route-table.ts';
+import { routeTableOf } from '../../core/config/routing/route-table.ts';
+import { hasRules } from '../../core/config/routing/rule-order.ts';
 import { hasOwnCdnId } from '../../core/http/cdn-loop.ts';
 import type { Fields } from '../../core/http/fields.ts';
 import type { Target } from '../../core/http/target.ts';
-import { hasRules } from '../../core/site-rules/order.ts';
-import type { Edge, EdgeSnapshot } from '../edge.ts';
-import { whenKnown } from '../waiting.ts';
+import type { Edge, EdgeSnapshot } from '../isolate/edge.ts';
+import { whenKnown } from '../runtime/waiting.ts';
 import { bringWhole } from './bring-whole.ts';
 import { cacheDecisionOf, type Miss } from './cache/cache-answer.ts';
 import { lookUp } from './cache/cache-lookup.ts';

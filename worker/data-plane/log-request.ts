@@ -1,6 +1,6 @@
 // Writes a request that has its response to the access log.
 import type { Fields } from '../../core/http/fields.ts';
-import type { Edge } from '../edge.ts';
+import type { Edge } from '../isolate/edge.ts';
 import { directClientIp } from './request/client-address.ts';
 import type { Tally } from './request/visit.ts';
 

@@ -2,7 +2,8 @@
 // variant that the origin chooses is the answer, and is stored for similar requests.
 import { adopt, fieldsToOffer, isOfClient, offeredTag } from '../../core/cache/offer-variants.ts';
 import { fieldValue } from '../../core/http/fields.ts';
-import { discard } from '../discard.ts';
+import type { RuntimePool } from '../isolate/runtime-pool.ts';
+import { discard } from '../runtime/discard.ts';
 import type { OriginOutcome } from './attempts/fetch-origin.ts';
 import type { Answered } from './attempts/make-attempt.ts';
 import type { CacheForward } from './cache/cache-answer.ts';
@@ -10,7 +11,6 @@ import { reusePolicyOf } from './cache/cache-lookup.ts';
 import { type FromStale, openStale } from './cache/from-stale.ts';
 import { fetchUnderLease } from './cache/lease.ts';
 import { interpret } from './cache/read-lookup.ts';
-import type { RuntimePool } from './pools/runtime-pool.ts';
 import type { Visit } from './request/visit.ts';
 
 export async function offerVariants(

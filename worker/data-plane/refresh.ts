@@ -4,7 +4,7 @@
 import { fieldsToRefresh } from '../../core/cache/revalidation.ts';
 import { hasValidator } from '../../core/cache/validators.ts';
 import type { Reservation } from '../../core/memory-budget.ts';
-import { discard } from '../discard.ts';
+import { discard } from '../runtime/discard.ts';
 import type { CacheForward, CacheHit } from './cache/cache-answer.ts';
 import { giveBackLease, holdLeaseAside } from './cache/lease.ts';
 import { forward } from './forward.ts';

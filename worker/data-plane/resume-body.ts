@@ -4,7 +4,7 @@ import { checksumOf, EMPTY_CHECKSUM } from '../../core/cache/segments.ts';
 import type { Reader, SharedBody } from '../../core/cache/shared-body.ts';
 import type { ReceivedResponse } from '../../core/cache/storable.ts';
 import { fieldValue } from '../../core/http/fields.ts';
-import { discard } from '../discard.ts';
+import { discard } from '../runtime/discard.ts';
 import { fetchOrigin } from './attempts/fetch-origin.ts';
 import { BodySource } from './bodies/body-source.ts';
 import { stallMsOf } from './bodies/download.ts';

@@ -1,9 +1,10 @@
 // Selects the pool for a request, and records the choice for events, counters and explanations.
+
+import type { RuntimePool } from '../isolate/runtime-pool.ts';
 import { planOf } from './attempts/plan-attempts.ts';
 import { tellAffinityOff, tellFallBack } from './attempts/pool-events.ts';
 import { notRepeatable } from './attempts/repetition.ts';
 import { choosePool } from './pools/choose-pool.ts';
-import type { RuntimePool } from './pools/runtime-pool.ts';
 import type { Visit } from './request/visit.ts';
 
 export async function selectPool(visit: Visit): Promise<RuntimePool> {

@@ -1,8 +1,8 @@
 // Where several processes of one machine serve the same port, a client may come to another one with its next request. So
 // what one of them has had purged, all forget before the client has its answer.
 import type { Viewstamp } from '../../core/replication/state/viewstamp.ts';
-import type { Edge } from '../edge.ts';
-import { within } from '../waiting.ts';
+import type { Edge } from '../isolate/edge.ts';
+import { within } from '../runtime/waiting.ts';
 
 export interface PurgedHere {
   /** Of cached responses; null = all. */
@@ -34,7 +34,7 @@ export async function forgetCopies(edge: Edge, purged: PurgedHere): Promise<void
 /** null if the request is not from another process of this edge. */
 export async function hearOthers(request: Request, edge: Edge): Promise<Response | null> {
   if (edge.env.ROUNDEL_OTHERS === undefined || !request.headers.has(FIELD)) return null;
-  const { rolesOf } = await import('../control-plane/auth.ts');
+  const { rolesOf } = await import('../api/auth.ts');
   const roles = await rolesOf(request, edge.env).catch(() => new Set());
   if (!roles.has('admin')) return null;
   const purged = (await request.json()) as PurgedHere;

@@ -1,6 +1,6 @@
 // Chooses the member for a read that any member may answer: the primary, unless another one has answered clearly faster.
 // The times are those of this isolate's own calls. Now and then another member is tried, to learn its time.
-import { RecentTexts } from '../recent-texts.ts';
+import { RecentTexts } from '../runtime/recent-texts.ts';
 
 /** One read in this many goes to another member. */
 const TRY_ANOTHER_EVERY = 64;

@@ -27,7 +27,7 @@ import type {
   LookupAnswer,
   MemberStatus,
 } from '../../durable-objects/interfaces/shard-replica.ts';
-import { discard } from '../discard.ts';
+import { discard } from '../runtime/discard.ts';
 import type { GatherParts } from './gather.ts';
 import type { CommonOp, CommonOutcome } from './gathered-call.ts';
 import { groupOfKey } from './group-of-key.ts';

@@ -3,8 +3,8 @@ import { CALL_LIMITS, CallGate, LOOKUP_LIMITS, type Ticket } from '../../core/ov
 import type { Random } from '../../core/random.ts';
 import type { ReadNeed } from '../../core/replication/client/read-level.ts';
 import type { ShardGroup } from '../../durable-objects/interfaces/directory.ts';
-import { RecentTexts } from '../recent-texts.ts';
-import { type Background, sleep } from '../waiting.ts';
+import { RecentTexts } from '../runtime/recent-texts.ts';
+import { type Background, sleep } from '../runtime/waiting.ts';
 import { waitPatiently } from './wait-patiently.ts';
 
 /**

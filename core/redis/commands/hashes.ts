@@ -1,9 +1,9 @@
 // Commands on hashes.
-import { type Commands, MANY, onKey } from '../command.ts';
-import type { Keyspace } from '../keyspace.ts';
-import { decimalSum } from '../numbers.ts';
-import { chosen } from '../random-members.ts';
-import { floatOf, integerOf, OK, RedisError, type Reply, syntaxError, wrongArguments } from '../reply.ts';
+import { type Commands, MANY, onKey } from './command.ts';
+import type { Keyspace } from './keyspace.ts';
+import { decimalSum } from './numbers.ts';
+import { chosen } from './random-members.ts';
+import { floatOf, integerOf, OK, RedisError, type Reply, syntaxError, wrongArguments } from './reply.ts';
 import { scanMembers } from './scan.ts';
 
 const hashAt = (space: Keyspace, key: string) => new Map(space.read('hash', key));

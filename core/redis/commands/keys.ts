@@ -1,6 +1,6 @@
 // Commands on keys of any kind: whether they are there, and how long.
-import { type Command, type Commands, MANY, onKey, onKeys, onTwoKeys } from '../command.ts';
-import { integerOf, OK, RedisError, syntaxError } from '../reply.ts';
+import { type Command, type Commands, MANY, onKey, onKeys, onTwoKeys } from './command.ts';
+import { integerOf, OK, RedisError, syntaxError } from './reply.ts';
 
 const CONDITIONS = ['NX', 'XX', 'GT', 'LT'];
 

@@ -1,7 +1,7 @@
 // Commands on lists.
-import { type Command, type Commands, MANY, onKey, onTwoKeys } from '../command.ts';
-import type { Keyspace } from '../keyspace.ts';
-import { integerOf, notPositive, OK, RedisError, type Reply, syntaxError } from '../reply.ts';
+import { type Command, type Commands, MANY, onKey, onTwoKeys } from './command.ts';
+import type { Keyspace } from './keyspace.ts';
+import { integerOf, notPositive, OK, RedisError, type Reply, syntaxError } from './reply.ts';
 import { rangeOf } from './strings.ts';
 
 const listAt = (space: Keyspace, key: string) => [...(space.read('list', key) ?? [])];

@@ -1,8 +1,8 @@
 // HSCAN, SSCAN and ZSCAN: the members of one key that match a pattern. They come all at once, as from Redis for small keys.
-import { type Command, MANY, onKey } from '../command.ts';
-import type { Keyspace } from '../keyspace.ts';
-import { compilePattern } from '../pattern.ts';
-import { integerOf, RedisError, syntaxError } from '../reply.ts';
+import { type Command, MANY, onKey } from './command.ts';
+import type { Keyspace } from './keyspace.ts';
+import { compilePattern } from './pattern.ts';
+import { integerOf, RedisError, syntaxError } from './reply.ts';
 
 export interface ScanOptions {
   readonly matches: (text: string) => boolean;

@@ -1,6 +1,6 @@
 // Commands that need no key, and may stand in a transaction all the same.
-import { type Command, type Commands, MANY } from '../command.ts';
-import type { Reply } from '../reply.ts';
+import { type Command, type Commands, MANY } from './command.ts';
+import type { Reply } from './reply.ts';
 
 const withoutKeys = (
   argumentsMin: number,

@@ -1,8 +1,8 @@
 // Commands on sets.
-import { type Command, type Commands, countedKeys, MANY, onKey, onKeys, onTwoKeys } from '../command.ts';
-import type { Keyspace } from '../keyspace.ts';
-import { chosen } from '../random-members.ts';
-import { integerOf, notPositive, RedisError, type Reply, syntaxError } from '../reply.ts';
+import { type Command, type Commands, countedKeys, MANY, onKey, onKeys, onTwoKeys } from './command.ts';
+import type { Keyspace } from './keyspace.ts';
+import { chosen } from './random-members.ts';
+import { integerOf, notPositive, RedisError, type Reply, syntaxError } from './reply.ts';
 import { scanMembers } from './scan.ts';
 
 type Members = ReadonlySet<string>;

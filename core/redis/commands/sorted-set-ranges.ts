@@ -1,7 +1,7 @@
 // Commands on ranges of sorted sets: by place, by score, or by the bytes of the members.
-import { type Command, type Commands, MANY, onKey, onTwoKeys } from '../command.ts';
-import type { Keyspace } from '../keyspace.ts';
-import { floatOf, integerOf, RedisError, type Reply, syntaxError } from '../reply.ts';
+import { type Command, type Commands, MANY, onKey, onTwoKeys } from './command.ts';
+import type { Keyspace } from './keyspace.ts';
+import { floatOf, integerOf, RedisError, type Reply, syntaxError } from './reply.ts';
 import { inOrder, membersReply, type Scored, scoresAt } from './sorted-sets.ts';
 import { rangeOf } from './strings.ts';
 

@@ -1,7 +1,7 @@
 // Commands that make one sorted set of several; plain sets count as sorted ones with the score 1.
-import { type Command, type Commands, countedKeys, MANY } from '../command.ts';
-import type { Keyspace } from '../keyspace.ts';
-import { floatOf, type Reply, syntaxError, wrongType } from '../reply.ts';
+import { type Command, type Commands, countedKeys, MANY } from './command.ts';
+import type { Keyspace } from './keyspace.ts';
+import { floatOf, type Reply, syntaxError, wrongType } from './reply.ts';
 import { inOrder, membersReply } from './sorted-sets.ts';
 
 type Scores = ReadonlyMap<string, number>;

@@ -1,8 +1,8 @@
 // Commands on sorted sets, besides those on ranges (sorted-set-ranges.ts) and on several sets (sorted-set-unions.ts).
-import { type Command, type Commands, MANY, onKey } from '../command.ts';
-import type { Keyspace } from '../keyspace.ts';
-import { floatText } from '../numbers.ts';
-import { floatOf, integerOf, notPositive, RedisError, type Reply, syntaxError } from '../reply.ts';
+import { type Command, type Commands, MANY, onKey } from './command.ts';
+import type { Keyspace } from './keyspace.ts';
+import { floatText } from './numbers.ts';
+import { floatOf, integerOf, notPositive, RedisError, type Reply, syntaxError } from './reply.ts';
 import { scanMembers } from './scan.ts';
 
 export type Scored = readonly [member: string, score: number];

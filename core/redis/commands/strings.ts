@@ -1,8 +1,8 @@
 // Commands on strings and counters.
-import { type Commands, MANY, onKey, onKeys } from '../command.ts';
-import type { Keyspace } from '../keyspace.ts';
-import { decimalSum } from '../numbers.ts';
-import { floatOf, integerOf, OK, RedisError, type Reply, syntaxError, wrongArguments } from '../reply.ts';
+import { type Commands, MANY, onKey, onKeys } from './command.ts';
+import type { Keyspace } from './keyspace.ts';
+import { decimalSum } from './numbers.ts';
+import { floatOf, integerOf, OK, RedisError, type Reply, syntaxError, wrongArguments } from './reply.ts';
 
 /** Most bytes of a value. */
 export const VALUE_BYTES_MAX = 25 * 1024 * 1024;

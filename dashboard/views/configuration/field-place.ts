@@ -1,7 +1,7 @@
 // Where a field that the edge names, "pools.shop.backends[1].url", stands in the text of the document.
 import { findNodeAtLocation, type JSONPath, parseTree } from 'jsonc-parser';
 
-/** The other way round than core/config/field-error.ts writes them. */
+/** The other way round than core/config/schema/field-error.ts writes them. */
 export function parsePath(path: string): JSONPath {
   const parts: (string | number)[] = [];
   for (const [, quoted, index, name] of path.matchAll(/\[("(?:[^"\\]|\\.)*")\]|\[(\d+)\]|([^.[\]]+)/g)) {

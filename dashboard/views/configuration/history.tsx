@@ -5,7 +5,7 @@ import type { ConfigVersion, DryRun, VersionSummary } from '../../api/answers.ts
 import { call, post, versionTag } from '../../api/call.ts';
 import { versions } from '../../api/feeds.ts';
 import { useFeed, useNow, useRights } from '../../api/hooks.ts';
-import { linkTo } from '../../frame/route.ts';
+import { linkTo } from '../../browser/route.ts';
 import { Changes } from '../../parts/changes.tsx';
 import { Failure, Section } from '../../parts/section.tsx';
 import { TwoStep } from '../../parts/two-step.tsx';

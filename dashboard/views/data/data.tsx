@@ -2,7 +2,7 @@
 import { useEffect, useState } from 'preact/hooks';
 import { plain } from '../../../core/status/plain-text.ts';
 import { call, segments } from '../../api/call.ts';
-import { linkTo } from '../../frame/route.ts';
+import { linkTo } from '../../browser/route.ts';
 import { Section } from '../../parts/section.tsx';
 import { useAction } from '../../parts/use-action.ts';
 import { bytes } from '../../words/numbers.ts';

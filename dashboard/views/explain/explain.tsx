@@ -3,7 +3,7 @@ import { useState } from 'preact/hooks';
 import { plain } from '../../../core/status/plain-text.ts';
 import type { Candidate, Explained, Explanation } from '../../api/answers.ts';
 import { post } from '../../api/call.ts';
-import { linkTo } from '../../frame/route.ts';
+import { linkTo } from '../../browser/route.ts';
 import { Failure, Section } from '../../parts/section.tsx';
 import { useAction } from '../../parts/use-action.ts';
 import { count } from '../../words/numbers.ts';

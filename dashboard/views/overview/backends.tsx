@@ -2,7 +2,7 @@
 import type { ComponentChildren } from 'preact';
 import { health, stats, status } from '../../api/feeds.ts';
 import { useFeed, useNow } from '../../api/hooks.ts';
-import { linkTo } from '../../frame/route.ts';
+import { linkTo } from '../../browser/route.ts';
 import { type BackendRow, backendRows, nameOf } from '../../parts/backend-rows.ts';
 import { State } from '../../parts/backend-state.tsx';
 import { Section } from '../../parts/section.tsx';

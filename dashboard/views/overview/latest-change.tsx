@@ -5,7 +5,7 @@ import type { Change, ConfigVersion } from '../../api/answers.ts';
 import { call } from '../../api/call.ts';
 import { config, status } from '../../api/feeds.ts';
 import { useFeed, useNow, useRights } from '../../api/hooks.ts';
-import { linkTo } from '../../frame/route.ts';
+import { linkTo } from '../../browser/route.ts';
 import { Changes } from '../../parts/changes.tsx';
 import { Section } from '../../parts/section.tsx';
 import { WallClock } from '../../words/times.ts';

@@ -2,7 +2,7 @@
 import { useState } from 'preact/hooks';
 import type { Problem } from '../../api/answers.ts';
 import { useNow } from '../../api/hooks.ts';
-import { linkOfSubject } from '../../frame/route.ts';
+import { linkOfSubject } from '../../browser/route.ts';
 import { Sign } from '../../parts/sign.tsx';
 import { piecesOf } from '../../words/headline.ts';
 import { count } from '../../words/numbers.ts';

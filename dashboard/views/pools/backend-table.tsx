@@ -2,7 +2,7 @@
 import { useState } from 'preact/hooks';
 import type { Stats } from '../../api/answers.ts';
 import { useNow } from '../../api/hooks.ts';
-import { linkTo } from '../../frame/route.ts';
+import { linkTo } from '../../browser/route.ts';
 import { type BackendRow, nameOf } from '../../parts/backend-rows.ts';
 import { State } from '../../parts/backend-state.tsx';
 import { Section } from '../../parts/section.tsx';

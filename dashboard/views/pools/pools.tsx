@@ -2,7 +2,7 @@
 import type { ConfigDocument } from '../../api/answers.ts';
 import { config, events, health, status } from '../../api/feeds.ts';
 import { useFeed } from '../../api/hooks.ts';
-import { linkTo } from '../../frame/route.ts';
+import { linkTo } from '../../browser/route.ts';
 import { linesOf } from '../../parts/event-lines.ts';
 import { Events } from '../../parts/events.tsx';
 import { Section } from '../../parts/section.tsx';

@@ -1,6 +1,6 @@
 // Deliberate bugs in the decisions of the cache. Some real cache has had each of them, and the conformance cases must
 // detect them.
-import type { Mutant } from '../../../simulate/mutants/mutant.ts';
+import type { Mutant } from '../../../tools/simulate/mutants/mutant.ts';
 
 const C = 'core/cache/';
 

@@ -2,8 +2,8 @@
 // modules: a mark in the address of a module keeps them apart, and a module passes it on to its imports.
 import { registerHooks } from 'node:module';
 import { parentPort, workerData } from 'node:worker_threads';
-import type { Mutant } from '../../../simulate/mutants/mutant.ts';
-import { mutate } from '../../../simulate/mutants/plant.ts';
+import type { Mutant } from '../../../tools/simulate/mutants/mutant.ts';
+import { mutate } from '../../../tools/simulate/mutants/plant.ts';
 
 const { mutants } = workerData as { readonly mutants: readonly Mutant[] };
 const ROOT = new URL('../../../', import.meta.url).href;

@@ -1,7 +1,7 @@
 // Proves that the conformance cases can fail: each deliberate bug in the cache's decisions makes some of them fail.
 import { Worker } from 'node:worker_threads';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { checkMutant } from '../../../simulate/mutants/plant.ts';
+import { checkMutant } from '../../../tools/simulate/mutants/plant.ts';
 import { DEVIATIONS } from '../deviations.ts';
 import { CACHE_MUTANTS } from './cache-mutants.ts';
 

@@ -3,8 +3,8 @@
 // beside this one name them, as paths below src/content/docs/ of the repository cloudflare/cloudflare-docs.
 import { fork } from 'node:child_process';
 import { join } from 'node:path';
-import { repository } from '../../../local/repository.ts';
-import type { EdgeNetwork } from '../../../local/workerd-config.ts';
+import { repository } from '../../../local/support/repository.ts';
+import type { EdgeNetwork } from '../../../local/workerd/workerd-config.ts';
 import type { NameRecord } from './name-table.ts';
 import { BEHAVIOUR, type Behaviour, type Order, type PortsOfEdge, type Reply } from './orders.ts';
 import { CF_FIELD, SCHEME_FIELD } from './side-fields.ts';

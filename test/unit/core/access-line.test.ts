@@ -1,7 +1,7 @@
 // Lines of the access log: one line whatever clients send, and no value that nobody asked for.
 import { describe, expect, it, vi } from 'vitest';
-import { readLog } from '../../../bench/replay/access-log.ts';
 import { AccessLines, type RequestSeen, type Wanted } from '../../../core/access-log/access-line.ts';
+import { readLog } from '../../../tools/bench/replay/access-log.ts';
 import { createAccessLog } from '../../../worker/telemetry/access-log.ts';
 import { GatheredLines } from '../../../worker/telemetry/gathered-lines.ts';
 

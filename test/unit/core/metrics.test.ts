@@ -1,6 +1,6 @@
 // Prometheus's text format: names and labels whatever users call their things, and numbers that a histogram must keep.
 import { describe, expect, it } from 'vitest';
-import { parseConfig } from '../../../core/config/parse-config.ts';
+import { parseConfig } from '../../../core/config/validate/parse-config.ts';
 import { addSample, emptyBuckets } from '../../../core/metrics/duration-buckets.ts';
 import { Exposition } from '../../../core/metrics/exposition.ts';
 import { type CountedSeen, metricsText } from '../../../core/metrics/metrics.ts';

@@ -1,6 +1,6 @@
 // Where objects are asked to live, as a namespace hears it.
 import { describe, expect, it } from 'vitest';
-import { healthMonitor, homeOf, homeProblem, singleObject } from '../../../core/named-objects.ts';
+import { healthMonitor, homeOf, homeProblem, singleObject } from '../../../core/config/named-objects.ts';
 
 const namespace = {
   idFromName: (name: string) => ({ name }),

@@ -4,7 +4,7 @@ import { Connection, SILENCE_MS } from '../../../dashboard/api/connection.ts';
 import { EdgeClock } from '../../../dashboard/api/edge-clock.ts';
 import { rightsOf } from '../../../dashboard/api/rights.ts';
 import { Store } from '../../../dashboard/api/store.ts';
-import { linkOfSubject, linkTo, parseRoute, viewsFor } from '../../../dashboard/frame/route.ts';
+import { linkOfSubject, linkTo, parseRoute, viewsFor } from '../../../dashboard/browser/route.ts';
 
 describe('the connection', () => {
   it('counts as lost after some seconds without any answer, not at the first missed one', () => {

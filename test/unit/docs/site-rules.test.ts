@@ -1,8 +1,8 @@
 // docs/site-rules.md: its order is the code's, and every row for users of other products is a configuration that works.
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { parseConfig } from '../../../core/config/parse-config.ts';
-import { SITE_RULES } from '../../../core/site-rules/order.ts';
+import { SITE_RULES } from '../../../core/config/routing/rule-order.ts';
+import { parseConfig } from '../../../core/config/validate/parse-config.ts';
 import { type ForeignRow, foreignRows } from '../../support/rows-of-other-products.ts';
 
 const page = readFileSync(new URL('../../../docs/site-rules.md', import.meta.url), 'utf8');

@@ -1,7 +1,7 @@
 // The rows that a shard member keeps in memory, and the headers that cache hits within one second share.
 import { describe, expect, it } from 'vitest';
 import type { StoredResponse } from '../../../core/cache/stored-response.ts';
-import type { Route } from '../../../core/config/schema.ts';
+import type { Route } from '../../../core/config/schema/schema.ts';
 import type { Row } from '../../../core/replication/state/store.ts';
 import { RowMemory } from '../../../durable-objects/storage/row-memory.ts';
 import { hitHeaders } from '../../../worker/data-plane/cache/hit-headers.ts';

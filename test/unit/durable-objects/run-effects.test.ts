@@ -5,8 +5,12 @@ import type { ClientRequest } from '../../../core/replication/state/client-reque
 import type { Message, MessageBody } from '../../../core/replication/state/messages.ts';
 import type { Write } from '../../../core/replication/state/store.ts';
 import { kvEntryKey } from '../../../core/sharding/entry-key.ts';
-import { ASK_TIMEOUT_MS, type Ask, RunningReplica } from '../../../durable-objects/run-effects.ts';
-import { MemoryStore } from '../../../simulate/memory-store.ts';
+import {
+  ASK_TIMEOUT_MS,
+  type Ask,
+  RunningReplica,
+} from '../../../durable-objects/shard-replica/run-effects.ts';
+import { MemoryStore } from '../../../tools/simulate/engine/memory-store.ts';
 
 const CLOCK = { s: 1_000_000, nonce: 'b' };
 const KEY = kvEntryKey('n', 'k');

@@ -3,10 +3,10 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { sourcesIn, startWork } from '../../../bench/startup/start-work.ts';
 import { VERSION } from '../../../core/version.ts';
-import { buildBundle } from '../../../local/build-bundle.ts';
-import { versionOfPackage } from '../../../local/version-of-package.ts';
+import { buildBundle } from '../../../local/bundle/build-bundle.ts';
+import { versionOfPackage } from '../../../local/support/version-of-package.ts';
+import { sourcesIn, startWork } from '../../../tools/bench/startup/start-work.ts';
 
 /** Some more than there are, for what is to come; the dashboard's page may take 400 kB of it. */
 const BYTES_MAX = 2_500_000;
@@ -42,10 +42,10 @@ describe('its start', () => {
   it('makes no schema and nothing of the control plane', () => {
     const { calls, callsBySource } = startWork(file);
     const early =
-      /^(node_modules\/(zod|hono|@hono|@asteasolutions|jsonc-parser)|worker\/control-plane|core\/config\/.*schema)/;
+      /^(node_modules\/(zod|hono|@hono|@asteasolutions|jsonc-parser)|worker\/(control-plane|api|kv\/(http|redis))\/|core\/config\/.*schema\.ts)/;
     expect([...callsBySource.keys()].filter((path) => early.test(path))).toEqual([]);
     // So that nothing passes because nothing was counted.
-    expect(callsBySource.has('worker/recent-texts.ts')).toBe(true);
+    expect(callsBySource.has('worker/runtime/recent-texts.ts')).toBe(true);
     expect(calls).toBeLessThan(CALLS_AT_START_MAX);
   });
 });

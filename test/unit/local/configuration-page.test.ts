@@ -1,8 +1,8 @@
 // The reference of the configuration says what the schema says.
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
-import { configJsonSchema } from '../../../core/config/schema.ts';
-import { MARK, type SchemaNode, withFieldTables } from '../../../local/configuration-page.ts';
+import { configJsonSchema } from '../../../core/config/schema/schema.ts';
+import { MARK, type SchemaNode, withFieldTables } from '../../../local/bundle/configuration-page.ts';
 
 const page = readFileSync(new URL('../../../docs/configuration.md', import.meta.url), 'utf8');
 

@@ -4,7 +4,7 @@ import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } fro
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
-import { repository } from '../../../local/repository.ts';
+import { repository } from '../../../local/support/repository.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'roundel-installed-'));
 afterAll(() => rmSync(root, { recursive: true, force: true }));

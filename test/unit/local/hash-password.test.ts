@@ -2,8 +2,8 @@
 import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { expect, it } from 'vitest';
-import { passwordHashProblem } from '../../../core/config/password-hash.ts';
-import { Passwords } from '../../../worker/data-plane/rules/passwords.ts';
+import { passwordHashProblem } from '../../../core/config/schema/password-hash.ts';
+import { Passwords } from '../../../worker/isolate/passwords.ts';
 
 const program = fileURLToPath(new URL('../../../local/hash-password.ts', import.meta.url));
 const run = (input: string) => spawnSync(process.execPath, [program], { input, encoding: 'utf8' });

@@ -4,15 +4,15 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync
 import { availableParallelism, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
-import type { AmongOthers } from '../../../local/among-others.ts';
-import { rolesOf } from '../../../local/edge-processes.ts';
-import { isRunning } from '../../../local/process-table.ts';
-import { processesToRun } from '../../../local/processes-to-run.ts';
-import { canSharePorts, openSharedSockets } from '../../../local/shared-port.ts';
-import { socketFolder } from '../../../local/socket-folder.ts';
-import { openStateFolder } from '../../../local/state-folder.ts';
-import { workerdConfig } from '../../../local/workerd-config.ts';
-import { readWranglerConfig } from '../../../local/wrangler-config.ts';
+import { readWranglerConfig } from '../../../local/bundle/wrangler-config.ts';
+import { processesToRun } from '../../../local/start/processes-to-run.ts';
+import type { AmongOthers } from '../../../local/workerd/among-others.ts';
+import { rolesOf } from '../../../local/workerd/edge-processes.ts';
+import { isRunning } from '../../../local/workerd/process-table.ts';
+import { canSharePorts, openSharedSockets } from '../../../local/workerd/shared-port.ts';
+import { socketFolder } from '../../../local/workerd/socket-folder.ts';
+import { openStateFolder } from '../../../local/workerd/state-folder.ts';
+import { workerdConfig } from '../../../local/workerd/workerd-config.ts';
 import { onlyIf } from '../../support/only-if.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 

@@ -5,10 +5,10 @@ import { closeSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync } f
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
-import { lockDirectory } from '../../../local/directory-lock.ts';
-import { HangDetector } from '../../../local/hang-detector.ts';
-import { BUFFER_MAX, LogFile } from '../../../local/log-file.ts';
-import { type Activity, activityOf } from '../../../local/process-table.ts';
+import { BUFFER_MAX, LogFile } from '../../../local/start/log-file.ts';
+import { HangDetector } from '../../../local/supervision/hang-detector.ts';
+import { lockDirectory } from '../../../local/support/directory-lock.ts';
+import { type Activity, activityOf } from '../../../local/workerd/process-table.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'roundel-supervision-'));
@@ -44,7 +44,7 @@ it('sees whether a process uses the CPU', async ({ onTestFinished }) => {
 
 it('takes a forwarded signal for the first one, and a later one for the second', async () => {
   const script = `
-    import { handleSignals } from ${JSON.stringify(new URL('../../../local/signals.ts', import.meta.url))};
+    import { handleSignals } from ${JSON.stringify(new URL('../../../local/start/signals.ts', import.meta.url))};
     handleSignals({ stop: () => console.log('drain'), stopAtOnce: () => console.log('kill') });
     for (const at of [1000, 1100, 1400]) {
       performance.now = () => at;

@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { repository } from '../../../local/repository.ts';
+import { repository } from '../../../local/support/repository.ts';
 
 const support = (name: string): string => JSON.stringify(join(repository, 'test/support', name));
 

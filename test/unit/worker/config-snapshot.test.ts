@@ -1,9 +1,9 @@
 // The snapshot source, with a directory, a clock and timers that the test controls.
 import { describe, expect, it } from 'vitest';
-import type { Config } from '../../../core/config/schema.ts';
+import type { Config } from '../../../core/config/schema/schema.ts';
 import { ProofLog } from '../../../core/load-balancing/health/proof-log.ts';
 import type { SnapshotAnswer, SnapshotQuestion } from '../../../durable-objects/interfaces/directory.ts';
-import { SnapshotSource } from '../../../worker/config-snapshot.ts';
+import { SnapshotSource } from '../../../worker/isolate/config-snapshot.ts';
 
 /** Time passes only when the test says so. */
 function setUp() {

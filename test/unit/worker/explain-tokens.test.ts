@@ -2,7 +2,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { readExplainToken } from '../../../core/explain-token.ts';
-import { ExplainTokens } from '../../../worker/explain-tokens.ts';
+import { ExplainTokens } from '../../../worker/isolate/explain-tokens.ts';
 
 const NOW = 1_800_000_000_000;
 

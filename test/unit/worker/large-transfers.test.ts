@@ -1,10 +1,10 @@
 // The APIs' idle timeouts and their wait for memory, on a fake clock.
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { MemoryBudget } from '../../../core/memory-budget.ts';
-import { readBytes } from '../../../worker/control-plane/read-body.ts';
-import { API_IDLE_MS, streamChunks } from '../../../worker/read-stream.ts';
-import { ValueMemory } from '../../../worker/value-memory.ts';
-import { writeStream } from '../../../worker/write-stream.ts';
+import { readBytes } from '../../../worker/api/read-body.ts';
+import { ValueMemory } from '../../../worker/kv/store/value-memory.ts';
+import { API_IDLE_MS, streamChunks } from '../../../worker/runtime/read-stream.ts';
+import { writeStream } from '../../../worker/runtime/write-stream.ts';
 
 const MIB = 2 ** 20;
 

@@ -6,7 +6,7 @@ import type {
   TelemetryBatch,
   TelemetryRpc,
 } from '../../../durable-objects/interfaces/telemetry.ts';
-import { type RequestRecord, TelemetryRecorder } from '../../../worker/telemetry-recorder.ts';
+import { type RequestRecord, TelemetryRecorder } from '../../../worker/telemetry/telemetry-recorder.ts';
 
 const NOW_MS = 1_800_000_000_000;
 

@@ -2,7 +2,7 @@
 // state.
 import type { AttemptOutcome } from '../../../core/load-balancing/attempts/attempt-outcome.ts';
 import type { CircuitChange, Era } from '../../../core/load-balancing/attempts/circuit-breaker.ts';
-import type { RuntimeBackend, RuntimePool } from '../pools/runtime-pool.ts';
+import type { RuntimeBackend, RuntimePool } from '../../isolate/runtime-pool.ts';
 import type { Visit } from '../request/visit.ts';
 
 type Asking = Pick<Visit, 'edge' | 'context'>;

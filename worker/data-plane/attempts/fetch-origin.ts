@@ -7,12 +7,12 @@ import {
   decideRetry,
   isPlainAnswer,
 } from '../../../core/load-balancing/attempts/retry-decision.ts';
-import { StreamStalled } from '../../read-stream.ts';
-import { sleep } from '../../waiting.ts';
+import type { RuntimePool } from '../../isolate/runtime-pool.ts';
+import { StreamStalled } from '../../runtime/read-stream.ts';
+import { sleep } from '../../runtime/waiting.ts';
 import { cancelBody } from '../origin/first-bytes.ts';
 import type { OriginBody } from '../origin/origin-message.ts';
 import { type FallBack, fallbackAfter } from '../pools/choose-pool.ts';
-import type { RuntimePool } from '../pools/runtime-pool.ts';
 import type { EdgeError } from '../request/edge-error.ts';
 import type { Visit } from '../request/visit.ts';
 import { hedgeDelayMs, makeHedgedAttempt } from './hedge.ts';

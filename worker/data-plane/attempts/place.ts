@@ -1,8 +1,9 @@
 // A place for one more request in flight at a backend. It is chosen and taken in one step, since the next request
 // would choose it, too.
+
+import type { RuntimePool } from '../../isolate/runtime-pool.ts';
 import { type Choice, chooseBackend } from '../pools/choose-backend.ts';
 import { type Entered, enterBackend } from '../pools/enter-backend.ts';
-import type { RuntimePool } from '../pools/runtime-pool.ts';
 import type { Visit } from '../request/visit.ts';
 
 export type Place = Extract<Choice, { type: 'backend' }> &

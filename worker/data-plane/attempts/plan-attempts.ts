@@ -5,8 +5,8 @@ import {
 } from '../../../core/load-balancing/attempts/planned-attempts.ts';
 import type { NotRepeatable } from '../../../core/load-balancing/attempts/repeatable.ts';
 import { explainSelection } from '../../../core/load-balancing/selection/explain-selection.ts';
+import type { RuntimePool } from '../../isolate/runtime-pool.ts';
 import { type Asking, selectionQuestion } from '../pools/choose-backend.ts';
-import type { RuntimePool } from '../pools/runtime-pool.ts';
 import { hedgeDelayMs } from './hedge.ts';
 
 export function planOf(

@@ -3,11 +3,11 @@
 import { fieldValue } from '../../../core/http/fields.ts';
 import { cacheAdvice, isFromPlatformCache } from '../../../core/origins/platform-cache.ts';
 import { hostnameOf } from '../../../core/origins/way.ts';
+import type { RuntimeBackend, RuntimePool } from '../../isolate/runtime-pool.ts';
 import type { AttemptFailure } from '../origin/attempt.ts';
 import type { OriginResponse } from '../origin/origin-message.ts';
 import type { Panic } from '../pools/choose-backend.ts';
 import type { FallBack } from '../pools/choose-pool.ts';
-import type { RuntimeBackend, RuntimePool } from '../pools/runtime-pool.ts';
 import type { Visit } from '../request/visit.ts';
 
 /** A pool with affinity gives no cookies, since the secret that signs them is missing. */

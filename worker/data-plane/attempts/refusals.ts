@@ -2,8 +2,8 @@
 // after a pause to the same pool again (core/load-balancing/attempts/after-refusal.ts).
 import { afterRefusal } from '../../../core/load-balancing/attempts/after-refusal.ts';
 import type { NextStep } from '../../../core/load-balancing/attempts/attempt-journal.ts';
+import type { RuntimeBackend, RuntimePool } from '../../isolate/runtime-pool.ts';
 import { type FallBack, fallbackAfter } from '../pools/choose-pool.ts';
-import type { RuntimeBackend, RuntimePool } from '../pools/runtime-pool.ts';
 import type { Visit } from '../request/visit.ts';
 import { type Place, takeOther } from './place.ts';
 

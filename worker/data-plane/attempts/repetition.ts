@@ -3,9 +3,9 @@
 // one is streamed.
 import { type Fields, fieldValue } from '../../../core/http/fields.ts';
 import { type NotRepeatable, whyNotRepeatable } from '../../../core/load-balancing/attempts/repeatable.ts';
-import { readStream } from '../../read-stream.ts';
+import type { RuntimePool } from '../../isolate/runtime-pool.ts';
+import { readStream } from '../../runtime/read-stream.ts';
 import { bodyOf, isBodyOfGet, type OriginBody } from '../origin/origin-message.ts';
-import type { RuntimePool } from '../pools/runtime-pool.ts';
 import type { Visit } from '../request/visit.ts';
 
 /** null if the request may be repeated. */

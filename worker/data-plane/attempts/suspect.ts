@@ -1,9 +1,9 @@
 // Asks the health monitor to probe a backend that has failed here. The request does not wait for it. If the monitor
 // confirms the failure, all edges soon get its verdict, and this one fetches it at once.
-import { vantagesOf } from '../../../core/config/health-checks.ts';
+import { vantagesOf } from '../../../core/config/schema/health-checks.ts';
 import type { SuspicionAnswer } from '../../../core/load-balancing/health/suspicion-pacer.ts';
-import { within } from '../../waiting.ts';
-import type { RuntimePool } from '../pools/runtime-pool.ts';
+import type { RuntimePool } from '../../isolate/runtime-pool.ts';
+import { within } from '../../runtime/waiting.ts';
 import type { Visit } from '../request/visit.ts';
 
 /** Longer than a probe should take. */

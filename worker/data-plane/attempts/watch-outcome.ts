@@ -10,10 +10,10 @@ import {
 import type { Detection } from '../../../core/load-balancing/health/outlier-detector.ts';
 import type { Look } from '../../../core/origins/look.ts';
 import { isFromPlatformCache } from '../../../core/origins/platform-cache.ts';
+import { verdictOf } from '../../isolate/backend-condition.ts';
+import type { RuntimeBackend, RuntimePool } from '../../isolate/runtime-pool.ts';
 import type { AttemptFailure } from '../origin/attempt.ts';
 import type { OriginBody, OriginResponse } from '../origin/origin-message.ts';
-import { verdictOf } from '../pools/backend-condition.ts';
-import type { RuntimeBackend, RuntimePool } from '../pools/runtime-pool.ts';
 import type { Visit } from '../request/visit.ts';
 import { recordProof } from './record-proof.ts';
 import { suspect } from './suspect.ts';

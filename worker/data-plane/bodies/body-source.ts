@@ -3,8 +3,8 @@
 import type { Segments } from '../../../core/cache/segments.ts';
 import type { SharedBody } from '../../../core/cache/shared-body.ts';
 import type { Reservation } from '../../../core/memory-budget.ts';
-import { discard } from '../../discard.ts';
-import { within } from '../../waiting.ts';
+import { discard } from '../../runtime/discard.ts';
+import { within } from '../../runtime/waiting.ts';
 import type { ChunkResult, FirstBytes } from '../origin/first-bytes.ts';
 
 export type Piece =

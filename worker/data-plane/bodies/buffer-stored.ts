@@ -1,7 +1,7 @@
 // Reads a body from a shard into memory, within the budget, in order to store it again.
 import type { Segments } from '../../../core/cache/segments.ts';
 import { SharedBody } from '../../../core/cache/shared-body.ts';
-import type { Edge } from '../../edge.ts';
+import type { Edge } from '../../isolate/edge.ts';
 import { BodySource, type StoredBody } from './body-source.ts';
 
 const SILENCE_MS = 10_000;

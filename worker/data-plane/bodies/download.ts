@@ -1,5 +1,5 @@
 // A response body on its way to one client, which must keep reading it.
-import { within } from '../../waiting.ts';
+import { within } from '../../runtime/waiting.ts';
 import type { BodySource } from './body-source.ts';
 
 /** Socket buffers hide the progress of a slow client for seconds, so a shorter `idleMs` applies only to origins. */

@@ -2,7 +2,7 @@
 // others that read along. It is fetched at the origin's pace, even if the client leaves, because requests at other
 // edges may be waiting for it. A body that outgrows the cache's limit or the budget goes on at its fastest reader's pace.
 import { SharedBody } from '../../../core/cache/shared-body.ts';
-import { within } from '../../waiting.ts';
+import { within } from '../../runtime/waiting.ts';
 import type { BodyEnd, BodySource, Keeping, RelayOptions } from './body-source.ts';
 import type { Download } from './download.ts';
 import { type Recipient, sendShared } from './send-shared.ts';

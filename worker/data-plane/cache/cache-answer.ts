@@ -6,7 +6,7 @@ import type { ForwardReason } from '../../../core/http/cache-status.ts';
 import type { ByteRange } from '../../../core/http/ranges.ts';
 import type { SelectingFields } from '../../../core/http/vary.ts';
 import type { FillToken } from '../../../core/replication/state/commands.ts';
-import { discard } from '../../discard.ts';
+import { discard } from '../../runtime/discard.ts';
 import type { StoredBody } from '../bodies/body-source.ts';
 import type { ReadAlong } from '../bodies/send-shared.ts';
 import type { CacheDecision } from '../decisions/explanation.ts';

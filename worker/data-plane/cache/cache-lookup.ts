@@ -2,18 +2,18 @@
 
 import { bypassReason } from '../../../core/cache/bypass.ts';
 import type { ReusePolicy } from '../../../core/cache/policy.ts';
-import type { Route } from '../../../core/config/schema.ts';
+import type { Route } from '../../../core/config/schema/schema.ts';
 import { isPattern } from '../../../core/glob.ts';
 import type { Fields } from '../../../core/http/fields.ts';
 import { isOfArrival } from '../../../core/http/forward-fields.ts';
 import type { Target } from '../../../core/http/target.ts';
 import { allowsCopies } from '../../../core/replication/client/read-level.ts';
-import { within } from '../../waiting.ts';
+import { keyOfPosts } from '../../isolate/uncacheable-keys.ts';
+import { within } from '../../runtime/waiting.ts';
 import type { Visit } from '../request/visit.ts';
 import { askShard } from './ask-shard.ts';
 import type { CacheAnswer } from './cache-answer.ts';
 import { recall } from './memory-copies.ts';
-import { keyOfPosts } from './uncacheable-keys.ts';
 
 const OFF: CacheAnswer = { type: 'off' };
 

@@ -15,7 +15,8 @@ import { fieldValue } from '../../../core/http/fields.ts';
 import type { Reservation } from '../../../core/memory-budget.ts';
 import type { FillToken } from '../../../core/replication/state/commands.ts';
 import { fetchIdOf } from '../../../core/replication/state/commands.ts';
-import { discard } from '../../discard.ts';
+import { keyOfPosts } from '../../isolate/uncacheable-keys.ts';
+import { discard } from '../../runtime/discard.ts';
 import { INLINE_BODY_BYTES, type UnstagedCommand } from '../../shards/staging.ts';
 import type { Answered } from '../attempts/make-attempt.ts';
 import type { BodyEnd, Keeping } from '../bodies/body-source.ts';
@@ -24,7 +25,6 @@ import type { Visit } from '../request/visit.ts';
 import type { CacheAnswer, CacheForward, PartEntry } from './cache-answer.ts';
 import { giveBackLease, holdLeaseAside, holdsLease, release, reportProgress } from './lease.ts';
 import { keepFilled } from './memory-copies.ts';
-import { keyOfPosts } from './uncacheable-keys.ts';
 
 export type FillPlan =
   | {

@@ -2,7 +2,7 @@
 // one stored response on one route they differ only in Age and the remaining lifetime, both in whole seconds, and in
 // whether the request waited for another's fetch.
 import { ageSecondsOf, type StoredResponse } from '../../../core/cache/stored-response.ts';
-import type { Route } from '../../../core/config/schema.ts';
+import type { Route } from '../../../core/config/schema/schema.ts';
 import type { CacheStatus } from '../../../core/http/cache-status.ts';
 
 interface Made {

@@ -8,7 +8,7 @@ import { withoutRange } from '../../../core/cache/whole-of-part.ts';
 import { fieldValue } from '../../../core/http/fields.ts';
 import { requestedRanges } from '../../../core/http/ranges.ts';
 import { fetchIdOf } from '../../../core/replication/state/commands.ts';
-import { discard } from '../../discard.ts';
+import { discard } from '../../runtime/discard.ts';
 import { ReadAlong } from '../bodies/send-shared.ts';
 import type { Visit } from '../request/visit.ts';
 import type { CacheHit, KeyedLookup } from './cache-answer.ts';

@@ -1,7 +1,7 @@
 // The keys under which responses of a URL may be stored: the URL's own, and those that the routes make of it.
 import { cacheKeyOf } from '../../../core/cache/cache-key.ts';
-import { routeTableOf } from '../../../core/config/route-table.ts';
-import type { Config } from '../../../core/config/schema.ts';
+import { routeTableOf } from '../../../core/config/routing/route-table.ts';
+import type { Config } from '../../../core/config/schema/schema.ts';
 import type { Target } from '../../../core/http/target.ts';
 import { usualSpelling } from '../../../core/http/url-spelling.ts';
 import { httpEntryKey } from '../../../core/sharding/entry-key.ts';

@@ -7,8 +7,8 @@ import { asksForPart } from '../../../core/cache/whole-of-part.ts';
 import type { Fields } from '../../../core/http/fields.ts';
 import type { FillToken } from '../../../core/replication/state/commands.ts';
 import { fetchIdOf } from '../../../core/replication/state/commands.ts';
+import type { RuntimePool } from '../../isolate/runtime-pool.ts';
 import { fetchOrigin, type OriginOutcome } from '../attempts/fetch-origin.ts';
-import type { RuntimePool } from '../pools/runtime-pool.ts';
 import type { Visit } from '../request/visit.ts';
 import { type CacheForward, discardBodies, type Miss } from './cache-answer.ts';
 

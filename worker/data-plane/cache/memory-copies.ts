@@ -7,7 +7,7 @@ import { concat, lengthOf, type Segments } from '../../../core/cache/segments.ts
 import type { StoredResponse } from '../../../core/cache/stored-response.ts';
 import { allowsCopies } from '../../../core/replication/client/read-level.ts';
 import type { CopyTerms } from '../../../core/replication/state/client-requests.ts';
-import type { Edge } from '../../edge.ts';
+import type { Edge } from '../../isolate/edge.ts';
 import type { ShardFailure } from '../../shards/shard-call.ts';
 import type { Lookup, WriteOutcome } from '../../shards/shard-client.ts';
 import type { Visit } from '../request/visit.ts';

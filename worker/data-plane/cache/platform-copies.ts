@@ -3,11 +3,11 @@
 // is asked.
 import { decideReuse } from '../../../core/cache/reuse.ts';
 import { isNewer } from '../../../core/replication/state/viewstamp.ts';
-import type { Edge } from '../../edge.ts';
+import type { Edge } from '../../isolate/edge.ts';
+import type { PlatformCopy } from '../../isolate/platform-cache.ts';
 import type { Lookup } from '../../shards/shard-client.ts';
 import type { Visit } from '../request/visit.ts';
 import type { CacheHit, KeyedLookup } from './cache-answer.ts';
-import type { PlatformCopy } from './platform-cache.ts';
 
 /** For bounded reads. null: the shard must be asked. */
 export async function takeCopy(

@@ -8,7 +8,7 @@ import { WAIT_LIMITS } from '../../../core/cache/wait-for-flight.ts';
 import { isEventStream } from '../../../core/http/event-stream.ts';
 import { allowsCopies } from '../../../core/replication/client/read-level.ts';
 import { BOUND_MS } from '../../../core/replication/state/limits.ts';
-import { sleep } from '../../waiting.ts';
+import { sleep } from '../../runtime/waiting.ts';
 import type { Answered } from '../attempts/make-attempt.ts';
 import type { BodyEnd, Keeping } from '../bodies/body-source.ts';
 import type { Visit } from '../request/visit.ts';

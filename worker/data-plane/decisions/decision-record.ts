@@ -1,13 +1,13 @@
 // Records the decisions about one live request while they are made, so nothing is computed twice. Only requests that
 // are explained have a record; for all others it is null.
-import type { PassedOver } from '../../../core/config/route-table.ts';
+import type { PassedOver } from '../../../core/config/routing/route-table.ts';
 import type { AttemptRecord } from '../../../core/load-balancing/attempts/attempt-journal.ts';
 import type { ExplainedSelection } from '../../../core/load-balancing/selection/explain-selection.ts';
 import type { KeptExplanation } from '../../../durable-objects/interfaces/telemetry.ts';
-import type { EdgeSnapshot } from '../../config-snapshot.ts';
+import type { EdgeSnapshot } from '../../isolate/config-snapshot.ts';
+import type { RuntimePool } from '../../isolate/runtime-pool.ts';
 import type { ChoiceRecord } from '../pools/choose-backend.ts';
 import type { PoolStep } from '../pools/choose-pool.ts';
-import type { RuntimePool } from '../pools/runtime-pool.ts';
 import {
   type AttemptPlan,
   type CacheDecision,

@@ -1,15 +1,15 @@
 // The edge's decisions about one request as data. `explain` works them out without acting; decision-record.ts records
 // them while they are made.
 import { cacheKeyOf } from '../../../core/cache/cache-key.ts';
-import type { PassedOver } from '../../../core/config/route-table.ts';
-import type { Route } from '../../../core/config/schema.ts';
+import type { PassedOver } from '../../../core/config/routing/route-table.ts';
+import type { SiteRule } from '../../../core/config/routing/rule-order.ts';
+import type { Route } from '../../../core/config/schema/schema.ts';
 import type { Target } from '../../../core/http/target.ts';
 import type { PlannedAttempts } from '../../../core/load-balancing/attempts/planned-attempts.ts';
 import type { Candidate, ExplainedTier } from '../../../core/load-balancing/selection/explain-selection.ts';
-import type { SiteRule } from '../../../core/site-rules/order.ts';
-import type { Edge, EdgeSnapshot } from '../../edge.ts';
+import type { Edge, EdgeSnapshot } from '../../isolate/edge.ts';
+import type { RuntimePool } from '../../isolate/runtime-pool.ts';
 import type { PoolStep } from '../pools/choose-pool.ts';
-import type { RuntimePool } from '../pools/runtime-pool.ts';
 
 export interface ExplainedCandidate {
   readonly backend: string;

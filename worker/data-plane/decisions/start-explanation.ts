@@ -1,8 +1,8 @@
 // Decides which requests are explained: those that carry a token, and samples of routes whose configuration asks for
 // them.
-import type { Route } from '../../../core/config/schema.ts';
+import type { Route } from '../../../core/config/schema/schema.ts';
 import { type Fields, fieldValue } from '../../../core/http/fields.ts';
-import type { Edge } from '../../edge.ts';
+import type { Edge } from '../../isolate/edge.ts';
 import { DecisionRecord } from './decision-record.ts';
 
 const TOKEN_FIELD = 'roundel-explain';

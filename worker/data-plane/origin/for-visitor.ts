@@ -2,7 +2,7 @@
 // before the response is stored: the cache key has the visitor's scheme and host, so the stored response is right for
 // all who get it.
 import { withVisitorsAddress } from '../../../core/http/own-addresses.ts';
-import type { RuntimeBackend, RuntimePool } from '../pools/runtime-pool.ts';
+import type { RuntimeBackend, RuntimePool } from '../../isolate/runtime-pool.ts';
 import { editHeaders, fieldsOf } from '../request/headers.ts';
 import type { Visit } from '../request/visit.ts';
 import type { OriginResponse } from './origin-message.ts';

@@ -1,9 +1,9 @@
 // A WebSocket with a custom Host header on plain workerd. JavaScript can neither pause a WebSocket nor see its send queue
 // (https://github.com/cloudflare/workerd/issues/988), so only a connection that the runtime itself relays has
-// backpressure. The Worker beside the edge (worker/byte-echo.ts) opens one.
+// backpressure. The Worker beside the edge (worker/processes/byte-echo.ts) opens one.
 import { env } from 'cloudflare:workers';
 import { SocketNotOpened } from '../../../core/origins/way.ts';
-import type { UpgradeFailure, UpgradeTarget } from '../../byte-echo.ts';
+import type { UpgradeFailure, UpgradeTarget } from '../../processes/byte-echo.ts';
 import { exactHeaders, fieldsOf } from '../request/headers.ts';
 import { bodyBytesOf, type OriginRequest, type OriginResponse } from './origin-message.ts';
 import type { SocketRequest } from './socket-fetch.ts';

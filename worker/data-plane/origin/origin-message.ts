@@ -1,6 +1,6 @@
 // Requests to origins and their responses, whichever way they are sent.
 import { type Fields, fieldValue } from '../../../core/http/fields.ts';
-import type { RuntimeBackend } from '../pools/runtime-pool.ts';
+import type { RuntimeBackend } from '../../isolate/runtime-pool.ts';
 
 export interface OriginResponse {
   readonly status: number;

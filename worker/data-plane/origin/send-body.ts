@@ -1,6 +1,6 @@
 // Sends a client's body to an origin piece by piece, and tells which side is being waited for: the client for the
 // next piece, or the origin for taking the last.
-import { discard } from '../../discard.ts';
+import { discard } from '../../runtime/discard.ts';
 import type { OriginBody } from './origin-message.ts';
 
 export interface BodyWatch {

@@ -9,7 +9,7 @@ import {
   platformFailure,
 } from '../../../core/origins/platform-failure.ts';
 import { adviceOnHost, hostnameOf, mustPassCache, renamedOrigin } from '../../../core/origins/way.ts';
-import { discard } from '../../discard.ts';
+import { discard } from '../../runtime/discard.ts';
 import { exactHeaders, fieldsOf } from '../request/headers.ts';
 import { bodyBytesOf, isBodyOfGet, type OriginRequest, type OriginResponse } from './origin-message.ts';
 

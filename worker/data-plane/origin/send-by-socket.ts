@@ -1,6 +1,6 @@
 // Sends a request to a backend over a socket, where fetch cannot. If no connection opens, it rejects with
 // SocketNotOpened, and the body is still unread.
-import { parseOriginUrl } from '../../../core/config/origin-url.ts';
+import { parseOriginUrl } from '../../../core/config/schema/origin-url.ts';
 import { fieldValue } from '../../../core/http/fields.ts';
 import { exactHeaders, fieldsOf } from '../request/headers.ts';
 import { exactFields, exactHead } from './exact-fields.ts';

@@ -10,7 +10,7 @@ import {
   wayTo,
   wayWithoutSocket,
 } from '../../../core/origins/way.ts';
-import { isOnCloudflare } from '../../on-cloudflare.ts';
+import { isOnCloudflare } from '../../runtime/on-cloudflare.ts';
 import { isBodyOfGet, type OriginRequest, type OriginResponse } from './origin-message.ts';
 import { sendByFetch, sendRenamed } from './send-by-fetch.ts';
 import { sendBySocket } from './send-by-socket.ts';

@@ -15,12 +15,12 @@ import {
 } from '../../../core/load-balancing/selection/select-backend.ts';
 import { SelectionRecord } from '../../../core/load-balancing/selection/selection-record.ts';
 import { type KeySource, strategyKey } from '../../../core/load-balancing/strategies/strategy-key.ts';
-import type { EdgeSnapshot } from '../../config-snapshot.ts';
-import { isPassedOver, limitOf, verdictOf } from './backend-condition.ts';
+import { isPassedOver, limitOf, verdictOf } from '../../isolate/backend-condition.ts';
+import type { ClientPlace } from '../../isolate/client-region.ts';
+import type { EdgeSnapshot } from '../../isolate/config-snapshot.ts';
+import { selectionLayers } from '../../isolate/pool-layers.ts';
+import type { RuntimeBackend, RuntimePool } from '../../isolate/runtime-pool.ts';
 import type { ClientAffinity } from './client-affinity.ts';
-import type { ClientPlace } from './client-region.ts';
-import { selectionLayers } from './pool-layers.ts';
-import type { RuntimeBackend, RuntimePool } from './runtime-pool.ts';
 
 /** What a choice depends on. A visit has it all. */
 export interface Asking extends KeySource, ClientPlace {

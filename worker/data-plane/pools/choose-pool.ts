@@ -1,15 +1,15 @@
 // Chooses the pool for a request: the route's own, or one of its split. If that pool has no healthy backend, the
 // chain of fallback pools is followed to the first that has one. If none has, the first pool's panic rules decide.
-import type { Route } from '../../../core/config/schema.ts';
+import type { Route } from '../../../core/config/schema/schema.ts';
 import { hasHealthyChoice, selectPinned } from '../../../core/load-balancing/selection/select-backend.ts';
 import { type TrafficSplit, trafficSplit } from '../../../core/load-balancing/selection/traffic-split.ts';
 import { strategyKey } from '../../../core/load-balancing/strategies/strategy-key.ts';
 import type { Random } from '../../../core/random.ts';
-import type { AffinitySigner } from './affinity-signer.ts';
+import type { AffinitySigner } from '../../isolate/affinity-signer.ts';
+import type { PoolRegistry } from '../../isolate/pool-registry.ts';
+import type { RuntimePool } from '../../isolate/runtime-pool.ts';
 import { type Asking, selectionQuestion } from './choose-backend.ts';
 import { type ClientAffinity, clientAffinity } from './client-affinity.ts';
-import type { PoolRegistry } from './pool-registry.ts';
-import type { RuntimePool } from './runtime-pool.ts';
 
 export interface PoolChoice {
   readonly pool: RuntimePool;

@@ -1,6 +1,6 @@
 // Reads from a client's cookie to which backend of a pool it belongs, and makes the cookie for a response. Only this
 // edge uses the cookie, so it is removed from what origins and the cache see.
-import type { Config } from '../../../core/config/schema.ts';
+import type { Config } from '../../../core/config/schema/schema.ts';
 import type { Fields } from '../../../core/http/fields.ts';
 import { cookieValue, withoutCookies } from '../../../core/http/named-values.ts';
 import {
@@ -9,8 +9,8 @@ import {
   isCurrent,
 } from '../../../core/load-balancing/selection/affinity.ts';
 import type { Pinned } from '../../../core/load-balancing/selection/refusals.ts';
-import type { AffinitySigner } from './affinity-signer.ts';
-import type { RuntimeBackend, RuntimePool } from './runtime-pool.ts';
+import type { AffinitySigner } from '../../isolate/affinity-signer.ts';
+import type { RuntimeBackend, RuntimePool } from '../../isolate/runtime-pool.ts';
 
 export interface ClientAffinity {
   /** The pool whose backends are meant. */

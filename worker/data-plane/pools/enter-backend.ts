@@ -2,8 +2,8 @@
 // the response headers arrive, the runtime stops the request's code without running `finally`, so an abort listener does
 // it. A listener takes a twentieth of a short request's time. So where no choice depends on the count, only requests that
 // take long have one, and others are taken off after a while by themselves.
-import type { BackendState } from './backend-state.ts';
-import type { RuntimeBackend } from './runtime-pool.ts';
+import type { BackendState } from '../../isolate/backend-state.ts';
+import type { RuntimeBackend } from '../../isolate/runtime-pool.ts';
 
 export interface Entered {
   /** Takes the request off. Further calls do nothing. */

@@ -3,7 +3,7 @@
 import { type Fields, fieldValue } from '../../../core/http/fields.ts';
 import { isHeaderBlockTooLarge } from '../../../core/http/request-limits.ts';
 import { type ParsedTarget, parseTarget, type Target } from '../../../core/http/target.ts';
-import { RecentTexts } from '../../recent-texts.ts';
+import { RecentTexts } from '../../runtime/recent-texts.ts';
 import type { EdgeError } from './edge-error.ts';
 
 export type AcceptedTarget = Target | { readonly type: 'refused'; readonly error: EdgeError };

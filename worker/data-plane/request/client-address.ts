@@ -1,9 +1,9 @@
 // Reads what the runtime and CF-Connecting-IP say about the peer. core/http/visitor.ts decides whom to believe.
-import type { Asker } from '../../../core/config/route-table.ts';
+import type { Asker } from '../../../core/config/routing/route-table.ts';
 import { type Fields, fieldValue } from '../../../core/http/fields.ts';
 import { parseIp, withoutPort } from '../../../core/http/ip.ts';
 import { type Peer, visitorOf } from '../../../core/http/visitor.ts';
-import { isOnCloudflare } from '../../on-cloudflare.ts';
+import { isOnCloudflare } from '../../runtime/on-cloudflare.ts';
 
 export interface Incoming {
   /** What the runtime knows of the connection. Reading it is expensive. */

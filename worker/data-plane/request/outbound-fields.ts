@@ -1,10 +1,10 @@
 // The header fields for origins. The cache compares these, since a response can vary only by what the origin saw.
-import type { Asker } from '../../../core/config/route-table.ts';
-import type { Route } from '../../../core/config/schema.ts';
+import type { Asker } from '../../../core/config/routing/route-table.ts';
+import type { Route } from '../../../core/config/schema/schema.ts';
 import { type Fields, fieldValue } from '../../../core/http/fields.ts';
 import { type ForwardToOrigin, fieldsToOrigin } from '../../../core/http/forward-fields.ts';
 import type { Target } from '../../../core/http/target.ts';
-import type { EdgeSnapshot } from '../../edge.ts';
+import type { EdgeSnapshot } from '../../isolate/edge.ts';
 
 export function outboundFields(
   { request, cache }: Route,

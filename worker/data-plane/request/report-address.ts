@@ -1,6 +1,6 @@
 // Reports an ignored CF-Connecting-IP. If a proxy that is not listed sends it, all clients share that proxy's address.
 import { canonicalIp } from '../../../core/http/ip.ts';
-import type { Edge } from '../../edge.ts';
+import type { Edge } from '../../isolate/edge.ts';
 import type { Visit } from './visit.ts';
 
 /** Any client can cause the event, so it must not crowd out others. */

@@ -1,8 +1,9 @@
-// The rules of a route, applied in the order of core/site-rules/order.ts before the cache and the pool are asked.
+// The rules of a route, applied in the order of core/config/routing/rule-order.ts before the cache and the pool are asked.
 
-import { hostPatternsOf, splitHost } from '../../../core/config/route-matcher.ts';
-import type { Asker } from '../../../core/config/route-table.ts';
-import type { Route } from '../../../core/config/schema.ts';
+import { hostPatternsOf, splitHost } from '../../../core/config/routing/route-matcher.ts';
+import type { Asker } from '../../../core/config/routing/route-table.ts';
+import { SITE_RULES, type SiteRule } from '../../../core/config/routing/rule-order.ts';
+import type { Route } from '../../../core/config/schema/schema.ts';
 import { starsOf } from '../../../core/glob.ts';
 import type { Fields } from '../../../core/http/fields.ts';
 import { upperEscapes } from '../../../core/http/path-readings.ts';
@@ -10,7 +11,6 @@ import type { Target } from '../../../core/http/target.ts';
 import { usualSpelling } from '../../../core/http/url-spelling.ts';
 import { addressRefusal } from '../../../core/site-rules/addresses.ts';
 import { defaultStatus, fixedAnswer } from '../../../core/site-rules/fixed-answer.ts';
-import { SITE_RULES, type SiteRule } from '../../../core/site-rules/order.ts';
 import type { Filling } from '../../../core/site-rules/placeholders.ts';
 import type { RuleLine } from '../decisions/explanation.ts';
 import type { EdgeError } from '../request/edge-error.ts';

@@ -1,5 +1,5 @@
 // The `basicAuth` rule of a route.
-import type { Route } from '../../../core/config/schema.ts';
+import type { Route } from '../../../core/config/schema/schema.ts';
 import { type Fields, fieldValue } from '../../../core/http/fields.ts';
 import { clientNetwork } from '../../../core/site-rules/client-network.ts';
 import type { EdgeError } from '../request/edge-error.ts';

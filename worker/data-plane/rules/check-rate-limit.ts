@@ -1,11 +1,11 @@
 // The `rateLimit` rule of a route.
-import type { Route } from '../../../core/config/schema.ts';
+import type { Route } from '../../../core/config/schema/schema.ts';
 import { rateFields } from '../../../core/site-rules/rate-fields.ts';
 import { rateKey } from '../../../core/site-rules/rate-key.ts';
+import type { GlobalCounter } from '../../isolate/rate-limits.ts';
 import { shardOfRateKey, spendAtShard } from '../../shards/spend-at-shard.ts';
 import type { EdgeError } from '../request/edge-error.ts';
 import type { Visit } from '../request/visit.ts';
-import type { GlobalCounter } from './rate-limits.ts';
 
 /** Counts the request against the limit of `route`. Null: it passes. */
 export async function checkRateLimit(

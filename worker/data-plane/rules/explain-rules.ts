@@ -1,11 +1,12 @@
 // What the rules of a route would do with a request, without counting it.
-import type { Route } from '../../../core/config/schema.ts';
+
+import { SITE_RULES, type SiteRule } from '../../../core/config/routing/rule-order.ts';
+import type { Route } from '../../../core/config/schema/schema.ts';
 import { type Fields, fieldValue } from '../../../core/http/fields.ts';
 import { addressRefusal } from '../../../core/site-rules/addresses.ts';
 import { defaultStatus } from '../../../core/site-rules/fixed-answer.ts';
-import { SITE_RULES, type SiteRule } from '../../../core/site-rules/order.ts';
+import type { Passwords } from '../../isolate/passwords.ts';
 import type { RuleLine } from '../decisions/explanation.ts';
-import type { Passwords } from './passwords.ts';
 
 interface Asked {
   readonly route: Route;

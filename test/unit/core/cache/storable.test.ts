@@ -5,7 +5,7 @@ import { cacheKeyOf, deviceClass, type KeyOptions } from '../../../../core/cache
 import { type CachePolicy, DEFAULT_CACHE_POLICY } from '../../../../core/cache/policy.ts';
 import { decideStorable, type Exchange } from '../../../../core/cache/storable.ts';
 import { decodeStored, encodeStored } from '../../../../core/cache/stored-response.ts';
-import { parseConfig } from '../../../../core/config/parse-config.ts';
+import { parseConfig } from '../../../../core/config/validate/parse-config.ts';
 import type { Fields } from '../../../../core/http/fields.ts';
 import { formatHttpDate } from '../../../../core/http/http-date.ts';
 import { parseTarget } from '../../../../core/http/target.ts';

@@ -1,6 +1,6 @@
 // The configuration of one request's attempts: defaults, values that fit one another, and what is refused by name.
 import { describe, expect, it } from 'vitest';
-import { parseConfig } from '../../../../core/config/parse-config.ts';
+import { parseConfig } from '../../../../core/config/validate/parse-config.ts';
 
 const document = (pool: object) => ({ pools: { web: pool } });
 

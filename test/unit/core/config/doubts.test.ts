@@ -1,8 +1,8 @@
 // What a configuration is warned of, though it is accepted.
 import { describe, expect, it } from 'vitest';
-import { doubtsAbout } from '../../../../core/config/doubts.ts';
-import { parseConfig } from '../../../../core/config/parse-config.ts';
-import { REGIONS } from '../../../../core/config/regions.ts';
+import { REGIONS } from '../../../../core/config/schema/regions.ts';
+import { doubtsAbout } from '../../../../core/config/validate/doubts.ts';
+import { parseConfig } from '../../../../core/config/validate/parse-config.ts';
 
 /** Of a document that has a route, so that nothing is said of that. */
 function doubtsOf(document: object): readonly (readonly [path: string, message: string])[] {

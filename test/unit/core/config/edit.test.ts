@@ -5,11 +5,11 @@ import { describe, expect, it } from 'vitest';
 import { diffConfigs } from '../../../../core/config/diff.ts';
 import type { ConfigEdit } from '../../../../core/config/edit.ts';
 import { applyEdit } from '../../../../core/config/edit.ts';
-import { jsonEquals } from '../../../../core/config/json.ts';
 import { mergePatch } from '../../../../core/config/merge-patch.ts';
-import { parseConfig } from '../../../../core/config/parse-config.ts';
 import { previewConfig } from '../../../../core/config/preview.ts';
-import type { Config, ConfigDocument } from '../../../../core/config/schema.ts';
+import { jsonEquals } from '../../../../core/config/schema/json.ts';
+import type { Config, ConfigDocument } from '../../../../core/config/schema/schema.ts';
+import { parseConfig } from '../../../../core/config/validate/parse-config.ts';
 
 describe('a merge patch (RFC 7396, appendix A)', () => {
   it.each([

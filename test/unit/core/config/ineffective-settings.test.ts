@@ -1,9 +1,9 @@
 // Settings that are accepted and do nothing cause one warning each. Every case has a control that causes none.
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { doubtsAbout } from '../../../../core/config/doubts.ts';
 import { mergePatch } from '../../../../core/config/merge-patch.ts';
-import { parseConfig } from '../../../../core/config/parse-config.ts';
+import { doubtsAbout } from '../../../../core/config/validate/doubts.ts';
+import { parseConfig } from '../../../../core/config/validate/parse-config.ts';
 import { foreignRows } from '../../../support/rows-of-other-products.ts';
 
 function warningsOf(document: unknown): string[] {

@@ -2,9 +2,9 @@
 import { serialize } from 'node:v8';
 import { expect, it } from 'vitest';
 import { packConfig, unpackConfig } from '../../../../core/config/packed-config.ts';
-import { parseConfig } from '../../../../core/config/parse-config.ts';
-import { DOCUMENT_OF_ALL_PARTS } from '../../../../core/config/parser-mark.ts';
-import type { Config } from '../../../../core/config/schema.ts';
+import type { Config } from '../../../../core/config/schema/schema.ts';
+import { parseConfig } from '../../../../core/config/validate/parse-config.ts';
+import { DOCUMENT_OF_ALL_PARTS } from '../../../../core/config/validate/parser-mark.ts';
 
 function configOf(document: unknown): Config {
   const parsed = parseConfig(document);

@@ -1,8 +1,8 @@
 // The configuration document: what is accepted, with which defaults, and that every bad field is named.
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { parseConfig } from '../../../../core/config/parse-config.ts';
-import { configJsonSchema } from '../../../../core/config/schema.ts';
+import { configJsonSchema } from '../../../../core/config/schema/schema.ts';
+import { parseConfig } from '../../../../core/config/validate/parse-config.ts';
 
 const backend = (id: string, more: object = {}) => ({ id, url: `http://${id}.example`, ...more });
 const pool = (more: object = {}) => ({ backends: [backend('a'), backend('b')], ...more });

@@ -1,9 +1,9 @@
 // That the parser's mark changes with whatever the parser makes of a document.
 import { expect, it } from 'vitest';
 import { z } from 'zod';
-import { parseConfig } from '../../../../core/config/parse-config.ts';
-import { DOCUMENT_OF_ALL_PARTS, parserMark } from '../../../../core/config/parser-mark.ts';
-import { configSchema } from '../../../../core/config/schema.ts';
+import { configSchema } from '../../../../core/config/schema/schema.ts';
+import { parseConfig } from '../../../../core/config/validate/parse-config.ts';
+import { DOCUMENT_OF_ALL_PARTS, parserMark } from '../../../../core/config/validate/parser-mark.ts';
 
 type Schema = z.core.JSONSchema.BaseSchema;
 

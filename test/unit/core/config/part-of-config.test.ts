@@ -1,8 +1,8 @@
 // The limits of one process among several on the same port: together they are those of the configuration.
 import { expect, it } from 'vitest';
-import { parseConfig } from '../../../../core/config/parse-config.ts';
 import { partOfConfig } from '../../../../core/config/part-of-config.ts';
-import type { Config, ConfigDocument } from '../../../../core/config/schema.ts';
+import type { Config, ConfigDocument } from '../../../../core/config/schema/schema.ts';
+import { parseConfig } from '../../../../core/config/validate/parse-config.ts';
 
 const configOf = (document: ConfigDocument): Config => {
   const parsed = parseConfig(document);

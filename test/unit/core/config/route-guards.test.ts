@@ -1,8 +1,8 @@
 // Which routes guard a request, and which harmless requests stay unguarded.
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { routeSchema } from '../../../../core/config/route-schema.ts';
-import { compileRoutes } from '../../../../core/config/route-table.ts';
+import { compileRoutes } from '../../../../core/config/routing/route-table.ts';
+import { routeSchema } from '../../../../core/config/schema/route-schema.ts';
 import { foldedCase, foldedPath } from '../../../../core/http/path-readings.ts';
 import { parseTarget } from '../../../../core/http/target.ts';
 

@@ -1,7 +1,7 @@
 // Warnings about shadowed routes, and about access rules that an earlier route bypasses.
 import { expect, it } from 'vitest';
-import { doubtRouteOrder } from '../../../../core/config/route-order-doubts.ts';
-import { routeSchema } from '../../../../core/config/route-schema.ts';
+import { routeSchema } from '../../../../core/config/schema/route-schema.ts';
+import { doubtRouteOrder } from '../../../../core/config/validate/route-order-doubts.ts';
 
 function warningsOf(...routes: object[]): string[] {
   const warnings: string[] = [];

@@ -1,9 +1,9 @@
 // Routes and their globs: which one matches, and that no pattern makes matching explode.
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { parseConfig } from '../../../../core/config/parse-config.ts';
-import { compileRoutes } from '../../../../core/config/route-table.ts';
-import type { Route } from '../../../../core/config/schema.ts';
+import { compileRoutes } from '../../../../core/config/routing/route-table.ts';
+import type { Route } from '../../../../core/config/schema/schema.ts';
+import { parseConfig } from '../../../../core/config/validate/parse-config.ts';
 import { compileGlob } from '../../../../core/glob.ts';
 import { parseTarget } from '../../../../core/http/target.ts';
 

@@ -1,7 +1,7 @@
 // Every string field of the configuration is either redacted or declared public here.
 import { expect, it } from 'vitest';
 import { z } from 'zod';
-import { type ConfigDocument, configSchema } from '../../../../core/config/schema.ts';
+import { type ConfigDocument, configSchema } from '../../../../core/config/schema/schema.ts';
 import {
   REDACTED,
   redactConfig,

@@ -5,7 +5,7 @@ import {
   regionsOfCache,
   shardsAsked,
   shardsOfNewState,
-} from '../../../../core/config/shards-of-state.ts';
+} from '../../../../core/config/validate/shards-of-state.ts';
 
 const FOUR = { count: 4, replicas: 3 as const, regions: ['enam' as const, 'wnam' as const, 'weur' as const] };
 const ONE = { count: 1, replicas: 1 as const, regions: ['oc' as const] };

@@ -1,7 +1,7 @@
 // Conditions and rules of routes as a configuration has them: what is refused, and which route takes a request.
 import { describe, expect, it } from 'vitest';
-import { parseConfig } from '../../../../core/config/parse-config.ts';
-import { routeTableOf } from '../../../../core/config/route-table.ts';
+import { routeTableOf } from '../../../../core/config/routing/route-table.ts';
+import { parseConfig } from '../../../../core/config/validate/parse-config.ts';
 import type { Fields } from '../../../../core/http/fields.ts';
 import { parseTarget, type Target } from '../../../../core/http/target.ts';
 

@@ -4,7 +4,7 @@ import { mustBePurged, OPEN_MAX, PurgeBook, REMEMBERED_MS } from '../../../../co
 import type { PurgeSelection } from '../../../../core/purging/purge-selection.ts';
 import { strictAfterMs } from '../../../../core/replication/state/strict-purge.ts';
 import { targetSlotMap } from '../../../../core/sharding/slot-map.ts';
-import { MemoryIntents } from '../../../../simulate/memory-intents.ts';
+import { MemoryIntents } from '../../../../tools/simulate/engine/memory-intents.ts';
 
 const ALL: PurgeSelection = { keys: [], tags: [], prefixes: [], all: true, namespaces: [], soft: false };
 const P = { purgeId: 'p', by: 'me', digest: 'd' };

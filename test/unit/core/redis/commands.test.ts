@@ -1,8 +1,8 @@
 // Redis commands and their wire format, without a server.
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { type Entry, Keyspace } from '../../../../core/redis/keyspace.ts';
-import { compilePattern } from '../../../../core/redis/pattern.ts';
+import { type Entry, Keyspace } from '../../../../core/redis/commands/keyspace.ts';
+import { compilePattern } from '../../../../core/redis/commands/pattern.ts';
 import { encodeReply, ProtocolError, RespReader } from '../../../../core/redis/resp.ts';
 import { keysOf, runAll, runOne } from '../../../../core/redis/run.ts';
 

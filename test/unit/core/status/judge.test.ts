@@ -1,8 +1,8 @@
 // "Is all well?", as somebody reads it who has never seen the product: what is wrong, why, and a next step that works.
 import { spawnSync } from 'node:child_process';
 import { describe, expect, it } from 'vitest';
-import { parseConfig } from '../../../../core/config/parse-config.ts';
-import type { ConfigDocument } from '../../../../core/config/schema.ts';
+import type { ConfigDocument } from '../../../../core/config/schema/schema.ts';
+import { parseConfig } from '../../../../core/config/validate/parse-config.ts';
 import { judge } from '../../../../core/status/judge.ts';
 import type { Answer, BackendSeen, EventSeen, Known, ShardSeen } from '../../../../core/status/known.ts';
 

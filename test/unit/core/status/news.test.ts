@@ -2,8 +2,8 @@
 import { describe, expect, it } from 'vitest';
 import type { EventSeen } from '../../../../core/status/known.ts';
 import { News } from '../../../../core/status/news.ts';
-import type { Control } from '../../../../local/serve-edge.ts';
-import { NewsTeller } from '../../../../local/tell-news.ts';
+import { NewsTeller } from '../../../../local/start/tell-news.ts';
+import type { Control } from '../../../../local/workerd/serve-edge.ts';
 
 const AT = new Date(2026, 4, 1, 1, 53, 7).getTime();
 const event = (id: number, type: string, subject: string, detail = {}, at = AT): EventSeen => ({

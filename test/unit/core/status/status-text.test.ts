@@ -1,8 +1,8 @@
 // What `roundel status` prints for five troubles: each time somebody who has never seen the product must find in it what is wrong
 // and what to do, with commands that can be pasted.
 import { describe, expect, it } from 'vitest';
-import { parseConfig } from '../../../../core/config/parse-config.ts';
-import type { ConfigDocument } from '../../../../core/config/schema.ts';
+import type { ConfigDocument } from '../../../../core/config/schema/schema.ts';
+import { parseConfig } from '../../../../core/config/validate/parse-config.ts';
 import { judge } from '../../../../core/status/judge.ts';
 import type { Answer, BackendSeen, Known, ShardSeen } from '../../../../core/status/known.ts';
 import { statusText } from '../../../../core/status/status-text.ts';

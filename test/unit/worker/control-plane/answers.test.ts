@@ -1,9 +1,9 @@
 // How the control plane shows the objects' answers: an unknown value is never zero, and silence is never health.
 import { describe, expect, it } from 'vitest';
-import { parseConfig } from '../../../../core/config/parse-config.ts';
+import { parseConfig } from '../../../../core/config/validate/parse-config.ts';
 import type { MemberStatus } from '../../../../durable-objects/interfaces/shard-replica.ts';
-import { poolHealth } from '../../../../worker/control-plane/describe-health.ts';
-import { describeShard } from '../../../../worker/control-plane/describe-shard.ts';
+import { poolHealth } from '../../../../worker/control-plane/status/describe-health.ts';
+import { describeShard } from '../../../../worker/control-plane/status/describe-shard.ts';
 
 function pool(document: Record<string, unknown>) {
   const parsed = parseConfig({ pools: { web: document }, routes: [] });

@@ -1,6 +1,6 @@
 // Which roles a token has: all whose secret it is. Without an admin token, none.
 import { describe, expect, it } from 'vitest';
-import { type Role, roleFor, rolesOf, type Secrets } from '../../../../worker/control-plane/auth.ts';
+import { type Role, roleFor, rolesOf, type Secrets } from '../../../../worker/api/auth.ts';
 
 const SECRETS: Secrets = {
   ROUNDEL_ADMIN_TOKEN: 'admin-secret',

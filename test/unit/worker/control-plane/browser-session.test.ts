@@ -1,13 +1,13 @@
 // Sessions of browsers: when they end, and what ends them all.
 import { describe, expect, it } from 'vitest';
-import type { Secrets } from '../../../../worker/control-plane/auth.ts';
+import type { Secrets } from '../../../../worker/api/auth.ts';
 import {
   endSession,
   openSession,
   rolesOfCaller,
   sessionCheck,
-} from '../../../../worker/control-plane/browser-session.ts';
-import { EndedSessions } from '../../../../worker/ended-sessions.ts';
+} from '../../../../worker/api/browser-session.ts';
+import { EndedSessions } from '../../../../worker/isolate/ended-sessions.ts';
 
 const URL = 'http://edge.test:8787/_roundel/session';
 const HOUR = 3_600_000;

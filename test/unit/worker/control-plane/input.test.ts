@@ -3,13 +3,13 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { rolesOf } from '../../../../worker/control-plane/auth.ts';
-import {
-  matchesStrongly,
-  matchesWeakly,
-  tagCondition,
-} from '../../../../worker/control-plane/entity-tags.ts';
-import { decodeCursor, encodeCursor } from '../../../../worker/control-plane/kv-cursor.ts';
+import { rolesOf } from '../../../../worker/api/auth.ts';
+import { matchesStrongly, matchesWeakly, tagCondition } from '../../../../worker/api/entity-tags.ts';
+import { pathValues } from '../../../../worker/api/path-values.ts';
+import { Problem } from '../../../../worker/api/problem.ts';
+import { readQuery } from '../../../../worker/api/query.ts';
+import { readBytes, readJson } from '../../../../worker/api/read-body.ts';
+import { validated } from '../../../../worker/api/validate.ts';
 import {
   kvAddress,
   kvReadQuery,
@@ -17,12 +17,8 @@ import {
   refuseForeignRepresentation,
   writeCondition,
   writeRequestId,
-} from '../../../../worker/control-plane/kv-request.ts';
-import { pathValues } from '../../../../worker/control-plane/path-values.ts';
-import { Problem } from '../../../../worker/control-plane/problem.ts';
-import { readQuery } from '../../../../worker/control-plane/query.ts';
-import { readBytes, readJson } from '../../../../worker/control-plane/read-body.ts';
-import { validated } from '../../../../worker/control-plane/validate.ts';
+} from '../../../../worker/kv/http/kv-request.ts';
+import { decodeCursor, encodeCursor } from '../../../../worker/kv/store/kv-cursor.ts';
 
 /** The paths that the error names, or its code if it names none. */
 function refusal(attempt: () => unknown): string[] {

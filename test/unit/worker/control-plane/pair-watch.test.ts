@@ -2,7 +2,7 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import type { ShardGroup, ShardMap } from '../../../../durable-objects/interfaces/directory.ts';
 import type { ToldPair, WatchAnswer, WatchQuestion } from '../../../../durable-objects/interfaces/watch.ts';
-import { PairWatch } from '../../../../worker/control-plane/pair-watch.ts';
+import { PairWatch } from '../../../../worker/kv/store/pair-watch.ts';
 
 class Member extends EventTarget {
   readonly questions: WatchQuestion[] = [];

@@ -1,16 +1,13 @@
 // The step from a route to a pool: the route's own, one of a split, or a fallback.
 import { describe, expect, it } from 'vitest';
-import { parseConfig } from '../../../../core/config/parse-config.ts';
-import type { ConfigDocument } from '../../../../core/config/schema.ts';
+import type { ConfigDocument } from '../../../../core/config/schema/schema.ts';
+import { parseConfig } from '../../../../core/config/validate/parse-config.ts';
 import { parseTarget } from '../../../../core/http/target.ts';
 import { seededRandom } from '../../../../core/random.ts';
 import type { HealthVerdict, HealthVerdicts } from '../../../../durable-objects/interfaces/directory.ts';
-import {
-  type AffinitySigner,
-  affinitySignerWith,
-} from '../../../../worker/data-plane/pools/affinity-signer.ts';
 import { choosePool, fallbackAfter } from '../../../../worker/data-plane/pools/choose-pool.ts';
-import { PoolRegistry } from '../../../../worker/data-plane/pools/pool-registry.ts';
+import { type AffinitySigner, affinitySignerWith } from '../../../../worker/isolate/affinity-signer.ts';
+import { PoolRegistry } from '../../../../worker/isolate/pool-registry.ts';
 
 const affinitySigner = affinitySignerWith('secret') as AffinitySigner;
 

@@ -1,9 +1,9 @@
 // Requests in flight at a backend: each is taken off once, whether it ends, its client leaves, or its code is just gone.
 import { expect, it } from 'vitest';
-import { parseConfig } from '../../../../core/config/parse-config.ts';
+import { parseConfig } from '../../../../core/config/validate/parse-config.ts';
 import { seededRandom } from '../../../../core/random.ts';
 import { enterBackend } from '../../../../worker/data-plane/pools/enter-backend.ts';
-import { PoolRegistry } from '../../../../worker/data-plane/pools/pool-registry.ts';
+import { PoolRegistry } from '../../../../worker/isolate/pool-registry.ts';
 
 const AN_HOUR = 3_600_000;
 

@@ -1,6 +1,5 @@
 // The edge's own errors as responses, and the memory of keys that cannot be stored.
 import { describe, expect, it } from 'vitest';
-import { UncacheableKeys } from '../../../../worker/data-plane/cache/uncacheable-keys.ts';
 import {
   EDGE_ERRORS,
   type EdgeErrorCode,
@@ -8,6 +7,7 @@ import {
   forVisitor,
   prefersHtml,
 } from '../../../../worker/data-plane/request/edge-error.ts';
+import { UncacheableKeys } from '../../../../worker/isolate/uncacheable-keys.ts';
 
 describe('edgeError', () => {
   const request = (headers: Record<string, string> = {}, method = 'GET') =>

@@ -1,7 +1,7 @@
 // The budget for wrong passwords: what is hashed, who still passes, and how fast guesses can be tested.
 import { afterEach, expect, it, vi } from 'vitest';
 import { PasswordBudget } from '../../../../core/site-rules/password-budget.ts';
-import { Passwords } from '../../../../worker/data-plane/rules/passwords.ts';
+import { Passwords } from '../../../../worker/isolate/passwords.ts';
 import { basic, hashOf } from '../../../support/site-passwords.ts';
 
 const USERS = Object.fromEntries(Array.from({ length: 30 }, (_, i) => [`u${i}`, hashOf('right')]));

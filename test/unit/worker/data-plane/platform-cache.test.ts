@@ -4,7 +4,7 @@ import type { StoredResponse } from '../../../../core/cache/stored-response.ts';
 import { seededRandom } from '../../../../core/random.ts';
 import { GroupFreshness } from '../../../../core/replication/client/group-freshness.ts';
 import { httpEntryKey } from '../../../../core/sharding/entry-key.ts';
-import { type CacheOfRuntime, PlatformCache } from '../../../../worker/data-plane/cache/platform-cache.ts';
+import { type CacheOfRuntime, PlatformCache } from '../../../../worker/isolate/platform-cache.ts';
 
 describe('GroupFreshness', () => {
   it('lets a copy be used as long as an answer counts that was read no later', () => {

@@ -1,14 +1,14 @@
 // Tiers, slow start and bounded load as the edge uses them: from a configuration, verdicts and ejections to a
 // backend. All is kept by backend id across versions.
 import { describe, expect, it } from 'vitest';
-import { parseConfig } from '../../../../core/config/parse-config.ts';
-import type { ConfigDocument } from '../../../../core/config/schema.ts';
+import type { ConfigDocument } from '../../../../core/config/schema/schema.ts';
+import { parseConfig } from '../../../../core/config/validate/parse-config.ts';
 import { parseTarget } from '../../../../core/http/target.ts';
 import { seededRandom } from '../../../../core/random.ts';
 import type { HealthVerdict } from '../../../../durable-objects/interfaces/directory.ts';
-import type { EdgeSnapshot } from '../../../../worker/config-snapshot.ts';
 import { chooseBackend } from '../../../../worker/data-plane/pools/choose-backend.ts';
-import { PoolRegistry } from '../../../../worker/data-plane/pools/pool-registry.ts';
+import type { EdgeSnapshot } from '../../../../worker/isolate/config-snapshot.ts';
+import { PoolRegistry } from '../../../../worker/isolate/pool-registry.ts';
 
 type PoolDocument = NonNullable<ConfigDocument['pools']>[string];
 

@@ -1,21 +1,21 @@
 // Pools built from a configuration, the choice among their backends, and changes of header fields.
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { parseConfig } from '../../../../core/config/parse-config.ts';
-import type { ConfigDocument } from '../../../../core/config/schema.ts';
+import type { ConfigDocument } from '../../../../core/config/schema/schema.ts';
+import { parseConfig } from '../../../../core/config/validate/parse-config.ts';
 import type { Fields } from '../../../../core/http/fields.ts';
 import { parseTarget, type Target } from '../../../../core/http/target.ts';
 import { seededRandom } from '../../../../core/random.ts';
 import type { HealthVerdicts } from '../../../../durable-objects/interfaces/directory.ts';
-import type { EdgeSnapshot } from '../../../../worker/config-snapshot.ts';
 import { chooseBackend } from '../../../../worker/data-plane/pools/choose-backend.ts';
-import { PoolRegistry, splitOrigin } from '../../../../worker/data-plane/pools/pool-registry.ts';
 import {
   editHeaders,
   exactHeaders,
   fieldsOf,
   headersOf,
 } from '../../../../worker/data-plane/request/headers.ts';
+import type { EdgeSnapshot } from '../../../../worker/isolate/config-snapshot.ts';
+import { PoolRegistry, splitOrigin } from '../../../../worker/isolate/pool-registry.ts';
 
 function snapshotOf(pools: ConfigDocument['pools'], health: HealthVerdicts = {}): EdgeSnapshot {
   const parsed = parseConfig({ pools });

@@ -1,6 +1,6 @@
 // Objects of another process, seen through their namespace: which calls travel together, and that each has its own end.
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { parseConfig } from '../../../../core/config/parse-config.ts';
+import { parseConfig } from '../../../../core/config/validate/parse-config.ts';
 import type { CallAnswers, ObjectCall } from '../../../../worker/processes/door-protocol.ts';
 import { far, near } from '../../../../worker/processes/objects-elsewhere.ts';
 import { RunningCalls } from '../../../../worker/processes/running-calls.ts';

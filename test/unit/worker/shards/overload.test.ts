@@ -4,8 +4,8 @@ import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { CallGate, LOOKUP_LIMITS } from '../../../../core/overload/call-gate.ts';
 import { seededRandom } from '../../../../core/random.ts';
 import type { ShardGroup } from '../../../../durable-objects/interfaces/directory.ts';
+import { sleep } from '../../../../worker/runtime/waiting.ts';
 import { type CallOptions, ShardCaller } from '../../../../worker/shards/shard-call.ts';
-import { sleep } from '../../../../worker/waiting.ts';
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());

@@ -1,8 +1,8 @@
 // Rise and fall as discrete events, the cadence of probes, and what a monitor keeps when its pool is redefined.
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { parseConfig } from '../../../../../core/config/parse-config.ts';
-import type { Pool } from '../../../../../core/config/schema.ts';
+import type { Pool } from '../../../../../core/config/schema/schema.ts';
+import { parseConfig } from '../../../../../core/config/validate/parse-config.ts';
 import type { BackendHealth } from '../../../../../core/load-balancing/health/health.ts';
 import {
   isVerdictPending,

@@ -12,7 +12,7 @@ import {
   silenceMs,
 } from '../../../../../core/load-balancing/health/vantage-majority.ts';
 import { askVantages } from '../../../../../durable-objects/health-monitor/ask-vantages.ts';
-import { joinRounds } from '../../../../../worker/control-plane/join-rounds.ts';
+import { joinRounds } from '../../../../../worker/control-plane/status/join-rounds.ts';
 
 const NAMES = ['weur', 'enam', 'wnam', 'oc', 'me', 'afr', 'sam', 'apac'];
 const STATES: Readonly<Record<string, HealthState>> = { '+': 'healthy', '-': 'unhealthy', '?': 'unknown' };

@@ -1,7 +1,7 @@
 // Affinity cookies: what they say, who can make them, and when a client gets another one.
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { parseConfig } from '../../../../../core/config/parse-config.ts';
+import { parseConfig } from '../../../../../core/config/validate/parse-config.ts';
 import { fieldValue } from '../../../../../core/http/fields.ts';
 import { withoutCookies } from '../../../../../core/http/named-values.ts';
 import {
@@ -10,9 +10,9 @@ import {
   isCurrent,
 } from '../../../../../core/load-balancing/selection/affinity.ts';
 import { seededRandom } from '../../../../../core/random.ts';
-import { affinitySignerWith } from '../../../../../worker/data-plane/pools/affinity-signer.ts';
 import { affinityCookie, clientAffinity } from '../../../../../worker/data-plane/pools/client-affinity.ts';
-import { PoolRegistry } from '../../../../../worker/data-plane/pools/pool-registry.ts';
+import { affinitySignerWith } from '../../../../../worker/isolate/affinity-signer.ts';
+import { PoolRegistry } from '../../../../../worker/isolate/pool-registry.ts';
 
 function signerOf(secret: string) {
   const signer = affinitySignerWith(secret);

@@ -1,11 +1,11 @@
 // The bound of the load: nobody above it, hot keys included, and what is over goes where the key's order says.
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { zipf } from '../../../../../bench/workload.ts';
 import { loadBound } from '../../../../../core/load-balancing/selection/bounded-load.ts';
 import { explainSelection } from '../../../../../core/load-balancing/selection/explain-selection.ts';
 import { aliasTable } from '../../../../../core/load-balancing/strategies/alias-table.ts';
 import { seededRandom } from '../../../../../core/random.ts';
+import { zipf } from '../../../../../tools/bench/load/workload.ts';
 import { backend, HASHING, layered } from '../../../../support/layered-pools.ts';
 
 describe('loadBound', () => {

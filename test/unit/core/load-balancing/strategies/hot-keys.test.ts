@@ -1,10 +1,10 @@
 // Spreading hot keys: how even it gets, what it costs, and what must not be touched by it.
 import { describe, expect, it } from 'vitest';
-import { measureSpreading } from '../../../../../bench/distribution/hot-key-numbers.ts';
 import { createBalancer } from '../../../../../core/load-balancing/strategies/create-balancer.ts';
 import { FrequentKeys } from '../../../../../core/load-balancing/strategies/frequent-keys.ts';
 import { spreadHotKeys } from '../../../../../core/load-balancing/strategies/hot-keys.ts';
 import { seededRandom } from '../../../../../core/random.ts';
+import { measureSpreading } from '../../../../../tools/bench/distribution/hot-key-numbers.ts';
 
 const IDLE = { inFlight: () => 0 };
 const membersOf = (...weights: number[]) => weights.map((weight, i) => ({ id: `b${i}`, weight }));

@@ -4,8 +4,8 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Command, CommandResult } from '../../../../../core/replication/state/commands.ts';
 import type { BatchOp, BatchOutcome } from '../../../../../durable-objects/interfaces/shard-replica.ts';
-import type { RunningReplica } from '../../../../../durable-objects/run-effects.ts';
 import { runBatch } from '../../../../../durable-objects/shard-replica/batch.ts';
+import type { RunningReplica } from '../../../../../durable-objects/shard-replica/run-effects.ts';
 import { put, Solo } from '../../../../support/solo.ts';
 
 const add = (by: number, key = 'k/n'): Extract<Command, { type: 'increment' }> => ({

@@ -1,0 +1,71 @@
+// Conditions of a route on headers, cookies and query parameters, compiled once for each configuration.
+import { compileGlob, type Glob } from '../../glob.ts';
+import type { Fields } from '../../http/fields.ts';
+import { cookieValues, queryValues } from '../../http/named-values.ts';
+import type { Route } from '../schema/schema.ts';
+
+/** Null: the request meets all of them. Otherwise the first that it does not meet, such as `header "x-beta"`. */
+export type Conditions = (received: Fields, query: string) => string | null;
+
+type Wanted = string | readonly string[] | null;
+
+interface Condition {
+  readonly what: string;
+  readonly mustBeAbsent: boolean;
+  readonly matches: Glob;
+  valuesOf(received: Fields, query: string): readonly string[];
+}
+
+/**
+ * Whether the cache must keep a route's responses apart from those of other routes for the same URL: which route a request
+ * takes depends on more than its URL, or the route is not for everybody.
+ */
+export function isKeptApart({ match, allow, basicAuth }: Route): boolean {
+  const { headers, cookies, query } = match;
+  return [headers, cookies, query, allow, basicAuth].some((field) => field !== undefined);
+}
+
+/** Null if the route has none. */
+export function compileConditions({
+  headers = {},
+  cookies = {},
+  query = {},
+}: Route['match']): Conditions | null {
+  const conditions = [
+    ...Object.entries(headers).map(([name, wanted]) => condition('header', name.toLowerCase(), wanted)),
+    ...Object.entries(cookies).map(([name, wanted]) => condition('cookie', name, wanted)),
+    ...Object.entries(query).map(([name, wanted]) => condition('query parameter', name, wanted)),
+  ];
+  if (conditions.length === 0) return null;
+  return (received, queryText) => {
+    const failed = conditions.find(({ mustBeAbsent, matches, valuesOf }) => {
+      const values = valuesOf(received, queryText);
+      return mustBeAbsent ? values.length > 0 : !values.some(matches);
+    });
+    return failed?.what ?? null;
+  };
+}
+
+function condition(kind: 'header' | 'cookie' | 'query parameter', name: string, wanted: Wanted): Condition {
+  const isNamed = compileGlob(name);
+  const fromHeaders = kind === 'header' ? headerValues : cookieValues;
+  const globs = (typeof wanted === 'string' ? [wanted] : (wanted ?? [])).map(compileGlob);
+  return {
+    what: `${kind} "${name}"`,
+    mustBeAbsent: wanted === null,
+    matches: (value) => globs.some((glob) => glob(value)),
+    valuesOf: (received, query) =>
+      kind === 'query parameter' ? queryValues(query, isNamed) : fromHeaders(received, isNamed),
+  };
+}
+
+/** Each line by itself, and the lines of one name joined. */
+function headerValues(received: Fields, isNamed: Glob): readonly string[] {
+  const lines = received.filter(([name]) => isNamed(name));
+  const values = lines.map(([, value]) => value);
+  if (lines.length < 2) return values;
+  const joined = new Map<string, string>();
+  for (const [name, value] of lines)
+    joined.set(name, joined.has(name) ? `${joined.get(name)}, ${value}` : value);
+  return [...values, ...joined.values()];
+}

@@ -1,0 +1,149 @@
+// Finds the guards of a request: routes with access rules that it does not take, but would take if its URL were spelt
+// as an origin may read it. The request keeps its route and its bytes, and must pass the rules of its guards as well.
+// Sending it to another route instead would be wrong for every origin that reads the URL literally.
+import { anyGlob, type Glob } from '../../glob.ts';
+import type { Fields } from '../../http/fields.ts';
+import { foldedCase, pathReadings, upperEscapes, withoutTrailingSlash } from '../../http/path-readings.ts';
+import type { Target } from '../../http/target.ts';
+import { usualSpelling } from '../../http/url-spelling.ts';
+import { locationOf } from '../../site-rules/fixed-answer.ts';
+import type { Route } from '../schema/schema.ts';
+import { hostPatternsOf, type RouteMatcher, splitHost } from './route-matcher.ts';
+import { hasRules } from './rule-order.ts';
+
+/** Null: the path has too many readings to check. O(readings × routes × length). */
+export type FindGuards = (
+  taken: RouteMatcher,
+  target: Target,
+  method: string,
+  received: Fields,
+) => readonly Route[] | null;
+
+const NONE: readonly Route[] = [];
+
+/** The four ways in which an origin may compare paths, as bits of a set. */
+const [EXACT, ANY_CASE, ANY_SLASH, ANY_CASE_AND_SLASH, ALL_WAYS] = [1, 2, 4, 8, 15];
+
+export function compileGuards(matchers: readonly RouteMatcher[]): FindGuards {
+  const routes = matchers
+    .slice(0, matchers.findLastIndex(({ route }) => hasRules(route)) + 1)
+    .map((matcher) => ({
+      matcher,
+      waysOf: compileWays(matcher),
+      isOnOtherPort: compileOtherPort(matcher.route),
+    }))
+    .filter(({ matcher, waysOf }) => !isMove(matcher.route, waysOf));
+
+  return (taken, target, method, received) => {
+    if (routes.length === 0 || taken.route.respond !== undefined) return NONE;
+    const readings = pathReadings(target.path);
+    if (readings === null) return null;
+    const found: Route[] = [];
+
+    /** For each way of comparing, the first route that matches decides. */
+    const search = (reading: string, readMethod: string): void => {
+      const folded = foldedCase(reading);
+      let undecided = ALL_WAYS;
+      // The route was taken by the Host that a trusted proxy sent, but the origin is told the forwarded host.
+      let isHostLeft = false;
+      for (const { matcher, waysOf, isOnOtherPort } of routes) {
+        const { route, hosts, paths, methods, conditions } = matcher;
+        if (matcher === taken) {
+          isHostLeft = paths(reading) || readPatternsOf(route)(reading);
+          if (isHostLeft && hosts(target)) return;
+          continue;
+        }
+        if (isHostLeft && route.match.hosts.length === 0) continue;
+        const ways = waysOf(reading, folded) & undecided;
+        if (ways === 0 || !methods(readMethod)) continue;
+        const isHost = hosts(target);
+        if (!(isHost || isOnOtherPort(target.host, taken.route)) || conditions?.(received, target.query))
+          continue;
+        if (hasRules(route) && !found.includes(route)) found.push(route);
+        if (isHost) undecided &= ~ways;
+        if (undecided === 0) return;
+      }
+    };
+
+    for (const reading of readings) {
+      search(reading, method);
+      // Origins answer HEAD with their handler for GET.
+      if (method === 'HEAD') search(reading, 'GET');
+    }
+    return found;
+  };
+}
+
+/** The ways of comparing in which a path matches. `folded`: the same path in folded case. */
+type WaysOf = (path: string, folded: string) => number;
+
+function compileWays({ route: { match }, paths }: RouteMatcher): WaysOf {
+  const patterns = [...new Set([...match.paths.map(upperEscapes), ...match.paths.map(decodedPattern)])];
+  const anyCase = anyGlob(patterns.map(foldedCase));
+  const anySlash = withAnySlash(patterns);
+  const anyCaseAndSlash = withAnySlash(patterns.map(foldedCase));
+  return (path, folded) => {
+    if (paths(path)) return ALL_WAYS;
+    if (!anyCaseAndSlash(folded)) return 0;
+    return ANY_CASE_AND_SLASH | (anyCase(folded) ? ANY_CASE : 0) | (anySlash(path) ? ANY_SLASH : 0);
+  };
+}
+
+/** "*%2e*" stays: it looks for the escape itself, not for every dot. */
+function decodedPattern(pattern: string): string {
+  return pattern
+    .split('*')
+    .map((piece) => (/^(?:%[\da-f]{2}|\W)*$|%2a/i.test(piece) ? piece : usualSpelling(piece)))
+    .join('*');
+}
+
+/** Express and Rails read "/admin" and "/admin/" as the same. */
+function withAnySlash(patterns: readonly string[]): Glob {
+  const directories = patterns.flatMap((pattern) => /^(.*[^*/])\/\*?$/.exec(pattern)?.[1] ?? []);
+  const matches = anyGlob([...patterns, ...directories]);
+  return (path) => matches(path) || (path.endsWith('/') && matches(withoutTrailingSlash(path)));
+}
+
+/** Origins choose a virtual host by its name, and the client chooses the port in Host. */
+function compileOtherPort(route: Route): (host: string, taken: Route) => boolean {
+  const names = hostPatternsOf(route)
+    .filter(({ name, port }) => port !== null && name !== '*')
+    .map(({ name }) => name);
+  if (names.length === 0) return () => false;
+  const isNamed = anyGlob(names);
+  // A configuration may have a whole other site on another port.
+  const isOtherSite = (taken: Route): boolean =>
+    route.match.paths.length === 0 &&
+    ((route.pool !== undefined && taken.pool !== undefined && route.pool !== taken.pool) ||
+      hostPatternsOf(taken).some(({ name }) => names.includes(name)));
+  return (host, taken) => isNamed(splitHost(host).name) && !isOtherSite(taken);
+}
+
+/**
+ * True for a redirect that moves or canonicalizes URLs, which would loop or mislead if it took other spellings. One that
+ * sends a whole area to a single page, such as a login form, blocks that area.
+ */
+function isMove({ match, respond }: Route, waysOf: WaysOf): boolean {
+  const location = locationOf(respond?.headers ?? {})?.split(/[?#]/, 1)[0];
+  if (location === undefined) return false;
+  if (/\{(?:path|url)/.test(location)) return true;
+  const path = location.replace(/^[^/]*\/\/[^/]*/, '') || '/';
+  const isOneSpelling = (pattern: string) =>
+    /^[^*]*[A-Z][^*]*$|\/index\.php$/.test(pattern) || path.startsWith(pattern);
+  if (match.paths.length > 0 && match.paths.every(isOneSpelling)) return true;
+  // If the page itself matches, it is on another host or has an earlier route.
+  if (waysOf(upperEscapes(path), foldedCase(path)) & EXACT) return false;
+  return pathReadings(path)?.some((reading) => waysOf(reading, foldedCase(reading)) !== 0) ?? true;
+}
+
+const readPatterns = new WeakMap<Route, Glob>();
+
+/** A route for "/repos/a%2Fb/*" or "/index.php/blog/*" means whatever its origin reads in that. */
+function readPatternsOf(route: Route): Glob {
+  let glob = readPatterns.get(route);
+  if (glob === undefined) {
+    glob = anyGlob(route.match.paths.flatMap((pattern) => pathReadings(pattern) ?? [pattern]));
+    readPatterns.set(route, glob);
+  }
+  return glob;
+}

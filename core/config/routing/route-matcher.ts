@@ -1,0 +1,67 @@
+// The compiled `match` of one route. Patterns know only "*" (any characters) and are matched by searching for their
+// literal pieces in order, so no pattern can make matching slow, as a backtracking regular expression could.
+import { anyGlob, compileGlob, type Glob } from '../../glob.ts';
+import { upperEscapes } from '../../http/path-readings.ts';
+import { canonicalHost, type Target } from '../../http/target.ts';
+import { locationOf } from '../../site-rules/fixed-answer.ts';
+import type { Route } from '../schema/schema.ts';
+import { type Conditions, compileConditions } from './conditions.ts';
+
+export type Site = Pick<Target, 'scheme' | 'host'>;
+
+export interface RouteMatcher {
+  readonly route: Route;
+  readonly hosts: (site: Site) => boolean;
+  /** Takes a path whose escapes are in upper case. */
+  readonly paths: Glob;
+  readonly methods: Glob;
+  readonly conditions: Conditions | null;
+}
+
+export function compileMatcher(route: Route): RouteMatcher {
+  const { match } = route;
+  const hosts = hostPatternsOf(route).map(compileHost);
+  return {
+    route,
+    hosts: hosts.length === 0 ? () => true : (site) => hosts.some((matches) => matches(site)),
+    paths: anyGlob(match.paths.map(upperEscapes)),
+    methods: anyGlob(match.methods.map((method) => method.toUpperCase())),
+    conditions: compileConditions(match),
+  };
+}
+
+interface HostAndPort {
+  readonly name: string;
+  readonly port: string | null;
+}
+
+/** With names in the form that targets have. */
+export function hostPatternsOf({ match, respond }: Route): HostAndPort[] {
+  // Targets have no trailing dot, so a redirect from "example.com." to "example.com" would loop.
+  const keepsDot = locationOf(respond?.headers ?? {}) !== undefined;
+  return match.hosts.map((pattern) => {
+    const { name, port } = splitHost(pattern.toLowerCase());
+    if (name.startsWith('[')) return { name: canonicalHost(name, 'http') ?? name, port };
+    return { name: keepsDot ? name : name.replace(/\.$/, ''), port };
+  });
+}
+
+/** A pattern without a port matches every port. */
+function compileHost(pattern: HostAndPort): RouteMatcher['hosts'] {
+  const matchesName = compileGlob(pattern.name);
+  const matchesPort = compileGlob(pattern.port ?? '*');
+  return ({ scheme, host }) => {
+    const { name, port } = splitHost(host);
+    if (!matchesName(name)) return false;
+    if (port !== null) return matchesPort(port);
+    return pattern.port === null || pattern.port === (scheme === 'https' ? '443' : '80');
+  };
+}
+
+/** Colons within "[…]" belong to an IPv6 address. */
+export function splitHost(host: string): HostAndPort {
+  const colon = host.lastIndexOf(':');
+  return colon > host.lastIndexOf(']')
+    ? { name: host.slice(0, colon), port: host.slice(colon + 1) }
+    : { name: host, port: null };
+}

@@ -1,0 +1,166 @@
+// What a route does by itself, before it asks the cache or a pool: core/config/routing/rule-order.ts has the order.
+import { z } from 'zod';
+import { defaultStatus } from '../../site-rules/fixed-answer.ts';
+import { locationProblem } from '../../site-rules/placeholders.ts';
+import { checkedString } from './checked-string.ts';
+import * as rules from './field-rules.ts';
+import { isJsonObject, member } from './json.ts';
+import { passwordHashProblem } from './password-hash.ts';
+import type { Path, Refuse } from './refuse.ts';
+import { refuseRepeatedHeaders } from './refuse.ts';
+
+const BODY_MAX = 65_536;
+const FILLED =
+  '`{host}`, `{path}`, `{query}` (with its `?`), `{url}`, `{scheme}`, `{id}` of the request, `{status}`, and `{path.1}` or `{host.1}` for what the first `*` of the matching pattern stands for';
+
+const headers = z
+  .record(
+    checkedString(rules.responseHeaderNameProblem, 'Header name.'),
+    checkedString(rules.headerValueProblem, 'Header value.'),
+  )
+  .default({})
+  .describe(`Headers of the answer. They may have placeholders: ${FILLED}.`);
+
+const body = z
+  .string()
+  .max(BODY_MAX)
+  .default('')
+  .describe(
+    'Body of the answer, with the same placeholders. They are encoded for HTML, XML, JSON, JavaScript and plain text, and not filled in other types. Without a `Content-Type`, a body that begins with `<` is HTML, any other plain text.',
+  );
+
+export const respondSchema = z
+  .strictObject({
+    status: z
+      .int()
+      .min(200)
+      .max(599)
+      .optional()
+      .describe('Status of the answer. Default: 302 with a `Location`, else 200.'),
+    headers,
+    body,
+  })
+  .describe(
+    'The edge answers by itself, without a pool: redirects, a maintenance page, `robots.txt`, blocked paths.',
+  );
+
+const errorPageSchema = z.strictObject({
+  status: z.int().min(200).max(599).optional().describe('Replaces the status of the error.'),
+  headers,
+  body,
+  origin: z.boolean().optional().describe('Also replace this error if an origin answers with it.'),
+});
+
+export const errorPagesSchema = z
+  .record(
+    checkedString(rules.errorPageKeyProblem, 'A status such as `502`, or a class such as `5xx`.'),
+    z.union([errorPageSchema, z.boolean()]),
+  )
+  .describe(
+    'Pages that replace errors of the edge, by status (`502`) or class (`5xx`). With `"origin": true` beside or in the pages they replace errors of origins too.',
+  );
+
+const addresses = (does: string) =>
+  z
+    .array(checkedString(rules.addressRangeProblem, 'IPv4 or IPv6 address, or CIDR range.'))
+    .max(10_000)
+    .optional()
+    .describe(does);
+
+export const allowSchema = addresses(
+  'Only clients with these addresses are served. Others get 403, so an empty list serves nobody. Behind a trusted proxy, the address that it reports counts.',
+);
+export const denySchema = addresses('Clients with these addresses get 403, even if `allow` has them.');
+
+export const rateLimitSchema = z
+  .strictObject({
+    requests: z.int().min(1).max(1_000_000_000).describe('Most requests with the same key in a window.'),
+    windowSeconds: z
+      .int()
+      .min(1)
+      .max(86_400)
+      .default(60)
+      .describe('Length of the window. It begins with the first request of a key.'),
+    key: z
+      .array(
+        checkedString(
+          rules.strategyKeyProblem,
+          '`client-ip`, `path`, `url`, `query:NAME`, `header:NAME` or `cookie:NAME`.',
+        ),
+      )
+      .min(1)
+      .max(8)
+      .default(['client-ip'])
+      .describe(
+        'What is counted apart: the first of these that the request has, as in `strategy.key`. IPv6 clients count by their /64 network, and all spellings of a path or URL count together.',
+      ),
+    scope: z
+      .enum(['edge', 'global'])
+      .default('edge')
+      .describe(
+        '`edge`: each isolate of the edge counts its own requests, which costs nothing and lets more through where there are several. `global`: all edges share one count, which survives restarts, is never exceeded while its shard is reachable, and costs object calls and rows written.',
+      ),
+    status: z.int().min(400).max(599).default(429).describe('Status of the refusal.'),
+  })
+  .describe(
+    'Limits the requests of a client. Refusals have `Retry-After`, and all responses the `RateLimit` headers, in addition to those of the origin.',
+  );
+
+export const basicAuthSchema = z
+  .strictObject({
+    realm: z
+      .string()
+      .regex(/^[\x20-\x7e]{0,128}$/, 'must be printable ASCII, at most 128 characters')
+      .default('Restricted')
+      .describe('Name of the protected area. Browsers show it.'),
+    users: z
+      .record(
+        z.string().regex(/^[^:\p{Cc}]{1,128}$/u, 'must be 1–128 characters without ":"'),
+        checkedString(passwordHashProblem, 'Hash that `roundel hash-password` prints.'),
+      )
+      .describe('Hash of the password by user name, from `roundel hash-password`.'),
+  })
+  .describe(
+    'Asks for a user name and password. The edge removes them from the request, so that the cache and the origin do not see them. Too many wrong passwords get 429.',
+  );
+
+/** `path` leads to the route. */
+export function checkSiteRules(route: unknown, path: Path, refuse: Refuse): void {
+  const respond = member(route, 'respond');
+  if (isJsonObject(respond)) {
+    for (const field of ['pool', 'split', 'mirror']) {
+      if (member(route, field) !== undefined) refuse([...path, field], 'must not be there beside `respond`');
+    }
+    checkAnswer(respond, [...path, 'respond'], refuse);
+  }
+  const pages = member(route, 'errorPages');
+  if (!isJsonObject(pages)) return;
+  for (const [key, page] of Object.entries(pages)) {
+    const pagePath = [...path, 'errorPages', key];
+    if ((typeof page === 'boolean') !== (key === 'origin')) {
+      refuse(
+        pagePath,
+        key === 'origin' ? 'must be true or false' : 'must be a page: an object with `headers` and `body`',
+      );
+    } else if (isJsonObject(page)) checkAnswer(page, pagePath, refuse);
+  }
+}
+
+function checkAnswer(answer: object, path: Path, refuse: Refuse): void {
+  const headers = member(answer, 'headers');
+  refuseRepeatedHeaders(headers, [...path, 'headers'], refuse);
+  const named: Record<string, string> = {};
+  if (isJsonObject(headers)) {
+    for (const [name, value] of Object.entries(headers)) {
+      if (typeof value !== 'string') continue;
+      named[name] = value;
+      const problem = name.toLowerCase() === 'location' ? locationProblem(value) : null;
+      if (problem !== null) refuse([...path, 'headers', name], problem);
+    }
+  }
+  const status = member(answer, 'status') ?? defaultStatus(named);
+  const text = member(answer, 'body');
+  if ((status === 204 || status === 304) && typeof text === 'string' && text !== '') {
+    refuse([...path, 'body'], `must be empty: a response with status ${status} has no body`);
+  }
+}

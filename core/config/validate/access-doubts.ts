@@ -1,0 +1,48 @@
+// Warns about access rules that admit nobody, or fewer clients than they list.
+import { parseNetwork } from '../../http/ip.ts';
+import type { Path, Refuse } from '../schema/refuse.ts';
+import type { Route } from '../schema/schema.ts';
+import { doubtKeySources } from './name-doubts.ts';
+
+/** `path` leads to the route. O(n log n) for n addresses. */
+export function doubtAccess({ allow, deny, basicAuth, rateLimit }: Route, path: Path, doubt: Refuse): void {
+  if (allow?.length === 0) {
+    doubt([...path, 'allow'], 'is empty, so the route serves nobody: every request gets 403');
+  }
+  if (allow && deny) doubtDenied(allow, deny, [...path, 'allow'], doubt);
+  if (basicAuth && Object.keys(basicAuth.users).length === 0) {
+    doubt([...path, 'basicAuth', 'users'], 'is empty, so the route serves nobody: every request gets 401');
+  }
+  if (!rateLimit) return;
+  doubtKeySources(rateLimit.key, [...path, 'rateLimit', 'key'], doubt);
+  const index = rateLimit.key.findIndex((source) => source.toLowerCase() === 'header:authorization');
+  if (basicAuth && index !== -1) {
+    doubt([...path, 'rateLimit', 'key', index], 'has no effect: `basicAuth` removes this header');
+  }
+}
+
+/** Catches nginx's `allow 10.0.0.0/8; deny all;`. Sorted by their bits, networks follow those that contain them. */
+function doubtDenied(allow: readonly string[], deny: readonly string[], path: Path, doubt: Refuse): void {
+  const networks = [...deny, ...allow]
+    .map((text, place) => ({ text, bits: prefixOf(text), allowIndex: place - deny.length }))
+    .sort((a, b) => Number(a.bits > b.bits) - Number(a.bits < b.bits));
+  let denied: (typeof networks)[number] | undefined;
+  for (const network of networks) {
+    if (denied && !network.bits.startsWith(denied.bits)) denied = undefined;
+    if (network.allowIndex < 0) denied ??= network;
+    else if (denied) {
+      doubt(
+        [...path, network.allowIndex],
+        `has no effect: "${denied.text}" in \`deny\` covers it, and \`deny\` wins`,
+      );
+    }
+  }
+}
+
+function prefixOf(text: string): string {
+  const { address = [], prefixBits = 0 } = parseNetwork(text) ?? {};
+  return address
+    .map((group) => group.toString(2).padStart(16, '0'))
+    .join('')
+    .slice(0, prefixBits);
+}

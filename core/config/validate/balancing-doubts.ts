@@ -1,0 +1,76 @@
+// Warns about load-balancing settings that the strategy or the backends of their pool make ineffective.
+import { member } from '../schema/json.ts';
+import type { Path, Refuse } from '../schema/refuse.ts';
+import type { Config, ConfigDocument, Pool } from '../schema/schema.ts';
+import { HASHING, UNWEIGHTED } from '../schema/strategy-types.ts';
+import { doubtKeySources } from './name-doubts.ts';
+
+/** O(size of the document). */
+export function doubtBalancing(config: Config, document: ConfigDocument, doubt: Refuse): void {
+  const keysOfSplits = new Set(config.routes.map(({ split }) => split?.[0]?.pool));
+  for (const [name, pool] of Object.entries(config.pools)) {
+    const path = ['pools', name];
+    const given = member(document.pools, name);
+    const { type, key } = pool.strategy;
+    const usesKey = HASHING.includes(type) || keysOfSplits.has(name);
+    if (usesKey) doubtKeySources(key, [...path, 'strategy', 'key'], doubt);
+    const reads = { key: usesKey, hashSeed: usesKey, maxShare: type === 'consistent-hash' };
+    for (const [field, isRead] of Object.entries(reads)) {
+      if (isRead || member(member(given, 'strategy'), field) === undefined) continue;
+      doubt([...path, 'strategy', field], `has no effect with the strategy "${type}"`);
+    }
+    if (pool.backends.length > 0) doubtTiers(pool, given, path, doubt);
+  }
+  doubtAffinityNames(config, doubt);
+}
+
+function doubtTiers(
+  { backends, strategy, preferRegion }: Pool,
+  given: unknown,
+  path: Path,
+  doubt: Refuse,
+): void {
+  const weightsByTier = new Map<string, Set<number>>();
+  for (const { priority, region, weight } of backends) {
+    const tier = `${priority} ${preferRegion ? region?.toLowerCase() : ''}`;
+    const weights = weightsByTier.get(tier) ?? new Set();
+    weightsByTier.set(tier, weight > 0 ? weights.add(weight) : weights);
+  }
+  if (UNWEIGHTED.includes(strategy.type) && [...weightsByTier.values()].some(({ size }) => size > 1)) {
+    doubt(
+      [...path, 'strategy', 'type'],
+      `is "${strategy.type}", which ignores the backends' weights: use "weighted-round-robin"`,
+    );
+  }
+  if (weightsByTier.size === 1 && member(given, 'overprovisioning') !== undefined) {
+    doubt([...path, 'overprovisioning'], 'has no effect: all backends are in one tier');
+  }
+  const regions = new Set(backends.flatMap(({ region }) => region?.toLowerCase() ?? []));
+  if (preferRegion && regions.size === 0) {
+    doubt([...path, 'preferRegion'], 'has no effect: no backend has a `region`');
+  } else if (regions.size > 1 && member(given, 'preferRegion') === undefined) {
+    doubt([...path, 'preferRegion'], "is not set: without it the backends' regions have no effect");
+  }
+}
+
+/** Affinity cookies have `Path=/`, so a client keeps one for each name and host. */
+function doubtAffinityNames({ pools, routes }: Config, doubt: Refuse): void {
+  const owners = new Map<string, string>();
+  const clashes = new Map<string, string>();
+  for (const { pool = '', match } of routes) {
+    const affinity = pools[pool]?.affinity;
+    if (affinity?.type !== 'cookie') continue;
+    for (const host of match.hosts.length === 0 ? ['*'] : match.hosts) {
+      const cookie = `${affinity.name} ${host.toLowerCase()}`;
+      const owner = owners.get(cookie) ?? pool;
+      owners.set(cookie, owner);
+      if (owner !== pool) clashes.set(pool, owner);
+    }
+  }
+  for (const [pool, owner] of clashes) {
+    doubt(
+      ['pools', pool, 'affinity', 'name'],
+      `is also used by pool "${owner}" on the same host: each overwrites the other's cookie`,
+    );
+  }
+}

@@ -1,0 +1,65 @@
+// Warns about cache settings that other settings make ineffective.
+import { isListed } from '../../glob.ts';
+import type { Path, Refuse } from '../schema/refuse.ts';
+import type { Route } from '../schema/schema.ts';
+import { doubtParameterName } from './name-doubts.ts';
+
+/** `path` leads to the route. O(size of it). */
+export function doubtCache(
+  route: Route,
+  affinityCookies: ReadonlySet<string>,
+  path: Path,
+  doubt: Refuse,
+): void {
+  const { enabled, key, statusTtlSeconds } = route.cache;
+  if (!enabled) return;
+  const ofKey = [...path, 'cache', 'key'];
+  doubtKeyedHeaders(route, ofKey, doubt);
+  for (const [index, name] of key.cookies.entries()) {
+    if (!affinityCookies.has(name)) continue;
+    doubt(
+      [...ofKey, 'cookies', index],
+      'has no effect: affinity cookies are removed before the cache lookup',
+    );
+  }
+  if (typeof key.query === 'object') {
+    for (const [list, names] of Object.entries(key.query)) {
+      for (const [index, name] of names.entries())
+        doubtParameterName(name, [...ofKey, 'query', list, index], doubt);
+    }
+  }
+  if (key.query === 'none' && key.sortQuery)
+    doubt([...ofKey, 'sortQuery'], 'has no effect: `query` is "none"');
+  if (Object.hasOwn(statusTtlSeconds, '304')) {
+    doubt(
+      [...path, 'cache', 'statusTtlSeconds', '304'],
+      'has no effect: a revalidated response keeps its own status',
+    );
+  }
+  for (const name of Object.keys(route.response.setHeaders)) {
+    // Other caching headers may be meant for browsers or a CDN in front.
+    if (!/^roundel-(?:cdn-cache-control|cache-tag)$/i.test(name)) continue;
+    doubt(
+      [...path, 'response', 'setHeaders', name],
+      "does not affect the cache, which reads the origin's headers",
+    );
+  }
+}
+
+/** The key is built from the headers that the origin gets. */
+function doubtKeyedHeaders({ cache: { key }, request, basicAuth }: Route, path: Path, doubt: Refuse): void {
+  const removed = request.removeHeaders.map((name) => name.toLowerCase());
+  const set = new Set(Object.keys(request.setHeaders).map((name) => name.toLowerCase()));
+  const check = (header: string, ...field: Path): void => {
+    const name = header.toLowerCase();
+    const cause =
+      (set.has(name) && '`request.setHeaders` replaces') ||
+      (isListed(removed, name) && '`request.removeHeaders` removes') ||
+      (basicAuth && name === 'authorization' && '`basicAuth` removes');
+    if (cause)
+      doubt([...path, ...field], `does not tell clients apart: ${cause} ${header} before the cache lookup`);
+  };
+  for (const [index, name] of key.headers.entries()) check(name, 'headers', index);
+  if (key.cookies.length > 0) check('Cookie', 'cookies');
+  if (key.device) check('User-Agent', 'device');
+}

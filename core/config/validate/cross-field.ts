@@ -1,0 +1,110 @@
+// Rules that involve several fields. They read the raw document, so that one answer names every mistake, even if the
+// schema refuses some field too.
+
+import type { FieldError } from '../schema/field-error.ts';
+import { formatPath } from '../schema/field-error.ts';
+import { isJsonObject, member } from '../schema/json.ts';
+import { parseOriginUrl } from '../schema/origin-url.ts';
+import { checkOutlier } from '../schema/outlier-schema.ts';
+import { type Path, type Refuse, refuseRepeatedHeaders, refuseRepeatedNames } from '../schema/refuse.ts';
+import { checkSiteRules } from '../schema/site-rules-schema.ts';
+import { checkSplit } from '../schema/split-schema.ts';
+import { checkStrategy } from '../schema/strategy-schema.ts';
+import { checkAttempts } from './attempts-rules.ts';
+import { checkHealth } from './health-rules.ts';
+import { checkFallbacks, refuseMissingPool } from './pool-references.ts';
+
+/** O(size of the document). */
+export function crossFieldErrors(document: unknown): FieldError[] {
+  const errors: FieldError[] = [];
+  const refuse: Refuse = (path, message) => {
+    errors.push({ path: formatPath(path), message });
+  };
+
+  const pools = member(document, 'pools');
+  if (isJsonObject(pools)) {
+    checkFallbacks(pools, refuse);
+    for (const [name, pool] of Object.entries(pools)) {
+      const backends = member(pool, 'backends');
+      if (Array.isArray(backends)) refuseRepeatedIds(backends, ['pools', name, 'backends'], refuse);
+      checkStrategy(member(pool, 'strategy'), ['pools', name, 'strategy'], refuse);
+      checkAttempts(pool, ['pools', name], refuse);
+      checkOutlier(member(pool, 'outlier'), ['pools', name, 'outlier'], refuse);
+      checkHost(pool, ['pools', name], refuse);
+      checkHealth(member(pool, 'health'), ['pools', name, 'health'], refuse);
+    }
+  }
+
+  const routes = member(document, 'routes');
+  if (Array.isArray(routes)) {
+    refuseRepeatedIds(routes, ['routes'], refuse);
+    routes.forEach((route, index) => {
+      const path = ['routes', index];
+      checkSplit(route, path, refuse);
+      checkSiteRules(route, path, refuse);
+      refuseMissingPool(pools, member(route, 'pool'), [...path, 'pool'], refuse);
+      refuseMissingPool(pools, member(member(route, 'mirror'), 'pool'), [...path, 'mirror', 'pool'], refuse);
+      const split = member(route, 'split');
+      if (Array.isArray(split)) {
+        split.forEach((part: unknown, place) => {
+          refuseMissingPool(pools, member(part, 'pool'), [...path, 'split', place, 'pool'], refuse);
+        });
+      }
+      const cache = member(route, 'cache');
+      const cachePath = [...path, 'cache'];
+      refuseRepeatedNames(member(cache, 'targetedFields'), [...cachePath, 'targetedFields'], refuse);
+      const keyHeaders = member(member(cache, 'key'), 'headers');
+      refuseRepeatedNames(keyHeaders, [...cachePath, 'key', 'headers'], refuse);
+      for (const side of ['request', 'response']) {
+        refuseRepeatedHeaders(
+          member(member(route, side), 'setHeaders'),
+          [...path, side, 'setHeaders'],
+          refuse,
+        );
+      }
+    });
+  }
+
+  const shards = member(document, 'shards');
+  const regions = member(shards, 'regions');
+  const replicas = member(shards, 'replicas') ?? 3;
+  if (Array.isArray(regions) && typeof replicas === 'number' && regions.length !== replicas) {
+    refuse(
+      ['shards', 'regions'],
+      `must name one region per replica: ${replicas} replicas, ${regions.length} regions`,
+    );
+  }
+  return errors;
+}
+
+function refuseRepeatedIds(items: readonly unknown[], path: Path, refuse: Refuse): void {
+  const firstPlace = new Map<string, number>();
+  items.forEach((item, index) => {
+    const id = member(item, 'id');
+    if (typeof id !== 'string') return;
+    const first = firstPlace.get(id);
+    if (first === undefined) firstPlace.set(id, index);
+    else refuse([...path, index, 'id'], `must be unique: ${formatPath([...path, first])} has the same`);
+  });
+}
+
+/**
+ * Names of Cloudflare's own that reach one application each. With another Host, fetch goes to the zone which that
+ * name belongs to; sockets of Workers cannot connect to them; and they can be in no user's zone.
+ */
+const OWN_NAME_ONLY = /\.(?:workers|pages|r2)\.dev$/;
+
+/** Refuses `passHost` for backends that answer only to their own name. O(backends). */
+function checkHost(pool: unknown, path: Path, refuse: Refuse): void {
+  const backends = member(pool, 'backends');
+  if (member(pool, 'passHost') !== true || !Array.isArray(backends)) return;
+  backends.forEach((backend: unknown, index) => {
+    const url = member(backend, 'url');
+    const parsed = typeof url === 'string' ? parseOriginUrl(url) : null;
+    if (!parsed?.ok || !OWN_NAME_ONLY.test(parsed.url.host)) return;
+    refuse(
+      [...path, 'backends', index, 'url'],
+      `cannot receive the client's Host ("passHost"), because ${parsed.url.host} answers only to its own name: use a custom domain, or remove "passHost" and let the application read X-Forwarded-Host`,
+    );
+  });
+}

@@ -1,0 +1,87 @@
+// Warnings: the configuration is accepted, but may not do what its author wants. A configuration that was accepted
+// once stays acceptable, so later insights become warnings, not refusals.
+
+import type { FieldError } from '../schema/field-error.ts';
+import { formatPath } from '../schema/field-error.ts';
+import { isJsonObject, member } from '../schema/json.ts';
+import type { Refuse } from '../schema/refuse.ts';
+import { crowdedRegions } from '../schema/regions.ts';
+import type { Config, ConfigDocument } from '../schema/schema.ts';
+import { doubtBalancing } from './balancing-doubts.ts';
+import { doubtFailureHandling } from './failure-doubts.ts';
+import { doubtBackends } from './pool-doubts.ts';
+import { doubtRoutes } from './route-doubts.ts';
+import { regionsOfCache, shardsAsked, shardsOfNewState } from './shards-of-state.ts';
+import { doubtTelemetry } from './telemetry-doubts.ts';
+
+/** A longer list would not help the reader. */
+const DOUBTS_MAX = 50;
+
+/** `document` is what the user wrote, `config` the same with defaults. */
+export function doubtsAbout({
+  config,
+  document,
+}: {
+  readonly config: Config;
+  readonly document: ConfigDocument;
+}): FieldError[] {
+  const doubts: FieldError[] = [];
+  const doubt: Refuse = (path, message) => {
+    if (doubts.length < DOUBTS_MAX) doubts.push({ path: formatPath(path), message });
+  };
+  const doubtRegions = (path: readonly string[], regions: Parameters<typeof crowdedRegions>[0]) => {
+    const crowded = crowdedRegions(regions);
+    if (crowded.length === 0) return;
+    doubt(path, `${crowded.join(' and ')} may be the same place: an outage there would leave no majority`);
+  };
+  doubtRoutes(config, doubt);
+  doubtBackends(config, doubt);
+  for (const [name, pool] of Object.entries(config.pools)) {
+    doubtFailureHandling(pool, member(document.pools, name), ['pools', name], doubt);
+    const { health } = pool;
+    if (health) doubtRegions(['pools', name, 'health', 'vantages'], health.vantages);
+  }
+  doubtBalancing(config, document, doubt);
+  doubtTelemetry(config, doubt);
+  doubtWhatIsOff(document, doubt);
+  const { shards } = config;
+  doubtRegions(['shards', 'regions'], shards.regions);
+  // Without `shards.cache`, responses are stored in the regions of `shards.regions`.
+  if (shards.cache !== undefined) {
+    const { cache } = shardsAsked({ cache: shards.cache }, shardsOfNewState(shards));
+    if (cache !== undefined)
+      doubtRegions(['shards', 'cache', 'region'], regionsOfCache(cache, shards.regions));
+  }
+  return doubts;
+}
+
+const SWITCHES_OF_POOL = {
+  affinity: 'type',
+  slowStart: 'windowMs',
+  hedge: 'enabled',
+  circuitBreaker: 'enabled',
+  queue: 'max',
+  refusals: 'statuses',
+} as const;
+
+/**
+ * Finds settings that have no effect because their feature was never turned on. A feature that the document turns off
+ * is not reported. O(pools + routes).
+ */
+function doubtWhatIsOff({ pools = {}, routes = [] }: ConfigDocument, doubt: Refuse): void {
+  const look = (holder: unknown, path: readonly PropertyKey[], name: string, onOff: string) => {
+    const settings = member(holder, name);
+    // A route can accept PURGE for the routes that cache.
+    if (!isJsonObject(settings) || Object.keys(settings).every((field) => field === 'purgeMethod')) return;
+    if (member(settings, onOff) !== undefined) return;
+    doubt(
+      [...path, name, onOff],
+      `is not set: without it \`${name}\` is off and its other settings have no effect`,
+    );
+  };
+  for (const [pool, document] of Object.entries(pools)) {
+    for (const [name, onOff] of Object.entries(SWITCHES_OF_POOL))
+      look(document, ['pools', pool], name, onOff);
+  }
+  for (const [index, route] of routes.entries()) look(route, ['routes', index], 'cache', 'enabled');
+}

@@ -1,0 +1,74 @@
+// Rules between the fields of `health`: intervals and time limits that fit together, and checks that some response
+// can pass. They read the raw document, as cross-field.ts does.
+import { INTERVAL_MS_DEFAULT } from '../schema/health-schema.ts';
+import { isJsonObject, member } from '../schema/json.ts';
+import { type Path, type Refuse, refuseRepeatedHeaders } from '../schema/refuse.ts';
+import type { Config } from '../schema/schema.ts';
+
+/** `path` leads to `health`. O(size of it). */
+export function checkHealth(health: unknown, path: Path, refuse: Refuse): void {
+  if (!isJsonObject(health)) return;
+  const intervalMs = member(health, 'intervalMs') ?? INTERVAL_MS_DEFAULT;
+  refuseLonger(health, path, 'timeoutMs', intervalMs, refuse);
+  refuseLonger(health, path, 'fastIntervalMs', intervalMs, refuse);
+  checkHealthCheck(health, path, health, refuse);
+  refuseRepeatedVantages(member(health, 'vantages'), [...path, 'vantages'], refuse);
+  refuseProofsFromElsewhere(health, path, refuse);
+  const monitors = member(health, 'monitors');
+  if (!Array.isArray(monitors)) return;
+  monitors.forEach((monitor: unknown, index) => {
+    if (!isJsonObject(monitor)) return;
+    const ofMonitor = [...path, 'monitors', index];
+    if (Object.keys(monitor).length === 0)
+      refuse(ofMonitor, 'must set at least one field: without any it repeats `health`');
+    refuseLonger(monitor, ofMonitor, 'timeoutMs', intervalMs, refuse);
+    checkHealthCheck(monitor, ofMonitor, health, refuse);
+  });
+}
+
+function refuseRepeatedVantages(vantages: unknown, path: Path, refuse: Refuse): void {
+  if (!Array.isArray(vantages)) return;
+  vantages.forEach((vantage: unknown, index) => {
+    if (vantages.indexOf(vantage) < index)
+      refuse([...path, index], 'must be listed once: each region has one vote');
+  });
+}
+
+/** A client's request proves only that its own edge reaches the backend, not that every region does. */
+function refuseProofsFromElsewhere(health: object, path: Path, refuse: Refuse): void {
+  const vantages = member(health, 'vantages');
+  if (member(health, 'skipWhenTrafficProves') !== true || !Array.isArray(vantages) || vantages.length < 2)
+    return;
+  refuse(
+    [...path, 'skipWhenTrafficProves'],
+    'must be false with several vantages: client traffic does not show what each region can reach',
+  );
+}
+
+function refuseLonger(holder: object, path: Path, name: string, intervalMs: unknown, refuse: Refuse): void {
+  const value = member(holder, name);
+  if (typeof value === 'number' && typeof intervalMs === 'number' && value > intervalMs) {
+    refuse([...path, name], `must be at most the interval, ${intervalMs} ms`);
+  }
+}
+
+function checkHealthCheck(check: object, path: Path, health: object, refuse: Refuse): void {
+  refuseRepeatedHeaders(member(check, 'headers'), [...path, 'headers'], refuse);
+  const ownExpect = member(check, 'expect');
+  refuseRepeatedHeaders(member(ownExpect, 'header'), [...path, 'expect', 'header'], refuse);
+  const isHead = (member(check, 'method') ?? member(health, 'method')) === 'HEAD';
+  const expect = ownExpect ?? member(health, 'expect');
+  if (isHead && member(expect, 'body') !== undefined) {
+    refuse(
+      ownExpect === undefined ? [...path, 'method'] : [...path, 'expect', 'body'],
+      'must not expect a body: responses to HEAD have none',
+    );
+  }
+}
+
+/** A default timeout longer than the interval is shortened to it. */
+export function fillTimeoutDefault<P extends Pick<Config['pools'][string], 'health'>>(pool: P): P {
+  const { health } = pool;
+  if (health === undefined || health.timeoutMs <= health.intervalMs) return pool;
+  return { ...pool, health: { ...health, timeoutMs: health.intervalMs } };
+}

@@ -1,0 +1,70 @@
+// Warns about patterns and conditions of a route that match nothing, or less than they seem to.
+import { isPattern } from '../../glob.ts';
+import { isIdempotent } from '../../http/methods.ts';
+import { canonicalHost, parseTarget } from '../../http/target.ts';
+import type { Path, Refuse } from '../schema/refuse.ts';
+import type { Route } from '../schema/schema.ts';
+import { doubtParameterName } from './name-doubts.ts';
+
+/** The rest of IANA's registry, and unregistered methods in common use. */
+const OTHER_METHODS = new Set('POST PATCH LOCK CONNECT PURGE BAN NOTIFY SUBSCRIBE UNSUBSCRIBE'.split(' '));
+
+/** Path parameters, brace lists and regular expressions, as other routers have them. */
+const FOREIGN_SYNTAX =
+  /(?<=\/):[a-z]\w{0,64}|\{[\w,.]{1,64}\}|\(\.[*+]\)|\(\w{1,64}\|[\w|]{1,64}\)|\[\w-\w\]|\$$/i;
+
+/** `path` leads to `match`. O(size of it). */
+export function doubtMatch(match: Route['match'], path: Path, doubt: Refuse): void {
+  const paths = new Set(match.paths);
+  const checks = { hosts: hostDoubt, paths: (glob: string) => pathDoubt(glob, paths), methods: methodDoubt };
+  for (const list of ['hosts', 'paths', 'methods'] as const) {
+    for (const [index, glob] of match[list].entries()) {
+      const message = checks[list](glob);
+      if (message !== null) doubt([...path, list, index], message);
+    }
+  }
+  for (const name of Object.keys(match.query ?? {}))
+    doubtParameterName(name, [...path, 'query', name], doubt);
+  for (const kind of ['headers', 'cookies'] as const) {
+    for (const [name, wanted] of Object.entries(match[kind] ?? {})) {
+      const values = [wanted ?? []].flat();
+      if (values.some((value) => /^ | $/.test(value))) {
+        doubt(
+          [...path, kind, name],
+          'has a value that never matches: values do not start or end with a space',
+        );
+      } else if (kind === 'cookies' && values.some((value) => value.includes(';'))) {
+        doubt([...path, kind, name], 'has a value that never matches: ";" ends a cookie');
+      }
+    }
+  }
+}
+
+function hostDoubt(glob: string): string | null {
+  if (glob.startsWith('.')) return `never matches: for subdomains, write "*${glob}"`;
+  // In an IPv6 address, a wildcard may stand for any number of groups.
+  if (isPattern(glob) && /[[\]]/.test(glob)) return null;
+  const host = canonicalHost(glob.replace(/(?<=\d)\*+/g, '').replace(/\*+/g, '1'), 'http');
+  return host === null ? 'never matches: it is not a valid host and port' : null;
+}
+
+function pathDoubt(glob: string, others: ReadonlySet<string>): string | null {
+  const sample = glob.replace(/^\*/, '/*').replace(/[^!-~]|\*/g, 'x');
+  const target = parseTarget(`http://host${sample}`);
+  if (target.type !== 'target') return 'never matches: requests with such a path get 400';
+  if (target.path !== sample) return 'never matches: "." and ".." segments are resolved before routing';
+  if (/^\/_roundel[/*]/.test(glob)) {
+    return 'does not cover the admin API and the dashboard, which come before all routes: see ROUNDEL_ADMIN_HOST';
+  }
+  const syntax = FOREIGN_SYNTAX.exec(glob)?.[0];
+  if (syntax) return `matches "${syntax}" literally: the only wildcard is "*"`;
+  // In other servers, "/shop/" also matches everything below it.
+  if (glob.length < 2 || !glob.endsWith('/') || isPattern(glob) || others.has(`${glob}*`)) return null;
+  return `matches only this exact path: to match everything below it as well, add "${glob}*"`;
+}
+
+function methodDoubt(glob: string): string | null {
+  const method = glob.toUpperCase();
+  if (isPattern(method) || isIdempotent(method) || OTHER_METHODS.has(method)) return null;
+  return 'is not a known HTTP method: list each method separately, or "*" for all';
+}

@@ -1,0 +1,99 @@
+// Validates a whole configuration document and fills in the defaults, or names every bad field.
+import type { z } from 'zod';
+import type { FieldError } from '../schema/field-error.ts';
+import { formatPath } from '../schema/field-error.ts';
+import { DEPTH_MAX, isNestedTooDeep, member } from '../schema/json.ts';
+import { fillEjectionDefaults } from '../schema/outlier-schema.ts';
+import { REGIONS } from '../schema/regions.ts';
+import type { Config, ConfigDocument } from '../schema/schema.ts';
+import { configSchema, poolSchema } from '../schema/schema.ts';
+import { fillAttemptDefaults } from './attempts-rules.ts';
+import { crossFieldErrors } from './cross-field.ts';
+import { fillTimeoutDefault } from './health-rules.ts';
+import { fieldErrorsOf, IN_PLAIN_WORDS } from './schema-errors.ts';
+
+export type ParsedConfig =
+  | {
+      readonly ok: true;
+      readonly config: Config;
+      /** The document as given, now known to be valid, without defaults. */
+      readonly document: ConfigDocument;
+    }
+  | { readonly ok: false; readonly errors: FieldError[] };
+
+/** A longer list would not help the reader, and could be larger than the document. */
+const ERRORS_MAX = 1_000;
+
+type Issue = z.core.$ZodIssue;
+type Path = readonly PropertyKey[];
+
+/** Never throws. O(size of the document). */
+export function parseConfig(document: unknown): ParsedConfig {
+  if (isNestedTooDeep(document)) {
+    return {
+      ok: false,
+      errors: [{ path: '', message: `must not be nested deeper than ${DEPTH_MAX} levels` }],
+    };
+  }
+  const parsed = configSchema.safeParse(document, IN_PLAIN_WORDS);
+  const issues = parsed.success ? [] : parsed.error.issues;
+  const errors = [
+    ...protoErrors(document, []),
+    ...issues.flatMap((issue) => issueErrors(issue, [], document)),
+    ...crossFieldErrors(document),
+  ];
+  if (!parsed.success || errors.length > 0) return { ok: false, errors: firstPerPath(errors) };
+  const config = fillPoolDefaults(withRegionsFor(parsed.data, document), document);
+  return { ok: true, config, document: document as ConfigDocument };
+}
+
+/** A document that states only the number of replicas gets that many regions. */
+function withRegionsFor(config: Config, document: unknown): Config {
+  const { shards } = config;
+  if (member(member(document, 'shards'), 'regions') !== undefined) return config;
+  if (shards.regions.length === shards.replicas) return config;
+  return { ...config, shards: { ...shards, regions: REGIONS.slice(0, shards.replicas) } };
+}
+
+/** Fills in defaults that depend on another field of the pool. */
+function fillPoolDefaults(config: Config, document: unknown): Config {
+  const given = member(document, 'pools');
+  const pools = Object.entries(config.pools).map(([name, pool]) => {
+    const fitting = fillEjectionDefaults(fillTimeoutDefault(pool));
+    return [name, fillAttemptDefaults(fitting, member(given, name))] as const;
+  });
+  return { ...config, pools: Object.fromEntries(pools) };
+}
+
+function issueErrors(issue: Issue, prefix: Path, root: unknown): FieldError[] {
+  const errors = fieldErrorsOf(issue, prefix);
+  return issue.code === 'invalid_key'
+    ? [...errors, ...errorsInsideMisnamed([...prefix, ...issue.path], root)]
+    : errors;
+}
+
+/**
+ * The schema does not look at a record's value if its key is bad. This does, so that one answer names all mistakes.
+ */
+function errorsInsideMisnamed(path: Path, root: unknown): FieldError[] {
+  if (path.length !== 2 || path[0] !== 'pools') return [];
+  const pool = member(member(root, 'pools'), String(path[1]));
+  const parsed = poolSchema.safeParse(pool, IN_PLAIN_WORDS);
+  return parsed.success ? [] : parsed.error.issues.flatMap((issue) => issueErrors(issue, path, root));
+}
+
+/** Schemas skip `__proto__`, so it is refused here, wherever it is. */
+function protoErrors(value: unknown, path: Path): FieldError[] {
+  if (typeof value !== 'object' || value === null) return [];
+  return Object.entries(value).flatMap(([key, inner]) => {
+    const innerPath = [...path, Array.isArray(value) ? Number(key) : key];
+    if (key === '__proto__') return [{ path: formatPath(innerPath), message: 'unknown field' }];
+    return protoErrors(inner, innerPath);
+  });
+}
+
+function firstPerPath(errors: readonly FieldError[]): FieldError[] {
+  const byPath = new Map<string, FieldError>();
+  for (const error of errors) if (!byPath.has(error.path)) byPath.set(error.path, error);
+  return [...byPath.values()].slice(0, ERRORS_MAX);
+}

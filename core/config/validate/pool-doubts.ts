@@ -1,0 +1,75 @@
+// Warns about pools without a usable backend, and backends whose URL or Host is probably wrong.
+import { parseOriginUrl } from '../schema/origin-url.ts';
+import type { Refuse } from '../schema/refuse.ts';
+import type { Config, Pool } from '../schema/schema.ts';
+
+/** O(backends + routes). */
+export function doubtBackends({ pools, routes }: Config, doubt: Refuse): void {
+  const hasTaker = findTakers(pools);
+  const asked = new Set([
+    ...routes.flatMap(({ pool, mirror, split = [] }) => [
+      pool,
+      mirror?.pool,
+      ...split.map((part) => part.pool),
+    ]),
+    ...Object.values(pools).map(({ fallbackPool }) => fallbackPool),
+  ]);
+  for (const [name, pool] of Object.entries(pools)) {
+    const path = ['pools', name, 'backends'];
+    const isEmpty = pool.backends.length === 0;
+    // An empty pool that nothing uses yet is not a mistake: its author is still building it.
+    if (!(isEmpty && !asked.has(name)) && !hasTaker(name)) {
+      const why = isEmpty
+        ? 'is empty'
+        : 'has no backend that takes new requests (all are draining, disabled or of weight 0)';
+      doubt(path, `${why}: requests to this pool get 503`);
+    }
+    doubtAddresses(pool.backends, path, doubt);
+    if (pool.passHost && !isEmpty && pool.backends.every(({ hostHeader }) => hostHeader !== undefined)) {
+      doubt(['pools', name, 'passHost'], 'has no effect: every backend has a `hostHeader`');
+    }
+  }
+}
+
+/**
+ * Tells whether a pool or its fallback pools have a backend that takes new requests. Expects fallbacks without
+ * circles. O(backends) for all pools together.
+ */
+export function findTakers(pools: Config['pools']): (name: string) => boolean {
+  const known = new Map<string, boolean>();
+  const takes = (name: string): boolean =>
+    pools[name]?.backends.some(({ state, weight }) => state === 'active' && weight > 0) === true;
+  return (name) => {
+    const passed: string[] = [];
+    let at: string | undefined = name;
+    while (at !== undefined && !known.has(at) && !takes(at)) {
+      passed.push(at);
+      at = pools[at]?.fallbackPool;
+    }
+    const found = at !== undefined && (known.get(at) ?? true);
+    for (const one of at === undefined ? passed : [...passed, at]) known.set(one, found);
+    return found;
+  };
+}
+
+const FOREIGN_PORTS = { http: 443, https: 80 } as const;
+
+function doubtAddresses(backends: Pool['backends'], path: readonly PropertyKey[], doubt: Refuse): void {
+  const known = new Map<string, string>();
+  backends.forEach(({ id, url, hostHeader = '' }, index) => {
+    const parsed = parseOriginUrl(url);
+    if (!parsed.ok) return;
+    const { scheme, host, port, basePath } = parsed.url;
+    const ofUrl = [...path, index, 'url'];
+    if (port === FOREIGN_PORTS[scheme]) {
+      doubt(
+        ofUrl,
+        `uses ${scheme} on port ${port}, which is the port of ${scheme === 'http' ? 'https' : 'http'}`,
+      );
+    }
+    const address = [scheme, host, port, basePath, hostHeader.toLowerCase()].join(' ');
+    const first = known.get(address);
+    if (first === undefined) known.set(address, id);
+    else doubt(ofUrl, `is also the address of "${first}": both will fail together`);
+  });
+}

@@ -1,0 +1,44 @@
+// Checks references to pools: the pool must exist, and fallback pools must not form a circle.
+import { type JsonObject, member } from '../schema/json.ts';
+import type { Path, Refuse } from '../schema/refuse.ts';
+
+/** The schema refuses names that are not text. */
+export function refuseMissingPool(pools: unknown, name: unknown, path: Path, refuse: Refuse): void {
+  if (typeof name === 'string' && member(pools, name) === undefined) {
+    refuse(path, `there is no pool "${name.slice(0, 64)}"`);
+  }
+}
+
+/** Reports every pool of a circle, but not those that only lead into it. O(pools). */
+export function checkFallbacks(pools: JsonObject, refuse: Refuse): void {
+  const next = (name: string): unknown => member(member(pools, name), 'fallbackPool');
+  for (const name of Object.keys(pools)) {
+    refuseMissingPool(pools, next(name), ['pools', name, 'fallbackPool'], refuse);
+  }
+  for (const circle of circlesOf(Object.keys(pools), next)) {
+    const message =
+      circle.length === 1 ? 'must be another pool' : `must not form a circle: ${circleText(circle)}`;
+    for (const name of circle) refuse(['pools', name, 'fallbackPool'], message);
+  }
+}
+
+function* circlesOf(names: readonly string[], next: (name: string) => unknown): Iterable<string[]> {
+  /** For each pool visited, the pool at which that walk started. */
+  const metBy = new Map<string, string>();
+  for (const start of names) {
+    const walk: string[] = [];
+    let name: unknown = start;
+    for (; typeof name === 'string' && !metBy.has(name); name = next(name)) {
+      metBy.set(name, start);
+      walk.push(name);
+    }
+    if (typeof name === 'string' && metBy.get(name) === start) yield walk.slice(walk.indexOf(name));
+  }
+}
+
+const SHOWN_MAX = 8;
+
+function circleText(circle: readonly string[]): string {
+  const shown = circle.length > SHOWN_MAX ? [...circle.slice(0, SHOWN_MAX), '…'] : circle;
+  return [...shown, circle[0]].join(' → ');
+}

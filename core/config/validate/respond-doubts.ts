@@ -1,0 +1,105 @@
+// Warns about fixed responses and error pages that are never sent, or not as their author expects.
+import { errorPageFor } from '../../site-rules/error-pages.ts';
+import { type AnswerTemplate, defaultStatus } from '../../site-rules/fixed-answer.ts';
+import { fillsBodyOf, isPlaceholder } from '../../site-rules/placeholders.ts';
+import type { Path, Refuse } from '../schema/refuse.ts';
+import type { Route } from '../schema/schema.ts';
+import { doubtWildcard } from './name-doubts.ts';
+
+export const REDIRECTS: readonly number[] = [301, 302, 303, 307, 308];
+/** What the edge itself may answer once a request has a route. */
+const EDGE_STATUSES = [401, 403, 429, 500, 502, 503, 504];
+/** Without `${name}` and `{{name}}`, which belong to scripts and client-side templates. */
+const IN_BRACES = /(?<![${])\{[a-z][\w.-]{0,64}\}/gi;
+const NGINX_VARIABLE = /\$(?:\d|(?:host|scheme|uri|args|is_args|query_string|request_uri|server_name)\b)/;
+
+/** The most wildcards in any host pattern, and in any path pattern. */
+type Wildcards = Readonly<Record<string, number>>;
+
+/** `path` leads to the route. O(size of it). */
+export function doubtResponses(route: Route, path: Path, doubt: Refuse): void {
+  const { match, respond, errorPages = {}, rateLimit } = route;
+  const most = (globs: readonly string[]) => Math.max(0, ...globs.map((glob) => glob.split('*').length - 1));
+  const wildcards = { host: most(match.hosts), path: most(match.paths) };
+  if (respond) {
+    doubtBesideRespond(route, path, doubt);
+    doubtStatus(respond, respond.status ?? defaultStatus(respond.headers), [...path, 'respond'], doubt);
+    doubtTemplate(respond, wildcards, [...path, 'respond'], doubt);
+  }
+  if (errorPages.origin === true && Object.keys(errorPages).length === 1) {
+    doubt([...path, 'errorPages', 'origin'], 'has no effect: there are no pages');
+  }
+  for (const [key, page] of Object.entries(errorPages)) {
+    if (typeof page !== 'object') continue;
+    const ofPage = [...path, 'errorPages', key];
+    const status = Number(key.replace('xx', '00'));
+    const isOfEdge = key.endsWith('xx') || EDGE_STATUSES.includes(status) || status === rateLimit?.status;
+    if (!isOfEdge && !respond && errorPageFor(errorPages, status, true) === null) {
+      doubt(ofPage, `is never used: to replace an origin's ${key}, set "origin": true`);
+    }
+    doubtStatus(page, page.status ?? status, ofPage, doubt);
+    doubtTemplate(page, wildcards, ofPage, doubt);
+  }
+}
+
+function doubtBesideRespond(route: Route, path: Path, doubt: Refuse): void {
+  const { request, response, cache, errorPages = {} } = route;
+  const mayRefuse = route.allow ?? route.deny ?? route.basicAuth ?? route.rateLimit;
+  const settings = {
+    'cache.enabled': cache.enabled,
+    'request.setHeaders': Object.keys(request.setHeaders).length > 0,
+    'request.removeHeaders': request.removeHeaders.length > 0,
+    'request.stripPathPrefix': request.stripPathPrefix !== '',
+    'request.addPathPrefix': request.addPathPrefix !== '',
+    'response.removeHeaders': response.removeHeaders.length > 0,
+    errorPages: !mayRefuse && Object.keys(errorPages).length > 0,
+  };
+  for (const [name, isSet] of Object.entries(settings)) {
+    if (isSet) doubt([...path, ...name.split('.')], 'has no effect on a route with `respond`');
+  }
+  const replaced = new Set(Object.keys(response.setHeaders).map((name) => name.toLowerCase()));
+  for (const name of Object.keys(route.respond?.headers ?? {})) {
+    if (!replaced.has(name.toLowerCase())) continue;
+    doubt([...path, 'respond', 'headers', name], 'has no effect: `response.setHeaders` replaces it');
+  }
+}
+
+function doubtStatus(template: AnswerTemplate, status: number, path: Path, doubt: Refuse): void {
+  const hasLocation = headerOf(template, 'location') !== undefined;
+  if (!hasLocation && REDIRECTS.includes(status)) {
+    doubt([...path, 'headers'], `has no Location: status ${status} redirects nowhere`);
+  } else if (hasLocation && (status === 200 || status >= 400)) {
+    doubt([...path, 'status'], 'is not a redirect status such as 302: clients ignore the Location');
+  }
+  if (status === 205 && template.body !== '')
+    doubt([...path, 'body'], 'cannot be sent: status 205 has no body');
+}
+
+function doubtTemplate(template: AnswerTemplate, wildcards: Wildcards, path: Path, doubt: Refuse): void {
+  const check = (text: string, ofText: Path): void => {
+    const [, kind = '', place = 0] = /^\{(host|path)\.(\d)\}$/.exec(text) ?? [];
+    if (!isPlaceholder(text)) doubt(ofText, `sends "${text}" literally: it is not a placeholder`);
+    else if (Number(place) > (wildcards[kind] ?? 0)) {
+      doubt(ofText, `leaves "${text}" empty: no pattern in \`match.${kind}s\` has that many "*"`);
+    }
+  };
+  for (const [name, value] of Object.entries(template.headers)) {
+    const ofHeader = [...path, 'headers', name];
+    doubtWildcard(name, ofHeader, doubt);
+    for (const text of new Set(value.match(IN_BRACES))) check(text, ofHeader);
+    const variable = name.toLowerCase() === 'location' && NGINX_VARIABLE.exec(value)?.[0];
+    if (variable) check(variable, ofHeader);
+  }
+  const type = headerOf(template, 'content-type') ?? 'text/plain';
+  const isFilled = fillsBodyOf(type);
+  const mayBeCode = !isFilled || /javascript/i.test(type) || /<script/i.test(template.body);
+  for (const text of new Set(template.body.match(IN_BRACES))) {
+    if (mayBeCode && !isPlaceholder(text)) continue;
+    if (isFilled) check(text, [...path, 'body']);
+    else doubt([...path, 'body'], `sends "${text}" literally: this Content-Type has no placeholders`);
+  }
+}
+
+function headerOf({ headers }: AnswerTemplate, wanted: string): string | undefined {
+  return Object.entries(headers).find(([name]) => name.toLowerCase() === wanted)?.[1];
+}

@@ -1,0 +1,199 @@
+// Warns about routes that earlier routes shadow, above all where that lets clients past an access rule.
+import { compileGlob, type Glob, isPattern } from '../../glob.ts';
+import type { Refuse } from '../schema/refuse.ts';
+import type { Route } from '../schema/schema.ts';
+
+/** Comparing routes is quadratic. This many steps are enough for about 1,000 routes with a host and a path each. */
+const STEPS_MAX = 2_000_000;
+
+/** One pattern covers another if it matches its text, since only a wildcard can match the other's wildcards. */
+interface Pattern {
+  readonly text: string;
+  readonly matches: Glob;
+}
+
+interface Matcher {
+  readonly route: Route;
+  readonly index: number;
+  readonly hosts: readonly Pattern[];
+  readonly paths: readonly Pattern[];
+  readonly methods: readonly Pattern[];
+  /** By kind and name. Null: must be absent. */
+  readonly conditions: ReadonlyMap<string, readonly Pattern[] | null>;
+  readonly proxies: string;
+  /** Names of the route's access rules. */
+  readonly guards: readonly string[];
+}
+
+interface Budget {
+  steps: number;
+}
+
+const ANY_HOST = '*:*';
+
+/** O(size of the routes + STEPS_MAX). */
+export function doubtRouteOrder(routes: readonly Route[], doubt: Refuse): void {
+  const all = routes.map(matcherOf);
+  const last = all.find(isCatchAll)?.index ?? all.length - 1;
+  const left = all.length - 1 - last;
+  if (left > 0) {
+    doubt(
+      ['routes', last],
+      `matches every request, so the routes after it (${left}) get none: the first match wins`,
+    );
+  }
+  const budget = { steps: STEPS_MAX };
+  // Guarded routes go first, in case the budget runs out.
+  const guarded = all.filter(({ guards }) => guards.length > 0);
+  const open = all.filter(({ guards, index }) => guards.length === 0 && index <= last);
+  for (const later of [...guarded, ...open]) {
+    if (budget.steps <= 0) return;
+    const message = orderDoubt(later, all.slice(0, later.index), budget);
+    if (message !== null) doubt(['routes', later.index], message);
+  }
+}
+
+function orderDoubt(later: Matcher, earlier: readonly Matcher[], budget: Budget): string | null {
+  const rules = later.guards.map((name) => `\`${name}\``).join(' and ');
+  const shadows = new Set<string>();
+  let isReachable = false;
+  let bypass: Matcher | undefined;
+  for (const scope of scopesOf(later)) {
+    let shadow: Matcher | undefined;
+    for (const other of earlier) {
+      if (budget.steps <= 0) return null;
+      const takesAll = takesScope(other, later, scope, budget);
+      if (lacksGuard(other, later) && (takesAll || cutsAcross(other, later, scope, budget))) bypass ??= other;
+      if (!takesAll) continue;
+      shadow = other;
+      break;
+    }
+    if (shadow) shadows.add(`"${shadow.route.id}"`);
+    else isReachable = true;
+    if (isReachable && (rules === '' || bypass || earlier.length === 0)) break;
+  }
+  if (isReachable) {
+    return bypass
+      ? `loses some requests to "${bypass.route.id}", where its ${rules} cannot apply: the first match wins`
+      : null;
+  }
+  const names = [...shadows].slice(0, 3).join(' or ');
+  return `gets no requests${rules && `, so its ${rules} cannot apply`}: they match ${names} first`;
+}
+
+interface Scope {
+  readonly host: Pattern;
+  readonly path: Pattern;
+  readonly method: Pattern;
+}
+
+function* scopesOf({ hosts, paths, methods }: Matcher): Iterable<Scope> {
+  for (const host of hosts)
+    for (const path of paths) for (const method of methods) yield { host, path, method };
+}
+
+/** True if `earlier` takes all that `later` would get of the scope. */
+function takesScope(
+  earlier: Matcher,
+  later: Matcher,
+  { host, path, method }: Scope,
+  budget: Budget,
+): boolean {
+  if (!covers(earlier.hosts, host, budget)) return false;
+  if (!covers(earlier.paths, path, budget) || !covers(earlier.methods, method, budget)) return false;
+  // A route also matches the host that its own trusted proxies report.
+  if (later.proxies !== '' && later.proxies !== earlier.proxies && !has(earlier.hosts, ANY_HOST))
+    return false;
+  for (const [name, wanted] of earlier.conditions) {
+    budget.steps--;
+    const own = later.conditions.get(name);
+    const isImplied = wanted === null ? own === null : own?.every((value) => covers(wanted, value, budget));
+    if (!isImplied) return false;
+  }
+  return true;
+}
+
+/**
+ * True if a more general route takes a part of the scope: "*.php", or any path with some cookie, before "/admin/*".
+ * A more specific route, such as "/admin/login", is a deliberate exception, and so are CORS preflights.
+ */
+function cutsAcross(
+  earlier: Matcher,
+  later: Matcher,
+  { host, path, method }: Scope,
+  budget: Budget,
+): boolean {
+  if (later.conditions.size > 0 || later.guards.every((name) => name === 'rateLimit')) return false;
+  budget.steps -= earlier.methods.length;
+  if (!earlier.methods.some((one) => one.text !== 'OPTIONS' && overlap(one, method))) return false;
+  // Another pool for some hosts or file types is a separate site, without the guarded files.
+  const isSamePool = earlier.route.pool === later.route.pool;
+  const coversHost = covers(earlier.hosts, host, budget);
+  if (!coversHost && !(isSamePool && earlier.hosts.some((one) => overlap(one, host)))) return false;
+  if (covers(earlier.paths, path, budget) && coversHost && !has(earlier.hosts, host.text)) return true;
+  return earlier.paths.some((one) => {
+    if (one.matches(path.text)) return one.text !== path.text;
+    return isSamePool && Math.max(1, prefixOf(one).length) < prefixOf(path).length && overlap(one, path);
+  });
+}
+
+function lacksGuard({ route, guards }: Matcher, later: Matcher): boolean {
+  if (route.respond || route.allow || route.basicAuth) return false;
+  return later.guards.some((name) => !guards.includes(name));
+}
+
+function covers(patterns: readonly Pattern[], { text }: Pattern, budget: Budget): boolean {
+  budget.steps -= patterns.length * Math.ceil((text.length + 1) / 32);
+  return budget.steps > 0 && patterns.some(({ matches }) => matches(text));
+}
+
+/** Two patterns with wildcards have a text in common if their prefixes agree and their suffixes do. */
+function overlap(a: Pattern, b: Pattern): boolean {
+  if (!isPattern(a.text) || !isPattern(b.text)) return a.matches(b.text) || b.matches(a.text);
+  return (
+    (a.text.startsWith(prefixOf(b)) || b.text.startsWith(prefixOf(a))) &&
+    (a.text.endsWith(suffixOf(b)) || b.text.endsWith(suffixOf(a)))
+  );
+}
+
+const prefixOf = ({ text }: Pattern): string => text.split('*', 1)[0] ?? '';
+const suffixOf = ({ text }: Pattern): string => text.slice(text.lastIndexOf('*') + 1);
+const has = (patterns: readonly Pattern[], wanted: string): boolean =>
+  patterns.some(({ text }) => text === wanted);
+
+function isCatchAll({ hosts, paths, methods, conditions }: Matcher): boolean {
+  return conditions.size === 0 && has(hosts, ANY_HOST) && has(paths, '*') && has(methods, '*');
+}
+
+function matcherOf(route: Route, index: number): Matcher {
+  const { match } = route;
+  const conditions = (['headers', 'cookies', 'query'] as const).flatMap((kind) =>
+    Object.entries(match[kind] ?? {}).map(([name, wanted]) => {
+      const values = wanted === null ? null : patternsOf([wanted].flat());
+      return [`${kind} ${kind === 'headers' ? name.toLowerCase() : name}`, values] as const;
+    }),
+  );
+  return {
+    route,
+    index,
+    hosts: patternsOf(match.hosts, (host) => host.toLowerCase() + (/:[^\]]*$/.test(host) ? '' : ':*')),
+    // Every path starts with a slash, so "/*.js" equals "*.js".
+    paths: patternsOf(match.paths, (path) => path.replace(/^\/\*(?!\/)/, '*')),
+    methods: patternsOf(match.methods, (method) => method.toUpperCase()),
+    conditions: new Map(conditions),
+    proxies: route.request.trustedProxies.join(),
+    guards: guardsOf(route),
+  };
+}
+
+function patternsOf(globs: readonly string[], normalize = (glob: string): string => glob): Pattern[] {
+  return (globs.length === 0 ? ['*'] : globs).map((glob) => {
+    const text = normalize(glob.replace(/\*+/g, '*'));
+    return { text, matches: compileGlob(text) };
+  });
+}
+
+function guardsOf({ allow, deny, basicAuth, rateLimit, respond }: Route): string[] {
+  const rules = { allow, deny: deny?.length, basicAuth, rateLimit, respond: (respond?.status ?? 0) >= 400 };
+  return Object.entries(rules).flatMap(([name, isSet]) => (isSet ? [name] : []));
+}

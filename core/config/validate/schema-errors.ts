@@ -1,0 +1,93 @@
+// Turns what a schema refuses into fields and plain sentences, for the configuration and the calls of the control
+// plane. Messages that a schema states itself are kept.
+import type { z } from 'zod';
+import type { FieldError } from '../schema/field-error.ts';
+import { formatPath } from '../schema/field-error.ts';
+import { isJsonObject, member } from '../schema/json.ts';
+
+type Issue = z.core.$ZodIssue;
+type Path = readonly PropertyKey[];
+
+/** Options for `safeParse`. */
+export const IN_PLAIN_WORDS = { reportInput: true, error: wordsFor } as const;
+
+/** `prefix` is the path of the value that the schema was given. */
+export function fieldErrorsOf(issue: Issue, prefix: Path = []): FieldError[] {
+  const path = [...prefix, ...issue.path];
+  switch (issue.code) {
+    case 'unrecognized_keys':
+      return issue.keys.map((key) => ({ path: formatPath([...path, key]), message: 'unknown field' }));
+    case 'invalid_key':
+      return issue.issues.map((inner) => ({ path: formatPath(path), message: inner.message }));
+    default:
+      return [{ path: formatPath(path), message: issue.message + aroundIt(issue.input) }];
+  }
+}
+
+/** Spaces at the ends are hard to see, so the message points them out. */
+function aroundIt(input: unknown): string {
+  const isPadded = typeof input === 'string' && input.trim() !== '' && input !== input.trim();
+  return isPadded ? '; it starts or ends with a space or line break' : '';
+}
+
+function wordsFor(issue: z.core.$ZodRawIssue): string {
+  if (issue.input === undefined) return 'required';
+  switch (issue.code) {
+    case 'invalid_type':
+      return `must be ${expectedText(String(issue.expected))}${receivedText(issue.input)}`;
+    case 'invalid_value':
+      return `must be ${oneOf(issue.values)}`;
+    case 'invalid_union':
+      return unionText(issue);
+    case 'too_small':
+      return `must ${sizeText(issue.origin)}at least ${issue.minimum}${unitText(issue.origin, issue.minimum)}`;
+    case 'too_big':
+      return `must ${sizeText(issue.origin)}at most ${issue.maximum}${unitText(issue.origin, issue.maximum)}`;
+    default:
+      return issue.message ?? 'is not valid';
+  }
+}
+
+function oneOf(values: readonly unknown[]): string {
+  const texts = values.map((value) => JSON.stringify(value));
+  return texts.length === 1 ? `${texts[0]}` : `one of ${texts.join(', ')}`;
+}
+
+/** If one field decides which form an object has, the message is about that field. */
+function unionText({ input, discriminator, options }: z.core.$ZodRawIssue): string {
+  if (typeof discriminator !== 'string' || !Array.isArray(options)) return 'has none of the allowed forms';
+  return member(input, discriminator) === undefined ? 'required' : `must be ${oneOf(options)}`;
+}
+
+function expectedText(expected: string): string {
+  switch (expected) {
+    case 'int':
+      return 'a whole number';
+    case 'boolean':
+      return 'true or false';
+    case 'array':
+      return 'a list';
+    case 'record':
+    case 'object':
+      return 'an object';
+    default:
+      return `a ${expected}`;
+  }
+}
+
+function receivedText(input: unknown): string {
+  if (typeof input === 'number') return `, not ${input}`;
+  if (input === null) return ', not null';
+  if (Array.isArray(input)) return ', not a list';
+  return isJsonObject(input) ? ', not an object' : `, not a ${typeof input}`;
+}
+
+function sizeText(origin: string): string {
+  return origin === 'string' || origin === 'array' ? 'have ' : 'be ';
+}
+
+function unitText(origin: string, count: number | bigint): string {
+  if (origin === 'string') return count === 1 ? ' character' : ' characters';
+  if (origin === 'array') return count === 1 ? ' item' : ' items';
+  return '';
+}

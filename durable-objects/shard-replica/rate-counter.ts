@@ -1,0 +1,39 @@
+// Counts the requests of global rate limits. The output gate holds a grant back until its count is durable, so no
+// hibernation, eviction or crash can forget one.
+import { routePrefix } from '../../core/site-rules/rate-key.ts';
+import { WriteAheadStore } from '../../core/site-rules/rate-window-store.ts';
+import { RateWindows } from '../../core/site-rules/rate-windows.ts';
+import type { SpendAnswer, SpendRequest } from '../interfaces/shard-replica.ts';
+import { ResumableObject } from '../shared/resumable-object.ts';
+import { hasRateTable, RateTable } from '../storage/rate-table.ts';
+import { countedSql, WorkCount } from './work-count.ts';
+
+export class RateCounter<Env> extends ResumableObject<Env> {
+  readonly #work = new WorkCount();
+  #windows: RateWindows | null = null;
+
+  constructor(ctx: DurableObjectState, env: Env) {
+    super(ctx, env);
+    // Expired counts go even if the limit was removed from the configuration.
+    if (hasRateTable(ctx.storage.sql)) this.#open().sweep(Date.now());
+  }
+
+  async spend({ key, wanted, needed, rule }: SpendRequest): Promise<SpendAnswer> {
+    const stored = await storedKey(key);
+    const grant = this.#open().spend(stored, wanted, needed, rule, Date.now());
+    return { ...grant, work: this.#work.take() };
+  }
+
+  #open(): RateWindows {
+    this.#windows ??= new RateWindows(
+      new WriteAheadStore(new RateTable(countedSql(this.ctx.storage.sql, this.#work))),
+    );
+    return this.#windows;
+  }
+}
+
+/** A key may contain an API token or a session cookie, which must not reach the disk. */
+async function storedKey(key: string): Promise<string> {
+  const digest = await crypto.subtle.digest('SHA-256', new TextEncoder().encode(key));
+  return routePrefix(key) + btoa(String.fromCharCode(...new Uint8Array(digest, 0, 18)));
+}

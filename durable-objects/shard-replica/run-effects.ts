@@ -1,0 +1,286 @@
+// Carries out the effects of the core's steps. One event is one step, and its writes are one transaction. Then its
+// messages and replies leave in order, held back by the runtime's output gate until the transaction is durable. The
+// protocol's decisions are not made here: the answer of a call, or its failure, is the next event.
+import { freshMsOf } from '../../core/cache/stored-response.ts';
+import { createReplica, type ReplicaState, step } from '../../core/replication/replica.ts';
+import type { BoundNews, ClientAnswer, ClientRequest } from '../../core/replication/state/client-requests.ts';
+import type { Effect } from '../../core/replication/state/effects.ts';
+import type { ReplicaLimits } from '../../core/replication/state/limits.ts';
+import {
+  ANSWERS,
+  type Message,
+  type ReplicaEvent,
+  type TimerName,
+} from '../../core/replication/state/messages.ts';
+import type { ReplicaStore, Write } from '../../core/replication/state/store.ts';
+
+export interface WritableStore extends ReplicaStore {
+  /** Called inside the transaction of the step. */
+  write(writes: readonly Write[]): void;
+}
+
+export interface ReplicaSurroundings {
+  now(): number;
+  /** Different in every life of this object. */
+  readonly nonce: string;
+  /** Watchers of key-value pairs stayed connected while the object was not in memory. */
+  readonly isWatched?: boolean;
+  /** Called when nothing is left to do at once. The state is that of the last step. Must not throw. */
+  stepped?(state: ReplicaState): void;
+  readonly storage: {
+    transactionSync(body: () => void): void;
+    setAlarm(atMs: number): Promise<void>;
+    deleteAlarm(): Promise<void>;
+  };
+  /** Calls the member `message.to`; null if it had nothing to answer. */
+  deliver(message: Message): Promise<Message | null>;
+  /** Reports an event to operators. Never throws. */
+  tell(name: string, subject: string, detail: Readonly<Record<string, number>>): void;
+  /**
+   * The storage is not the one that the member votes with. The member gets a new incarnation, and the object starts
+   * again.
+   */
+  lose(): void;
+  /** The state in memory can no longer be trusted, so the object must start again. */
+  fail(error: unknown): void;
+}
+
+export type Ask =
+  | { readonly type: 'answered'; readonly answer: ClientAnswer }
+  /** There was no answer in time. A command may or may not take effect. */
+  | { readonly type: 'timed-out' };
+
+type Callback = (ask: Ask) => void;
+
+interface Waiting {
+  readonly callback: Callback;
+  readonly deadlineAt: number;
+}
+
+const TIMED_OUT: Ask = { type: 'timed-out' };
+
+/** How long a caller waits at most. It is the same for all, so the first to call is the first to time out. */
+export const ASK_TIMEOUT_MS = 5_000;
+
+/**
+ * Most entries in flight. Each costs three objects a transaction and two of them a call, so fewer and fuller entries
+ * carry more commands. With two, one is on its way while the next fills.
+ */
+const WINDOW_MAX = 2;
+
+export class RunningReplica {
+  readonly state: ReplicaState;
+  readonly #store: WritableStore;
+  readonly #around: ReplicaSurroundings;
+  readonly #events: ReplicaEvent[] = [];
+  readonly #waiting = new Map<number, Waiting>();
+  readonly #timers = new Map<TimerName, ReturnType<typeof setTimeout>>();
+  #isRunning = false;
+  #lastId = 0;
+  #expiryTimer: ReturnType<typeof setTimeout> | null = null;
+  /** Set while a delivered message is an event: its sender, and the answer for the same call. */
+  #answering: { readonly to: number; answer: Message | null } | null = null;
+
+  /**
+   * The store must hold an identity. `limits`: where they differ from the defaults. They must be equal on all
+   * members.
+   */
+  constructor(store: WritableStore, around: ReplicaSurroundings, limits: Partial<ReplicaLimits> = {}) {
+    this.#store = store;
+    this.#around = around;
+    this.state = createReplica(store, { windowMax: WINDOW_MAX, freshMsOf, ...limits });
+    this.#dispatch({ type: 'boot', nonce: around.nonce, isWatched: around.isWatched === true });
+  }
+
+  /** Limits from here on for what waits in memory to be written. They concern only this member. */
+  boundOverlay(overlayBytesMax: number): void {
+    this.state.limits = { ...this.state.limits, overlayBytesMax };
+  }
+
+  /** A message from another member. The answer, if there is one, is ready when this returns. */
+  receive(message: Message): Message | null {
+    const answering = { to: message.from, answer: null };
+    this.#answering = answering;
+    try {
+      this.#dispatch({ type: 'message', message });
+    } finally {
+      this.#answering = null;
+    }
+    return answering.answer;
+  }
+
+  ask(request: ClientRequest): Promise<Ask> {
+    return new Promise((resolve) => this.askThen(request, resolve));
+  }
+
+  /**
+   * `callback` is called exactly once. If the answer is known at once, that is in this very turn, and what the
+   * callback then asks is answered before any other event can reach the replica. It must not throw.
+   */
+  askThen(request: ClientRequest, callback: Callback): void {
+    const id = this.#await(callback);
+    this.#dispatch({ type: 'client', id, request });
+    this.#armExpiry();
+  }
+
+  /**
+   * Several requests that came in one call are one step, and their commands share an entry. Otherwise as `askThen`
+   * for each.
+   */
+  askEach(asks: readonly { readonly request: ClientRequest; readonly callback: Callback }[]): void {
+    const nowMs = this.#around.now();
+    const clients = asks.map(({ request, callback }) => ({ id: this.#await(callback, nowMs), request }));
+    this.#dispatch({ type: 'clients', clients });
+    this.#armExpiry();
+  }
+
+  /** The same, as a promise of all answers. */
+  askAll(requests: readonly ClientRequest[]): Promise<Ask[]> {
+    const answers: Promise<Ask>[] = [];
+    this.askEach(
+      requests.map((request) => {
+        let callback: Callback = () => {};
+        answers.push(
+          new Promise((resolve) => {
+            callback = resolve;
+          }),
+        );
+        return { request, callback };
+      }),
+    );
+    return Promise.all(answers);
+  }
+
+  /** A caller got no answer from the primary of this view. */
+  suspect(view: number): void {
+    this.askThen({ type: 'suspect', view }, () => {});
+  }
+
+  /** A caller's staleness bound. Costs nothing if it is known already. */
+  hearBound({ boundMs, since }: BoundNews): void {
+    if (since > this.state.head.boundSince) this.askThen({ type: 'bound', boundMs, since }, () => {});
+  }
+
+  /** One more watcher of key-value pairs has connected. */
+  hasWatchers(): void {
+    this.#dispatch({ type: 'watched' });
+  }
+
+  alarm(): void {
+    this.#dispatch({ type: 'alarm' });
+  }
+
+  #await(callback: Callback, nowMs = this.#around.now()): number {
+    this.#lastId += 1;
+    this.#waiting.set(this.#lastId, { callback, deadlineAt: nowMs + ASK_TIMEOUT_MS });
+    return this.#lastId;
+  }
+
+  /** Steps never nest: if a reply's receiver asks something, that is the next event in the same turn. */
+  #dispatch(event: ReplicaEvent): void {
+    this.#events.push(event);
+    if (this.#isRunning) return;
+    this.#isRunning = true;
+    try {
+      for (let next = this.#events.shift(); next !== undefined; next = this.#events.shift()) {
+        const effects = step(this.state, this.#store, next, this.#around.now());
+        for (const effect of effects) this.#run(effect);
+      }
+      this.#around.stepped?.(this.state);
+    } catch (error) {
+      this.#around.fail(error);
+      throw error;
+    } finally {
+      this.#isRunning = false;
+    }
+  }
+
+  #run(effect: Effect): void {
+    switch (effect.type) {
+      case 'persist':
+        this.#around.storage.transactionSync(() => this.#store.write(effect.writes));
+        break;
+      case 'send':
+        this.#send(effect.message);
+        break;
+      case 'reply':
+        this.#reply(effect.id, { type: 'answered', answer: effect.answer });
+        break;
+      case 'event':
+        this.#around.tell(effect.name, effect.subject, effect.detail);
+        break;
+      case 'lost':
+        this.#around.lose();
+        break;
+      case 'setTimer':
+        this.#setTimer(effect.name, effect.afterMs);
+        break;
+      case 'setAlarm':
+        this.#setAlarm(effect.atMs);
+        break;
+      default:
+        effect satisfies never;
+    }
+  }
+
+  #send(message: Message): void {
+    if (this.#answering?.to === message.to && ANSWERS.has(message.body.type)) {
+      this.#answering.answer = message;
+      return;
+    }
+    const isOver = this.#around.deliver(message).then(
+      (answer) => {
+        if (answer !== null) this.#dispatch({ type: 'message', message: answer });
+      },
+      () => this.#dispatch({ type: 'sendFailed', message }),
+    );
+    // A step that throws has called `fail` already.
+    isOver.catch(() => {});
+  }
+
+  #reply(id: number, ask: Ask): void {
+    const waiting = this.#waiting.get(id);
+    this.#waiting.delete(id);
+    if (this.#waiting.size === 0 && this.#expiryTimer !== null) {
+      // A timer keeps the object awake.
+      clearTimeout(this.#expiryTimer);
+      this.#expiryTimer = null;
+    }
+    waiting?.callback(ask);
+  }
+
+  #setTimer(name: TimerName, afterMs: number | null): void {
+    const armed = this.#timers.get(name);
+    if (armed !== undefined) clearTimeout(armed);
+    this.#timers.delete(name);
+    if (afterMs === null) return;
+    const ring = (rung: TimerName): void => {
+      this.#timers.delete(rung);
+      this.#dispatch({ type: 'timer', name: rung });
+    };
+    // The meter of cost/ uses this name to tell what keeps the object awake.
+    this.#timers.set(name, setTimeout(ring, afterMs, name));
+  }
+
+  #setAlarm(atMs: number | null): void {
+    const { storage } = this.#around;
+    const done = atMs === null ? storage.deleteAlarm() : storage.setAlarm(atMs);
+    done.catch((error: unknown) => this.#around.fail(error));
+  }
+
+  /** One timer for all waiting callers; none while no caller waits. */
+  #armExpiry(): void {
+    const first = this.#waiting.values().next().value;
+    if (this.#expiryTimer !== null || first === undefined) return;
+    const afterMs = Math.max(0, first.deadlineAt - this.#around.now());
+    this.#expiryTimer = setTimeout(() => {
+      this.#expiryTimer = null;
+      const nowMs = this.#around.now();
+      for (const [id, { deadlineAt }] of this.#waiting) {
+        if (deadlineAt > nowMs) break;
+        this.#reply(id, TIMED_OUT);
+      }
+      this.#armExpiry();
+    }, afterMs);
+  }
+}

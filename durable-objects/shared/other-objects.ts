@@ -1,0 +1,42 @@
+// How objects reach the single objects and the health monitors. All objects have the same environment.
+
+import { healthMonitor, homeOf, singleObject } from '../../core/config/named-objects.ts';
+import type { Region } from '../../core/config/schema/regions.ts';
+import type { DirectoryRpc } from '../interfaces/directory.ts';
+import type { HealthMonitorRpc } from '../interfaces/health-monitor.ts';
+import type { NewEvent, TelemetryRpc } from '../interfaces/telemetry.ts';
+
+interface Home {
+  readonly ROUNDEL_HOME?: string;
+}
+
+export function directoryOf(env: Home & { readonly DIRECTORY: DurableObjectNamespace }): DirectoryRpc {
+  return singleObject(env.DIRECTORY, 'directory', homeOf(env.ROUNDEL_HOME));
+}
+
+export function healthMonitorOf(
+  namespace: DurableObjectNamespace,
+  pool: string,
+  vantage: string,
+): HealthMonitorRpc {
+  return healthMonitor(namespace, pool, vantage);
+}
+
+/**
+ * Never rejects, and callers need not wait for it: if an event is lost, nothing else is. `regions`: those of the
+ * shards, in case this is the first call to Telemetry, which decides where it is created.
+ */
+export async function recordEvents(
+  env: Home & { readonly TELEMETRY: DurableObjectNamespace },
+  events: readonly NewEvent[],
+  regions?: readonly Region[],
+): Promise<void> {
+  if (events.length === 0) return;
+  try {
+    const home = homeOf(env.ROUNDEL_HOME, regions);
+    await singleObject<TelemetryRpc>(env.TELEMETRY, 'telemetry', home).record(events);
+  } catch (error) {
+    const named = events.map(({ type, subject }) => `"${type}" of "${subject}"`);
+    console.warn(`Cannot record ${named.join(', ')}: ${String(error)}`);
+  }
+}

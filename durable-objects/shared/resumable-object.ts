@@ -1,0 +1,21 @@
+// The base of all objects: restarts their background work after storage was unwritable. Every alarm handler tolerates
+// an early call and sets the next alarm itself.
+import { DurableObject } from 'cloudflare:workers';
+import type { ResumableRpc } from '../interfaces/resumable.ts';
+
+const FAR_AHEAD_MS = 60_000;
+
+export class ResumableObject<Env> extends DurableObject<Env> implements ResumableRpc {
+  /**
+   * workerd retries a failed alarm with a backoff of many minutes, and a new alarm waits behind that retry. Only a
+   * deletion cancels it, and the scheduler hears of a deletion only if a committed alarm existed.
+   */
+  async resume(): Promise<void> {
+    const { storage } = this.ctx;
+    await storage.setAlarm(Date.now() + FAR_AHEAD_MS);
+    await storage.sync();
+    await storage.deleteAlarm();
+    await storage.sync();
+    await storage.setAlarm(Date.now());
+  }
+}

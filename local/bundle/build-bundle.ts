@@ -1,0 +1,128 @@
+// Makes the Worker one module with wrangler, as a deployment would, and keeps it until a source changes.
+import { spawn } from 'node:child_process';
+import { createHash } from 'node:crypto';
+import { existsSync, globSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { stripVTControlCharacters } from 'node:util';
+import { repository } from '../support/repository.ts';
+import { StartError } from '../support/start-error.ts';
+import { buildPlace, linkProject } from './build-place.ts';
+import { noteUse, pruneBuilds } from './prune-builds.ts';
+import { readWranglerConfig } from './wrangler-config.ts';
+
+export interface Bundle {
+  readonly folder: string;
+  /** File names in the folder, the main module first. */
+  readonly modules: readonly string[];
+  /** False when an earlier build was still good. */
+  readonly built: boolean;
+}
+
+export interface BuildOptions {
+  /** Another entry than wrangler.toml's `main`, relative to the repository. */
+  readonly entry?: string;
+  /** Another wrangler.toml than the repository's own, relative to it. */
+  readonly config?: string;
+  /** Where to build when the repository cannot be written. */
+  readonly spareFolder?: string;
+  readonly onBuild?: () => void;
+}
+
+/** About 3 s when something changed, else milliseconds. Several processes may build at once. */
+export async function buildBundle({
+  entry,
+  config = 'wrangler.toml',
+  spareFolder,
+  onBuild,
+}: BuildOptions = {}): Promise<Bundle> {
+  const main = entry ?? readWranglerConfig().main;
+  const name = digestOfSources(main, config);
+  const shared = join(repository, '.roundel/build', name);
+  const { builds, isOwnProject } = existsSync(shared)
+    ? { builds: dirname(shared), isOwnProject: true }
+    : buildPlace(repository, spareFolder);
+  const folder = join(builds, name);
+  const built = !existsSync(folder);
+  if (built) {
+    onBuild?.();
+    mkdirSync(builds, { recursive: true });
+    const unfinished = `${folder}.${process.pid}`;
+    const scratch = `${unfinished}.scratch`;
+    const project = isOwnProject ? repository : scratch;
+    try {
+      if (!isOwnProject) linkProject(repository, scratch);
+      await runWrangler({ project, scratch, main, config, outdir: unfinished });
+    } finally {
+      rmSync(scratch, { recursive: true, force: true });
+    }
+    try {
+      renameSync(unfinished, folder);
+    } catch (error) {
+      rmSync(unfinished, { recursive: true, force: true });
+      // Another process was faster with the same sources.
+      if (!existsSync(folder)) throw error;
+    }
+    pruneBuilds(builds, Date.now());
+  }
+  noteUse(folder, Date.now());
+  const mainModule = `${main.replace(/^.*\//, '').replace(/\.\w+$/, '')}.js`;
+  const others = readdirSync(folder).filter((name) => /\.(m?js|wasm)$/.test(name) && name !== mainModule);
+  return { folder, modules: [mainModule, ...others], built };
+}
+
+function digestOfSources(main: string, config: string): string {
+  const folders = ['core', 'worker', 'durable-objects', 'dashboard'];
+  if (!folders.includes(main.split('/')[0] ?? '')) folders.push(dirname(main));
+  const files = folders.flatMap((name) =>
+    globSync(`${name}/**/*.{ts,tsx,js,css,html,svg,wasm,json}`, { cwd: repository }),
+  );
+  const hash = createHash('sha256').update(main);
+  for (const file of [config, 'package-lock.json', ...files.sort()]) {
+    hash.update(`\0${file}\0`).update(readFileSync(join(repository, file)));
+  }
+  return hash.digest('hex').slice(0, 32);
+}
+
+interface WranglerRun {
+  readonly project: string;
+  /** For what wrangler keeps in the home of its user, who may have none. */
+  readonly scratch: string;
+  readonly main: string;
+  readonly config: string;
+  readonly outdir: string;
+}
+
+async function runWrangler({ project, scratch, main, config, outdir }: WranglerRun): Promise<void> {
+  const wrangler = join(repository, 'node_modules/wrangler/bin/wrangler.js');
+  const args = [wrangler, 'deploy', main, '--config', join(project, config), '--dry-run', '--outdir', outdir];
+  const child = spawn(process.execPath, args, {
+    cwd: project,
+    stdio: ['ignore', 'pipe', 'pipe'],
+    // Nothing is sent anywhere and nothing asked: the bundle is made on this machine alone.
+    env: {
+      ...process.env,
+      XDG_CONFIG_HOME: join(scratch, 'home'),
+      WRANGLER_SEND_METRICS: 'false',
+      WRANGLER_HIDE_BANNER: 'true',
+      WRANGLER_WRITE_LOGS: 'false',
+      CI: '1',
+      NO_COLOR: '1',
+      FORCE_COLOR: '0',
+    },
+  });
+  let output = '';
+  child.stdout.on('data', (data) => {
+    output += data;
+  });
+  child.stderr.on('data', (data) => {
+    output += data;
+  });
+  const status = await new Promise<number | null>((resolve, reject) => {
+    child.on('error', reject);
+    child.on('close', resolve);
+  });
+  if (status !== 0) {
+    rmSync(outdir, { recursive: true, force: true });
+    throw new StartError(`Cannot bundle ${main}: ${stripVTControlCharacters(output).trim().slice(0, 2_000)}`);
+  }
+}

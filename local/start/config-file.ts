@@ -1,0 +1,40 @@
+// A configuration that the user names on a command line, read as the admin API reads one and judged by the product's own
+// schema.
+
+import { asSavedVersion, readDocument } from '../../core/config/read-document.ts';
+import type { Config } from '../../core/config/schema/schema.ts';
+import { redactionErrors } from '../../core/config/secrets.ts';
+import { parseConfig } from '../../core/config/validate/parse-config.ts';
+import { readNamedFile, UnreadableFile } from '../support/named-file.ts';
+import { StartError } from '../support/start-error.ts';
+
+export interface ConfigFile {
+  /** As its author wrote it. */
+  readonly document: unknown;
+  readonly config: Config;
+}
+
+/** Throws a StartError that names every bad field. @param path resolved @param name for the message */
+export function configFile(path: string, name: string): ConfigFile {
+  let bytes: Uint8Array;
+  try {
+    bytes = readNamedFile(path);
+  } catch (error) {
+    if (!(error instanceof UnreadableFile)) throw error;
+    throw new StartError(`Cannot read the configuration ${name}: ${error.message}`);
+  }
+  const refuse = (why: string) => new StartError(`Cannot use the configuration ${name}: ${why}`);
+  const read = readDocument(bytes);
+  if (read.type === 'unreadable') throw refuse(`it ${read.why}`);
+  if (read.type === 'invalid') throw refuse(inWords(read.errors));
+  // The version that a saved answer of GET has was that of some deployment at some time: here it says nothing.
+  const document = asSavedVersion(read.value)?.config ?? read.value;
+  const redacted = redactionErrors(document);
+  if (redacted.length > 0) throw refuse(inWords(redacted));
+  const parsed = parseConfig(document);
+  if (!parsed.ok) throw refuse(inWords(parsed.errors));
+  return { document, config: parsed.config };
+}
+
+const inWords = (errors: readonly { readonly path: string; readonly message: string }[]): string =>
+  errors.map(({ path, message }) => `${path || 'the document'}: ${message}`).join('; ');

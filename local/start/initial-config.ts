@@ -1,0 +1,59 @@
+// Which configuration a start brings with it, and whether the state has it already.
+import { existsSync, readFileSync, rmSync } from 'node:fs';
+import { writeFile } from 'node:fs/promises';
+import { join, resolve } from 'node:path';
+import { StartError } from '../support/start-error.ts';
+import type { Control } from '../workerd/serve-edge.ts';
+import { adoptConfig } from './adopt-config.ts';
+import { configFile } from './config-file.ts';
+import { isDemoConfig } from './demo-config.ts';
+import { documentDigest } from './document-digest.ts';
+
+export type InitialConfig =
+  /** `text` is plain JSON, however the file has it. */
+  | { readonly type: 'file'; readonly path: string; readonly text: string }
+  /** Only for a state that holds nothing else. */
+  | { readonly type: 'demo'; readonly text: string };
+
+/** Throws a StartError that names every bad field. `folder` is where a relative path starts. */
+export function readConfigFile(file: string, folder: string): InitialConfig {
+  const path = resolve(folder, file);
+  const { document } = configFile(path, path);
+  return { type: 'file', path, text: JSON.stringify(document) };
+}
+
+/**
+ * The step that hands it to the edge; null when the state has it from an earlier start. The Directory decides in the
+ * end: the note in the state folder only spares the step.
+ */
+export function adoptionOf(
+  config: InitialConfig,
+  stateFolder: string,
+  say: (line: string) => void = () => {},
+): ((control: Control) => Promise<void>) | null {
+  const noteFile = join(stateFolder, 'config-given');
+  const note = `${config.type} ${documentDigest(config.text)}\n`;
+  if (existsSync(noteFile) && readFileSync(noteFile, 'utf8') === note) return null;
+  return async (control) => {
+    if (config.type === 'file' || (await mayShowDemo(control))) {
+      // If the response is lost, the old note would name a file that is not the last one given.
+      rmSync(noteFile, { force: true });
+      await adoptConfig(
+        control,
+        config.text,
+        config.type === 'file' ? config.path : 'the demo configuration',
+        say,
+      );
+      // Without the note, the next start only repeats this step.
+      await writeFile(noteFile, note).catch(() => {});
+    }
+  };
+}
+
+async function mayShowDemo(control: Control): Promise<boolean> {
+  const { status, body } = await control('/v1/config');
+  if (status !== 200) throw new StartError(`Cannot read the current configuration: ${status} ${body}`);
+  const { version, config } = JSON.parse(body) as { version: number; config: unknown };
+  const isEmpty = JSON.stringify(config) === JSON.stringify({ pools: {}, routes: [] });
+  return (version === 1 && isEmpty) || isDemoConfig(config);
+}

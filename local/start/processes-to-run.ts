@@ -1,0 +1,58 @@
+// How many workerd processes serve: as many as suit this machine, or as many as the user wants, where it allows several.
+import { availableParallelism, totalmem } from 'node:os';
+import type { ConfigDocument } from '../../core/config/schema/schema.ts';
+import type { ServedEdge } from '../workerd/serve-edge.ts';
+import { canSharePorts } from '../workerd/shared-port.ts';
+
+/** What this process may use of the machine. */
+export interface Machine {
+  readonly cores: number;
+  readonly memoryBytes: number;
+  canSharePorts(): Promise<boolean>;
+}
+
+/**
+ * By then the one process with the objects has long been the bottleneck of all but proxied requests, and each process
+ * takes memory, busy or not.
+ */
+const DEFAULT_MAX = 8;
+/** A process levels off below 300 MB. The system and the origins need some, too. */
+const MEMORY_OF_EACH_BYTES = 400e6;
+
+/** @param wanted null = as many as suit the machine */
+export async function processesToRun(
+  wanted: number | null,
+  say: (line: string) => void,
+  machine: Machine = thisMachine(),
+): Promise<number> {
+  const processes = wanted ?? suitable(machine);
+  if (processes === 1 || (await machine.canSharePorts())) return processes;
+  const instead = wanted === null ? `, on one of ${machine.cores} cores` : ` instead of ${processes}`;
+  say(`one process serves${instead}: several on one port need Linux or FreeBSD, and Node 22.12 or newer`);
+  return 1;
+}
+
+function suitable({ cores, memoryBytes }: Machine): number {
+  return Math.max(1, Math.min(cores, DEFAULT_MAX, Math.floor(memoryBytes / MEMORY_OF_EACH_BYTES)));
+}
+
+function thisMachine(): Machine {
+  // 0, or more than there is, if the process has no limit of its own.
+  const limitBytes = process.constrainedMemory();
+  return {
+    // Less than the machine has if the process is bound to some cores, or its container has a quota.
+    cores: availableParallelism(),
+    memoryBytes: limitBytes > 0 ? Math.min(limitBytes, totalmem()) : totalmem(),
+    canSharePorts,
+  };
+}
+
+/** True if a backend may have a limited number of requests at once, which only a single process can count exactly. */
+export async function limitsInFlight({ control }: Pick<ServedEdge, 'control'>): Promise<boolean> {
+  const { status, body } = await control('/v1/config');
+  if (status !== 200) return false;
+  const { pools = {} } = (JSON.parse(body) as { config: ConfigDocument }).config;
+  return Object.values(pools).some(({ backends = [] }) =>
+    backends.some(({ maxInFlight = 0 }) => maxInFlight > 0),
+  );
+}

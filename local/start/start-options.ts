@@ -1,0 +1,119 @@
+// The command line of `npm start` and `roundel start`.
+import { Command, CommanderError, InvalidArgumentError } from 'commander';
+import { isPackage } from '../support/repository.ts';
+import { StartError } from '../support/start-error.ts';
+import { versionOfPackage } from '../support/version-of-package.ts';
+
+export interface StartOptions {
+  readonly port: number;
+  readonly host: string;
+  /** As given: relative to the caller's folder. */
+  readonly config: string | null;
+  readonly state: string | null;
+  readonly accessLog: string | null;
+  readonly redisPort: number | null;
+  /** null: as many as suit this machine. */
+  readonly processes: number | null;
+  readonly drainSeconds: number;
+  readonly mocks: boolean;
+  readonly mockPort: number;
+}
+
+const COMMAND = isPackage ? 'roundel start' : 'npm start --';
+const PORT_MAX = 65_535;
+const DRAIN_SECONDS_MAX = 86_400;
+const PROCESSES_MAX = 128;
+
+function integerUpTo(max: number): (text: string) => number {
+  return (text) => {
+    if (!/^\d{1,5}$/.test(text) || Number(text) > max) throw new InvalidArgumentError(`It must be 0–${max}.`);
+    return Number(text);
+  };
+}
+
+function processCount(text: string): number {
+  const count = /^\d{1,3}$/.test(text) ? Number(text) : 0;
+  if (count < 1 || count > PROCESSES_MAX) throw new InvalidArgumentError(`It must be 1–${PROCESSES_MAX}.`);
+  return count;
+}
+
+function notEmpty(text: string): string {
+  if (text === '') throw new InvalidArgumentError('It must not be empty.');
+  return text;
+}
+
+/** `help` is the text to print when that, or the version, was asked for. Throws a StartError for anything it does not know. */
+export function parseStartOptions(args: readonly string[]): StartOptions | { readonly help: string } {
+  let said = '';
+  const command = new Command(COMMAND)
+    .description('Serves the edge on this machine, on plain workerd, until Ctrl-C.')
+    .usage('[options]')
+    .option('--port <n>', 'port of the edge, 0 = any free one', integerUpTo(PORT_MAX), 8787)
+    .option('--host <address>', 'address to listen on', notEmpty, '127.0.0.1')
+    .option(
+      '--config <file>',
+      'a configuration; a new version if it differs from the file last given so',
+      notEmpty,
+    )
+    .option(
+      '--state <folder>',
+      `what survives restarts (default: .roundel/state of ${isPackage ? 'this folder' : 'the repository'})`,
+      notEmpty,
+    )
+    .option(
+      '--redis-port <n>',
+      'port for Redis clients, 0 = any free one (default: none)',
+      integerUpTo(PORT_MAX),
+    )
+    .option(
+      '--processes <n>',
+      'workerd processes that share the work (default: one for each core, at most 8)',
+      processCount,
+    )
+    .option('--access-log <file>', 'a JSON line for each request; - for stdout', notEmpty)
+    .option(
+      '--drain-seconds <n>',
+      'how long requests in flight may take after a stop signal',
+      integerUpTo(DRAIN_SECONDS_MAX),
+      30,
+    )
+    .option('--no-mocks', 'without the four mock origins and their demo configuration')
+    .option(
+      '--mock-port <n>',
+      'port of the first mock origin, 0 = any free ones',
+      integerUpTo(PORT_MAX - 3),
+      9001,
+    )
+    .version(versionOfPackage(), '--version', 'print the version')
+    .addHelpText(
+      'after',
+      '\nSIGTERM, SIGINT and SIGHUP drain and stop. SIGUSR2 reloads --config and reopens the access log.\n' +
+        '\nROUNDEL_ADMIN_TOKEN sets the admin token; without it one is kept in the state folder.' +
+        '\nROUNDEL_AFFINITY_SECRET signs affinity cookies; the same one at every start keeps them good.' +
+        '\nROUNDEL_REGION (weur, EU, …) says where this edge stands, for pools with preferRegion.',
+    )
+    .exitOverride()
+    .configureOutput({
+      writeOut: (text) => {
+        said += text;
+      },
+      writeErr: () => {},
+    });
+  try {
+    command.parse(args, { from: 'user' });
+  } catch (error) {
+    if (!(error instanceof CommanderError)) throw error;
+    if (error.exitCode === 0) return { help: said };
+    const sentence = error.message.replace(/^error: /, '').replaceAll(/\s*\n\s*/g, ' ');
+    throw new StartError(`${sentence} (${COMMAND} --help lists the options)`);
+  }
+  const {
+    config = null,
+    state = null,
+    accessLog = null,
+    redisPort = null,
+    processes = null,
+    ...rest
+  } = command.opts();
+  return { config, state, accessLog, redisPort, processes, ...rest } as StartOptions;
+}

@@ -1,0 +1,75 @@
+// What happens, on the terminal as it happens: one line each with a clock time, on stderr.
+import type { EventSeen } from '../../core/status/known.ts';
+import { News } from '../../core/status/news.ts';
+import { plain } from '../../core/status/plain-text.ts';
+import { clause } from '../../core/status/sentences.ts';
+import type { Control } from '../workerd/serve-edge.ts';
+
+/** Asks the one object that stores events, and wakes no other. */
+const ASK_EVERY_MS = 2_000;
+/** By then the health checks have made up their minds anew: what they found on the last day may be over. */
+const LOOK_BACK_AFTER_MS = 5_000;
+const PAGE = 200;
+
+export interface TellOptions {
+  readonly control: Control;
+  readonly log: (line: string) => void;
+  /** Where to read what to do: told once, behind the first trouble. */
+  readonly hint: string;
+}
+
+export class NewsTeller {
+  readonly #options: TellOptions;
+  readonly #news = new News();
+  #isAsking = false;
+  #isHinted = false;
+
+  constructor(options: TellOptions) {
+    this.#options = options;
+  }
+
+  /** Until the process ends; keeps none alive. */
+  start(): void {
+    void this.look();
+    setInterval(() => void this.look(), ASK_EVERY_MS).unref();
+    setTimeout(() => void this.lookBack(Date.now()), LOOK_BACK_AFTER_MS).unref();
+  }
+
+  /** What was wrong before anybody watched and still is: to be told once. Never rejects. */
+  async lookBack(nowMs: number): Promise<void> {
+    const status = await this.#ask<{ problems: { what: string; event: number | null }[] }>('/v1/status');
+    for (const { what, event } of status?.problems ?? []) {
+      if (event === null || !this.#news.isRead(event)) this.#tell(nowMs, clause(what), true);
+    }
+  }
+
+  /** Whoever does not answer, since workerd starts anew, is asked again the next time. Never rejects. */
+  async look(): Promise<void> {
+    if (this.#isAsking) return;
+    this.#isAsking = true;
+    const page = await this.#ask<{ events: EventSeen[] }>(`/v1/events?limit=${PAGE}`);
+    this.#isAsking = false;
+    if (page === null) return;
+    for (const { at, text, isTrouble } of this.#news.read(page.events)) this.#tell(at, text, isTrouble);
+  }
+
+  #tell(at: number, text: string, isTrouble: boolean): void {
+    const { log, hint } = this.#options;
+    log(`${clockTime(at)} ${plain(text)}`);
+    if (!isTrouble || this.#isHinted) return;
+    this.#isHinted = true;
+    log(hint);
+  }
+
+  async #ask<T>(path: string): Promise<T | null> {
+    try {
+      const { status, body } = await this.#options.control(path);
+      return status === 200 ? (JSON.parse(body) as T) : null;
+    } catch {
+      return null;
+    }
+  }
+}
+
+/** Of this machine: "01:53:07". */
+const clockTime = (epochMs: number): string => new Date(epochMs).toTimeString().slice(0, 8);

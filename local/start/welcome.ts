@@ -1,0 +1,44 @@
+// What `npm start` prints once requests can be served.
+import type { ServedEdge } from '../workerd/serve-edge.ts';
+
+export interface WelcomeInput {
+  readonly edge: Pick<ServedEdge, 'prefix' | 'redisPort'>;
+  readonly url: string;
+  readonly adminToken: string;
+  /** From the environment. Their values are never printed: the output of a service ends up in logs. */
+  readonly settings: Readonly<Record<string, string>>;
+  readonly mocks: boolean;
+  readonly file: { readonly type: string } | null;
+}
+
+export function welcome({ edge, url, adminToken, settings, mocks, file }: WelcomeInput): string {
+  const control = `${url}${edge.prefix}`;
+  const variable = ['ROUNDEL_ADMIN_TOKEN', ...Object.keys(settings)].find(
+    (name) => settings[name] === adminToken,
+  );
+  const token = variable === undefined ? adminToken : `$${variable}`;
+  const bearer = `-H "Authorization: Bearer ${token}"`;
+  const isDemo = mocks && !file;
+  const tries = isDemo
+    ? [
+        `curl -i ${url}/hello                # four backends share the requests: see Roundel-Backend`,
+        `curl -i ${url}/cache/60             # twice: the second is a hit, see Cache-Status`,
+        `curl ${bearer} ${control}/v1/health`,
+      ]
+    : [`curl -i ${url}/`, `curl ${bearer} ${control}/v1/config`, `curl ${bearer} ${control}/v1/health`];
+  return [
+    '',
+    `  edge           ${url}`,
+    `  dashboard      ${control}/`,
+    `  control plane  ${control}/v1`,
+    `  admin token    ${token}`,
+    ...(edge.redisPort === null
+      ? []
+      : [`  Redis clients  redis-cli -p ${edge.redisPort} --user NAMESPACE --pass ${token}`]),
+    '',
+    ...tries.map((line) => `  ${line}`),
+    '',
+    '  Ctrl-C stops everything.',
+    '',
+  ].join('\n');
+}

@@ -1,0 +1,84 @@
+// Delivers the supervisor's events to the edge. They happen when the edge is least able to store them, so they are
+// retried until it has.
+import { setTimeout as sleep } from 'node:timers/promises';
+import { HOST_EVENTS_MAX, type HostEvent } from '../../core/status/host-events.ts';
+import type { Control, ServedProcess } from '../workerd/serve-edge.ts';
+
+const RETRY_MS = 1_000;
+const TIMEOUT_MS = 20_000;
+const SUBJECT_MAX = 512;
+const DETAIL_TEXT_MAX = 1_000;
+
+interface Target {
+  readonly control: Control;
+  readonly processes: readonly Pick<ServedProcess, 'ownSocket'>[];
+}
+
+export class EventPoster {
+  readonly #target: Target;
+  readonly #pause: () => Promise<void>;
+  #unconfirmed: HostEvent[] = [];
+  /** By subject. Repeated while the disk is full, because edges hold this state only in memory. */
+  readonly #fullDisks = new Map<string, HostEvent>();
+  #isDelivering = false;
+  /** The process that stores events and sends alerts. It remembers which it sent, so it is kept while it answers. */
+  #recorder: number;
+  #newestAt = 0;
+
+  constructor(target: Target, pause = (): Promise<void> => sleep(RETRY_MS, undefined, { ref: false })) {
+    this.#target = target;
+    this.#pause = pause;
+    // The last process outlives a crash of the objects.
+    this.#recorder = target.processes.length - 1;
+  }
+
+  post(type: HostEvent['type'], subject: string, detail: HostEvent['detail'] = {}): void {
+    if (type === 'disk-full' && this.#fullDisks.has(subject)) return;
+    // The edge orders and deduplicates by time.
+    this.#newestAt = Math.max(Date.now(), this.#newestAt + 1);
+    const event = {
+      at: this.#newestAt,
+      type,
+      subject: subject.slice(-SUBJECT_MAX),
+      detail: truncated(detail),
+    };
+    if (type === 'disk-full') this.#fullDisks.set(subject, event);
+    if (type === 'disk-recovered') this.#fullDisks.delete(subject);
+    this.#unconfirmed = [...this.#unconfirmed, event].slice(this.#fullDisks.size - HOST_EVENTS_MAX);
+    if (!this.#isDelivering) void this.#deliver();
+  }
+
+  async #deliver(): Promise<void> {
+    this.#isDelivering = true;
+    while (this.#unconfirmed.length + this.#fullDisks.size > 0) {
+      const events = new Set([...this.#unconfirmed, ...this.#fullDisks.values()]);
+      if (await this.#send([...events])) {
+        this.#unconfirmed = this.#unconfirmed.filter((event) => !events.has(event));
+      }
+      await this.#pause();
+    }
+    this.#isDelivering = false;
+  }
+
+  /** Every process gets the events, since any may be asked for the status. */
+  async #send(events: readonly HostEvent[]): Promise<boolean> {
+    const { control, processes } = this.#target;
+    const answers = processes.map(({ ownSocket: socketPath }, index) => {
+      const body = JSON.stringify({ events, memoryOnly: index !== this.#recorder });
+      const call = { method: 'POST', body, timeoutMs: TIMEOUT_MS, ...(socketPath ? { socketPath } : {}) };
+      return control('/v1/events', call).catch(() => null);
+    });
+    const answer = await answers[this.#recorder];
+    if (!answer) this.#recorder = (this.#recorder + 1) % processes.length;
+    return answer?.status === 204;
+  }
+}
+
+function truncated(detail: HostEvent['detail']): HostEvent['detail'] {
+  return Object.fromEntries(
+    Object.entries(detail).map(([name, value]) => [
+      name,
+      typeof value === 'string' ? value.slice(0, DETAIL_TEXT_MAX) : value,
+    ]),
+  );
+}

@@ -1,0 +1,42 @@
+// Tells a hung process from a busy one. It counts checks, not time, so a suspended machine does not look like a hang.
+
+import type { Activity } from '../workerd/process-table.ts';
+import type { HeartbeatResult } from './heartbeat.ts';
+
+export const CHECK_INTERVAL_MS = 1_000;
+/** Stopped or deadlocked. */
+const INACTIVE_CHECKS_MAX = 20;
+/** In an endless loop, or on a dead disk. Under any load the event loop turns far more often. */
+const SILENT_CHECKS_MAX = 120;
+/** A workerd that alone got SIGTERM closes its listeners, but the other processes keep it from exiting. */
+const REFUSED_CHECKS_MAX = 3;
+
+export class HangDetector {
+  readonly #activity: () => Activity | null;
+  #silent = 0;
+  #inactive = 0;
+  #refused = 0;
+  #cpuTime: string | undefined;
+
+  constructor(activity: () => Activity | null) {
+    this.#activity = activity;
+  }
+
+  /** Why the process must be replaced, or null. */
+  check(heartbeat: HeartbeatResult): string | null {
+    this.#refused = heartbeat === 'refused' ? this.#refused + 1 : 0;
+    if (heartbeat === 'answered') {
+      this.#silent = 0;
+      this.#inactive = 0;
+      return null;
+    }
+    const activity = this.#activity();
+    const hasUsedCpu = this.#silent > 0 && activity?.cpuTime !== this.#cpuTime;
+    this.#cpuTime = activity?.cpuTime;
+    this.#silent++;
+    this.#inactive = activity === null || activity.isActive || hasUsedCpu ? 0 : this.#inactive + 1;
+    if (this.#refused >= REFUSED_CHECKS_MAX) return 'it refuses connections';
+    if (this.#inactive >= INACTIVE_CHECKS_MAX) return `no response and no CPU use for ${this.#inactive} s`;
+    return this.#silent >= SILENT_CHECKS_MAX ? `no response for ${this.#silent} s` : null;
+  }
+}

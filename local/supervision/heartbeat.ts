@@ -1,0 +1,63 @@
+// The supervisor's connection to one workerd (worker/processes/heartbeat.ts). Each heartbeat stays open until the next is answered:
+// after a SIGTERM to the whole process group workerd accepts no connection, so an open request is the only way in.
+import { type ClientRequest, type RequestOptions, request } from 'node:http';
+
+export type HeartbeatResult = 'answered' | 'refused' | 'silent';
+
+const RELEASE_AFTER_MISSED = 5;
+
+export class Heartbeat {
+  readonly #target: RequestOptions;
+  #open: ClientRequest | null = null;
+  #pending: ClientRequest | null = null;
+  #result: HeartbeatResult = 'silent';
+  #missed = 0;
+
+  constructor(target: RequestOptions) {
+    this.#target = target;
+  }
+
+  /** Returns what happened since the last call, and sends a heartbeat unless one is pending. */
+  beat(): HeartbeatResult {
+    const result = this.#result;
+    this.#result = 'silent';
+    this.#missed = result === 'answered' ? 0 : this.#missed + 1;
+    // If this workerd alone got SIGTERM, the open request keeps it from exiting.
+    if (this.#missed === RELEASE_AFTER_MISSED) {
+      this.#open?.end();
+      this.#open = null;
+    }
+    // A full accept queue drops the attempt, and the kernel's own retries become ever rarer.
+    if (this.#pending?.socket?.connecting) this.#pending.destroy();
+    else if (this.#pending === null) void this.send();
+    return result;
+  }
+
+  /** Resolves when it is answered or has failed. */
+  send(): Promise<void> {
+    const sent = request({ ...this.#target, method: 'POST', agent: false });
+    this.#pending = sent;
+    sent.flushHeaders();
+    return new Promise((resolve) => {
+      const settle = (result: HeartbeatResult) => {
+        if (this.#pending !== sent) return;
+        this.#pending = null;
+        this.#result = result;
+        resolve();
+      };
+      sent.on('error', ({ code }: NodeJS.ErrnoException) =>
+        settle(code === 'ECONNREFUSED' ? 'refused' : 'silent'),
+      );
+      sent.on('response', (response) => {
+        response.resume();
+        this.#open?.end();
+        this.#open = sent;
+        settle('answered');
+      });
+    });
+  }
+
+  announceDrain(): void {
+    for (const sent of [this.#open, this.#pending]) sent?.end('drain');
+  }
+}

@@ -1,0 +1,54 @@
+// Starts workerd again when it ends by itself, after a pause that grows while it does not last.
+import { sentenceOf } from '../support/start-error.ts';
+
+export interface Lasting {
+  /** Resolves with the reason when it ends. */
+  readonly exited: Promise<string>;
+}
+
+export interface KeepOptions<T extends Lasting> {
+  readonly first: T;
+  readonly startAgain: () => Promise<T>;
+  readonly onExit?: (reason: string) => void;
+  /** Whoever ended it did so on purpose. */
+  readonly isOver: () => boolean;
+  readonly say: (line: string) => void;
+  readonly now: () => number;
+  readonly pause: (ms: number) => Promise<void>;
+}
+
+const FIRST_PAUSE_MS = 500;
+const REASON_MAX = 300;
+const PAUSE_MAX_MS = 60_000;
+/** Whoever ran for so long was not ended by what ended the one before. */
+const LASTING_MS = 60_000;
+
+const inOneLine = (text: string): string => text.replaceAll(/\s*\n\s*/g, ' ').slice(-REASON_MAX);
+
+/** Resolves when it is over. */
+export async function keepRunning<T extends Lasting>(options: KeepOptions<T>): Promise<void> {
+  const { startAgain, isOver, say, now, pause } = options;
+  let running = options.first;
+  let pauseMs = FIRST_PAUSE_MS;
+  for (;;) {
+    const since = now();
+    const reason = inOneLine(await running.exited);
+    options.onExit?.(reason);
+    let why = `workerd has ended: ${reason}`;
+    if (now() - since >= LASTING_MS) pauseMs = FIRST_PAUSE_MS;
+    for (let isRunning = false; !isRunning; ) {
+      if (isOver()) return;
+      say(`${why}; it starts again in ${pauseMs / 1_000} s, with all that it stored`);
+      await pause(pauseMs);
+      pauseMs = Math.min(2 * pauseMs, PAUSE_MAX_MS);
+      if (isOver()) return;
+      try {
+        running = await startAgain();
+        isRunning = true;
+        say('workerd runs again');
+      } catch (error) {
+        why = sentenceOf(error);
+      }
+    }
+  }
+}

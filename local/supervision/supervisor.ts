@@ -1,0 +1,120 @@
+// Keeps the workerd processes of an edge running: replaces those that crash or hang, and drains them at the end.
+import { setTimeout as pause } from 'node:timers/promises';
+import { activityOf } from '../workerd/process-table.ts';
+import type { RunningWorkerd } from '../workerd/run-workerd.ts';
+import type { ServedEdge, ServedProcess } from '../workerd/serve-edge.ts';
+import { ClockWatch } from './clock-watch.ts';
+import type { EventPoster } from './event-poster.ts';
+import { CHECK_INTERVAL_MS, HangDetector } from './hang-detector.ts';
+import { Heartbeat } from './heartbeat.ts';
+import { keepRunning } from './keep-running.ts';
+
+export interface SupervisorOptions {
+  readonly edge: ServedEdge;
+  readonly events: Pick<EventPoster, 'post'>;
+  readonly say: (line: string) => void;
+}
+
+interface Watched {
+  readonly name: string;
+  readonly workerd: RunningWorkerd;
+  readonly heartbeat: Heartbeat;
+  readonly detector: HangDetector;
+}
+
+export class Supervisor {
+  readonly #options: SupervisorOptions;
+  /** By process number. A process that is ended on purpose is removed first, so its exit is no crash. */
+  readonly #watched = new Map<number, Watched>();
+  readonly #clock = new ClockWatch(Date.now, () => performance.now());
+  #isOver = false;
+
+  constructor(options: SupervisorOptions) {
+    this.#options = options;
+  }
+
+  async start(): Promise<void> {
+    setInterval(() => this.#check(), CHECK_INTERVAL_MS).unref();
+    await Promise.all(this.#options.edge.processes.map((served, number) => this.#supervise(served, number)));
+    this.#wakeObjects();
+  }
+
+  /**
+   * Stops accepting, and resolves when all requests have finished. The process with the objects exits last, since
+   * the others' connections to it count as requests.
+   */
+  async drain(): Promise<void> {
+    this.#isOver = true;
+    const draining = [...this.#watched.values()].map(({ heartbeat, workerd }) => {
+      heartbeat.announceDrain();
+      return workerd.drain();
+    });
+    await Promise.all(draining);
+  }
+
+  kill(): Promise<void> {
+    this.#isOver = true;
+    return this.#options.edge.workerd.kill9();
+  }
+
+  #supervise(served: ServedProcess, number: number): Promise<void> {
+    const { events, say } = this.#options;
+    const name = `process-${number}`;
+    const watch = (workerd: RunningWorkerd) => {
+      const heartbeat = new Heartbeat(served.heartbeat);
+      const detector = new HangDetector(() => activityOf(workerd.pid));
+      this.#watched.set(number, { name, workerd, heartbeat, detector });
+      return heartbeat.send();
+    };
+    void keepRunning({
+      first: served.first,
+      startAgain: async () => {
+        const again = await served.startAgain();
+        await watch(again);
+        this.#wakeObjects();
+        return again;
+      },
+      onExit: (reason) => {
+        if (this.#watched.delete(number) && !this.#isOver) events.post('process-crashed', name, { reason });
+      },
+      isOver: () => this.#isOver,
+      say,
+      now: Date.now,
+      pause,
+    });
+    return watch(served.first);
+  }
+
+  #check(): void {
+    if (this.#isOver) return;
+    const { edge, events, say } = this.#options;
+    const backMs = this.#clock.setBackMs();
+    if (backMs > 0) {
+      say(
+        `the clock was set back by ${Math.round(backMs / 1_000)} s: workerd must start anew, or its time stands still`,
+      );
+      for (const { heartbeat } of this.#watched.values()) heartbeat.announceDrain();
+      this.#watched.clear();
+      void edge.workerd.stop();
+    }
+    for (const [number, { name, workerd, heartbeat, detector }] of this.#watched) {
+      const reason = detector.check(heartbeat.beat());
+      if (reason === null) continue;
+      this.#watched.delete(number);
+      say(`killing ${name} (PID ${workerd.pid}): ${reason}`);
+      events.post('process-hung', name, { reason });
+      void workerd.kill9();
+    }
+  }
+
+  /**
+   * The monitors' alarms may lie far ahead if the clock was set back. Asking through every process also reconnects each
+   * to the objects, which it could not do during a drain.
+   */
+  #wakeObjects(): void {
+    const { control, processes } = this.#options.edge;
+    for (const { ownSocket } of processes) {
+      control('/v1/health', ownSocket === null ? {} : { socketPath: ownSocket }).catch(() => {});
+    }
+  }
+}

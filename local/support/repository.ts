@@ -1,0 +1,19 @@
+// Where the product lies: in this repository, or in an installed package, which has built programs in place of the sources
+// and into which nothing is written.
+import { basename, join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+
+export const isPackage = import.meta.url.endsWith('.js');
+
+/** With a slash at the end. */
+export const repository = fileURLToPath(new URL(isPackage ? '..' : '../..', import.meta.url));
+
+/** Of a program that runs in a process of its own. @param source relative to the repository */
+export const programFile = (source: string): string =>
+  join(repository, isPackage ? `dist/${basename(source, '.ts')}.js` : source);
+
+/** Where relative paths start. npm runs the scripts of a clone in the clone, wherever it was called. */
+export const callersFolder = (): string => (isPackage ? undefined : process.env.INIT_CWD) ?? process.cwd();
+
+/** How people call the command line. */
+export const ROUNDEL = isPackage ? 'npx roundel' : 'npm run -s roundel --';

@@ -1,0 +1,156 @@
+// Runs the workerd binary of the npm package over a configuration file and tells when it listens and when it ends.
+import { type ChildProcess, spawn } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import type { Readable } from 'node:stream';
+import { isAccessLine } from '../../core/access-log/access-line.ts';
+import { programFile } from '../support/repository.ts';
+import type { SharedSocket } from './shared-port.ts';
+import { REDIS_SOCKET, socketName } from './workerd-config.ts';
+
+export interface RunningWorkerd {
+  readonly pid: number;
+  /** Port of each edge, in the order of their addresses. */
+  readonly ports: readonly number[];
+  /** Where Redis clients connect; null = nowhere. */
+  readonly redisPort: number | null;
+  readonly exited: Promise<string>;
+  /** Rejects new connections and closes idle ones; resolves when its last request has finished. */
+  drain(): Promise<void>;
+  /** Asks, then insists after a second: its storage bears both. */
+  stop(): Promise<void>;
+  /** SIGKILL, as a crash of the machine would end it. */
+  kill9(): Promise<void>;
+}
+
+export interface RunOptions {
+  readonly configFile: string;
+  /** How many of them listen where clients connect. */
+  readonly edges: number;
+  /** Sockets that are open already, by their names in the configuration. */
+  readonly inherited?: Readonly<Record<string, SharedSocket>>;
+  /** The state directory's lock, which must last as long as any workerd uses the directory. */
+  readonly lockFd?: number | null;
+  readonly hasRedis?: boolean;
+  readonly environment: Readonly<Record<string, string>>;
+  /** Lines that workerd writes, warnings and the Worker's console included. */
+  readonly onLine: (line: string) => void;
+}
+
+// The package (CommonJS, untyped) finds the binary of this machine.
+const { default: workerdPath } = createRequire(import.meta.url)('workerd') as { default: string };
+
+/**
+ * Signals to the process group are meant for the starter, and these would kill workerd. Node cannot start a child that
+ * ignores signals; a shell can.
+ */
+const IGNORING_SIGNALS = existsSync('/bin/sh')
+  ? ['/bin/sh', '-c', 'trap "" INT HUP USR2; exec "$@"', 'sh']
+  : [];
+
+const FIRST_FREE_FD = 3;
+const CONTROL_FD = FIRST_FREE_FD;
+const STOP_PATIENCE_MS = 1_000;
+const SAID_CHARACTERS_MAX = 4_000;
+const SAID_LINES_MAX = 100;
+
+/** Rejects with workerd's own words when it ends before it listens. */
+export async function runWorkerd({
+  configFile,
+  edges,
+  inherited = {},
+  lockFd = null,
+  hasRedis = false,
+  environment,
+  onLine,
+}: RunOptions): Promise<RunningWorkerd> {
+  // Experimental: what worker/processes/byte-echo.ts needs, and it alone is allowed to use.
+  const handed = Object.entries(inherited);
+  const sockets = handed.map(([name], i) => `--socket-fd=${name}=${CONTROL_FD + 1 + i}`);
+  const args = ['serve', '--experimental', `--control-fd=${CONTROL_FD}`, ...sockets, configFile];
+  const [program = workerdPath, ...rest] = [...IGNORING_SIGNALS, workerdPath, ...args];
+  const child = spawn(program, rest, {
+    stdio: ['ignore', 'pipe', 'pipe', 'pipe', ...handed.map(([, { fd }]) => fd), lockFd ?? 'ignore'],
+    env: { ...process.env, ...environment },
+  });
+  const guardArgs = [child.pid, ...handed.map((_, i) => FIRST_FREE_FD + i)].map(String);
+  const guard = spawn(process.execPath, [programFile('local/workerd/guard-workerd.ts'), ...guardArgs], {
+    stdio: ['pipe', 'ignore', 'ignore', ...handed.map(([, { fd }]) => fd)],
+    detached: true,
+  });
+  guard.stdin?.on('error', () => {});
+  const guardExited = new Promise((resolve) => guard.on('exit', resolve).on('error', resolve));
+  for (const [, socket] of handed) void socket.close();
+  let said: string[] = [];
+  const listen = (stream: Readable | null) =>
+    eachLine(stream, (line) => {
+      if (!isAccessLine(line) && said.push(line) >= 2 * SAID_LINES_MAX) said = said.slice(-SAID_LINES_MAX);
+      onLine(line);
+    });
+  listen(child.stdout);
+  listen(child.stderr);
+  // However this process ends in order, its workerd does not outlive it.
+  const kill = () => child.kill('SIGKILL');
+  process.once('exit', kill);
+  const exited = new Promise<string>((resolve) => {
+    child.on('error', (error) => resolve(error.message));
+    child.on('close', () => {
+      process.off('exit', kill);
+      guard.kill('SIGKILL');
+    });
+    // What it said last explains an end of its own, not one from outside.
+    child.on('close', (code, signal) =>
+      resolve(
+        (signal === null && said.join('\n').slice(-SAID_CHARACTERS_MAX).trim()) ||
+          `it ended with ${signal ?? code}`,
+      ),
+    );
+  });
+
+  const names = Array.from({ length: edges }, (_, edge) => socketName(edge));
+  const listening = await Promise.race([portsOf(child, hasRedis ? [...names, REDIS_SOCKET] : names), exited]);
+  if (typeof listening === 'string') throw new Error(listening);
+  const end = async (signal: NodeJS.Signals) => {
+    child.kill(signal);
+    // The ports are free only when both have exited.
+    await Promise.all([exited, guardExited]);
+  };
+  return {
+    pid: child.pid ?? 0,
+    ports: listening.slice(0, edges),
+    redisPort: listening[edges] ?? null,
+    exited,
+    drain() {
+      guard.stdin?.write('drain');
+      return end('SIGTERM');
+    },
+    async stop() {
+      const insist = setTimeout(() => child.kill('SIGKILL'), STOP_PATIENCE_MS);
+      await end('SIGTERM');
+      clearTimeout(insist);
+    },
+    kill9: () => end('SIGKILL'),
+  };
+}
+
+function portsOf(child: ChildProcess, sockets: readonly string[]): Promise<number[]> {
+  const found = new Map<string, number>();
+  return new Promise((resolve) => {
+    eachLine(child.stdio[CONTROL_FD] as Readable, (line) => {
+      const message = JSON.parse(line) as { event?: string; socket?: string; port?: number };
+      if (message.event === 'listen' && message.socket && message.port)
+        found.set(message.socket, message.port);
+      const ports = sockets.map((name) => found.get(name));
+      if (ports.every((port) => port !== undefined)) resolve(ports);
+    });
+  });
+}
+
+function eachLine(stream: Readable | null, take: (line: string) => void): void {
+  let rest = '';
+  stream?.setEncoding('utf8').on('data', (data: string) => {
+    const lines = (rest + data).split('\n');
+    rest = lines.pop() ?? '';
+    for (const line of lines) if (line !== '') take(line);
+  });
+}

@@ -1,0 +1,188 @@
+// Brings up the product on plain workerd over a state folder: bundle, configuration, process, readiness. What
+// `npm start` and the end-to-end tests share.
+import type { RequestOptions } from 'node:http';
+import type { Bundle } from '../bundle/build-bundle.ts';
+import { findBundle } from '../bundle/find-bundle.ts';
+import { readWranglerConfig } from '../bundle/wrangler-config.ts';
+import { StartError, sentenceOf } from '../support/start-error.ts';
+import { bracketed, callEdge, type EdgeAnswer, type EdgeCall, reachable } from './call-edge.ts';
+import { EdgeProcesses, type ProcessRole } from './edge-processes.ts';
+import type { RunningWorkerd } from './run-workerd.ts';
+import type { StateFolder } from './state-folder.ts';
+import type { WorkerdConfigInput } from './workerd-config.ts';
+
+export interface ServeOptions {
+  readonly state: StateFolder;
+  readonly host: string;
+  /** One per edge; 0 = any free one. */
+  readonly ports: readonly number[];
+  /** Where Redis clients connect; 0 = any free one, none without it. */
+  readonly redisPort?: number | undefined;
+  /** Of each process. Default: one that does all. */
+  readonly roles?: readonly ProcessRole[];
+  /** Bindings of the Worker: ROUNDEL_ADMIN_TOKEN and its relatives. */
+  readonly variables: Readonly<Record<string, string>>;
+  /** Another Worker than the product's, relative to the repository. */
+  readonly entry?: string;
+  /** What that needs beyond wrangler.toml. */
+  readonly compatibilityFlags?: readonly string[];
+  /** Runs against a private edge on the same state, before anybody can reach the real one. */
+  readonly prepare?: ((control: Control) => Promise<void>) | null;
+  readonly network?: WorkerdConfigInput['network'];
+  readonly onBuild?: () => void;
+  readonly onLine?: (line: string) => void;
+}
+
+/** A control-plane call with the admin token; `path` is below the prefix: "/v1/config". */
+export type Control = (path: string, call?: Partial<EdgeCall>) => Promise<EdgeAnswer>;
+
+export interface ServedEdge {
+  readonly ports: readonly number[];
+  readonly redisPort: number | null;
+  /** Without a slash at the end, one per edge. */
+  readonly urls: readonly string[];
+  /** Path of the control plane, "/_roundel" unless the variables change it. */
+  readonly prefix: string;
+  /** All processes together. */
+  readonly workerd: Pick<RunningWorkerd, 'stop' | 'kill9'> & {
+    /** Of the one that has the objects. */
+    readonly pid: number;
+  };
+  readonly processes: readonly ServedProcess[];
+  readonly control: Control;
+}
+
+export interface ServedProcess {
+  readonly first: RunningWorkerd;
+  /** Unix socket that leads to no other process; null if there is none. */
+  readonly ownSocket: string | null;
+  /** Where its heartbeats go. They need the variable ROUNDEL_HEARTBEAT_KEY. */
+  readonly heartbeat: RequestOptions;
+  /** After it has ended: on the same ports, with the same objects. Resolves when it is ready. */
+  startAgain(): Promise<RunningWorkerd>;
+}
+
+const READY_TIMEOUT_MS = 30_000;
+const READY_POLL_MS = 25;
+const PRIVATE_HOST = '127.0.0.1';
+
+/**
+ * Throws a StartError, with nothing left running, when the edges do not come up. What `prepare` does is done when the
+ * first request can arrive: "ready" on the real port already means "with this configuration".
+ */
+export async function serveEdge(options: ServeOptions): Promise<ServedEdge> {
+  const { entry, onBuild, prepare } = options;
+  const bundle = await findBundle({
+    spareFolder: options.state.path,
+    ...(entry ? { entry } : {}),
+    ...(onBuild ? { onBuild } : {}),
+  });
+  if (prepare) {
+    const hidden = await bringUp(bundle, {
+      ...options,
+      host: PRIVATE_HOST,
+      ports: [0],
+      redisPort: undefined,
+      roles: ['both'],
+    });
+    try {
+      await prepare(hidden.control);
+    } finally {
+      await hidden.workerd.stop();
+    }
+  }
+  return bringUp(bundle, options);
+}
+
+async function bringUp(bundle: Bundle, options: ServeOptions): Promise<ServedEdge> {
+  const { state, host, variables, roles = ['both'], onLine = () => {} } = options;
+  const wrangler = readWranglerConfig();
+  const compatibilityFlags = [...wrangler.compatibilityFlags, ...(options.compatibilityFlags ?? [])];
+  const processes = await EdgeProcesses.create({
+    roles,
+    state,
+    host,
+    ports: options.ports,
+    redisPort: options.redisPort,
+    environment: variables,
+    config: {
+      bundle,
+      wrangler: { ...wrangler, compatibilityFlags },
+      objectsFolder: state.objectsFolder,
+      variables: Object.keys(variables),
+      network: options.network,
+    },
+    onLine,
+  });
+  const prefix = variables.ROUNDEL_PREFIX || '/_roundel';
+  const adminHost = variables.ROUNDEL_ADMIN_HOST;
+  const control: Control = (path, call = {}) =>
+    callEdge({
+      host: reachable(host),
+      port: processes.ports[0] ?? 0,
+      ...call,
+      path: prefix + path,
+      headers: {
+        ...(adminHost ? { Host: adminHost } : {}),
+        Authorization: `Bearer ${variables.ROUNDEL_ADMIN_TOKEN ?? ''}`,
+        ...call.headers,
+      },
+    });
+  const heartbeatTo = (socketPath: string | null): RequestOptions => ({
+    ...(socketPath === null ? { host: reachable(host), port: processes.ports[0] } : { socketPath }),
+    path: `${prefix}/heartbeat`,
+    headers: { Host: adminHost || 'localhost', 'Roundel-Heartbeat': variables.ROUNDEL_HEARTBEAT_KEY ?? '' },
+  });
+  const start = async (number: number): Promise<RunningWorkerd> => {
+    const running = await processes.start(number).catch((error: unknown) => {
+      throw new StartError(`Cannot start workerd: ${sentenceOf(error)}`);
+    });
+    const socketPath = processes.ownSocket(number);
+    const ways = socketPath === null ? running.ports.map((port) => ({ port })) : [{ socketPath }];
+    try {
+      await Promise.all(ways.map((way) => untilReady(running, () => control('/ready', way))));
+    } catch (error) {
+      await running.kill9();
+      throw error;
+    }
+    return running;
+  };
+  try {
+    // At once: those that call the objects of the first are ready when it is.
+    const [first, ...others] = await Promise.all([start(0), ...roles.slice(1).map((_, i) => start(i + 1))]);
+    return {
+      ports: processes.ports,
+      redisPort: processes.redisPort,
+      urls: processes.ports.map((port) => `http://${bracketed(reachable(host))}:${port}`),
+      prefix,
+      workerd: { pid: first.pid, stop: () => processes.stop(), kill9: () => processes.kill9() },
+      processes: [first, ...others].map((running, number) => ({
+        first: running,
+        ownSocket: processes.ownSocket(number),
+        heartbeat: heartbeatTo(processes.ownSocket(number)),
+        startAgain: () => start(number),
+      })),
+      control,
+    };
+  } catch (error) {
+    await processes.kill9();
+    throw error;
+  }
+}
+
+async function untilReady(workerd: RunningWorkerd, ask: () => Promise<EdgeAnswer>): Promise<void> {
+  const deadlineAt = Date.now() + READY_TIMEOUT_MS;
+  const ended = workerd.exited.then((why) => {
+    throw new StartError(`workerd ended while starting: ${why.replaceAll(/\s*\n\s*/g, ' ')}`);
+  });
+  // Only looked at while waiting.
+  ended.catch(() => {});
+  let last = 'no answer';
+  while (Date.now() < deadlineAt) {
+    const answer = await Promise.race([ask().catch(sentenceOf), ended]);
+    if (typeof answer !== 'string' && answer.status === 200) return;
+    last = typeof answer === 'string' ? answer : `${answer.status} ${answer.body}`.replaceAll(/\s+/g, ' ');
+    await Promise.race([new Promise((resolve) => setTimeout(resolve, READY_POLL_MS)), ended]);
+  }
+  throw new StartError(`The edge is not ready after ${READY_TIMEOUT_MS / 1_000} s: ${last.slice(0, 300)}`);
+}

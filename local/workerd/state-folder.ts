@@ -1,0 +1,179 @@
+// The folder that survives restarts: the objects' storage, the admin token, and a note of who is using it. It is locked,
+// since two workerds on one storage would destroy it.
+import { randomBytes } from 'node:crypto';
+import {
+  chmodSync,
+  closeSync,
+  existsSync,
+  mkdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
+import { dirname, join } from 'node:path';
+import { decodeText } from '../../core/decode-text.ts';
+import { type LockResult, lockDirectory } from '../support/directory-lock.ts';
+import { overwriteFile } from '../support/overwrite-file.ts';
+import { StartError, sentenceOf } from '../support/start-error.ts';
+import { commandOf, isRunning } from './process-table.ts';
+import { checkToken } from './worker-settings.ts';
+
+export interface StateFolder {
+  readonly path: string;
+  readonly objectsFolder: string;
+  readonly configFile: string;
+  /** Holds the lock; null after `release`, and where the system has no locks. */
+  readonly lockFd: number | null;
+  /** Generated once, mode 600. */
+  adminToken(): string;
+  /** Notes the workerds that this start runs, so that a later start can end them if this one is killed. */
+  noteWorkerds(pids: readonly number[]): void;
+  release(): void;
+}
+
+interface Note {
+  readonly pid: number;
+  /** Command line of that process: another one may carry its number later. */
+  readonly command: string | null;
+  /** The only one that notes of version 0.1.0 have. */
+  readonly workerdPid: number | null;
+  readonly workerdPids?: readonly number[];
+  /** The folder that it was written in: a copy of a folder in use is in nobody's use. Absent in notes of version 0.1.0. */
+  readonly folder?: string;
+}
+
+/** How long to wait for an earlier run that is just ending. */
+const HANDOVER_MS = 5_000;
+const HANDOVER_POLL_MS = 50;
+
+/** Throws a StartError when the folder cannot be written or another run is using it. */
+export async function openStateFolder(
+  path: string,
+  say: (line: string) => void = () => {},
+): Promise<StateFolder> {
+  const noteFile = join(path, 'running.json');
+  const objectsFolder = join(path, 'objects');
+  const configFile = join(path, 'workerd.capnp');
+  let lockFd: number | null = null;
+  const unlock = () => {
+    if (lockFd !== null) closeSync(lockFd);
+    lockFd = null;
+  };
+  const writeNote = (workerdPids: readonly number[]) => {
+    const note: Note = { ...me(), workerdPid: workerdPids[0] ?? null, workerdPids, folder: identityOf(path) };
+    overwriteFile(noteFile, `${JSON.stringify(note)}\n`);
+  };
+  try {
+    makeFolder(objectsFolder);
+    const lock = await acquire(noteFile, configFile);
+    if (lock.type === 'locked') lockFd = lock.fd;
+    else
+      say(
+        `warning: cannot lock ${path} (${lock.reason}); a second start from another container would go unnoticed`,
+      );
+    writeNote([]);
+  } catch (error) {
+    unlock();
+    if (error instanceof StartError) throw error;
+    throw new StartError(
+      `Cannot write the state folder ${path}: ${sentenceOf(error)}; choose another with --state`,
+    );
+  }
+  return {
+    path,
+    objectsFolder,
+    configFile,
+    adminToken: () => keptToken(join(path, 'admin-token')),
+    get lockFd() {
+      return lockFd;
+    },
+    noteWorkerds(pids) {
+      try {
+        writeNote(pids);
+      } catch {
+        // A full disk must not fail a restart. The lock protects the storage without the note.
+      }
+    },
+    release: () => {
+      if (readNote(noteFile)?.pid === process.pid) rmSync(noteFile, { force: true });
+      unlock();
+    },
+  };
+}
+
+/** Like `mkdir -p`, which Node's own recursive variant is not everywhere: below /proc it never returns. */
+function makeFolder(path: string): void {
+  if (existsSync(path)) return;
+  if (dirname(path) !== path) makeFolder(dirname(path));
+  mkdirSync(path, { mode: 0o700 });
+}
+
+/** The same for every path to it, and after it was moved. */
+function identityOf(folder: string): string {
+  const { dev, ino } = statSync(folder, { bigint: true });
+  return `${dev}:${ino}`;
+}
+
+/** The note counts as well as the lock, since earlier releases take none. */
+async function acquire(noteFile: string, configFile: string): Promise<Exclude<LockResult, { type: 'busy' }>> {
+  const path = dirname(noteFile);
+  const folder = identityOf(path);
+  const deadlineAt = Date.now() + HANDOVER_MS;
+  for (;;) {
+    const note = readNote(noteFile);
+    const isForeign = note !== null && (note.folder ?? folder) === folder && note.pid !== process.pid;
+    const owner = isForeign && isOwner(note) ? note.pid : null;
+    if (owner === null) {
+      if (isForeign) endOrphans(note, configFile);
+      const lock = lockDirectory(path);
+      if (lock.type !== 'busy') return lock;
+    }
+    if (Date.now() > deadlineAt) {
+      const user = owner === null ? 'another process (perhaps in another container)' : `the process ${owner}`;
+      throw new StartError(
+        `The state folder is in use by ${user}, which serves it already: stop that one, or choose another folder with --state`,
+      );
+    }
+    await new Promise((resolve) => setTimeout(resolve, HANDOVER_POLL_MS));
+  }
+}
+
+const me = () => ({ pid: process.pid, command: commandOf(process.pid) });
+const isOwner = ({ pid, command }: Note): boolean => command !== null && commandOf(pid) === command;
+
+/** Workerds whose starter was killed would hold the port and the storage. They are ours if they run our configuration. */
+function endOrphans({ workerdPid, workerdPids }: Note, configFile: string): void {
+  const noted = workerdPids ?? (workerdPid === null ? [] : [workerdPid]);
+  const orphans = noted.filter((pid) => commandOf(pid)?.includes(configFile));
+  for (const pid of orphans) process.kill(pid, 'SIGKILL');
+  const deadlineAt = Date.now() + HANDOVER_MS;
+  const cell = new Int32Array(new SharedArrayBuffer(4));
+  while (orphans.some(isRunning) && Date.now() < deadlineAt) Atomics.wait(cell, 0, 0, 10);
+}
+
+function readNote(file: string): Note | null {
+  try {
+    return JSON.parse(readFileSync(file, 'utf8')) as Note;
+  } catch {
+    return null;
+  }
+}
+
+function keptToken(file: string): string {
+  try {
+    const decoded = decodeText(readFileSync(file));
+    if (!decoded.ok) throw new StartError(`Cannot use the token in ${file}: it ${decoded.why}`);
+    const kept = decoded.text.trim();
+    chmodSync(file, 0o600);
+    if (kept !== '') return checkToken(kept, file);
+  } catch (error) {
+    if (error instanceof StartError) throw error;
+    if ((error as NodeJS.ErrnoException).code !== 'ENOENT') {
+      throw new StartError(`Cannot read the admin token: ${sentenceOf(error)}`);
+    }
+  }
+  const token = randomBytes(24).toString('base64url');
+  writeFileSync(file, `${token}\n`, { mode: 0o600 });
+  return token;
+}

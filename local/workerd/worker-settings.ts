@@ -1,0 +1,31 @@
+// The Worker's settings and secrets as the environment carries them. Programs that read a secret from a file hand on its
+// line end; a token that HTTP cannot carry would be refused at every call without a word on why.
+import { StartError } from '../support/start-error.ts';
+
+/** RFC 6750 §2.1 allows less still; the Worker takes any visible ASCII. */
+const UNFIT_FOR_A_TOKEN = /[^\x21-\x7e]/;
+
+/** Throws a StartError for a token that cannot be sent. Settings without a value are left out. */
+export function workerSettings(
+  environment: Readonly<Record<string, string | undefined>>,
+): Record<string, string> {
+  const settings: Record<string, string> = {};
+  for (const [name, given = ''] of Object.entries(environment)) {
+    if (!/^ROUNDEL_[A-Z0-9_]+$/.test(name)) continue;
+    // What a secret signs holds only as long as not one byte of it changes.
+    const value = name.endsWith('_SECRET') ? given : given.trimEnd();
+    if (name.endsWith('_TOKEN')) checkToken(value, name);
+    if (value !== '') settings[name] = value;
+  }
+  return settings;
+}
+
+/** @param where what holds the token, for the message */
+export function checkToken(token: string, where: string): string {
+  const unfit = UNFIT_FOR_A_TOKEN.exec(token)?.[0];
+  if (unfit === undefined) return token;
+  const what = /\s/.test(unfit) ? 'a blank or line end' : `"${unfit}"`;
+  throw new StartError(
+    `Cannot use the token in ${where}: HTTP cannot carry ${what} in it; choose one of letters, digits, "-" and "_"`,
+  );
+}

@@ -1,0 +1,148 @@
+// The configuration of plain workerd: one service per edge over the same bundle, all on the first one's objects,
+// whose storage is SQLite on disk. Secrets stay in the environment.
+import { join, relative } from 'node:path';
+import type { Bundle } from '../bundle/build-bundle.ts';
+import type { WranglerConfig } from '../bundle/wrangler-config.ts';
+import { repository } from '../support/repository.ts';
+import {
+  type AmongOthers,
+  doorService,
+  extensionOf,
+  namespace,
+  otherServices,
+  othersBinding,
+  sharedNamespace,
+  socketsAmongOthers,
+} from './among-others.ts';
+import { text } from './capnp-text.ts';
+
+export interface WorkerdConfigInput {
+  readonly bundle: Pick<Bundle, 'folder' | 'modules'>;
+  readonly wrangler: WranglerConfig;
+  /** Addresses to listen on, one per edge: "127.0.0.1:8787". */
+  readonly addresses: readonly string[];
+  /** Where the first edge listens besides. */
+  readonly otherAddresses?: readonly string[];
+  /** Where Redis clients connect; none without it. */
+  readonly redisAddress?: string | undefined;
+  /** Absolute folder of the Durable Objects' storage. */
+  readonly objectsFolder: string;
+  /** Folder in which the configuration will lie: module files are named relative to it. */
+  readonly configFolder: string;
+  /** Names of environment variables that become bindings of the same name. */
+  readonly variables: readonly string[];
+  /** For one of several processes. */
+  readonly amongOthers?: AmongOthers | undefined;
+  /** What lies between each edge and the world. Default: the network of this machine. */
+  readonly network?: ((edge: number) => EdgeNetwork) | undefined;
+}
+
+/** Cap'n Proto text to put in for one edge. */
+export interface EdgeNetwork {
+  readonly services?: readonly string[];
+  /** Fields of its Worker. */
+  readonly worker?: string;
+  /** Options of its socket. */
+  readonly socket?: string;
+  readonly bindings?: readonly string[];
+}
+
+/**
+ * V8 collects late, and does not see the native memory that finished requests hold until then: with its defaults a process
+ * grows to twice the size. These make it collect sooner. A heap limit would too, but aborts a process that needs more.
+ */
+const V8_FLAGS = ['--heap-growing-percent=50', '--max-semi-space-size=8'];
+
+export const REDIS_SOCKET = 'redis';
+/** `address`: a host may have several. */
+export const socketName = (edge: number, address = 0): string =>
+  address === 0 ? `edge-${edge}` : `edge-${edge}-${address}`;
+
+/** Cap'n Proto text. The unique keys must never change: storage is found by them. */
+export function workerdConfig(input: WorkerdConfigInput): string {
+  const { wrangler, bundle, amongOthers, network = (): EdgeNetwork => ({}) } = input;
+  const hasObjects = amongOthers?.hasObjects ?? true;
+  const modules = bundle.modules.map((name) => {
+    const file = text(relative(input.configFolder, `${bundle.folder}/${name}`).replaceAll('\\', '/'));
+    return `(name = ${text(name)}, ${name.endsWith('.wasm') ? 'wasm' : 'esModule'} = embed ${file})`;
+  });
+  const namespaces = wrangler.durableObjects.map(
+    ({ className }) =>
+      `(className = ${text(className)}, uniqueKey = ${text(`roundel-${className}`)}, enableSql = true)`,
+  );
+  // On Cloudflare nothing stands beside the Worker.
+  const isPlain = (edge: number) => network(edge).worker === undefined;
+  const bindings = (edge: number) => [
+    ...wrangler.durableObjects.map((object) =>
+      amongOthers ? sharedNamespace(object, edge, amongOthers) : namespace(object, edge === 0),
+    ),
+    ...input.variables.map((name) => `(name = ${text(name)}, fromEnvironment = ${text(name)})`),
+    ...(isPlain(edge)
+      ? ['(name = "BYTE_ECHO", service = "byte-echo")', '(name = "ROUNDEL_SOCKETS_TELL", text = "yes")']
+      : []),
+    ...(network(edge).bindings ?? []),
+    ...(amongOthers && amongOthers.otherSockets.length > 0 ? [othersBinding(amongOthers)] : []),
+  ];
+  const worker = (edge: number) => `(
+      compatibilityDate = ${text(wrangler.compatibilityDate)},
+      compatibilityFlags = [${wrangler.compatibilityFlags.map(text).join(', ')}],
+      modules = [${modules.join(', ')}],${network(edge).worker ? `\n      ${network(edge).worker},` : ''}
+      bindings = [
+        ${bindings(edge).join(',\n        ')}
+      ],${
+        edge === 0 && hasObjects
+          ? `
+      durableObjectNamespaces = [
+        ${namespaces.join(',\n        ')}
+      ],
+      durableObjectStorage = (localDisk = "objects")`
+          : ''
+      }
+    )`;
+  const edges = input.addresses.flatMap((_, edge) => [
+    `(name = ${text(socketName(edge))}, worker = ${worker(edge)})`,
+    ...(network(edge).services ?? []),
+  ]);
+  const echoFile = relative(input.configFolder, join(repository, 'worker/processes/byte-echo.ts')).replaceAll(
+    '\\',
+    '/',
+  );
+  const echo = `(name = "byte-echo", worker = (
+      compatibilityDate = ${text(wrangler.compatibilityDate)},
+      compatibilityFlags = ["experimental", "typescript_strip_types"],
+      modules = [(name = "byte-echo.ts", esModule = embed ${text(echoFile)})],
+      bindings = [(name = "ITSELF", service = "byte-echo")]
+    ))`;
+  const socketOf = (name: string, address: string, edge: number) =>
+    `(name = ${text(name)}, address = ${text(address)}, http = (${network(edge).socket ?? ''}), service = ${text(socketName(edge))})`;
+  const sockets = amongOthers?.isPrivate
+    ? []
+    : [
+        ...input.addresses.map((address, edge) => socketOf(socketName(edge), address, edge)),
+        ...(input.otherAddresses ?? []).map((address, i) => socketOf(socketName(0, i + 1), address, 0)),
+      ];
+  if (input.redisAddress !== undefined) {
+    sockets.push(
+      `(name = ${text(REDIS_SOCKET)}, address = ${text(input.redisAddress)}, tcp = (), service = ${text(socketName(0))})`,
+    );
+  }
+  if (amongOthers) sockets.push(...socketsAmongOthers(amongOthers));
+  const beside = [
+    echo,
+    ...(amongOthers ? [doorService(amongOthers, wrangler), ...otherServices(amongOthers)] : []),
+  ];
+  const disk = `(name = "objects", disk = (path = ${text(input.objectsFolder)}, writable = true))`;
+  return `using Workerd = import "/workerd/workerd.capnp";
+
+const config :Workerd.Config = (
+  v8Flags = [${V8_FLAGS.map(text).join(', ')}],
+  services = [
+    (name = "internet", network = (allow = ["public", "private"], tlsOptions = (trustBrowserCas = true))),
+    ${[...(hasObjects ? [disk] : []), ...beside, ...edges].join(',\n    ')}
+  ],
+  sockets = [
+    ${sockets.join(',\n    ')}
+  ]${amongOthers ? `,\n  extensions = [${extensionOf(amongOthers)}]` : ''}
+);
+`;
+}

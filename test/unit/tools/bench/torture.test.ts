@@ -1,0 +1,51 @@
+// The histories that the torture lab records: the linearizability checker can read them, and finds a lost write.
+import { expect, it } from 'vitest';
+import { type Grant, LockRecord } from '../../../../tools/bench/torture/lock-record.ts';
+import { RecordedHistory } from '../../../../tools/bench/torture/recorded-history.ts';
+import { judge } from '../../../../tools/linearize/judge.ts';
+import { readHistory } from '../../../../tools/linearize/read-history.ts';
+
+const MEMORY_BYTES = 64 * 2 ** 20;
+
+/** The verdict on a write with an unknown outcome, an acknowledged write, and a read at the end. */
+function verdictOf(readLast: string | null): string {
+  const history = new RecordedHistory();
+  const [first, second] = [history.newProcess(), history.newProcess()];
+  history.add(first, 'invoke', 'put', 'k "1"', 'a');
+  history.add(first, 'info', 'put', 'k "1"', 'a');
+  history.add(second, 'invoke', 'put', 'k "1"', 'b');
+  history.add(second, 'ok', 'put', 'k "1"', 'b');
+  history.add(second, 'invoke', 'get', 'k "1"', null);
+  history.add(second, 'ok', 'get', 'k "1"', readLast);
+  expect(history.events).toBe(6);
+  return judge(readHistory(history.text()), MEMORY_BYTES).verdict;
+}
+
+it('the checker accepts a recorded history without errors, and finds the lost write in another one', () => {
+  expect(verdictOf('b')).toBe('linearizable');
+  expect(verdictOf('a')).toBe('linearizable');
+  expect(verdictOf(null)).toBe('not-linearizable');
+});
+
+it('locks are judged by their fences, in the order of real time', () => {
+  const misplaced = (...grants: [fence: number, askedAt: number, answeredAt: number][]) => {
+    const record = new LockRecord();
+    for (const [fence, askedAt, answeredAt] of grants) {
+      record.granted({ lock: 'a', fence, askedAt, answeredAt } satisfies Grant);
+    }
+    return record.misplaced();
+  };
+  expect(misplaced([1, 0, 1], [2, 2, 3], [3, 4, 5])).toBe(0);
+  // Asked for at the same time: any order is right.
+  expect(misplaced([2, 0, 3], [1, 1, 2])).toBe(0);
+  expect(misplaced([2, 0, 1], [1, 2, 3])).toBe(1);
+  expect(misplaced([1, 0, 1], [1, 2, 3])).toBe(1);
+  expect(misplaced([Number.NaN, 0, 1])).toBe(1);
+});
+
+it('what a lock protects refuses clients that were overtaken', () => {
+  const record = new LockRecord();
+  for (const fence of [1, 2, 1, 2]) record.use('a', fence);
+  record.use('b', 1);
+  expect(record.refused).toBe(1);
+});

@@ -1,0 +1,148 @@
+// The arithmetic of `npm run cost`, and its flags.
+import { spawnSync } from 'node:child_process';
+import { describe, expect, it } from 'vitest';
+import { repository } from '../../../../local/support/repository.ts';
+import { computeBill } from '../../../../tools/cost/bill.ts';
+import type { Takes } from '../../../../tools/cost/measure/takes.ts';
+import { ratesOf, type Traffic } from '../../../../tools/cost/traffic.ts';
+
+const group = {
+  alone: { calls: 20, rowsWritten: 30, rowsRead: 0, awakeSeconds: 15 },
+  awakeSecond: { calls: 2, rowsWritten: 3, rowsRead: 0, awakeSeconds: 3 },
+  restSeconds: 5,
+};
+const one = { calls: 1, rowsWritten: 0, rowsRead: 1 };
+const takes: Takes = {
+  healthCheck: { calls: 1, rowsWritten: 2, rowsRead: 0 },
+  pollSecond: { ...one, calls: 0.5 },
+  groupPollSecond: one,
+  reportSecond: { calls: 0.1, rowsWritten: 0.3, rowsRead: 0 },
+  responses: {
+    3: {
+      ...group,
+      lookup: one,
+      fillNew: { calls: 5, rowsWritten: 18, rowsRead: 0 },
+      fillAgain: { calls: 5, rowsWritten: 6, rowsRead: 0 },
+      renewSeconds: 5,
+    },
+  },
+  pairs: { 3: { ...group, read: one, write: { calls: 3, rowsWritten: 9, rowsRead: 0 } } },
+};
+const traffic: Traffic = {
+  rps: 0,
+  cachedShare: 1,
+  hitRatio: 0.9,
+  urls: 200,
+  newUrls: 0,
+  storeOnSecondRequest: false,
+  isolates: 1,
+  cpuMs: 1.5,
+  backends: 0,
+  pairReads: 0,
+  pairWrites: 0,
+  cacheReplicas: 3,
+  cacheGroups: 1,
+  pairReplicas: 3,
+  pairGroups: 1,
+};
+
+describe('the estimated bill', () => {
+  it('is the price of the plan if there are no requests, health checks included', () => {
+    expect(computeBill({ ...traffic, backends: 3 }, takes)).toMatchObject({
+      total: 5,
+      floor: [{ dollars: 5 }],
+    });
+  });
+
+  it('charges for what exceeds the included amounts', () => {
+    // 259.2 million requests, 10 included, at $0.30; 388.8 million ms, 30 included, at $0.02.
+    const { floor } = computeBill({ ...traffic, rps: 100, cachedShare: 0 }, takes);
+    expect(floor.map(({ dollars }) => dollars)).toEqual([5, 74.76, 7.18]);
+  });
+
+  it('adds up, lists the most expensive line first, and splits a charge among its causes', () => {
+    const { total, floor, lines } = computeBill({ ...traffic, rps: 50, pairWrites: 2 }, takes);
+    const sum = [...floor, ...lines].reduce((all, { dollars }) => all + dollars, 0);
+    expect(sum).toBeCloseTo(total, 6);
+    expect(lines.map(({ dollars }) => dollars)).toEqual(
+      lines.map(({ dollars }) => dollars).toSorted((a, b) => b - a),
+    );
+    const rows = lines.filter(({ name }) => name.endsWith('rows written'));
+    const [first, second] = rows;
+    expect((first?.dollars ?? 0) / (second?.dollars ?? 1)).toBeCloseTo(
+      (first?.amount ?? 0) / (second?.amount ?? 1),
+      1,
+    );
+  });
+
+  it('grows with URLs that are requested only once, and with the number of isolates', () => {
+    const totalOf = (more: Partial<Traffic>) => computeBill({ ...traffic, rps: 20, ...more }, takes).total;
+    expect(totalOf({ hitRatio: 0, newUrls: 1 })).toBeGreaterThan(totalOf({ hitRatio: 0 }));
+    expect(totalOf({ hitRatio: 0, newUrls: 1, storeOnSecondRequest: true })).toBeLessThan(
+      totalOf({ hitRatio: 0 }),
+    );
+    expect(totalOf({ isolates: 10 })).toBeGreaterThan(totalOf({ isolates: 1 }));
+  });
+
+  it('counts shards as asleep most of the time if requests are rare', () => {
+    const awake = ({ rps }: { rps: number }) =>
+      computeBill({ ...traffic, rps }, takes).lines.find(({ name }) =>
+        name.endsWith('responses: objects awake'),
+      );
+    const month = 30 * 86_400 * 3 * 0.128;
+    expect(awake({ rps: 0.001 })?.amount).toBeLessThan(0.02 * month);
+    expect(awake({ rps: 50 })?.amount).toBeGreaterThan(0.95 * month);
+  });
+});
+
+describe('the estimated rates', () => {
+  it('have at most one lookup for each cached request, and none for requests without a cache', () => {
+    for (const isolates of [1, 10, 1_000]) {
+      const { lookups } = ratesOf({ ...traffic, rps: 100, isolates }, takes, 5);
+      expect(lookups).toBeLessThanOrEqual(100);
+      expect(lookups).toBeGreaterThanOrEqual(10);
+    }
+    expect(ratesOf({ ...traffic, rps: 100, cachedShare: 0 }, takes, 5)).toMatchObject({
+      lookups: 0,
+      fillsNew: 0,
+    });
+  });
+
+  it('have no more polls and reports from an isolate than it has requests', () => {
+    const { polls, reports } = ratesOf({ ...traffic, rps: 0.05, cachedShare: 0 }, takes, 5);
+    expect([polls, reports]).toEqual([0.05, 0.05]);
+  });
+});
+
+describe('npm run cost', () => {
+  const run = (...flags: string[]) =>
+    spawnSync(process.execPath, [`${repository}tools/cost/main.ts`, ...flags], { encoding: 'utf8' });
+
+  it('prints its result as one JSON value with --json', () => {
+    const { stdout, stderr, status } = run('--rps', '100', '--hit-ratio', '0.9', '--json');
+    expect([status, stderr]).toEqual([0, '']);
+    const { total, lines } = JSON.parse(stdout) as { total: number; lines: Record<string, unknown>[] };
+    expect(total).toBeGreaterThan(86);
+    for (const line of lines) {
+      expect(line).toEqual({
+        name: expect.any(String),
+        amount: expect.any(Number),
+        unit: expect.any(String),
+        dollars: expect.any(Number),
+      });
+    }
+  });
+
+  it.each([
+    ['--rps', 'many'],
+    ['--hit-ratio', '1.1'],
+    ['--isolates', '0'],
+    ['--cache-replicas', '2'],
+    ['--colour', 'blue'],
+    ['month'],
+  ])('refuses %s %s with one line', (...flags) => {
+    const { stdout, stderr, status } = run(...flags);
+    expect([stdout, status]).toEqual(['', 1]);
+    expect(stderr).toMatch(/^error: .+\n$/);
+  });
+});

@@ -1,0 +1,23 @@
+// The simulator's deliberate bugs must match the present code.
+import { describe, expect, it } from 'vitest';
+import { MUTANTS } from '../../../../tools/simulate/mutants/all.ts';
+import { checkMutant, mutate } from '../../../../tools/simulate/mutants/plant.ts';
+
+describe('mutants', () => {
+  it.each(MUTANTS.map((mutant) => ({ name: mutant.name, mutant })))(
+    'change text that the code contains exactly once: $name',
+    ({ mutant }) => {
+      expect(() => checkMutant(mutant)).not.toThrow();
+      for (const { find, replace } of mutant.edits) expect(replace).not.toBe(find);
+    },
+  );
+
+  it('all mutants have different names', () => {
+    expect(new Set(MUTANTS.map(({ name }) => name)).size).toBe(MUTANTS.length);
+  });
+
+  it.each(['b', 'none'])('a mutant is refused if its text occurs twice or not at all: %s', (find) => {
+    expect(() => mutate('a b b', { file: 'core/x.ts', find, replace: 'c' })).toThrow('instead of once');
+    expect(mutate('a b b', { file: 'core/x.ts', find: 'a', replace: 'c' })).toBe('c b b');
+  });
+});

@@ -1,0 +1,90 @@
+// Runs the product as a user starts it, with a temporary or a given state folder. The lab talks to it only over HTTP.
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import type { ConfigDocument } from '../../../core/config/schema/schema.ts';
+import { until } from '../support/until.ts';
+import { ended, runNode } from './child.ts';
+import { removeFolder, temporaryFolder } from './temporary-folder.ts';
+
+export interface EdgeProcess {
+  /** The process id of `npm start`; workerd is its child. */
+  readonly pid: number;
+  /** Without a slash at the end. */
+  readonly url: string;
+  readonly token: string;
+  /**
+   * Calls the control plane and returns the JSON answer. Throws if the call is refused. `path` is relative to
+   * "/_roundel/v1/".
+   */
+  admin<T>(method: string, path: string, json?: unknown): Promise<T>;
+  /** Resolves when the edge uses the configuration. */
+  configure(config: ConfigDocument): Promise<void>;
+  stop(signal?: NodeJS.Signals): Promise<void>;
+}
+
+const START_TIMEOUT_MS = 60_000;
+
+export interface EdgeProcessOptions {
+  /** The configuration at the first start. Some fields are fixed from then on. */
+  readonly config?: ConfigDocument;
+  /** A state folder to keep. Default: a temporary folder, removed when the product ends. */
+  readonly stateDir?: string;
+  /** Workerd processes that share the port. Default: one, so that figures of all machines compare the same. */
+  readonly processes?: number;
+}
+
+export async function startEdgeProcess(options: EdgeProcessOptions = {}): Promise<EdgeProcess> {
+  const stateDir = options.stateDir ?? temporaryFolder('bench');
+  const configFile = join(stateDir, 'config.json');
+  writeFileSync(configFile, JSON.stringify(options.config ?? {}));
+  // Without this, the product would believe that npm had started it, and would wait for the end of the lab's npm.
+  const { npm_lifecycle_event: _, ...env } = process.env;
+  const own = ['--port', '0', '--state', stateDir, '--config', configFile];
+  const args = ['local/start.ts', '--no-mocks', '--processes', String(options.processes ?? 1), ...own];
+  const child = runNode(args, { env, stdio: ['ignore', 'pipe', 'pipe'] });
+  let out = '';
+  let err = '';
+  child.stdout?.on('data', (data) => {
+    out += data;
+  });
+  child.stderr?.on('data', (data) => {
+    err = `${err}${data}`.slice(-10_000);
+  });
+  await until(
+    () => out.includes('Ctrl-C') || child.exitCode !== null,
+    'npm start to say its address',
+    START_TIMEOUT_MS,
+  );
+  if (child.exitCode !== null) throw new Error(`Cannot start the product: ${err.trim()}`);
+  const url = /edge +(\S+)/.exec(out)?.[1] ?? '';
+  const token = env.ROUNDEL_ADMIN_TOKEN?.trimEnd() || (/admin token +(\S+)/.exec(out)?.[1] ?? '');
+
+  const admin = async <T>(method: string, path: string, json?: unknown): Promise<T> => {
+    const response = await fetch(`${url}/_roundel/v1/${path}`, {
+      method,
+      headers: { Authorization: `Bearer ${token}`, 'Content-Type': 'application/json' },
+      ...(json === undefined ? {} : { body: JSON.stringify(json) }),
+    });
+    const text = await response.text();
+    if (!response.ok) throw new Error(`Cannot ${method} ${path}: ${response.status} ${text}`);
+    return JSON.parse(text || 'null') as T;
+  };
+  return {
+    pid: child.pid ?? 0,
+    url,
+    token,
+    admin,
+    async configure(config) {
+      const { version } = await admin<{ version: number }>('PUT', 'config', config);
+      const serves = async (): Promise<boolean> => {
+        const json = { url: 'http://version.test/' };
+        return (await admin<{ configVersion: number }>('POST', 'explain', json)).configVersion >= version;
+      };
+      await until(serves, `the edge to serve by version ${version}`);
+    },
+    async stop(signal = 'SIGTERM') {
+      await ended(child, signal);
+      if (options.stateDir === undefined) removeFolder(stateDir);
+    },
+  };
+}

@@ -1,0 +1,122 @@
+// Summarizes the rounds of the live lab, without any input or output.
+import type { Turn } from '../harness/taking-turns.ts';
+import { median, quantile } from '../support/statistics.ts';
+
+/** One turn of a contender in a closed loop. */
+export interface ClosedTurn
+  extends Pick<Turn, 'requests' | 'failures' | 'perSecond' | 'cpuMicros' | 'loadCpuMicros'> {
+  /** How many requests each origin received. */
+  readonly atOrigins: readonly number[];
+}
+
+/** One turn of a contender in an open loop. */
+export interface OpenTurn {
+  readonly tookMs: readonly number[];
+  readonly failures: number;
+  readonly lateMs: readonly number[];
+}
+
+export interface Throughput {
+  /** Medians over the turns. The ratio to the base is computed within each round. */
+  readonly perSecond: number;
+  readonly ratio: number;
+  readonly requests: number;
+  readonly failures: number;
+  readonly cpuMicros: number | null;
+  /** The share of one core that the load used. Near 1, the load itself was the limit. */
+  readonly loadCores: number;
+  /** How many requests origins received per request to the contender. */
+  readonly originRatio: number;
+  /**
+   * The requests to the busiest origin divided by the average of all that received any; null if only one or none did.
+   */
+  readonly busiestOrigin: number | null;
+}
+
+export interface Latency {
+  readonly requests: number;
+  readonly failures: number;
+  /** In milliseconds, from when a request was due. Null if too many requests failed, or if there were too few. */
+  readonly p50: number | null;
+  readonly p99: number | null;
+  readonly p999: number | null;
+  /**
+   * The median of the turns' own p99. A stall of some ten milliseconds in a single turn would decide the p99 of all
+   * turns together, whatever caused it. Null if half of the turns have none.
+   */
+  readonly p99Turn: number | null;
+  /** The ratios to the base's p50 and p99Turn; null if either is unknown. */
+  readonly p50Ratio: number | null;
+  readonly p99Ratio: number | null;
+  /** The time in milliseconds within which 99 % of the requests were sent. This delay is not the contender's. */
+  readonly lateP99: number;
+}
+
+const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0);
+
+/** `turns` and `base` are in the order of the rounds. */
+export function throughputOf(turns: readonly ClosedTurn[], base: readonly ClosedTurn[]): Throughput {
+  const requests = sum(turns.map((turn) => turn.requests));
+  const cpu = turns.flatMap(({ cpuMicros }) => cpuMicros ?? []);
+  const atOrigins = (turns[0]?.atOrigins ?? []).map((_, i) =>
+    sum(turns.map((turn) => turn.atOrigins[i] ?? 0)),
+  );
+  // An origin that only received the few requests that fill a cache or check its health does not count.
+  const asked = atOrigins.filter((count) => count > 0.01 * requests);
+  return {
+    perSecond: median(turns.map(({ perSecond }) => perSecond)),
+    ratio: median(turns.map(({ perSecond }, i) => perSecond / (base[i]?.perSecond ?? Number.NaN))),
+    requests,
+    failures: sum(turns.map(({ failures }) => failures)),
+    cpuMicros: cpu.length === 0 ? null : median(cpu),
+    loadCores: median(turns.map(({ perSecond, loadCpuMicros }) => (perSecond * loadCpuMicros) / 1e6)),
+    originRatio: sum(atOrigins) / requests,
+    busiestOrigin: asked.length < 2 ? null : (Math.max(...asked) * asked.length) / sum(asked),
+  };
+}
+
+/**
+ * The q-quantile of the times of all requests. The `failures` without a good answer count as longer than any other.
+ * Null if the quantile falls among them, or if less than one request lies beyond it.
+ */
+export function waitedQuantile(tookMs: readonly number[], failures: number, q: number): number | null {
+  const all = tookMs.length + failures;
+  const rank = Math.ceil(q * all);
+  if (all * (1 - q) < 1 - 1e-9 || rank > tookMs.length) return null;
+  return [...tookMs].sort((a, b) => a - b)[rank - 1] ?? null;
+}
+
+const over = (own: number | null, base: number | null): number | null =>
+  own === null || base === null ? null : own / base;
+
+export function latencyOf(turns: readonly OpenTurn[], base: readonly OpenTurn[]): Latency {
+  const quantilesOf = (of: readonly OpenTurn[]) => {
+    const tookMs = of.flatMap((turn) => turn.tookMs);
+    const failures = sum(of.map((turn) => turn.failures));
+    const at = (q: number) => waitedQuantile(tookMs, failures, q);
+    // An unknown time counts as longer than any other.
+    const turns99 = of.map(
+      (turn) => waitedQuantile(turn.tookMs, turn.failures, 0.99) ?? Number.POSITIVE_INFINITY,
+    );
+    const middle = median(turns99);
+    return {
+      requests: tookMs.length + failures,
+      failures,
+      p50: at(0.5),
+      p99: at(0.99),
+      p999: at(0.999),
+      p99Turn: Number.isFinite(middle) ? middle : null,
+    };
+  };
+  const own = quantilesOf(turns);
+  const ofBase = quantilesOf(base);
+  return {
+    ...own,
+    p50Ratio: over(own.p50, ofBase.p50),
+    p99Ratio: over(own.p99Turn, ofBase.p99Turn),
+    lateP99: quantile(
+      turns.flatMap(({ lateMs }) => lateMs),
+      0.99,
+    ),
+  };
+}

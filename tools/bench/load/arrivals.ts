@@ -1,0 +1,21 @@
+// When requests are due, independent of the answers.
+import { seededRandom } from '../../../core/random.ts';
+
+/**
+ * `even` means equal distances. Otherwise a Poisson process drawn from a seed: users who know nothing of each other.
+ */
+export interface Arrivals {
+  readonly perSecond: number;
+  readonly seed: number | 'even';
+}
+
+/** Endless, increasing, in milliseconds from the start. Equal arguments give equal times. */
+export function* dueTimes({ perSecond, seed }: Arrivals): Generator<number, never> {
+  const gapMs = 1_000 / perSecond;
+  const random = seed === 'even' ? null : seededRandom(seed);
+  // Computed from the request's number where possible, because rounding errors of a sum would add up.
+  for (let n = 1, at = 0; ; n++) {
+    at = random === null ? n * gapMs : at - gapMs * Math.log(1 - random.next());
+    yield at;
+  }
+}

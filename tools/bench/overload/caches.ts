@@ -1,0 +1,46 @@
+// The caches that the overload lab compares, behind one interface.
+
+import { childrenRunning } from '../harness/cpu-time.ts';
+import { type EdgeProcess, startEdgeProcess } from '../harness/edge-process.ts';
+import { type Skipped, startNeighbour } from '../live/neighbours/neighbour.ts';
+import { nginx } from '../live/neighbours/nginx.ts';
+
+export interface Cache {
+  readonly url: string;
+  /** Of the serving processes. Roundel's first one has the Durable Objects. */
+  readonly pids: readonly number[];
+  readonly admin?: EdgeProcess['admin'];
+  /** Sends SIGTERM, and waits for the exit. */
+  stop(): Promise<void>;
+}
+
+export interface Contender {
+  readonly name: string;
+  start(origin: string, processes: number): Promise<Cache | Skipped>;
+}
+
+export const ROUNDEL: Contender = {
+  name: 'roundel',
+  async start(origin, processes) {
+    const config = {
+      pools: { web: { backends: [{ id: 'a', url: origin }] } },
+      routes: [{ id: 'all', pool: 'web', cache: { enabled: true } }],
+    };
+    const edge = await startEdgeProcess({ config, processes });
+    const pids = childrenRunning(edge.pid, 'workerd\0serve');
+    if (pids.length > 0) return { ...edge, pids };
+    await edge.stop();
+    return { name: 'roundel', reason: "the lab needs Linux's /proc" };
+  },
+};
+
+const NGINX: Contender = {
+  name: 'nginx',
+  async start(origin) {
+    const started = await startNeighbour(nginx, { proxied: [origin], cached: origin });
+    if ('reason' in started) return started;
+    return { url: started.urls.get('cache') ?? '', pids: [started.pid], stop: started.stop };
+  },
+};
+
+export const CONTENDERS = [ROUNDEL, NGINX];

@@ -1,0 +1,189 @@
+// What the overload lab does to a freshly started cache, and the goals.
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { ClosedOrder, ClosedResult } from '../load/closed-round.ts';
+import { type NumberRow, row } from '../report/number-row.ts';
+import { residentBytes, watchMemory } from '../streams/resident-bytes.ts';
+import { until } from '../support/until.ts';
+import type { Cache } from './caches.ts';
+
+export interface Stand {
+  readonly cache: Cache;
+  readonly quick: boolean;
+  /** A round of load, and the origin fetches during it. */
+  load(order: ClosedOrder): Promise<ClosedResult & { readonly fetches: number }>;
+  originFetches(): Promise<number>;
+}
+
+export interface Scenario {
+  readonly name: string;
+  readonly summary: string;
+  readonly processes: number;
+  readonly isRoundelOnly?: boolean;
+  run(stand: Stand): Promise<NumberRow[]>;
+}
+
+const MIB = 1024 * 1024;
+/** For rounds that end by their request count. */
+const HOUR_MS = 3_600_000;
+
+const sum = (values: readonly number[]): number => values.reduce((a, b) => a + b, 0);
+const memoryOf = ({ pids }: Cache): number => sum(pids.map((pid) => residentBytes(pid) ?? 0));
+const perSecond = (rounds: readonly ClosedResult[]): number =>
+  (1_000 * sum(rounds.map((one) => one.requests - one.failures))) / sum(rounds.map((one) => one.elapsedMs));
+
+/** Requests the pages until a whole pass needs no origin. */
+async function fill({ cache, load }: Stand, bytes: number, addresses: number) {
+  const pages = { url: `${cache.url}/${bytes}/0/`, addresses };
+  const pass = { ...pages, connections: Math.min(addresses, 32), requests: addresses, ms: HOUR_MS };
+  await until(async () => (await load(pass)).fetches === 0, 'the cache to fill', 600_000);
+  return pages;
+}
+
+/** Latencies of a purge, a key-value write and a read; null for one that failed. */
+async function adminLatenciesMs({ admin }: Cache): Promise<(number | null)[]> {
+  if (admin === undefined) return [];
+  const timed = (...call: Parameters<typeof admin>) => {
+    const startedAt = performance.now();
+    return admin(...call).then(
+      () => performance.now() - startedAt,
+      () => null,
+    );
+  };
+  const purge = timed('POST', 'purge', { tags: ['unused'] });
+  return [await timed('PUT', 'kv/lab/key', 1), await timed('GET', 'kv/lab/key'), await purge];
+}
+
+async function spike(stand: Stand): Promise<NumberRow[]> {
+  const { cache, load, quick } = stand;
+  const pages = await fill(stand, 20_000, 5_000);
+  const ms = quick ? 5_000 : 12_000;
+  await adminLatenciesMs(cache);
+  const rounds = [];
+  for (let i = 0; i < 3; i++) {
+    const calm = await load({ ...pages, connections: 50, ms: ms / 3 });
+    const [busy, adminMs] = await Promise.all([
+      load({ ...pages, connections: 2_000, ms }),
+      sleep(ms / 2).then(() => adminLatenciesMs(cache)),
+    ]);
+    rounds.push({ calm, busy, adminMs, bytes: memoryOf(cache) });
+  }
+  const spikes = rounds.map(({ busy }) => busy);
+  const total = (name: 'fetches' | 'requests' | 'failures') => sum(spikes.map((one) => one[name]));
+  const calmPerSecond = perSecond(rounds.map(({ calm }) => calm));
+  const adminMs = rounds.flatMap((one) => one.adminMs);
+  const adminRows = [
+    row('failed purges and key-value calls', adminMs.filter((one) => one === null).length, 'count', '≤', 0),
+    row('slowest purge or key-value call', Math.max(...adminMs.map((one) => one ?? 0)), 'ms'),
+  ];
+  return [
+    row('share that reaches the origin', total('fetches') / total('requests'), 'ratio', '≤', 0.001),
+    row('failed requests', total('failures'), 'count', '≤', 0),
+    row('throughput', perSecond(spikes), '/s'),
+    row('throughput against 50 connections', perSecond(spikes) / calmPerSecond, '×', '≥', 0.9),
+    ...rounds.map(({ bytes }, i) => row(`memory after spike ${i + 1}`, bytes, 'bytes', '≤', 1.2e9)),
+    ...(cache.admin ? adminRows : []),
+  ];
+}
+
+async function hotLarge(stand: Stand): Promise<NumberRow[]> {
+  const page = await fill(stand, 1_500_000, 1);
+  const round = await stand.load({ ...page, connections: 500, ms: 5_000 });
+  return [
+    row('origin fetches', round.fetches, 'count', '≤', 0),
+    row('failed requests', round.failures, 'count', '≤', 0),
+    row('throughput', perSecond([round]), '/s'),
+    row('memory', memoryOf(stand.cache), 'bytes', '≤', 1.2e9),
+  ];
+}
+
+async function paused(stand: Stand): Promise<NumberRow[]> {
+  const { cache, load } = stand;
+  const [objects] = cache.pids as [number];
+  // Too large for the memory tier, so that only the shard can make it a hit.
+  const large = await fill(stand, 600_000, 1);
+  const hot = { ...(await fill(stand, 20_000, 1)), connections: 500 };
+  await load({ ...hot, ms: 1_000 });
+  process.kill(objects, 'SIGSTOP');
+  const round = await load({ ...hot, ms: 15_000 }).finally(() => {
+    // The supervisor may have replaced it.
+    if (residentBytes(objects) !== null) process.kill(objects, 'SIGCONT');
+  });
+  const resumedAt = performance.now();
+  const isHit = async () => {
+    const { headers } = await fetch(`${large.url}0`, { method: 'HEAD' });
+    return headers.get('cache-status')?.includes('; hit') === true;
+  };
+  await until(isHit, 'hits to resume', 60_000);
+  return [
+    row('origin fetches', round.fetches, 'count', '≤', 20),
+    row('failed requests', round.failures, 'count', '≤', 0),
+    row('throughput', perSecond([round]), '/s'),
+    row('time until hits resume', performance.now() - resumedAt, 'ms'),
+  ];
+}
+
+async function largeMisses(stand: Stand): Promise<NumberRow[]> {
+  const { cache, load } = stand;
+  await fill(stand, 20_000, 32);
+  const watches = cache.pids.map(watchMemory);
+  const url = `${cache.url}/${24 * MIB}/0/`;
+  const { failures } = await load({ url, addresses: 8, connections: 8, requests: 8, ms: HOUR_MS });
+  // Fills go on after their responses.
+  await sleep(2_000);
+  return [
+    row('peak memory growth', sum(watches.map((watch) => watch.stop() ?? 0)), 'bytes', '≤', 80 * MIB),
+    row('failed requests', failures, 'count', '≤', 0),
+  ];
+}
+
+async function plateau(stand: Stand): Promise<NumberRow[]> {
+  const { cache, load, quick } = stand;
+  const pages = await fill(stand, 2_000, 200);
+  const steps = 20;
+  const requests = (quick ? 300_000 : 2_000_000) / steps;
+  const rounds = [];
+  for (let i = 0; i < steps; i++) {
+    const round = await load({ ...pages, connections: 50, requests, ms: HOUR_MS });
+    rounds.push({ ...round, bytes: memoryOf(cache) / cache.pids.length });
+  }
+  const bytes = rounds.map((one) => one.bytes);
+  const peak = Math.max(...bytes);
+  return [
+    row('throughput', perSecond(rounds), '/s'),
+    row('peak memory per process', peak, 'bytes', '≤', 300e6),
+    row('peak against that of the first half', peak / Math.max(...bytes.slice(0, steps / 2)), '×', '≤', 1.1),
+  ];
+}
+
+async function drain({ cache, load, originFetches }: Stand): Promise<NumberRow[]> {
+  const requests = 20;
+  const before = await originFetches();
+  const url = `${cache.url}/20000/3000/`;
+  const round = load({ url, addresses: requests, connections: requests, requests, ms: HOUR_MS });
+  await until(async () => (await originFetches()) - before >= requests, 'the requests to reach the origin');
+  await cache.stop();
+  return [row('requests cut by SIGTERM', (await round).failures, 'count', '≤', 0)];
+}
+
+export const SCENARIOS: readonly Scenario[] = [
+  { name: 'spike', summary: '3 spikes of 2,000 connections, 5,000 pages of 20 KB', processes: 2, run: spike },
+  { name: 'hot-large', summary: 'one URL of 1.5 MB, 500 connections', processes: 2, run: hotLarge },
+  // Of three processes, the first serves no clients.
+  {
+    name: 'paused',
+    summary: 'one URL, 500 connections, objects paused for 15 s',
+    processes: 3,
+    isRoundelOnly: true,
+    run: paused,
+  },
+  { name: 'large-misses', summary: '8 concurrent misses of 24 MiB', processes: 1, run: largeMisses },
+  { name: 'plateau', summary: '2 million hits of 2 KB (--quick: 300,000)', processes: 2, run: plateau },
+  // nginx drains on SIGQUIT, and only with a master process.
+  {
+    name: 'drain',
+    summary: 'SIGTERM during 20 requests of 3 s',
+    processes: 2,
+    isRoundelOnly: true,
+    run: drain,
+  },
+];

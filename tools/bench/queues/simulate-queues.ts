@@ -1,0 +1,251 @@
+// Simulates one run. Requests come at random times to random dispatchers, and each dispatcher chooses a backend by
+// what it sees.
+// Arrivals and service times have their own random numbers, so that all contenders get the same ones.
+import { type Random, seededRandom } from '../../../core/random.ts';
+import { afterSimulatedRefusal, type RefusedRequest, WAY_MS } from './after-simulated-refusal.ts';
+import { type Contender, JOIN_SHORTEST } from './contenders.ts';
+import { type Clock, createDispatchers } from './dispatchers.ts';
+import { EventHeap } from './event-heap.ts';
+import { BATCHES, type Measures, Measuring } from './measuring.ts';
+import type { RunLength } from './run-length.ts';
+import { type Service, SimulatedBackends } from './simulated-backends.ts';
+import { createVerdicts } from './verdicts.ts';
+import { capacityOf, SERVICE_MS, troubledCount, type Workload } from './workloads.ts';
+
+export interface QueueRun {
+  readonly workload: Workload;
+  readonly contender: Contender;
+  readonly backends: number;
+  readonly dispatchers: number;
+  /** The fraction of the capacity of all backends, from 0 to 1. */
+  readonly load: number;
+  readonly length: RunLength;
+  readonly seed: number;
+  /** A backend that holds so many requests refuses others; null if none ever refuses. */
+  readonly refuseFrom: number | null;
+}
+
+/** The p99 is exact enough when it is known to this fraction. */
+export const WITHIN = 0.05;
+
+/** The same run always gives the same figures. */
+export function simulateQueues(run: QueueRun): Measures {
+  const { workload, backends } = run;
+  const { outage } = workload;
+  const measuring = new Measuring({
+    backends,
+    troubled: troubledCount(workload, backends),
+    watchFromMs: outage?.returnsAtMs ?? 0,
+    watchUntilMs: outage ? outage.returnsAtMs + outage.coldMs : Number.POSITIVE_INFINITY,
+    isStory: workload.untilMs !== null,
+    mayRefuse: run.refuseFrom !== null,
+  });
+  if (workload.untilMs === null) untilKnown(run, measuring);
+  else tellStories(run, workload.untilMs, measuring);
+  return measuring.result();
+}
+
+/** Makes the run longer until p99 is exact enough, cannot become so, or would take too long. */
+function untilKnown(run: QueueRun, measuring: Measuring): void {
+  const { warmUp, batch, most } = run.length;
+  const world = createWorld(run, run.seed, measuring);
+  world.ask(warmUp);
+  measuring.begin(world.nowMs());
+  for (let size = batch; ; size *= 2) {
+    while (measuring.batches < BATCHES) {
+      world.ask(size);
+      measuring.endBatch(world.nowMs());
+    }
+    const isEnough = 2 * size * BATCHES > most || !measuring.isStable();
+    if (isEnough || (measuring.p99Within() ?? 0) <= WITHIN) return;
+    measuring.pairBatches();
+  }
+}
+
+/** Repeats the same story with other random numbers. */
+function tellStories(run: QueueRun, untilMs: number, measuring: Measuring): void {
+  for (let i = 0; i < run.length.stories; i++) {
+    const world = createWorld(run, run.seed + 7919 * i, measuring);
+    measuring.begin(run.workload.outage?.diesAtMs ?? 0);
+    world.ask(Math.round(untilMs / world.gapMs));
+    measuring.endBatch(world.nowMs());
+  }
+}
+
+interface World {
+  /** The average time between two requests. */
+  readonly gapMs: number;
+  nowMs(): number;
+  /** Simulates the arrival of `requests` requests. */
+  ask(requests: number): void;
+}
+
+type Step = (request: SimulatedRequest) => void;
+
+interface SimulatedRequest extends RefusedRequest, Service {
+  readonly number: number;
+  /** What happens at its next event. */
+  step: Step;
+  dispatcher: number;
+  key: string;
+  workMs: number;
+  cameAt: number;
+  /** When the last attempt began. */
+  sentAt: number;
+  backend: number;
+}
+
+function createWorld(run: QueueRun, seed: number, measuring: Measuring): World {
+  const { workload, contender, backends: count, load, refuseFrom } = run;
+  const traffic = seededRandom(seed);
+  const chance = seededRandom(seed ^ 0x5eed);
+  const clock: Clock = { nowMs: 0 };
+  const ids = Array.from({ length: count }, (_, i) => `backend-${i}`);
+  const verdicts = createVerdicts(ids[0] ?? '', workload.outage);
+  const dispatchers =
+    contender.name === JOIN_SHORTEST
+      ? []
+      : createDispatchers(run.dispatchers, {
+          backends: ids,
+          workload,
+          contender,
+          clock,
+          verdicts,
+          random: chance,
+          mayRefuse: refuseFrom !== null,
+        });
+  const usesKey = dispatchers[0]?.usesKey === true;
+  const gapMs = SERVICE_MS / (load * capacityOf(workload, count));
+  const oneWayMs = refuseFrom === null ? 0 : WAY_MS / 2;
+
+  const backends = new SimulatedBackends(workload, count, refuseFrom);
+  const heap = new EventHeap();
+  // By the number that the heap keeps. A request that has ended is used again for a later one.
+  const requests: SimulatedRequest[] = [];
+  const unused: SimulatedRequest[] = [];
+
+  const follow = (request: SimulatedRequest, atMs: number, step: Step): void => {
+    request.step = step;
+    heap.push(atMs, request.number);
+  };
+  const travel = (request: SimulatedRequest, step: Step): void => {
+    if (oneWayMs === 0) step(request);
+    else follow(request, clock.nowMs + oneWayMs, step);
+  };
+
+  const choose: Step = (request) => {
+    verdicts.advance(clock.nowMs);
+    const backend = dispatchers[request.dispatcher]?.choose(request.key) ?? shortest(backends.held, chance);
+    if (backend >= 0) send(request, backend);
+    else fail(request);
+  };
+  const send = (request: SimulatedRequest, backend: number): void => {
+    request.backend = backend;
+    request.sentAt = clock.nowMs;
+    travel(request, arrive);
+  };
+  const arrive: Step = (request) => {
+    const { backend, cameAt, workMs } = request;
+    const { nowMs } = clock;
+    if (!backends.take(backend, workMs, nowMs, request)) {
+      measuring.refused(nowMs);
+      travel(request, goOn);
+      return;
+    }
+    // Every request goes to one backend and back, so only the ways to those that refuse count.
+    const latencyMs = request.endsAt - oneWayMs - cameAt;
+    measuring.sent(nowMs, backend, latencyMs, request.serviceMs, request.outcome !== 'success');
+    follow(request, request.endsAt, leave);
+  };
+  const goOn: Step = (request) => {
+    const dispatcher = dispatchers[request.dispatcher];
+    if (!dispatcher) throw new Error('Cannot go on after a refusal: no edge has sent the request');
+    const { nowMs } = clock;
+    const refusing = request.backend;
+    verdicts.advance(nowMs);
+    const next = afterSimulatedRefusal(request, dispatcher, nowMs, chance);
+    dispatcher.refused(refusing);
+    if (next.type === 'other') send(request, next.other);
+    else if (next.type === 'pause') follow(request, nowMs + next.waitMs, choose);
+    else fail(request);
+  };
+  const leave: Step = (request) => {
+    backends.leave(request.backend);
+    travel(request, end);
+  };
+  const end: Step = (request) => {
+    dispatchers[request.dispatcher]?.ended(request.backend, request.sentAt, request.outcome);
+    unused.push(request);
+  };
+  const fail: Step = (request) => {
+    measuring.failed(clock.nowMs);
+    unused.push(request);
+  };
+
+  const newRequest = (): SimulatedRequest => {
+    const request: SimulatedRequest = {
+      number: requests.length,
+      step: choose,
+      dispatcher: 0,
+      key: '',
+      workMs: 0,
+      cameAt: 0,
+      sentAt: 0,
+      backend: -1,
+      endsAt: 0,
+      serviceMs: 0,
+      outcome: 'success',
+      tried: [],
+      others: 0,
+      pauses: 0,
+    };
+    requests.push(request);
+    return request;
+  };
+
+  const come = (): void => {
+    const nowMs = clock.nowMs - Math.log(1 - traffic.next()) * gapMs;
+    const dispatcher = Math.floor(traffic.next() * run.dispatchers);
+    const workMs = -Math.log(1 - traffic.next()) * SERVICE_MS;
+    // Always drawn, even if the contender does not need it, so that all contenders get the same traffic.
+    const keyNumber = Math.floor(traffic.next() * 0x1_0000_0000);
+    while (heap.nextAt <= nowMs) {
+      clock.nowMs = heap.nextAt;
+      const request = requests[heap.pop()] as SimulatedRequest;
+      request.step(request);
+    }
+    clock.nowMs = nowMs;
+    const request = unused.pop() ?? newRequest();
+    request.dispatcher = dispatcher;
+    request.key = usesKey ? String(keyNumber) : '';
+    request.workMs = workMs;
+    request.cameAt = nowMs;
+    request.tried.length = 0;
+    request.others = 0;
+    request.pauses = 0;
+    choose(request);
+  };
+
+  return {
+    gapMs,
+    nowMs: () => clock.nowMs,
+    ask(count) {
+      for (let i = 0; i < count; i++) come();
+    },
+  };
+}
+
+/** A random one of the shortest queues. */
+function shortest(queued: Int32Array, random: Random): number {
+  let best = -1;
+  let length = Number.POSITIVE_INFINITY;
+  let ties = 0;
+  for (let i = 0; i < queued.length; i++) {
+    const own = queued[i] as number;
+    if (own > length) continue;
+    ties = own < length ? 1 : ties + 1;
+    if (own < length || random.next() * ties < 1) best = i;
+    length = own;
+  }
+  return best;
+}

@@ -1,0 +1,122 @@
+// Reads access logs: the common log format, JSON objects (one per line or in a list), or the W3C's format, as the
+// server wrote them or wrapped by syslog or a container. Each line may have a different format.
+import type { Fields } from '../../../core/http/fields.ts';
+import { parseTarget, type Target } from '../../../core/http/target.ts';
+import { targetProblem } from '../../../core/http/target-words.ts';
+import { InputError } from '../support/input-error.ts';
+import { ofCommon } from './common-log.ts';
+import { listedObjects } from './json-list.ts';
+import { ofJsonText, ofObject } from './json-log.ts';
+import { unwrapped } from './log-wrappers.ts';
+import type { RawRequest, ReadLine } from './raw-request.ts';
+import { W3C_FIELDS, w3cReader } from './w3c-log.ts';
+
+export interface LoggedRequest {
+  readonly line: number;
+  /** An empty text if unknown. */
+  readonly clientIp: string;
+  readonly method: string;
+  readonly target: Target;
+  /** 0 if unknown. */
+  readonly status: number;
+  /** The size of the response's body; 0 if unknown. */
+  readonly bytes: number;
+  /** The header fields that the log contains. */
+  readonly fields: Fields;
+}
+
+/** An entry of the log that an edge would not accept as a request. */
+export interface Skipped {
+  readonly line: number;
+  readonly reason: string;
+}
+
+/** If more than this fraction of the lines cannot be read, the log has another format. */
+const UNREADABLE_MAX = 0.1;
+
+/**
+ * Yields the requests of a log. It skips a few unreadable lines. If there are too many, it throws InputError at the
+ * end, which names the first. A request that the server answered well but that no edge would accept counts as
+ * unreadable, because it was probably read wrongly. @param name for errors @param host the host of requests whose
+ * line names none
+ */
+export function* readLog(
+  text: string,
+  name: string,
+  host: string,
+): Generator<LoggedRequest | Skipped, void, void> {
+  let filled = 0;
+  let unreadable = 0;
+  let first = '';
+  for (const { line, content, read } of entriesOf(text)) {
+    filled++;
+    const entry = read === null || typeof read === 'string' ? null : accept(read, line, host);
+    const fault = typeof read === 'string' ? read : read && entry ? misreading(read, entry) : null;
+    if (fault !== null) {
+      const shown = JSON.stringify(content.length > 60 ? `${content.slice(0, 60)}…` : content);
+      if (unreadable++ === 0) first = `line ${line} ${fault}: ${shown}`;
+      yield { line, reason: `it ${fault}: ${shown}` };
+    } else yield entry ?? { line, reason: 'not an HTTP request' };
+  }
+  if (unreadable > UNREADABLE_MAX * filled) {
+    const others = unreadable === 1 ? '' : `; ${unreadable} of its ${filled} lines cannot be read`;
+    throw new InputError(`Cannot read the access log ${name}: ${first}${others}`);
+  }
+}
+
+/**
+ * Null if the line was read correctly and the client made the mistake: its request was refused, or was for `*` or a
+ * tunnel.
+ */
+function misreading({ status, url }: RawRequest, entry: LoggedRequest | Skipped): string | null {
+  if ('target' in entry || status >= 400 || !/^\/|^https?:/i.test(url)) return null;
+  return `names nothing that an edge takes (${entry.reason})`;
+}
+
+const COMMENT = /^(?:#|\/\/)/;
+
+interface Entry {
+  readonly line: number;
+  readonly content: string;
+  readonly read: ReadLine;
+}
+
+function* entriesOf(text: string): Generator<Entry, void, void> {
+  const list = listedObjects(text);
+  if (list) {
+    for (const { line, object } of list) {
+      yield { line, content: JSON.stringify(object), read: ofObject(object, readLine) };
+    }
+    return;
+  }
+  let readPlain = readLine;
+  let line = 0;
+  for (let from = 0; from < text.length; ) {
+    const lineEnd = text.indexOf('\n', from);
+    const end = lineEnd === -1 ? text.length : lineEnd;
+    line++;
+    const content = text.slice(from, end).trim();
+    from = end + 1;
+    if (W3C_FIELDS.test(content)) readPlain = w3cReader(content);
+    if (content !== '' && !COMMENT.test(content)) yield { line, content, read: readPlain(content) };
+  }
+}
+
+function readLine(line: string): ReadLine {
+  const own = line.startsWith('{') ? line : unwrapped(line);
+  return own.startsWith('{') ? ofJsonText(own.replace(/,$/, ''), readLine) : ofCommon(own);
+}
+
+function accept(
+  { url, host, scheme, ...raw }: RawRequest,
+  line: number,
+  hostByDefault: string,
+): LoggedRequest | Skipped {
+  // In nginx, "_" is the usual name of the server for all other hosts.
+  const named = host === '' || host === '_' ? hostByDefault : host;
+  const ownScheme = scheme ?? (named.endsWith(':443') ? 'https' : 'http');
+  const target = parseTarget(url.startsWith('/') ? `${ownScheme}://${named}${url}` : url);
+  if (target.type === 'target') return { line, target, ...raw };
+  const problem = targetProblem(target.type === 'too-long' ? 'too-long' : target.reason);
+  return { line, reason: `its URL ${problem}` };
+}

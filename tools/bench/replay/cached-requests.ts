@@ -1,0 +1,60 @@
+// Turns a log into a trace for the eviction simulation: the GET requests on routes with a cache whose statuses may be
+// stored without explicit permission. The log does not contain lifetimes, so everything stays fresh.
+import { cacheKeyOf, keyPartsOf, oddSpelling } from '../../../core/cache/cache-key.ts';
+import { HEURISTICALLY_CACHEABLE } from '../../../core/cache/statuses.ts';
+import type { Route } from '../../../core/config/schema/schema.ts';
+import { fieldValue } from '../../../core/http/fields.ts';
+import type { Trace } from '../cache/trace.ts';
+import type { LoggedRequest } from './access-log.ts';
+
+/** The client already has the response, but the cache is used all the same. */
+const NOT_MODIFIED = 304;
+
+export interface CachedRequests {
+  add(request: LoggedRequest, route: Route): void;
+  /** Null if no request could be cached. Sizes are in bytes, or 1 if the log never names one. */
+  trace(name: string): Trace | null;
+}
+
+export function cachedRequests(): CachedRequests {
+  const indexes = new Map<string, number>();
+  const keys: string[] = [];
+  const sizeOf: number[] = [];
+  const requests: number[] = [];
+  const sizes: number[] = [];
+  return {
+    add({ method, target, status, bytes, fields }, { cache }) {
+      if (!cache.enabled || method !== 'GET' || bytes > cache.maxObjectBytes) return;
+      if (!HEURISTICALLY_CACHEABLE.has(status) && status !== NOT_MODIFIED && status !== 0) return;
+      if (fieldValue(fields, 'authorization') !== undefined) return;
+      const parts = keyPartsOf(cache.key, fields, { half: null, spelling: oddSpelling(target, cache.key) });
+      const key = cacheKeyOf(target, cache.key) + (parts.length === 0 ? '' : ` ${JSON.stringify(parts)}`);
+      let index = indexes.get(key);
+      if (index === undefined) {
+        index = keys.push(key) - 1;
+        indexes.set(key, index);
+        sizeOf[index] = 0;
+      }
+      const isWhole = status !== NOT_MODIFIED && bytes > 0;
+      if (isWhole) sizeOf[index] = bytes;
+      requests.push(index);
+      sizes.push(isWhole ? bytes : 0);
+    },
+    trace(name) {
+      if (requests.length === 0) return null;
+      const whole = Float64Array.from(sizes, (size, i) => size || sizeOf[requests[i] as number] || 1);
+      const first = new Map<number, number>();
+      for (const [i, index] of requests.entries()) {
+        if (!first.has(index)) first.set(index, whole[i] as number);
+      }
+      return {
+        name,
+        keys,
+        requests: Uint32Array.from(requests),
+        sizes: whole,
+        distinctBytes: [...first.values()].reduce((sum, size) => sum + size, 0),
+        isSized: whole.some((size) => size !== whole[0]),
+      };
+    },
+  };
+}

@@ -1,0 +1,54 @@
+// Parses a line of the common or combined log format, possibly with the virtual host or a list of addresses in front.
+import { parseIp, withoutPort } from '../../../core/http/ip.ts';
+import { REQUEST_LINE, type ReadLine, unescaped } from './raw-request.ts';
+
+/** who [time] "request" status bytes, and in the combined format also "referer" "agent". */
+const LINE =
+  /^(.*?) ?\[[^\][]{0,64}\] "((?:[^"\\]|\\.)*)" (\d{3}|-) (\d+|-)(?: "((?:[^"\\]|\\.)*)" "((?:[^"\\]|\\.)*)")?/;
+const HOST = /^[\w-]+(?:\.[\w-]+)*\.?(?::\d+)?$/;
+
+export function ofCommon(line: string): ReadLine {
+  const match = LINE.exec(line);
+  if (!match) return 'is neither in the common log format nor a JSON object';
+  const [, front = '', request = '', status = '', bytes = '', referer = '-', agent = '-'] = match;
+  const parts = REQUEST_LINE.exec(request);
+  if (!parts) return null;
+  const fields = Object.entries({ referer, 'user-agent': agent }).filter(([, value]) => value !== '-');
+  return {
+    ...whoIn(front),
+    scheme: null,
+    method: parts[1] ?? '',
+    url: unescaped(parts[2] ?? ''),
+    status: Number(status) || 0,
+    bytes: Number(bytes) || 0,
+    fields: fields.map(([name, value]) => [name, unescaped(value)]),
+  };
+}
+
+const isAddress = (word: string | undefined): boolean =>
+  word !== undefined && parseIp(withoutPort(word)) !== null;
+
+/**
+ * [host] client identity user. The client may be a list from X-Forwarded-For, whose first entry counts. A user's name
+ * may contain spaces.
+ */
+function whoIn(front: string): { readonly clientIp: string; readonly host: string } {
+  const words = front.replaceAll('"', '').replace(/, */g, ', ').split(' ').filter(Boolean);
+  const isListed = (at: number) => words[at]?.endsWith(',') === true;
+  const bare = words.map((word) => word.replace(/,$/, ''));
+  const first = bare.findIndex(isAddress);
+  if (first === -1) {
+    // These are names instead of addresses. If there are four words, the first is the virtual host, or a user's name
+    // contains a space.
+    const [host = '', client = ''] = bare;
+    if (bare.length < 4 || client === '-') return { clientIp: known(host), host: '' };
+    return { clientIp: client, host: known(host) };
+  }
+  // The virtual host may be an address too. Then two addresses stand side by side.
+  const at = !isListed(first) && isAddress(bare[first + 1]) ? first + 1 : first;
+  const before = words[at - 1] ?? '';
+  const isHost = at > first || HOST.test(before);
+  return { clientIp: withoutPort(bare[at] ?? ''), host: isHost ? known(before) : '' };
+}
+
+const known = (name: string): string => (name === '-' ? '' : name);

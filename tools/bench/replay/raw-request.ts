@@ -1,0 +1,52 @@
+// A request as a log describes it, before its URL is parsed, and the escapes that servers use in fields.
+import type { Fields } from '../../../core/http/fields.ts';
+
+export interface RawRequest {
+  /** Empty if the log does not say. */
+  readonly clientIp: string;
+  /** Empty if the log does not say. */
+  readonly host: string;
+  /** Null if the log does not say. */
+  readonly scheme: 'http' | 'https' | null;
+  readonly method: string;
+  /** Absolute, or beginning with "/". */
+  readonly url: string;
+  readonly status: number;
+  readonly bytes: number;
+  readonly fields: Fields;
+}
+
+/**
+ * The result of reading one line: a request, a text that says what is wrong, or null if the client did not send HTTP.
+ */
+export type ReadLine = RawRequest | string | null;
+
+/** The method and target of a request line. */
+export const REQUEST_LINE = /^([!#$%&'*+.^_`|~0-9A-Za-z-]+) (\S+)(?: HTTP\/\d(?:\.\d)?)?$/;
+
+const LETTERS: Readonly<Record<string, string>> = { n: '\n', r: '\r', t: '\t', v: '\v', f: '\f', b: '\b' };
+const utf8 = new TextDecoder('utf-8', { fatal: true });
+
+/** Undoes `\"`, `\\` and `\x22`, which Apache and nginx write. O(length). */
+export function unescaped(text: string): string {
+  if (!text.includes('\\')) return text;
+  return text.replace(/((?:\\x[0-9A-Fa-f]{2})+)|\\(.)/g, (_, bytes: string | undefined, letter: string) =>
+    bytes === undefined
+      ? (LETTERS[letter] ?? letter)
+      : ofBytes(Buffer.from(bytes.replaceAll('\\x', ''), 'hex')),
+  );
+}
+
+/**
+ * The text that the client sent. Bytes that are not UTF-8 are percent-encoded, because a URL cannot contain them
+ * otherwise.
+ */
+export function ofBytes(bytes: Uint8Array): string {
+  try {
+    return utf8.decode(bytes);
+  } catch {
+    return Array.from(bytes, (byte) =>
+      byte < 0x80 ? String.fromCharCode(byte) : `%${byte.toString(16).toUpperCase()}`,
+    ).join('');
+  }
+}

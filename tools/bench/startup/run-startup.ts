@@ -1,0 +1,119 @@
+// The startup lab: what a new isolate costs before its first request.
+// It compares the processor time of workerd with the product's bundle to that of workerd with an empty Worker,
+// started just before. It also reports two figures that do not depend on the machine: the size of the bundle, and the
+// number of function calls at its start.
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { gzipSync } from 'node:zlib';
+import { buildBundle } from '../../../local/bundle/build-bundle.ts';
+import { describeEnvironment, type Environment } from '../report/environment.ts';
+import { type NumberRow, row } from '../report/number-row.ts';
+import { type Spread, spreadOf } from '../support/statistics.ts';
+import { type MeasuredStart, measureStart } from './measure-start.ts';
+import { plainWorkers } from './plain-workers.ts';
+import { startWork } from './start-work.ts';
+
+export interface StartupOptions {
+  readonly quick: boolean;
+  /** Only recorded. */
+  readonly seed: number;
+  /** Receives one line at a time. */
+  readonly progress: (line: string) => void;
+}
+
+/** Processor time in milliseconds. */
+export interface StartupFigure {
+  readonly name: string;
+  readonly ms: Spread;
+}
+
+export interface StartupReport {
+  readonly lab: 'startup';
+  readonly environment: Environment;
+  readonly rounds: number;
+  /** Empty if the system does not tell the processor time of other processes. */
+  readonly figures: readonly StartupFigure[];
+  /** By source file, most calls first. */
+  readonly callsBySource: readonly (readonly [source: string, calls: number])[];
+  readonly numbers: readonly NumberRow[];
+}
+
+export interface Round {
+  readonly empty: MeasuredStart;
+  readonly fixedWork: MeasuredStart;
+  readonly product: MeasuredStart;
+}
+
+const ROUNDS = { quick: 7, whole: 25 };
+/** Cloudflare refuses a Worker that takes more than 1,000 ms. */
+export const START_MS_MAX = 200;
+const SOURCES_SHOWN = 8;
+
+/** The order matters: each request starts the parts that the earlier ones have not started. */
+const REQUESTS = [
+  { name: 'then: first request, which wakes the Directory', path: '/' },
+  { name: 'then: first call of the control plane', path: '/_roundel/v1/config' },
+  { name: 'then: the OpenAPI document', path: '/_roundel/openapi.json' },
+];
+
+/** A quick run takes about 10 s instead of 30 s. */
+export async function runStartup({ quick, seed, progress }: StartupOptions): Promise<StartupReport> {
+  const count = quick ? ROUNDS.quick : ROUNDS.whole;
+  progress('startup: bundling the product');
+  const bundle = await buildBundle();
+  const { empty, fixedWork } = plainWorkers();
+  const paths = REQUESTS.map(({ path }) => path);
+  const rounds: Round[] = [];
+  for (let number = 1; number <= count; number++) {
+    progress(`startup: round ${number} of ${count}`);
+    const starts = [
+      await measureStart(empty),
+      await measureStart(fixedWork),
+      await measureStart(bundle, paths),
+    ];
+    const [ofEmpty, ofFixedWork, ofProduct] = starts;
+    if (!ofEmpty || !ofFixedWork || !ofProduct) break;
+    rounds.push({ empty: ofEmpty, fixedWork: ofFixedWork, product: ofProduct });
+  }
+  const file = join(bundle.folder, bundle.modules[0] ?? '');
+  const text = readFileSync(file);
+  const { calls, callsBySource } = startWork(file);
+  return {
+    lab: 'startup',
+    environment: describeEnvironment({ seed, quick }, ['workerd', 'zod']),
+    rounds: rounds.length,
+    figures: figuresOf(rounds),
+    callsBySource: [...callsBySource].slice(0, SOURCES_SHOWN),
+    numbers: [
+      ...numbersOf(rounds),
+      row('functions called at the start', calls, 'count'),
+      row('bundle', text.byteLength, 'bytes'),
+      row('bundle, gzipped', gzipSync(text, { level: 9 }).byteLength, 'bytes'),
+    ],
+  };
+}
+
+/** Differences are taken within a round, so that a slow moment of the machine affects both sides. */
+export function figuresOf(rounds: readonly Round[]): StartupFigure[] {
+  if (rounds.length === 0) return [];
+  const figure = (name: string, of: (round: Round) => number) => ({ name, ms: spreadOf(rounds.map(of)) });
+  return [
+    figure('start of the product', ({ product, empty }) => product.startMs - empty.startMs),
+    ...REQUESTS.map(({ name }, index) =>
+      figure(name, ({ product }) => product.requestMs[index] ?? Number.NaN),
+    ),
+    figure('fixed work, for comparison', ({ fixedWork, empty }) => fixedWork.startMs - empty.startMs),
+    figure('workerd with an empty Worker', ({ empty }) => empty.startMs),
+  ];
+}
+
+/** Empty if nothing was timed. */
+export function numbersOf(rounds: readonly Round[]): NumberRow[] {
+  const [start] = figuresOf(rounds);
+  if (start === undefined) return [];
+  const memory = spreadOf(rounds.map(({ product, empty }) => product.memoryBytes - empty.memoryBytes));
+  return [
+    row('processor time of the start, median', start.ms.median, 'ms', '≤', START_MS_MAX),
+    row('memory after the start, beyond an empty Worker', memory.median, 'bytes'),
+  ];
+}

@@ -1,0 +1,84 @@
+// How long an aggregate over all pairs takes, and how much longer writes take meanwhile.
+import { cpuMicros } from '../harness/cpu-time.ts';
+import type { EdgeProcess } from '../harness/edge-process.ts';
+import { median, quantile } from '../support/statistics.ts';
+import { pause } from '../support/until.ts';
+
+export interface AggregateRound {
+  /** Each aggregate's time. */
+  readonly aggregateMs: readonly number[];
+  /** Times of writes without and with an aggregate at the same time. */
+  readonly aloneMs: readonly number[];
+  readonly duringMs: readonly number[];
+}
+
+/** Between two writes: they should notice an aggregate, not slow each other down. */
+const PAUSE_MS = 2;
+const ALONE = 5;
+
+/** Both halves of the round take at least `ms`. */
+export async function aggregateRound(edge: EdgeProcess, pairs: number, ms: number): Promise<AggregateRound> {
+  const aloneMs = await writeUntil(edge, pause(ms));
+  const aggregateMs: number[] = [];
+  const aggregates = async (): Promise<void> => {
+    for (const endsAt = performance.now() + ms; performance.now() < endsAt; ) {
+      aggregateMs.push(await timeOf(() => aggregate(edge, pairs)));
+    }
+  };
+  return { aloneMs, duringMs: await writeUntil(edge, aggregates()), aggregateMs };
+}
+
+async function aggregate(edge: EdgeProcess, pairs: number): Promise<void> {
+  const wish = { prefix: 'key-', of: ['count', 'bytes', 'sum', 'min', 'max'] };
+  const { groups } = await edge.admin<{ groups: { count: number }[] }>('POST', 'kv/lab/aggregate', wish);
+  if (groups[0]?.count !== pairs)
+    throw new Error(`An aggregate counted ${groups[0]?.count} of ${pairs} pairs`);
+}
+
+async function writeUntil({ url, token }: EdgeProcess, end: Promise<void>): Promise<number[]> {
+  const times: number[] = [];
+  let isOver = false;
+  const ended = end.finally(() => {
+    isOver = true;
+  });
+  const headers = { authorization: `Bearer ${token}` };
+  for (let n = 0; !isOver; n++) {
+    const path = `${url}/_roundel/v1/kv/other/key-${n % 100}`;
+    times.push(
+      await timeOf(async () => {
+        const response = await fetch(path, { method: 'PUT', headers, body: 'value' });
+        if (!response.ok) throw new Error(`A write was answered ${response.status}`);
+      }),
+    );
+    await pause(PAUSE_MS);
+  }
+  await ended;
+  return times;
+}
+
+/** Processor time of one aggregate, of several without writes beside them; null if the system does not tell. */
+export async function aggregateCpuMs(
+  edge: EdgeProcess,
+  pid: number | null,
+  pairs: number,
+): Promise<number | null> {
+  const times: number[] = [];
+  for (let n = 0; n < ALONE && pid !== null; n++) {
+    const before = cpuMicros(pid);
+    await aggregate(edge, pairs);
+    const after = cpuMicros(pid);
+    if (before !== null && after !== null) times.push((after - before) / 1_000);
+  }
+  return times.length === 0 ? null : median(times);
+}
+
+/** How much longer all but one in a hundred writes take during aggregates: the median of the rounds. */
+export function delayOf(rounds: readonly AggregateRound[]): number {
+  return median(rounds.map(({ aloneMs, duringMs }) => quantile(duringMs, 0.99) - quantile(aloneMs, 0.99)));
+}
+
+async function timeOf(work: () => Promise<void>): Promise<number> {
+  const startedAt = performance.now();
+  await work();
+  return performance.now() - startedAt;
+}

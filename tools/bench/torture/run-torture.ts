@@ -1,0 +1,180 @@
+// The torture lab: clients write, read, watch and take locks while the whole workerd process is killed (SIGKILL) at random
+// times and started again on the same disk. At the end, every acknowledged write must be there, the clients' history must be
+// linearizable, the fences of the locks must have grown in the order of the grants, and a watch that went on through all of
+// it must know every pair.
+import { execFile } from 'node:child_process';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { seededRandom } from '../../../core/random.ts';
+import { repository } from '../harness/child.ts';
+import { childRunning } from '../harness/cpu-time.ts';
+import { type EdgeProcess, startEdgeProcess } from '../harness/edge-process.ts';
+import { removeFolder, temporaryFolder } from '../harness/temporary-folder.ts';
+import { describeEnvironment, type Environment } from '../report/environment.ts';
+import { type NumberRow, row } from '../report/number-row.ts';
+import { pause } from '../support/until.ts';
+import { PairMirror } from '../watches/pair-mirror.ts';
+import { get, NAMESPACE, runClient, type Target } from './kv-client.ts';
+import { runLockClient } from './lock-client.ts';
+import { LockRecord } from './lock-record.ts';
+import { RecordedHistory } from './recorded-history.ts';
+
+/** Several shards, so that some go on while others are killed in the middle of a write. */
+const config = { shards: { count: 4 } };
+
+export interface TortureOptions {
+  readonly quick: boolean;
+  readonly seed: number;
+  /** Receives one line at a time. */
+  readonly progress: (line: string) => void;
+}
+
+export interface TortureReport {
+  readonly lab: 'torture';
+  readonly environment: Environment;
+  readonly kills: number;
+  /** How many invocations and ends the history has. */
+  readonly events: number;
+  readonly verdict: string;
+  /** Acknowledged writes to keys that were written once. */
+  readonly acknowledged: number;
+  readonly lostCount: number;
+  /** Acknowledged keys that were missing at the end, ten at most. */
+  readonly lost: readonly string[];
+  /** How often a lock was taken. */
+  readonly locksTaken: number;
+  readonly numbers: readonly NumberRow[];
+}
+
+const CLIENTS = 6;
+const LOCK_CLIENTS = 4;
+/** The minimum time in milliseconds between the start of the product and its kill. */
+const LIFE_MS_MIN = 200;
+const LIFE_MS_MAX = 3_000;
+const WATCH_HEARS_WITHIN_MS = 10_000;
+const WATCH_POLL_MS = 100;
+
+export async function runTorture({ quick, seed, progress }: TortureOptions): Promise<TortureReport> {
+  const kills = quick ? 10 : 100;
+  const random = seededRandom(seed);
+  const stateDir = temporaryFolder('torture');
+  const history = new RecordedHistory();
+  const acknowledged = new Map<string, string>();
+  const locks = new LockRecord();
+  let edge: EdgeProcess | null = null;
+  let isOver = false;
+  try {
+    edge = await startEdgeProcess({ stateDir, config });
+    let target: Target | null = edge;
+    const clients = Array.from({ length: CLIENTS }, (_, i) =>
+      runClient(`c${i}`, {
+        history,
+        random: () => random.next(),
+        target: () => target,
+        isOver: () => isOver,
+        pause: () => pause(20),
+        acknowledged,
+      }),
+    );
+    const holders = Array.from({ length: LOCK_CLIENTS }, (_, i) =>
+      runLockClient(`l${i}`, {
+        record: locks,
+        random: () => random.next(),
+        target: () => target,
+        isOver: () => isOver,
+        pause,
+      }),
+    );
+    const mirror = new PairMirror({ namespace: NAMESPACE, target: () => target });
+    const watching = mirror.follow();
+    for (let kill = 1; kill <= kills; kill++) {
+      await pause(LIFE_MS_MIN + random.next() * (LIFE_MS_MAX - LIFE_MS_MIN));
+      killWorkerd(edge);
+      target = null;
+      await edge.stop('SIGKILL');
+      edge = await startEdgeProcess({ stateDir, config });
+      target = edge;
+      if (kill % 10 === 0)
+        progress(`torture: killed ${kill} of ${kills} times, ${acknowledged.size} keys kept so far`);
+    }
+    await pause(LIFE_MS_MAX);
+    isOver = true;
+    await Promise.all([...clients, ...holders]);
+    const wrong = await wronglyMirrored(mirror, edge);
+    mirror.stop();
+    await watching;
+    const lost = await missing(edge, acknowledged);
+    const verdict = await judged(history, stateDir);
+    return {
+      lab: 'torture',
+      environment: describeEnvironment({ seed, quick }, ['workerd']),
+      kills,
+      events: history.events,
+      verdict,
+      acknowledged: acknowledged.size,
+      lostCount: lost.length,
+      lost: lost.slice(0, 10),
+      locksTaken: locks.grants.length,
+      numbers: [
+        row('times that workerd was killed', kills, 'count'),
+        row('acknowledged writes to keys of their own', acknowledged.size, 'count'),
+        row('of them lost', lost.length, 'count', '≤', 0),
+        row('events in the history of shared keys', history.events, 'count'),
+        row('histories that are not linearizable', verdict === 'linearizable' ? 0 : 1, 'count', '≤', 0),
+        row('locks taken', locks.grants.length, 'count'),
+        row('of them without a higher fence than before', locks.misplaced(), 'count', '≤', 0),
+        row('uses refused, since the client had lost its lock', locks.refused, 'count'),
+        row('times that a watch of all pairs continued', mirror.connects - 1, 'count'),
+        row('pairs that it knew wrongly in the end', wrong, 'count', '≤', 0),
+      ],
+    };
+  } finally {
+    isOver = true;
+    await edge?.stop();
+    removeFolder(stateDir);
+  }
+}
+
+function killWorkerd({ pid }: EdgeProcess): void {
+  const workerd = childRunning(pid, 'workerd');
+  if (workerd === null) throw new Error('Cannot find workerd: this lab needs /proc, as Linux has it');
+  process.kill(workerd, 'SIGKILL');
+}
+
+/** How many pairs the mirror still has wrong after the time in which it must hear of everything. */
+async function wronglyMirrored({ pairs }: PairMirror, at: Target): Promise<number> {
+  const now = new PairMirror({ namespace: NAMESPACE, target: () => at });
+  await now.list();
+  for (let waitedMs = 0; ; waitedMs += WATCH_POLL_MS) {
+    const keys = new Set([...pairs.keys(), ...now.pairs.keys()]);
+    const wrong = [...keys].filter((key) => pairs.get(key) !== now.pairs.get(key)).length;
+    if (wrong === 0 || waitedMs >= WATCH_HEARS_WITHIN_MS) return wrong;
+    await pause(WATCH_POLL_MS);
+  }
+}
+
+async function missing(at: Target, acknowledged: ReadonlyMap<string, string>): Promise<string[]> {
+  const lost: string[] = [];
+  for (const [key, value] of acknowledged) {
+    const { outcome, value: found } = await get(at, key);
+    if (outcome !== 'ok' || found !== value) lost.push(key);
+  }
+  return lost;
+}
+
+/** Runs the checker as a command, because it must not share code with the product. */
+function judged(history: RecordedHistory, folder: string): Promise<string> {
+  const file = join(folder, 'history.txt');
+  writeFileSync(file, history.text());
+  const args = ['tools/linearize/main.ts', '--json', file];
+  return new Promise((resolve, reject) => {
+    execFile(process.execPath, args, { cwd: repository, maxBuffer: 2 ** 26 }, (error, stdout) => {
+      try {
+        const { results } = JSON.parse(stdout) as { results: readonly { verdict: string }[] };
+        resolve(results[0]?.verdict ?? 'unknown');
+      } catch {
+        reject(error ?? new Error(`Cannot read the verdict: ${stdout.slice(0, 200)}`));
+      }
+    });
+  });
+}

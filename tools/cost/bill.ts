@@ -1,0 +1,133 @@
+// Computes a month's bill from what each thing takes and how often it happens. All causes share what a month
+// includes, so each line pays its part of the charge.
+
+import { add, type GroupTakes, NOTHING, scale, type Takes, type Work } from './measure/takes.ts';
+import { MONTH_SECONDS, OBJECT_GB, PLAN_DOLLARS, PRICES, type Priced } from './prices.ts';
+import { ratesOf, type Traffic } from './traffic.ts';
+
+export interface Line {
+  readonly name: string;
+  /** For a month. */
+  readonly amount: number;
+  readonly unit: string;
+  readonly dollars: number;
+}
+
+export interface Bill {
+  readonly total: number;
+  /** What every Worker pays for this traffic. */
+  readonly floor: readonly Line[];
+  /** Most expensive first. */
+  readonly lines: readonly Line[];
+}
+
+/** An assumption: how long a call keeps its object busy, including its wait for others. */
+const CALL_SECONDS = 0.005;
+/** An object that nothing keeps awake leaves memory after this time, and starts again with the next call. */
+const HIBERNATES_AFTER_S = 10;
+
+/** For a second. */
+interface Cause {
+  readonly name: string;
+  readonly work: Work;
+  readonly awakeSeconds: number;
+}
+
+export function computeBill(traffic: Traffic, takes: Takes): Bill {
+  const causes = causesOf(traffic, takes);
+  const requests = traffic.rps + traffic.pairReads + traffic.pairWrites;
+  const floor = [
+    { name: 'plan Workers Paid', amount: 1, unit: 'month', dollars: PLAN_DOLLARS },
+    ...linesOf('requests', [['requests', requests]]),
+    ...linesOf('cpuMs', [['processor time', requests * traffic.cpuMs]]),
+  ];
+  const lines = [
+    ...linesOf(
+      'rowsWritten',
+      causes.map(({ name, work }) => [`${name}: rows written`, work.rowsWritten]),
+    ),
+    ...linesOf(
+      'rowsRead',
+      causes.map(({ name, work }) => [`${name}: rows read`, work.rowsRead]),
+    ),
+    ...linesOf(
+      'calls',
+      causes.map(({ name, work }) => [`${name}: calls`, work.calls]),
+    ),
+    ...linesOf(
+      'awake',
+      causes.map(({ name, work, awakeSeconds }) => [
+        `${name}: objects awake`,
+        (awakeSeconds + CALL_SECONDS * work.calls) * OBJECT_GB,
+      ]),
+    ),
+  ].sort((a, b) => b.dollars - a.dollars || b.amount - a.amount);
+  const total = [...floor, ...lines].reduce((sum, { dollars }) => sum + dollars, 0);
+  return { total: toCents(total), floor, lines };
+}
+
+const toCents = (dollars: number): number => Math.round(100 * dollars) / 100;
+
+function linesOf(what: Priced, perSecond: readonly (readonly [name: string, amount: number])[]): Line[] {
+  const { unit, included, perMillion } = PRICES[what];
+  const amounts = perSecond.map(([name, amount]) => ({ name, amount: amount * MONTH_SECONDS }));
+  const all = amounts.reduce((sum, { amount }) => sum + amount, 0);
+  const dollars = (Math.max(0, all - included) / 1e6) * perMillion;
+  return amounts
+    .filter(({ amount }) => amount > 0)
+    .map(({ name, amount }) => ({
+      name,
+      amount: Math.round(amount),
+      unit,
+      dollars: toCents((dollars * amount) / all),
+    }));
+}
+
+function causesOf(traffic: Traffic, takes: Takes): Cause[] {
+  const { cacheReplicas, cacheGroups, pairReplicas, pairGroups, pairReads, pairWrites } = traffic;
+  const responses = takes.responses[cacheReplicas];
+  const pairs = takes.pairs[pairReplicas];
+  if (responses === undefined || pairs === undefined) throw new Error('These replicas were not measured');
+  const rates = ratesOf(traffic, takes, responses.renewSeconds);
+  const fills = add(scale(responses.fillNew, rates.fillsNew), responses.fillAgain, rates.fillsAgain);
+  const pairWork = add(scale(pairs.read, pairReads), pairs.write, pairWrites);
+  const each = (work: Work, calls: number) => (work.calls === 0 ? NOTHING : scale(work, calls / work.calls));
+  return [
+    { name: 'lookups of responses', work: scale(responses.lookup, rates.lookups), awakeSeconds: 0 },
+    { name: 'stored responses', work: fills, awakeSeconds: 0 },
+    { name: 'shards of responses', ...upkeepOf(responses, responses.lookup, cacheGroups, rates.lookups) },
+    { name: 'key-value calls', work: pairWork, awakeSeconds: 0 },
+    { name: 'shards of key-value data', ...upkeepOf(pairs, pairs.read, pairGroups, pairReads + pairWrites) },
+    {
+      name: 'configuration',
+      work: add(each(takes.pollSecond, rates.polls), each(takes.groupPollSecond, rates.groupPolls)),
+      awakeSeconds: 0,
+    },
+    { name: 'counters', work: each(takes.reportSecond, rates.reports), awakeSeconds: 0 },
+    { name: 'health checks', work: scale(takes.healthCheck, rates.healthChecks), awakeSeconds: 0 },
+  ];
+}
+
+/** What groups take besides their answers if questions come at random times: being awake, and waking up. */
+function upkeepOf(
+  takes: GroupTakes,
+  question: Work,
+  groups: number,
+  questions: number,
+): Pick<Cause, 'work' | 'awakeSeconds'> {
+  const { alone, awakeSecond, restSeconds } = takes;
+  const ofGroup = questions / groups;
+  const awake = 1 - Math.exp(-ofGroup * restSeconds);
+  const wakings = ofGroup * Math.exp(-ofGroup * Math.max(restSeconds, HIBERNATES_AFTER_S));
+  const waking = atLeastNothing(add(add(alone, question, -1), awakeSecond, -restSeconds));
+  return {
+    work: scale(add(scale(awakeSecond, awake), waking, wakings), groups),
+    awakeSeconds: groups * awake * awakeSecond.awakeSeconds,
+  };
+}
+
+const atLeastNothing = ({ calls, rowsWritten, rowsRead }: Work): Work => ({
+  calls: Math.max(0, calls),
+  rowsWritten: Math.max(0, rowsWritten),
+  rowsRead: Math.max(0, rowsRead),
+});

@@ -1,0 +1,76 @@
+// `npm run cost -- --rps 100 --hit-ratio 0.9`: what a deployment on Cloudflare costs a month. The bill goes to stdout, progress
+// to stderr.
+import { Command, InvalidArgumentError, Option } from 'commander';
+import { computeBill } from './bill.ts';
+import { billTable } from './bill-table.ts';
+import { type Measured, readMeasured, writeMeasured } from './measure/measured-file.ts';
+import type { Traffic } from './traffic.ts';
+
+interface Flags extends Omit<Traffic, 'isolates' | 'cacheReplicas' | 'pairReplicas'> {
+  readonly isolates?: number;
+  readonly cacheReplicas: string;
+  readonly pairReplicas: string;
+  readonly measure: boolean;
+  readonly json: boolean;
+}
+
+function number(min: number, max: number, isWhole = false): (text: string) => number {
+  return (text) => {
+    const value = /^\d+(\.\d+)?$|^\.\d+$/.test(text) ? Number(text) : Number.NaN;
+    if (value >= min && value <= max && (!isWhole || Number.isInteger(value))) return value;
+    throw new InvalidArgumentError(`It must be a ${isWhole ? 'whole ' : ''}number from ${min} to ${max}.`);
+  };
+}
+
+const share = number(0, 1);
+const perSecond = number(0, 1_000_000);
+const count = number(1, 1_000_000, true);
+const replicas = (flags: string, what: string) => new Option(flags, what).choices(['1', '3']).default('3');
+
+const program = new Command('cost')
+  .description(
+    'Computes a month’s bill on Cloudflare from what was measured: the most expensive line first, fixed costs apart.',
+  )
+  .option('--rps <number>', 'requests a second', perSecond, 10)
+  .option('--cached-share <ratio>', 'share of requests on routes with caching', share, 1)
+  .option('--hit-ratio <ratio>', 'share of those that the cache answers', share, 0.9)
+  .option('--urls <count>', 'URLs that the hits go to', count, 200)
+  .option('--new-urls <ratio>', 'share of misses for URLs that are requested only once', share, 0)
+  .option('--store-on-second-request', 'cache.storeOnSecondRequest: those are not stored', false)
+  .option('--isolates <count>', 'Workers that share the requests (default: one for each 10 a second)', count)
+  .option('--cpu-ms <ms>', 'processor time of a request', number(0, 30_000), 1.5)
+  .option('--backends <count>', 'backends with a health check every ten seconds', number(0, 100_000, true), 2)
+  .option('--pair-reads <number>', 'reads of key-value data a second', perSecond, 0)
+  .option('--pair-writes <number>', 'writes of key-value data a second', perSecond, 0)
+  .addOption(replicas('--cache-replicas <count>', 'shards.cache.replicas: copies of cached responses'))
+  .option('--cache-groups <count>', 'shards.cache.count', number(1, 256, true), 1)
+  .addOption(replicas('--pair-replicas <count>', 'shards.replicas: copies of key-value data'))
+  .option('--pair-groups <count>', 'shards.count', number(1, 256, true), 1)
+  .option('--measure', 'measure what each thing takes and store the result (takes minutes)', false)
+  .option('--json', 'print one JSON value', false)
+  .showSuggestionAfterError(false)
+  .allowExcessArguments(false);
+
+program.action(async ({ measure, json, ...flags }: Flags) => {
+  const { takes } = measure ? await measured() : readMeasured();
+  const traffic: Traffic = {
+    ...flags,
+    isolates: flags.isolates ?? Math.max(1, Math.round(flags.rps / 10)),
+    cacheReplicas: Number(flags.cacheReplicas),
+    pairReplicas: Number(flags.pairReplicas),
+  };
+  const bill = computeBill(traffic, takes);
+  const { total, floor, lines } = bill;
+  process.stdout.write(
+    json ? `${JSON.stringify({ total, lines: [...lines, ...floor] })}\n` : `${billTable(bill)}\n`,
+  );
+});
+
+async function measured(): Promise<Pick<Measured, 'takes'>> {
+  const { measureAll } = await import('./measure/measure-all.ts');
+  const all = await measureAll((line) => process.stderr.write(`${line}\n`));
+  process.stderr.write(`written: ${writeMeasured(all, new Date())}\n`);
+  return all;
+}
+
+await program.parseAsync();

@@ -1,0 +1,98 @@
+// Measures what single events take, from rest to rest: everything that follows from them, without health checks.
+import type { ConfigDocument } from '../../../core/config/schema/schema.ts';
+import type { Account, TimedRequest } from '../meter/protocol.ts';
+import { type Stand, TOKEN } from './stand.ts';
+
+export interface Taken {
+  readonly calls: number;
+  readonly rowsWritten: number;
+  /** The time during which objects cannot hibernate, summed over all of them. */
+  readonly wakingSeconds: number;
+}
+
+/** Two backends, each checked every ten seconds, at fixed times. */
+export const MEASURED_CONFIG: ConfigDocument = {
+  pools: {
+    web: {
+      backends: [
+        { id: 'a', url: 'http://a.origin.test' },
+        { id: 'b', url: 'http://b.origin.test' },
+      ],
+      health: { path: '/health', intervalMs: 10_000, jitterRatio: 0 },
+    },
+  },
+  routes: [
+    { id: 'cached', match: { paths: ['/cached/*'] }, pool: 'web', cache: { enabled: true } },
+    { id: 'proxied', pool: 'web' },
+  ],
+};
+
+export const page = (path: string, maxAge: number): string =>
+  `http://shop.test${path}?maxAge=${maxAge}&bytes=8000`;
+
+export const pair = (method: 'GET' | 'PUT'): Omit<TimedRequest, 'atMs'> => ({
+  url: 'http://shop.test/_roundel/v1/kv/app/pair',
+  method,
+  headers: { Authorization: `Bearer ${TOKEN}` },
+  ...(method === 'PUT' ? { body: 'v'.repeat(200) } : {}),
+});
+
+/** The order matters: each event finds what those before it left. */
+const EVENTS = {
+  idleMinute: [],
+  proxied: [{ url: page('/proxied', 0) }],
+  /** For a URL that was never requested before. */
+  miss: [{ url: page('/cached/one', 3_600) }],
+  hit: [{ url: page('/cached/one', 3_600) }],
+  /** All within a second. */
+  tenHits: Array.from({ length: 10 }, () => ({ url: page('/cached/one', 3_600) })),
+  tenMisses: Array.from({ length: 10 }, (_, i) => ({ url: page(`/cached/ten-${i}`, 10) })),
+  /** The same again, once the responses are stale. */
+  tenRenewals: Array.from({ length: 10 }, (_, i) => ({ url: page(`/cached/ten-${i}`, 10) })),
+  /** Ten pages in turn, fetched before, for four times as long as an answer may be old. */
+  hitsInMemory: Array.from({ length: 200 }, (_, i) => ({ url: page(`/cached/known-${i % 10}`, 3_600) })),
+  pairWrite: [pair('PUT')],
+  pairRead: [pair('GET')],
+} satisfies Record<string, readonly Omit<TimedRequest, 'atMs'>[]>;
+
+export type EventName = keyof typeof EVENTS;
+
+const MINUTE_MS = 60_000;
+/** By then every object rests and is out of memory. */
+const REST_MS = 30_000;
+const APART_MS = 100;
+
+/** For a stand that has just started with `MEASURED_CONFIG`. */
+export async function measureEvents(stand: Stand): Promise<Record<EventName, Taken>> {
+  // New objects write more when they are created than ever after. By then the edge knows its routes.
+  const atFirst = 5_000;
+  const first = [
+    { atMs: atFirst, url: page('/cached/first', 1) },
+    { atMs: atFirst, url: page('/first', 0) },
+    { atMs: atFirst, ...pair('PUT') },
+  ];
+  let atMs = MINUTE_MS;
+  await stand.run({ untilMs: atMs, requests: first });
+  await stand.take();
+  const taken: [string, Taken][] = [];
+  for (const [name, requests] of Object.entries(EVENTS)) {
+    const timed = requests.map((request, i) => ({ atMs: atMs + i * APART_MS, ...request }));
+    atMs += requests.length === 0 ? MINUTE_MS : REST_MS;
+    const { answers } = await stand.run({ untilMs: atMs, requests: timed });
+    const failed = Object.keys(answers).find((answer) => !answer.startsWith('20'));
+    if (failed) throw new Error(`Cannot measure "${name}": a request was answered by ${failed}`);
+    taken.push([name, takenBy(await stand.take(), name === 'idleMinute')]);
+  }
+  return Object.fromEntries(taken) as Record<EventName, Taken>;
+}
+
+function takenBy({ work, waking }: Account, withChecks: boolean): Taken {
+  const counts = ({ object }: { readonly object: string }) => withChecks || object !== 'HealthMonitor';
+  const sum = (numbers: readonly number[]) => numbers.reduce((total, number) => total + number, 0);
+  const counted = work.filter(counts);
+  return {
+    calls: sum(counted.map(({ calls }) => calls)),
+    rowsWritten: sum(counted.map(({ rowsWritten }) => rowsWritten)),
+    wakingSeconds: sum(waking.filter(counts).map(({ ms }) => ms)) / 1_000,
+  };
+}

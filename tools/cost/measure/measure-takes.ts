@@ -1,0 +1,180 @@
+// Replays short pieces of traffic, and works out from them what each thing takes by itself. Time is simulated, so the
+// numbers are the same on every machine.
+import type { ConfigDocument } from '../../../core/config/schema/schema.ts';
+import type { Account } from '../meter/protocol.ts';
+import { MEASURED_CONFIG, page, pair } from './events.ts';
+import { startStand } from './stand.ts';
+import { type Asked, awakeSecondsOf, Replay, workOf } from './steady.ts';
+import {
+  add,
+  type GroupTakes,
+  type PairTakes,
+  type ResponseTakes,
+  scale,
+  type Takes,
+  type Work,
+} from './takes.ts';
+
+/** The usual sizes of a group, without the rare five. */
+const REPLICAS = [3, 1] as const;
+const SHARD = 'ShardReplica';
+const DAY_S = 86_400;
+const REST_S = 60;
+const RUN_S = 30;
+/** Enough time for ten reports. */
+const BUSY_S = 100;
+/** Longer than a fetch may take. */
+const TOKEN_S = 70;
+const FAST = 10;
+/** Often enough to keep a group awake. */
+const SLOW = 0.5;
+
+const PURGE: Asked = {
+  ...pair('PUT'),
+  url: 'http://shop.test/_roundel/v1/purge',
+  method: 'POST',
+  body: '{"urls":["http://shop.test/cached/nothing"]}',
+};
+
+export async function measureTakes(progress: (line: string) => void): Promise<Takes> {
+  progress('health checks, configuration polls, reports');
+  const around = await onStand(MEASURED_CONFIG, measureAround);
+  const responses: [number, ResponseTakes][] = [];
+  const pairs: [number, PairTakes][] = [];
+  let groupPollSecond: Work | null = null;
+  for (const replicas of REPLICAS) {
+    progress(`groups of ${replicas}: cached responses`);
+    const measured = await onStand(configOf(replicas), measureResponses);
+    groupPollSecond ??= measured.groupPollSecond;
+    responses.push([replicas, measured.takes]);
+    progress(`groups of ${replicas}: key-value pairs`);
+    pairs.push([replicas, await onStand(configOf(replicas), measurePairs)]);
+  }
+  if (groupPollSecond === null) throw new Error('No groups were measured');
+  return {
+    ...around,
+    groupPollSecond,
+    responses: Object.fromEntries(responses),
+    pairs: Object.fromEntries(pairs),
+  };
+}
+
+async function onStand<T>(config: ConfigDocument, measure: (replay: Replay) => Promise<T>): Promise<T> {
+  const stand = await startStand(config);
+  try {
+    const replay = new Replay(stand);
+    // Meanwhile the edge gets its routes.
+    await replay.pass(5);
+    return await measure(replay);
+  } finally {
+    await stand.stop();
+  }
+}
+
+/**
+ * No health checks, which would disturb measurements over days. No copies in memory, so every request asks its shard.
+ */
+function configOf(replicas: (typeof REPLICAS)[number]): ConfigDocument {
+  const backends = [{ id: 'a', url: 'http://a.origin.test' }];
+  const regions = (['enam', 'wnam', 'weur'] as const).slice(0, replicas);
+  return {
+    ...MEASURED_CONFIG,
+    pools: { web: { backends } },
+    shards: { count: 1, replicas, regions: [...regions] },
+    l1: { bytesMax: 0 },
+  };
+}
+
+async function measureAround(
+  replay: Replay,
+): Promise<Pick<Takes, 'healthCheck' | 'pollSecond' | 'reportSecond'>> {
+  const proxied = () => ({ url: page('/proxied', 0) });
+  await replay.pass(REST_S, 1, proxied);
+  const idle = await replay.pass(600);
+  await replay.pass(REST_S, FAST, proxied);
+  const busy = await replay.pass(BUSY_S, 4, proxied);
+  return {
+    // Two backends, each checked every ten seconds.
+    healthCheck: scale(workOf(idle, 'HealthMonitor'), 1 / 120),
+    pollSecond: scale(workOf(busy, 'Directory'), 1 / BUSY_S),
+    reportSecond: scale(workOf(busy, 'Telemetry'), 1 / BUSY_S),
+  };
+}
+
+async function measureResponses(
+  replay: Replay,
+): Promise<{ readonly takes: ResponseTakes; readonly groupPollSecond: Work }> {
+  const known = (i: number): Asked => ({ url: page(`/cached/known-${i % 40}`, 30 * DAY_S) });
+  const others =
+    (name: string) =>
+    (i: number): Asked => ({ url: page(`/cached/${name}-${i}`, REST_S / 2) });
+  await replay.pass(REST_S);
+  await replay.pass(REST_S, 1, known);
+  const { lookup, group, fast } = await measureGroup(replay, known);
+  const fill = async (name: string): Promise<Work> => {
+    const last = RUN_S * FAST - 5;
+    // Stored responses wait in memory to be written together, for longer than this run. A purge has them written.
+    const account = await replay.pass(RUN_S, FAST, (i) => (i === last ? PURGE : others(name)(i)));
+    const busy = add(workOf(account, SHARD), group.awakeSecond, -RUN_S);
+    return add(scale(busy, 1 / (RUN_S * FAST)), lookup, -1);
+  };
+  await fill('old');
+  await replay.pass(REST_S);
+  const fillAgain = await fill('old');
+  // Longer than a response may be used stale, so old ones are removed as new ones come.
+  await replay.pass(3 * DAY_S);
+  // Fetches that began before that pause are refused once the log has moved on for two minutes. Until then, each
+  // removal leaves a tombstone.
+  await replay.pass(3 * TOKEN_S, 1 / TOKEN_S, others('between'));
+  const fillNew = await fill('new');
+
+  const admin = pair('PUT');
+  const memory = { ...admin, url: 'http://shop.test/_roundel/v1/config', method: 'PATCH' };
+  await replay.pass(REST_S, 1 / REST_S, () => ({ ...memory, body: '{"l1":{"bytesMax":33554432}}' }));
+  await replay.pass(RUN_S, 20, known);
+  const copies = await replay.pass(RUN_S, 20, known);
+  const renewSeconds = RUN_S / Math.max(1, lookupsIn(copies));
+  return {
+    takes: { ...group, lookup, fillNew, fillAgain, renewSeconds },
+    groupPollSecond: scale(workOf(fast, 'Directory'), 1 / RUN_S),
+  };
+}
+
+const lookupsIn = ({ asked }: Account): number => (asked.lookup ?? 0) + (asked.lookups ?? 0);
+
+async function measurePairs(replay: Replay): Promise<PairTakes> {
+  await replay.pass(REST_S);
+  await replay.pass(REST_S, 1, () => pair('PUT'));
+  const { lookup: read, group } = await measureGroup(replay, () => pair('GET'));
+  const writes = workOf(await replay.pass(RUN_S, FAST, () => pair('PUT')), SHARD);
+  const write = scale(add(writes, group.awakeSecond, -RUN_S), 1 / (RUN_S * FAST));
+  return { ...group, read, write };
+}
+
+/** Only questions: rare ones, and frequent ones. */
+async function measureGroup(
+  replay: Replay,
+  question: (number: number) => Asked,
+): Promise<{ readonly lookup: Work; readonly group: GroupTakes; readonly fast: Account }> {
+  await replay.pass(REST_S);
+  const alone = await replay.pass(REST_S, 1 / REST_S, question);
+  await replay.pass(RUN_S, SLOW, question);
+  const slow = await replay.pass(RUN_S, SLOW, question);
+  await replay.pass(RUN_S, FAST, question);
+  const fast = await replay.pass(RUN_S, FAST, question);
+  await replay.pass(REST_S);
+  const difference = add(workOf(fast, SHARD), workOf(slow, SHARD), -1);
+  const lookup = scale(difference, 1 / (RUN_S * (FAST - SLOW)));
+  const awake = add(scale(workOf(slow, SHARD), 1 / RUN_S), lookup, -SLOW);
+  const members = awakeSecondsOf(slow, SHARD) / RUN_S;
+  const awakeSeconds = awakeSecondsOf(alone, SHARD);
+  return {
+    lookup,
+    fast,
+    group: {
+      alone: { ...workOf(alone, SHARD), awakeSeconds },
+      awakeSecond: { ...awake, awakeSeconds: members },
+      restSeconds: members === 0 ? 0 : awakeSeconds / members,
+    },
+  };
+}

@@ -1,0 +1,45 @@
+// The file with the latest measurements.
+import { execFileSync } from 'node:child_process';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { repository } from '../../../local/support/repository.ts';
+import type { EventName, Taken } from './events.ts';
+import type { Takes } from './takes.ts';
+
+export interface Measured {
+  /** null outside a git checkout. */
+  readonly commit: string | null;
+  /** ISO 8601. */
+  readonly at: string;
+  /** Single events, beside their limits in limits.ts. */
+  readonly events: Readonly<Record<EventName, Taken>>;
+  readonly takes: Takes;
+}
+
+const NAME = 'docs/benchmarks/cost.json';
+
+export function readMeasured(): Measured {
+  return JSON.parse(readFileSync(join(repository, NAME), 'utf8')) as Measured;
+}
+
+/** Returns the file's name. */
+export function writeMeasured({ events, takes }: Pick<Measured, 'events' | 'takes'>, now: Date): string {
+  const measured: Measured = { commit: commit(), at: now.toISOString(), events, takes };
+  const toThousandths = (_: string, value: unknown) =>
+    typeof value === 'number' ? Math.round(1_000 * value) / 1_000 : value;
+  writeFileSync(join(repository, NAME), `${JSON.stringify(measured, toThousandths, 1)}\n`);
+  return NAME;
+}
+
+function commit(): string | null {
+  try {
+    const args = ['rev-parse', '--short', 'HEAD'];
+    return execFileSync('git', args, {
+      cwd: repository,
+      encoding: 'utf8',
+      stdio: ['ignore', 'pipe', 'ignore'],
+    }).trim();
+  } catch {
+    return null;
+  }
+}

@@ -1,0 +1,109 @@
+// Builds dist/, which the package contains instead of the sources: the Worker, which is also the library, as one
+// file; its types; and the command-line programs with their libraries. An installed package depends only on workerd.
+import { spawnSync } from 'node:child_process';
+import { cpSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { basename, join, posix } from 'node:path';
+import { build } from 'esbuild';
+import { buildBundle } from '../../local/bundle/build-bundle.ts';
+import { buildScripts } from '../../local/bundle/build-scripts.ts';
+import { repository } from '../../local/support/repository.ts';
+import { librariesIn, licencesOf } from './licences.ts';
+
+const dist = join(repository, 'dist');
+const unfinished = join(repository, `.roundel/dist-${process.pid}`);
+mkdirSync(unfinished, { recursive: true });
+try {
+  const worker = await makeWorker(join(unfinished, 'worker'));
+  makeTypes(join(unfinished, 'types'));
+  const programs = await makePrograms(unfinished);
+  await makeTesting(join(unfinished, 'testing.js'));
+  mkdirSync(join(unfinished, 'processes'));
+  for (const [name, script] of Object.entries(buildScripts())) {
+    writeFileSync(join(unfinished, `processes/${name}.js`), script);
+  }
+  writeFileSync(join(unfinished, 'licences.txt'), licencesOf(new Set([...worker, ...programs])));
+  rmSync(dist, { recursive: true, force: true });
+  renameSync(unfinished, dist);
+} finally {
+  rmSync(unfinished, { recursive: true, force: true });
+}
+
+/**
+ * Builds the Worker as for a deployment, but without the source map, which is larger than everything else. Returns
+ * the names of the libraries in it.
+ */
+async function makeWorker(folder: string): Promise<Set<string>> {
+  const { folder: built, modules } = await buildBundle({ entry: 'worker/library.ts' });
+  mkdirSync(folder);
+  const libraries = new Set<string>();
+  for (const name of modules) {
+    if (!name.endsWith('.js')) {
+      cpSync(join(built, name), join(folder, name));
+      continue;
+    }
+    const code = readFileSync(join(built, name), 'utf8');
+    writeFileSync(join(folder, name), code.replace(/\n\/\/# sourceMappingURL=.*\n?$/, '\n'));
+    for (const library of librariesIn(code)) libraries.add(library);
+  }
+  return libraries;
+}
+
+/** Makes the types of the library and of the few files that its declarations refer to. */
+function makeTypes(folder: string): void {
+  const all = join(folder, 'all');
+  const args = [join(repository, 'node_modules/typescript/bin/tsc'), '-p', 'tools/package', '--outDir', all];
+  const compiler = spawnSync(process.execPath, args, { cwd: repository, encoding: 'utf8' });
+  if (compiler.status !== 0) throw new Error(`Cannot make the types: ${compiler.stdout}${compiler.stderr}`);
+  const wanted = ['library', 'testing'];
+  for (const name of wanted) {
+    const text = readFileSync(join(all, `worker/${name}.d.ts`), 'utf8');
+    const flat = text.replaceAll(/from '(\.[^']+)\.ts'/g, (_, path: string) => {
+      const named = posix.join(posix.dirname(name), path);
+      // Otherwise the product's internals would be in the package, and users would rely on them.
+      if (!/^(types\/|kv\/bindings\/)?[\w-]+$/.test(named))
+        throw new Error(`The types of ${name} name ${path}: they must stay small`);
+      if (!wanted.includes(named)) wanted.push(named);
+      return `from './${basename(named)}.js'`;
+    });
+    writeFileSync(join(folder, `${basename(name)}.d.ts`), flat);
+  }
+  rmSync(all, { recursive: true });
+}
+
+/** For tests of users, on whatever runtime they run. */
+async function makeTesting(outfile: string): Promise<void> {
+  const entry = join(repository, 'worker/testing.ts');
+  await build({
+    entryPoints: [entry],
+    outfile,
+    bundle: true,
+    format: 'esm',
+    platform: 'neutral',
+    logLevel: 'warning',
+  });
+}
+
+async function makePrograms(folder: string): Promise<Set<string>> {
+  const { metafile } = await build({
+    metafile: true,
+    absWorkingDir: repository,
+    entryPoints: ['local/cli.ts', 'local/workerd/guard-workerd.ts', 'origin-mock/server.ts'],
+    entryNames: '[name]',
+    outdir: folder,
+    bundle: true,
+    splitting: true,
+    format: 'esm',
+    platform: 'node',
+    // The file that jsonc-parser names in `main` cannot be bundled.
+    mainFields: ['module', 'main'],
+    target: 'node20',
+    // The first two are only used in clones of the repository. The others are optional additions to ws.
+    external: ['./build-bundle.ts', './build-scripts.ts', 'bufferutil', 'utf-8-validate'],
+    // Libraries in CommonJS need `require`.
+    banner: {
+      js: "import { createRequire as requireOf } from 'node:module';\nconst require = requireOf(import.meta.url);",
+    },
+    logLevel: 'warning',
+  });
+  return librariesIn(Object.keys(metafile.inputs).join('\n'));
+}

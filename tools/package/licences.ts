@@ -1,0 +1,27 @@
+// Collects the licences of the libraries that are built into the package: most must be in every copy.
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { repository } from '../../local/support/repository.ts';
+
+/** @param text a bundle, whose comments name the files from node_modules. O(length). */
+export function librariesIn(text: string): Set<string> {
+  const paths = text.matchAll(/(?:^|[/ "])node_modules\/((?:@[\w.-]+\/)?[\w.-]+)\//gm);
+  return new Set([...paths].map(([, name = '']) => name));
+}
+
+/** Throws if a library's package.json names no licence. */
+export function licencesOf(names: ReadonlySet<string>): string {
+  return [...names].sort().map(licenceOf).join('\n\n');
+}
+
+function licenceOf(name: string): string {
+  const folder = join(repository, 'node_modules', name);
+  const { version, license } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8')) as {
+    readonly version: string;
+    readonly license?: string;
+  };
+  if (!license) throw new Error(`Cannot pack ${name}: its package.json names no licence`);
+  const file = readdirSync(folder).find((entry) => /^licen[cs]e/i.test(entry));
+  const text = file ? readFileSync(join(folder, file), 'utf8').trim() : '';
+  return `\n${name} ${version}, ${license}\n\n${text}`;
+}

@@ -1,0 +1,236 @@
+// One seed is one run: the same events at the same times, every time. Faults happen while clients work. Then
+// everything heals, and the group must serve within ten seconds, become equal and fall silent.
+
+import { seededRandom } from '../../../core/random.ts';
+import { newGroupId } from '../../../core/replication/state/fence.ts';
+import { STORED_FROM_MS } from '../../../core/replication/state/group-time.ts';
+import { checkConverged } from '../checks/converged.ts';
+import { LastingCopies } from '../checks/copies.ts';
+import { GroupChecker } from '../checks/group-checker.ts';
+import { checkLinearizable } from '../checks/linearizable.ts';
+import { checkLocks, checkRebirth, type Fences } from '../checks/locks.ts';
+import type { Model } from '../checks/model.ts';
+import { checkBounds, checkJoins, checkPromises, checkSessions } from '../checks/promises.ts';
+import { checkPurges } from '../checks/purges.ts';
+import { checkReplay } from '../checks/replay.ts';
+import { checkTogether } from '../checks/together.ts';
+import { WalkCheck } from '../checks/walks.ts';
+import { WatchCheck } from '../checks/watches.ts';
+import { COUNTERS, KV_KEYS } from '../clients/keys.ts';
+import { Origin } from '../clients/origin.ts';
+import { drawWatchers } from '../clients/watcher.ts';
+import { Workload } from '../clients/workload.ts';
+import { Chance } from '../engine/chance.ts';
+import { Cluster } from '../engine/cluster.ts';
+import { drawFaults, type FaultName, NO_FAULTS } from '../engine/faults.ts';
+import { START_AT } from '../engine/instance.ts';
+import { Nemesis } from '../engine/nemesis.ts';
+import { Scheduler } from '../engine/scheduler.ts';
+import { Trace } from '../engine/trace.ts';
+import { asViolation, type Invariant, must } from '../engine/violation.ts';
+import { World } from '../engine/world.ts';
+import { runOnlyCopy } from '../only-copy/run-only-copy.ts';
+import { runOverload } from '../overload/run-overload.ts';
+import { Coverage } from '../run/coverage.ts';
+import { checkLiveness } from '../run/healed-phase.ts';
+import { phaseOf } from '../run/phase.ts';
+import { drawLimits, drawMembers, drawShards, operationsOf } from '../run/profiles.ts';
+import { addRuns, type Run, type RunOptions } from '../run/run.ts';
+
+const EDGES = 3;
+
+const CLIENTS = 6;
+
+const REBIRTH_EVERY = 5;
+const REBORN_SEED = 2 ** 32 - 1;
+
+/**
+ * The simulated time within which a run must end by itself: the longest that one operation may take, and a reserve.
+ */
+const RUN_MS_MIN = 3_600_000;
+
+const OPERATION_MS_MAX = 12_000;
+
+/** Throws a Violation if an invariant broke. */
+export function runSeed(seed: number, options: RunOptions): Run {
+  if (options.profile === 'only-copy') return runOnlyCopy(seed, options);
+  if (options.profile === 'overload') return runOverload(seed, options);
+  const clusters: Cluster[] = [];
+  try {
+    return options.profile === 'locks'
+      ? runWithRebirth(seed, options, clusters)
+      : run(seed, options, clusters).run;
+  } catch (error) {
+    const violation = asViolation(error);
+    const stopped = stoppedIn(clusters);
+    // If objects stop themselves again and again, they serve no request. Then that error is the cause to report.
+    if (stopped !== null && VAGUE.has(violation.invariant)) throw asViolation(stopped);
+    throw violation;
+  }
+}
+
+/** These violations can follow from any other. */
+const VAGUE: ReadonlySet<Invariant> = new Set(['liveness', 'idle', 'assertion']);
+
+function stoppedIn(clusters: readonly Cluster[]): unknown {
+  return clusters.find(({ stopped }) => stopped !== null)?.stopped ?? null;
+}
+
+/** One group, with its checks and its source of faults. */
+interface Stage {
+  readonly cluster: Cluster;
+  readonly checker: GroupChecker;
+  readonly nemesis: Nemesis;
+}
+
+/** In some runs the shard is then lost for good, and a new group takes its place. */
+function runWithRebirth(seed: number, options: RunOptions, clusters: Cluster[]): Run {
+  const groupId = newGroupId('0', null);
+  const { run: whole, fences } = run(seed, options, clusters, groupId);
+  if (seed % REBIRTH_EVERY !== 0) return whole;
+  const shorter = { ...options, operations: Math.ceil(options.operations / 4) };
+  const reborn = run(REBORN_SEED - seed, shorter, clusters, newGroupId('0', groupId));
+  checkRebirth(fences, reborn.fences);
+  return addRuns(whole, reborn.run);
+}
+
+interface Ran {
+  readonly run: Run;
+  readonly fences: Fences;
+}
+
+/** `clusters` gets the run's groups as they are created. `groupId`: for the fences of locks. */
+function run(seed: number, options: RunOptions, clusters: Cluster[], groupId = ''): Ran {
+  const { profile } = options;
+  const chance = new Chance(seededRandom(seed));
+  const trace = new Trace(options.print ?? null);
+  const faults = options.faults ?? drawFaults(chance);
+  const limits = drawLimits(profile, chance, faults);
+  const scheduler = new Scheduler(START_AT);
+  const coverage = new Coverage();
+  const stages = Array.from({ length: drawShards(profile, chance) }, (_, shard): Stage => {
+    const members = options.members ?? drawMembers(chance, faults);
+    const cluster = new Cluster({
+      members,
+      chance,
+      shard,
+      scheduler,
+      faults,
+      limits,
+      trace,
+      happened: (fault, member) => coverage.count(fault, phaseOf(cluster, member, checker.committed.length)),
+    });
+    clusters.push(cluster);
+    const checker = new GroupChecker(cluster);
+    // The coordinator is one more caller from outside the group.
+    const nemesis = new Nemesis(cluster, EDGES + 1);
+    cluster.observer = {
+      step(member, instance, event, effects) {
+        checker.step(member, instance, event, effects);
+        nemesis.look(member, instance);
+      },
+      replaced: (member) => checker.replaced(member),
+      escaped: (member, instance, effect) => checker.escaped(member, instance, effect),
+    };
+    return { cluster, checker, nemesis };
+  });
+  const world = new World(stages.map(({ cluster }) => cluster));
+  const sometimes = (max: number): number => (chance.hits(0.5) ? chance.next() * max : 0);
+  /** Counted for the primary's phase, whichever group is concerned. */
+  const happened = (fault: FaultName): void => {
+    const { cluster, nemesis } = chance.pick(stages);
+    cluster.happened(fault, nemesis.primary);
+  };
+  const origin = new Origin(chance, { failing: sometimes(0.3), crawling: sometimes(0.4) }, happened);
+  const operate = operationsOf(profile, chance, origin);
+  const workload = new Workload(world, { edges: EDGES, clients: CLIENTS, operate });
+  const { coordinator, history } = workload;
+  coordinator.onCrash = () => happened('coordinator-crash');
+  for (const { cluster, nemesis } of stages) {
+    nemesis.onStaleEdge = (edge) => workload.edges[edge]?.forget(cluster.shard);
+  }
+
+  const watchers = profile === 'core' ? drawWatchers(world.clusters, chance, EDGES) : [];
+  const beganAt = scheduler.now;
+  for (const watcher of watchers) watcher.start();
+  workload.start(options.operations, chance.pick([10, 60, 300]));
+  for (const { nemesis } of stages) nemesis.start();
+  if (profile === 'invalidation') coordinator.start();
+  const endAt = beganAt + RUN_MS_MIN + options.operations * OPERATION_MS_MAX;
+  scheduler.run(() => workload.running === 0, endAt, 500 * options.operations + 1_000_000);
+  must(workload.running === 0, 'liveness', () => 'clients have not come to an end in time');
+
+  for (const { nemesis } of stages) nemesis.heal(NO_FAULTS);
+  coordinator.heal();
+  workload.bound.settle();
+  world.print(() => 'everything heals');
+  const healedAt = scheduler.now;
+  const { failoverMs, cutOffMs } = checkLiveness(world, workload, profile);
+  const jumps = faults.clockJump > 0 ? Number.POSITIVE_INFINITY : 0;
+  const ranMs = scheduler.now - beganAt;
+  const skewMs = jumps + 2 * faults.clockSkewMs + 2 * faults.clockDrift * ranMs + 1;
+  checkTogether(history.together);
+  const boots = clusters.flatMap(({ members }) =>
+    members.flatMap(({ bootedAt }) => bootedAt.map((at) => history.ticksAt(at))),
+  );
+  // Nothing tells a clock that shows more after a boot from a machine that slept, and smaller differences are not stored.
+  const fences = checkLocks(history.writes, groupId, (from, to) => {
+    const changes = boots.filter((at) => at >= from && at <= to).length;
+    return skewMs + (2 * faults.clockSkewMs + STORED_FROM_MS) * changes;
+  });
+  for (const { cluster, checker } of stages) {
+    const { shard } = cluster;
+    const seen = history.of(shard);
+    checkConverged(cluster, workload.bound.newest);
+    const lasting = new LastingCopies(seen, checker.committed, workload.limits.boundMs);
+    const { variantsMax } = workload.limits;
+    const keys = [...KV_KEYS, ...COUNTERS];
+    const walks = new WalkCheck(history.spans, keys);
+    const watches = watchers.map((one) => new WatchCheck(one, keys, checker.entries));
+    const look = (op: number, model: Model): void => {
+      lasting.look(op, model);
+      walks.look(op, model);
+      for (const watch of watches) watch.look(op, model);
+    };
+    const end = checkReplay(seen, checker.entries, { shard, variantsMax, look });
+    for (const watch of watches) watch.finish(history, end, healedAt);
+    lasting.check();
+    checkSessions(seen);
+    checkBounds(seen, checker.committed, workload.limits.boundMs);
+  }
+  if (profile === 'invalidation') {
+    checkPromises(history, origin);
+    checkJoins(history.joins, origin);
+  }
+  checkLinearizable(history, { ms: skewMs });
+  const groups = stages.map(({ cluster: { shard }, checker: { entries } }) => ({ shard, entries }));
+  checkPurges(history.purges, groups, (key) => world.shardOf(key));
+
+  const stopped = stoppedIn(clusters);
+  if (stopped !== null) throw stopped;
+  for (const { reqId, result } of history.writes) trace.mixText(`${reqId} ${result?.type}`);
+  for (const { purgeId, answeredAt } of history.purges) trace.mixText(`${purgeId} ${answeredAt}`);
+  for (const { key, text } of history.joins) trace.mixText(`${key} ${text}`);
+  const acknowledgedWrites = history.writes.filter(({ result }) => result !== null).length;
+  const purgesDone = history.purges.filter(({ answeredAt }) => answeredAt !== null).length;
+  const sum = (count: (cluster: Cluster) => number): number =>
+    world.clusters.reduce((total, cluster) => total + count(cluster), 0);
+  const result: Run = {
+    operations: workload.operations,
+    acknowledgedWrites: acknowledgedWrites + purgesDone,
+    openWrites: history.writes.length - acknowledgedWrites + history.purges.length - purgesDone,
+    reads: history.reads.length,
+    joins: history.joins.length,
+    lastingReads: history.reads.filter(({ isRenewed }) => isRenewed).length,
+    committedOps: stages.reduce((total, { checker }) => total + checker.committed.length, 0),
+    lives: sum(({ members }) => members.reduce((lives, { life }) => lives + life, 0)),
+    messages: sum(({ messagesSent }) => messagesSent),
+    steps: sum(({ stepsTaken }) => stepsTaken),
+    simulatedMs: ranMs,
+    failoverMs,
+    cutOffMs,
+    coverage: coverage.counts,
+    traceHash: trace.hash,
+  };
+  return { run: result, fences };
+}

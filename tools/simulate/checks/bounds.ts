@@ -1,0 +1,88 @@
+// I13: logs, queues and memory stay limited, whatever happens.
+import { DEFAULT_LIMITS, type ReplicaLimits } from '../../../core/replication/state/limits.ts';
+import { isNormal } from '../../../core/replication/state/member-condition.ts';
+import type { PrimaryState } from '../../../core/replication/state/primary-state.ts';
+import type { ReplicaState } from '../../../core/replication/state/replica-state.ts';
+import type { Cluster } from '../engine/cluster.ts';
+import type { Instance } from '../engine/instance.ts';
+import type { Member } from '../engine/member.ts';
+import { must } from '../engine/violation.ts';
+
+/** Most entries cut in one step: a log may exceed its limit by this many. */
+const LOG_SLACK = 512;
+/** Their number depends on the clients' requests. */
+const WITH_DATA: ReadonlySet<string> = new Set(['prepare', 'confirm', 'chunk', 'pull', 'fetchChunk']);
+/** Most events waiting in the whole simulated world. */
+const PENDING_MAX = 20_000;
+
+/** Messages that no request waits for. */
+const GATHERED: ReadonlySet<string> = new Set(['fill', 'expire', 'evict']);
+
+export class Bounds {
+  private readonly cluster: Cluster;
+  private readonly limits: ReplicaLimits;
+
+  /** When the count began, and how many messages of each kind left since. */
+  private window = { from: 0, sent: new Map<string, number>() };
+
+  constructor(cluster: Cluster) {
+    this.cluster = cluster;
+    this.limits = { ...DEFAULT_LIMITS, ...cluster.limits };
+  }
+
+  /** No two members may repeat an exchange without a pause. */
+  countSent(type: string): void {
+    const { now } = this.cluster.scheduler;
+    if (now - this.window.from > 1_000) this.window = { from: now, sent: new Map() };
+    const { sent } = this.window;
+    const count = (sent.get(type) ?? 0) + 1;
+    sent.set(type, count);
+    const most = WITH_DATA.has(type) ? 4_000 : 30 * this.cluster.members.length;
+    must(count <= most, 'I13', () => `${count} messages of type ${type} within a second`);
+  }
+
+  check({ id }: Member, { state, callers, timers }: Instance): void {
+    const { limits } = this;
+    const { log, overlay, primary } = state;
+    const logged = log.last.op - log.before.op;
+    must(
+      logged <= limits.logOpsMax + LOG_SLACK,
+      'I13',
+      () => `the log of member ${id} has ${logged} entries`,
+    );
+    must(
+      overlay.changes <= limits.overlayRowsMax + 1_024,
+      'I13',
+      () => `member ${id} holds ${overlay.changes} changes in memory`,
+    );
+    must(callers.size <= limits.queueMax, 'I13', () => `${callers.size} callers wait for member ${id}`);
+    must(timers.size <= 16, 'I13', () => `member ${id} holds ${timers.size} timers`);
+    must(this.cluster.scheduler.pending <= PENDING_MAX, 'I13', () => 'the world is too busy');
+    if (primary === null) return;
+    this.checkQueue(id, state, primary);
+    must(
+      primary.leases.size <= limits.leasesMax,
+      'I13',
+      () => `member ${id} holds ${primary.leases.size} leases`,
+    );
+    must(
+      primary.pendingByOp.size <= 2 * limits.windowMax + 1,
+      'I13',
+      () => `member ${id} has ${primary.pendingByOp.size} ops pending`,
+    );
+  }
+
+  /**
+   * A command that could be logged must not stay queued. Only responses may wait, for a moment, for more responses.
+   */
+  private checkQueue(id: number, state: ReplicaState, { queue, batchArmed }: PrimaryState): void {
+    if (!isNormal(state) || state.log.last.op > state.head.commit || queue.length === 0 || batchArmed) return;
+    must(state.timers.has('batch'), 'I13', () => `member ${id} leaves ${queue.length} commands waiting`);
+    const other = queue.find(({ item: { command } }) => !GATHERED.has(command.type));
+    must(
+      other === undefined,
+      'I13',
+      () => `member ${id} has a ${other?.item.command.type} wait for responses`,
+    );
+  }
+}

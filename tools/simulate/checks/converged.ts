@@ -1,0 +1,45 @@
+// After the faults, all members must be equal, have applied and persisted everything, and send nothing more.
+import { isDeepStrictEqual } from 'node:util';
+import type { BoundNews } from '../../../core/replication/state/client-requests.ts';
+import type { Cluster } from '../engine/cluster.ts';
+import { must } from '../engine/violation.ts';
+
+export function checkConverged(cluster: Cluster, bound: BoundNews): void {
+  const isAlone = cluster.members.length === 1;
+  const states = cluster.members.map((member) => {
+    const { id, disk, instance } = member;
+    const { durable } = disk;
+    // A group of one never rests. What it has applied waits for more of its kind, and each life derives it again from
+    // the log.
+    const applied = isAlone ? cluster.awake(member)?.state.head : null;
+    const head = { ...durable.head(), ...applied };
+    must(disk.isSettled, 'idle', () => `idle member ${id} still writes`);
+    if (instance !== null) {
+      const { timers, state } = instance;
+      must(timers.size === 0, 'idle', () => `idle member ${id} holds timers: ${[...timers.keys()]}`);
+      must(
+        isAlone || state.overlay.changes === 0,
+        'idle',
+        () => `idle member ${id} has not persisted what it applied`,
+      );
+    }
+    must(
+      head.applied === head.lastLogged.op,
+      'liveness',
+      () => `idle member ${id} has applied ${head.applied} of ${head.lastLogged.op}`,
+    );
+    must(
+      head.boundSince === bound.since && (bound.since === 0 || head.boundMs === bound.boundMs),
+      'liveness',
+      () => `member ${id} goes by the bound of version ${head.boundSince}, the newest is ${bound.since}`,
+    );
+    return durable.replicatedState();
+  });
+  for (const [id, state] of states.entries()) {
+    must(
+      isDeepStrictEqual(state, states[0]),
+      'I4',
+      () => `the states of members 0 and ${id} differ after the run`,
+    );
+  }
+}

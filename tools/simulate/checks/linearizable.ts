@@ -1,0 +1,208 @@
+// I5 from what clients saw alone. The operations on each key, purges included, are taken as those of a register, and
+// a search looks for an order that explains them (Wing, Gong and Lowe; `linearize/find-order`). A value with a time
+// to live ends at an unknown instant within the skew of the clocks. Cached responses may go at any time, so not
+// finding one proves nothing.
+
+import type { Command, CommandResult } from '../../../core/replication/state/commands.ts';
+import { isKvEntryKey } from '../../../core/sharding/entry-key.ts';
+import { findOrder } from '../../linearize/find-order.ts';
+import type { Action, Operation, Value } from '../../linearize/operation.ts';
+import type { History, ObservedPurge, ObservedWrite } from '../clients/history.ts';
+import { COUNTERS, covers, selects, tagOf, tagsOf } from '../clients/keys.ts';
+import { must } from '../engine/violation.ts';
+
+const MEMORY_BYTES = 64 * 1024 * 1024;
+
+/** From when a value with a time to live may be gone, and from when it must be gone. */
+interface Fading {
+  readonly from: number;
+  readonly until: number;
+}
+
+interface Key {
+  readonly operations: Operation[];
+  readonly fading: Fading[];
+  readonly isKv: boolean;
+}
+
+export interface Skew {
+  /** How far the clocks of two objects may differ, ms. Times to live are exact up to this. */
+  readonly ms: number;
+}
+
+export function checkLinearizable(history: History, skew: Skew): void {
+  const keys = new Map<string, Key>();
+  const keyOf = (name: string): Key => {
+    const known = keys.get(name);
+    if (known !== undefined) return known;
+    const key: Key = { operations: [], fading: [], isKv: isKvEntryKey(name) };
+    keys.set(name, key);
+    return key;
+  };
+  const metaOfEtag = new Map<string, string>();
+  for (const { rows } of history.reads) {
+    for (const row of rows) metaOfEtag.set(placeOf(row.key, tagOf(row)), row.value.meta);
+  }
+  // Counters have no unique values that a search could tell apart. `replay` adds them up.
+  const isCounter = (name: string): boolean => COUNTERS.includes(name);
+  for (const { key } of history.reads) if (!isCounter(key)) keyOf(key);
+  for (const { command, result, invokedAt, answeredAt } of history.writes) {
+    if (command.type === 'put' || command.type === 'fill') keyOf(command.key);
+    if (command.type === 'atomic') {
+      const results = result?.type === 'all-done' ? result.results : [];
+      for (const [at, write] of command.writes.entries()) {
+        if (!isCounter(write.key)) keyOf(write.key);
+        const own = results[at];
+        if (write.type === 'put' && own?.type === 'stored')
+          metaOfEtag.set(placeOf(write.key, own.etag), write.value.meta);
+      }
+    }
+    if (command.type !== 'put' && command.type !== 'touch') continue;
+    if (command.type === 'put' && result?.type === 'stored')
+      metaOfEtag.set(placeOf(command.key, result.etag), command.value.meta);
+    if (command.ttlMs === null || command.ttlMs === 'keep') continue;
+    const slack = skew.ms;
+    keyOf(command.key).fading.push({
+      from: invokedAt + 1_000 * Math.max(0, command.ttlMs - slack),
+      until: (answeredAt ?? Number.POSITIVE_INFINITY) + 1_000 * (command.ttlMs + slack),
+    });
+  }
+  for (const write of history.writes) {
+    if (!write.isRefused) addWrite(write, keys, metaOfEtag, skew);
+  }
+  for (const purge of history.purges) addPurge(purge, keys);
+  for (const { key: name, level, invokedAt, answeredAt, rows } of history.reads) {
+    if (level !== 'linearizable' || isCounter(name)) continue;
+    const key = keyOf(name);
+    const value = rows.find(({ variant }) => variant === '')?.value.meta ?? null;
+    if (value === null && !tellsAbsence(key, invokedAt, answeredAt)) continue;
+    key.operations.push({ action: { type: 'read', value }, invokedAt, returnedAt: answeredAt });
+  }
+  for (const [name, { operations }] of keys) {
+    const verdict = findOrder(operations, { bytesLeft: MEMORY_BYTES });
+    must(verdict === 'linearizable', 'I5', () => `the history of ${name} is ${verdict}`);
+  }
+}
+
+/** Whether not finding a value means anything: not if it may have been evicted or may just have expired. */
+function tellsAbsence({ isKv, fading }: Key, invokedAt: number, answeredAt: number): boolean {
+  return isKv && !fading.some(({ from, until }) => from <= answeredAt && invokedAt <= until);
+}
+
+function addWrite(
+  write: ObservedWrite,
+  keys: ReadonlyMap<string, Key>,
+  metaOfEtag: ReadonlyMap<string, string>,
+  skew: Skew,
+): void {
+  const { command, result, invokedAt, answeredAt: returnedAt } = write;
+  const add = (name: string, action: Action | null): void => {
+    if (action !== null) keys.get(name)?.operations.push({ action, invokedAt, returnedAt });
+  };
+  switch (command.type) {
+    case 'put': {
+      const key = keys.get(command.key);
+      if (key === undefined) return;
+      add(command.key, conditional(key, write, command, command.value.meta, metaOfEtag));
+      if (command.ttlMs === null || command.ttlMs === 'keep' || result?.type === 'condition-failed') return;
+      key.operations.push(ending(command.value.meta, command.ttlMs, invokedAt, skew));
+      return;
+    }
+    case 'touch': {
+      const etag = command.condition?.type === 'etag' ? command.condition.etags[0] : undefined;
+      const value = etag === undefined ? undefined : metaOfEtag.get(placeOf(command.key, etag));
+      if (value === undefined || typeof command.ttlMs !== 'number') return;
+      keys.get(command.key)?.operations.push(ending(value, command.ttlMs, invokedAt, skew));
+      return;
+    }
+    case 'delete': {
+      const key = keys.get(command.key);
+      if (key !== undefined) add(command.key, conditional(key, write, command, null, metaOfEtag));
+      return;
+    }
+    case 'atomic': {
+      const { result } = write;
+      if (result?.type === 'none-done') return;
+      for (const [at, one] of command.writes.entries()) {
+        const own = result?.type === 'all-done' ? (result.results[at] ?? null) : null;
+        addWrite({ ...write, command: one, result: own }, keys, metaOfEtag, skew);
+      }
+      return;
+    }
+    case 'fill':
+      // Variants of a key are separate values. Only the plain one is checked.
+      if (command.variant !== '') return;
+      if (result === null || result.type === 'filled')
+        add(command.key, { type: 'write', value: command.value.meta });
+      // A refused command of this kind has still removed what was there.
+      if (command.purges && result?.type !== 'filled') add(command.key, { type: 'write', value: null });
+      return;
+    case 'purge':
+      // A soft purge leaves every value in place.
+      if (command.soft) return;
+      for (const name of keys.keys()) {
+        if (covers(command.selector, name, tagsOf(name))) add(name, { type: 'write', value: null });
+      }
+      return;
+    default:
+      return;
+  }
+}
+
+/** The value may end once its time is over. */
+function ending(from: string, ttlMs: number, invokedAt: number, skew: Skew): Operation {
+  return {
+    action: { type: 'cas', from, to: null, matched: null },
+    invokedAt: invokedAt + 1_000 * Math.max(0, ttlMs - skew.ms),
+    returnedAt: null,
+  };
+}
+
+/**
+ * What the purge covers disappears from all groups between its call and its answer, in each group at its own instant.
+ */
+function addPurge({ selection, invokedAt, answeredAt }: ObservedPurge, keys: ReadonlyMap<string, Key>): void {
+  if (selection.soft) return;
+  for (const [name, { operations }] of keys) {
+    if (!selects(selection, name, tagsOf(name))) continue;
+    operations.push({ action: { type: 'write', value: null }, invokedAt, returnedAt: answeredAt });
+  }
+}
+
+/** What a put or delete did to the register; null if that is unknown. */
+function conditional(
+  key: Key,
+  { result, invokedAt, answeredAt }: ObservedWrite,
+  { condition, key: name }: Extract<Command, { type: 'put' | 'delete' }>,
+  to: Value,
+  metaOfEtag: ReadonlyMap<string, string>,
+): Action | null {
+  const absenceTells = tellsAbsence(key, invokedAt, answeredAt ?? Number.POSITIVE_INFINITY);
+  const write: Action = { type: 'write', value: to };
+  const matched = hasMatched(result);
+  switch (condition?.type) {
+    case 'etag': {
+      const [etag] = condition.etags;
+      const from = etag === undefined ? undefined : metaOfEtag.get(placeOf(name, etag));
+      if (from === undefined || (matched === false && !absenceTells)) return matched === false ? null : write;
+      return { type: 'cas', from, to, matched };
+    }
+    case 'absent':
+      if (!absenceTells) return matched === false ? null : write;
+      return { type: 'cas', from: null, to, matched };
+    case 'exists':
+      if (matched === false) return absenceTells ? { type: 'read', value: null } : null;
+      return write;
+    default:
+      if (result?.type === 'deleted' && !result.existed)
+        return absenceTells ? { type: 'read', value: null } : null;
+      return write;
+  }
+}
+
+/** The writes of one atomic command share an etag, each for its own key. */
+const placeOf = (key: string, etag: string): string => `${key} ${etag}`;
+
+function hasMatched(result: CommandResult | null): boolean | null {
+  return result === null ? null : result.type !== 'condition-failed';
+}

@@ -1,0 +1,35 @@
+// I18: each step of a walk shows every pair of its span once, as it was at the op that it names, and no other. The spans
+// follow one another, so a pair that stays is seen once in a whole walk.
+import { compareTexts } from '../../../core/sharding/text-order.ts';
+import type { ObservedSpan } from '../clients/history.ts';
+import { must } from '../engine/violation.ts';
+import type { Model } from './model.ts';
+
+export class WalkCheck {
+  private readonly spans: readonly ObservedSpan[];
+  private readonly keys: readonly string[];
+
+  /** `keys`: all that clients ever write. */
+  constructor(spans: readonly ObservedSpan[], keys: readonly string[]) {
+    this.spans = spans;
+    this.keys = keys;
+  }
+
+  /** Takes the state after each op in turn. */
+  look(op: number, model: Model): void {
+    for (const span of this.spans) if (span.op === op) this.judge(span, model);
+  }
+
+  private judge({ after, upTo, pairs, op, t }: ObservedSpan, model: Model): void {
+    const expected = this.keys
+      .filter((key) => after === null || compareTexts(key, after) > 0)
+      .filter((key) => upTo === null || compareTexts(key, upTo) <= 0)
+      .flatMap((key) => model.live(key, t).map(({ etag }) => `${key} ${etag}`));
+    const [seen, there] = [pairs, expected].map((list) => [...list].sort().join(', '));
+    must(
+      seen === there,
+      'I18',
+      () => `a walk from ${after} to ${upTo} saw [${seen}] at op ${op}, where [${there}] was`,
+    );
+  }
+}

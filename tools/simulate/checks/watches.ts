@@ -1,0 +1,99 @@
+// I15: what a watcher was told, added up, is the state after the op of each bookmark, and while all is well it hears of a
+// confirmed write within ten seconds.
+import type { LogEntry } from '../../../core/replication/state/log-entry.ts';
+import { kvEntryKey, nameOf, roomOf } from '../../../core/sharding/entry-key.ts';
+import type { History } from '../clients/history.ts';
+import type { ObservedChanges, Watcher } from '../clients/watcher.ts';
+import { must } from '../engine/violation.ts';
+import type { Model } from './model.ts';
+
+const HEARS_WITHIN_MS = 10_000;
+
+export class WatchCheck {
+  private readonly watcher: Watcher;
+  private readonly names: readonly string[];
+  private readonly committed: readonly LogEntry[];
+  private readonly pairs = new Map<string, string>();
+  private next = 0;
+
+  /** `keys`: all that clients ever write. */
+  constructor(watcher: Watcher, keys: readonly string[], committed: readonly LogEntry[]) {
+    this.watcher = watcher;
+    this.committed = committed;
+    this.names = keys
+      .filter((key) => roomOf(key) === watcher.room && nameOf(key).startsWith(watcher.prefix))
+      .map(nameOf);
+  }
+
+  /** Takes the state after each op in turn. */
+  look(op: number, model: Model): void {
+    const { observed } = this.watcher;
+    for (let one = observed[this.next]; one?.op === op; one = observed[this.next]) {
+      this.next += 1;
+      this.add(one, model);
+    }
+  }
+
+  /** Call it after the last op. `healedAt`: true time from which on nothing went wrong. */
+  finish(history: History, model: Model, healedAt: number): void {
+    const { observed, prefix } = this.watcher;
+    must(this.next === observed.length, 'I15', () => {
+      const { op } = observed[this.next] as ObservedChanges;
+      return `a watcher of "${prefix}" was at op ${op} after a later one, or that op was never committed`;
+    });
+    for (const name of this.names) {
+      const there = this.etagOf(name, model, Number.POSITIVE_INFINITY);
+      must(
+        this.pairs.get(name) === there,
+        'I15',
+        () =>
+          `in the end a watcher of "${prefix}" knows ${name} as ${this.pairs.get(name)}, but it is ${there}`,
+      );
+    }
+    const healed = history.ticksAt(healedAt);
+    for (const { reqId, command, result, answeredAt } of history.writes) {
+      if (result?.type !== 'stored' || answeredAt === null || answeredAt < healed) continue;
+      if (!('key' in command) || !this.names.includes(nameOf(command.key))) continue;
+      // The bookmark may be that of a repetition.
+      const writtenAt = Number.parseInt(result.etag.split('-')[1] ?? '', 36);
+      const heardAt = observed.find(({ op }) => op >= writtenAt)?.at ?? Number.POSITIVE_INFINITY;
+      must(
+        history.ticksAt(heardAt - HEARS_WITHIN_MS) <= answeredAt,
+        'I15',
+        () => `a watcher of "${prefix}" heard of ${reqId} too late, though all was well`,
+      );
+    }
+  }
+
+  private add({ isReset, op, pairs, isWhole }: ObservedChanges, model: Model): void {
+    const t = this.committed[op - 1]?.t ?? 0;
+    if (isReset) {
+      // It reads everything again.
+      this.pairs.clear();
+      for (const name of this.names) this.set(name, this.etagOf(name, model, t));
+    }
+    for (const { name, etag } of pairs) this.set(name, etag ?? undefined);
+    if (!isWhole) return;
+    for (const name of this.names) {
+      const told = this.pairs.get(name);
+      const there = this.etagOf(name, model, t);
+      // A pair that has expired counts until the log removes it.
+      const isRight = told === there || (there === undefined && told === this.etagOf(name, model, 0));
+      must(
+        isRight,
+        'I15',
+        () =>
+          `at op ${op} a watcher of "${this.watcher.prefix}" knows ${name} as ${told}, but it is ${there}`,
+      );
+    }
+  }
+
+  private set(name: string, etag: string | undefined): void {
+    if (etag === undefined) this.pairs.delete(name);
+    else this.pairs.set(name, etag);
+  }
+
+  private etagOf(name: string, model: Model, t: number): string | undefined {
+    return model.live(kvEntryKey(this.watcher.room, name), t)[0]?.etag;
+  }
+}

@@ -1,0 +1,66 @@
+// An edge as the clients' way to the groups, with its memory: copies, fetches that its requests wait for, and the
+// purges made through it.
+import { Flights } from '../../../core/cache/flights.ts';
+import { createPurgesSeen } from '../../../core/replication/client/purges-seen.ts';
+import type { ClientAnswer, ClientRequest } from '../../../core/replication/state/client-requests.ts';
+import { START_AT } from '../engine/instance.ts';
+import type { World } from '../engine/world.ts';
+import type { ConfiguredBound } from './configured-bound.ts';
+import { type CallOptions, GroupLink, type LinkOutcome } from './group-link.ts';
+import { IsolateCache } from './isolate-cache.ts';
+
+export type EdgeOutcome =
+  | { readonly type: 'answered'; readonly answer: ClientAnswer }
+  | Extract<LinkOutcome, { type: 'failed' }>;
+
+/** Two waiting clients of an edge are many in a run with six. */
+const CROWD = 2;
+const UNCHANGED: Pick<ConfiguredBound, 'knownAt'> = { knownAt: () => null };
+
+export class Edge {
+  readonly id: number;
+  readonly copies = new IsolateCache();
+  /** Fetches that its requests wait for. */
+  readonly flights = new Flights(CROWD);
+  readonly purges = createPurgesSeen();
+  readonly world: World;
+  private readonly links: readonly GroupLink[];
+  private readonly rate: number;
+
+  constructor(id: number, world: World, bound: Pick<ConfiguredBound, 'knownAt'> = UNCHANGED) {
+    this.id = id;
+    this.world = world;
+    this.rate = 1 + world.chance.between(-1, 1) * world.faults.clockDrift;
+    this.links = world.clusters.map((cluster) => new GroupLink(id, cluster, () => bound.knownAt(id)));
+  }
+
+  /** Its clock, which is as wrong as any other. */
+  get now(): number {
+    return (this.world.scheduler.now - START_AT) * this.rate + START_AT;
+  }
+
+  /** Forgets what it has learnt about the group. */
+  forget(shard: number): void {
+    this.links[shard]?.forget();
+  }
+
+  /** Sends the request to its group. */
+  call(request: ClientRequest, options: CallOptions, done: (outcome: EdgeOutcome) => void): void {
+    this.callAll(this.world.shardAsked(request), [request], options, (outcome) => {
+      if (outcome.type === 'failed') done(outcome);
+      else done({ type: 'answered', answer: outcome.answers[0] as ClientAnswer });
+    });
+  }
+
+  /** Several requests to one group in one call: all are answered, or the call has failed. */
+  callAll(
+    shard: number,
+    requests: readonly ClientRequest[],
+    options: CallOptions,
+    done: (outcome: LinkOutcome) => void,
+  ): void {
+    const link = this.links[shard];
+    if (link === undefined) throw new Error(`There is no shard ${shard}`);
+    link.call(requests, options, done);
+  }
+}

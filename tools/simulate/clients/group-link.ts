@@ -1,0 +1,163 @@
+// A caller's connection to one group. It remembers the primary, follows corrections, and tries again with the same
+// request ids, by the same policy as the product (core/sharding/group-call, core/overload).
+
+import { CALL_LIMITS, CallGate, type Ticket } from '../../../core/overload/call-gate.ts';
+import type {
+  BoundNews,
+  ClientAnswer,
+  ClientRequest,
+} from '../../../core/replication/state/client-requests.ts';
+import { isRefusal } from '../../../core/replication/state/client-requests.ts';
+import { primaryOf } from '../../../core/replication/state/quorum.ts';
+import {
+  afterFailure,
+  asksRelay,
+  beginCall,
+  betterHint,
+  type FailedTry,
+  type GroupCall,
+  mayHaveRun,
+  type PrimaryHint,
+  unanswered,
+} from '../../../core/sharding/group-call.ts';
+import { Relays } from '../../../core/sharding/relays.ts';
+import type { Cluster } from '../engine/cluster.ts';
+import type { Try } from '../engine/member.ts';
+
+export type LinkOutcome =
+  /** One answer for each request, in order. */
+  | {
+      readonly type: 'answered';
+      readonly answers: readonly ClientAnswer[];
+      /** Another member passed the requests on, one by one. */
+      readonly isRelayed: boolean;
+    }
+  | { readonly type: 'failed'; readonly maybeDone: boolean };
+
+/** How the caller wants to be served. */
+export interface CallOptions {
+  /** How long it waits in total, and for one member. */
+  readonly deadlineMs: number;
+  readonly tryMs: number;
+  /** A backup may answer too. */
+  readonly anyMember: boolean;
+}
+
+interface OpenCall {
+  readonly requests: readonly ClientRequest[];
+  readonly options: CallOptions;
+  readonly ticket: Ticket;
+  /** True time. */
+  readonly deadlineAt: number;
+  done(outcome: LinkOutcome): void;
+}
+
+const FIRST_PRIMARY: PrimaryHint = { view: 0, primary: 0 };
+
+export class GroupLink {
+  /** The caller's place in the group's network, counted from the first edge. */
+  private readonly place: number;
+  private readonly cluster: Cluster;
+  private readonly news: () => BoundNews | null;
+  private readonly gate: CallGate;
+  private hint = FIRST_PRIMARY;
+  private readonly relays = new Relays();
+
+  /** `news`: the configured staleness bound, sent with every call; null if there is none. */
+  constructor(place: number, cluster: Cluster, news: () => BoundNews | null = () => null) {
+    this.place = place;
+    this.cluster = cluster;
+    this.news = news;
+    // Its few clients never queue. The profile `overload` runs the queue and the circuit breaker.
+    this.gate = new CallGate(CALL_LIMITS, cluster.chance);
+  }
+
+  /** Forgets what it has learnt. */
+  forget(): void {
+    this.hint = FIRST_PRIMARY;
+    this.relays.forget(this.cluster.groupId);
+  }
+
+  /** Asks the primary, or first a near member, until one answers everything or the deadline has passed. */
+  call(requests: readonly ClientRequest[], options: CallOptions, done: (outcome: LinkOutcome) => void): void {
+    const { chance, members, scheduler } = this.cluster;
+    const via = this.relays.via(this.cluster.groupId, scheduler.now);
+    const call = beginCall(this.hint, via);
+    const target = options.anyMember && via === null ? chance.below(members.length) : call.target;
+    const deadlineAt = scheduler.now + options.deadlineMs;
+    const ticket = this.gate.enter(scheduler.now);
+    const leave = (outcome: LinkOutcome): void => {
+      this.gate.leave(ticket, outcome.type === 'failed', scheduler.now);
+      done(outcome);
+    };
+    this.tryOnce({ requests, options, ticket, deadlineAt, done: leave }, { ...call, target });
+  }
+
+  private tryOnce(open: OpenCall, call: GroupCall): void {
+    const { scheduler, members, groupId, chance } = this.cluster;
+    const { requests, options, ticket, deadlineAt, done } = open;
+    const { suspects, target } = call;
+    let isOpen = true;
+    const fail = (failure: FailedTry): void => {
+      if (failure.type === 'not-primary' || failure.type === 'deposed') {
+        this.hint = betterHint(this.hint, failure);
+      }
+      if (asksRelay(call)) this.relays.forget(groupId);
+      const move = afterFailure(call, failure, deadlineAt - scheduler.now, members.length, chance.next());
+      if (move.type === 'give-up') done({ type: 'failed', maybeDone: move.maybeDone });
+      else if (move.afterMs === 0) this.tryOnce(open, move.call);
+      else scheduler.after(move.afterMs, () => this.tryOnce(open, move.call));
+    };
+    const settle = (end: () => void): void => {
+      if (!isOpen) return;
+      isOpen = false;
+      timer.run = null;
+      end();
+    };
+    const startedAt = scheduler.now;
+    const leftMs = Math.max(1, deadlineAt - startedAt);
+    const patience = this.gate.patience(ticket, Math.min(options.tryMs, leftMs), leftMs <= options.tryMs);
+    const tick = (): void => {
+      const waitMs = patience(scheduler.now);
+      if (waitMs > 0) timer = scheduler.after(waitMs, tick);
+      else settle(() => fail(unanswered(ticket)));
+    };
+    let timer = scheduler.after(patience(startedAt), tick);
+    // If a primary is silent, the next member that is asked is told so, and checks it.
+    if (suspects !== null)
+      this.cluster.ask(this.place, target, [{ type: 'suspect', view: suspects }], () => {});
+    const answers: ClientAnswer[] = [];
+    let left = requests.length;
+    const hear = (outcome: Try, index: number): void => {
+      if (index >= requests.length) return;
+      if (outcome.type === 'threw') {
+        // A relayed call travels request by request, and may arrive in part.
+        const isPartlyDone = requests.length > 1 && asksRelay(call);
+        settle(() => fail({ ...outcome, message: 'the call failed', isPartlyDone }));
+        return;
+      }
+      answers[index] = outcome.answer;
+      left -= 1;
+      if (left > 0) return;
+      settle(() => {
+        const refused = answers.find(isRefusal);
+        if (refused !== undefined) {
+          // The call was refused as a whole. What was done of it is remembered by request id.
+          const isPartlyDone = answers.some((answer) => !isRefusal(answer) || mayHaveRun(answer));
+          fail(isPartlyDone ? { ...refused, isPartlyDone } : refused);
+          return;
+        }
+        this.gate.answered(scheduler.now - startedAt, scheduler.now);
+        // Only a primary answers requests that need one, directly or through another member.
+        const primary = primaryOf(outcome.view, members.length);
+        if (!options.anyMember) this.hint = betterHint(this.hint, { view: outcome.view, primary });
+        if (asksRelay(call)) this.relays.served(groupId, target, scheduler.now);
+        else if (target === call.hint.primary) this.relays.forget(groupId);
+        done({ type: 'answered', answers, isRelayed: asksRelay(call) });
+      });
+    };
+    const news = this.news();
+    const all = news === null ? requests : [...requests, { type: 'bound' as const, ...news }];
+    this.cluster.ask(this.place, target, all, hear, asksRelay(call));
+  }
+}

@@ -1,0 +1,64 @@
+// A fetch as other requests at the same edge see it. They may wait for it from its lease on. Once its response head
+// has arrived, they may join it before it is stored (core/cache/flights).
+import { LocalFetch, type SharedAnswer } from '../../../core/cache/local-fetch.ts';
+import { SharedBody } from '../../../core/cache/shared-body.ts';
+import type { StoredResponse } from '../../../core/cache/stored-response.ts';
+import type { FillToken } from '../../../core/replication/state/commands.ts';
+import { fetchIdOf } from '../../../core/replication/state/commands.ts';
+import type { Edge } from './edge.ts';
+
+const BODY_BYTES = 100;
+
+export class HeldFetch {
+  private readonly edge: Edge;
+  private readonly localFetch: LocalFetch;
+  private readonly body: SharedBody;
+
+  constructor(edge: Edge, key: string, token: FillToken) {
+    this.edge = edge;
+    this.localFetch = new LocalFetch(fetchIdOf(token), edge.now);
+    this.body = new SharedBody(BODY_BYTES, BODY_BYTES, edge.now);
+    edge.flights.hold(key, this.localFetch, edge.now);
+  }
+
+  goesOn(): void {
+    this.localFetch.goesOn(this.edge.now);
+    this.body.fetchGoesOn(this.edge.now);
+  }
+
+  /** The origin has said which version it shows. The body follows. */
+  share(text: string): void {
+    this.body.fetchGoesOn(this.edge.now);
+    this.localFetch.share({ stored: storedOf(text, this.edge.now), body: this.body }, this.edge.now);
+  }
+
+  /** The fetch is over, stored or not. Requests that come now look for the stored response. */
+  end(): void {
+    this.localFetch.end();
+  }
+}
+
+/** What the origin said, in a response that several requests share. */
+export function textOf({ stored }: SharedAnswer): string {
+  return stored.fields[0]?.[1] ?? '';
+}
+
+function storedOf(text: string, nowMs: number): StoredResponse {
+  return {
+    status: 200,
+    fields: [['etag', text]],
+    part: null,
+    vary: [],
+    keyParts: [],
+    requestedAt: nowMs,
+    receivedAt: nowMs,
+    dateAt: nowMs,
+    bornAt: nowMs,
+    freshUntilAt: nowMs,
+    alwaysValidate: false,
+    neverStale: false,
+    servesAuthorized: false,
+    staleWhileRevalidateSeconds: null,
+    staleIfErrorSeconds: null,
+  };
+}

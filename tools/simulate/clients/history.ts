@@ -1,0 +1,136 @@
+// What the clients of one run saw, in the order of real time. The checks use only this and the logs.
+import type { PurgeSelection } from '../../../core/purging/purge-selection.ts';
+import type { LiveRow, ReadLevel } from '../../../core/replication/state/client-requests.ts';
+import type { Command, CommandResult } from '../../../core/replication/state/commands.ts';
+import type { Viewstamp } from '../../../core/replication/state/viewstamp.ts';
+import type { Scheduler } from '../engine/scheduler.ts';
+
+export interface ObservedWrite {
+  readonly type: 'write';
+  readonly session: number;
+  readonly shard: number;
+  readonly reqId: string;
+  readonly command: Command;
+  readonly invokedAt: number;
+  /** null: it was never answered, so it may or may not have happened. */
+  answeredAt: number | null;
+  result: CommandResult | null;
+  bookmark: Viewstamp | null;
+  /** Every try was refused before anything could be done. */
+  isRefused: boolean;
+}
+
+export interface ObservedRead {
+  readonly type: 'read';
+  readonly session: number;
+  readonly edge: number;
+  readonly shard: number;
+  readonly key: string;
+  readonly level: ReadLevel;
+  readonly invokedAt: number;
+  /** The same instant in true time, epoch ms. */
+  readonly invokedMs: number;
+  readonly answeredAt: number;
+  /** An edge's own copy served the read... */
+  readonly isCopy: boolean;
+  /** ...beyond its own bound, since a later answer said that nothing had changed. */
+  readonly isRenewed: boolean;
+  /** Only this variant was seen; null = all variants of the key. */
+  readonly variant: string | null;
+  readonly rows: readonly LiveRow[];
+  readonly bookmark: Viewstamp;
+  /** The limit that came with the answer; null for a copy. */
+  readonly boundMs: number | null;
+  /** The group's time in the answer. */
+  readonly t: number;
+  /** What the session had seen when it asked. */
+  readonly sessionOp: number;
+}
+
+/** A fetch by another request of the same edge, joined before it was stored. */
+export interface ObservedJoin {
+  readonly session: number;
+  readonly edge: number;
+  readonly key: string;
+  readonly level: ReadLevel;
+  /** When the joining request arrived. */
+  readonly invokedAt: number;
+  readonly invokedMs: number;
+  readonly text: string;
+}
+
+/** Several pairs, read in one call. */
+export interface ObservedTogether {
+  readonly session: number;
+  readonly keys: readonly string[];
+  /** By key; null = there was no such pair. */
+  readonly metas: readonly (string | null)[];
+  readonly ops: readonly number[];
+}
+
+/** What one step of a walk found. */
+export interface ObservedSpan {
+  /** Keys of entries, exclusive and inclusive; null = the start, and the end. */
+  readonly after: string | null;
+  readonly upTo: string | null;
+  /** Key and etag of each pair. */
+  readonly pairs: readonly string[];
+  readonly op: number;
+  readonly t: number;
+}
+
+/** Through the coordinator, in all groups that it concerns. */
+export interface ObservedPurge {
+  readonly session: number;
+  readonly purgeId: string;
+  readonly selection: PurgeSelection;
+  readonly invokedAt: number;
+  /** null: it was never reported as done. It may have happened in part or as a whole. */
+  answeredAt: number | null;
+  /** By shard: where it was committed, as the client was told. */
+  bookmarks: ReadonlyMap<number, Viewstamp>;
+}
+
+/** What clients saw of one group, or of all. */
+export interface Seen {
+  readonly writes: readonly ObservedWrite[];
+  readonly reads: readonly ObservedRead[];
+  readonly purges: readonly ObservedPurge[];
+}
+
+/** Ticks for each ms of simulated time. */
+const TICKS_PER_MS = 1_000;
+
+export class History implements Seen {
+  readonly writes: ObservedWrite[] = [];
+  readonly reads: ObservedRead[] = [];
+  readonly purges: ObservedPurge[] = [];
+  readonly joins: ObservedJoin[] = [];
+  readonly spans: ObservedSpan[] = [];
+  readonly together: ObservedTogether[] = [];
+  private readonly scheduler: Scheduler;
+  private readonly beganAt: number;
+  private tick = 0;
+
+  constructor(scheduler: Scheduler) {
+    this.scheduler = scheduler;
+    this.beganAt = scheduler.now;
+  }
+
+  /** Reads and writes of one group. Purges may concern any group. */
+  of(shard: number): Seen {
+    const isOfIt = (one: { readonly shard: number }): boolean => one.shard === shard;
+    return { writes: this.writes.filter(isOfIt), reads: this.reads.filter(isOfIt), purges: this.purges };
+  }
+
+  /** Instants of real time as whole numbers, all different and in order. */
+  next(): number {
+    this.tick = Math.max(this.tick + 1, this.ticksAt(this.scheduler.now));
+    return this.tick;
+  }
+
+  /** The tick of a simulated instant in epoch ms. */
+  ticksAt(ms: number): number {
+    return Math.floor((ms - this.beganAt) * TICKS_PER_MS);
+  }
+}

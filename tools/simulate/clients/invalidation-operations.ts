@@ -1,0 +1,252 @@
+// What clients of the profile `invalidation` do. Visitors look up URLs; with a lease they fetch from an origin that
+// may be slow or fail, and fill. Publishers change the origin and purge, hard or soft. Each response names the
+// origin's version of its URL, so an old one can be recognised.
+import { WaitForFlight, type WaitLimits } from '../../../core/cache/wait-for-flight.ts';
+import type { ClientAnswer, ReadLevel } from '../../../core/replication/state/client-requests.ts';
+import type { FillToken, Value } from '../../../core/replication/state/commands.ts';
+import { fetchIdOf } from '../../../core/replication/state/commands.ts';
+import { copyEndsAt } from '../../../core/replication/state/copies.ts';
+import type { Chance } from '../engine/chance.ts';
+import { HeldFetch } from './held-fetch.ts';
+import { drawSelection, pickKey, selects, tagsOf, URLS } from './keys.ts';
+import { freshMsOf, type Origin } from './origin.ts';
+import type { Session } from './session.ts';
+import type { Operate, Workload } from './workload.ts';
+
+const HOT_URLS = 1;
+const LEVELS: readonly ReadLevel[] = ['linearizable', 'bounded', 'bounded', 'session'];
+const BYTES = new Uint8Array(100);
+/** More variants than a key may have in runs with small limits. */
+const VARIANTS = ['', '', '', 'de', 'fr'];
+
+/** Shorter and rarer than in the product, since a run has only two hundred operations. */
+const WAIT: WaitLimits = { waitMs: 4_000, pauseMinMs: 2, pauseMaxMs: 250 };
+/** This part of a lease's life, as in the product: 1.5 s of 4. */
+const RENEWED_AFTER = 0.375;
+/** Shorter leases overlap. */
+const RENEWED_MIN_MS = 200;
+
+/** What was acknowledged at a tick is promised from then on. */
+type Announce = (at: number, isStrict: boolean) => void;
+
+/** It promises nothing to other readers of the edge. */
+const NO_EDGE = -1;
+
+/** A fetch with its lease. */
+interface Flight {
+  readonly session: Session;
+  readonly workload: Workload;
+  readonly key: string;
+  readonly token: FillToken;
+  /** null: the edge does not know of it. */
+  readonly held: HeldFetch | null;
+}
+
+export function invalidationOperations(chance: Chance, origin: Origin): Operate {
+  const visit = (session: Session, workload: Workload, done: () => void, onlyLooks = false): void => {
+    const key = onlyLooks ? chance.pick(URLS) : pickKey(chance, URLS, HOT_URLS);
+    const level = onlyLooks ? 'bounded' : chance.pick(LEVELS);
+    const lease = chance.hits(onlyLooks ? 0.03 : 0.3) ? 'always' : 'when-absent';
+    const isPatient = chance.hits(0.6);
+    // A request that will ask the origin anyway does not look at copies.
+    const copies = lease !== 'always' && (onlyLooks || chance.hits(0.7));
+    if (copies && session.recall(key, level)) {
+      done();
+      return;
+    }
+    const { edge } = session;
+    const since = session.come();
+    const wait = new WaitForFlight(edge.flights, key, edge.now, WAIT, isPatient && chance.hits(0.7));
+    const look = (): void => {
+      const askedAt = edge.now;
+      const shared = isPatient ? wait.answer(askedAt) : null;
+      if (shared !== null) {
+        wait.joins();
+        session.join({ key, level, since }, shared);
+        done();
+        return;
+      }
+      if (!wait.asks(askedAt, !isPatient)) {
+        lookLater();
+        return;
+      }
+      // A request that joins a fetch before it is stored must first learn what a majority knows now.
+      const question = isPatient ? wait.question(askedAt) : null;
+      const asked = question === null ? level : 'linearizable';
+      session.read(key, { level: asked, lease, copies }, (answer) => {
+        if (question !== null && answer === null) {
+          wait.isLeftUnanswered();
+          lookLater();
+          return;
+        }
+        const granted = answer?.lease ?? null;
+        if (answer !== null && granted?.type === 'taken') {
+          // A request that does not wait asks the origin itself, and does not store the response.
+          if (!wait.goesOn(askedAt, true)) {
+            done();
+            return;
+          }
+          const { groupId } = granted.token;
+          const { bookmark } = answer;
+          if (question !== null && wait.confirms(question, fetchIdOf(granted.token), { groupId, bookmark })) {
+            look();
+          } else lookLater();
+          return;
+        }
+        wait.ends(granted !== null);
+        if (granted !== null) fetchBeside(session, workload, key, granted.token);
+        else if (answer !== null && isStale(answer)) renewStale(session, workload, key);
+        done();
+      });
+    };
+    const lookLater = (): void =>
+      workload.later(wait.pauseMs(), () => {
+        if (copies && session.recall(key, level)) done();
+        else look();
+      });
+    look();
+  };
+
+  /**
+   * The fetch continues beside its client. Sometimes the edge does not know of it, and other requests cannot join it.
+   */
+  const fetchBeside = (session: Session, workload: Workload, key: string, token: FillToken): void => {
+    const held = chance.hits(0.8) ? new HeldFetch(session.edge, key, token) : null;
+    workload.beside(chance.next() * 30, (ended) => fetch({ session, workload, key, token, held }, ended));
+  };
+
+  /** One of the requests that find a stale response fetches a new one. */
+  const renewStale = (session: Session, workload: Workload, key: string): void =>
+    workload.beside(0, (ended) =>
+      session.ask({ type: 'lease', key }, (answer) => {
+        if (answer?.type === 'lease' && answer.lease.type === 'granted') {
+          fetchBeside(session, workload, key, answer.lease.token);
+        }
+        ended();
+      }),
+    );
+
+  const fetch = (flight: Flight, ended: () => void): void => {
+    const { session, workload, key, token, held } = flight;
+    const response = origin.fetch(key);
+    if (response.type === 'failed') {
+      held?.end();
+      session.ask({ type: 'release', key, token }, () => ended());
+      return;
+    }
+    held?.share(response.text);
+    const stopRenewing = chance.hits(0.8) ? renew(flight) : () => {};
+    workload.later(response.bodyMs, () => {
+      stopRenewing();
+      const value: Value = { meta: response.text, body: { type: 'inline', bytes: BYTES } };
+      const ttlMs = 500 + chance.below(20_000);
+      const variant = chance.pick(VARIANTS);
+      session.write({ type: 'fill', key, variant, value, token, ttlMs, tags: tagsOf(key) }, () => {
+        held?.end();
+        ended();
+      });
+    });
+  };
+
+  /** Reports again and again that the body is arriving, until the returned function is called. */
+  const renew = ({ session, workload, key, token, held }: Flight): (() => void) => {
+    const { leaseMs } = workload.limits;
+    let isOver = false;
+    const again = (): void =>
+      workload.later(Math.max(RENEWED_AFTER * leaseMs, RENEWED_MIN_MS), () => {
+        if (isOver) return;
+        held?.goesOn();
+        session.ask({ type: 'renew', key, token }, () => {});
+        again();
+      });
+    again();
+    return () => {
+      isOver = true;
+    };
+  };
+
+  /** Changes at the origin what the purge covers. Returns what the purge's acknowledgement promises. */
+  const change = (session: Session, soft: boolean, isCovered: (key: string) => boolean): Announce => {
+    const versions = URLS.filter(isCovered).map((key) => [key, origin.change(key)] as const);
+    const edge = session.edge.id;
+    return (at, isStrict) => {
+      for (const [key, version] of versions)
+        origin.promise(key, { version, at, soft, strict: isStrict, edge });
+    };
+  };
+
+  /** A change made through an edge purges the URL in its group, without the coordinator. */
+  const invalidate = (session: Session, done: () => void): void => {
+    const key = pickKey(chance, URLS, HOT_URLS);
+    const selector = { type: 'url', key } as const;
+    const soft = chance.hits(0.3);
+    const announce = change(session, soft, (one) => one === key);
+    session.write({ type: 'purge', selector, soft }, ({ result, answeredAt }) => {
+      if (result?.type === 'purged' && answeredAt !== null) announce(answeredAt, false);
+      done();
+    });
+  };
+
+  const publish = (session: Session, done: () => void): void => {
+    const selection = drawSelection(chance, () => pickKey(chance, URLS, HOT_URLS));
+    const announce = change(session, selection.soft, (key) => selects(selection, key, tagsOf(key)));
+    const isStrict = chance.hits(0.3);
+    session.purge(selection, isStrict, ({ answeredAt }) => {
+      // After a strict purge, only readers at level `any` may see the old state.
+      if (answeredAt !== null) announce(answeredAt, isStrict);
+      done();
+    });
+  };
+
+  /**
+   * A change through the edge whose answer is the URL's new response: it is stored with the purge, unless it is
+   * overtaken.
+   */
+  const post = (session: Session, workload: Workload, done: () => void): void => {
+    const key = pickKey(chance, URLS, HOT_URLS);
+    session.ask({ type: 'token', key }, (answer) => {
+      if (answer?.type !== 'lease' || answer.lease.type !== 'granted') {
+        done();
+        return;
+      }
+      const { token } = answer.lease;
+      workload.later(chance.next() * 100, () => {
+        const version = origin.change(key);
+        const value: Value = { meta: origin.answerTo(version), body: { type: 'inline', bytes: BYTES } };
+        workload.later(chance.next() * 400, () => {
+          const fill = {
+            key,
+            variant: '',
+            value,
+            token,
+            ttlMs: 20_000,
+            tags: tagsOf(key),
+            purges: true,
+          } as const;
+          session.write({ type: 'fill', ...fill }, ({ result, answeredAt }) => {
+            if (result !== null && answeredAt !== null)
+              origin.promise(key, { version, at: answeredAt, soft: false, strict: false, edge: NO_EDGE });
+            done();
+          });
+        });
+      });
+    });
+  };
+
+  return (session, workload, done) => {
+    if (workload.onlyLooks()) {
+      visit(session, workload, done, true);
+      return;
+    }
+    const drawn = chance.next();
+    if (drawn < 0.8) visit(session, workload, done);
+    else if (drawn < 0.86) invalidate(session, done);
+    else if (drawn < 0.96) publish(session, done);
+    else post(session, workload, done);
+  };
+}
+
+/** All of it, by the group's time. */
+function isStale({ rows, t }: Extract<ClientAnswer, { type: 'rows' }>): boolean {
+  return rows.length > 0 && rows.every((row) => copyEndsAt(row, { freshMsOf }) <= t);
+}

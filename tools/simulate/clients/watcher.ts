@@ -1,0 +1,99 @@
+// A client that watches key-value pairs by way of an edge, as worker/kv/store/pair-watch.ts does it: connected to all
+// members, it takes the first answer, and asks each again when it can take more. It records what it was told.
+import type { Changes, WatchedPair } from '../../../core/replication/watches/changes.ts';
+import { WatchProgress } from '../../../core/replication/watches/watch-progress.ts';
+import type { Chance } from '../engine/chance.ts';
+import type { Cluster } from '../engine/cluster.ts';
+import type { Member } from '../engine/member.ts';
+import { EDGES_FROM, type Place } from '../engine/network.ts';
+import { WatchSocket } from '../engine/watch-socket.ts';
+import { NAMESPACE } from './keys.ts';
+
+export interface ObservedChanges {
+  /** The watcher has read everything again, and starts from this op. */
+  readonly isReset: boolean;
+  readonly op: number;
+  readonly pairs: readonly WatchedPair[];
+  /** The watcher got a bookmark: it knows the state after this op. */
+  readonly isWhole: boolean;
+  /** True time, epoch ms. */
+  readonly at: number;
+}
+
+const RECONNECT_MS_MIN = 100;
+const RECONNECT_MS_MAX = 5_000;
+
+export class Watcher {
+  readonly room: string;
+  readonly prefix: string;
+  readonly observed: ObservedChanges[] = [];
+  private readonly cluster: Cluster;
+  private readonly chance: Chance;
+  private readonly place: Place;
+  private progress: WatchProgress;
+  /** It takes so long for what it is told, now and then. */
+  private readonly slowMs: number;
+
+  constructor(cluster: Cluster, chance: Chance, edge: number, room: string, prefix: string) {
+    this.cluster = cluster;
+    this.chance = chance;
+    this.place = EDGES_FROM + edge;
+    this.room = room;
+    this.prefix = prefix;
+    this.slowMs = chance.pick([0, 50, 300]);
+    this.progress = new WatchProgress([cluster.groupId], {});
+  }
+
+  start(): void {
+    for (const member of this.cluster.members) this.connect(member, RECONNECT_MS_MIN);
+  }
+
+  private connect(member: Member, pauseMs: number): void {
+    let isOpen = false;
+    const socket = new WatchSocket(this.cluster, member, this.place, {
+      told: (changes) => {
+        this.take(changes);
+        const slowMs = this.chance.hits(0.2) ? this.slowMs : 0;
+        this.cluster.scheduler.after(slowMs, () => this.ask(socket));
+      },
+      broke: () => {
+        const nextMs = isOpen ? RECONNECT_MS_MIN : Math.min(2 * pauseMs, RECONNECT_MS_MAX);
+        this.cluster.scheduler.after(pauseMs, () => this.connect(member, nextMs));
+      },
+    });
+    socket.connect(() => {
+      isOpen = true;
+      this.ask(socket);
+    });
+  }
+
+  private ask(socket: WatchSocket): void {
+    const { room, prefix } = this;
+    socket.ask({ room, prefix, ...this.progress.question(this.cluster.groupId) });
+  }
+
+  private take(changes: Changes): void {
+    const { groupId, scheduler } = this.cluster;
+    const pairs = this.progress.take(groupId, changes);
+    if (pairs === null) return;
+    const bookmark = this.progress.bookmark();
+    this.observed.push({
+      isReset: changes.isReset,
+      op: changes.at.op,
+      pairs,
+      isWhole: bookmark !== null,
+      at: scheduler.now,
+    });
+    // Now and then the client loses everything but its bookmark.
+    if (bookmark !== null && this.chance.hits(0.05)) this.progress = new WatchProgress([groupId], bookmark);
+  }
+}
+
+/** Some runs have none. Only for runs with one group. */
+export function drawWatchers([cluster]: readonly Cluster[], chance: Chance, edges: number): Watcher[] {
+  if (cluster === undefined) return [];
+  return Array.from(
+    { length: chance.below(3) },
+    () => new Watcher(cluster, chance, chance.below(edges), NAMESPACE, chance.pick(['', 'a', 'd'])),
+  );
+}

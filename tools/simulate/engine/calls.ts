@@ -1,0 +1,188 @@
+// Remote procedure calls over the simulated network, from edges to members and between members. A call may get lost
+// on its way there, or on its way back after it was carried out, with an error or in silence.
+
+import { relayTarget } from '../../../core/replication/backup/relay.ts';
+import type { ClientAnswer, ClientRequest } from '../../../core/replication/state/client-requests.ts';
+import type { Message, MessageBody, ReplicaEvent } from '../../../core/replication/state/messages.ts';
+import type { Instance } from './instance.ts';
+import type { ClusterView, Member, Try } from './member.ts';
+import type { Place } from './network.ts';
+import { forsake } from './storage-loss.ts';
+
+/** How long a primary may take to answer a relayed request. */
+const RELAY_MS = 700;
+
+/**
+ * A client's call through an edge. `hear` is called at most once for each request, and never if an answer was lost in
+ * silence. Several requests are one call, and get their answers one by one. With `wantsRelay` the member passes what
+ * it refuses on to the primary.
+ */
+export function askMember(
+  cluster: ClusterView,
+  from: Place,
+  member: Member,
+  requests: readonly ClientRequest[],
+  hear: (outcome: Try, index: number) => void,
+  wantsRelay = false,
+): void {
+  const { id } = member;
+  const back = (outcome: Try, index: number): void => {
+    if (cluster.network.loses(id, from)) {
+      if (cluster.chance.hits(cluster.faults.silent)) return;
+      outcome = { type: 'threw', overloaded: false };
+    } else if (cluster.chance.hits(cluster.faults.errorAfterExecution)) {
+      cluster.happened('error-after-execution', member);
+      outcome = { type: 'threw', overloaded: false };
+    }
+    cluster.later(id, from, () => hear(outcome, index));
+  };
+  const fail = (overloaded: boolean): void => {
+    for (let i = 0; i < requests.length; i++)
+      cluster.later(id, from, () => hear({ type: 'threw', overloaded }, i));
+  };
+  if (cluster.network.loses(from, id)) {
+    if (!cluster.chance.hits(cluster.faults.silent)) fail(false);
+    return;
+  }
+  cluster.later(from, id, () => {
+    if (member.overloadedUntil > cluster.scheduler.now) {
+      fail(true);
+      return;
+    }
+    const instance = cluster.reached(member, from);
+    if (instance === null) {
+      fail(false);
+      return;
+    }
+    // As in the runtime: a bound that the member knows already causes no event.
+    const known = instance.state.head.boundSince;
+    const clients = requests.flatMap((request, index) => {
+      if (request.type === 'bound' && request.since <= known) return [];
+      const call = instance.nextCall++;
+      instance.callers.set(call, (answer) => {
+        instance.callers.delete(call);
+        const primary = wantsRelay && answer !== null ? relayOf(cluster, instance, answer) : null;
+        if (primary !== null) {
+          handOn(cluster, id, primary, request, (outcome) => back(outcome, index));
+          return;
+        }
+        back(
+          answer === null
+            ? { type: 'threw', overloaded: false }
+            : { type: 'answered', answer, view: instance.state.view },
+          index,
+        );
+      });
+      return [{ id: call, request }];
+    });
+    const [only] = clients;
+    const event: ReplicaEvent =
+      clients.length === 1 && only !== undefined ? { type: 'client', ...only } : { type: 'clients', clients };
+    cluster.run(instance, event, null);
+  });
+}
+
+const LEAVING: ReadonlySet<MessageBody['type']> = new Set(['exitView', 'joinView']);
+
+/** The member to which a refused request is passed on; null if there is none. */
+function relayOf(cluster: ClusterView, instance: Instance, { type }: ClientAnswer): Member | null {
+  if ((type !== 'not-primary' && type !== 'not-ready') || instance.isGone) return null;
+  const target = relayTarget(instance.state, instance.clock(cluster.scheduler.now));
+  return target === null ? null : cluster.member(target);
+}
+
+/** As in the runtime: one hop, and only for a short time. */
+function handOn(
+  cluster: ClusterView,
+  from: Place,
+  primary: Member,
+  request: ClientRequest,
+  hear: (outcome: Try) => void,
+): void {
+  let isOpen = true;
+  const settle = (outcome: Try): void => {
+    if (isOpen) hear(outcome);
+    isOpen = false;
+  };
+  cluster.scheduler.after(RELAY_MS, () => settle({ type: 'threw', overloaded: false }));
+  askMember(cluster, from, primary, [request], settle);
+}
+
+/** A message to another member. Its answer, or the failure of the call, is an event for the object that called. */
+export function callMember(cluster: ClusterView, instance: Instance, message: Message): void {
+  cluster.messagesSent += 1;
+  const { type } = message.body;
+  cluster.sentByType.set(type, (cluster.sentByType.get(type) ?? 0) + 1);
+  const id = instance.memberId;
+  const to = cluster.member(message.to);
+  if (type === 'hello' && cluster.member(id).unheard.has(to.id)) {
+    greetForSure(cluster, instance, message);
+    return;
+  }
+  const hear = (event: ReplicaEvent): void => {
+    cluster.later(to.id, id, () => cluster.run(instance, event, null));
+  };
+  const fail = (): void => {
+    if (!cluster.chance.hits(cluster.faults.silent)) hear({ type: 'sendFailed', message });
+  };
+  const deliver = (): void => {
+    const reached = to.overloadedUntil > cluster.scheduler.now ? null : cluster.reached(to, id);
+    if (reached === null) {
+      fail();
+      return;
+    }
+    const answer = (back: Message | null): void => {
+      if (cluster.network.loses(to.id, id, back?.body.type)) fail();
+      else if (cluster.chance.hits(cluster.faults.errorAfterExecution)) {
+        cluster.happened('error-after-execution', to);
+        fail();
+      } else if (back !== null) hear({ type: 'message', message: back });
+    };
+    cluster.run(reached, { type: 'message', message }, { from: id, answer, fail });
+  };
+  if (cluster.network.loses(id, to.id, type)) fail();
+  else if (LEAVING.has(type) && cluster.chance.hits(cluster.faults.lateLeaving)) {
+    // Messages about leaving a view may arrive when that is over.
+    cluster.happened('delay', to);
+    cluster.scheduler.after(cluster.chance.heavyTailed(300, 5_000, 0.5), deliver);
+  } else cluster.later(id, to.id, deliver);
+  // This also repeats messages that were lost, but not where the network is cut.
+  if (!cluster.network.isCut(id, to.id) && cluster.chance.hits(cluster.faults.duplicate)) {
+    cluster.happened('duplicate', to);
+    cluster.later(id, to.id, deliver);
+  }
+}
+
+/**
+ * The others notice a storage that was set back before it votes. So this message and its answer do not get lost, and
+ * nothing else reaches the member before.
+ */
+function greetForSure(cluster: ClusterView, instance: Instance, message: Message): void {
+  const member = cluster.member(instance.memberId);
+  const to = cluster.member(message.to);
+  const asked = member.unheard.get(to.id);
+  // One of the two has ended meanwhile, with its memory. Then the operator announces that the storage was set back.
+  const announce = (): void => {
+    if (member.isSetBack && !member.isTold) forsake(cluster, member);
+  };
+  const hear = (answer: Message | null): void => {
+    cluster.scheduler.after(cluster.chance.next() * 20, () => {
+      if (instance.isGone || answer === null) {
+        announce();
+        return;
+      }
+      // The next life of the member must hear of it itself.
+      if (member.instance === instance) member.unheard.delete(to.id);
+      cluster.run(instance, { type: 'message', message: answer }, null);
+    });
+  };
+  cluster.scheduler.after(cluster.chance.next() * 20, () => {
+    if (instance.isGone || asked === undefined || to.instance !== asked) announce();
+    else
+      cluster.run(
+        asked,
+        { type: 'message', message },
+        { from: member.id, answer: hear, fail: () => hear(null) },
+      );
+  });
+}

@@ -1,0 +1,399 @@
+// A group of real replicas, each on its own disk, with the part of the runtime around them. An object is created when
+// a call reaches it. One event is one step, a step's writes are one transaction, and its messages wait until that is
+// durable. A call may get lost before or after it was carried out, or arrive twice, late or out of order. An object
+// may disappear before or after its writes are durable, with its memory, timers and open calls.
+
+import { createReplica, step } from '../../../core/replication/replica.ts';
+import type { ClientRequest } from '../../../core/replication/state/client-requests.ts';
+import type { Effect } from '../../../core/replication/state/effects.ts';
+import type { ReplicaLimits } from '../../../core/replication/state/limits.ts';
+import type { ReplicaEvent, TimerName } from '../../../core/replication/state/messages.ts';
+import { ANSWERS } from '../../../core/replication/state/messages.ts';
+import { Alarm } from './alarm.ts';
+import { askMember, callMember } from './calls.ts';
+import type { Chance } from './chance.ts';
+import { Disk } from './disk.ts';
+import { type FaultName, type Faults, NO_FAULTS } from './faults.ts';
+import { type Call, Instance, START_AT } from './instance.ts';
+import type { Member, Observer, Try } from './member.ts';
+import { MemoryStore } from './memory-store.ts';
+import { EDGES_FROM, Network } from './network.ts';
+import { Scheduler } from './scheduler.ts';
+import { forsake, isToldOfSetBack } from './storage-loss.ts';
+import { Trace } from './trace.ts';
+import { traceStep } from './trace-step.ts';
+
+export interface ClusterOptions {
+  readonly members: number;
+  readonly chance: Chance;
+  /** The number of the group in its world; 0 by default. */
+  readonly shard?: number;
+  /** A clock shared with other groups; by default its own. */
+  readonly scheduler?: Scheduler;
+  readonly faults?: Faults;
+  readonly limits?: Partial<ReplicaLimits>;
+  readonly observer?: Observer | null;
+  readonly trace?: Trace;
+  /** Called for every fault of a member. */
+  readonly happened?: (fault: FaultName, member: Member) => void;
+}
+
+/** A write that takes longer counts as a fault. */
+const SLOW_DISK_MS = 20;
+
+/** An object that stops this often makes no progress. */
+const STOPS_MAX = 50;
+
+const NO_OBSERVER: Observer = { step() {}, replaced() {}, escaped() {} };
+
+export class Cluster {
+  readonly shard: number;
+  readonly scheduler: Scheduler;
+  readonly members: readonly Member[];
+  readonly network: Network;
+  readonly trace: Trace;
+  readonly chance: Chance;
+  readonly limits: Partial<ReplicaLimits>;
+  observer: Observer;
+  messagesSent = 0;
+  readonly sentByType = new Map<string, number>();
+  stepsTaken = 0;
+  /** The first error that stopped an object; null if there is none. */
+  stopped: unknown = null;
+  private stops = 0;
+  private readonly onFault: (fault: FaultName, member: Member) => void;
+
+  constructor(options: ClusterOptions) {
+    this.shard = options.shard ?? 0;
+    this.scheduler = options.scheduler ?? new Scheduler(START_AT);
+    this.chance = options.chance;
+    this.limits = options.limits ?? {};
+    this.observer = options.observer ?? NO_OBSERVER;
+    this.trace = options.trace ?? new Trace();
+    this.onFault = options.happened ?? (() => {});
+    const faults = options.faults ?? NO_FAULTS;
+    this.network = new Network(this.chance, faults, (fault, place) =>
+      this.happened(fault, this.member(place)),
+    );
+    this.members = Array.from({ length: options.members }, (_, id) => this.createMember(id, options.members));
+    this.setFaults(faults);
+  }
+
+  get groupId(): string {
+    return `g${this.shard + 1}`;
+  }
+
+  /** The name of a member in the trace. */
+  nameOf(id: number): string {
+    return this.shard === 0 ? `m${id}` : `s${this.shard}.m${id}`;
+  }
+
+  get faults(): Faults {
+    return this.network.faults;
+  }
+
+  setFaults(faults: Faults): void {
+    this.network.faults = faults;
+    for (const member of this.members) member.disk.latencyMs = () => this.diskLatencyMs(member);
+  }
+
+  private diskLatencyMs(member: Member): number {
+    const { diskMs } = this.faults;
+    if (diskMs === 0) return 0;
+    const latencyMs = this.chance.heavyTailed(diskMs / 4, 100 * diskMs);
+    if (latencyMs > SLOW_DISK_MS) this.happened('slow-disk', member);
+    return latencyMs;
+  }
+
+  member(id: number): Member {
+    const found = this.members[id];
+    if (found === undefined) throw new Error(`There is no member ${id}`);
+    return found;
+  }
+
+  happened(fault: FaultName, member: Member): void {
+    if (this.trace.print !== null) this.print(`!  ${fault} at ${this.nameOf(member.id)}`);
+    this.onFault(fault, member);
+  }
+
+  /** Adds a line to the trace, with the time since the start. */
+  print(text: string): void {
+    this.trace.print?.(`${(this.scheduler.now - START_AT).toFixed(1).padStart(10)}  ${text}`);
+  }
+
+  /** The member's object, created if it is not in memory; null if nothing reaches it. */
+  awake(member: Member): Instance | null {
+    if (member.instance !== null) return member.instance;
+    const { faults } = this;
+    if (member.downUntil > this.scheduler.now) return null;
+    member.life += 1;
+    member.bootedAt.push(this.scheduler.now);
+    const jumps = this.chance.hits(faults.clockJump);
+    const skewMs = jumps ? 3_600_000 : faults.clockSkewMs;
+    const store = member.disk.visible;
+    const instance = new Instance({
+      memberId: member.id,
+      life: member.life,
+      bornAt: this.scheduler.now,
+      state: createReplica(store, this.limits),
+      store,
+      offsetMs: Math.round(this.chance.between(-1, 1) * skewMs),
+      rate: 1 + this.chance.between(-1, 1) * faults.clockDrift,
+    });
+    member.instance = instance;
+    for (const watcher of member.asleep) instance.watchers.add(watcher);
+    member.asleep.clear();
+    const isWatched = instance.watchers.size > 0;
+    this.run(instance, { type: 'boot', nonce: `${member.id}.${member.life}`, isWatched }, null);
+    if (jumps) this.happened('clock-jump', member);
+    return instance.isGone ? null : instance;
+  }
+
+  /** The member loses its memory, as every object does that is not used. Watchers stay connected to one at rest. */
+  evict(member: Member): void {
+    const { instance, disk } = member;
+    const sleeps = instance?.state.isAtRest && !instance.isTelling && disk.isSettled;
+    const sleepers = sleeps ? [...instance.watchers] : [];
+    if (sleeps) instance.watchers.clear();
+    this.crash(member, 0);
+    for (const watcher of sleepers) {
+      watcher.sleep();
+      member.asleep.add(watcher);
+    }
+  }
+
+  /** The member loses its memory, and nothing reaches it for a while. */
+  crash(member: Member, downMs: number): void {
+    member.downUntil = Math.max(member.downUntil, this.scheduler.now + downMs);
+    const { instance } = member;
+    member.instance = null;
+    if (instance !== null) this.end(instance);
+    for (const watcher of [...member.asleep]) watcher.break();
+    member.disk.drop();
+    // The object ended before it was told that its storage was set back, and perhaps no other member can tell it. So
+    // the operator announces it.
+    if (instance !== null && member.isSetBack && !member.isTold) forsake(this, member);
+    if (this.trace.print !== null)
+      this.print(`!  ${this.nameOf(member.id)} is gone for ${downMs.toFixed(0)} ms`);
+  }
+
+  /** A new object takes over at once with what is durable. The old one keeps its memory and some of its callers. */
+  replace(member: Member, forMs: number): void {
+    const { instance, zombie } = member;
+    if (instance === null || zombie !== null) return;
+    if (!member.disk.isSettled) {
+      // The old object's running writes would fail, and nothing would leave it any more. That is a crash.
+      this.crash(member, 0);
+      return;
+    }
+    this.happened('zombie-twin', member);
+    instance.isSuperseded = true;
+    member.zombie = instance;
+    member.zombieCallers = this.chance.below(1 << 16);
+    member.instance = null;
+    // The old object still sees its own view of the disk. The new one sees what is durable.
+    member.disk.replace(member.disk.durable.clone());
+    this.awake(member);
+    this.scheduler.after(forMs, () => {
+      if (member.zombie === instance) this.endZombie(member);
+    });
+  }
+
+  endZombie(member: Member): void {
+    const { zombie } = member;
+    member.zombie = null;
+    if (zombie !== null) this.end(zombie);
+  }
+
+  private end(instance: Instance): void {
+    instance.isGone = true;
+    for (const timer of instance.timers.values()) timer.run = null;
+    instance.timers.clear();
+    for (const call of instance.openCalls) call.fail();
+    instance.openCalls.clear();
+    for (const tell of [...instance.callers.values()]) tell(null);
+    instance.callers.clear();
+    for (const watcher of [...instance.watchers]) watcher.break();
+  }
+
+  /** Which of the member's two objects this caller reaches. */
+  reached(member: Member, from: number): Instance | null {
+    const { zombie } = member;
+    if (member.unheard.size > 0) return null;
+    if (zombie !== null && (member.zombieCallers >> from) & 1) return zombie;
+    return this.awake(member);
+  }
+
+  /** Runs one step and its effects, in order. */
+  run(instance: Instance, event: ReplicaEvent, call: Call | null): void {
+    if (instance.isGone) return;
+    const member = this.member(instance.memberId);
+    const { disk } = member;
+    const effects = this.step(member, instance, event);
+    if (effects === null) return;
+    this.stepsTaken += 1;
+    traceStep(this, instance, event, effects);
+    if (call !== null) instance.openCalls.add(call);
+    const fate = this.drawFate(instance, effects);
+    let left = fate === 'crash-after-durable' ? this.chance.below(effects.length) : effects.length;
+    for (const effect of effects) {
+      if (effect.type === 'persist') {
+        if (fate === 'crash-before-durable') break;
+        // The write of a replaced object fails, and later effects never leave.
+        if (instance.isSuperseded) {
+          this.endZombie(member);
+          return;
+        }
+        disk.write(effect.writes);
+      } else if (left > 0) {
+        left -= 1;
+        if (instance.isSuperseded || disk.isSettled) this.leave(member, instance, effect, call);
+        else disk.behindGate(() => this.leave(member, instance, effect, call));
+      }
+    }
+    if (fate !== 'crash-before-durable') {
+      this.observer.step(member, instance, event, effects);
+      if (member.isSetBack && instance.state.loss.isForsaken && !instance.isSuperseded) {
+        disk.behindGate(() => isToldOfSetBack(member));
+      }
+    }
+    if (fate === null) instance.tellWatchersSoon(this.scheduler);
+    if (fate !== null) {
+      this.happened(fate, member);
+      this.crash(member, this.outageMs());
+    } else if (call !== null) {
+      // There was nothing to answer, or the answer is held back.
+      const close = (): void => {
+        if (instance.openCalls.delete(call)) call.answer(null);
+      };
+      if (disk.isSettled) close();
+      else disk.behindGate(close);
+    }
+  }
+
+  /** null: an assertion of the core stopped the object. It is created again, as in the runtime. */
+  private step(member: Member, instance: Instance, event: ReplicaEvent): Effect[] | null {
+    try {
+      return step(instance.state, instance.store, event, instance.clock(this.scheduler.now));
+    } catch (error) {
+      const sentence = error instanceof Error ? error.message : String(error);
+      if (this.trace.print !== null) this.print(`!  ${this.nameOf(member.id)} stops: ${sentence}`);
+      if (instance.isSuperseded) {
+        // The replaced object found changes of its successor, and stops, as it should.
+        this.endZombie(member);
+      } else {
+        this.stopped ??= error;
+        if (++this.stops > STOPS_MAX) throw error;
+        this.crash(member, 0);
+      }
+      return null;
+    }
+  }
+
+  private outageMs(): number {
+    const isLong = this.chance.hits(this.faults.longOutage);
+    return isLong ? this.chance.between(2_000, 15_000) : this.chance.between(0, 2_000);
+  }
+
+  private drawFate(
+    instance: Instance,
+    effects: readonly Effect[],
+  ): 'crash-before-durable' | 'crash-after-durable' | null {
+    const { crashBeforeDurable, crashAfterDurable, crashGivingUp } = this.faults;
+    if (instance.isSuperseded) return null;
+    if (crashGivingUp > 0 && effects.at(-1)?.type === 'lost' && this.chance.hits(crashGivingUp))
+      return 'crash-after-durable';
+    if (crashBeforeDurable + crashAfterDurable === 0) return null;
+    const drawn = this.chance.next();
+    if (drawn < crashBeforeDurable) return 'crash-before-durable';
+    return drawn < crashBeforeDurable + crashAfterDurable ? 'crash-after-durable' : null;
+  }
+
+  private leave(member: Member, instance: Instance, effect: Effect, call: Call | null): void {
+    this.observer.escaped(member, instance, effect);
+    switch (effect.type) {
+      case 'send': {
+        const { message } = effect;
+        if (call !== null && message.to === call.from && ANSWERS.has(message.body.type)) {
+          if (instance.openCalls.delete(call)) call.answer(message);
+        } else {
+          callMember(this, instance, message);
+        }
+        break;
+      }
+      case 'reply':
+        instance.callers.get(effect.id)?.(effect.answer);
+        break;
+      case 'setTimer':
+        this.setTimer(instance, effect.name, effect.afterMs);
+        break;
+      case 'setAlarm':
+        if (!instance.isSuperseded) member.alarm.set(effect.atMs);
+        break;
+      case 'persist':
+        break;
+      case 'event':
+        // No fault of these runs changes a row outside of the log.
+        if (effect.name === 'state-differs') throw new Error(`I4: ${effect.name} at member ${member.id}`);
+        break;
+      case 'lost':
+        // A replaced object cannot write either that it gives its storage up.
+        if (instance.isSuperseded) this.endZombie(member);
+        else forsake(this, member);
+        break;
+      default:
+        effect satisfies never;
+    }
+  }
+
+  /** A client's call through an edge (calls). */
+  ask(
+    edge: number,
+    id: number,
+    requests: readonly ClientRequest[],
+    hear: (outcome: Try, index: number) => void,
+    wantsRelay = false,
+  ): void {
+    askMember(this, EDGES_FROM + edge, this.member(id), requests, hear, wantsRelay);
+  }
+
+  /** Runs after the time that a message takes. */
+  later(from: number, to: number, run: () => void): void {
+    this.scheduler.after(this.network.delayMs(from, to, this.scheduler.now), run);
+  }
+
+  private setTimer(instance: Instance, name: TimerName, afterMs: number | null): void {
+    const armed = instance.timers.get(name);
+    if (armed !== undefined) armed.run = null;
+    instance.timers.delete(name);
+    if (afterMs === null || instance.isGone) return;
+    const timer = this.scheduler.after(instance.trueMs(afterMs), () => {
+      instance.timers.delete(name);
+      this.run(instance, { type: 'timer', name }, null);
+    });
+    instance.timers.set(name, timer);
+  }
+
+  private createMember(id: number, memberCount: number): Member {
+    const { groupId, shard } = this;
+    const identity = { groupId, shard, memberId: id, memberCount, incarnation: 1, epoch: 1 };
+    const member: Member = {
+      id,
+      disk: new Disk(new MemoryStore(identity), this.scheduler),
+      alarm: new Alarm(this, () => member),
+      instance: null,
+      zombie: null,
+      zombieCallers: 0,
+      downUntil: 0,
+      asleep: new Set(),
+      overloadedUntil: 0,
+      life: 0,
+      bootedAt: [],
+      former: [],
+      isSetBack: false,
+      isTold: false,
+      unheard: new Map(),
+    };
+    return member;
+  }
+}

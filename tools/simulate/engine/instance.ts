@@ -1,0 +1,98 @@
+// One life of one member: the object in memory, with its timers, callers and clock. After a reset the member has a
+// new one. The old one may continue for a while without knowing that it was replaced.
+
+import type { ReplicaState } from '../../../core/replication/replica.ts';
+import type { ClientAnswer } from '../../../core/replication/state/client-requests.ts';
+import type { Message, TimerName } from '../../../core/replication/state/messages.ts';
+import { ChangeLook, tellsAfterMs } from '../../../core/replication/watches/changes.ts';
+import type { MemoryStore } from './memory-store.ts';
+import type { Scheduled, Scheduler } from './scheduler.ts';
+
+/** A call that this object carries out for another member, and how it ends. */
+export interface Call {
+  readonly from: number;
+  /** null: it was carried out, and there is no answer. */
+  answer(message: Message | null): void;
+  fail(): void;
+}
+
+/** A watcher's connection to this object. */
+export interface Connection {
+  /** Answers its open question, if there is news. */
+  look(instance: Instance, look: ChangeLook): void;
+  /** The object loses its memory and keeps the connection. */
+  sleep(): void;
+  break(): void;
+}
+
+export class Instance {
+  readonly memberId: number;
+  /** Counts from 1. */
+  readonly life: number;
+  /** True time. */
+  readonly bornAt: number;
+  readonly state: ReplicaState;
+  readonly store: MemoryStore;
+  /** Another object has taken its place. Its writes fail, and what waits for a write never leaves. */
+  isSuperseded = false;
+  isGone = false;
+  /** Callers by id. Ids are unique in this life. */
+  nextCall = 1;
+  readonly timers = new Map<TimerName, Scheduled>();
+  readonly callers = new Map<number, (answer: ClientAnswer | null) => void>();
+  /** Calls whose answers are held back. */
+  readonly openCalls = new Set<Call>();
+  readonly watchers = new Set<Connection>();
+  /** A timer will tell them what is new. With it, no object sleeps. */
+  isTelling = false;
+  private readonly offsetMs: number;
+  private readonly rate: number;
+
+  constructor(options: {
+    memberId: number;
+    life: number;
+    bornAt: number;
+    state: ReplicaState;
+    store: MemoryStore;
+    offsetMs: number;
+    rate: number;
+  }) {
+    this.memberId = options.memberId;
+    this.life = options.life;
+    this.bornAt = options.bornAt;
+    this.state = options.state;
+    this.store = options.store;
+    this.offsetMs = options.offsetMs;
+    this.rate = options.rate;
+  }
+
+  /** As the runtime does after each step. */
+  tellWatchersSoon(scheduler: Scheduler): void {
+    if (this.watchers.size === 0 || this.isTelling) return;
+    this.isTelling = true;
+    scheduler.after(this.trueMs(tellsAfterMs(this.state)), () => {
+      this.isTelling = false;
+      if (this.isGone) return;
+      const look = new ChangeLook(this.state, this.store);
+      for (const watcher of this.watchers) watcher.look(this, look);
+    });
+  }
+
+  /** Its clock, in whole ms. */
+  clock(now: number): number {
+    return Math.floor((now - START_AT) * this.rate + START_AT + this.offsetMs);
+  }
+
+  /** True time until its clock shows `atMs`. */
+  untilClock(atMs: number, now: number): number {
+    return Math.max(0, (atMs - this.offsetMs - START_AT) / this.rate + START_AT - now);
+  }
+
+  /** True time that passes while its clock moves by `ms`. */
+  trueMs(ms: number): number {
+    return ms / this.rate;
+  }
+}
+
+/** When every run begins, epoch ms. */
+export const START_AT = 1_800_000_000_000;

@@ -1,0 +1,82 @@
+// A member of the group, whichever object runs it now; the result of a client's call; and the interfaces to observer
+// and cluster.
+
+import type { ClientAnswer } from '../../../core/replication/state/client-requests.ts';
+import type { Effect } from '../../../core/replication/state/effects.ts';
+import type { ReplicaLimits } from '../../../core/replication/state/limits.ts';
+import type { ReplicaEvent } from '../../../core/replication/state/messages.ts';
+import type { Chance } from './chance.ts';
+import type { Disk } from './disk.ts';
+import type { FaultName, Faults } from './faults.ts';
+import type { Call, Connection, Instance } from './instance.ts';
+import type { MemoryStore } from './memory-store.ts';
+import type { Network } from './network.ts';
+import type { Scheduler } from './scheduler.ts';
+import type { Trace } from './trace.ts';
+
+export interface Member {
+  readonly id: number;
+  readonly disk: Disk;
+  readonly alarm: { readonly atMs: number | null; set(atMs: number | null): void };
+  /** null: not in memory. The next event creates it. */
+  instance: Instance | null;
+  /** The object before, while it still runs, and a bit for each caller that still reaches it. */
+  zombie: Instance | null;
+  zombieCallers: number;
+  /** Nothing reaches the member before this time. */
+  downUntil: number;
+  /** Watchers that stay connected while no object is in memory. */
+  readonly asleep: Set<Connection>;
+  /** Calls fail at once before this time, without being carried out. */
+  overloadedUntil: number;
+  life: number;
+  /** When each life began, with another clock; true time. */
+  readonly bootedAt: number[];
+  /** Disks lost since the member last voted. What they held counts as held until it votes again. */
+  former: MemoryStore[];
+  /** Its disk was set back without notice, and its incarnation has not changed yet. */
+  isSetBack: boolean;
+  /** One of its objects knows that, and has durably written it. */
+  isTold: boolean;
+  /** Other members' objects that must be heard before anything else reaches this member, by member. */
+  readonly unheard: Map<number, Instance>;
+}
+
+/** The result of a client's call to a member. */
+export type Try =
+  /** `view`: the member's own, which comes with every answer. */
+  | { readonly type: 'answered'; readonly answer: ClientAnswer; readonly view: number }
+  | { readonly type: 'threw'; readonly overloaded: boolean };
+
+/** Watches the run, and throws if something is wrong. */
+export interface Observer {
+  /** After a step, once its writes are on the disk, durable or not. */
+  step(member: Member, instance: Instance, event: ReplicaEvent, effects: readonly Effect[]): void;
+  /** The member has another disk. */
+  replaced(member: Member): void;
+  /** Something has left an object and can no longer be held back. */
+  escaped(member: Member, instance: Instance, effect: Effect): void;
+}
+
+/** The part of the cluster that its parts use. */
+export interface ClusterView {
+  readonly members: readonly Member[];
+  readonly scheduler: Scheduler;
+  readonly network: Network;
+  readonly chance: Chance;
+  readonly faults: Faults;
+  readonly limits: Partial<ReplicaLimits>;
+  readonly observer: Observer;
+  readonly trace: Trace;
+  messagesSent: number;
+  readonly sentByType: Map<string, number>;
+  member(id: number): Member;
+  nameOf(id: number): string;
+  print(text: string): void;
+  happened(fault: FaultName, member: Member): void;
+  awake(member: Member): Instance | null;
+  reached(member: Member, from: number): Instance | null;
+  crash(member: Member, downMs: number): void;
+  run(instance: Instance, event: ReplicaEvent, call: Call | null): void;
+  later(from: number, to: number, run: () => void): void;
+}

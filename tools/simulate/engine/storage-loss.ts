@@ -1,0 +1,104 @@
+// Storages that are lost or set back to an earlier point, as the platform could do it: another disk takes the place
+// of a member's. If this is announced, or the disk is empty, the Directory raises the member's incarnation before its
+// object begins. Only the other members can notice a storage that was set back without notice. So that is done only
+// when all of them can answer before the member has a vote to give.
+import { createReplica } from '../../../core/replication/replica.ts';
+import { isNewer } from '../../../core/replication/state/viewstamp.ts';
+import { isAdmitted } from './admitted.ts';
+import type { ClusterView, Member } from './member.ts';
+import { MemoryStore } from './memory-store.ts';
+
+/** Whether another member may lose its storage. Only a minority at a time, until they vote again. */
+export function mayLose(cluster: ClusterView, member: Member): boolean {
+  const lost = cluster.members.filter(
+    (other) => other === member || other.isSetBack || !isAdmitted(other.disk.durable),
+  );
+  return 2 * lost.length < cluster.members.length;
+}
+
+/** The member loses everything. */
+export function loseStorage(cluster: ClusterView, member: Member): void {
+  cluster.happened('storage-loss', member);
+  const { identity } = member.disk.durable;
+  replaceDisk(cluster, member, new MemoryStore({ ...identity, incarnation: identity.incarnation + 1 }));
+}
+
+export interface Checkpoint {
+  readonly store: MemoryStore;
+  readonly at: number;
+}
+
+export function checkpointOf(cluster: ClusterView, { disk }: Member): Checkpoint {
+  return { store: disk.durable.clone(), at: cluster.scheduler.now };
+}
+
+/** The member has only what it had at the checkpoint. Does nothing if its storage has been replaced since. */
+export function setBack(cluster: ClusterView, member: Member, checkpoint: Checkpoint): void {
+  const { identity } = member.disk.durable;
+  if (checkpoint.store.identity.incarnation !== identity.incarnation || member.isSetBack) return;
+  cluster.happened('rollback', member);
+  if (cluster.chance.hits(0.7) && isFoundOut(cluster, member, checkpoint)) {
+    replaceDisk(cluster, member, checkpoint.store.clone(), 0);
+    member.isSetBack = true;
+    for (const { id, instance } of cluster.members) {
+      if (id !== member.id && instance !== null) member.unheard.set(id, instance);
+    }
+    cluster.awake(member);
+    return;
+  }
+  replaceDisk(cluster, member, incarnationAfter(checkpoint.store));
+}
+
+/**
+ * The object gives its storage up. The Directory raises its incarnation, and a new object begins with what is there.
+ */
+export function forsake(cluster: ClusterView, member: Member): void {
+  replaceDisk(cluster, member, incarnationAfter(member.disk.durable));
+}
+
+/** From here on the member itself must remember it, even if the object that was told ends. */
+export function isToldOfSetBack(member: Member): void {
+  member.isTold = true;
+  member.unheard.clear();
+}
+
+function incarnationAfter(store: MemoryStore): MemoryStore {
+  return store.clone({ ...store.identity, incarnation: store.identity.incarnation + 1 });
+}
+
+/** Some time passes, since the Directory is asked first. */
+function replaceDisk(
+  cluster: ClusterView,
+  member: Member,
+  store: MemoryStore,
+  downMs = cluster.chance.next() * 200,
+): void {
+  member.former.push(member.disk.durable);
+  member.isSetBack = false;
+  member.isTold = false;
+  member.unheard.clear();
+  member.alarm.set(null);
+  cluster.crash(member, downMs);
+  member.disk.replace(store);
+  cluster.observer.replaced(member);
+}
+
+/**
+ * Whether every other member can answer at once, one of them remembers more, and the member has nothing to vote for
+ * yet.
+ */
+function isFoundOut(cluster: ClusterView, member: Member, { store, at }: Checkpoint): boolean {
+  const { id } = member;
+  const others = cluster.members.filter((other) => other !== member);
+  const all = others.every(
+    ({ instance, zombie, disk }) =>
+      instance !== null && zombie === null && instance.bornAt < at && disk.isSettled,
+  );
+  if (!all || member.downUntil > cluster.scheduler.now) return false;
+  const { primary, log, view, identity } = createReplica(store, cluster.limits);
+  if (!isAdmitted(store) || primary !== null || log.last.view < view) return false;
+  return others.some(({ instance }) => {
+    const seen = instance?.state.loss.seen.get(id);
+    return seen?.incarnation === identity.incarnation && isNewer(seen, { view, op: log.last.op });
+  });
+}

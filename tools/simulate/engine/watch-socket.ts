@@ -1,0 +1,117 @@
+// A watcher's connection to a member. It delivers in order, and breaks when something does not get through. An object at
+// rest may lose its memory and keep its connections. Every other end of an object breaks them, and the watcher learns of
+// that a little later.
+import {
+  ChangeLook,
+  type Changes,
+  type OpenQuestion,
+  type WatchQuestion,
+} from '../../../core/replication/watches/changes.ts';
+import type { Instance } from './instance.ts';
+import type { ClusterView, Member } from './member.ts';
+import type { Place } from './network.ts';
+
+const NOTICED_WITHIN_MS = 2_000;
+
+export interface SocketEvents {
+  told(changes: Changes): void;
+  broke(): void;
+}
+
+export class WatchSocket {
+  private readonly cluster: ClusterView;
+  private readonly member: Member;
+  private readonly place: Place;
+  private readonly events: SocketEvents;
+  /** The question that waits at the member. */
+  private open: OpenQuestion | null = null;
+  private isBroken = false;
+  private arrivesAt = 0;
+
+  constructor(cluster: ClusterView, member: Member, place: Place, events: SocketEvents) {
+    this.cluster = cluster;
+    this.member = member;
+    this.place = place;
+    this.events = events;
+  }
+
+  /** Calls `broke` if the member cannot be reached. */
+  connect(opened: () => void): void {
+    this.travel(this.place, this.member.id, () => {
+      const instance = this.cluster.reached(this.member, this.place);
+      if (instance === null) {
+        this.break();
+        return;
+      }
+      instance.watchers.add(this);
+      this.print('is connected to');
+      this.cluster.run(instance, { type: 'watched' }, null);
+      this.travel(this.member.id, this.place, opened);
+    });
+  }
+
+  ask(question: WatchQuestion): void {
+    this.travel(this.place, this.member.id, () => {
+      // An object that sleeps is woken.
+      const holder = this.holder() ?? this.cluster.awake(this.member);
+      if (holder === null || !holder.watchers.has(this)) {
+        this.break();
+        return;
+      }
+      this.open = { question, lookedUpTo: question.since };
+      this.look(holder, new ChangeLook(holder.state, holder.store));
+    });
+  }
+
+  /** After each step of the object that has this connection. */
+  look(instance: Instance, look: ChangeLook): void {
+    if (this.open === null || this.isBroken) return;
+    const changes = look.answer(this.open);
+    if (changes === null) return;
+    this.open = null;
+    this.print(`is told up to op ${changes.at.op} by`);
+    const tell = (): void => this.travel(this.member.id, this.place, () => this.events.told(changes));
+    // A replaced object cannot write, and what it has read may leave.
+    if (instance.isSuperseded) tell();
+    else this.member.disk.behindGate(tell);
+  }
+
+  /** What an object keeps in memory about its questions is lost when it sleeps. */
+  sleep(): void {
+    if (this.open !== null) this.open.lookedUpTo = this.open.question.since;
+  }
+
+  break(): void {
+    if (this.isBroken) return;
+    this.isBroken = true;
+    this.print('loses its connection to');
+    this.holder()?.watchers.delete(this);
+    this.member.asleep.delete(this);
+    const { scheduler, chance } = this.cluster;
+    scheduler.after(chance.next() * NOTICED_WITHIN_MS, () => this.events.broke());
+  }
+
+  private print(what: string): void {
+    const { trace } = this.cluster;
+    if (trace.print !== null)
+      this.cluster.print(`   a watcher ${what} ${this.cluster.nameOf(this.member.id)}`);
+  }
+
+  private holder(): Instance | null {
+    const { instance, zombie } = this.member;
+    return [instance, zombie].find((one) => one?.watchers.has(this)) ?? null;
+  }
+
+  private travel(from: Place, to: Place, arrive: () => void): void {
+    if (this.isBroken) return;
+    const { network, scheduler } = this.cluster;
+    if (network.loses(from, to)) {
+      this.break();
+      return;
+    }
+    this.arrivesAt = Math.max(this.arrivesAt, scheduler.now + network.delayMs(from, to, scheduler.now));
+    scheduler.after(this.arrivesAt - scheduler.now, () => {
+      if (!this.isBroken) arrive();
+    });
+  }
+}

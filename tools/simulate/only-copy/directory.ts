@@ -1,0 +1,81 @@
+// The simulated Directory, as far as groups with one member need it: the present group and its newest purge. Edges
+// learn of a change sooner or later. A caller that asks, like the coordinator, learns of it at once.
+import type { LoggedPurge } from '../../../core/purging/only-copy.ts';
+import { isNewer } from '../../../core/replication/state/viewstamp.ts';
+import { targetSlotMap } from '../../../core/sharding/slot-map.ts';
+import type { Chance } from '../engine/chance.ts';
+import type { Scheduler } from '../engine/scheduler.ts';
+import type { OnlyMember } from './only-member.ts';
+
+export interface OnlyGroup {
+  readonly shard: number;
+  readonly groupId: string;
+  readonly holds: 'responses';
+  readonly members: readonly [OnlyMember];
+  readonly newestPurge?: LoggedPurge;
+}
+
+/** As the product promises for every change that the Directory keeps. */
+export const HEARD_WITHIN_MS = 2_000;
+
+const SLOTS = targetSlotMap(1);
+
+export class OnlyDirectory {
+  /** How many groups there have been. */
+  groups = 0;
+  private group: OnlyGroup;
+  private readonly known: OnlyGroup[];
+  private readonly chance: Chance;
+  private readonly scheduler: Scheduler;
+  private readonly createMember: (generation: number) => OnlyMember;
+
+  constructor(
+    { chance, scheduler, edges }: { chance: Chance; scheduler: Scheduler; edges: number },
+    createMember: (generation: number) => OnlyMember,
+  ) {
+    this.chance = chance;
+    this.scheduler = scheduler;
+    this.createMember = createMember;
+    this.group = this.createGroup();
+    this.known = Array.from({ length: edges }, () => this.group);
+  }
+
+  map(): { readonly slots: readonly number[]; readonly groups: readonly OnlyGroup[] } {
+    return { slots: SLOTS, groups: [this.group] };
+  }
+
+  knownAt(edge: number): OnlyGroup {
+    return this.known[edge] ?? this.group;
+  }
+
+  /** False: the group no longer exists. */
+  keepPurge(groupId: string, purge: LoggedPurge): boolean {
+    const { newestPurge } = this.group;
+    if (groupId !== this.group.groupId) return false;
+    if (newestPurge === undefined || isNewer(purge, newestPurge)) {
+      this.change({ ...this.group, newestPurge: purge });
+    }
+    return true;
+  }
+
+  /** A storage other than the recorded one has asked for its identity. */
+  replace(member: OnlyMember): void {
+    if (member === this.group.members[0]) this.change(this.createGroup());
+  }
+
+  private createGroup(): OnlyGroup {
+    const member = this.createMember(this.groups);
+    this.groups += 1;
+    return { shard: 0, groupId: member.groupId, holds: 'responses', members: [member] };
+  }
+
+  private change(group: OnlyGroup): void {
+    this.group = group;
+    for (const edge of this.known.keys()) {
+      // Tells whichever purge is the newest by then.
+      this.scheduler.after(this.chance.next() * HEARD_WITHIN_MS, () => {
+        this.known[edge] = this.group;
+      });
+    }
+  }
+}

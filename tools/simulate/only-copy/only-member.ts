@@ -1,0 +1,97 @@
+// The one member of a group of cached responses. Like the product, it checks its storage before it takes a request
+// (core/purging/only-copy). Its object may end at any time, and its storage may be lost or set back.
+import { type LoggedPurge, OnlyCopy } from '../../../core/purging/only-copy.ts';
+import type { ClientAnswer, ClientRequest } from '../../../core/replication/state/client-requests.ts';
+import type { Chance } from '../engine/chance.ts';
+import { Cluster } from '../engine/cluster.ts';
+import type { Instance } from '../engine/instance.ts';
+import type { MemoryStore } from '../engine/memory-store.ts';
+import type { Scheduler } from '../engine/scheduler.ts';
+import type { Trace } from '../engine/trace.ts';
+
+export interface MemberParts {
+  readonly chance: Chance;
+  readonly scheduler: Scheduler;
+  readonly trace: Trace;
+  /** It has given its storage up, or has lost it. */
+  readonly lost: (member: OnlyMember) => void;
+}
+
+export class OnlyMember {
+  readonly cluster: Cluster;
+  private readonly parts: MemberParts;
+  private readonly copies = new WeakMap<Instance, OnlyCopy>();
+  private isLost = false;
+  private isNobody = false;
+
+  constructor(generation: number, parts: MemberParts) {
+    const { chance, scheduler, trace } = parts;
+    this.parts = parts;
+    this.cluster = new Cluster({ members: 1, chance, scheduler, trace, shard: generation });
+  }
+
+  get groupId(): string {
+    return this.cluster.groupId;
+  }
+
+  /** `hear` gets null if the call failed or was refused. */
+  ask(
+    request: ClientRequest,
+    newestPurge: LoggedPurge | undefined,
+    hear: (answer: ClientAnswer | null, loggedAt: (op: number) => number | null) => void,
+  ): void {
+    const { chance, scheduler } = this.parts;
+    const later = (run: () => void): void => {
+      scheduler.after(chance.between(1, 40), run);
+    };
+    later(() => {
+      const instance = this.isNobody ? null : this.cluster.awake(this.cluster.member(0));
+      const copy = instance === null ? null : this.copyOf(instance);
+      if (instance === null || copy === null || this.isLost || copy.lacks(newestPurge)) {
+        if (copy !== null) this.giveUp();
+        later(() => hear(null, () => null));
+        return;
+      }
+      const call = instance.nextCall++;
+      instance.callers.set(call, (answer) => {
+        instance.callers.delete(call);
+        const isAnswer = answer !== null && answer.type !== 'not-ready';
+        later(() => hear(isAnswer ? answer : null, (op) => copy.timeOf({ view: 0, op })));
+      });
+      this.cluster.run(instance, { type: 'client', id: call, request }, null);
+    });
+  }
+
+  /** A copy of its present storage. */
+  copyStorage(): MemoryStore {
+    return this.cluster.member(0).disk.durable.clone();
+  }
+
+  setBack(store: MemoryStore): void {
+    this.evict();
+    this.cluster.member(0).disk.replace(store.clone());
+  }
+
+  /** Another storage takes its place. The next call makes it ask for its identity. */
+  lose(): void {
+    this.isLost = true;
+    this.evict();
+  }
+
+  evict(): void {
+    this.cluster.crash(this.cluster.member(0), 0);
+  }
+
+  private giveUp(): void {
+    if (this.isNobody) return;
+    this.isNobody = true;
+    this.evict();
+    this.parts.lost(this);
+  }
+
+  private copyOf(instance: Instance): OnlyCopy {
+    const known = this.copies.get(instance) ?? new OnlyCopy(instance.store);
+    this.copies.set(instance, known);
+    return known;
+  }
+}

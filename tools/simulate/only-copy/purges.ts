@@ -1,0 +1,83 @@
+// Purges of a group with one member, with the product's own plan and book. A purge is confirmed when the member has
+// committed it and the Directory keeps it.
+
+import { PurgeBook } from '../../../core/purging/purge-book.ts';
+import { inOrder, type PurgeSelection, selectionText } from '../../../core/purging/purge-selection.ts';
+import type { Chance } from '../engine/chance.ts';
+import { MemoryIntents } from '../engine/memory-intents.ts';
+import type { Scheduler } from '../engine/scheduler.ts';
+import type { OnlyDirectory, OnlyGroup } from './directory.ts';
+
+const ROUND_MS = 2_000;
+/** How long calls to the Directory take. */
+const FAILING = 0.03;
+
+export class OnlyPurges {
+  private readonly book = new PurgeBook(new MemoryIntents());
+  private readonly directory: OnlyDirectory;
+  private readonly chance: Chance;
+  private readonly scheduler: Scheduler;
+
+  constructor(directory: OnlyDirectory, chance: Chance, scheduler: Scheduler) {
+    this.directory = directory;
+    this.chance = chance;
+    this.scheduler = scheduler;
+  }
+
+  /** `done` is called once, when the purge is confirmed. */
+  purge(purgeId: string, selected: PurgeSelection, done: () => void): void {
+    const selection = inOrder(selected);
+    this.book.take({ purgeId, by: 'client', digest: selectionText(selection) }, selection, this.nowMs);
+    this.tryRound(purgeId, done);
+  }
+
+  private tryRound(purgeId: string, done: () => void): void {
+    this.later(() => {
+      const round = this.book.round(purgeId, this.directory.map());
+      if (round === null) throw new Error(`There is no purge "${purgeId}"`);
+      let isOver = false;
+      const end = (): void => {
+        if (isOver) return;
+        isOver = true;
+        timeout.run = null;
+        if (round.end(this.nowMs)) done();
+        else this.tryRound(purgeId, done);
+      };
+      const timeout = this.scheduler.after(ROUND_MS, end);
+      const [open] = round.open;
+      const [named] = open?.commands ?? [];
+      if (open === undefined || named === undefined) return;
+      const { group } = open;
+      group.members[0].ask({ type: 'command', ...named }, group.newestPurge, (answer, loggedAt) => {
+        if (answer?.type !== 'result') {
+          end();
+          return;
+        }
+        const { bookmark, limitMs } = answer;
+        this.keep(group, { ...bookmark, t: loggedAt(bookmark.op) }, (isKept) => {
+          if (isKept && !isOver) round.committed(group.shard, { bookmark, limitMs });
+          end();
+        });
+      });
+    });
+  }
+
+  private keep(
+    group: OnlyGroup,
+    purge: NonNullable<OnlyGroup['newestPurge']>,
+    kept: (isKept: boolean) => void,
+  ): void {
+    this.later(() => {
+      const isKept = !this.chance.hits(FAILING) && this.directory.keepPurge(group.groupId, purge);
+      this.later(() => kept(isKept));
+    });
+  }
+
+  private later(run: () => void): void {
+    this.scheduler.after(this.chance.between(1, 40), run);
+  }
+
+  private get nowMs(): number {
+    return Math.floor(this.scheduler.now);
+  }
+}

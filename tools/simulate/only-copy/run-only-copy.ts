@@ -1,0 +1,216 @@
+// The profile `only-copy`: cached responses in a group of one member, whose storage is sometimes lost or set back,
+// while visitors read and publishers purge. What a confirmed purge removed must not be shown once the edge can know
+// of the purge.
+import { seededRandom } from '../../../core/random.ts';
+import type { FillToken, Value } from '../../../core/replication/state/commands.ts';
+import { URLS } from '../clients/keys.ts';
+import { Chance } from '../engine/chance.ts';
+import type { FaultName } from '../engine/faults.ts';
+import { START_AT } from '../engine/instance.ts';
+import type { MemoryStore } from '../engine/memory-store.ts';
+import { Scheduler } from '../engine/scheduler.ts';
+import { Trace } from '../engine/trace.ts';
+import { must } from '../engine/violation.ts';
+import { Coverage } from '../run/coverage.ts';
+import type { Run, RunOptions } from '../run/run.ts';
+import { HEARD_WITHIN_MS, OnlyDirectory, type OnlyGroup } from './directory.ts';
+import { OnlyMember } from './only-member.ts';
+import { OnlyPurges } from './purges.ts';
+
+const EDGES = 3;
+const CLIENTS = 4;
+const BYTES = new Uint8Array(10);
+/** How long everything may take once nothing goes wrong any more. */
+const SERVES_WITHIN_MS = 20_000;
+const NOTHING = { keys: [], tags: [], prefixes: [], all: false, namespaces: [], soft: false };
+
+interface Promised {
+  readonly version: number;
+  readonly at: number;
+}
+
+class OnlyCopyRun {
+  readonly chance: Chance;
+  readonly scheduler = new Scheduler(START_AT);
+  readonly coverage = new Coverage();
+  readonly members: OnlyMember[] = [];
+  readonly trace: Trace;
+  operations = 0;
+  reads = 0;
+  fills = 0;
+  fillsBegun = 0;
+  purges = 0;
+  purgesBegun = 0;
+  running = 0;
+  private readonly directory: OnlyDirectory;
+  private readonly coordinator: OnlyPurges;
+  private readonly versions = new Map<string, number>();
+  private readonly promises = new Map<string, Promised[]>();
+  private copy: { readonly member: OnlyMember; readonly store: MemoryStore } | null = null;
+  private isHealed = false;
+
+  constructor(seed: number, print: RunOptions['print']) {
+    const chance = new Chance(seededRandom(seed));
+    const { scheduler } = this;
+    this.chance = chance;
+    this.trace = new Trace(print ?? null);
+    const lost = (member: OnlyMember): void => {
+      scheduler.after(chance.between(2, 200), () => this.directory.replace(member));
+    };
+    this.directory = new OnlyDirectory({ chance, scheduler, edges: EDGES }, (generation) => {
+      const member = new OnlyMember(generation, { chance, scheduler, trace: this.trace, lost });
+      this.members.push(member);
+      return member;
+    });
+    this.coordinator = new OnlyPurges(this.directory, chance, scheduler);
+  }
+
+  work(edge: number, left: number, thinkMs: number): void {
+    if (left === 0) {
+      this.running -= 1;
+      return;
+    }
+    this.operations += 1;
+    const next = (): void => {
+      this.scheduler.after(this.chance.next() * thinkMs, () => this.work(edge, left - 1, thinkMs));
+    };
+    if (this.chance.hits(0.2)) this.publish(next);
+    else this.visit(edge, this.chance.pick(URLS), next);
+  }
+
+  /** Causes faults of the member again and again, until the run heals. */
+  trouble(everyMs: number): void {
+    this.scheduler.after(this.chance.next() * 2 * everyMs, () => {
+      if (this.isHealed) return;
+      const [group] = this.directory.map().groups;
+      if (group !== undefined) this.harm(group.members[0]);
+      this.trouble(everyMs);
+    });
+  }
+
+  heal(): void {
+    this.isHealed = true;
+  }
+
+  visit(edge: number, key: string, done: (isServed: boolean) => void): void {
+    const askedAt = this.scheduler.now;
+    const group = this.directory.knownAt(edge);
+    const asker = `${edge}-${this.operations}-${askedAt}`;
+    const request = { type: 'read', key, lease: 'when-absent', level: 'bounded', asker } as const;
+    group.members[0].ask(request, group.newestPurge, (answer) => {
+      if (answer?.type === 'rows') {
+        this.reads += 1;
+        for (const { value } of answer.rows) this.judge(key, Number(value.meta), askedAt);
+        if (answer.lease?.type === 'granted') this.fetch(group, key, answer.lease.token);
+      }
+      done(answer?.type === 'rows');
+    });
+  }
+
+  private fetch(group: OnlyGroup, key: string, token: FillToken): void {
+    const value: Value = { meta: `${this.versionOf(key)}`, body: { type: 'inline', bytes: BYTES } };
+    const fill = { type: 'fill', key, variant: '', value, token, ttlMs: 20_000, tags: [] } as const;
+    this.fillsBegun += 1;
+    const reqId = `fill-${this.fillsBegun}`;
+    this.scheduler.after(this.chance.heavyTailed(5, 3_000), () =>
+      group.members[0].ask({ type: 'command', reqId, command: fill }, group.newestPurge, (answer) => {
+        if (answer?.type === 'result') this.fills += 1;
+      }),
+    );
+  }
+
+  private publish(done: () => void): void {
+    const keys = this.chance.hits(0.2) ? URLS : [this.chance.pick(URLS)];
+    for (const key of keys) this.versions.set(key, this.versionOf(key) + 1);
+    const changed = keys.map((key) => [key, this.versionOf(key)] as const);
+    this.purgesBegun += 1;
+    const selection = keys === URLS ? { ...NOTHING, all: true } : { ...NOTHING, keys };
+    this.coordinator.purge(`p${this.purgesBegun}`, selection, () => {
+      this.purges += 1;
+      for (const [key, version] of changed) {
+        const known = this.promises.get(key) ?? [];
+        this.promises.set(key, [...known, { version, at: this.scheduler.now }]);
+      }
+      done();
+    });
+  }
+
+  private judge(key: string, version: number, askedAt: number): void {
+    const heard = (this.promises.get(key) ?? []).filter(({ at }) => at + HEARD_WITHIN_MS < askedAt);
+    const least = Math.max(0, ...heard.map((promised) => promised.version));
+    this.trace.mix(version);
+    must(version >= least, 'I9', () => `${key} is shown as of version ${version}, purged up to ${least}`);
+  }
+
+  private harm(member: OnlyMember): void {
+    const drawn = this.chance.next();
+    if (drawn < 0.35) {
+      this.happened('eviction', member);
+      member.evict();
+    } else if (drawn < 0.6) {
+      this.copy = { member, store: member.copyStorage() };
+    } else if (drawn < 0.95) {
+      if (this.copy?.member !== member) return;
+      this.happened('rollback', member);
+      member.setBack(this.copy.store);
+    } else {
+      this.happened('storage-loss', member);
+      member.lose();
+    }
+  }
+
+  private happened(fault: FaultName, { cluster }: OnlyMember): void {
+    const isThere = cluster.member(0).instance !== null;
+    this.coverage.count(fault, isThere ? 'quiet' : 'away');
+    this.trace.print?.(`${(this.scheduler.now - START_AT).toFixed(1).padStart(10)}  !  ${fault}`);
+  }
+
+  private versionOf(key: string): number {
+    return this.versions.get(key) ?? 0;
+  }
+}
+
+export function runOnlyCopy(seed: number, { operations, print }: RunOptions): Run {
+  const run = new OnlyCopyRun(seed, print);
+  const { chance, scheduler, members, trace } = run;
+  const thinkMs = chance.pick([20, 200, 1_000]);
+  run.trouble(chance.pick([300, 1_500, 6_000]));
+  for (let client = 0; client < CLIENTS; client++) {
+    const share = Math.floor(operations / CLIENTS) + (client < operations % CLIENTS ? 1 : 0);
+    run.running += 1;
+    run.work(client % EDGES, share, thinkMs);
+  }
+  const endAt = scheduler.now + operations * SERVES_WITHIN_MS;
+  scheduler.run(() => run.running === 0, endAt, 1_000_000);
+  must(run.running === 0, 'liveness', () => 'clients have not come to an end in time');
+  run.heal();
+  let unserved = EDGES;
+  const untilServed = (edge: number): void =>
+    run.visit(edge, URLS[0] as string, (isServed) => {
+      if (isServed) unserved -= 1;
+      else scheduler.after(100, () => untilServed(edge));
+    });
+  for (let edge = 0; edge < EDGES; edge++) untilServed(edge);
+  scheduler.run(() => unserved === 0, scheduler.now + SERVES_WITHIN_MS);
+  must(unserved === 0, 'liveness', () => `${unserved} edges are not served once all has healed`);
+
+  const sum = (count: (member: OnlyMember) => number): number =>
+    members.reduce((total, member) => total + count(member), 0);
+  return {
+    operations: run.operations,
+    acknowledgedWrites: run.fills + run.purges,
+    openWrites: run.fillsBegun - run.fills + run.purgesBegun - run.purges,
+    reads: run.reads,
+    joins: 0,
+    lastingReads: 0,
+    committedOps: sum(({ cluster }) => cluster.member(0).disk.durable.head().lastLogged.op),
+    lives: sum(({ cluster }) => cluster.member(0).life),
+    messages: 0,
+    steps: sum(({ cluster }) => cluster.stepsTaken),
+    simulatedMs: scheduler.now - START_AT,
+    failoverMs: null,
+    cutOffMs: null,
+    coverage: run.coverage.counts,
+    traceHash: trace.hash,
+  };
+}

@@ -1,0 +1,61 @@
+// The kinds of runs: what clients do, and which parts of the protocol that tests.
+// `only-copy` and `overload` are worlds of their own.
+import type { ReplicaLimits } from '../../../core/replication/state/limits.ts';
+import { coreOperations } from '../clients/core-operations.ts';
+import { invalidationOperations } from '../clients/invalidation-operations.ts';
+import { lockOperations, ROOM_BYTES } from '../clients/lock-operations.ts';
+import { freshMsOf, type Origin } from '../clients/origin.ts';
+import type { Operate } from '../clients/workload.ts';
+import type { Chance } from '../engine/chance.ts';
+import type { Faults } from '../engine/faults.ts';
+
+export const PROFILES = ['core', 'invalidation', 'locks', 'only-copy', 'overload'] as const;
+export type ProfileName = (typeof PROFILES)[number];
+
+export function operationsOf(profile: ProfileName, chance: Chance, origin: Origin): Operate {
+  if (profile === 'locks') return lockOperations(chance);
+  return profile === 'core' ? coreOperations(chance) : invalidationOperations(chance, origin);
+}
+
+/**
+ * Half of the runs evict all the time, write to disk more often than needed, and have overlapping leases. Others
+ * cannot send a log in one message, or rest whenever clients pause.
+ */
+export function drawLimits(profile: ProfileName, chance: Chance, faults: Faults): Partial<ReplicaLimits> {
+  // Logs that differ and arrive in pieces: that tests commits of entries from older views.
+  const pieces = faults.primaryHunt === 1 ? 0.7 : 0.3;
+  return {
+    freshMsOf,
+    ...(chance.hits(0.5) ? { httpBytesMax: 350, overlayRowsMax: 2, leaseMs: chance.pick([60, 600]) } : {}),
+    ...(chance.hits(pieces) ? { entryBytesMax: 300 } : {}),
+    ...(chance.hits(0.3) ? { idleMs: 1_500 } : {}),
+    ...(chance.hits(0.2) ? { windowMax: 2 } : {}),
+    ...(chance.hits(0.3) ? { variantsMax: 2 } : {}),
+    // Some of several commands in one call are refused. Those of one purge fit into an empty queue.
+    ...(chance.hits(0.15) ? { queueBytesMax: profile === 'invalidation' ? 1_200 : 400 } : {}),
+    // Watchers are told in pieces what has changed.
+    ...(profile === 'core' && chance.hits(0.5) ? { watchedPairsMax: 1 + chance.below(3) } : {}),
+    ...(profile === 'locks' && { kvBytesMax: ROOM_BYTES }),
+    // With reads all the time.
+    unreadFills: 1,
+    // States are compared many times in a run.
+    hashEveryOps: 10,
+    // A member that was away needs a snapshot. No step commits this many entries at once.
+    ...(chance.hits(0.4) ? { logOps: 14, logBytes: 0, logOpsMax: 18, overlayOpsMax: 3 } : {}),
+    // Short enough for bounds to matter in a run, and long enough for backups to answer within them.
+    ...(chance.hits(0.7) ? { boundMs: Math.round(chance.between(300, 3_000)) } : {}),
+  };
+}
+
+/** A purge through the coordinator may concern two groups. */
+export function drawShards(profile: ProfileName, chance: Chance): number {
+  return profile === 'invalidation' && chance.hits(0.3) ? 2 : 1;
+}
+
+/** Mostly three members. Groups of one and five run the same code. */
+export function drawMembers(chance: Chance, { promiseLoss }: Faults): number {
+  const drawn = chance.next();
+  if (drawn < 0.08) return 1;
+  // A forgotten promise does harm only if the other promises are needed too.
+  return drawn < (promiseLoss > 0 ? 0.6 : 0.18) ? 5 : 3;
+}

@@ -1,0 +1,154 @@
+// Sign-in of a browser: a cookie that stands for the token it was opened with, so that the page need not keep one. It is
+// signed with that token and kept nowhere: a token that is changed ends all its sessions. Only those that were ended before
+// their time are remembered.
+import { isSameText } from '../../core/same-text.ts';
+import { splitUrl } from '../isolate/control-prefix.ts';
+import type { EndedSessions } from '../isolate/ended-sessions.ts';
+import { createHmac } from '../runtime/hmac.ts';
+import { type Role, rolesOf, type Secrets, tokensOf } from './auth.ts';
+import { Problem } from './problem.ts';
+
+/** The page opens a new one each hour, so what ends it is that nobody has the page open. */
+const LIFE_MS = 24 * 3_600_000;
+const NAME = 'roundel-session';
+
+/** What of an edge is needed here. */
+export interface SigningEdge {
+  readonly env: Secrets;
+  readonly endedSessions: Pick<EndedSessions, 'has' | 'add'>;
+  now(): number;
+}
+
+export interface OpenedSession {
+  readonly roles: readonly Role[];
+  /** Epoch ms. */
+  readonly expiresAt: number;
+  /** For Set-Cookie. */
+  readonly cookie: string;
+}
+
+/**
+ * `role`: one whose token the caller has shown; whatever else that token may do, the session may too. One that is opened by
+ * a session has its id, so that they end together.
+ */
+export async function openSession(
+  request: Request,
+  { env, now }: SigningEdge,
+  role: Role,
+  path: string,
+): Promise<OpenedSession> {
+  const tokens = tokensOf(env);
+  const token = tokens.find(([name]) => name === role)?.[1] ?? '';
+  const expiresAt = now() + LIFE_MS;
+  const before = request.headers.has('authorization') ? null : idOf(sessionIn(request) ?? '');
+  const claim = `${expiresAt.toString(36)}.${before ?? crypto.randomUUID()}`;
+  return {
+    roles: tokens.flatMap(([name, other]) => (isSameText(other, token) ? [name] : [])),
+    expiresAt,
+    cookie: cookieOf(request, path, `${claim}.${await sign(token, claim)}`, LIFE_MS / 1_000),
+  };
+}
+
+/** Copies of its cookie are worth nothing afterwards. Rejects if that cannot be made sure. */
+export async function endSession(request: Request, { env, now, endedSessions }: SigningEdge): Promise<void> {
+  const session = sessionIn(request) ?? '';
+  const id = idOf(session);
+  const isOwn = (await rolesOfSession(session, env, now())).size > 0;
+  if (id !== null && isOwn) await endedSessions.add(id, now() + LIFE_MS);
+}
+
+/** For Set-Cookie: the browser forgets its session. */
+export const forgottenCookie = (request: Request, path: string): string => cookieOf(request, path, '', 0);
+
+/**
+ * The roles of the caller's token, or else of its session. Throws 503 when the control plane is closed, 401 without either,
+ * 403 for a change that a page of another site asks for.
+ */
+export async function rolesOfCaller(
+  request: Request,
+  { env, now, endedSessions }: SigningEdge,
+): Promise<ReadonlySet<Role>> {
+  const session = request.headers.has('authorization') ? null : sessionIn(request);
+  // Also where the control plane is closed, which that finds out.
+  if (session === null || !env.ROUNDEL_ADMIN_TOKEN?.trimEnd()) return rolesOf(request, env);
+  const roles = await rolesOfSession(session, env, now());
+  if (roles.size === 0 || (await endedSessions.has(idOf(session) ?? ''))) {
+    throw new Problem('unauthorized', 'The session has ended: sign in again', {
+      headers: { 'www-authenticate': 'Bearer realm="roundel"' },
+    });
+  }
+  if (request.method !== 'GET' && request.method !== 'HEAD') checkOrigin(request);
+  return roles;
+}
+
+/**
+ * For a stream that outlives the authentication of its request: a check that the session has neither expired nor been
+ * signed out. undefined if the caller sent a token.
+ */
+export function sessionCheck(
+  request: Request,
+  { now, endedSessions }: { now(): number; readonly endedSessions: Pick<EndedSessions, 'confirmActive'> },
+): (() => Promise<boolean>) | undefined {
+  if (request.headers.has('authorization')) return undefined;
+  const [, , expiresAt = '', id = ''] = SESSION.exec(sessionIn(request) ?? '') ?? [];
+  return async () => Number.parseInt(expiresAt, 36) > now() && endedSessions.confirmActive(id);
+}
+
+const SESSION = /^(([0-9a-z]{1,10})\.([0-9a-f-]{36}))\.(.+)$/;
+
+/** The same for all cookies of a sign-in. */
+const idOf = (session: string): string | null => SESSION.exec(session)?.[3] ?? null;
+
+async function rolesOfSession(session: string, secrets: Secrets, nowMs: number): Promise<Set<Role>> {
+  const roles = new Set<Role>();
+  const [, claim = '', expiresAt = '', , mac = ''] = SESSION.exec(session) ?? [];
+  if (!(Number.parseInt(expiresAt, 36) > nowMs)) return roles;
+  for (const [role, token] of tokensOf(secrets)) {
+    if (isSameText(await sign(token, claim), mac)) roles.add(role);
+  }
+  return roles;
+}
+
+/** What is signed says what it is for: the token may sign other things too. */
+const sign = (token: string, claim: string): Promise<string> => createHmac(token)(`roundel session ${claim}`);
+
+/** Browsers send the cookie along with whatever asks for it on this host; the field tells which page did. */
+function checkOrigin(request: Request): void {
+  const origin = request.headers.get('origin') ?? '';
+  const { host } = splitUrl(request.url);
+  if (origin.replace(/^https?:\/\//i, '').toLowerCase() === host.toLowerCase() && origin !== '') return;
+  throw new Problem(
+    'forbidden',
+    `Cannot change anything by a session from ${origin === '' ? 'a request without an Origin field' : `the origin ${origin}`}: ` +
+      `only a page of ${host} may`,
+  );
+}
+
+/** Browsers do not tell ports apart: two edges on one machine have a cookie each. */
+function nameFor(request: Request): string {
+  const port = /:(\d+)$/.exec(splitUrl(request.url).host)?.[1];
+  return port === undefined ? NAME : `${NAME}-${port}`;
+}
+
+function sessionIn(request: Request): string | null {
+  const name = `${nameFor(request)}=`;
+  for (const part of request.headers.get('cookie')?.split(';') ?? []) {
+    const pair = part.trim();
+    if (pair.startsWith(name)) return pair.slice(name.length);
+  }
+  return null;
+}
+
+/** Only below `path`: no origin ever sees it. */
+function cookieOf(request: Request, path: string, value: string, maxAgeSeconds: number): string {
+  // Behind a server that ends TLS, the page's own address tells.
+  const isSecure = [request.url, request.headers.get('origin') ?? ''].some((url) => /^https:/i.test(url));
+  const parts = [
+    `${nameFor(request)}=${value}`,
+    `Path=${path}`,
+    `Max-Age=${maxAgeSeconds}`,
+    'HttpOnly',
+    'SameSite=Strict',
+  ];
+  return [...parts, ...(isSecure ? ['Secure'] : [])].join('; ');
+}

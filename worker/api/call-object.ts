@@ -1,0 +1,76 @@
+// Calls Durable Objects with a time limit. A failure becomes a 503 that says what could not be reached.
+import type { DirectoryRpc, ShardMap } from '../../durable-objects/interfaces/directory.ts';
+import type { TelemetryRpc } from '../../durable-objects/interfaces/telemetry.ts';
+import type { Edge, EdgeSnapshot } from '../isolate/edge.ts';
+import type { Background } from '../runtime/waiting.ts';
+import type { Call } from './operation.ts';
+import { Problem, type ProblemCode } from './problem.ts';
+
+const RETRY_AFTER = { 'retry-after': '1' };
+
+/**
+ * `action` completes "Cannot …", such as "read the configuration". Throws a problem with `code` on failure or
+ * timeout, but passes on a problem that `ask` throws.
+ */
+export async function callObject<T>(
+  code: ProblemCode,
+  action: string,
+  timeoutMs: number,
+  ask: () => Promise<T>,
+): Promise<T> {
+  let timer: ReturnType<typeof setTimeout> | null = null;
+  const timeout = new Promise<never>((_resolve, reject) => {
+    timer = setTimeout(() => reject(new Error(`no answer within ${timeoutMs} ms`)), timeoutMs);
+  });
+  try {
+    return await Promise.race([ask(), timeout]);
+  } catch (error) {
+    if (error instanceof Problem) throw error;
+    const why = error instanceof Error ? error.message : String(error);
+    throw new Problem(code, `Cannot ${action}: ${why}`, { headers: RETRY_AFTER });
+  } finally {
+    clearTimeout(timer);
+  }
+}
+
+const DIRECTORY_TIMEOUT_MS = 10_000;
+
+export function askDirectory<T>(
+  call: Pick<Call<unknown, unknown>, 'edge'>,
+  action: string,
+  ask: (directory: DirectoryRpc) => Promise<T>,
+): Promise<T> {
+  return callObject('directory-unavailable', action, DIRECTORY_TIMEOUT_MS, () => ask(call.edge.directory()));
+}
+
+/** A call of the control plane, or a Worker that uses this one as a library. */
+interface Caller {
+  readonly edge: Edge;
+  readonly context: Background;
+}
+
+/** The edge's current snapshot. Throws 503 if this isolate has none yet. */
+export async function snapshotOf(call: Caller): Promise<EdgeSnapshot> {
+  const snapshot = await call.edge.snapshots.current(call.context);
+  if (snapshot) return snapshot;
+  throw new Problem('no-config', 'Cannot answer: this edge has not reached the directory yet', {
+    headers: RETRY_AFTER,
+  });
+}
+
+export async function shardMapOf(call: Caller): Promise<ShardMap> {
+  return (await snapshotOf(call)).shardMap;
+}
+
+export const TELEMETRY_TIMEOUT_MS = 5_000;
+
+/** `action` completes "Cannot …", such as "read the events". */
+export function askTelemetry<T>(
+  call: Pick<Call<unknown, unknown>, 'edge'>,
+  action: string,
+  question: (telemetry: TelemetryRpc) => Promise<T>,
+): Promise<T> {
+  return callObject('telemetry-unavailable', action, TELEMETRY_TIMEOUT_MS, () =>
+    question(call.edge.telemetryObject()),
+  );
+}

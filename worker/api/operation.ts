@@ -1,0 +1,78 @@
+// One call of the control plane as data: its route, who may call it, its input and answers. The router, the 405s and
+// the OpenAPI document are made from these.
+
+import type { z } from '@hono/zod-openapi';
+import type { Edge } from '../isolate/edge.ts';
+import type { Role } from './auth.ts';
+import type { Problem } from './problem.ts';
+import type { QuerySchema } from './query.ts';
+
+export type Method = 'GET' | 'PUT' | 'PATCH' | 'POST' | 'DELETE';
+
+export interface Call<Query, Body> {
+  readonly request: Request;
+  readonly edge: Edge;
+  readonly context: ExecutionContext;
+  readonly requestId: string;
+  /** The role of the caller's token; null for public calls. */
+  readonly role: Role | null;
+  /** Decoded path segments by their names in the template. */
+  readonly path: Readonly<Record<string, string>>;
+  readonly query: Query;
+  readonly body: Body;
+}
+
+export type BodyDefinition<Body> =
+  /** JSON of at most 1 MiB, which `schema` validates before the call. */
+  | {
+      readonly type: 'json';
+      readonly schema: z.ZodType<Body>;
+      /** True if an empty body means `{}`. */
+      readonly mayBeEmpty?: boolean;
+    }
+  /** JSON of at most 1 MiB, which the Directory validates as part of the configuration. */
+  | { readonly type: 'document'; readonly describedBy: DocumentName; readonly mergePatch: boolean }
+  /** The call itself reads the body. */
+  | { readonly type: 'bytes' };
+
+/** The document's name in the OpenAPI document. */
+export type DocumentName = 'Config' | 'Pool' | 'Backend';
+
+export interface AnswerDefinition {
+  readonly description: string;
+  readonly schema?: z.ZodType;
+}
+
+export interface OperationDefinition<Query, Body> {
+  readonly method: Method;
+  /** Path below the prefix, with `{name}` for a segment: "/v1/pools/{pool}". */
+  readonly path: string;
+  /** Roles besides `admin`. "anyone" needs no token, "any-token" a token of any role. */
+  readonly allowed: readonly Role[] | 'anyone' | 'any-token';
+  readonly summary: string;
+  /** Validates the query's values. Unknown parameters are ignored, except near misses. */
+  readonly query?: QuerySchema<Query>;
+  /** Only describes the headers: the call reads them itself. */
+  readonly headers?: z.ZodObject;
+  readonly body?: BodyDefinition<Body>;
+  readonly answers: Readonly<Record<number, AnswerDefinition>>;
+  /** For clients of other products, which expect errors in their own form. */
+  refusal?(problem: Problem): Response;
+  handle(call: Call<Query, Body>): Promise<Response>;
+}
+
+export type Operation = OperationDefinition<unknown, unknown>;
+
+/** Checks a definition's types, and then drops them: the router validates the input before each call. */
+export function operation<Query = unknown, Body = unknown>(
+  definition: OperationDefinition<Query, Body>,
+): Operation {
+  return definition as unknown as Operation;
+}
+
+export function json(value: unknown, headers: Readonly<Record<string, string>> = {}, status = 200): Response {
+  return new Response(JSON.stringify(value), {
+    status,
+    headers: { 'content-type': 'application/json', ...headers },
+  });
+}

@@ -1,0 +1,67 @@
+// Keeps the secrets of the configuration from callers other than the admin. Redaction happens on the way out, so it also
+// covers old versions, and the events and verdicts that earlier releases stored.
+
+import { isJsonObject } from '../../core/config/schema/json.ts';
+import { REDACTED, redactConfig, redactWarning } from '../../core/config/secrets.ts';
+import { isListed } from '../../core/glob.ts';
+import { decodedOnce } from '../../core/http/named-values.ts';
+import type { ConfigVersion } from '../../durable-objects/interfaces/directory.ts';
+import type { NewEvent } from '../../durable-objects/interfaces/telemetry.ts';
+import { snapshotOf } from './call-object.ts';
+import type { Call } from './operation.ts';
+
+type Caller = Pick<Call<unknown, unknown>, 'role'>;
+
+export function visibleVersion({ role }: Caller, version: ConfigVersion): ConfigVersion {
+  return role === 'admin' ? version : { ...version, config: redactConfig(version.config) };
+}
+
+/** Matches to the end of the message: the values are not escaped, and the message may be truncated. */
+const FAILED_EXPECTATION = /(header \S+ is|the body does not \w+) ".*/s;
+/** Stops before the "): " that follows a monitor's path. */
+const QUERY = /\?\S+?(?=\): |\s|$)/g;
+
+/** For health states and events: the error of a failed probe quotes the check's path and expected values. */
+export function visibleDiagnostics<T>({ role }: Caller, diagnostics: T): T {
+  if (role === 'admin') return diagnostics;
+  return mapStrings(diagnostics, (text) =>
+    text.replace(FAILED_EXPECTATION, `$1 ${REDACTED}`).replace(QUERY, `?${REDACTED}`),
+  );
+}
+
+export function visibleEvents<Event extends NewEvent>(
+  caller: Caller,
+  events: readonly Event[],
+): readonly Event[] {
+  if (caller.role === 'admin') return events;
+  const redacted = events.map((event) => {
+    // The reason may quote any part of a file that was never parsed.
+    if (event.type === 'reload-failed') return { ...event, detail: { reason: REDACTED } };
+    if (event.type !== 'config-doubtful') return event;
+    return {
+      ...event,
+      detail: mapStrings(event.detail, (message) => redactWarning({ path: event.subject, message })),
+    };
+  });
+  return visibleDiagnostics(caller, redacted);
+}
+
+/** For records of traffic: a request that met a route's `match.query` has the secret in its URL. */
+export async function visibleTraffic<T>(call: Call<unknown, unknown>, records: T): Promise<T> {
+  if (call.role === 'admin') return records;
+  const { routes } = (await snapshotOf(call)).config;
+  const names = [...new Set(routes.flatMap(({ match }) => Object.keys(match.query ?? {})))];
+  if (names.length === 0) return records;
+  return mapStrings(records, (text) =>
+    text.replace(/(?<=[?&])([^?&=]+)=[^&\s]+/g, (parameter, name: string) =>
+      isListed(names, decodedOnce(name)) ? `${name}=${REDACTED}` : parameter,
+    ),
+  );
+}
+
+function mapStrings<T>(value: T, map: (text: string) => string): T {
+  if (typeof value === 'string') return map(value) as T;
+  if (Array.isArray(value)) return value.map((item) => mapStrings(item, map)) as T;
+  if (!isJsonObject(value)) return value;
+  return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, mapStrings(item, map)])) as T;
+}

@@ -1,0 +1,148 @@
+// Changes the configuration for all calls that do so: an edit, the versions that the caller accepts as current, and
+// `dryRun`. Turns the Directory's answer into a response.
+
+import { z } from '@hono/zod-openapi';
+import type { ConfigEdit } from '../../../core/config/edit.ts';
+import { redactionErrors } from '../../../core/config/secrets.ts';
+import type { ChangeAnswer } from '../../../durable-objects/interfaces/directory.ts';
+import { askDirectory } from '../../api/call-object.ts';
+import { tagCondition } from '../../api/entity-tags.ts';
+import { type AnswerDefinition, type Call, json } from '../../api/operation.ts';
+import { invalid, Problem } from '../../api/problem.ts';
+import { flag } from '../../api/validate.ts';
+import { versionSummarySchema, versionTag } from './version-schemas.ts';
+
+export const changeQuery = z.strictObject({
+  dryRun: flag.optional().openapi({ description: '1: validate and preview only, without a change.' }),
+});
+type ChangeQuery = z.output<typeof changeQuery>;
+
+export const changeHeaders = z.object({
+  'If-Match': z.string().optional().describe('Versions accepted as current: `"v12"`, a list, or `*`.'),
+});
+
+const fieldErrors = z.array(z.object({ path: z.string(), message: z.string() }));
+const warnings = fieldErrors.optional().openapi({
+  description: 'Problems that do not make the configuration invalid; missing if there are none.',
+});
+
+const maxShare = z.number().nullable();
+
+const previewSchema = z
+  .object({
+    valid: z.boolean(),
+    errors: fieldErrors,
+    warnings,
+    diff: z.array(
+      z.object({ path: z.string(), before: z.unknown().optional(), after: z.unknown().optional() }),
+    ),
+    preview: z.object({
+      pools: z.record(
+        z.string(),
+        z.object({
+          keysMovedRatio: z.number().describe('0–1: share of the keys that would move to another backend.'),
+          maxShareBefore: maxShare.describe('The same as `maxShareAfter`, for the current configuration.'),
+          maxShareAfter: maxShare.describe(
+            "How far the strategy misses the weights: the largest ratio of a backend's real share to its share by weight. 1.04 = " +
+              'some backend gets 4 % more than its share. null: no backend takes requests.',
+          ),
+        }),
+      ),
+    }),
+  })
+  .openapi('ConfigPreview');
+
+export const versionAnswers: Readonly<Record<number, AnswerDefinition>> = {
+  200: {
+    description: 'The current version; with dryRun, what would change.',
+    schema: z.union([versionSummarySchema.extend({ warnings }).openapi('ConfigChanged'), previewSchema]),
+  },
+};
+
+/** Sent by `npm start` only: the digest of the configuration file that the body was read from. */
+const FILE_DIGEST_FIELD = 'Roundel-Config-File';
+
+/**
+ * @param readFrom the version that the sent document names. Newer changes by others are kept, unless the caller's own
+ * If-Match allows to replace them.
+ */
+export async function changeConfig(
+  call: Call<ChangeQuery, unknown>,
+  edit: ConfigEdit,
+  readFrom?: number,
+): Promise<Response> {
+  const dryRun = call.query.dryRun ?? false;
+  const fileDigest = edit.type === 'replace' ? call.request.headers.get(FILE_DIGEST_FIELD) : null;
+  const goesByDocument = readFrom !== undefined && !call.request.headers.has('if-match');
+  const ifMatch = goesByDocument ? [readFrom] : acceptedVersions(call.request.headers);
+  if (fileDigest !== null && (dryRun || ifMatch !== null)) {
+    const message = 'cannot be combined with dryRun or If-Match';
+    throw invalid([{ path: FILE_DIGEST_FIELD, message }]);
+  }
+  const errors = redactionErrors(documentSentWith(edit));
+  if (errors.length > 0) return respond({ type: 'invalid', errors }, dryRun);
+  const answer = await askDirectory(call, 'change the configuration', (directory) =>
+    fileDigest !== null && edit.type === 'replace'
+      ? directory.adoptFile(edit.document, fileDigest)
+      : directory.change({ edit, by: call.role ?? 'admin', ifMatch, dryRun }),
+  );
+  if (answer.type === 'version-conflict' && goesByDocument) {
+    throw versionConflict(
+      answer.current,
+      `, and the document was read from version ${readFrom}: read it again, or send "If-Match: *" to replace what others changed`,
+    );
+  }
+  return respond(answer, dryRun);
+}
+
+/** What the caller sent, at its place in a whole document. */
+function documentSentWith(edit: ConfigEdit): unknown {
+  if ('document' in edit) return edit.document;
+  const sent = 'patch' in edit ? edit.patch : 'value' in edit ? edit.value : undefined;
+  if (!('pool' in edit)) return sent;
+  return { pools: { [edit.pool]: 'backend' in edit ? { backends: [sent] } : sent } };
+}
+
+function versionConflict(current: number, more = ''): Problem {
+  return new Problem('version-conflict', `The current version is ${current}${more}`, {
+    headers: versionTag(current),
+    members: { version: current },
+  });
+}
+
+/** null if any version is accepted. A weak tag, or one that is not a version's, matches none. */
+function acceptedVersions(headers: Headers): number[] | null {
+  const condition = tagCondition(headers, 'If-Match');
+  if (condition === null || condition === '*') return null;
+  return condition.flatMap(({ opaque, weak }) =>
+    !weak && /^v[1-9]\d{0,14}$/.test(opaque) ? [Number(opaque.slice(1))] : [],
+  );
+}
+
+function respond(answer: ChangeAnswer, dryRun: boolean): Response {
+  switch (answer.type) {
+    case 'changed':
+    case 'unchanged': {
+      const { version, createdAt, createdBy } = answer.version;
+      return json({ version, createdAt, createdBy, warnings: answer.warnings }, versionTag(version));
+    }
+    case 'dry-run':
+      return json({
+        valid: true,
+        errors: [],
+        warnings: answer.warnings,
+        diff: answer.diff,
+        preview: answer.preview,
+      });
+    case 'invalid':
+      if (dryRun) return json({ valid: false, errors: answer.errors, diff: [], preview: { pools: {} } });
+      throw invalid(answer.errors);
+    case 'version-conflict':
+      throw versionConflict(answer.current);
+    case 'not-found':
+      throw new Problem('not-found', `There is no ${answer.what}`);
+    default:
+      answer satisfies never;
+      throw new Error(`Cannot answer a change: unknown outcome ${JSON.stringify(answer)}`);
+  }
+}

@@ -1,0 +1,121 @@
+// Calls for the whole configuration: read, replace, patch, try out, history and rollback. The Directory validates and
+// decides.
+
+import { z } from '@hono/zod-openapi';
+import { asSavedVersion } from '../../../core/config/read-document.ts';
+import { askDirectory } from '../../api/call-object.ts';
+import { asTime, timeForPeople } from '../../api/instants.ts';
+import { json, type Operation, operation } from '../../api/operation.ts';
+import { Problem } from '../../api/problem.ts';
+import { visibleVersion } from '../../api/redaction.ts';
+import { changeConfig, changeHeaders, changeQuery, versionAnswers } from './change-config.ts';
+import { configVersionSchema, notModified, versionSummarySchema, versionTag } from './version-schemas.ts';
+
+/** The configuration in a body. The body may also be the answer of a GET, which names its version. */
+function contentOf(body: unknown): { readonly content: unknown; readonly version?: number } {
+  const saved = asSavedVersion(body);
+  return saved ? { content: saved.config, version: saved.version } : { content: body };
+}
+
+export const CONFIG_CALLS: readonly Operation[] = [
+  operation({
+    method: 'GET',
+    path: '/v1/config',
+    allowed: ['read'],
+    summary: 'The current configuration as it was written. Secrets are redacted for the role read.',
+    answers: { 200: { description: 'The current version.', schema: configVersionSchema } },
+    async handle(call) {
+      const current = await askDirectory(call, 'read the configuration', (directory) => directory.current());
+      return (
+        notModified(call.request, current.version) ??
+        json(visibleVersion(call, current), versionTag(current.version))
+      );
+    },
+  }),
+
+  operation({
+    method: 'PUT',
+    path: '/v1/config',
+    allowed: [],
+    summary:
+      'Replaces the configuration. An unchanged document makes no new version. The answer of GET is accepted, too: without ' +
+      'If-Match, the version in it must still be the current one.',
+    query: changeQuery,
+    headers: changeHeaders,
+    body: { type: 'document', describedBy: 'Config', mergePatch: false },
+    answers: versionAnswers,
+    handle(call) {
+      const { content, version } = contentOf(call.body);
+      return changeConfig(call, { type: 'replace', document: content }, version);
+    },
+  }),
+
+  operation({
+    method: 'PATCH',
+    path: '/v1/config',
+    allowed: [],
+    summary: 'Changes the configuration by a merge patch (RFC 7396).',
+    query: changeQuery,
+    headers: changeHeaders,
+    body: { type: 'document', describedBy: 'Config', mergePatch: true },
+    answers: versionAnswers,
+    handle(call) {
+      const { content, version } = contentOf(call.body);
+      return changeConfig(call, { type: 'merge', patch: content }, version);
+    },
+  }),
+
+  operation({
+    method: 'GET',
+    path: '/v1/config/versions',
+    allowed: ['read'],
+    summary: 'The history, newest first.',
+    answers: {
+      200: {
+        description: 'The versions that are kept.',
+        schema: z.object({
+          versions: z.array(versionSummarySchema.extend({ createdTime: timeForPeople })),
+        }),
+      },
+    },
+    async handle(call) {
+      const versions = await askDirectory(call, 'read the history', (directory) => directory.versions());
+      return json({
+        versions: versions.map((one) => ({ ...one, createdTime: asTime(one.createdAt) })),
+      });
+    },
+  }),
+
+  operation({
+    method: 'GET',
+    path: '/v1/config/versions/{version}',
+    allowed: ['read'],
+    summary: 'One version.',
+    answers: { 200: { description: 'That version.', schema: configVersionSchema } },
+    async handle(call) {
+      const text = call.path.version ?? '';
+      const number = /^[1-9]\d{0,14}$/.test(text) ? Number(text) : null;
+      const found =
+        number === null
+          ? null
+          : await askDirectory(call, 'read the history', (directory) => directory.version(number));
+      if (!found) throw new Problem('not-found', `There is no configuration version ${text}`);
+      return (
+        notModified(call.request, found.version) ??
+        json(visibleVersion(call, found), versionTag(found.version))
+      );
+    },
+  }),
+
+  operation({
+    method: 'POST',
+    path: '/v1/config/rollback',
+    allowed: [],
+    summary: 'Makes a new version with the content of an old one.',
+    query: changeQuery,
+    headers: changeHeaders,
+    body: { type: 'json', schema: z.strictObject({ version: z.int().min(1) }).openapi('Rollback') },
+    answers: versionAnswers,
+    handle: (call) => changeConfig(call, { type: 'rollback', version: call.body.version }),
+  }),
+];

@@ -1,0 +1,108 @@
+// Calls for explanations of live requests: tokens that have a client's requests explained, and the stored
+// explanations.
+
+import { z } from '@hono/zod-openapi';
+import { askTelemetry, callObject, TELEMETRY_TIMEOUT_MS } from '../../api/call-object.ts';
+import { json, type Operation, operation } from '../../api/operation.ts';
+import { Problem } from '../../api/problem.ts';
+import { visibleTraffic } from '../../api/redaction.ts';
+import { explanationSchema } from './explain-schemas.ts';
+
+const TTL_SECONDS_DEFAULT = 300;
+const TTL_SECONDS_MAX = 3_600;
+const LIMIT_DEFAULT = 20;
+const LIMIT_MAX = 100;
+
+const tokenQuery = z.strictObject({
+  ttlSeconds: wholeNumber(TTL_SECONDS_MAX)
+    .optional()
+    .openapi({ description: `1–${TTL_SECONDS_MAX}, default ${TTL_SECONDS_DEFAULT}.` }),
+});
+
+const tokenSchema = z
+  .object({
+    token: z.string().describe('To be sent in the request header Roundel-Explain.'),
+    expiresAt: z.int().describe('Epoch ms.'),
+  })
+  .openapi('ExplainToken');
+
+const listQuery = z.strictObject({
+  route: z
+    .string()
+    .min(1)
+    .max(128)
+    .optional()
+    .openapi({ description: 'Id of a route. Default: all routes.' }),
+  limit: wholeNumber(LIMIT_MAX)
+    .optional()
+    .openapi({ description: `1–${LIMIT_MAX}, default ${LIMIT_DEFAULT}.` }),
+});
+
+function wholeNumber(max: number) {
+  const message = `must be a whole number from 1 to ${max}`;
+  return z
+    .string()
+    .regex(/^[1-9]\d{0,3}$/, message)
+    .transform(Number)
+    .refine((given) => given <= max, message);
+}
+
+export const EXPLANATION_CALLS: readonly Operation[] = [
+  operation({
+    method: 'POST',
+    path: '/v1/explain/token',
+    allowed: ['read'],
+    summary:
+      'Makes a token. Requests that carry it in Roundel-Explain are explained; their responses have a Roundel-Explain-Id.',
+    query: tokenQuery,
+    answers: {
+      200: { description: 'The token allows nothing else.', schema: tokenSchema },
+    },
+    async handle(call) {
+      const expiresAt = call.edge.now() + (call.query.ttlSeconds ?? TTL_SECONDS_DEFAULT) * 1_000;
+      const token = await callObject('telemetry-unavailable', 'make a token', TELEMETRY_TIMEOUT_MS, () =>
+        call.edge.explainTokens.issue(expiresAt),
+      );
+      return json({ token, expiresAt });
+    },
+  }),
+
+  operation({
+    method: 'GET',
+    path: '/v1/explain',
+    allowed: ['read'],
+    summary: 'Explanations of live requests, newest first: of requests with a token, and of samples.',
+    query: listQuery,
+    answers: {
+      200: {
+        description: 'The last 500 of each kind are kept.',
+        schema: z.object({ explanations: z.array(explanationSchema) }),
+      },
+    },
+    async handle(call) {
+      const { route, limit } = call.query;
+      const texts = await askTelemetry(call, 'read the explanations', (telemetry) =>
+        telemetry.explanations(route ?? null, limit ?? LIMIT_DEFAULT),
+      );
+      const explanations: unknown[] = texts.map((text) => JSON.parse(text));
+      return json(await visibleTraffic(call, { explanations }));
+    },
+  }),
+
+  operation({
+    method: 'GET',
+    path: '/v1/explain/{id}',
+    allowed: ['read'],
+    summary:
+      'What the edge did with a live request, and why. Available about a second after the response began.',
+    answers: { 200: { description: 'The decisions as they were made.', schema: explanationSchema } },
+    async handle(call) {
+      const id = call.path.id ?? '';
+      const text = await askTelemetry(call, 'read the explanation', (telemetry) => telemetry.explanation(id));
+      if (text !== null) return json(await visibleTraffic(call, JSON.parse(text)));
+      throw new Problem('not-found', `There is no explanation "${id}": it may be a second away, or too old`, {
+        headers: { 'retry-after': '1' },
+      });
+    },
+  }),
+];

@@ -1,0 +1,17 @@
+// What an isolate remembers of the supervisor's reports. It works without any object.
+import { FallbackAlerts } from '../../../core/alerts/fallback-alerts.ts';
+import { HeldEvents } from '../../../core/status/held-events.ts';
+import type { Edge } from '../../isolate/edge.ts';
+
+interface HostState {
+  readonly held: HeldEvents;
+  readonly alerts: FallbackAlerts;
+}
+
+const states = new WeakMap<Edge, HostState>();
+
+export function hostStateOf(edge: Edge): HostState {
+  const state = states.get(edge) ?? { held: new HeldEvents(), alerts: new FallbackAlerts() };
+  states.set(edge, state);
+  return state;
+}

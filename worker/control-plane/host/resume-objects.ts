@@ -1,0 +1,26 @@
+// Restarts the alarms of all objects after a full disk: health probes, alerts, pending purges and the shards' upkeep.
+import { vantagesOf } from '../../../core/config/schema/health-checks.ts';
+import type { ResumableRpc } from '../../../durable-objects/interfaces/resumable.ts';
+import type { Edge } from '../../isolate/edge.ts';
+import type { ReplicaNamespace } from '../../shards/shard-call.ts';
+
+/** Rejects if any object fails, after all have been tried. */
+export async function resumeObjects(edge: Edge): Promise<void> {
+  // The edge's own snapshot may predate a pool.
+  const { config, shardMap } = await edge.directory().snapshot({ version: 0, healthEpoch: -1, mapEpoch: -1 });
+  if (!config || !shardMap) throw new Error("the directory's answer is incomplete");
+  const replicas: ReplicaNamespace = edge.env.SHARD_REPLICA;
+  const stubs: unknown[] = [
+    edge.directory(),
+    edge.telemetryObject(),
+    edge.purgeCoordinator(),
+    ...Object.entries(config.pools).flatMap(([pool, { health }]) =>
+      (health ? vantagesOf(health) : []).map((vantage) => edge.healthMonitor(pool, vantage)),
+    ),
+    ...shardMap.groups.flatMap(({ members }) =>
+      members.map(({ name, region }) => replicas.get(replicas.idFromName(name), { locationHint: region })),
+    ),
+  ];
+  const results = await Promise.allSettled(stubs.map((stub) => (stub as ResumableRpc).resume()));
+  for (const result of results) if (result.status === 'rejected') throw result.reason;
+}

@@ -1,0 +1,41 @@
+// Sends alerts for the supervisor's events from the edge, without any storage.
+import type { Due } from '../../../core/alerts/fallback-alerts.ts';
+import { WEBHOOK_TIMEOUT_MS, webhookOf } from '../../../core/alerts/webhook.ts';
+import type { HostEvent } from '../../../core/status/host-events.ts';
+import type { Call } from '../../api/operation.ts';
+import type { Edge } from '../../isolate/edge.ts';
+import { createRawHmac } from '../../runtime/hmac.ts';
+import { within } from '../../runtime/waiting.ts';
+import { hostStateOf } from './host-state.ts';
+
+/** A slower receiver is served in the background. */
+const WAIT_MS = 1_000;
+
+export async function sendFallbackAlerts(
+  { edge, context }: Call<unknown, unknown>,
+  events: readonly HostEvent[],
+): Promise<void> {
+  const snapshot = await edge.snapshots.current(context);
+  if (!snapshot) return;
+  const { alerts } = hostStateOf(edge);
+  const sent = Promise.all(
+    alerts.claim(events, snapshot.config.alerts, edge.now()).map(async (due) => {
+      const isDelivered = await deliver(edge, due).catch(() => false);
+      alerts.settle(due, isDelivered, edge.now());
+    }),
+  );
+  context.waitUntil(sent);
+  await within(sent, WAIT_MS);
+}
+
+async function deliver(edge: Edge, { receiver, alert }: Due): Promise<boolean> {
+  const secret = edge.env.ROUNDEL_ALERT_SECRET;
+  const { textToSign, init } = webhookOf(receiver, alert, edge.now());
+  const mac = secret ? await createRawHmac(secret)(textToSign) : null;
+  const response = await fetch(receiver.url, {
+    ...init(mac),
+    signal: AbortSignal.timeout(WEBHOOK_TIMEOUT_MS),
+  });
+  await response.body?.cancel();
+  return response.ok;
+}

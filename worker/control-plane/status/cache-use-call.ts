@@ -1,0 +1,74 @@
+// The call that tells which URLs and tags clients ask the cache for most.
+
+import { z } from '@hono/zod-openapi';
+import type { FrequentName } from '../../../core/metrics/heavy-hitters.ts';
+import { askTelemetry } from '../../api/call-object.ts';
+import { json, type Operation, operation } from '../../api/operation.ts';
+import { visibleTraffic } from '../../api/redaction.ts';
+
+const LIMIT_DEFAULT = 20;
+const LIMIT_MAX = 100;
+const LIMIT_MESSAGE = `must be a whole number from 1 to ${LIMIT_MAX}`;
+
+const cacheUseQuery = z.strictObject({
+  limit: z
+    .string()
+    .regex(/^[1-9]\d{0,2}$/, LIMIT_MESSAGE)
+    .transform(Number)
+    .refine((limit) => limit <= LIMIT_MAX, LIMIT_MESSAGE)
+    .optional()
+    .openapi({ description: `URLs, and tags. 1–${LIMIT_MAX}, default ${LIMIT_DEFAULT}.` }),
+});
+
+const countsSchema = z.object({
+  requests: z.int().describe('On routes with a cache, but for methods that are never cached.'),
+  hits: z.int().describe('Those that the cache answered.'),
+  missedMax: z
+    .int()
+    .describe('At most so many requests more may have come. 0 unless there are very many different names.'),
+});
+
+const cacheUseSchema = z
+  .object({
+    since: z
+      .int()
+      .nullable()
+      .describe('When the first of it was counted, epoch ms; null if there is nothing.'),
+    urls: z
+      .array(
+        countsSchema.extend({
+          url: z
+            .string()
+            .describe(
+              'As in the key of the cache, without values of the query, but for those that `accessLog.query` names.',
+            ),
+        }),
+      )
+      .describe('The most requested first.'),
+    tags: z
+      .array(countsSchema.extend({ tag: z.string() }))
+      .describe('Tags of the responses, in the same way.'),
+  })
+  .openapi('CacheUse');
+
+const countsOf = ({ requests, hits, missedMax }: FrequentName) => ({ requests, hits, missedMax });
+
+export const CACHE_USE_CALL: Operation = operation({
+  method: 'GET',
+  path: '/v1/cache',
+  allowed: ['read'],
+  summary: 'The URLs and tags that clients ask the cache for most, within the last half hour to hour.',
+  query: cacheUseQuery,
+  answers: { 200: { description: 'Complete after ten seconds.', schema: cacheUseSchema } },
+  async handle(call) {
+    const { since, urls, tags } = await askTelemetry(call, 'read what is in demand', async (telemetry) => {
+      await call.edge.telemetry.handOver();
+      return telemetry.cacheUse(call.query.limit ?? LIMIT_DEFAULT);
+    });
+    return json({
+      since,
+      urls: (await visibleTraffic(call, urls)).map((one) => ({ url: one.name, ...countsOf(one) })),
+      tags: tags.map((one) => ({ tag: one.name, ...countsOf(one) })),
+    });
+  },
+});

@@ -1,0 +1,116 @@
+// A pool's health as `GET health` shows it: the Directory's verdicts, which the edges use, and what each vantage saw
+// last. If a monitor does not answer, the verdicts still hold.
+import { z } from '@hono/zod-openapi';
+import type { Config, Pool } from '../../../core/config/schema/schema.ts';
+import type { HealthVerdict } from '../../../durable-objects/interfaces/directory.ts';
+import type { BackendProbeState } from '../../../durable-objects/interfaces/health-monitor.ts';
+import { asTime, timeForPeople } from '../../api/instants.ts';
+
+const state = z.enum(['healthy', 'unhealthy', 'unknown']);
+
+export const healthSchema = z
+  .object({
+    epoch: z.int(),
+    pools: z.record(
+      z.string(),
+      z.object({
+        backends: z.record(
+          z.string(),
+          z.object({
+            state,
+            administrative: z.enum(['active', 'draining', 'disabled']),
+            since: z
+              .int()
+              .nullable()
+              .describe('When the verdict was reached, epoch ms; null before the first.'),
+            sinceTime: timeForPeople.nullable(),
+            epoch: z.int().describe('Epoch of the verdict; 0 before the first.'),
+            vantages: z.record(
+              z.string().describe('A region, or "default" if the pool names none.'),
+              z.object({
+                state,
+                lastProbeAt: z.int().nullable().describe('Epoch ms.'),
+                lastError: z.string().nullable(),
+                lastProofAt: z
+                  .int()
+                  .nullable()
+                  .describe("When a user's request last replaced a probe, epoch ms; null if none has."),
+              }),
+            ),
+            ejectedUntil: z
+              .int()
+              .nullable()
+              .describe(
+                'The edge that answers does not use the backend until then, after failures of its own; epoch ms.',
+              ),
+            reason: z.string(),
+          }),
+        ),
+      }),
+    ),
+  })
+  .openapi('Health');
+
+type PoolHealth = z.output<typeof healthSchema>['pools'][string];
+export type Probes = { readonly type: 'seen'; readonly states: Record<string, BackendProbeState> } | Silent;
+type Silent = { readonly type: 'silent'; readonly why: string };
+
+/**
+ * `probes`: by vantage, empty for a pool without health checks. `ejectedUntil`: as one edge knows it. Backend ids are
+ * free text, so only own properties count.
+ */
+export function poolHealth(
+  pool: Pick<Config['pools'][string], 'backends' | 'health'>,
+  verdicts: Record<string, HealthVerdict>,
+  probes: readonly (readonly [vantage: string, probes: Probes])[],
+  ejectedUntil: (backend: string) => number | null = () => null,
+): PoolHealth {
+  return {
+    backends: Object.fromEntries(
+      pool.backends.map((backend) => {
+        const verdict = Object.hasOwn(verdicts, backend.id) ? verdicts[backend.id] : undefined;
+        const judged = judgement(pool, verdict);
+        return [
+          backend.id,
+          {
+            ...withProof(judged, probes, backend.id),
+            sinceTime: judged.since === null ? null : asTime(judged.since),
+            administrative: backend.state,
+            vantages: Object.fromEntries(probes.map(([name, seen]) => [name, vantage(seen, backend.id)])),
+            ejectedUntil: ejectedUntil(backend.id),
+          },
+        ];
+      }),
+    ),
+  };
+}
+
+function judgement(pool: Pick<Pool, 'health'>, verdict: HealthVerdict | undefined) {
+  if (!pool.health) return { state: 'unknown' as const, since: null, epoch: 0, reason: 'not probed' };
+  if (!verdict) return { state: pool.health.initial, since: null, epoch: 0, reason: 'no verdict yet' };
+  const { state, since, epoch, reason } = verdict;
+  return { state, since, epoch, reason };
+}
+
+/** Says that traffic replaced probes, which explains a last probe that is older than the interval. */
+function withProof<J extends { readonly state: string; readonly reason: string }>(
+  judged: J,
+  probes: readonly (readonly [vantage: string, probes: Probes])[],
+  backend: string,
+): J {
+  const isProved = probes.some(([, seen]) => {
+    const { lastProbeAt, lastProofAt } = vantage(seen, backend);
+    return lastProofAt !== null && lastProofAt > (lastProbeAt ?? 0);
+  });
+  if (judged.state !== 'healthy' || !isProved) return judged;
+  return { ...judged, reason: `${judged.reason}; proved by traffic since the last probe` };
+}
+
+function vantage(probes: Probes, backend: string) {
+  const nothing = { state: 'unknown' as const, lastProbeAt: null, lastProofAt: null };
+  if (probes.type === 'silent') return { ...nothing, lastError: probes.why };
+  const seen = Object.hasOwn(probes.states, backend) ? probes.states[backend] : undefined;
+  if (!seen) return { ...nothing, lastError: null };
+  const { state, lastProbeAt, lastError, lastProofAt } = seen;
+  return { state, lastProbeAt, lastError, lastProofAt };
+}

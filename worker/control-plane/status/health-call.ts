@@ -1,0 +1,67 @@
+// The call `GET health`: verdicts from the Directory, and what each monitor of each pool saw last.
+
+import type { z } from '@hono/zod-openapi';
+import { vantagesOf } from '../../../core/config/schema/health-checks.ts';
+import type { Config } from '../../../core/config/schema/schema.ts';
+import { askDirectory, callObject } from '../../api/call-object.ts';
+import { type Call, json, type Operation, operation } from '../../api/operation.ts';
+import { Problem } from '../../api/problem.ts';
+import { visibleDiagnostics } from '../../api/redaction.ts';
+import { ejectedUntil } from '../../isolate/backend-condition.ts';
+import { healthSchema, type Probes, poolHealth } from './describe-health.ts';
+
+const MONITOR_TIMEOUT_MS = 2_000;
+
+export const HEALTH_CALL: Operation = operation({
+  method: 'GET',
+  path: '/v1/health',
+  allowed: ['read'],
+  summary: 'Verdicts on all backends, and what the monitors saw last.',
+  answers: { 200: { description: 'By pool and backend.', schema: healthSchema } },
+  async handle(call) {
+    const { epoch, pools } = await healthOf(call);
+    return json({ epoch, pools });
+  },
+});
+
+/** With the configuration that the health belongs to. */
+export async function healthOf(
+  call: Call<unknown, unknown>,
+): Promise<z.output<typeof healthSchema> & { readonly config: Config }> {
+  const answer = await askDirectory(call, 'read the health', (directory) =>
+    directory.snapshot({ version: 0, healthEpoch: -1, mapEpoch: -1 }),
+  );
+  const { config, health } = answer;
+  if (!config || !health) throw new Error("Cannot show the health: the directory's answer is incomplete");
+  const pools = await Promise.all(
+    Object.entries(config.pools).map(async ([name, pool]) => {
+      const verdicts = Object.hasOwn(health, name) ? (health[name] ?? {}) : {};
+      const vantages = pool.health ? vantagesOf(pool.health) : [];
+      const probes = await Promise.all(
+        vantages.map(async (vantage) => [vantage, await probesOf(call, name, vantage)] as const),
+      );
+      return [name, poolHealth(pool, verdicts, probes, ejectionsOf(call, name))] as const;
+    }),
+  );
+  return { config, epoch: answer.healthEpoch, pools: visibleDiagnostics(call, Object.fromEntries(pools)) };
+}
+
+/** Ejections by this edge. It knows none of a pool that it has not used. */
+function ejectionsOf({ edge }: Call<unknown, unknown>, name: string): (backend: string) => number | null {
+  const snapshot = edge.snapshots.peek();
+  const pool = snapshot && edge.pools.get(snapshot, name);
+  if (!pool) return () => null;
+  return (backend) => ejectedUntil(snapshot, pool, backend, edge.now());
+}
+
+async function probesOf(call: Call<unknown, unknown>, pool: string, vantage: string): Promise<Probes> {
+  try {
+    const states = await callObject('directory-unavailable', 'ask the monitor', MONITOR_TIMEOUT_MS, () =>
+      call.edge.healthMonitor(pool, vantage).status(),
+    );
+    return { type: 'seen', states };
+  } catch (error) {
+    if (error instanceof Problem) return { type: 'silent', why: error.message };
+    throw error;
+  }
+}

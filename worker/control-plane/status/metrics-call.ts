@@ -1,0 +1,76 @@
+// What Prometheus collects. The counters come from one object, backends from what this edge serves by; the shards are asked once
+// a minute, since each question would keep their objects awake.
+import { fullDiskMetricsText, metricsText } from '../../../core/metrics/metrics.ts';
+import { isFullDisk } from '../../../core/status/incidents.ts';
+import { VERSION } from '../../../core/version.ts';
+import { askTelemetry, snapshotOf } from '../../api/call-object.ts';
+import { type Call, type Operation, operation } from '../../api/operation.ts';
+import { Problem } from '../../api/problem.ts';
+import { ejectedUntil, verdictOf } from '../../isolate/backend-condition.ts';
+import type { Edge } from '../../isolate/edge.ts';
+import { hostStateOf } from '../host/host-state.ts';
+import { shardsOf } from './shards-call.ts';
+
+const SHARDS_EVERY_MS = 60_000;
+const HEADERS = { 'content-type': 'text/plain; version=0.0.4; charset=utf-8' };
+
+type Shards = Awaited<ReturnType<typeof shardsOf>>;
+
+/** Of this isolate. */
+const shardsSeen = new WeakMap<Edge, { readonly at: number; readonly shards: Shards }>();
+
+export const METRICS_CALL: Operation = operation({
+  method: 'GET',
+  path: '/metrics',
+  allowed: ['read'],
+  summary: "Everything that is counted, in Prometheus's text format.",
+  answers: { 200: { description: 'Text format 0.0.4. Shards as they were within the last minute.' } },
+  async handle(call) {
+    const { edge } = call;
+    const { held } = hostStateOf(edge);
+    if (edge.snapshots.peek() === null && held.mergeWith(null, edge.now()).active.some(isFullDisk)) {
+      return new Response(fullDiskMetricsText(), { headers: HEADERS });
+    }
+    const snapshot = await snapshotOf(call);
+    const [counted, shards] = await Promise.all([
+      askTelemetry(call, 'read the counters', async (telemetry) => {
+        await edge.telemetry.handOver();
+        return telemetry.counted();
+      }).catch(nothing(null)),
+      recentShards(call).catch(nothing([])),
+    ]);
+    const nowMs = edge.now();
+    const { active } = held.mergeWith(counted?.incidents ?? null, nowMs);
+    const text = metricsText({
+      version: VERSION,
+      counted,
+      isDiskFull: active.some(isFullDisk),
+      config: { version: snapshot.version, pools: snapshot.config.pools },
+      isDown: (pool, backend) => verdictOf(snapshot, pool, backend)?.state === 'unhealthy',
+      isEjected(pool, backend) {
+        const used = edge.pools.get(snapshot, pool);
+        return used !== null && (ejectedUntil(snapshot, used, backend, nowMs) ?? 0) > nowMs;
+      },
+      shards,
+    });
+    return new Response(text, { headers: HEADERS });
+  },
+});
+
+/** What does not answer leaves its metrics out: the others are needed most when something is wrong. */
+function nothing<T>(instead: T): (error: unknown) => T {
+  return (error) => {
+    if (error instanceof Problem) return instead;
+    throw error;
+  };
+}
+
+async function recentShards(call: Call<unknown, unknown>): Promise<Shards> {
+  const { edge } = call;
+  const known = shardsSeen.get(edge);
+  const nowMs = edge.now();
+  if (known && nowMs - known.at < SHARDS_EVERY_MS) return known.shards;
+  const shards = await shardsOf(call);
+  shardsSeen.set(edge, { at: nowMs, shards });
+  return shards;
+}

@@ -1,0 +1,151 @@
+// Calls for an operator to repair shards whose storage was lost or must not be used. The Directory records each
+// first.
+import { z } from '@hono/zod-openapi';
+import type { ShardGroup } from '../../../durable-objects/interfaces/directory.ts';
+import { askDirectory, callObject } from '../../api/call-object.ts';
+import { type Call, json, type Operation, operation } from '../../api/operation.ts';
+import { Problem } from '../../api/problem.ts';
+import type { ShardStatus } from '../../shards/shard-client.ts';
+import { isMajorityLost } from './describe-shard.ts';
+
+const STATUS_TIMEOUT_MS = 10_000;
+const FORGET_TIMEOUT_MS = 15_000;
+
+const force = z
+  .boolean()
+  .default(false)
+  .describe('Continue even if the state of the members speaks against it.');
+
+const declareSchema = z.strictObject({ force }).openapi('DeclareLost');
+
+const declaredSchema = z
+  .object({ shard: z.int(), member: z.int(), emptied: z.boolean() })
+  .openapi('DeclaredLost');
+
+const rebirthSchema = z
+  .strictObject({
+    losesData: z.literal(true).describe('Confirms that all data left in the shard will be lost.'),
+    force,
+  })
+  .openapi('Rebirth');
+
+const rebornSchema = z
+  .object({
+    shard: z.int(),
+    before: z.string().describe('Id of the former group.'),
+    groupId: z.string(),
+    epoch: z.int().describe('Epoch of the shard map.'),
+    unreached: z
+      .array(z.string())
+      .describe('Former members that did not answer. Their storage remains, and is not used.'),
+  })
+  .openapi('Reborn');
+
+export const REPAIR_CALLS: readonly Operation[] = [
+  operation({
+    method: 'POST',
+    path: '/v1/shards/{shard}/members/{member}/lost',
+    allowed: [],
+    summary:
+      'Declares the storage of one member lost. It is emptied, and the other members readmit the member.',
+    body: { type: 'json', schema: declareSchema, mayBeEmpty: true },
+    answers: {
+      200: { description: 'Recorded, and the storage is empty.', schema: declaredSchema },
+      404: { description: 'There is no such shard or member.' },
+      409: { description: 'The other members are not a healthy majority; `force` continues all the same.' },
+      503: { description: 'Recorded, but the member did not answer: repeat the call.' },
+    },
+    async handle(call) {
+      const group = await groupOf(call);
+      const member = numberIn(call.path.member);
+      if (group.members[member] === undefined)
+        throw unknown(`member ${call.path.member} in shard ${group.shard}`);
+      const { members } = await statusOf(call, group);
+      const others = members.filter(
+        (one, index) => index !== member && one.status?.state === 'normal',
+      ).length;
+      if (!call.body.force && 2 * others <= members.length) {
+        throw new Problem(
+          'majority-at-risk',
+          `Only ${others} of the other members are healthy; a majority of ${members.length} is needed`,
+        );
+      }
+      await askDirectory(call, 'declare a storage lost', (directory) =>
+        directory.declareLost(group.shard, member, call.role ?? 'admin'),
+      );
+      await callObject('shard-unavailable', `tell member ${member}`, FORGET_TIMEOUT_MS, () =>
+        call.edge.shards.forget(group, member),
+      );
+      return json({ shard: group.shard, member, emptied: true });
+    },
+  }),
+  operation({
+    method: 'POST',
+    path: '/v1/shards/{shard}/rebirth',
+    allowed: [],
+    summary: 'Gives a shard that has lost a majority a new, empty group. All data of the old one is lost.',
+    body: { type: 'json', schema: rebirthSchema },
+    answers: {
+      200: { description: 'The shard is empty and takes writes.', schema: rebornSchema },
+      404: { description: 'There is no such shard.' },
+      409: { description: 'The shard has not lost a majority; `force` continues all the same.' },
+    },
+    async handle(call) {
+      const before = await groupOf(call);
+      const { members } = await statusOf(call, before);
+      if (!call.body.force && !isMajorityLost(members)) {
+        const states = members.map(({ status }) => status?.state ?? 'unreachable').join(', ');
+        throw new Problem('not-beyond-repair', `The members of shard ${before.shard} are: ${states}`);
+      }
+      const answer = await askDirectory(call, 'record a rebirth', (directory) =>
+        directory.rebirth(before.shard, before.groupId, call.role ?? 'admin'),
+      );
+      if (answer.type !== 'reborn') throw new Problem('not-beyond-repair', 'The shard has just been reborn');
+      const { after, epoch } = answer;
+      const unreached = await forgetAll(call, before);
+      return json({
+        shard: before.shard,
+        before: before.groupId,
+        groupId: after.groupId,
+        epoch,
+        unreached,
+      });
+    },
+  }),
+];
+
+type AnyCall = Call<unknown, unknown>;
+
+/** Asks the Directory, since this edge's own map may be out of date. */
+async function groupOf(call: AnyCall): Promise<ShardGroup> {
+  const map = await askDirectory(call, 'read the shard map', (directory) => directory.shardMap());
+  const group = map.groups.find(({ shard }) => shard === numberIn(call.path.shard));
+  if (group === undefined) throw unknown(`shard ${call.path.shard}`);
+  return group;
+}
+
+function unknown(what: string): Problem {
+  return new Problem('not-found', `There is no ${what}`);
+}
+
+/** NaN, which equals no number, if the text is not a number. */
+function numberIn(text: string | undefined): number {
+  return /^\d{1,6}$/.test(text ?? '') ? Number(text) : Number.NaN;
+}
+
+async function statusOf(call: AnyCall, group: ShardGroup): Promise<ShardStatus> {
+  const statuses = await callObject('shard-unavailable', 'ask the shard', STATUS_TIMEOUT_MS, () =>
+    call.edge.shards.status({ epoch: 0, slots: [], groups: [group] }),
+  );
+  const [status] = statuses;
+  if (status === undefined) throw unknown(`shard ${group.shard}`);
+  return status;
+}
+
+/** Names of the members that did not answer. */
+async function forgetAll(call: AnyCall, group: ShardGroup): Promise<string[]> {
+  const told = await Promise.allSettled(
+    group.members.map((_, index) => call.edge.shards.forget(group, index)),
+  );
+  return group.members.flatMap(({ name }, index) => (told[index]?.status === 'rejected' ? [name] : []));
+}

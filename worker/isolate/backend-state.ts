@@ -1,0 +1,47 @@
+// What this isolate knows of one backend. It is kept by id when the configuration changes.
+import { BriefPlaces } from '../../core/load-balancing/attempts/brief-places.ts';
+import type { CircuitBreaker } from '../../core/load-balancing/attempts/circuit-breaker.ts';
+import { LoadMeter } from '../../core/load-balancing/attempts/load-meter.ts';
+import type { Found } from '../../core/origins/failure-cause.ts';
+import { EventPacer } from './event-pacer.ts';
+
+/** What a look at the backend has shown, and the cause that it found for an error. */
+export interface FoundAt extends Found {
+  /** Epoch ms. */
+  readonly at: number;
+  /** The runtime's error that was explained; null if there was none. */
+  readonly said: string | null;
+}
+
+export interface BackendState {
+  /** Requests of this isolate that wait for this backend or read from it, besides those in `brief`. */
+  inFlight: number;
+  /** Requests whose clients are not watched yet (enter-backend.ts). */
+  readonly brief: BriefPlaces;
+  readonly meter: LoadMeter;
+  /** null if the pool has no circuit breaker. */
+  circuit: CircuitBreaker | null;
+  /** When the backend last answered a request; epoch ms. */
+  answeredAt: number;
+  /** When the last look at the backend began (epoch ms), and what the last one found. */
+  lookBeganAt: number;
+  found: FoundAt | null;
+  readonly events: EventPacer;
+}
+
+export function newBackendState(): BackendState {
+  return {
+    inFlight: 0,
+    brief: new BriefPlaces(),
+    meter: new LoadMeter(),
+    circuit: null,
+    answeredAt: 0,
+    lookBeganAt: 0,
+    found: null,
+    events: new EventPacer(),
+  };
+}
+
+/** All requests of this isolate that the backend has. */
+export const inFlightAt = ({ inFlight, brief }: BackendState, nowMs: number): number =>
+  inFlight + brief.count(nowMs);

@@ -1,0 +1,68 @@
+// What the two planes use of an isolate's edge. compose.ts builds it.
+import type { BypassFetches } from '../../core/cache/bypass-fetches.ts';
+import type { Flights } from '../../core/cache/flights.ts';
+import type { MemoryTier } from '../../core/cache/memory-tier.ts';
+import type { WholeFetches } from '../../core/cache/whole-fetches.ts';
+import type { ParsedTarget } from '../../core/http/target.ts';
+import type { ProofLog } from '../../core/load-balancing/health/proof-log.ts';
+import type { MemoryBudget } from '../../core/memory-budget.ts';
+import type { Random } from '../../core/random.ts';
+import type { GroupFreshness } from '../../core/replication/client/group-freshness.ts';
+import type { DirectoryRpc } from '../../durable-objects/interfaces/directory.ts';
+import type { HealthMonitorRpc } from '../../durable-objects/interfaces/health-monitor.ts';
+import type { PurgeCoordinatorRpc } from '../../durable-objects/interfaces/purge-coordinator.ts';
+import type { TelemetryRpc } from '../../durable-objects/interfaces/telemetry.ts';
+import type { ShardClient } from '../shards/shard-client.ts';
+import type { AccessLog } from '../telemetry/access-log.ts';
+import type { TelemetryRecorder } from '../telemetry/telemetry-recorder.ts';
+import type { Env } from '../types/env.ts';
+import type { AffinitySigner } from './affinity-signer.ts';
+import type { SnapshotSource } from './config-snapshot.ts';
+import type { EndedSessions } from './ended-sessions.ts';
+import type { ExplainTokens } from './explain-tokens.ts';
+import type { Passwords } from './passwords.ts';
+import type { PlatformCache } from './platform-cache.ts';
+import type { PoolRegistry } from './pool-registry.ts';
+import type { RateLimits } from './rate-limits.ts';
+import type { UncacheableKeys } from './uncacheable-keys.ts';
+
+export type { EdgeSnapshot, SnapshotSource } from './config-snapshot.ts';
+
+export interface Edge {
+  readonly env: Env;
+  now(): number;
+  readonly random: Random;
+  /** A random text that identifies the isolate. */
+  readonly isolateId: string;
+  newRequestId(): string;
+  readonly snapshots: SnapshotSource;
+  /** `parseTarget` with a memory. */
+  readonly targetOf: (url: string) => ParsedTarget;
+  readonly pools: PoolRegistry;
+  /** null without its secret. */
+  readonly affinitySigner: AffinitySigner | null;
+  readonly uncacheable: UncacheableKeys;
+  readonly rateLimits: RateLimits;
+  readonly passwords: Passwords;
+  readonly flights: Flights;
+  readonly bypassFetches: BypassFetches;
+  readonly platformCache: PlatformCache;
+  /** By each group's newest op. It decides whether copies in the data center's cache may be used. */
+  readonly contacts: GroupFreshness;
+  /** By the newest op that may have made a copy wrong. It decides how long copies in this isolate's memory last. */
+  readonly changes: GroupFreshness;
+  readonly budget: MemoryBudget;
+  readonly wholeFetches: WholeFetches;
+  /** Another size gives a new, empty memory. */
+  memory(bytesMax: number): MemoryTier;
+  readonly proofs: ProofLog;
+  readonly explainTokens: ExplainTokens;
+  readonly endedSessions: EndedSessions;
+  readonly shards: ShardClient;
+  readonly telemetry: TelemetryRecorder;
+  readonly accessLog: AccessLog;
+  readonly directory: () => DirectoryRpc;
+  readonly healthMonitor: (pool: string, vantage: string) => HealthMonitorRpc;
+  readonly purgeCoordinator: () => PurgeCoordinatorRpc;
+  readonly telemetryObject: () => TelemetryRpc;
+}

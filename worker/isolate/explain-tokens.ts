@@ -1,0 +1,80 @@
+// Issues and checks explain tokens. The Telemetry object makes their key at random. A key made from a configured
+// secret would let anyone with a token test guesses of that secret. An edge fetches the key for the first token that
+// looks valid, and again if a token does not verify, but not often: anyone can send tokens.
+
+import { readExplainToken, signedExplainToken, unsignedExplainToken } from '../../core/explain-token.ts';
+import { isSameText } from '../../core/same-text.ts';
+import { createHmac } from '../runtime/hmac.ts';
+import { RecentTexts } from '../runtime/recent-texts.ts';
+
+export interface ExplainTokenParts {
+  now(): number;
+  /** Asks the Telemetry object. Rejects if that does not answer in time. */
+  fetchKey(): Promise<string>;
+}
+
+/** Shortest time between two fetches of the key. */
+const KEY_EVERY_MS = 5_000;
+const REMEMBERED_MAX = 100;
+
+export class ExplainTokens {
+  readonly #parts: ExplainTokenParts;
+  #mac: ReturnType<typeof createHmac> | null = null;
+  #key = '';
+  /** When the key was last fetched again, or could not be fetched. */
+  #askedAt = Number.NEGATIVE_INFINITY;
+  /** When valid tokens expire. Clients send the same token many times. */
+  readonly #valid = new RecentTexts<number>(REMEMBERED_MAX);
+
+  constructor(parts: ExplainTokenParts) {
+    this.#parts = parts;
+  }
+
+  /** `expiresAt` in epoch ms. Rejects if the key cannot be fetched. */
+  async issue(expiresAt: number): Promise<string> {
+    const unsigned = unsignedExplainToken(expiresAt);
+    const mac = this.#macOf(await this.#parts.fetchKey());
+    return signedExplainToken(unsigned, await mac(unsigned.text));
+  }
+
+  /** False also if the key cannot be fetched. */
+  isValid(token: string): boolean | Promise<boolean> {
+    const expiresAt = this.#valid.get(token);
+    return expiresAt === undefined ? this.#verify(token) : expiresAt > this.#parts.now();
+  }
+
+  async #verify(token: string): Promise<boolean> {
+    const read = readExplainToken(token);
+    if (read === null || read.expiresAt <= this.#parts.now()) return false;
+    for (let isNew = this.#mac !== null || (await this.#renew()); isNew; isNew = await this.#renew()) {
+      if (this.#mac === null || !isSameText(read.mac, await this.#mac(read.text))) continue;
+      this.#valid.set(token, read.expiresAt);
+      return true;
+    }
+    return false;
+  }
+
+  /** True if the key may have changed. */
+  async #renew(): Promise<boolean> {
+    const { now, fetchKey } = this.#parts;
+    if (now() - this.#askedAt < KEY_EVERY_MS) return false;
+    // Requests that come before there is a key may fetch it, too.
+    if (this.#mac !== null) this.#askedAt = now();
+    try {
+      this.#macOf(await fetchKey());
+      return true;
+    } catch (error) {
+      this.#askedAt = now();
+      console.warn(`Cannot check an explain token: ${String(error)}`);
+      return false;
+    }
+  }
+
+  #macOf(key: string): ReturnType<typeof createHmac> {
+    if (this.#mac === null || key !== this.#key) {
+      this.#mac = createHmac(key);
+      this.#key = key;
+    }
+    return this.#mac;
+  }
+}

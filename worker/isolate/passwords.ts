@@ -1,0 +1,116 @@
+// Checks user names and passwords of `basicAuth` (RFC 7617).
+import { type PasswordHash, parsePasswordHash } from '../../core/config/schema/password-hash.ts';
+import { isSameText } from '../../core/same-text.ts';
+import {
+  type PasswordAttempt,
+  PasswordBudget,
+  type PasswordVerdict,
+} from '../../core/site-rules/password-budget.ts';
+import { DoneTogether } from '../runtime/done-together.ts';
+import { createHmac } from '../runtime/hmac.ts';
+import { RecentTexts } from '../runtime/recent-texts.ts';
+import { sleep } from '../runtime/waiting.ts';
+
+const REMEMBERED_MAX = 2_000;
+const CLIENTS_MAX = 10_000;
+const HASH_TIMEOUT_MS = 5_000;
+
+export class Passwords {
+  readonly #now: () => number;
+  readonly #budget = new PasswordBudget();
+  /** A browser sends its password with every request. Wrong ones are kept apart, so that they evict no right one. */
+  readonly #right: RecentTexts<true>;
+  readonly #wrong: RecentTexts<true>;
+  /** Clients that have passed: each alone, and with the digest of its credentials. */
+  readonly #passed = new RecentTexts<true>(2 * CLIENTS_MAX);
+  readonly #hashing: DoneTogether<void>;
+  #mac: ((text: string) => Promise<string>) | null = null;
+
+  constructor(now: () => number, rememberedMax = REMEMBERED_MAX) {
+    this.#now = now;
+    this.#right = new RecentTexts(rememberedMax);
+    this.#wrong = new RecentTexts(rememberedMax);
+    this.#hashing = new DoneTogether(now, HASH_TIMEOUT_MS);
+  }
+
+  /** `authorization`: the header as received; `users`: hashes by name; `client`: whose budget a wrong password spends. */
+  async check(
+    authorization: string | null,
+    users: Readonly<Record<string, string>>,
+    client: string,
+  ): Promise<PasswordVerdict> {
+    const given = credentialsOf(authorization);
+    if (given === null) return { type: 'wrong' };
+    const isUser = Object.hasOwn(users, given.name);
+    // For an unknown name a hash is computed too, or the time would tell which names there are.
+    const wanted = isUser ? users[given.name] : Object.values(users)[0];
+    const hash = wanted === undefined ? null : parsePasswordHash(wanted);
+    if (hash === null) return { type: 'wrong' };
+    // No password stays in memory, and a changed hash makes another digest.
+    this.#mac ??= createHmac(crypto.randomUUID());
+    const digest = await this.#mac(JSON.stringify([given.name, given.password, wanted, isUser]));
+    for (;;) {
+      const { verdict, delayMs } = this.#budget.decide(this.#attempt(client, digest), this.#now());
+      if (delayMs > 0) await sleep(delayMs);
+      if (verdict?.type === 'right') this.#rememberRight(client, digest);
+      if (verdict !== null) return verdict;
+      // One hash at a time, so concurrent requests share its result and cannot overdraw the budget.
+      await this.#hashing.result('', async () => {
+        if (isSameText(await hashOf(given.password, hash), hash.hash) && isUser) {
+          this.#rememberRight(client, digest);
+        } else {
+          this.#wrong.set(digest, true);
+          this.#budget.failed(client, this.#now());
+        }
+      });
+    }
+  }
+
+  #attempt(client: string, digest: string): PasswordAttempt {
+    const who = { client, hasPassed: this.#passed.get(client) ?? false };
+    if (this.#passed.get(`${client} ${digest}`)) return { ...who, remembered: 'own' };
+    if (this.#right.get(digest)) return { ...who, remembered: 'right' };
+    return { ...who, remembered: this.#wrong.get(digest) ? 'wrong' : 'nothing' };
+  }
+
+  #rememberRight(client: string, digest: string): void {
+    this.#right.set(digest, true);
+    this.#passed.set(`${client} ${digest}`, true);
+    this.#passed.set(client, true);
+  }
+}
+
+interface Credentials {
+  readonly name: string;
+  readonly password: string;
+}
+
+function credentialsOf(authorization: string | null): Credentials | null {
+  const encoded = /^basic +([A-Za-z0-9+/]{1,4096}={0,2})$/i.exec(authorization ?? '')?.[1];
+  if (encoded === undefined) return null;
+  let text: string;
+  try {
+    text = new TextDecoder().decode(Uint8Array.from(atob(encoded), (character) => character.charCodeAt(0)));
+  } catch {
+    return null;
+  }
+  const colon = text.indexOf(':');
+  return colon < 0 ? null : { name: text.slice(0, colon), password: text.slice(colon + 1) };
+}
+
+async function hashOf(password: string, { iterations, salt }: PasswordHash): Promise<string> {
+  const key = await crypto.subtle.importKey('raw', new TextEncoder().encode(password), 'PBKDF2', false, [
+    'deriveBits',
+  ]);
+  const bits = await crypto.subtle.deriveBits(
+    {
+      name: 'PBKDF2',
+      hash: 'SHA-256',
+      salt: Uint8Array.from(atob(salt), (c) => c.charCodeAt(0)),
+      iterations,
+    },
+    key,
+    256,
+  );
+  return btoa(String.fromCharCode(...new Uint8Array(bits))).replace(/=+$/, '');
+}

@@ -1,0 +1,141 @@
+// Builds the pools of the current configuration. Each version gets new balancers, while what was measured is kept by
+// id (backend-state.ts, pool-state.ts).
+import type { Pool } from '../../core/config/schema/schema.ts';
+import { CircuitBreaker } from '../../core/load-balancing/attempts/circuit-breaker.ts';
+import { strategyForOthers } from '../../core/load-balancing/selection/others.ts';
+import { createBalancer } from '../../core/load-balancing/strategies/create-balancer.ts';
+import { newWaysMet } from '../../core/origins/way.ts';
+import type { Random } from '../../core/random.ts';
+import { type BackendState, inFlightAt, newBackendState } from './backend-state.ts';
+import type { EdgeSnapshot } from './config-snapshot.ts';
+import { poolLayers } from './pool-layers.ts';
+import { newPoolState, type PoolState, redefinePoolState } from './pool-state.ts';
+import type { Chooser, RuntimeBackend, RuntimePool } from './runtime-pool.ts';
+
+export interface PoolSurroundings {
+  readonly random: Random;
+  now(): number;
+  /** The edge's region, for pools that prefer near backends; null if unknown. */
+  readonly region: string | null;
+}
+
+export class PoolRegistry {
+  readonly #surroundings: PoolSurroundings;
+  /** By definition: an unchanged snapshot keeps its objects, so each pool of a version is built once. */
+  readonly #built = new WeakMap<Pool, RuntimePool>();
+  /** By "POOL/BACKEND"; neither name contains a slash. */
+  readonly #backendStates = new Map<string, BackendState>();
+  /** By pool name. */
+  readonly #poolStates = new Map<string, PoolState>();
+
+  constructor(surroundings: PoolSurroundings) {
+    this.#surroundings = surroundings;
+  }
+
+  /** The pool as the snapshot's version defines it; null if there is none. Built once for each version. */
+  get(snapshot: EdgeSnapshot, name: string): RuntimePool | null {
+    const config = Object.hasOwn(snapshot.config.pools, name) ? snapshot.config.pools[name] : undefined;
+    if (!config) return null;
+    const known = this.#built.get(config);
+    if (known) return known;
+    const pool = this.#build(name, config);
+    this.#built.set(config, pool);
+    forgetUnused(this.#backendStates, snapshot, this.#surroundings.now());
+    for (const other of this.#poolStates.keys()) {
+      if (!Object.hasOwn(snapshot.config.pools, other)) this.#poolStates.delete(other);
+    }
+    return pool;
+  }
+
+  /** At every backend that has requests of this isolate. O(backends). */
+  inFlight(): [pool: string, backend: string, count: number][] {
+    const nowMs = this.#surroundings.now();
+    return [...this.#backendStates].flatMap(([key, state]) => {
+      const [pool = '', backend = ''] = key.split('/');
+      const inFlight = inFlightAt(state, nowMs);
+      return inFlight > 0 ? [[pool, backend, inFlight]] : [];
+    });
+  }
+
+  #build(name: string, config: Pool): RuntimePool {
+    const { random, region } = this.#surroundings;
+    const chooser = chooserOf(config, region, random);
+    const usesLoad = chooser.balancer.usesLoad === true || config.strategy.boundedLoad > 0;
+    const backends = config.backends.map((backend): RuntimeBackend => {
+      const { origin, basePath } = splitOrigin(backend.url);
+      const state = this.#stateOfBackend(name, backend.id);
+      redefineCircuit(state, config);
+      const isLoadUsed = usesLoad || backend.maxInFlight > 0;
+      return { id: backend.id, config: backend, origin, basePath, state, isLoadUsed, ways: newWaysMet() };
+    });
+    const { type } = config.strategy;
+    const typeForOthers = config.refusals.statuses.length === 0 ? type : strategyForOthers(type);
+    return {
+      name,
+      config,
+      backends,
+      ...chooser,
+      others:
+        typeForOthers === type
+          ? null
+          : chooserOf({ ...config, strategy: { ...config.strategy, type: typeForOthers } }, region, random),
+      viewAt: (nowMs) => ({
+        inFlight(backend) {
+          const state = backends[backend]?.state;
+          return state === undefined ? 0 : inFlightAt(state, nowMs);
+        },
+        latencyMs: (backend) => backends[backend]?.state.meter.latencyMs(nowMs) ?? null,
+        failureLoad: (backend) => backends[backend]?.state.meter.failureLoad(nowMs) ?? 0,
+      }),
+      state: this.#stateOfPool(name, config),
+    };
+  }
+
+  #stateOfBackend(pool: string, backend: string): BackendState {
+    const key = `${pool}/${backend}`;
+    const state = this.#backendStates.get(key) ?? newBackendState();
+    this.#backendStates.set(key, state);
+    return state;
+  }
+
+  #stateOfPool(name: string, config: Pool): PoolState {
+    const { random, now } = this.#surroundings;
+    const state = this.#poolStates.get(name) ?? newPoolState(config, random);
+    this.#poolStates.set(name, state);
+    redefinePoolState(state, config, now());
+    return state;
+  }
+}
+
+function chooserOf(config: Pool, region: string | null, random: Random): Chooser {
+  const { type, maxShare, hashSeed } = config.strategy;
+  const layers = poolLayers(config, region, random);
+  const [firstTier] = layers?.tiersFor(null) ?? [];
+  const balancer =
+    firstTier?.balancer ?? createBalancer({ type, maxShare, hashSeed }, config.backends, random);
+  return { balancer, layers };
+}
+
+/** An existing circuit breaker keeps its state and counts. */
+function redefineCircuit(state: BackendState, { circuitBreaker }: Pool): void {
+  if (!circuitBreaker.enabled) state.circuit = null;
+  else if (state.circuit === null) state.circuit = new CircuitBreaker(circuitBreaker);
+  else state.circuit.redefine(circuitBreaker);
+}
+
+/** Forgets backends that left the configuration and have no requests in flight. */
+function forgetUnused(states: Map<string, BackendState>, snapshot: EdgeSnapshot, nowMs: number): void {
+  const known = new Set<string>();
+  for (const [pool, { backends }] of Object.entries(snapshot.config.pools)) {
+    for (const { id } of backends) known.add(`${pool}/${id}`);
+  }
+  for (const [key, state] of states)
+    if (!known.has(key) && inFlightAt(state, nowMs) === 0) states.delete(key);
+}
+
+/** `url` has passed the schema: scheme://host[:port][/base]. */
+export function splitOrigin(url: string): { origin: string; basePath: string } {
+  const pathStart = url.indexOf('/', url.indexOf('://') + 3);
+  if (pathStart === -1) return { origin: url, basePath: '' };
+  return { origin: url.slice(0, pathStart), basePath: url.slice(pathStart).replace(/\/$/, '') };
+}

@@ -1,0 +1,69 @@
+// What this isolate knows of one pool. It is kept by name when the configuration changes.
+import type { Pool } from '../../core/config/schema/schema.ts';
+import { HedgeDelay } from '../../core/load-balancing/attempts/hedge-delay.ts';
+import { RefusalShares } from '../../core/load-balancing/attempts/refusal-shares.ts';
+import { RetryBudget } from '../../core/load-balancing/attempts/retry-budget.ts';
+import { WaitLine } from '../../core/load-balancing/attempts/wait-line.ts';
+import { OutlierDetector } from '../../core/load-balancing/health/outlier-detector.ts';
+import { Reachability } from '../../core/load-balancing/health/reachability.ts';
+import { SuspicionPacer } from '../../core/load-balancing/health/suspicion-pacer.ts';
+import { SlowStart } from '../../core/load-balancing/selection/slow-start.ts';
+import type { Random } from '../../core/random.ts';
+import { EventPacer } from './event-pacer.ts';
+
+/** One mirrored request in flight. */
+export interface MirrorCopy {
+  /** Epoch ms. After that, the request that sent it is taken to be gone. */
+  readonly endsAt: number;
+}
+
+export interface PoolState {
+  readonly outliers: OutlierDetector;
+  readonly reachability: Reachability;
+  readonly suspicions: SuspicionPacer;
+  readonly slowStart: SlowStart;
+  readonly retryBudget: RetryBudget;
+  readonly hedgeDelay: HedgeDelay;
+  /** Only counted in pools whose backends refuse. */
+  readonly refusalShares: RefusalShares;
+  /** Requests that wait for a place. */
+  readonly waiting: WaitLine;
+  readonly events: EventPacer;
+  /** Copies in flight to this pool. */
+  readonly mirrors: Set<MirrorCopy>;
+}
+
+export function newPoolState({ outlier, retryBudget }: Pool, random: Random): PoolState {
+  const outliers = new OutlierDetector(outlier, random);
+  return {
+    outliers,
+    reachability: new Reachability(outliers),
+    suspicions: new SuspicionPacer(),
+    slowStart: new SlowStart(),
+    retryBudget: new RetryBudget(retryBudget),
+    hedgeDelay: new HedgeDelay(),
+    refusalShares: new RefusalShares(),
+    waiting: new WaitLine(),
+    events: new EventPacer(),
+    mirrors: new Set(),
+  };
+}
+
+/** Applies a new version of the pool. What is known is kept by id. */
+export function redefinePoolState(
+  { outliers, reachability, suspicions, slowStart, retryBudget, hedgeDelay, refusalShares }: PoolState,
+  { outlier, backends, slowStart: slowStartParameters, retryBudget: budget, fallbackPool }: Pool,
+  nowMs: number,
+): void {
+  const all = backends.map(({ id }) => id);
+  const eligible = backends
+    .filter(({ state, weight }) => state === 'active' && weight > 0)
+    .map(({ id }) => id);
+  outliers.redefine(outlier, all, eligible, fallbackPool !== undefined);
+  reachability.keepOnly(all);
+  slowStart.redefine(slowStartParameters, all, eligible, nowMs);
+  suspicions.keepOnly(all);
+  retryBudget.redefine(budget);
+  hedgeDelay.keepOnly(all);
+  refusalShares.keepOnly(all);
+}

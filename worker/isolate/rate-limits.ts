@@ -1,0 +1,144 @@
+// The counts behind the rate limits of routes: this isolate's own, and its share of the global ones.
+import { Backoff, type BackoffRange, isOverloaded, OVERLOAD_BACKOFF } from '../../core/overload/backoff.ts';
+import type { Random } from '../../core/random.ts';
+import { RoundTrip } from '../../core/round-trip.ts';
+import { RateShares } from '../../core/site-rules/rate-shares.ts';
+import {
+  type Grant,
+  type RateRule,
+  type RateStanding,
+  RateWindows,
+} from '../../core/site-rules/rate-windows.ts';
+import type { SpendRequest } from '../../durable-objects/interfaces/shard-replica.ts';
+import { type Background, sleep, within } from '../runtime/waiting.ts';
+
+/** Even a near shard may have to start first. */
+const TIMEOUT_MS_MIN = 1_000;
+const TIMEOUT_MS_MAX = 3_000;
+/** How long a shard is not called after a failure. A late grant ends the pause. */
+const ERROR_BACKOFF: BackoffRange = { minMs: 1_000, maxMs: 2_000 };
+const TIMEOUT_BACKOFF: BackoffRange = { minMs: 5_000, maxMs: 10_000 };
+const POLL_MS_MAX = 16;
+
+/** The object that counts a key for all edges, as one request reaches it. */
+export interface GlobalCounter {
+  readonly shard: number;
+  readonly background: Background;
+  spend(request: SpendRequest): Promise<Grant>;
+  /** Called once for each pause. */
+  reportUnreachable(): void;
+}
+
+interface ShardLink {
+  readonly roundTrip: RoundTrip;
+  readonly backoff: Backoff;
+}
+
+/** Requests that wait for a grant, oldest first. They poll, since none may await another request's promise. */
+interface Queue {
+  readonly key: string;
+  readonly rule: RateRule;
+  readonly waiters: Set<Waiter>;
+  /** Of the call in flight. */
+  deadlineAt: number | null;
+}
+
+interface Waiter {
+  readonly arrivedAt: number;
+  standing: RateStanding | null;
+}
+
+export class RateLimits {
+  readonly #now: () => number;
+  readonly #random: Random;
+  readonly #windows = new RateWindows();
+  readonly #shares = new RateShares();
+  readonly #queues = new Map<string, Queue>();
+  readonly #links = new Map<number, ShardLink>();
+
+  constructor(now: () => number, random: Random) {
+    this.#now = now;
+    this.#random = random;
+  }
+
+  /** Counts a request in this isolate alone. */
+  take(key: string, rule: RateRule): RateStanding {
+    return this.#windows.take(key, rule, this.#now());
+  }
+
+  /** Counts a request for all edges. While the counter is unreachable, this isolate decides alone. */
+  async takeShared(key: string, rule: RateRule, counter: GlobalCounter): Promise<RateStanding> {
+    const standing = this.#shares.take(key, rule, this.#now());
+    if (standing !== null) return standing;
+    const waiting = this.#waitForGrant(key, rule, counter);
+    // The queue must move on even if this client disconnects.
+    counter.background.waitUntil(waiting);
+    return (await waiting) ?? this.#takeUnchecked(key, rule);
+  }
+
+  #takeUnchecked(key: string, rule: RateRule): RateStanding {
+    // A flood of keys can evict a share, but not a window.
+    const local = this.take(key, rule);
+    return local.isAllowed ? this.#shares.borrow(key, rule, this.#now()) : local;
+  }
+
+  /** Waits for the call in flight and, if its grant is too small, for the next. Null: the counter is unreachable. */
+  async #waitForGrant(key: string, rule: RateRule, counter: GlobalCounter): Promise<RateStanding | null> {
+    const link = this.#links.get(counter.shard) ?? {
+      roundTrip: new RoundTrip(),
+      backoff: new Backoff(this.#random),
+    };
+    this.#links.set(counter.shard, link);
+    const id = `${rule.version} ${key}`;
+    const queue: Queue = this.#queues.get(id) ?? { key, rule, waiters: new Set(), deadlineAt: null };
+    this.#queues.set(id, queue);
+    const waiter: Waiter = { arrivedAt: this.#now(), standing: null };
+    queue.waiters.add(waiter);
+    for (let pollMs = 1; waiter.standing === null && link.backoff.leftMs(this.#now()) === 0; pollMs *= 2) {
+      if (queue.deadlineAt === null) {
+        const timeoutMs = link.roundTrip.timeoutMs(TIMEOUT_MS_MIN, TIMEOUT_MS_MAX);
+        queue.deadlineAt = this.#now() + timeoutMs;
+        const call = this.#call(queue, link, counter);
+        counter.background.waitUntil(call);
+        await within(call, timeoutMs);
+      } else {
+        // Also once after the deadline: if this isolate was stalled, the grant is next in its event queue.
+        const { deadlineAt } = queue;
+        const isOverdue = this.#now() >= deadlineAt;
+        await sleep(isOverdue ? POLL_MS_MAX : Math.min(pollMs, POLL_MS_MAX));
+        if (isOverdue && queue.deadlineAt === deadlineAt) this.#pause(link, TIMEOUT_BACKOFF, counter);
+      }
+    }
+    queue.waiters.delete(waiter);
+    if (queue.waiters.size === 0 && this.#queues.get(id) === queue) this.#queues.delete(id);
+    return waiter.standing;
+  }
+
+  /** Uses the grant however late it comes. */
+  async #call(queue: Queue, link: ShardLink, counter: GlobalCounter): Promise<void> {
+    const { key, rule, waiters } = queue;
+    const askedAt = this.#now();
+    const request = { key, rule, ...this.#shares.demand(key, rule, waiters.size, askedAt) };
+    // A call fails when the object restarts under it. The retry may count twice, which errs on the safe side.
+    const grant = await counter
+      .spend(request)
+      .catch((error) => (isOverloaded(error) ? Promise.reject(error) : counter.spend(request)))
+      .catch((error) => ({ backoff: isOverloaded(error) ? OVERLOAD_BACKOFF : ERROR_BACKOFF }));
+    queue.deadlineAt = null;
+    if ('backoff' in grant) return this.#pause(link, grant.backoff, counter);
+    link.roundTrip.measured(this.#now() - askedAt);
+    link.backoff.succeeded();
+    this.#shares.granted(key, rule, request.wanted, grant, askedAt);
+    for (const waiter of waiters) {
+      waiter.standing = this.#shares.take(key, rule, this.#now(), waiter.arrivedAt);
+      if (waiter.standing === null) break;
+      waiters.delete(waiter);
+    }
+  }
+
+  #pause(link: ShardLink, range: BackoffRange, counter: GlobalCounter): void {
+    if (link.backoff.leftMs(this.#now()) > 0) return;
+    link.backoff.failed(this.#now(), range);
+    counter.reportUnreachable();
+  }
+}

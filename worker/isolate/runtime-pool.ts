@@ -1,0 +1,49 @@
+// A pool and its backends, ready for requests. pool-registry.ts builds them.
+import type { Backend, Pool } from '../../core/config/schema/schema.ts';
+import type { TiersFor } from '../../core/load-balancing/selection/divide-into-tiers.ts';
+import type { Balancer, PoolView } from '../../core/load-balancing/strategies/balancer.ts';
+import type { WaysMet } from '../../core/origins/way.ts';
+import type { Random } from '../../core/random.ts';
+import type { BackendState } from './backend-state.ts';
+import type { PoolState } from './pool-state.ts';
+
+export interface RuntimeBackend {
+  readonly id: string;
+  readonly config: Backend;
+  /** scheme://host[:port], without the base path. */
+  readonly origin: string;
+  /** "" or "/…" without a trailing slash. */
+  readonly basePath: string;
+  readonly state: BackendState;
+  /** The number of its requests in flight decides which requests it gets. */
+  readonly isLoadUsed: boolean;
+  /** Kept for this definition only: another URL may need another way. */
+  readonly ways: WaysMet;
+}
+
+export interface RuntimePool {
+  readonly name: string;
+  readonly config: Pool;
+  readonly backends: readonly RuntimeBackend[];
+  readonly balancer: Balancer;
+  /**
+   * null if the pool uses only its strategy. Else the tiers have their own balancers, and `balancer` is the first of
+   * them.
+   */
+  readonly layers: PoolLayers | null;
+  /** Chooses after a refusal. Null if the backends of the pool do not refuse, or `balancer` chooses then too. */
+  readonly others: Chooser | null;
+  /** What is measured of the backends, at that time (epoch ms). */
+  viewAt(nowMs: number): PoolView;
+  readonly state: PoolState;
+}
+
+/** What chooses a backend: a strategy, and its tiers. */
+export type Chooser = Pick<RuntimePool, 'balancer' | 'layers'>;
+
+export interface PoolLayers {
+  readonly tiersFor: TiersFor;
+  /** The edge's own region, used if the client's is unknown. */
+  readonly ownRegion: string | null;
+  readonly random: Random;
+}

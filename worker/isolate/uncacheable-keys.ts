@@ -1,0 +1,33 @@
+// Remembers for ten seconds that a key's last response could not be stored. Requests for such a key do not wait for each
+// other's fetches. A forgotten key only costs a wait.
+import { RecentTexts } from '../runtime/recent-texts.ts';
+
+const KEYS_MAX = 1_000;
+const LIFE_MS = 10_000;
+
+export class UncacheableKeys {
+  readonly #now: () => number;
+  /** When each key's time ends. */
+  readonly #until = new RecentTexts<number>(KEYS_MAX);
+
+  constructor(now: () => number) {
+    this.#now = now;
+  }
+
+  remember(key: string): void {
+    this.#until.set(key, this.#now() + LIFE_MS);
+  }
+
+  forget(key: string): void {
+    this.#until.delete(key);
+  }
+
+  has(key: string): boolean {
+    return (this.#until.get(key) ?? 0) > this.#now();
+  }
+}
+
+/** The name under which the responses to POSTs of a key are remembered. */
+export function keyOfPosts(key: string): string {
+  return `POST ${key}`;
+}

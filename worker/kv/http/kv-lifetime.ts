@@ -1,0 +1,60 @@
+// How long a pair lives, as clients write it: `ttl` in whole seconds, or `ttlMs`.
+import { z } from '@hono/zod-openapi';
+import { TTL_MAX_SECONDS, TTL_MESSAGE } from '../store/kv-address.ts';
+
+const TTL_MAX_MS = 1_000 * TTL_MAX_SECONDS;
+const TTL_MS_MESSAGE = `must be whole milliseconds from 1 to ${TTL_MAX_MS}`;
+
+const seconds = z.int(TTL_MESSAGE).min(1, TTL_MESSAGE).max(TTL_MAX_SECONDS, TTL_MESSAGE);
+const milliseconds = z.int(TTL_MS_MESSAGE).min(1, TTL_MS_MESSAGE).max(TTL_MAX_MS, TTL_MS_MESSAGE);
+
+/** In JSON, for a pair that is written. */
+export const lifetime = {
+  ttl: seconds.optional().describe('Lifetime in whole seconds. Without it the pair stays.'),
+  ttlMs: milliseconds.optional().describe('The same in milliseconds.'),
+};
+
+/** In JSON, for a pair that is there. */
+export const newLifetime = {
+  ttl: seconds.nullable().optional().describe('Lifetime from this moment in whole seconds; null: it stays.'),
+  ttlMs: milliseconds.nullable().optional().describe('The same in milliseconds.'),
+};
+
+function inQuery(max: number, message: string) {
+  return z
+    .string()
+    .regex(/^[1-9]\d{0,12}$/, message)
+    .transform(Number)
+    .refine((value) => value <= max, message)
+    .optional();
+}
+
+export const lifetimeInQuery = {
+  ttl: inQuery(TTL_MAX_SECONDS, TTL_MESSAGE).openapi({
+    description: 'Lifetime in whole seconds. Without it the pair stays until it is deleted.',
+  }),
+  ttlMs: inQuery(TTL_MAX_MS, TTL_MS_MESSAGE).openapi({ description: 'The same in milliseconds.' }),
+};
+
+export interface Lifetime {
+  readonly ttl?: number | null | undefined;
+  readonly ttlMs?: number | null | undefined;
+}
+
+/** For `superRefine`. */
+export function atMostOneLifetime({ ttl, ttlMs }: Lifetime, context: z.RefinementCtx): void {
+  if (ttl === undefined || ttlMs === undefined) return;
+  context.addIssue({ code: 'custom', message: 'cannot be combined with "ttl"', path: ['ttlMs'] });
+}
+
+/** For `superRefine`. */
+export function oneLifetime({ ttl, ttlMs }: Lifetime, context: z.RefinementCtx): void {
+  if ((ttl === undefined) !== (ttlMs === undefined)) return;
+  context.addIssue({ code: 'custom', message: 'give exactly one of "ttl" and "ttlMs"', path: ['ttl'] });
+}
+
+/** null: for ever. */
+export function ttlMsOf({ ttl, ttlMs }: Lifetime): number | null {
+  if (typeof ttlMs === 'number') return ttlMs;
+  return typeof ttl === 'number' ? 1_000 * ttl : null;
+}

@@ -1,0 +1,188 @@
+// One Redis command: those on keys by the store, and those on a whole namespace, which cannot be part of a transaction.
+import { hexOf } from '../../../core/hex.ts';
+import { compilePattern, fixedStart } from '../../../core/redis/commands/pattern.ts';
+import { OK, RedisError, type Reply, wrongArguments } from '../../../core/redis/commands/reply.ts';
+import { scanOptions } from '../../../core/redis/commands/scan.ts';
+import { checkReplyBytes, replyBytes } from '../../../core/redis/limits.ts';
+import type { Request } from '../../../core/redis/run.ts';
+import { SCRIPTS } from '../../../core/redis/scripts.ts';
+import { LINEARIZABLE } from '../../../core/replication/client/read-level.ts';
+import { shardMapOf } from '../../api/call-object.ts';
+import { purgeSchema } from '../../purge/purge-wish.ts';
+import { runPurge } from '../../purge/run-purge.ts';
+import { type GatheredPage, gatherPage } from '../store/kv-page.ts';
+import { totalsOf } from '../store/kv-totals.ts';
+import { binaryOfText, bytesOf, textOf } from './binary-text.ts';
+import type { RedisStore } from './redis-store.ts';
+import type { AnyReply } from './reply-chunks.ts';
+import { kindOf } from './stored-value.ts';
+
+const PAGE_MAX = 1_000;
+const NAMES_AT_ONCE = 4_000;
+const LISTINGS_MAX = 5;
+
+interface OfNamespace {
+  readonly argumentsMin: number;
+  readonly argumentsMax: number;
+  run(store: RedisStore, args: readonly string[]): Promise<Reply>;
+}
+
+const OF_NAMESPACE: Readonly<Record<string, OfNamespace>> = {
+  SCAN: { argumentsMin: 1, argumentsMax: Number.POSITIVE_INFINITY, run: scan },
+  KEYS: { argumentsMin: 1, argumentsMax: 1, run: keys },
+  DBSIZE: {
+    argumentsMin: 0,
+    argumentsMax: 0,
+    async run({ edge, context, namespace }) {
+      const map = await shardMapOf({ edge, context });
+      const { groups } = await totalsOf(edge.shards, map, namespace, {}, LINEARIZABLE);
+      return Number(groups[0]?.count ?? 0);
+    },
+  },
+  FLUSHDB: { argumentsMin: 0, argumentsMax: 1, run: flush },
+  FLUSHALL: { argumentsMin: 0, argumentsMax: 1, run: flush },
+  SCRIPT: { argumentsMin: 1, argumentsMax: Number.POSITIVE_INFINITY, run: script },
+};
+
+/** Throws a RedisError. */
+export async function answerCommand(store: RedisStore, asked: Request): Promise<AnyReply> {
+  const request = await withKnownScript(asked);
+  const [name = '', ...args] = request;
+  if (args.length === 1 && name.toUpperCase() === 'GET') return store.get(args[0] ?? '');
+  const command = ofNamespace(name);
+  if (command === null) return isReset(request) ? reset(store, request) : store.run(request);
+  if (args.length < command.argumentsMin || args.length > command.argumentsMax) throw wrongArguments(name);
+  return command.run(store, args);
+}
+
+/** A command as a transaction runs it. Throws for those that would not be atomic there. */
+export async function forTransaction(asked: Request): Promise<Request> {
+  const request = await withKnownScript(asked);
+  const [name = ''] = asked;
+  if (ofNamespace(name) === null && !isReset(request)) return request;
+  throw new RedisError(
+    `ERR Command not allowed inside a transaction: '${name.toLowerCase()}' is about the whole namespace`,
+  );
+}
+
+function ofNamespace(name: string): OfNamespace | null {
+  const upper = name.toUpperCase();
+  return Object.hasOwn(OF_NAMESPACE, upper) ? (OF_NAMESPACE[upper] ?? null) : null;
+}
+
+/** Turns EVAL into EVALSHA. */
+async function withKnownScript(request: Request): Promise<Request> {
+  const [name = '', text = '', ...args] = request;
+  if (name.toUpperCase() !== 'EVAL' || request.length < 3) return request;
+  const sha = await shaOf(text);
+  if (isKnown(sha)) return ['EVALSHA', sha, ...args];
+  throw unknownScript(name);
+}
+
+const isKnown = (sha: string) => SCRIPTS.has(sha) || sha === RESET;
+
+async function shaOf(text: string): Promise<string> {
+  const digest = await crypto.subtle.digest('SHA-1', bytesOf(text));
+  return hexOf(new Uint8Array(digest));
+}
+
+const unknownScript = (name: string) =>
+  new RedisError(
+    `ERR Command is not available: '${name.toLowerCase()}' of this script. Only those of known packages run here`,
+  );
+
+async function script(_: RedisStore, [what = '', ...args]: readonly string[]): Promise<Reply> {
+  if (what.toUpperCase() === 'EXISTS') return args.map((sha) => (isKnown(sha.toLowerCase()) ? 1 : 0));
+  if (what.toUpperCase() !== 'LOAD' || args.length !== 1) {
+    throw new RedisError("ERR Command is not available: 'script' has EXISTS and LOAD");
+  }
+  const sha = await shaOf(args[0] ?? '');
+  if (isKnown(sha)) return sha;
+  throw unknownScript('script load');
+}
+
+/** All names that match, as they were at one moment in each shard. */
+async function keys(store: RedisStore, [pattern = '']: readonly string[]): Promise<string[]> {
+  const [prefix, matches] = [prefixOf(pattern), compilePattern(pattern)];
+  for (let tries = 0; tries < LISTINGS_MAX; tries++) {
+    const names: string[] = [];
+    let bytes = 0;
+    /** Places in the logs at which the pages were read. */
+    const seen = new Map<string, Set<string>>();
+    for (let after: string | null = null; ; ) {
+      const page = await pageOf(store, prefix, after, NAMES_AT_ONCE);
+      const found = page.entries.map(({ name }) => binaryOfText(name)).filter(matches);
+      bytes += replyBytes(found);
+      checkReplyBytes(bytes);
+      for (const name of found) names.push(name);
+      for (const [group, { view, op }] of page.seen) {
+        seen.set(group, (seen.get(group) ?? new Set()).add(`${view} ${op}`));
+      }
+      after = page.upTo;
+      if (after === null) break;
+    }
+    if ([...seen.values()].every((places) => places.size === 1)) return names;
+  }
+  throw new RedisError('ERR the shard changes faster than its keys can be listed at one moment: use SCAN');
+}
+
+async function pageOf(
+  { edge, context, namespace }: RedisStore,
+  prefix: string,
+  after: string | null,
+  limit: number,
+): Promise<GatheredPage> {
+  const map = await shardMapOf({ edge, context });
+  return gatherPage(edge.shards, map, { namespace, prefix, after, limit }, LINEARIZABLE);
+}
+
+/** What all names that match begin with, so that only those are read. */
+const prefixOf = (pattern: string): string => textOf(fixedStart(pattern)) ?? '';
+
+async function scan(store: RedisStore, [cursor = '', ...words]: readonly string[]): Promise<Reply> {
+  const { matches, pattern, count, kind } = scanOptions(words, 'scan');
+  const after = cursor === '0' ? null : nameIn(cursor);
+  const { entries, upTo } = await pageOf(store, prefixOf(pattern), after, Math.min(count, PAGE_MAX));
+  const found = entries
+    .filter(({ meta }) => kind === null || kindOf(meta) === kind)
+    .map(({ name }) => binaryOfText(name));
+  return [upTo === null ? '0' : cursorOf(upTo), found.filter(matches)];
+}
+
+/** The last name of the page before, as digits: some clients take cursors for numbers. */
+function cursorOf(name: string): string {
+  return BigInt(`0x1${hexOf(new TextEncoder().encode(name))}`).toString();
+}
+
+function nameIn(cursor: string): string {
+  const hex = /^\d{1,1300}$/.test(cursor) ? BigInt(cursor).toString(16) : '';
+  const bytes = (hex.slice(1).match(/../g) ?? []).map((byte) =>
+    String.fromCharCode(Number.parseInt(byte, 16)),
+  );
+  const name = /^1(..)+$/.test(hex) ? textOf(bytes.join('')) : null;
+  if (name === null) throw new RedisError('ERR invalid cursor');
+  return name;
+}
+
+async function flush(
+  { edge, context, namespace }: RedisStore,
+  [how = 'SYNC']: readonly string[],
+): Promise<Reply> {
+  if (!['SYNC', 'ASYNC'].includes(how.toUpperCase())) throw new RedisError('ERR syntax error');
+  await runPurge({ edge, context }, 'kv', purgeSchema.parse({ namespaces: [namespace] }));
+  return OK;
+}
+
+/** The script of `resetUsedTokens` in @upstash/ratelimit: it deletes the keys of one client, whatever their windows. */
+const RESET = '2456e0596b0cba036df5871178532f4b28305d5c';
+
+const isReset = ([name = '', sha]: Request) =>
+  name.toUpperCase() === 'EVALSHA' && sha?.toLowerCase() === RESET;
+
+async function reset(store: RedisStore, [, , , pattern = '', start = '']: Request): Promise<Reply> {
+  const found = await keys(store, [pattern]);
+  const isWindow = (key: string) => key.startsWith(start) && /^\d+$/.test(key.slice(start.length));
+  const gone = found.filter((key) => start === '' || isWindow(key));
+  await Promise.all(gone.map((key) => store.run(['DEL', key])));
+  return null;
+}

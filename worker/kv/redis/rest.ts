@@ -1,0 +1,198 @@
+// The REST protocol of Upstash Redis, for its clients: https://upstash.com/docs/redis/features/restapi
+
+import { concatenated } from '../../../core/http/message-bytes.ts';
+import { OK, RedisError } from '../../../core/redis/commands/reply.ts';
+import { REPLY_BYTES_MAX } from '../../../core/redis/limits.ts';
+import type { Request as RedisRequest } from '../../../core/redis/run.ts';
+import { roleFor, rolesOf } from '../../api/auth.ts';
+import { Problem, problemResponse, statusOf } from '../../api/problem.ts';
+import { readBytes } from '../../api/read-body.ts';
+import type { Edge } from '../../isolate/edge.ts';
+import { discard } from '../../runtime/discard.ts';
+import { writeStream } from '../../runtime/write-stream.ts';
+import { kvNamespace } from '../store/kv-address.ts';
+import { ValueMemory } from '../store/value-memory.ts';
+import { answerCommand, forTransaction } from './answer-command.ts';
+import { binaryOf, binaryOfText, bytesOf } from './binary-text.ts';
+import { answerInTurn } from './in-turn.ts';
+import { RedisStore } from './redis-store.ts';
+import {
+  type AnyReply,
+  coalesce,
+  type Encoding,
+  jsonList,
+  jsonPieces,
+  respPieces,
+  StreamedReply,
+  shownText,
+  sizeOf,
+  utf8Of,
+} from './reply-chunks.ts';
+
+/** What Upstash takes at most, too. */
+const BODY_BYTES_MAX = 10 * 1024 * 1024;
+const COMMANDS_MAX = 1_000;
+/** Larger replies are streamed. */
+const BUFFERED_BYTES_MAX = 1024 * 1024;
+const METHODS = ['GET', 'HEAD', 'POST', 'PUT'];
+
+/** `rest`: the path behind "/redis/", raw. Never throws. */
+export async function answerRedis(
+  request: Request,
+  rest: string,
+  edge: Edge,
+  context: ExecutionContext,
+): Promise<Response> {
+  const memory = new ValueMemory(edge.budget);
+  const response = await answer(request, rest, edge, context, memory).catch((error) => {
+    memory.release();
+    return failure(error, edge);
+  });
+  response.headers.set('cache-control', 'no-store');
+  // Clients send the last one back to see their own writes. Reads here see all that were confirmed before them.
+  response.headers.set('upstash-sync-token', edge.newRequestId());
+  return response;
+}
+
+async function answer(
+  request: Request,
+  rest: string,
+  edge: Edge,
+  context: ExecutionContext,
+  memory: ValueMemory,
+): Promise<Response> {
+  if (!METHODS.includes(request.method)) {
+    return Response.json(
+      { error: `ERR the method is one of ${METHODS.join(', ')}` },
+      { status: 405, headers: { allow: METHODS.join(', ') } },
+    );
+  }
+  await authorize(request, edge);
+  const [namespace = '', ...path] = rest
+    .split('/')
+    .filter((part, i) => i === 0 || part !== '')
+    .map(decodeURIComponent);
+  const store = new RedisStore(edge, context, kvNamespace({ namespace }), memory);
+  const format = formatOf(request.headers);
+  const body = await bodyOf(request, memory);
+  if (path[0] === 'multi-exec') {
+    if (format === 'resp2') throw new RedisError('ERR transactions answer in JSON only');
+    const commands = await Promise.all(commandsIn(body).map(forTransaction));
+    return respond((await store.runTogether(commands)) ?? [], 'list', format, memory);
+  }
+  if (path[0] === 'pipeline')
+    return respond(await repliesTo(store, commandsIn(body)), 'list', format, memory);
+  const command =
+    path.length === 0 ? commandIn(JSON.parse(body.text())) : inPath(path, request, body.binary());
+  return respond([await answerCommand(store, command)], 'single', format, memory);
+}
+
+async function repliesTo(store: RedisStore, commands: readonly RedisRequest[]): Promise<AnyReply[]> {
+  const replies: AnyReply[] = [];
+  // The allowance is for framing, so that values can add up to the limit itself.
+  let bytesLeft = REPLY_BYTES_MAX + commands.length * sizeOf(OK);
+  for await (const reply of answerInTurn(store, commands)) {
+    bytesLeft -= sizeOf(reply);
+    if (bytesLeft < 0 && reply instanceof StreamedReply) discard(reply.body);
+    // A short slice of a large value would keep all of it in memory.
+    const kept = typeof reply === 'string' ? structuredClone(reply) : reply;
+    replies.push(bytesLeft < 0 ? { error: 'ERR the replies of this pipeline are too large together' } : kept);
+  }
+  return replies;
+}
+
+/** Releases `memory` when the replies are sent. */
+async function respond(
+  replies: readonly AnyReply[],
+  shape: 'list' | 'single',
+  format: Format,
+  memory: ValueMemory,
+): Promise<Response> {
+  const isResp = format === 'resp2';
+  const piecesOf = (reply: AnyReply) => (isResp ? respPieces(reply, 2) : jsonPieces(reply, format));
+  const pieces = shape === 'list' && !isResp ? [jsonList(replies, piecesOf)] : replies.map(piecesOf);
+  const chunks = coalesce(pieces, isResp ? bytesOf : utf8Of);
+  const headers = { 'content-type': isResp ? 'application/octet-stream' : 'application/json' };
+  const isLarge = replies.reduce<number>((sum, reply) => sum + sizeOf(reply), 0) > BUFFERED_BYTES_MAX;
+  if (isLarge || replies.some((reply) => reply instanceof StreamedReply)) {
+    const { readable, writable } = new IdentityTransformStream();
+    void writeStream(chunks, writable).then(() => memory.release());
+    return new Response(readable, { headers });
+  }
+  const whole: Uint8Array[] = [];
+  for await (const chunk of chunks) whole.push(chunk);
+  memory.release();
+  return new Response(concatenated(whole), { headers });
+}
+
+type Format = Encoding | 'resp2';
+
+function formatOf(headers: Headers): Format {
+  const isBase64 = headers.get('upstash-encoding')?.toLowerCase() === 'base64';
+  if (headers.get('upstash-response-format')?.toLowerCase() !== 'resp2') return isBase64 ? 'base64' : 'text';
+  if (isBase64) throw new RedisError('ERR Upstash-Encoding is for answers in JSON');
+  return 'resp2';
+}
+
+async function authorize(request: Request, edge: Edge): Promise<void> {
+  const token = new URL(request.url).searchParams.get('_token');
+  const headers = token === null ? request.headers : { authorization: `Bearer ${token}` };
+  roleFor(await rolesOf(new Request(request.url, { headers }), edge.env), ['kv'], 'use key-value data');
+}
+
+function failure(error: unknown, edge: Edge): Response {
+  if (error instanceof RedisError) return json({ error: shownText(error.message) }, 400);
+  if (error instanceof SyntaxError || error instanceof URIError)
+    return json({ error: 'ERR failed to parse the request' }, 400);
+  if (error instanceof Problem) {
+    const isToken = error.code === 'unauthorized';
+    return json(
+      { error: isToken ? 'WRONGPASS invalid or missing auth token' : `ERR ${error.message}` },
+      statusOf(error.code),
+    );
+  }
+  console.error('A Redis command failed:', error);
+  return problemResponse(
+    new Problem('internal', 'The edge failed; its log names this request'),
+    edge.newRequestId(),
+  );
+}
+
+interface Body {
+  binary(): string;
+  text(): string;
+}
+
+async function bodyOf(request: Request, memory: ValueMemory): Promise<Body> {
+  const maxBytes = Number(request.headers.get('content-length')) || BODY_BYTES_MAX;
+  const bytes = await readBytes(request, BODY_BYTES_MAX, (size) => memory.growTowards(size, maxBytes));
+  return { binary: () => binaryOf(bytes), text: () => new TextDecoder().decode(bytes) };
+}
+
+/** `/set/foo/bar?EX=100`: the path, then the body as one more argument, then the query. */
+function inPath(path: readonly string[], request: Request, body: string): RedisRequest {
+  const query = [...new URL(request.url).searchParams]
+    .filter(([name]) => name !== '_token')
+    .flat()
+    .filter(Boolean);
+  return [...path.map(binaryOfText), ...(body === '' ? [] : [body]), ...query.map(binaryOfText)];
+}
+
+function commandsIn(body: Body): RedisRequest[] {
+  const commands: unknown = JSON.parse(body.text());
+  if (!Array.isArray(commands) || commands.length > COMMANDS_MAX) {
+    throw new RedisError(`ERR expected a list of at most ${COMMANDS_MAX} commands`);
+  }
+  return commands.map(commandIn);
+}
+
+/** Numbers and booleans count as their text. */
+function commandIn(value: unknown): RedisRequest {
+  const isArgument = (part: unknown) => ['string', 'number', 'boolean'].includes(typeof part);
+  if (Array.isArray(value) && value.length > 0 && value.every(isArgument)) {
+    return value.map((part) => binaryOfText(String(part)));
+  }
+  throw new RedisError('ERR expected a command as a list of texts');
+}
+
+const json = (value: unknown, status: number): Response => Response.json(value, { status });

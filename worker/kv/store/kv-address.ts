@@ -1,0 +1,73 @@
+// Checks the address, lifetime and tags of a key-value pair. It does without zod, so that Workers that use this one
+// as a library do not load it.
+import type { FieldError } from '../../../core/config/schema/field-error.ts';
+import { invalid } from '../../api/problem.ts';
+
+export const NAMESPACE = /^[a-z0-9-]{1,64}$/;
+export const NAMESPACE_MESSAGE = 'must be 1–64 of a–z, 0–9 and "-"';
+export const VALUE_MAX_BYTES = 1024 * 1024;
+const KEY_MAX_BYTES = 512;
+export const TTL_MAX_SECONDS = 3_153_600_000; // A century: an instant that every clock can still hold.
+export const TAGS_MAX = 64;
+export const TAGS_MESSAGE = `must be at most ${TAGS_MAX} tags`;
+export const TAG_TWICE = 'must not name a tag twice';
+const encoder = new TextEncoder();
+export const TTL_MESSAGE = `must be whole seconds from 1 to ${TTL_MAX_SECONDS}`;
+export const TAG_MESSAGE = 'must be 1–256 visible ASCII characters without commas';
+export const TAG = /^[\x21-\x2b\x2d-\x7e]{1,256}$/;
+
+/** A group of pairs that lie together. */
+export const GROUP = /^[\x21-\x7e]{1,128}$/;
+export const GROUP_MESSAGE = 'must be 1–128 visible ASCII characters';
+
+export interface KvAddress {
+  readonly namespace: string;
+  readonly key: string;
+}
+
+/** `path`: decoded segments. Throws 422 that names what is wrong. */
+export function kvAddress(path: Readonly<Record<string, string>>): KvAddress {
+  const { namespace = '', key = '' } = path;
+  const errors: FieldError[] = [];
+  if (!NAMESPACE.test(namespace)) errors.push({ path: 'namespace', message: NAMESPACE_MESSAGE });
+  const message = keyProblem(key);
+  if (message !== null) errors.push({ path: 'key', message });
+  if (errors.length > 0) throw invalid(errors);
+  return { namespace, key };
+}
+
+export function kvNamespace({ namespace = '' }: Readonly<Record<string, string>>): string {
+  if (!NAMESPACE.test(namespace)) throw invalid([{ path: 'namespace', message: NAMESPACE_MESSAGE }]);
+  return namespace;
+}
+
+/** Why a text cannot be a key; null if it can. */
+export function keyProblem(key: string): string | null {
+  if (key === '.' || key === '..')
+    return 'must not be "." or "..": clients and proxies remove such segments from paths';
+  return keyBytesProblem(key);
+}
+
+export function keyBytesProblem(text: string): string | null {
+  // Half of a surrogate pair cannot be written in UTF-8.
+  if (!text.isWellFormed()) return 'must be well-formed Unicode';
+  // A UTF-16 unit takes at most three bytes.
+  if (text.length > 0 && text.length <= KEY_MAX_BYTES / 3) return null;
+  const bytes = encoder.encode(text).byteLength;
+  return bytes < 1 || bytes > KEY_MAX_BYTES
+    ? `must have 1–${KEY_MAX_BYTES} bytes of UTF-8, not ${bytes}`
+    : null;
+}
+
+/** Throws 422 if the lifetime or the tags are not valid. */
+export function checkPair(ttlSeconds: number | undefined, tags: readonly string[]): void {
+  const errors: FieldError[] = [];
+  const isTtl = (ttl: number) => Number.isInteger(ttl) && ttl >= 1 && ttl <= TTL_MAX_SECONDS;
+  if (ttlSeconds !== undefined && !isTtl(ttlSeconds)) {
+    errors.push({ path: 'expirationTtl', message: TTL_MESSAGE });
+  }
+  if (!tags.every((tag) => TAG.test(tag))) errors.push({ path: 'tags', message: TAG_MESSAGE });
+  if (tags.length > TAGS_MAX) errors.push({ path: 'tags', message: TAGS_MESSAGE });
+  if (new Set(tags).size < tags.length) errors.push({ path: 'tags', message: TAG_TWICE });
+  if (errors.length > 0) throw invalid(errors);
+}

@@ -1,0 +1,146 @@
+// Counts and sums key-value pairs, for HTTP calls and for Workers that use this one as a library: checks what is wanted, and
+// describes the totals of the shards. It does without zod, as kv-address.ts does.
+import type { FieldError } from '../../../core/config/schema/field-error.ts';
+import type { ReadWish } from '../../../core/replication/client/read-level.ts';
+import type { Viewstamp } from '../../../core/replication/state/viewstamp.ts';
+import type { FoldWish, Grouping, GroupTotals } from '../../../core/sharding/fold-pairs.ts';
+import { REDUCERS } from '../../../core/sharding/reducers.ts';
+import type { ShardMap } from '../../../durable-objects/interfaces/directory.ts';
+import { invalid, Problem } from '../../api/problem.ts';
+import type { ShardClient } from '../../shards/shard-client.ts';
+import { keyBytesProblem } from './kv-address.ts';
+import { failureProblem } from './kv-answers.ts';
+import { decodeCursor, encodeCursor } from './kv-cursor.ts';
+
+export interface TotalsWish {
+  readonly prefix?: string | undefined;
+  readonly groupBy?: Grouping | undefined;
+  readonly of?: readonly string[] | undefined;
+  readonly limit?: number | undefined;
+  readonly cursor?: string | null | undefined;
+}
+
+export interface Totals {
+  readonly groups: readonly Readonly<Record<string, unknown> & { name: string }>[];
+  readonly cursor: string | null;
+}
+
+/** What can be asked for besides the user's own functions, which have this prefix. */
+export const TOTALS = ['count', 'bytes', 'sum', 'min', 'max'] as const;
+const REDUCER = 'reducer:';
+
+export const GROUPS_MAX = 1_000;
+const DEPTH_MAX = 64;
+const SEPARATOR_LENGTH_MAX = 16;
+const OF_MAX = 32;
+
+/** Of whole numbers: the answer then tells how many values are none. */
+const OF_INTEGERS: ReadonlySet<string> = new Set(['sum', 'min', 'max']);
+
+/** @param room the namespace, or what `kvRoom` makes of it and a group */
+export async function totalsOf(
+  shards: Pick<ShardClient, 'kvTotals'>,
+  map: ShardMap,
+  room: string,
+  wanted: TotalsWish,
+  wish: ReadWish,
+): Promise<Totals & { readonly seen: Readonly<Record<string, Viewstamp>> }> {
+  const { prefix = '', groupBy = null, of = ['count'], limit = GROUPS_MAX, cursor = null } = wanted;
+  const errors = problemsOf({ prefix, groupBy, of, limit });
+  if (errors.length > 0) throw invalid(errors);
+  // A cursor belongs to one question. What is asked of the groups may change.
+  const scope = JSON.stringify([room, prefix, groupBy?.separator, groupBy?.depth]);
+  const after = cursor === null ? null : afterOf(cursor, scope);
+  const reducers = of.filter((one) => one.startsWith(REDUCER)).map((one) => one.slice(REDUCER.length));
+  const integers = of.some((one) => OF_INTEGERS.has(one));
+  const fold: FoldWish = { groupBy, after, limit, integers, reducers };
+  const found = await shards.kvTotals(map, { namespace: room, prefix, fold }, wish);
+  if (found.type === 'reducer-failed') {
+    throw new Problem('reducer-failed', `The reducer "${found.reducer}" failed: ${found.message}`);
+  }
+  if (found.type !== 'totals') throw failureProblem(found);
+  const { groups, hasMore } = found.folded;
+  const isEmpty = groups.length === 0 && groupBy === null && after === null;
+  const last = groups.at(-1);
+  return {
+    groups: (isEmpty ? [NOTHING] : groups).map((group) => described(group, of, reducers)),
+    cursor: hasMore && last !== undefined ? encodeCursor(scope, '', last.name) : null,
+    seen: found.bookmarks,
+  };
+}
+
+/** Without groups there is one answer, even about no pairs. */
+const NOTHING: GroupTotals = {
+  name: '',
+  count: 0,
+  bytes: 0,
+  integers: 0,
+  sum: 0n,
+  min: null,
+  max: null,
+  reduced: [],
+};
+
+function described(
+  group: GroupTotals,
+  of: readonly string[],
+  reducers: readonly string[],
+): { readonly name: string } {
+  const { name, count, integers, reduced } = group;
+  const told = of.map((one): [string, unknown] => {
+    if (one.startsWith(REDUCER)) return [one, reduced[reducers.indexOf(one.slice(REDUCER.length))] ?? null];
+    return [one, one === 'sum' ? safeSum(group) : group[one as 'count' | 'bytes' | 'min' | 'max']];
+  });
+  const rest = of.some((one) => OF_INTEGERS.has(one)) ? { notIntegers: count - integers } : {};
+  return { name, ...Object.fromEntries(told), ...rest };
+}
+
+function safeSum({ name, sum }: GroupTotals): number {
+  const number = Number(sum);
+  if (Number.isSafeInteger(number)) return number;
+  const of = name === '' ? 'the pairs' : `the group ${JSON.stringify(name)}`;
+  throw new Problem('out-of-range', `Cannot sum ${of}: the sum is ${sum}, beyond ±(2^53 − 1)`);
+}
+
+function afterOf(cursor: string, scope: string): string {
+  const reading = decodeCursor(cursor, scope, '');
+  if (reading.type === 'cursor') return reading.name;
+  throw invalid([
+    { path: 'cursor', message: 'must be a cursor of this question, with the same prefix and groups' },
+  ]);
+}
+
+function problemsOf({
+  prefix,
+  groupBy,
+  of,
+  limit,
+}: {
+  readonly prefix: string;
+  readonly groupBy: Grouping | null;
+  readonly of: readonly string[];
+  readonly limit: number;
+}): FieldError[] {
+  const errors: FieldError[] = [];
+  const check = (isGood: boolean, path: string, message: string) => {
+    if (!isGood) errors.push({ path, message });
+  };
+  const isWhole = (value: number, max: number) => Number.isInteger(value) && value >= 1 && value <= max;
+  const prefixProblem = prefix === '' ? null : keyBytesProblem(prefix);
+  check(prefixProblem === null, 'prefix', prefixProblem ?? '');
+  if (groupBy !== null) {
+    const { separator, depth } = groupBy;
+    const isGood =
+      separator.length >= 1 && separator.length <= SEPARATOR_LENGTH_MAX && separator.isWellFormed();
+    check(isGood, 'groupBy.separator', `must have 1–${SEPARATOR_LENGTH_MAX} characters`);
+    check(isWhole(depth, DEPTH_MAX), 'groupBy.depth', `must be a whole number from 1 to ${DEPTH_MAX}`);
+  }
+  check(isWhole(limit, GROUPS_MAX), 'limit', `must be a whole number from 1 to ${GROUPS_MAX}`);
+  check(of.length >= 1 && of.length <= OF_MAX, 'of', `must name 1–${OF_MAX} totals`);
+  check(new Set(of).size === of.length, 'of', 'must not name a total twice');
+  const known = [...TOTALS, ...REDUCERS.names().map((name) => REDUCER + name)];
+  of.forEach((one, i) => {
+    check(known.includes(one), `of[${i}]`, `must be one of ${known.map((name) => `"${name}"`).join(', ')}`);
+  });
+  return errors;
+}

@@ -1,0 +1,207 @@
+// One client's watch, for as long as it listens. It is connected to all members of the shards, since any of them may be
+// the one that is alive, and asks each again when the client has taken what the last answer told. A connection that breaks
+// is opened again. When the shards are others than before, or the request has made as many calls as the platform allows,
+// the watch ends, and the client continues from its bookmark.
+import { type Bookmark, encodeBookmark } from '../../../core/replication/client/bookmark.ts';
+import { WatchProgress } from '../../../core/replication/watches/watch-progress.ts';
+import type { ShardGroup, ShardMap } from '../../../durable-objects/interfaces/directory.ts';
+import type { ToldPair, WatchAnswer, WatchQuestion } from '../../../durable-objects/interfaces/watch.ts';
+import { onDrain } from '../../runtime/drain.ts';
+import { sleep, within } from '../../runtime/waiting.ts';
+import type { ShardClient } from '../../shards/shard-client.ts';
+
+/** Proxies cut connections that are silent for longer, some after 30 s. */
+const KEEP_ALIVE_MS = 15_000;
+/** Plain workerd notices that a client has closed its connection only by writing to it. */
+const PROBE_MS = 2_000;
+/** Pause before a broken connection is opened again; it doubles up to the longest. */
+const RECONNECT_MS_MIN = 100;
+const RECONNECT_MS_MAX = 5_000;
+/** Cloudflare allows a request 1,000 calls of objects on the free plan. */
+const CONNECTS_MAX = 900;
+/** How long the client waits before it connects again. */
+const RETRY_MS = 1_000;
+const REAUTHORIZE_MS = 2_000;
+
+export interface PairWatchParts {
+  readonly shards: Pick<ShardClient, 'watch'>;
+  readonly groups: readonly ShardGroup[];
+  readonly room: string;
+  readonly prefix: string;
+  readonly since: Bookmark;
+  /** The newest place of all groups, which shows every write that was confirmed before. */
+  newestPlace(): Promise<Bookmark>;
+  /** The newest map that this isolate knows. */
+  map(): Promise<ShardMap>;
+  /** The runtime does not report every disconnect, and a closed watch must not count against the shard's limit. */
+  readonly probesClient?: boolean;
+  /** For clients whose access can be revoked. Checked before events are sent, and periodically. Never rejects. */
+  readonly isAuthorized?: (() => Promise<boolean>) | undefined;
+}
+
+interface Told {
+  readonly group: ShardGroup;
+  readonly socket: WebSocket;
+  readonly answer: WatchAnswer;
+}
+
+export class PairWatch {
+  readonly #parts: PairWatchParts;
+  #progress: WatchProgress;
+  readonly #sockets = new Set<WebSocket>();
+  /** At most one for each socket: it is asked again only after its answer was passed on. */
+  readonly #told: Told[] = [];
+  #wake = () => {};
+  readonly #unsubscribe = onDrain(() => this.end());
+  #connects = 0;
+  #isOver = false;
+
+  constructor(parts: PairWatchParts) {
+    this.#parts = parts;
+    this.#progress = this.#from(parts.since);
+  }
+
+  /** Resolves once a member of each group is connected. Rejects if all members of one refuse. */
+  async connect(): Promise<void> {
+    await Promise.all(
+      this.#parts.groups.map((group) =>
+        Promise.any(group.members.map((_, member) => this.#follow(group, member))),
+      ),
+    );
+  }
+
+  /** Writes events until the watch or the client ends. */
+  async tell(writer: WritableStreamDefaultWriter<Uint8Array>): Promise<void> {
+    const encoder = new TextEncoder();
+    const write = (text: string) => writer.write(encoder.encode(text));
+    const { isAuthorized, probesClient } = this.#parts;
+    if (isAuthorized) void this.#endWhenRevoked(isAuthorized);
+    try {
+      await write(`retry: ${RETRY_MS}\n${this.#place()}\n`);
+      while (!this.#isOver) {
+        const told = this.#told.shift();
+        if (told === undefined) {
+          const news = new Promise<true>((resolve) => {
+            this.#wake = () => resolve(true);
+          });
+          if ((await within(news, probesClient ? PROBE_MS : KEEP_ALIVE_MS)) === null) await write(':\n\n');
+          continue;
+        }
+        const { group, socket, answer } = told;
+        const news = this.#progress.take(group.groupId, answer);
+        if (news !== null && isAuthorized && !(await isAuthorized())) break;
+        if (news !== null) await write(answer.isReset ? await this.#reset() : this.#events(news));
+        this.#ask(group, socket);
+      }
+      await writer.close();
+    } catch {
+      // The client has left.
+    } finally {
+      this.end();
+    }
+  }
+
+  end(): void {
+    this.#isOver = true;
+    this.#unsubscribe();
+    this.#wake();
+    for (const socket of this.#sockets) socket.close();
+    this.#sockets.clear();
+  }
+
+  async #endWhenRevoked(isAuthorized: () => Promise<boolean>): Promise<void> {
+    do await sleep(REAUTHORIZE_MS);
+    while (!this.#isOver && (await isAuthorized()));
+    this.end();
+  }
+
+  /** Connects, and then again whenever the connection breaks. Rejects only if the first attempt fails. */
+  async #follow(group: ShardGroup, member: number): Promise<void> {
+    try {
+      await this.#connectTo(group, member);
+    } catch (error) {
+      this.#again(group, member, RECONNECT_MS_MIN);
+      throw error;
+    }
+  }
+
+  async #connectTo(group: ShardGroup, member: number): Promise<void> {
+    this.#connects += 1;
+    const socket = await this.#parts.shards.watch(group, member);
+    if (this.#isOver) {
+      socket.close();
+      return;
+    }
+    this.#sockets.add(socket);
+    socket.addEventListener('message', ({ data }) => {
+      this.#told.push({ group, socket, answer: JSON.parse(String(data)) });
+      this.#wake();
+    });
+    const lose = () => {
+      if (this.#sockets.delete(socket)) this.#again(group, member, RECONNECT_MS_MIN);
+    };
+    socket.addEventListener('close', lose);
+    socket.addEventListener('error', lose);
+    this.#ask(group, socket);
+  }
+
+  async #again(group: ShardGroup, member: number, pauseMs: number): Promise<void> {
+    await sleep(pauseMs);
+    if (this.#isOver) return;
+    try {
+      const { groups } = await this.#parts.map();
+      const isSame = groups.some(({ groupId }) => groupId === group.groupId);
+      if (isSame && this.#connects < CONNECTS_MAX) await this.#connectTo(group, member);
+      else this.end();
+    } catch {
+      await this.#again(group, member, Math.min(2 * pauseMs, RECONNECT_MS_MAX));
+    }
+  }
+
+  #ask({ groupId }: ShardGroup, socket: WebSocket): void {
+    if (!this.#sockets.has(socket)) return;
+    const { room, prefix } = this.#parts;
+    const question: WatchQuestion = { room, prefix, ...this.#progress.question(groupId) };
+    try {
+      socket.send(JSON.stringify(question));
+    } catch {
+      // It is closing, which has an event of its own.
+    }
+  }
+
+  /** Only the last event has an id, since the bookmark holds once all are known. */
+  #events(news: WatchAnswer['pairs']): string {
+    const events = news.map(({ pair }) => event('etag' in pair ? 'put' : 'gone', pair));
+    return `${events.join('\n')}${this.#place()}\n`;
+  }
+
+  /** The client reads everything again, so all groups begin anew: one group's log is rarely cut alone. */
+  async #reset(): Promise<string> {
+    for (;;) {
+      try {
+        this.#progress = this.#from(await this.#parts.newestPlace());
+        return `${event('reset', {}) + this.#place()}\n`;
+      } catch {
+        if (this.#isOver) return '';
+        await sleep(RECONNECT_MS_MAX);
+      }
+    }
+  }
+
+  #from(known: Bookmark): WatchProgress {
+    return new WatchProgress(
+      this.#parts.groups.map(({ groupId }) => groupId),
+      known,
+    );
+  }
+
+  #place(): string {
+    const bookmark = this.#progress.bookmark();
+    return bookmark === null ? '' : `id: ${encodeBookmark(bookmark)}\n`;
+  }
+}
+
+/** JSON has no line ends, so one line holds it. */
+function event(type: 'put' | 'gone' | 'reset', data: ToldPair | object): string {
+  return `event: ${type}\ndata: ${JSON.stringify(data)}\n`;
+}

@@ -1,0 +1,33 @@
+// Answers the supervisor's heartbeat (local/supervision/heartbeat.ts). It calls no object, so it shows only that this process runs.
+// The request stays open, and a byte in its body announces the drain.
+
+import type { Edge } from '../isolate/edge.ts';
+import { beginDrain } from '../runtime/drain.ts';
+import { sleep, within } from '../runtime/waiting.ts';
+import { GATHER_MS } from '../telemetry/gathered-lines.ts';
+
+const TELEMETRY_TIMEOUT_MS = 500;
+
+export function isHeartbeat({ headers }: Request, { env }: Edge): boolean {
+  const key = env.ROUNDEL_HEARTBEAT_KEY;
+  if (!key) return false;
+  const encoder = new TextEncoder();
+  const expected = encoder.encode(key);
+  const given = encoder.encode(headers.get('roundel-heartbeat') ?? '');
+  return given.length === expected.length && crypto.subtle.timingSafeEqual(given, expected);
+}
+
+export function answerHeartbeat(request: Request, edge: Edge, context: ExecutionContext): Response {
+  const { readable, writable } = new IdentityTransformStream();
+  const listen = async () => {
+    if ((await request.arrayBuffer()).byteLength > 0) {
+      beginDrain();
+      // workerd does not wait for background work, so this request stays until counters and log lines are out.
+      await Promise.all([within(edge.telemetry.handOver(), TELEMETRY_TIMEOUT_MS), sleep(GATHER_MS)]);
+    }
+    await writable.close();
+  };
+  // Fails only if the supervisor is gone.
+  context.waitUntil(listen().catch(() => {}));
+  return new Response(readable);
+}

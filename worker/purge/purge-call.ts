@@ -1,0 +1,63 @@
+// The call that purges cached responses and empties key-value namespaces. It answers 200 only when no later read can
+// find what was there.
+import { z } from '@hono/zod-openapi';
+import { json, type Operation, operation } from '../api/operation.ts';
+import { inSession } from '../api/session.ts';
+import { flag } from '../api/validate.ts';
+import { purgeSchema } from './purge-wish.ts';
+import { previewPurge, runPurge } from './run-purge.ts';
+
+const purgedSchema = z
+  .object({
+    purgeId: z.string(),
+    guarantee: z.enum(['committed', 'strict']),
+    shards: z.object({ acked: z.int(), total: z.int() }),
+    matched: z
+      .int()
+      .nullable()
+      .describe(
+        'How many stored responses and key-value pairs were covered. null if unknown: a shard has ' +
+          'too many to count at once, or was asked again.',
+      ),
+    tookMs: z.number(),
+  })
+  .openapi('Purged');
+
+const previewSchema = z
+  .object({
+    matched: z
+      .int()
+      .nullable()
+      .describe(
+        'How many stored responses and key-value pairs it would cover. null if unknown: a shard has too many to count ' +
+          'at once, or does not answer.',
+      ),
+  })
+  .openapi('PurgePreview');
+
+export const PURGE_CALL: Operation = operation({
+  method: 'POST',
+  path: '/v1/purge',
+  allowed: ['purge', 'cache-purge'],
+  summary: 'Purges cached responses everywhere, and answers when that is done.',
+  query: z.strictObject({
+    dryRun: flag.optional().openapi({ description: '1: only count what the purge would cover.' }),
+  }),
+  body: { type: 'json', schema: purgeSchema },
+  answers: {
+    200: {
+      description: 'The guarantee holds; with dryRun, what the purge would cover.',
+      schema: z.union([purgedSchema, previewSchema]),
+    },
+    504: {
+      description:
+        'Some shards have not confirmed yet, and the purge goes on; or it is not strict yet. Ask again with its purgeId.',
+    },
+  },
+  handle: async (call) =>
+    call.query.dryRun || call.body.dryRun
+      ? json(await previewPurge(call, call.role ?? 'admin', call.body))
+      : inSession(call.request, async ({ saw }) =>
+          json(await runPurge(call, call.role ?? 'admin', call.body, saw)),
+        ),
+});

@@ -1,0 +1,129 @@
+// What a purge selects: checked, and turned into the keys, tags and prefixes that shards know.
+import { z } from '@hono/zod-openapi';
+import type { FieldError } from '../../core/config/schema/field-error.ts';
+import type { Config } from '../../core/config/schema/schema.ts';
+import { parseTarget } from '../../core/http/target.ts';
+import { targetProblem } from '../../core/http/target-words.ts';
+import { PREFIX_SEGMENTS_MAX, parseUrlPrefix, type UrlPrefix } from '../../core/http/url-prefix.ts';
+import { escapedBeyondAscii, usualSpelling } from '../../core/http/url-spelling.ts';
+import type { PurgeSelection } from '../../core/purging/purge-selection.ts';
+import type { Role } from '../api/auth.ts';
+import { invalid, Problem } from '../api/problem.ts';
+import { keysOfUrl } from '../data-plane/cache/keys-of-url.ts';
+import { NAMESPACE, NAMESPACE_MESSAGE } from '../kv/http/kv-request.ts';
+
+const SELECTED_MAX = 1_000;
+
+const listOf = (item: z.ZodType<string>) => z.array(item).max(SELECTED_MAX).default([]);
+
+/** The name of an origin's cache group (response-tags.ts), which may contain commas. */
+const GROUP = /^https?:\/\/\S+ /;
+
+const tag = z
+  .string()
+  .regex(
+    /^(?! )[^\p{Cc}\p{Cs}\ufffd]{1,1024}(?<! )$/u,
+    'must be 1–1024 characters without control characters, no space at an end',
+  )
+  .refine(
+    (text) => !text.includes(',') || GROUP.test(text),
+    'must be a single tag: list several tags separately',
+  )
+  // The generator would copy the flag of the expression above into the pattern.
+  .openapi({
+    pattern: '^[^\\x00-\\x20\\x7f-\\x9f]([^\\x00-\\x1f\\x7f-\\x9f]*[^\\x00-\\x20\\x7f-\\x9f])?$',
+    maxLength: 1024,
+  });
+const namespace = z.string().regex(NAMESPACE, NAMESPACE_MESSAGE);
+
+export const purgeSchema = z
+  .strictObject({
+    urls: listOf(z.string()).describe('Absolute URLs. All their variants are purged.'),
+    tags: listOf(tag).describe(
+      'Purges every response and key-value pair that has one of these tags. With the role cache-purge, only responses.',
+    ),
+    prefixes: listOf(z.string()).describe(
+      'Beginnings of absolute URLs, up to the "/" after a path segment. Only for responses.',
+    ),
+    all: z.boolean().default(false).describe('All cached responses.'),
+    namespaces: listOf(namespace).describe('Namespaces of key-value data to empty.'),
+    soft: z.boolean().default(false).describe('Responses become stale, and can still be confirmed.'),
+    dryRun: z
+      .boolean()
+      .optional()
+      .describe(
+        'Only count what the purge would cover. The same as in the query, but version 0.1.0 refuses this one, and ' +
+          'would carry out the other.',
+      ),
+    purgeId: z
+      .string()
+      .regex(/^[A-Za-z0-9._-]{1,128}$/, 'must be 1–128 of A–Z, a–z, 0–9, ".", "_" and "-"')
+      .optional()
+      .describe('If sent again, the call reports on the same purge.'),
+    guarantee: z
+      .enum(['committed', 'strict'])
+      .default('committed')
+      .describe(
+        '`strict` takes about five seconds longer. After it, only reads of level `any` may show what was there before.',
+      ),
+  })
+  .openapi('Purge');
+
+export type PurgeWish = z.infer<typeof purgeSchema>;
+
+/** Throws 422 that names each part that cannot select anything, and 403 if the role may not purge a part. */
+export function selectionOf(body: PurgeWish, config: Config, role: Role): PurgeSelection {
+  const { urls, tags, prefixes, all, namespaces, soft } = body;
+  const isCacheOnly = role === 'cache-purge';
+  if (isCacheOnly && namespaces.length > 0) {
+    throw new Problem(
+      'forbidden',
+      'Cannot purge key-value namespaces: needs a token of the role "admin" or "purge", this one has "cache-purge"',
+    );
+  }
+  if (!all && [urls, tags, prefixes, namespaces].every((list) => list.length === 0)) {
+    const message = 'Nothing is selected: give "urls", "tags", "prefixes", "all" or "namespaces"';
+    throw invalid([{ path: '', message }]);
+  }
+  const errors: FieldError[] = [];
+  const keys = urls.flatMap((url, i) => keysOf(config, url, `urls[${i}]`, errors));
+  const canonical = prefixes.flatMap((prefix, i) => prefixesOf(prefix, `prefixes[${i}]`, errors));
+  if (soft && namespaces.length > 0) {
+    errors.push({
+      path: 'soft',
+      message: 'cannot be combined with "namespaces": key-value data is never stale',
+    });
+  }
+  if (errors.length > 0) throw invalid(errors);
+  const byTag = isCacheOnly ? { tags: [], responseTags: tags } : { tags };
+  return { keys, ...byTag, prefixes: canonical, all, namespaces, soft };
+}
+
+function keysOf(config: Config, url: string, path: string, errors: FieldError[]): readonly string[] {
+  const target = parseTarget(asSent(url));
+  if (target.type === 'target') return keysOfUrl(config, target);
+  errors.push({ path, message: targetProblem(target.type === 'too-long' ? 'too-long' : target.reason) });
+  return [];
+}
+
+function prefixesOf(text: string, path: string, errors: FieldError[]): string[] {
+  const parsed = parseUrlPrefix(asSent(text));
+  if (parsed.type === 'prefix') return [usualSpelling(parsed.prefix)];
+  errors.push({ path, message: prefixRefusal(parsed.reason) });
+  return [];
+}
+
+function prefixRefusal(reason: Extract<UrlPrefix, { type: 'refused' }>['reason']): string {
+  if (reason === 'not-at-segment-end') return 'must end with "/": a prefix ends where a path segment does';
+  if (reason === 'query') return 'must have no query: a prefix ends where a path segment does';
+  if (reason === 'too-deep') return `must have at most ${PREFIX_SEGMENTS_MAX - 1} path segments`;
+  return targetProblem(reason);
+}
+
+/**
+ * Browsers escape what people write raw. Without this, a purge of "/ä b" would be confirmed, and "/%C3%A4%20b" would
+ * stay.
+ */
+function asSent(url: string): string {
+  return escapedBeyondAscii(url).replaceAll(' ', '%20');
+}

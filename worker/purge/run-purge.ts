@@ -1,0 +1,87 @@
+// Carries a purge out and waits until its guarantee holds: for the admin API and for the purge dialects of other products.
+
+import type { Viewstamp } from '../../core/replication/state/viewstamp.ts';
+import type { Role } from '../api/auth.ts';
+import { callObject, snapshotOf } from '../api/call-object.ts';
+import { invalid, Problem } from '../api/problem.ts';
+import type { Edge } from '../isolate/edge.ts';
+import { forgetCopies } from '../processes/other-edges.ts';
+import type { Background } from '../runtime/waiting.ts';
+import { type PurgeWish, selectionOf } from './purge-wish.ts';
+
+/** The coordinator stops waiting earlier, and says what is missing. */
+const PURGE_TIMEOUT_MS = 20_000;
+
+const PREVIEW_TIMEOUT_MS = 10_000;
+
+export interface Purged {
+  readonly purgeId: string;
+  readonly guarantee: PurgeWish['guarantee'];
+  readonly shards: { readonly acked: number; readonly total: number };
+  readonly matched: number | null;
+  readonly tookMs: number;
+}
+
+/** `by`: the role of the caller; `saw` hears where the purge stands in each group. Throws a problem until the guarantee holds. */
+export async function runPurge(
+  caller: { readonly edge: Edge; readonly context: Background },
+  by: Role,
+  wish: PurgeWish,
+  saw: (groupId: string, viewstamp: Viewstamp) => void = () => {},
+): Promise<Purged> {
+  const { edge } = caller;
+  const { purgeId = edge.newRequestId(), guarantee } = wish;
+  const { config } = await snapshotOf(caller);
+  const selection = selectionOf(wish, config, by);
+  const answer = await callObject('purge-unavailable', `confirm purge "${purgeId}"`, PURGE_TIMEOUT_MS, () =>
+    edge.purgeCoordinator().purge({ purgeId, by, guarantee, counts: true, ...selection }),
+  );
+  if (answer.type === 'mismatch') {
+    throw invalid([{ path: 'purgeId', message: 'was used for another selection' }]);
+  }
+  const seen = Object.entries(answer.bookmarks);
+  for (const [groupId, viewstamp] of seen) {
+    saw(groupId, viewstamp);
+    edge.shards.sawPurge(groupId, viewstamp);
+  }
+  // The caller may read here next.
+  const { all, prefixes, keys } = selection;
+  const isWide = all || wish.tags.length > 0 || prefixes.length > 0;
+  await forgetCopies(edge, { keys: isWide ? null : keys, seen });
+  const { shards, missing, strictInMs, tookMs, matched = null } = answer;
+  if (answer.type !== 'pending') edge.telemetry.measure('purges', kindOf(wish), tookMs);
+  const members = { purgeId, guarantee, shards, missing, tookMs };
+  if (answer.type === 'pending' && strictInMs !== undefined) {
+    const detail = `Every shard has confirmed, but older copies may be used for another ${strictInMs} ms: ask again`;
+    throw new Problem('purge-pending', detail, { members: { ...members, strictInMs } });
+  }
+  if (answer.type === 'pending') {
+    const detail = `${shards.acked} of ${shards.total} shards have confirmed; missing: ${missing.join(', ')}`;
+    throw new Problem('purge-pending', detail, { members });
+  }
+  return { purgeId, guarantee, shards, matched, tookMs };
+}
+
+/** Counts what the purge would cover, and changes nothing. */
+export async function previewPurge(
+  caller: { readonly edge: Edge; readonly context: Background },
+  by: Role,
+  wish: PurgeWish,
+): Promise<Pick<Purged, 'matched'>> {
+  const selection = selectionOf(wish, (await snapshotOf(caller)).config, by);
+  const matched = await callObject(
+    'purge-unavailable',
+    'count what the purge would cover',
+    PREVIEW_TIMEOUT_MS,
+    () => caller.edge.purgeCoordinator().preview(selection),
+  );
+  return { matched };
+}
+
+/** For the counters: the widest part of the selection. */
+function kindOf({ all, namespaces, prefixes, tags }: PurgeWish): string {
+  if (all) return 'all';
+  if (namespaces.length > 0) return 'namespace';
+  if (prefixes.length > 0) return 'prefix';
+  return tags.length > 0 ? 'tag' : 'url';
+}

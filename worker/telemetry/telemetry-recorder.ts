@@ -1,0 +1,377 @@
+// Counts in the isolate's memory, and hands the counts to the Telemetry object: every ten seconds while requests come,
+// and soon after the last one. One request at a time leads: its `waitUntil` does the work. Requests share no promise, only
+// the time until which the leader counts as alive, since a leader may be cancelled.
+
+import type { StoredResponse } from '../../core/cache/stored-response.ts';
+import { Backoff, type BackoffRange, isOverloaded, OVERLOAD_BACKOFF } from '../../core/overload/backoff.ts';
+import type {
+  AttemptCount,
+  InFlight,
+  KeptExplanation,
+  MeasureCount,
+  NewEvent,
+  ShardWork,
+  TelemetryBatch,
+  TelemetryRpc,
+} from '../../durable-objects/interfaces/telemetry.ts';
+import { type Background, sleep } from '../runtime/waiting.ts';
+import { CacheUse, type CacheUser } from './cache-use.ts';
+import { DurationCounts } from './duration-counts.ts';
+
+/** One data-plane request, counted once. */
+export interface RequestRecord {
+  readonly route: string;
+  readonly pool: string;
+  readonly backend: string;
+  readonly status: number;
+  readonly cache: string;
+  readonly endedAt: number;
+  readonly durationMs: number;
+}
+
+/** One attempt that has ended. */
+export interface AttemptSeen extends Pick<AttemptCount, 'pool' | 'backend' | 'kind' | 'outcome'> {
+  /** Epoch ms. */
+  readonly endedAt: number;
+  /** Until the response headers came, or the attempt failed. */
+  readonly durationMs: number;
+}
+
+/** A request that the edge answered with an error of its own, since no backend answered. */
+export interface FailedRequest {
+  /** Epoch ms. */
+  readonly at: number;
+  /** The id in the client's error. */
+  readonly id: string;
+  readonly route: string;
+  readonly code: string;
+  readonly detail: string;
+}
+
+/** How often a leader looks whether it is time to hand over. */
+const LOOK_EVERY_MS = 1_000;
+/** A leader that has not looked for this long is gone. */
+const LEADER_LIFE_MS = 2_000;
+/** Between two batches, until the Telemetry object says otherwise. */
+const EVERY_MS = 10_000;
+/** After this long without a request the counts are handed over at once. */
+const PAUSE_MS = 1_500;
+const SEND_TIMEOUT_MS = 5_000;
+const RETRY_BACKOFF: BackoffRange = { minMs: 250, maxMs: 4_000 };
+/** About a minute, which outlasts a restart of the objects. Then the next leader goes on with the same batch. */
+const RETRIES_MAX = 20;
+
+/** Distinct counts of requests between two batches, and as many of attempts. Further requests are counted as OTHER. */
+const COUNTS_MAX = 2_000;
+const EVENTS_MAX = 1_000;
+/** Request ids in one event. With the longest detail they stay well below the 8 KiB that are stored. */
+const FAILED_IDS_MAX = 100;
+const FAILED_DETAIL_CHARACTERS_MAX = 1_000;
+/** Explanations between two batches, by why they were made. */
+const EXPLANATIONS_MAX = { token: 200, sample: 10 } as const;
+const NO_WORK: ShardWork = { operations: 0, objectCalls: 0, rowsWritten: 0 };
+const OTHER = '(other)';
+
+type RequestWords = readonly [
+  second: number,
+  backend: string,
+  cache: string,
+  status: number | typeof OTHER,
+  pool: string,
+  route: string,
+];
+type AttemptWords = readonly [
+  ten: number,
+  backend: string,
+  outcome: AttemptCount['outcome'],
+  kind: AttemptCount['kind'],
+  pool: string,
+];
+type MeasureWords = readonly [name: MeasureCount['name'], label: string];
+
+export interface TelemetryRecorderParts {
+  readonly telemetryObject: () => TelemetryRpc;
+  readonly isolateId: string;
+  readonly now: () => number;
+  /** Uniform in [0, 1). */
+  readonly random: { next(): number };
+  /** Requests of this isolate that backends are working on. */
+  readonly inFlight?: () => InFlight;
+  /** Waits this many ms; the runtime's timer unless a test brings its own. */
+  readonly wait?: (afterMs: number) => Promise<void>;
+}
+
+export class TelemetryRecorder {
+  readonly #parts: TelemetryRecorderParts;
+  readonly #wait: (afterMs: number) => Promise<void>;
+
+  readonly #requests: DurationCounts<RequestWords>;
+  readonly #attempts: DurationCounts<AttemptWords>;
+  readonly #measures: DurationCounts<MeasureWords>;
+  readonly #cacheUse = new CacheUse();
+  #countedAt = Number.NEGATIVE_INFINITY;
+  /** The requests in flight that were last reported, and when. */
+  #told = { at: 0, inFlight: '' };
+  #events: NewEvent[] = [];
+  #eventsDropped = 0;
+  #work: ShardWork = NO_WORK;
+  /** Failures with the same cause share an event: its request ids, by that cause, until it is sent. */
+  #failures = new Map<string, string[]>();
+  /** Events that count requests, by type and shard. One of each goes with a batch, whatever else is dropped. */
+  readonly #troubles = new Map<string, NewEvent & { readonly detail: { count: number } }>();
+  #explanations: KeptExplanation[] = [];
+
+  #sequence = 0;
+  /** Sent, and not confirmed yet. No newer batch is sent before it, so that its number identifies repeats. */
+  #unconfirmed: TelemetryBatch | null = null;
+  #everyMs = EVERY_MS;
+  #handedOverAt = Number.NEGATIVE_INFINITY;
+  readonly #backoff: Backoff;
+  /** A batch is in flight, at most until then. */
+  #sendingUntil = 0;
+  #leaderUntil = 0;
+  #leaders = 0;
+
+  constructor(parts: TelemetryRecorderParts) {
+    this.#parts = parts;
+    this.#wait = parts.wait ?? sleep;
+    const { random } = parts;
+    this.#backoff = new Backoff(random);
+    this.#requests = new DurationCounts({
+      random,
+      countsMax: COUNTS_MAX,
+      beyondMax: ([second]) => [second, OTHER, OTHER, OTHER, OTHER, OTHER],
+    });
+    this.#attempts = new DurationCounts({ random, countsMax: COUNTS_MAX });
+    this.#measures = new DurationCounts({ random });
+  }
+
+  request(record: RequestRecord, context: Background): void {
+    const { route, pool, backend, status, cache, endedAt, durationMs } = record;
+    this.#requests.add([Math.floor(endedAt / 1_000), backend, cache, status, pool, route], durationMs);
+    this.#ensureLeader(context, endedAt);
+  }
+
+  /** Counts what a request asked of the cache (`CacheUse.count`). `request` hands the count over. */
+  cacheUsed(user: CacheUser, stored: StoredResponse | null, isHit: boolean): void {
+    this.#cacheUse.count(user, stored, isHit);
+  }
+
+  /** Counts an attempt that has ended. Its client's request hands the count over. */
+  attempt({ pool, backend, kind, outcome, endedAt, durationMs }: AttemptSeen): void {
+    this.#attempts.add([Math.floor(endedAt / 10_000), backend, outcome, kind, pool], durationMs);
+  }
+
+  /** `label`: the code of a refusal, or what a purge selects. */
+  measure(name: MeasureCount['name'], label: string, durationMs: number): void {
+    this.#measures.add([name, label], durationMs);
+  }
+
+  event(event: NewEvent, context: Background): void {
+    if (this.#events.length < EVENTS_MAX) this.#events.push(event);
+    else this.#eventsDropped++;
+    this.#ensureLeader(context);
+  }
+
+  /** Counts a request that a shard did not serve. */
+  shardTrouble(type: 'cache-bypassed' | 'load-shed', shard: number, context: Background): void {
+    const key = `${type} ${shard}`;
+    const at = this.#parts.now();
+    const count = (this.#troubles.get(key)?.detail.count ?? 0) + 1;
+    this.#troubles.set(key, { at, type, subject: `shard-${shard}`, detail: { count } });
+    this.#ensureLeader(context, at);
+  }
+
+  /** Recorded as an event `request-failed`, which failures with the same cause share. */
+  failure({ at, id, route, code, detail }: FailedRequest, context: Background): void {
+    const cause = `${route}\n${code}\n${detail}`;
+    const known = this.#failures.get(cause);
+    if (known !== undefined && known.length < FAILED_IDS_MAX) {
+      known.push(id);
+      return;
+    }
+    const requestIds = [id];
+    this.#failures.set(cause, requestIds);
+    const told = { code, detail: detail.slice(0, FAILED_DETAIL_CHARACTERS_MAX), requestIds };
+    this.event({ at, type: 'request-failed', subject: route, detail: told }, context);
+  }
+
+  /** Counts an operation that a request asked of a shard. Handed over with the rest, or after `deliver`. */
+  shardOperation(): void {
+    this.#work = { ...this.#work, operations: this.#work.operations + 1 };
+  }
+
+  shardWork({ objectCalls, rowsWritten }: Omit<ShardWork, 'operations'>): void {
+    this.#work = {
+      ...this.#work,
+      objectCalls: this.#work.objectCalls + objectCalls,
+      rowsWritten: this.#work.rowsWritten + rowsWritten,
+    };
+  }
+
+  /** Makes sure that shard work and measures are handed over, though no data-plane request follows. */
+  deliver(context: Background): void {
+    if (this.#work !== NO_WORK || !this.#measures.isEmpty) this.#ensureLeader(context);
+  }
+
+  /** Hands over at once. Never rejects; what does not arrive is sent again later. */
+  handOver(): Promise<void> {
+    return this.#handOver(() => false);
+  }
+
+  /** False if an explanation would be dropped: between two batches 200 by token are kept, and 10 samples. */
+  hasRoomToExplain(source: KeptExplanation['source']): boolean {
+    const kept = this.#explanations.filter((explanation) => explanation.source === source);
+    return kept.length < EXPLANATIONS_MAX[source];
+  }
+
+  explanation(explanation: KeptExplanation, context: Background): void {
+    if (!this.hasRoomToExplain(explanation.source)) return;
+    this.#explanations.push(explanation);
+    this.#ensureLeader(context);
+  }
+
+  #ensureLeader(context: Background, nowMs = this.#parts.now()): void {
+    this.#countedAt = nowMs;
+    if (nowMs < this.#leaderUntil) return;
+    this.#leaderUntil = nowMs + LEADER_LIFE_MS;
+    context.waitUntil(this.#lead());
+  }
+
+  async #lead(): Promise<void> {
+    const { now } = this.#parts;
+    const me = ++this.#leaders;
+    for (;;) {
+      await this.#wait(LOOK_EVERY_MS);
+      if (this.#isTime(now())) break;
+      if (me === this.#leaders) this.#leaderUntil = now() + LEADER_LIFE_MS;
+    }
+    // A request that counts something from here on becomes the next leader, so nothing is left behind.
+    if (me === this.#leaders) this.#leaderUntil = 0;
+    await this.#handOver((failures) => failures <= RETRIES_MAX && me === this.#leaders);
+  }
+
+  /** Events and explanations go soon, since a person may wait for them. Counts wait for more. */
+  #isTime(nowMs: number): boolean {
+    if (nowMs < this.#sendingUntil || this.#backoff.leftMs(nowMs) > 0) return false;
+    const isAwaited = this.#events.length > 0 || this.#eventsDropped > 0 || this.#explanations.length > 0;
+    if (this.#unconfirmed !== null || isAwaited || this.#troubles.size > 0) return true;
+    return nowMs - this.#handedOverAt >= this.#everyMs || nowMs - this.#countedAt >= PAUSE_MS;
+  }
+
+  async #handOver(mayRetry: (failures: number) => boolean): Promise<void> {
+    let failures = 0;
+    for (;;) {
+      const isRepeat = this.#unconfirmed !== null;
+      const batch = this.#nextBatch();
+      if (!batch) return;
+      if (await this.#send(batch)) {
+        if (this.#unconfirmed === batch) this.#unconfirmed = null;
+        // Whatever was counted meanwhile has a leader of its own.
+        if (!isRepeat) return;
+        continue;
+      }
+      if (!mayRetry(++failures)) return;
+      await this.#wait(this.#backoff.leftMs(this.#parts.now()));
+      if (!mayRetry(failures)) return;
+    }
+  }
+
+  /** The batch that is not confirmed yet, or a new one with all that was counted; null if there is nothing. */
+  #nextBatch(): TelemetryBatch | null {
+    if (this.#unconfirmed) return this.#unconfirmed;
+    const { isolateId, now, inFlight = () => [] } = this.#parts;
+    const flying = inFlight();
+    const events = [...this.#troubles.values(), ...this.#events];
+    const explanations = this.#explanations;
+    const isEmpty =
+      this.#requests.isEmpty &&
+      events.length === 0 &&
+      this.#eventsDropped === 0 &&
+      explanations.length === 0 &&
+      this.#measures.isEmpty &&
+      this.#work === NO_WORK;
+    if (isEmpty && !this.#isNews(flying)) return null;
+    if (this.#eventsDropped > 0) {
+      const detail = { count: this.#eventsDropped };
+      events.push({ at: now(), type: 'events-dropped', subject: isolateId, detail });
+    }
+    const attempts = this.#attempts
+      .take()
+      .map(({ words: [ten, backend, outcome, kind, pool], count, durationsMs }) => ({
+        ten,
+        pool,
+        backend,
+        kind,
+        outcome,
+        count,
+        durationsMs,
+      }));
+    const cacheUse = this.#cacheUse.take();
+    const batch: TelemetryBatch = {
+      isolate: isolateId,
+      sequence: ++this.#sequence,
+      requests: this.#requests
+        .take()
+        .map(({ words: [second, backend, cache, status, pool, route], count, durationsMs }) => ({
+          route,
+          pool,
+          backend,
+          status: String(status),
+          cache,
+          second,
+          count,
+          durationsMs,
+        })),
+      events,
+      ...(this.#work === NO_WORK ? {} : { shardWork: this.#work }),
+      ...(explanations.length > 0 ? { explanations } : {}),
+      attempts,
+      measures: this.#measures.take().map(({ words: [name, label], count, durationsMs }) => ({
+        name,
+        labels: [label],
+        count,
+        durationsMs,
+      })),
+      inFlight: flying,
+      ...(cacheUse === null ? {} : { cacheUse }),
+    };
+    // Requests in flight alone are soon out of date: they are not sent again, and hold up no counts.
+    if (!isEmpty || attempts.length > 0) this.#unconfirmed = batch;
+    this.#told = { at: now(), inFlight: String(flying) };
+    this.#events = [];
+    this.#troubles.clear();
+    this.#failures = new Map();
+    this.#eventsDropped = 0;
+    this.#explanations = [];
+    this.#work = NO_WORK;
+    return batch;
+  }
+
+  /** Unchanged requests in flight are reported again before the Telemetry object forgets them. */
+  #isNews(flying: InFlight): boolean {
+    const isOld = flying.length > 0 && this.#parts.now() - this.#told.at >= EVERY_MS;
+    return isOld || String(flying) !== this.#told.inFlight;
+  }
+
+  async #send(batch: TelemetryBatch): Promise<boolean> {
+    this.#handedOverAt = this.#parts.now();
+    this.#sendingUntil = this.#handedOverAt + SEND_TIMEOUT_MS;
+    const sent = this.#parts
+      .telemetryObject()
+      .append(batch)
+      .then(
+        (answer) => {
+          // The first release's Telemetry object, which may still run during a deployment, answers nothing.
+          this.#everyMs = answer?.everyMs ?? EVERY_MS;
+          return null;
+        },
+        (error) => (isOverloaded(error) ? OVERLOAD_BACKOFF : RETRY_BACKOFF),
+      );
+    const backoff = await Promise.race([sent, this.#wait(SEND_TIMEOUT_MS).then(() => RETRY_BACKOFF)]);
+    this.#sendingUntil = 0;
+    if (backoff === null) this.#backoff.succeeded();
+    else this.#backoff.failed(this.#parts.now(), backoff);
+    return backoff === null;
+  }
+}
