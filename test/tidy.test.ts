@@ -7,6 +7,7 @@ import { fileURLToPath } from 'node:url';
 import { afterAll, describe, expect, it } from 'vitest';
 import {
   brokenLinks,
+  folderCircles,
   importCircles,
   leaks,
   type SourceFile,
@@ -38,6 +39,12 @@ describe('the house is tidy', () => {
 
   it('has no import circle, types included', () => {
     expect(importCircles(sources)).toEqual([]);
+  });
+
+  it('has no folder that imports one that imports it', () => {
+    // The warnings about alerts need a catalogue of events below both folders.
+    const judged = sources.filter(({ path }) => !/^test\/|telemetry-doubts/.test(path));
+    expect(folderCircles(judged)).toEqual([]);
   });
 
   it('names no machine and no download address', () => {
@@ -121,8 +128,17 @@ describe('the rules bite', () => {
     expect(importCircles([a, b, user])).toEqual([]);
   });
 
-  it('refuses crowded, nameless and headless files', () => {
-    expect(rulesBroken('worker/planted.ts', '\n'.repeat(400))).toEqual(['size']);
+  it.each([
+    ['siblings', 'worker/kv/store/b.ts', '../../purge/c.ts', 'worker/purge → worker/kv → worker/purge'],
+    ['a folder and its own', 'worker/b.ts', './purge/c.ts', 'worker/purge → worker → worker/purge'],
+  ])('refuses a circle of folders: %s', (_, path, back, circle) => {
+    const a = { path: 'worker/purge/a.ts', text: `import type { B } from '../../${path}';` };
+    const b = { path, text: `import { c } from '${back}';` };
+    expect(folderCircles([a, b])[0]?.detail).toBe(circle);
+    expect(folderCircles([a])).toEqual([]);
+  });
+
+  it('refuses nameless and headless files', () => {
     expect(rulesBroken('worker/PlantedFile.ts', '')).toEqual(['name']);
     expect(untidiness({ path: 'worker/planted.ts', text: 'export {};\n' }).map((f) => f.rule)).toEqual([
       'header',

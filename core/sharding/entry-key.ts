@@ -1,6 +1,9 @@
 // The keys of everything that a shard stores. They contain the kind and, for key-value data, the namespace. Parts
 // have their length in front, so no choice of names can make two keys equal.
 
+export const NAMESPACE = /^[a-z0-9-]{1,64}$/;
+export const NAMESPACE_MESSAGE = 'must be 1–64 of a–z, 0–9 and "-"';
+
 /** Key of a cached URL, under which its variants are stored. `canonicalUrl` comes from core/cache/cache-key. */
 export function httpEntryKey(canonicalUrl: string): string {
   return `h${canonicalUrl.length}:${canonicalUrl}`;

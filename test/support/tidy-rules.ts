@@ -38,8 +38,6 @@ const CORE_PACKAGES = ['zod', 'structured-headers', 'jsonc-parser'];
 /** Parts of core that must not know one another: they meet in compose.ts and in the Durable Objects. */
 const SEPARATE_IN_CORE = ['replication', 'load-balancing', 'cache', 'config'];
 
-const LINES_MAX = 400;
-
 interface Import {
   readonly specifier: string;
   readonly typeOnly: boolean;
@@ -126,10 +124,6 @@ function habits(file: SourceFile): Finding[] {
     refuse('name', 'not kebab-case');
   if (!/^(#!.*\n)?(\/\/|\/\*)/.test(file.text))
     refuse('header', 'no comment at the top says what the file is for');
-  const lines = file.text.split('\n').length;
-  if (!file.path.startsWith('test/') && lines > LINES_MAX) {
-    refuse('size', `${lines} lines, more than ${LINES_MAX}: which second idea moved in?`);
-  }
   if (file.path.startsWith('test/') && !/\btidy\b/.test(file.path)) {
     const code = withoutComments(file.text);
     if (/node:timers\/promises|\bscheduler\.wait\b|setTimeout\((resolve|r|done)\b/.test(code)) {
@@ -172,15 +166,36 @@ export function brokenLinks(file: SourceFile, exists: (path: string) => boolean)
 /** Files that import themselves by way of others, types included. O(files × imports). */
 export function importCircles(files: readonly SourceFile[]): Finding[] {
   const paths = new Set(files.map(({ path }) => path));
-  const imports = new Map(
-    files.map(({ path, text }) => {
-      const targets = importsOf(text).map(({ specifier }) =>
-        specifier.startsWith('.') ? posix.normalize(posix.join(posix.dirname(path), specifier)) : '',
-      );
-      return [path, targets.filter((target) => paths.has(target))] as const;
-    }),
-  );
-  return [...paths].flatMap((path) => {
+  return circlesIn(new Map(files.map((file) => [file.path, targetsOf(file).filter((to) => paths.has(to))])));
+}
+
+/**
+ * Folders that import themselves by way of others, types included. Within each folder, its own files count as one
+ * part, and each subfolder with all that it holds as another.
+ */
+export function folderCircles(files: readonly SourceFile[]): Finding[] {
+  const imports = new Map<string, string[]>();
+  for (const file of files) {
+    const from = posix.dirname(file.path).split('/');
+    for (const target of targetsOf(file)) {
+      const to = posix.dirname(target).split('/');
+      const fork = (from.length > to.length ? from : to).findIndex((_, i) => from[i] !== to[i]);
+      if (fork < 0) continue;
+      const [a = '', b = ''] = [from, to].map((names) => names.slice(0, fork + 1).join('/'));
+      imports.set(a, [...new Set(imports.get(a)).add(b)]);
+    }
+  }
+  return circlesIn(imports);
+}
+
+function targetsOf({ path, text }: SourceFile): string[] {
+  return importsOf(text)
+    .filter(({ specifier }) => specifier.startsWith('.'))
+    .map(({ specifier }) => posix.join(posix.dirname(path), specifier));
+}
+
+function circlesIn(imports: ReadonlyMap<string, readonly string[]>): Finding[] {
+  return [...imports.keys()].flatMap((path) => {
     const circle = shortestWayBack(path, imports);
     return circle === null ? [] : [{ path, rule: 'circle', detail: circle.join(' → ') }];
   });

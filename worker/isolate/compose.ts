@@ -14,7 +14,6 @@ import type { DirectoryRpc } from '../../durable-objects/interfaces/directory.ts
 import type { HealthMonitorRpc } from '../../durable-objects/interfaces/health-monitor.ts';
 import type { PurgeCoordinatorRpc } from '../../durable-objects/interfaces/purge-coordinator.ts';
 import type { TelemetryRpc } from '../../durable-objects/interfaces/telemetry.ts';
-import { createTargetMemory } from '../data-plane/request/accept-target.ts';
 import { sleep, within } from '../runtime/waiting.ts';
 import { ShardClient } from '../shards/shard-client.ts';
 import { createAccessLog } from '../telemetry/access-log.ts';
@@ -31,6 +30,7 @@ import { Passwords } from './passwords.ts';
 import { PlatformCache } from './platform-cache.ts';
 import { PoolRegistry } from './pool-registry.ts';
 import { RateLimits } from './rate-limits.ts';
+import { createTargetMemory } from './target-memory.ts';
 import { UncacheableKeys } from './uncacheable-keys.ts';
 
 /** Longest wait for the key that checks a request's token. */

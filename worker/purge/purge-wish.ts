@@ -7,10 +7,10 @@ import { targetProblem } from '../../core/http/target-words.ts';
 import { PREFIX_SEGMENTS_MAX, parseUrlPrefix, type UrlPrefix } from '../../core/http/url-prefix.ts';
 import { escapedBeyondAscii, usualSpelling } from '../../core/http/url-spelling.ts';
 import type { PurgeSelection } from '../../core/purging/purge-selection.ts';
+import { NAMESPACE, NAMESPACE_MESSAGE } from '../../core/sharding/entry-key.ts';
 import type { Role } from '../api/auth.ts';
 import { invalid, Problem } from '../api/problem.ts';
 import { keysOfUrl } from '../data-plane/cache/keys-of-url.ts';
-import { NAMESPACE, NAMESPACE_MESSAGE } from '../kv/http/kv-request.ts';
 
 const SELECTED_MAX = 1_000;
 

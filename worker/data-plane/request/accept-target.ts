@@ -2,8 +2,7 @@
 
 import { type Fields, fieldValue } from '../../../core/http/fields.ts';
 import { isHeaderBlockTooLarge } from '../../../core/http/request-limits.ts';
-import { type ParsedTarget, parseTarget, type Target } from '../../../core/http/target.ts';
-import { RecentTexts } from '../../runtime/recent-texts.ts';
+import type { ParsedTarget, Target } from '../../../core/http/target.ts';
 import type { EdgeError } from './edge-error.ts';
 
 export type AcceptedTarget = Target | { readonly type: 'refused'; readonly error: EdgeError };
@@ -42,23 +41,4 @@ const HOST_DELIMITER = /[/?#\\@\s]/;
 
 function refuse(code: EdgeError['code'], reason: string): AcceptedTarget {
   return { type: 'refused', error: { code, detail: `Cannot accept the request target: ${reason}` } };
-}
-
-/** Longer URLs are rare, would take much memory, and are parsed every time. */
-const LENGTH_MAX = 1_024;
-const REMEMBERED_MAX = 512;
-
-/** Gives the same as `parse`. Remembers up to twice `max` targets. */
-export function createTargetMemory(
-  parse: (url: string) => ParsedTarget = parseTarget,
-  max = REMEMBERED_MAX,
-): (url: string) => ParsedTarget {
-  const recent = new RecentTexts<ParsedTarget>(max, LENGTH_MAX);
-  return (url) => {
-    const known = recent.get(url);
-    if (known !== undefined) return known;
-    const target = parse(url);
-    if (target.type === 'target') recent.set(url, target);
-    return target;
-  };
 }

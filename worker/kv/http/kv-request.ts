@@ -30,8 +30,6 @@ export {
   keyBytesProblem,
   kvAddress,
   kvNamespace,
-  NAMESPACE,
-  NAMESPACE_MESSAGE,
 } from '../store/kv-address.ts';
 
 export const kvKey = z.string().superRefine((key, context) => {

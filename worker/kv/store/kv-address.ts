@@ -1,10 +1,9 @@
 // Checks the address, lifetime and tags of a key-value pair. It does without zod, so that Workers that use this one
 // as a library do not load it.
 import type { FieldError } from '../../../core/config/schema/field-error.ts';
+import { NAMESPACE, NAMESPACE_MESSAGE } from '../../../core/sharding/entry-key.ts';
 import { invalid } from '../../api/problem.ts';
 
-export const NAMESPACE = /^[a-z0-9-]{1,64}$/;
-export const NAMESPACE_MESSAGE = 'must be 1–64 of a–z, 0–9 and "-"';
 export const VALUE_MAX_BYTES = 1024 * 1024;
 const KEY_MAX_BYTES = 512;
 export const TTL_MAX_SECONDS = 3_153_600_000; // A century: an instant that every clock can still hold.

@@ -2,9 +2,9 @@
 import { describe, expect, it } from 'vitest';
 import { parseTarget } from '../../../../core/http/target.ts';
 import { isSentUnchanged, originTarget } from '../../../../worker/data-plane/origin/origin-target.ts';
-import { createTargetMemory } from '../../../../worker/data-plane/request/accept-target.ts';
 import { peerOf } from '../../../../worker/data-plane/request/client-address.ts';
 import { isControlPlane, splitUrl } from '../../../../worker/isolate/control-prefix.ts';
+import { createTargetMemory } from '../../../../worker/isolate/target-memory.ts';
 
 describe('splitUrl', () => {
   it.each([

@@ -1,0 +1,22 @@
+// Remembers the parsed form of recent URLs, since most requests repeat one.
+import { type ParsedTarget, parseTarget } from '../../core/http/target.ts';
+import { RecentTexts } from '../runtime/recent-texts.ts';
+
+/** Longer URLs are rare, would take much memory, and are parsed every time. */
+const LENGTH_MAX = 1_024;
+const REMEMBERED_MAX = 512;
+
+/** Gives the same as `parse`. Remembers up to twice `max` targets. */
+export function createTargetMemory(
+  parse: (url: string) => ParsedTarget = parseTarget,
+  max = REMEMBERED_MAX,
+): (url: string) => ParsedTarget {
+  const recent = new RecentTexts<ParsedTarget>(max, LENGTH_MAX);
+  return (url) => {
+    const known = recent.get(url);
+    if (known !== undefined) return known;
+    const target = parse(url);
+    if (target.type === 'target') recent.set(url, target);
+    return target;
+  };
+}
