@@ -15,6 +15,7 @@ import {
   shardsAsked,
   shardsOfNewState,
 } from '../core/config/validate/shards-of-state.ts';
+import type { NewEvent } from '../core/events/event.ts';
 import { previewPool } from '../core/load-balancing/selection/preview-shares.ts';
 import type { LoggedPurge } from '../core/purging/only-copy.ts';
 import type { BoundNews } from '../core/replication/state/client-requests.ts';
@@ -42,7 +43,6 @@ import type {
   SnapshotAnswer,
   SnapshotQuestion,
 } from './interfaces/directory.ts';
-import type { NewEvent } from './interfaces/telemetry.ts';
 import { healthMonitorOf, recordEvents } from './shared/other-objects.ts';
 import { ResumableObject } from './shared/resumable-object.ts';
 
@@ -174,7 +174,10 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
 
   async declareLost(shard: number, member: number, by: string): Promise<boolean> {
     const isKnown = this.#transaction(() => this.#shards.declareLost(shard, member));
-    if (isKnown) this.#recordRepair('member-declared-lost', `shard-${shard}`, { shard, member, by });
+    if (isKnown) {
+      const detail = { shard, member, by };
+      this.#record([{ at: Date.now(), type: 'member-declared-lost', subject: `shard-${shard}`, detail }]);
+    }
     return isKnown;
   }
 
@@ -188,11 +191,7 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
     if (answer.type !== 'reborn') return;
     const { before, after, epoch } = answer;
     const detail = { shard, before: before.groupId, after: after.groupId, epoch, by };
-    this.#recordRepair('shard-reborn', `shard-${shard}`, detail);
-  }
-
-  #recordRepair(type: string, subject: string, detail: NewEvent['detail']): void {
-    this.#record([{ at: Date.now(), type, subject, detail }]);
+    this.#record([{ at: Date.now(), type: 'shard-reborn', subject: `shard-${shard}`, detail }]);
   }
 
   async shardMap(): Promise<ShardMap> {
@@ -292,7 +291,7 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
       ...newDoubts(doubts, doubtsAbout({ config: before, document: current.config })).map(
         ({ path, message }) => ({
           at: version.createdAt,
-          type: 'config-doubtful',
+          type: 'config-doubtful' as const,
           subject: path,
           detail: { version: version.version, message },
         }),

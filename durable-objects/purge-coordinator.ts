@@ -2,6 +2,7 @@
 // when all have. Its alarm continues with whatever a deadline or a restart left open. A purge that is sent again
 // joins the running one or gets its report; it is never carried out twice.
 
+import type { NewEvent } from '../core/events/event.ts';
 import { hexOf } from '../core/hex.ts';
 import type { Intent } from '../core/purging/intent.ts';
 import { isOnlyCopyOfResponses, type LoggedPurge } from '../core/purging/only-copy.ts';
@@ -22,7 +23,6 @@ import type {
   PurgeRequest,
   WaitingPurges,
 } from './interfaces/purge-coordinator.ts';
-import type { NewEvent } from './interfaces/telemetry.ts';
 import { countCovered } from './purge-coordinator/count-covered.ts';
 import { SqlIntentStore } from './purge-coordinator/intent-store.ts';
 import { directoryOf, recordEvents } from './shared/other-objects.ts';

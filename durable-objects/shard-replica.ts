@@ -58,7 +58,7 @@ import {
   relayRefused,
   withoutRelay,
 } from './shard-replica/relay.ts';
-import { RunningReplica } from './shard-replica/run-effects.ts';
+import { type ReplicaSurroundings, RunningReplica } from './shard-replica/run-effects.ts';
 import { submitAll } from './shard-replica/submit.ts';
 import { type Watched, WatchedMember } from './shard-replica/watched-member.ts';
 import { Watchers } from './shard-replica/watchers.ts';
@@ -372,7 +372,7 @@ export class ShardReplica extends WatchedMember<ShardReplicaEnv> implements Shar
     return booted ?? { type: 'not-ready', reason: 'unborn' };
   }
 
-  readonly #tell = (type: string, subject: string, detail: Readonly<Record<string, number>>): void =>
+  readonly #tell: ReplicaSurroundings['tell'] = (type, subject, detail) =>
     this.ctx.waitUntil(recordEvents(this.env, [{ at: Date.now(), type, subject, detail: { ...detail } }]));
 
   /**

@@ -1,15 +1,14 @@
 // Stores what all isolates have counted, and events. Isolates send batches, outside the path of requests. Each call
 // is one transaction, and a batch that arrives twice counts once.
 import { type Delivery, receiversOf } from '../core/alerts/alert-book.ts';
+import type { EventRecord, HostEvent, NewEvent, StoredEvent } from '../core/events/event.ts';
 import { isNewHostEvent } from '../core/status/incidents.ts';
 import type { Incidents } from '../core/status/known.ts';
 import type {
   AppendAnswer,
   Counted,
-  NewEvent,
   RecentCacheUse,
   Stats,
-  StoredEvent,
   TelemetryBatch,
   TelemetryRpc,
 } from './interfaces/telemetry.ts';
@@ -89,8 +88,8 @@ export class Telemetry extends ResumableObject<TelemetryEnv> implements Telemetr
     this.alerts.take(events, Date.now());
   }
 
-  async recordHostEvents(events: readonly NewEvent[], delivered: readonly Delivery[]): Promise<void> {
-    const added: NewEvent[] = [];
+  async recordHostEvents(events: readonly HostEvent[], delivered: readonly Delivery[]): Promise<void> {
+    const added: HostEvent[] = [];
     this.ctx.storage.transactionSync(() => {
       for (const event of events) {
         if (!isNewHostEvent(this.incidentStore.read(), event) || this.eventStore.has(event)) continue;
@@ -154,7 +153,7 @@ export class Telemetry extends ResumableObject<TelemetryEnv> implements Telemetr
     return this.cacheUseBook.recent(Date.now(), limit);
   }
 
-  #store(events: readonly NewEvent[]): void {
+  #store(events: readonly EventRecord[]): void {
     this.incidentStore.add(this.eventStore.add(events), Date.now());
   }
 }

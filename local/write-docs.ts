@@ -1,10 +1,16 @@
-// `npm run docs`: writes the part of docs/configuration.md that is made from the configuration's schema.
+// `npm run docs`: writes the tables that are made from the configuration's schema and from the event catalogue.
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { configJsonSchema } from '../core/config/schema/schema.ts';
 import { withFieldTables } from './bundle/configuration-page.ts';
+import { withEventTable } from './bundle/events-page.ts';
 import { repository } from './support/repository.ts';
 
-const path = join(repository, 'docs/configuration.md');
-writeFileSync(path, withFieldTables(readFileSync(path, 'utf8'), configJsonSchema()));
-console.error(`${path} is as core/config says.`);
+function rewrite(name: string, update: (page: string) => string): void {
+  const path = join(repository, name);
+  writeFileSync(path, update(readFileSync(path, 'utf8')));
+  console.error(`${name} is up to date.`);
+}
+
+rewrite('docs/configuration.md', (page) => withFieldTables(page, configJsonSchema()));
+rewrite('docs/api.md', withEventTable);

@@ -1,6 +1,7 @@
 // An alert as its receiver gets it: `text` alone does for a chat, the rest is for programs.
-import { plain } from '../status/plain-text.ts';
-import { lasting, sentence } from '../status/sentences.ts';
+
+import { plain } from '../text/plain-text.ts';
+import { lasting, sentence } from '../text/sentences.ts';
 import type { Alert } from './alert-book.ts';
 
 const TEXT_MAX = 1_000;

@@ -1,10 +1,15 @@
 // Which troubles are told to whom, and when: each once when it begins and once when it is over, whatever happens in between. All
 // of its state is plain data, which outlasts the object that keeps it.
 import type { ConfigDocument } from '../config/schema/schema.ts';
-import { isTrouble, wordsOf } from '../status/event-words.ts';
-import { HOST_EVENT_TYPES } from '../status/host-events.ts';
-import type { EventSeen } from '../status/known.ts';
-import { severityOf, subjectOf, troubleOf } from './troubles.ts';
+import {
+  definitionOf,
+  detailOf,
+  isHostEventType,
+  isTrouble,
+  messageOf,
+  resolves,
+  type StoredEvent,
+} from '../events/event.ts';
 
 /** As the configuration has them. */
 export interface Receiver {
@@ -92,7 +97,17 @@ const RETRY_MS = [5_000, 15_000, 60_000, 120_000, 300_000, 600_000];
 
 /** An edge and Telemetry may both announce a supervisor's event, so they derive the same id for it. */
 function sharedIdOf({ type, subject, since }: Open): string | null {
-  return HOST_EVENT_TYPES.some((hostType) => hostType === type) ? `${type}:${subject}:${since}` : null;
+  return isHostEventType(type) ? `${type}:${subject}:${since}` : null;
+}
+
+/** Events of shards name their groups and replicas in several ways; their details do so in one. */
+function subjectOf(event: StoredEvent): string {
+  const { type, subject, detail } = event;
+  const { incident } = definitionOf(type);
+  if (incident?.requests) return incident.subject ?? subject;
+  if (!/^(member|majority|shard)-/.test(type) || !Object.hasOwn(detail, 'shard')) return subject;
+  const { shard, member } = detailOf(event);
+  return type.startsWith('member-') ? `shard-${shard}/${member}` : `shard-${shard}`;
 }
 
 export class AlertBook {
@@ -103,23 +118,24 @@ export class AlertBook {
   }
 
   /** True where it changed something. O(open troubles). */
-  take(event: EventSeen): boolean {
+  take(event: StoredEvent): boolean {
     const { state } = this;
     if (event.type === 'config-changed') {
       state.isOutdated = true;
       return true;
     }
     if (state.receivers.length === 0 && !state.isOutdated) return false;
-    const { type, isEnd, lasts } = troubleOf(event.type);
+    const resolved = resolves(event.type);
+    const type = resolved ?? event.type;
     const subject = subjectOf(event);
     const known = state.open.find((one) => one.type === type && one.subject === subject);
-    if (isEnd) {
+    if (resolved !== undefined) {
       if (known) known.overAt = event.at + QUIET_MS;
       return known !== undefined;
     }
-    const words = isTrouble(event.type) ? wordsOf(event) : null;
+    const words = isTrouble(event.type) ? messageOf(event) : null;
     if (words === null) return false;
-    const overAt = lasts ? null : event.at + QUIET_MS;
+    const overAt = definitionOf(type).resolvedBy ? null : event.at + QUIET_MS;
     if (known) {
       known.times++;
       // What goes on every second need not be written down every second.
@@ -218,8 +234,10 @@ export class AlertBook {
   #queue(receiver: Receiver, trouble: Open, endedAt: number | null): void {
     const { type, subject, what, since, times } = trouble;
     if (endedAt === null && trouble.deliveredTo?.includes(receiver.url)) return;
-    const severity = severityOf(type);
-    const isAsked = receiver.events.length === 0 ? troubleOf(type).isTold : receiver.events.includes(type);
+    const { severity: own, isOptIn } = definitionOf(type);
+    // A problem that another release opened may be unknown here, and still has to end.
+    const severity = own === 'error' ? own : 'warning';
+    const isAsked = receiver.events.length === 0 ? !isOptIn : receiver.events.includes(type);
     if (!isAsked || (receiver.minSeverity === 'error' && severity !== 'error')) return;
     const queue = this.#queueOf(receiver.url) ?? { alerts: [], failedAt: null, tries: 0, retryAt: 0 };
     this.state.queues[receiver.url] = queue;

@@ -1,6 +1,7 @@
 // Decides which alerts an edge sends itself, because the Telemetry object cannot. It sends only the beginning of a
 // trouble: by the end, Telemetry works again.
-import type { HostEvent } from '../status/host-events.ts';
+
+import type { HostEvent } from '../events/event.ts';
 import { type Alert, AlertBook, type Delivery, newAlertState, type Receiver } from './alert-book.ts';
 
 const DELIVERIES_MAX = 200;

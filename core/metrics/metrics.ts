@@ -1,5 +1,6 @@
 // What the product tells Prometheus: names, labels and meaning of every metric.
 import type { Config } from '../config/schema/schema.ts';
+import type { EventType } from '../events/event.ts';
 import type { Incidents } from '../status/known.ts';
 import { Exposition, type HistogramSample, type Labels, type Sample } from './exposition.ts';
 
@@ -84,7 +85,7 @@ const INCIDENT_COUNTERS = [
   ['process-crashed', 'roundel_process_crashes_total', 'Processes that exited unexpectedly.'],
   ['process-hung', 'roundel_process_hangs_total', 'Processes that stopped responding and were killed.'],
   ['reload-failed', 'roundel_reload_failures_total', 'Failed reloads of the configuration file.'],
-] as const;
+] as const satisfies readonly (readonly [type: EventType, name: string, help: string])[];
 
 /** The counters have no labels and start at 0, because `increase()` misses the first sample of a new series. */
 function addIncidents(

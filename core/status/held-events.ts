@@ -1,7 +1,8 @@
 // The supervisor's latest report, held in an edge's memory for when the Telemetry object cannot store or read it.
-import type { HostEvent } from './host-events.ts';
+
+import type { HostEvent, StoredEvent } from '../events/event.ts';
 import { activeIncidents, isNewHostEvent, NO_INCIDENTS, withEvent } from './incidents.ts';
-import type { EventSeen, Incident, Incidents } from './known.ts';
+import type { Incident, Incidents } from './known.ts';
 
 /** The supervisor repeats whatever still matters, so an edge that missed the recovery does not stay wrong. */
 const TTL_MS = 30_000;
@@ -9,7 +10,7 @@ const TTL_MS = 30_000;
 export interface Merged {
   readonly active: readonly Incident[];
   /** Newest first, with negative ids. */
-  readonly unstored: readonly EventSeen[];
+  readonly unstored: readonly StoredEvent[];
 }
 
 export class HeldEvents {
@@ -24,7 +25,7 @@ export class HeldEvents {
   /** `stored` is null if Telemetry does not answer. */
   mergeWith(stored: Incidents | null, nowMs: number): Merged {
     let incidents = stored ?? NO_INCIDENTS;
-    const unstored: EventSeen[] = [];
+    const unstored: StoredEvent[] = [];
     for (const held of nowMs < this.#expiresAt ? this.#events : []) {
       if (!isNewHostEvent(incidents, held)) continue;
       const event = { ...held, id: -1 - unstored.length };

@@ -1,26 +1,32 @@
 // Summarizes the events about the edge's own faults for the status and the metrics. Reading the newest events would not
 // do: during an incident, thousands of others displace them.
-import { numberOf } from './find-event.ts';
-import { HOST_EVENT_TYPES } from './host-events.ts';
-import type { EventSeen, Incident, Incidents } from './known.ts';
+
+import {
+  definitionOf,
+  detailOf,
+  type EventRecord,
+  isHostEventType,
+  resolves,
+  type StoredEvent,
+} from '../events/event.ts';
+import type { Incident, Incidents } from './known.ts';
 
 export const NO_INCIDENTS: Incidents = { totals: {}, recent: [] };
 
 /** Counted from an event's arrival, so that one held up by the fault itself is still shown. */
 const CLEARS_AFTER_MS = 60_000;
 const RECENT_MAX = 200;
-const COUNTING_REQUESTS = new Set(['cache-bypassed', 'load-shed']);
-const TYPES = new Set([...COUNTING_REQUESTS, ...HOST_EVENT_TYPES]);
 
-export const isIncidentEvent = ({ type }: EventSeen): boolean => TYPES.has(type);
+export const isIncidentEvent = ({ type }: EventRecord): boolean =>
+  definitionOf(type).incident !== undefined || isHostEventType(type);
 
 /** `event` must pass `isIncidentEvent`. O(recent incidents). */
-export function withEvent(incidents: Incidents, event: EventSeen, nowMs: number): Incidents {
+export function withEvent(incidents: Incidents, event: StoredEvent, nowMs: number): Incidents {
   const { type, at } = event;
   const recent = incidents.recent.filter((incident) => isRecent(incident, nowMs));
   const known = recent.find((incident) => belongsTo(incident, event));
   const continued = known?.event.type === type ? known : undefined;
-  const count = COUNTING_REQUESTS.has(type) ? numberOf(event, 'count') : 1;
+  const count = definitionOf(type).incident?.requests ? detailOf(event).count : 1;
   const incident: Incident = {
     event,
     since: Math.min(at, continued?.since ?? at),
@@ -37,7 +43,7 @@ export function withEvent(incidents: Incidents, event: EventSeen, nowMs: number)
 }
 
 /** False for a supervisor's event that is already included, and for the recovery of a disk that was not full. */
-export function isNewHostEvent({ recent }: Incidents, event: Omit<EventSeen, 'id'>): boolean {
+export function isNewHostEvent({ recent }: Incidents, event: EventRecord): boolean {
   const known = recent.find((incident) => belongsTo(incident, event));
   if (known !== undefined && known.event.at >= event.at) return false;
   return event.type !== 'disk-recovered' || (known !== undefined && isFullDisk(known));
@@ -52,7 +58,7 @@ export const isFullDisk = ({ event }: Incident): boolean => event.type === 'disk
 const isRecent = (incident: Incident, nowMs: number): boolean =>
   isFullDisk(incident) || Math.abs(nowMs - incident.receivedAt) < CLEARS_AFTER_MS;
 
-const kindOf = (type: string): string => (type === 'disk-recovered' ? 'disk-full' : type);
+const kindOf = (type: string): string => resolves(type) ?? type;
 
-const belongsTo = ({ event }: Incident, { type, subject }: Omit<EventSeen, 'id'>): boolean =>
+const belongsTo = ({ event }: Incident, { type, subject }: EventRecord): boolean =>
   event.subject === subject && kindOf(event.type) === kindOf(type);

@@ -2,10 +2,10 @@
 
 import type { Backend } from '../config/schema/schema.ts';
 import { findTakers } from '../config/validate/pool-doubts.ts';
+import { listed, plain } from '../text/plain-text.ts';
+import { noRoute, noTaker, sentence } from '../text/sentences.ts';
 import type { Commands } from './commands.ts';
 import type { Known, Problem } from './known.ts';
-import { listed, plain } from './plain-text.ts';
-import { noRoute, noTaker, sentence } from './sentences.ts';
 
 /** O(routes + backends). */
 export function judgeConfig({ pools, version }: Known, commands: Commands): Problem[] {

@@ -1,16 +1,16 @@
 // Reports backends that get no requests or fail them, and pools with too few other backends.
 import type { Backend, Pool } from '../config/schema/schema.ts';
+import { detailOf, type EventType, type StoredEvent } from '../events/event.ts';
+import { counted, listed, plain } from '../text/plain-text.ts';
+import { backendEjected, backendFails, backendUnhealthy, poolInPanic, sentence } from '../text/sentences.ts';
 import type { Commands } from './commands.ts';
-import { newestEvent, textOf } from './find-event.ts';
-import type { BackendSeen, EventSeen, Known, Problem } from './known.ts';
-import { counted, listed, plain } from './plain-text.ts';
-import { backendEjected, backendFails, backendUnhealthy, poolInPanic, sentence } from './sentences.ts';
+import { type BackendSeen, type Known, newestEvent, type Problem } from './known.ts';
 
 /** For each pool. The rest are only counted. */
 const BACKENDS_SHOWN_MAX = 10;
 /** Older failures are no longer reported. */
 const RECENT_MS = 60_000;
-const FAILURES = ['origin-unreachable', 'origin-protocol', 'origin-timeout'];
+const FAILURES = ['origin-unreachable', 'origin-protocol', 'origin-timeout'] as const;
 
 export interface PoolSummary {
   readonly backends: number;
@@ -23,7 +23,7 @@ interface Trouble {
   readonly type: 'unhealthy' | 'ejected' | 'failing';
   readonly what: string;
   readonly since: number | null;
-  readonly event: EventSeen | null;
+  readonly event: StoredEvent | null;
 }
 
 export interface PoolsJudged {
@@ -65,7 +65,7 @@ function troubleOf(
   { events, nowMs }: Known,
 ): Trouble | null {
   const subject = `${pool}/${backend.id}`;
-  const told = (...types: string[]) => newestEvent(events, types, (event) => event.subject === subject);
+  const told = (...types: EventType[]) => newestEvent(events, types, (event) => event.subject === subject);
   if (seen?.state === 'unhealthy') {
     const event = told('backend-unhealthy');
     return {
@@ -80,7 +80,7 @@ function troubleOf(
   const ejected = told('backend-ejected', 'backend-healthy');
   const until = ejected?.type === 'backend-ejected' ? Number(ejected.detail.until) : 0;
   if (Math.max(seen?.ejectedUntil ?? 0, until) > nowMs) {
-    const cause = ejected?.type === 'backend-ejected' ? textOf(ejected, 'cause') : 'too many failed';
+    const cause = ejected?.type === 'backend-ejected' ? detailOf(ejected).cause : 'too many failed';
     return {
       backend,
       type: 'ejected',
@@ -91,7 +91,7 @@ function troubleOf(
   }
   const failed = told(...FAILURES);
   if (failed === null || nowMs - failed.at > RECENT_MS) return null;
-  const what = backendFails(subject, textOf(failed, 'detail'));
+  const what = backendFails(subject, detailOf(failed).detail);
   return { backend, type: 'failing', what, since: failed.at, event: failed };
 }
 

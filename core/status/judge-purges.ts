@@ -1,8 +1,9 @@
 // Reports purges that are not complete.
+
+import { counted } from '../text/plain-text.ts';
+import { purgeWaits, sentence, shards } from '../text/sentences.ts';
 import type { Commands } from './commands.ts';
 import type { Known, Problem } from './known.ts';
-import { counted } from './plain-text.ts';
-import { purgeWaits, sentence, shards } from './sentences.ts';
 
 /** Up to this age the purge's caller is still waiting too. */
 const USUAL_MS = 5_000;

@@ -1,10 +1,11 @@
 // Reports shards that take no writes, and missing members.
+
+import { detailOf } from '../events/event.ts';
 import { DEFAULT_LIMITS } from '../replication/state/limits.ts';
+import { counted, listed, plain } from '../text/plain-text.ts';
+import { majorityLost, memberLost, sentence } from '../text/sentences.ts';
 import type { Commands } from './commands.ts';
-import { newestEvent, numberOf } from './find-event.ts';
-import type { Known, Problem, ShardSeen } from './known.ts';
-import { counted, listed, plain } from './plain-text.ts';
-import { majorityLost, memberLost, sentence } from './sentences.ts';
+import { type Known, newestEvent, type Problem, type ShardSeen } from './known.ts';
 
 /** Backups normally lag by a moment, and after a burst by some seconds. */
 const LAG_OPS_MAX = 1_000;
@@ -88,7 +89,7 @@ function refusing(
   known: Known,
   commands: Commands,
 ): Judgement {
-  const told = newestEvent(known.events, ['majority-lost'], (event) => numberOf(event, 'shard') === id);
+  const told = newestEvent(known.events, ['majority-lost'], (event) => detailOf(event).shard === id);
   const all = members.length;
   const who = all === 1 ? 'its only member lost its storage' : `${lost} of ${all} members lost their storage`;
   const reborn = commands.post(['shards', id, 'rebirth'], { losesData: true });

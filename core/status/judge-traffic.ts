@@ -1,10 +1,10 @@
 // Summarizes the requests of the last minute, and reports if too many of them failed.
+
+import { detailOf, messageOf } from '../events/event.ts';
+import { plain } from '../text/plain-text.ts';
+import { failedShare, sentence } from '../text/sentences.ts';
 import type { Commands } from './commands.ts';
-import { wordsOf } from './event-words.ts';
-import { newestEvent, textOf } from './find-event.ts';
-import type { Known, Problem, StatsSeen } from './known.ts';
-import { plain } from './plain-text.ts';
-import { failedShare, sentence } from './sentences.ts';
+import { type Known, newestEvent, type Problem, type StatsSeen } from './known.ts';
 
 const WINDOW_S = 60;
 const ERROR_RATIO_MAX = 0.05;
@@ -51,7 +51,7 @@ export function judgeTraffic(
   const since = nowMs - WINDOW_S * 1_000;
   const told = newestEvent(events, ['request-failed'], ({ at }) => at >= since);
   const shed = incidents.find(({ event }) => event.type === 'load-shed')?.event;
-  const ownCause = told ? plain(textOf(told, 'detail')) : shed && wordsOf(shed);
+  const ownCause = told ? plain(detailOf(told).detail) : shed && messageOf(shed);
   const cause = ownCause ?? 'the backends answered with errors of their own';
   const todo = !ownCause
     ? `Read the logs of your servers. See which backend answers so: ${commands.get('stats')}`

@@ -1,4 +1,6 @@
 // Decides whether everything works. If not, says what is wrong and what to do, for people and programs.
+
+import { counted, plain } from '../text/plain-text.ts';
 import { Commands } from './commands.ts';
 import { judgeConfig } from './judge-config.ts';
 import { judgeHost, judgeOverload } from './judge-incidents.ts';
@@ -7,7 +9,6 @@ import { judgePurges } from './judge-purges.ts';
 import { judgeShards, type ShardsSummary } from './judge-shards.ts';
 import { judgeTraffic, type TrafficSummary } from './judge-traffic.ts';
 import type { Known, Problem, VersionSeen } from './known.ts';
-import { counted, plain } from './plain-text.ts';
 
 /** A longer list would not help the reader. */
 const PROBLEMS_MAX = 100;

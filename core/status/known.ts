@@ -1,6 +1,7 @@
 // The information from which the status is derived: the answers of the product's objects, or the reason why one is
 // missing.
 import type { Config } from '../config/schema/schema.ts';
+import type { EventType, StoredEvent } from '../events/event.ts';
 
 export type Answer<T> =
   | { readonly type: 'known'; readonly value: T }
@@ -56,19 +57,10 @@ export interface StatsSeen {
   readonly durations: { readonly all: { readonly p50Ms: number | null; readonly p99Ms: number | null } };
 }
 
-export interface EventSeen {
-  readonly id: number;
-  /** Epoch ms. */
-  readonly at: number;
-  readonly type: string;
-  readonly subject: string;
-  readonly detail: Readonly<Record<string, unknown>>;
-}
-
 /** Consecutive events of one type and subject. */
 export interface Incident {
   /** The last to arrive. */
-  readonly event: EventSeen;
+  readonly event: StoredEvent;
   /** Epoch ms. */
   readonly since: number;
   readonly receivedAt: number;
@@ -97,7 +89,7 @@ export interface Known {
   readonly shards: Answer<readonly ShardSeen[]>;
   readonly stats: Answer<StatsSeen>;
   /** The newest events, in any order. */
-  readonly events: Answer<readonly EventSeen[]>;
+  readonly events: Answer<readonly StoredEvent[]>;
   /** The active ones. */
   readonly incidents: readonly Incident[];
   /** The oldest purges that are not complete, and the number of all. */
@@ -116,4 +108,18 @@ export interface Problem {
   readonly todo: string;
   /** Id of the event that reported it; null if there is none. */
   readonly event: number | null;
+}
+
+export function newestEvent(
+  events: Answer<readonly StoredEvent[]>,
+  types: readonly EventType[],
+  isMeant: (event: StoredEvent) => boolean,
+): StoredEvent | null {
+  if (events.type === 'silent') return null;
+  let newest: StoredEvent | null = null;
+  for (const event of events.value) {
+    if (!types.some((type) => type === event.type) || (newest !== null && newest.at >= event.at)) continue;
+    if (isMeant(event)) newest = event;
+  }
+  return newest;
 }

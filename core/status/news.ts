@@ -1,38 +1,9 @@
 // Selects the events that are news for a user who watches the terminal. Each event is shown once, in order; one that
 // keeps repeating is shown when it starts.
-import { isTrouble, wordsOf } from './event-words.ts';
-import type { EventSeen } from './known.ts';
-import { counted } from './plain-text.ts';
 
-/** Every edge sends these each second or with every request while the cause lasts. */
-const REPEATED = new Set([
-  'origin-unreachable',
-  'origin-protocol',
-  'origin-timeout',
-  'request-failed',
-  'backend-ejected',
-  'circuit-opened',
-  'panic',
-  'pool-fell-back',
-  'pool-overloaded',
-  'backend-takes-everything',
-  'affinity-off',
-  'client-address-ignored',
-  'rate-limit-unchecked',
-  'invalidation-not-confirmed',
-  'cache-bypassed',
-  'load-shed',
-]);
-/** These come with many subjects at once, so one of them stands for all. */
-const BY_TYPE_ALONE = new Set(['invalidation-not-confirmed', 'cache-bypassed', 'load-shed']);
-/** Consequences of an unhealthy backend. */
-const OF_DOWN = new Set([
-  'origin-unreachable',
-  'origin-protocol',
-  'origin-timeout',
-  'backend-ejected',
-  'circuit-opened',
-]);
+import { definitionOf, isEventType, isTrouble, messageOf, type StoredEvent } from '../events/event.ts';
+import { counted } from '../text/plain-text.ts';
+
 /** If an event does not repeat for this long, its cause is over. */
 const OVER_AFTER_MS = 60_000;
 const LINES_MAX = 20;
@@ -54,7 +25,7 @@ export class News {
   readonly #down = new Set<string>();
 
   /** `page`: the newest events, in any order. The first page brings no news. O(page + repeated events). */
-  read(page: readonly EventSeen[]): Line[] {
+  read(page: readonly StoredEvent[]): Line[] {
     // An event with a negative id comes again once it is stored.
     const ascending = page.filter(({ id }) => id >= 0).sort((a, b) => a.id - b.id);
     if (ascending.length === 0 && page.length > 0) return [];
@@ -80,18 +51,19 @@ export class News {
     return id >= this.#firstId;
   }
 
-  #lineOf(event: EventSeen): Line | null {
+  #lineOf(event: StoredEvent): Line | null {
     const { at, type, subject } = event;
     if (type === 'backend-unhealthy') this.#down.add(subject);
     if (type === 'backend-healthy') this.#down.delete(subject);
-    if (this.#goesOn(event) || (OF_DOWN.has(type) && this.#down.has(subject))) return null;
-    const text = wordsOf(event);
+    if (this.#goesOn(event) || (definitionOf(type).isSymptom && this.#down.has(subject))) return null;
+    const text = isEventType(type) ? messageOf(event) : null;
     return text === null ? null : { at, text, isTrouble: isTrouble(type) };
   }
 
-  #goesOn({ at, type, subject }: EventSeen): boolean {
-    if (!REPEATED.has(type)) return false;
-    const name = BY_TYPE_ALONE.has(type) ? type : `${type} ${subject}`;
+  #goesOn({ at, type, subject }: StoredEvent): boolean {
+    const { repeats } = definitionOf(type);
+    if (repeats === undefined) return false;
+    const name = repeats === 'by-type' ? type : `${type} ${subject}`;
     const seenAt = this.#seenAt.get(name);
     this.#seenAt.set(name, at);
     return seenAt !== undefined && at - seenAt < OVER_AFTER_MS;

@@ -1,7 +1,8 @@
 // The status for a terminal: a verdict, then each problem with its reason, its age and the next step.
+
+import { counted, plain } from '../text/plain-text.ts';
+import { lasting } from '../text/sentences.ts';
 import type { Status } from './judge.ts';
-import { counted, plain } from './plain-text.ts';
-import { lasting } from './sentences.ts';
 
 /** How the reader calls the command line: "npm run -s roundel --", and what names the same edge again: " --state s". */
 export interface Caller {

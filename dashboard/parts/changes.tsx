@@ -1,5 +1,6 @@
 // What differs between two configurations, a line each: "pools.shop.backends[a].weight: 1 → 2".
-import { plain } from '../../core/status/plain-text.ts';
+
+import { plain } from '../../core/text/plain-text.ts';
 import type { Change } from '../api/answers.ts';
 import { plainJson } from '../words/json-text.ts';
 import { count } from '../words/numbers.ts';

@@ -1,5 +1,5 @@
 // Moments and spans of time, in the reader's time zone. "Now" is always an argument: it is the edge's clock.
-import { lasting } from '../../core/status/sentences.ts';
+import { lasting } from '../../core/text/sentences.ts';
 
 const DAY_MS = 86_400_000;
 

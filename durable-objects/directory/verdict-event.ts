@@ -1,6 +1,7 @@
 // The event for a changed verdict: the backend is up or down, or only some vantages find it down, which changes
 // nothing for requests but is worth knowing.
-import type { NewEvent } from '../interfaces/telemetry.ts';
+
+import type { NewEvent } from '../../core/events/event.ts';
 import type { VerdictChange } from './verdict-store.ts';
 
 /** Null if only the wording changed. */
@@ -8,7 +9,7 @@ export function eventOfVerdict(pool: string, change: VerdictChange, nowMs: numbe
   const { backend, before, verdict, downFrom, downFromBefore, of } = change;
   const subject = `${pool}/${backend}`;
   const { state, since, reason } = verdict;
-  if (state !== before) {
+  if (state !== before && state !== 'unknown') {
     return { at: since, type: `backend-${state}`, subject, detail: { pool, backend, before, reason } };
   }
   if (state !== 'healthy' || downFrom.join() === downFromBefore.join()) return null;

@@ -1,6 +1,7 @@
 // The calls of the Telemetry object, a single one named "telemetry".
 
 import type { Delivery } from '../../core/alerts/alert-book.ts';
+import type { HostEvent, NewEvent, StoredEvent } from '../../core/events/event.ts';
 import type { FrequentName, FrequentNames } from '../../core/metrics/heavy-hitters.ts';
 import type { Incidents } from '../../core/status/known.ts';
 
@@ -108,17 +109,6 @@ export interface ShardWork {
   readonly rowsWritten: number;
 }
 
-export interface NewEvent {
-  readonly at: number;
-  readonly type: string;
-  readonly subject: string;
-  readonly detail: Record<string, unknown>;
-}
-
-export interface StoredEvent extends NewEvent {
-  readonly id: number;
-}
-
 /** The same requests counted by status and by cache result. */
 export interface Counts {
   readonly requests: number;
@@ -209,7 +199,7 @@ export interface TelemetryRpc {
   /** Called by other objects. */
   record(events: readonly NewEvent[]): Promise<void>;
   /** Idempotent. Drops a `disk-recovered` that follows no `disk-full`. */
-  recordHostEvents(events: readonly NewEvent[], delivered: readonly Delivery[]): Promise<void>;
+  recordHostEvents(events: readonly HostEvent[], delivered: readonly Delivery[]): Promise<void>;
   incidents(): Promise<Incidents>;
   /** Newest first; `after` is a cursor from an earlier page. */
   events(after: string | null, limit: number): Promise<{ events: StoredEvent[]; cursor: string | null }>;

@@ -14,6 +14,8 @@ import {
 } from '../../core/replication/state/messages.ts';
 import type { ReplicaStore, Write } from '../../core/replication/state/store.ts';
 
+type EventEffect = Extract<Effect, { type: 'event' }>;
+
 export interface WritableStore extends ReplicaStore {
   /** Called inside the transaction of the step. */
   write(writes: readonly Write[]): void;
@@ -35,7 +37,11 @@ export interface ReplicaSurroundings {
   /** Calls the member `message.to`; null if it had nothing to answer. */
   deliver(message: Message): Promise<Message | null>;
   /** Reports an event to operators. Never throws. */
-  tell(name: string, subject: string, detail: Readonly<Record<string, number>>): void;
+  tell(
+    name: EventEffect['name'] | 'member-lost' | 'calls-too-deep',
+    subject: string,
+    detail: EventEffect['detail'],
+  ): void;
   /**
    * The storage is not the one that the member votes with. The member gets a new incarnation, and the object starts
    * again.

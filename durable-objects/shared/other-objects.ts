@@ -2,9 +2,10 @@
 
 import { healthMonitor, homeOf, singleObject } from '../../core/config/named-objects.ts';
 import type { Region } from '../../core/config/schema/regions.ts';
+import type { NewEvent } from '../../core/events/event.ts';
 import type { DirectoryRpc } from '../interfaces/directory.ts';
 import type { HealthMonitorRpc } from '../interfaces/health-monitor.ts';
-import type { NewEvent, TelemetryRpc } from '../interfaces/telemetry.ts';
+import type { TelemetryRpc } from '../interfaces/telemetry.ts';
 
 interface Home {
   readonly ROUNDEL_HOME?: string;

@@ -9,8 +9,7 @@ import {
   newAlertState,
   type Receiver,
 } from '../../core/alerts/alert-book.ts';
-import type { EventSeen } from '../../core/status/known.ts';
-import type { NewEvent } from '../interfaces/telemetry.ts';
+import type { EventRecord, NewEvent, StoredEvent } from '../../core/events/event.ts';
 import { postAlert } from './post-alert.ts';
 
 export interface AlertSenderParts {
@@ -42,9 +41,9 @@ export class AlertSender {
     this.#book = new AlertBook(row ? (JSON.parse(row.state) as AlertState) : newAlertState());
   }
 
-  take(events: readonly NewEvent[], nowMs: number, delivered: readonly Delivery[] = []): void {
+  take(events: readonly EventRecord[], nowMs: number, delivered: readonly Delivery[] = []): void {
     let isNews = false;
-    for (const event of events) if (this.#book.take({ ...event, id: 0 } as EventSeen)) isNews = true;
+    for (const event of events) if (this.#book.take({ ...event, id: 0 } as StoredEvent)) isNews = true;
     for (const delivery of delivered) if (this.#book.skip(delivery)) isNews = true;
     if (isNews) this.#keep(nowMs + GATHER_MS);
   }

@@ -1,5 +1,5 @@
 // Stores the latest events and returns them in pages, newest first.
-import type { NewEvent, StoredEvent } from '../interfaces/telemetry.ts';
+import type { EventRecord, StoredEvent } from '../../core/events/event.ts';
 
 /** Number of events kept. They are deleted in steps, so that a full store does not delete with every insert. */
 export const EVENTS_MAX = 10_000;
@@ -16,7 +16,7 @@ export class EventStore {
       type TEXT NOT NULL, subject TEXT NOT NULL, detail TEXT NOT NULL)`);
   }
 
-  add(events: readonly NewEvent[]): StoredEvent[] {
+  add(events: readonly EventRecord[]): StoredEvent[] {
     const stored: StoredEvent[] = [];
     for (const event of events) {
       const { length } = JSON.stringify(event.detail);
@@ -41,7 +41,7 @@ export class EventStore {
     return stored;
   }
 
-  has({ at, type, subject }: NewEvent): boolean {
+  has({ at, type, subject }: EventRecord): boolean {
     const query = 'SELECT 1 FROM events WHERE at = ? AND type = ? AND subject = ? ORDER BY id DESC LIMIT 1';
     return this.sql.exec(query, at, type, subject).toArray().length > 0;
   }

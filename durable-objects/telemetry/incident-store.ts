@@ -1,6 +1,8 @@
 // Stores the summary of incidents as one row. Nothing is cached, so a failed transaction leaves nothing to undo.
+
+import type { StoredEvent } from '../../core/events/event.ts';
 import { isIncidentEvent, NO_INCIDENTS, withEvent } from '../../core/status/incidents.ts';
-import type { EventSeen, Incidents } from '../../core/status/known.ts';
+import type { Incidents } from '../../core/status/known.ts';
 
 export class IncidentStore {
   readonly #sql: SqlStorage;
@@ -17,7 +19,7 @@ export class IncidentStore {
     return row ? (JSON.parse(row.state) as Incidents) : NO_INCIDENTS;
   }
 
-  add(events: readonly EventSeen[], nowMs: number): void {
+  add(events: readonly StoredEvent[], nowMs: number): void {
     const relevant = events.filter(isIncidentEvent);
     if (relevant.length === 0) return;
     const incidents = relevant.reduce((sum, event) => withEvent(sum, event, nowMs), this.read());

@@ -1,5 +1,6 @@
 // Calls of the control plane from the command line. What is refused ends the command with the sentence of the refusal.
-import { plain } from '../../core/status/plain-text.ts';
+
+import { plain } from '../../core/text/plain-text.ts';
 import { StartError } from '../support/start-error.ts';
 import type { Connection } from './connection.ts';
 import { eventsIn, type StreamEvent } from './event-stream.ts';

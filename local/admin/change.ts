@@ -1,7 +1,7 @@
 // Commands that change something: purges, backends, the configuration.
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { counted, plain } from '../../core/status/plain-text.ts';
+import { counted, plain } from '../../core/text/plain-text.ts';
 import { callersFolder } from '../support/repository.ts';
 import { StartError, sentenceOf } from '../support/start-error.ts';
 import type { Api } from './call-api.ts';

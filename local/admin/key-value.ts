@@ -1,7 +1,7 @@
 // `roundel kv`: reads, writes and watches key-value pairs from the command line.
 import { Buffer } from 'node:buffer';
 import { readFileSync } from 'node:fs';
-import { plain, visible } from '../../core/status/plain-text.ts';
+import { plain, visible } from '../../core/text/plain-text.ts';
 import { StartError } from '../support/start-error.ts';
 import type { Api } from './call-api.ts';
 import { type Output, show } from './look.ts';

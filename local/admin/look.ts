@@ -1,6 +1,6 @@
 // Commands that look: status, health, shards, events, figures, and what would happen to a request.
-import { plain } from '../../core/status/plain-text.ts';
 import { type Caller, statusText } from '../../core/status/status-text.ts';
+import { plain } from '../../core/text/plain-text.ts';
 import type { Api } from './call-api.ts';
 import { clockTime, percent, table } from './tables.ts';
 

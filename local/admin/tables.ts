@@ -1,6 +1,6 @@
 // Answers of the control plane as tables and lines for a terminal. Names and reasons come from others: they stay text.
 import Table from 'cli-table3';
-import { plain } from '../../core/status/plain-text.ts';
+import { plain } from '../../core/text/plain-text.ts';
 
 type Cell = string | number | null | undefined;
 

@@ -1,8 +1,9 @@
 // What happens, on the terminal as it happens: one line each with a clock time, on stderr.
-import type { EventSeen } from '../../core/status/known.ts';
+
+import type { StoredEvent } from '../../core/events/event.ts';
 import { News } from '../../core/status/news.ts';
-import { plain } from '../../core/status/plain-text.ts';
-import { clause } from '../../core/status/sentences.ts';
+import { plain } from '../../core/text/plain-text.ts';
+import { clause } from '../../core/text/sentences.ts';
 import type { Control } from '../workerd/serve-edge.ts';
 
 /** Asks the one object that stores events, and wakes no other. */
@@ -47,7 +48,7 @@ export class NewsTeller {
   async look(): Promise<void> {
     if (this.#isAsking) return;
     this.#isAsking = true;
-    const page = await this.#ask<{ events: EventSeen[] }>(`/v1/events?limit=${PAGE}`);
+    const page = await this.#ask<{ events: StoredEvent[] }>(`/v1/events?limit=${PAGE}`);
     this.#isAsking = false;
     if (page === null) return;
     for (const { at, text, isTrouble } of this.#news.read(page.events)) this.#tell(at, text, isTrouble);

@@ -1,7 +1,7 @@
 // Delivers the supervisor's events to the edge. They happen when the edge is least able to store them, so they are
 // retried until it has.
 import { setTimeout as sleep } from 'node:timers/promises';
-import { HOST_EVENTS_MAX, type HostEvent } from '../../core/status/host-events.ts';
+import { HOST_EVENTS_MAX, type HostEvent } from '../../core/events/event.ts';
 import type { Control, ServedProcess } from '../workerd/serve-edge.ts';
 
 const RETRY_MS = 1_000;

@@ -1,6 +1,6 @@
 // Two deployments in a row, where the second is the origin of the first, and a deployment with an invalid home region.
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import type { StoredEvent } from '../../durable-objects/interfaces/telemetry.ts';
+import type { StoredEvent } from '../../core/events/event.ts';
 import { adminCalls } from '../support/admin-calls.ts';
 import { type Product, startProduct } from '../support/product.ts';
 import { waitUntil } from '../support/wait-until.ts';

@@ -1,11 +1,13 @@
 // Reads the status, the events and the metrics as an operator would.
+
+import type { StoredEvent } from '../../core/events/event.ts';
 import type { Status } from '../../core/status/judge.ts';
-import type { EventSeen, Problem } from '../../core/status/known.ts';
+import type { Problem } from '../../core/status/known.ts';
 
 export interface IncidentReports {
   status(): Promise<Status>;
   problem(subject: string): Promise<Problem | undefined>;
-  events(type: string): Promise<EventSeen[]>;
+  events(type: string): Promise<StoredEvent[]>;
   /** By its name after "roundel_"; NaN if it is missing. */
   metric(name: string): Promise<number>;
 }
@@ -16,7 +18,7 @@ export function incidentReports(admin: (path: string) => Promise<Response>): Inc
     status,
     problem: async (subject) => (await status()).problems.find((problem) => problem.subject === subject),
     async events(type) {
-      const { events } = (await (await admin('/v1/events?limit=1000')).json()) as { events: EventSeen[] };
+      const { events } = (await (await admin('/v1/events?limit=1000')).json()) as { events: StoredEvent[] };
       return events.filter((event) => event.type === type);
     },
     async metric(name) {

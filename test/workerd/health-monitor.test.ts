@@ -5,8 +5,8 @@ import {
   runInDurableObject as runInObject,
 } from 'cloudflare:test';
 import { describe, expect, it } from 'vitest';
+import type { StoredEvent } from '../../core/events/event.ts';
 import type { MonitorState } from '../../durable-objects/health-monitor/probed-backends.ts';
-import type { StoredEvent } from '../../durable-objects/interfaces/telemetry.ts';
 import { eventually } from '../support/eventually.ts';
 import { down, HEALTH, poolOf, scriptOrigins, untilAborted, up } from './scripted-origins.ts';
 import {

@@ -3,9 +3,10 @@ import { runInDurableObject as runInObject } from 'cloudflare:test';
 import { env as untypedEnv } from 'cloudflare:workers';
 import { vi } from 'vitest';
 import type { ConfigDocument } from '../../core/config/schema/schema.ts';
+import type { StoredEvent } from '../../core/events/event.ts';
 import type { ChangeAnswer, DirectoryRpc } from '../../durable-objects/interfaces/directory.ts';
 import type { HealthMonitorRpc } from '../../durable-objects/interfaces/health-monitor.ts';
-import type { StoredEvent, TelemetryRpc } from '../../durable-objects/interfaces/telemetry.ts';
+import type { TelemetryRpc } from '../../durable-objects/interfaces/telemetry.ts';
 
 export const env = untypedEnv as unknown as Record<
   'DIRECTORY' | 'HEALTH_MONITOR' | 'TELEMETRY',

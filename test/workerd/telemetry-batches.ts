@@ -1,11 +1,7 @@
 // Telemetry objects that no other test knows, and what isolates send them.
 import { env as untypedEnv } from 'cloudflare:workers';
-import type {
-  CounterKey,
-  NewEvent,
-  TelemetryBatch,
-  TelemetryRpc,
-} from '../../durable-objects/interfaces/telemetry.ts';
+import type { NewEvent } from '../../core/events/event.ts';
+import type { CounterKey, TelemetryBatch, TelemetryRpc } from '../../durable-objects/interfaces/telemetry.ts';
 
 const { TELEMETRY } = untypedEnv as unknown as { TELEMETRY: DurableObjectNamespace };
 
@@ -43,7 +39,8 @@ export function batch(
 
 export const event = (subject: string, detail: Record<string, unknown> = {}): NewEvent => ({
   at: NOW_MS,
-  type: 'tried',
+  // As from another release: the object stores and lists what its catalogue lacks.
+  type: 'tried' as 'purged',
   subject,
   detail,
 });

@@ -3,6 +3,7 @@
 import type { z } from '@hono/zod-openapi';
 import { formatPath } from '../../core/config/schema/field-error.ts';
 import { fieldErrorsOf, IN_PLAIN_WORDS } from '../../core/config/validate/schema-errors.ts';
+import { isSameName, meantBy } from '../../core/text/near-miss.ts';
 import { invalid } from './problem.ts';
 
 export type QuerySchema<Query> = z.ZodType<Query> & { readonly shape: object };
@@ -40,26 +41,9 @@ function problemOfUnknown(
   known: readonly string[],
   unsupported: readonly string[],
 ): string | null {
-  const given = normalize(name);
-  const isSame = (real: string) => normalize(real) === given;
-  const meant = known.find(isSame) ?? known.find((real) => isNearMiss(given, normalize(real)));
+  const meant = meantBy(name, known);
   if (meant !== undefined) return `unknown parameter: did you mean "${meant}"?`;
-  return unsupported.some(isSame) ? 'is not supported by this call' : null;
-}
-
-const normalize = (name: string): string => name.toLowerCase().replace(/[^a-z0-9]/g, '');
-
-/** An abbreviation, or one letter added, dropped, replaced or swapped with the next. */
-function isNearMiss(given: string, real: string): boolean {
-  if (given.length >= 3 && real.startsWith(given)) return true;
-  let at = 0;
-  while (at < real.length && given[at] === real[at]) at++;
-  const restMatches = (inGiven: number, inReal: number) =>
-    given.slice(at + inGiven) === real.slice(at + inReal);
-  if (given[at] === real[at + 1] && given[at + 1] === real[at] && restMatches(2, 2)) return true;
-  // A short word with another first letter is another word: "batch" and "watch", "rtl" and "ttl".
-  if (at === 0 && real.length < 6) return false;
-  return restMatches(1, 0) || restMatches(0, 1) || restMatches(1, 1);
+  return unsupported.some((real) => isSameName(name, real)) ? 'is not supported by this call' : null;
 }
 
 /** A "%" without two hex digits stands for itself, as in URLSearchParams. */

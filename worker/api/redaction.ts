@@ -3,10 +3,10 @@
 
 import { isJsonObject } from '../../core/config/schema/json.ts';
 import { REDACTED, redactConfig, redactWarning } from '../../core/config/secrets.ts';
+import type { EventRecord } from '../../core/events/event.ts';
 import { isListed } from '../../core/glob.ts';
 import { decodedOnce } from '../../core/http/named-values.ts';
 import type { ConfigVersion } from '../../durable-objects/interfaces/directory.ts';
-import type { NewEvent } from '../../durable-objects/interfaces/telemetry.ts';
 import { snapshotOf } from './call-object.ts';
 import type { Call } from './operation.ts';
 
@@ -29,7 +29,7 @@ export function visibleDiagnostics<T>({ role }: Caller, diagnostics: T): T {
   );
 }
 
-export function visibleEvents<Event extends NewEvent>(
+export function visibleEvents<Event extends EventRecord>(
   caller: Caller,
   events: readonly Event[],
 ): readonly Event[] {

@@ -3,13 +3,13 @@
 // the time until which the leader counts as alive, since a leader may be cancelled.
 
 import type { StoredResponse } from '../../core/cache/stored-response.ts';
+import type { NewEvent } from '../../core/events/event.ts';
 import { Backoff, type BackoffRange, isOverloaded, OVERLOAD_BACKOFF } from '../../core/overload/backoff.ts';
 import type {
   AttemptCount,
   InFlight,
   KeptExplanation,
   MeasureCount,
-  NewEvent,
   ShardWork,
   TelemetryBatch,
   TelemetryRpc,

@@ -45,7 +45,7 @@ export const alertsSchema = z
         .array(name)
         .max(100)
         .default([])
-        .describe('Types of events. Default: every trouble that somebody has to act on.'),
+        .describe('Event types; an unknown one gets a warning. Default: all actionable events.'),
       minSeverity: z.enum(['warning', 'error']).default('warning').describe('`error`: only the severe ones.'),
       headers: z
         .record(headerNames, checkedString(rules.headerValueProblem, 'Header value.'))

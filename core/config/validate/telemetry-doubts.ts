@@ -1,6 +1,8 @@
 // Warns about access log and alert settings that select nothing.
-import { severityOf, troubleOf } from '../../alerts/troubles.ts';
+
+import { definitionOf, EVENT_TYPES, isEventType, resolves } from '../../events/event.ts';
 import { isToken } from '../../http/field-syntax.ts';
+import { meantBy } from '../../text/near-miss.ts';
 import type { Refuse } from '../schema/refuse.ts';
 import type { Config } from '../schema/schema.ts';
 import { doubtFixedHeaders, doubtParameterName } from './name-doubts.ts';
@@ -18,14 +20,24 @@ export function doubtTelemetry({ accessLog, alerts }: Config, doubt: Refuse): vo
     if (first < index)
       doubt([...path, 'url'], `is also the URL of alerts[${first}]: alerts may arrive twice`);
     for (const [place, event] of events.entries()) {
-      const { type, isEnd } = troubleOf(event);
-      const ofEvent = [...path, 'events', place];
-      if (event.includes('*')) doubt(ofEvent, 'never matches: event types are not patterns');
-      else if (isEnd && !events.includes(type))
-        doubt(ofEvent, `never matches: list "${type}", which includes its end`);
-      else if (minSeverity === 'error' && severityOf(type) !== 'error') {
-        doubt(ofEvent, 'is never sent: its severity is below `minSeverity`');
-      }
+      const problem = problemOfListed(event, events, minSeverity);
+      if (problem !== null) doubt([...path, 'events', place], problem);
     }
   }
+}
+
+function problemOfListed(type: string, listed: readonly string[], minSeverity: string): string | null {
+  if (type.includes('*')) return 'never matches: event types are not patterns';
+  if (!isEventType(type)) {
+    const meant = meantBy(type, EVENT_TYPES);
+    return `never matches: unknown event type${meant === undefined ? '' : `; did you mean "${meant}"?`}`;
+  }
+  const resolved = resolves(type);
+  if (resolved !== undefined && !listed.includes(resolved))
+    return `never matches: list "${resolved}", which includes its end`;
+  const { severity } = definitionOf(resolved ?? type);
+  if (severity === 'info') return 'is never sent: its severity is `info`';
+  if (minSeverity === 'error' && severity !== 'error')
+    return 'is never sent: its severity is below `minSeverity`';
+  return null;
 }

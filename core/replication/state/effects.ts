@@ -13,7 +13,7 @@ export type Effect =
       readonly type: 'event';
       readonly name: 'state-differs' | 'member-readmitted' | 'member-rolled-back' | 'majority-lost';
       readonly subject: string;
-      readonly detail: Readonly<Record<string, number>>;
+      readonly detail: { readonly shard: number; readonly member: number; readonly [more: string]: number };
     }
   /**
    * This storage is not the one that the member votes with. The object must get a new incarnation before it starts

@@ -1,6 +1,6 @@
 // What the cache does for the requests, route by route, and purging.
 import { useMemo, useState } from 'preact/hooks';
-import { plain } from '../../../core/status/plain-text.ts';
+import { plain } from '../../../core/text/plain-text.ts';
 import { shards, stats } from '../../api/feeds.ts';
 import { useFeed, useNow, useRights } from '../../api/hooks.ts';
 import { Section } from '../../parts/section.tsx';

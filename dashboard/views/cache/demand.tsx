@@ -1,5 +1,6 @@
 // The URLs and the tags that clients ask the cache for most, each with a way to its purge.
-import { plain } from '../../../core/status/plain-text.ts';
+
+import { plain } from '../../../core/text/plain-text.ts';
 import { cacheUse } from '../../api/feeds.ts';
 import { useFeed, useNow } from '../../api/hooks.ts';
 import { Section } from '../../parts/section.tsx';

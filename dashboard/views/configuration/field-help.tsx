@@ -1,7 +1,7 @@
 // What can be written where the caret stands, from the schema: a click adds the field.
 import { useEffect, useMemo, useState } from 'preact/hooks';
 import { formatPath } from '../../../core/config/schema/field-error.ts';
-import { plain } from '../../../core/status/plain-text.ts';
+import { plain } from '../../../core/text/plain-text.ts';
 import { call } from '../../api/call.ts';
 import { possibleAt, type Schema } from './possible-fields.ts';
 

@@ -1,6 +1,6 @@
 // Key-value data: the keys of a namespace by prefix, and the chosen pair beside them.
 import { useEffect, useState } from 'preact/hooks';
-import { plain } from '../../../core/status/plain-text.ts';
+import { plain } from '../../../core/text/plain-text.ts';
 import { call, segments } from '../../api/call.ts';
 import { linkTo } from '../../browser/route.ts';
 import { Section } from '../../parts/section.tsx';

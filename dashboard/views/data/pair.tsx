@@ -1,6 +1,6 @@
 // One key-value pair: its value to read, edit and delete. A change counts only if it was made to what is shown.
 import { useEffect, useState } from 'preact/hooks';
-import { plain } from '../../../core/status/plain-text.ts';
+import { plain } from '../../../core/text/plain-text.ts';
 import { ApiError, ask, segments } from '../../api/call.ts';
 import { Failure, Section } from '../../parts/section.tsx';
 import { TwoStep } from '../../parts/two-step.tsx';

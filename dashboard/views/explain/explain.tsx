@@ -1,6 +1,6 @@
 // Where a request would go, and why. Sends nothing to any backend.
 import { useState } from 'preact/hooks';
-import { plain } from '../../../core/status/plain-text.ts';
+import { plain } from '../../../core/text/plain-text.ts';
 import type { Candidate, Explained, Explanation } from '../../api/answers.ts';
 import { post } from '../../api/call.ts';
 import { linkTo } from '../../browser/route.ts';

@@ -1,6 +1,6 @@
 // Live requests that were explained: those that carried a token, and samples of the routes that ask for them.
 import { useState } from 'preact/hooks';
-import { plain } from '../../../core/status/plain-text.ts';
+import { plain } from '../../../core/text/plain-text.ts';
 import type { Explanation } from '../../api/answers.ts';
 import { post } from '../../api/call.ts';
 import { explanations } from '../../api/feeds.ts';

@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { alertBody } from '../../../core/alerts/alert-body.ts';
 import { AlertBook, newAlertState, type Receiver } from '../../../core/alerts/alert-book.ts';
-import type { EventSeen } from '../../../core/status/known.ts';
+import type { StoredEvent } from '../../../core/events/event.ts';
 
 const receiver = (change: Partial<Receiver> = {}): Receiver => ({
   url: 'https://chat.example/hook',
@@ -11,7 +11,7 @@ const receiver = (change: Partial<Receiver> = {}): Receiver => ({
   headers: {},
   ...change,
 });
-const event = (type: string, at: number, change: Partial<EventSeen> = {}): EventSeen => ({
+const event = (type: string, at: number, change: Partial<StoredEvent> = {}): StoredEvent => ({
   id: 0,
   at,
   type,

@@ -1,8 +1,8 @@
 // What an isolate counts, and when it hands that over to the Telemetry object.
 import { describe, expect, it } from 'vitest';
+import type { NewEvent } from '../../../core/events/event.ts';
 import type {
   KeptExplanation,
-  NewEvent,
   TelemetryBatch,
   TelemetryRpc,
 } from '../../../durable-objects/interfaces/telemetry.ts';
@@ -10,7 +10,7 @@ import { type RequestRecord, TelemetryRecorder } from '../../../worker/telemetry
 
 const NOW_MS = 1_800_000_000_000;
 
-const event = (subject: string): NewEvent => ({ at: NOW_MS, type: 'tried', subject, detail: {} });
+const event = (subject: string): NewEvent => ({ at: NOW_MS, type: 'purged', subject, detail: {} });
 
 /** A Telemetry object that notes what arrives and fails when told to, and time that passes when the test says so. */
 function recorderBench() {

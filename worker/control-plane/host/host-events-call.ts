@@ -1,6 +1,6 @@
 // The call by which the process supervisor reports what the Worker cannot observe itself.
 import { z } from '@hono/zod-openapi';
-import { HOST_EVENT_TYPES, HOST_EVENTS_MAX, type HostEvent } from '../../../core/status/host-events.ts';
+import { EVENT_TYPES, HOST_EVENTS_MAX, type HostEvent, isHostEventType } from '../../../core/events/event.ts';
 import { isFullDisk } from '../../../core/status/incidents.ts';
 import { askTelemetry, callObject } from '../../api/call-object.ts';
 import { type Call, type Operation, operation } from '../../api/operation.ts';
@@ -16,7 +16,7 @@ const RESUME_FOR_MS = 60_000;
 
 const hostEventSchema = z.strictObject({
   at: z.int().min(0).max(INSTANT_MAX).describe('Epoch ms.'),
-  type: z.enum(HOST_EVENT_TYPES),
+  type: z.enum(EVENT_TYPES.filter(isHostEventType)),
   subject: z.string().min(1).max(512),
   detail: z.record(z.string(), z.unknown()).default({}),
 });

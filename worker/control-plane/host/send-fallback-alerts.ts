@@ -1,7 +1,7 @@
 // Sends alerts for the supervisor's events from the edge, without any storage.
 import type { Due } from '../../../core/alerts/fallback-alerts.ts';
 import { WEBHOOK_TIMEOUT_MS, webhookOf } from '../../../core/alerts/webhook.ts';
-import type { HostEvent } from '../../../core/status/host-events.ts';
+import type { HostEvent } from '../../../core/events/event.ts';
 import type { Call } from '../../api/operation.ts';
 import type { Edge } from '../../isolate/edge.ts';
 import { createRawHmac } from '../../runtime/hmac.ts';

@@ -1,9 +1,8 @@
 // Calls for events and counters, which the Telemetry object keeps.
 
 import { z } from '@hono/zod-openapi';
-import { isTrouble, wordsOf } from '../../../core/status/event-words.ts';
-import { numberOf } from '../../../core/status/find-event.ts';
-import type { Stats, StoredEvent } from '../../../durable-objects/interfaces/telemetry.ts';
+import { detailOf, isTrouble, messageOf, type StoredEvent } from '../../../core/events/event.ts';
+import type { Stats } from '../../../durable-objects/interfaces/telemetry.ts';
 import { askTelemetry } from '../../api/call-object.ts';
 import { asTime, timeForPeople } from '../../api/instants.ts';
 import { type Call, json, type Operation, operation } from '../../api/operation.ts';
@@ -129,7 +128,7 @@ const statsSchema: z.ZodType<Stats> = z
  */
 function followConfig({ edge, context }: Call<unknown, unknown>, events: readonly StoredEvent[]): void {
   const known = edge.snapshots.peek()?.version ?? Number.POSITIVE_INFINITY;
-  if (events.some((event) => event.type === 'config-changed' && numberOf(event, 'version') > known)) {
+  if (events.some((event) => event.type === 'config-changed' && detailOf(event).version > known)) {
     context.waitUntil(Promise.resolve(edge.snapshots.current(context)));
   }
 }
@@ -187,7 +186,7 @@ export const TELEMETRY_CALLS: readonly Operation[] = [
       return json({
         events: byTime.map((event) => {
           const { id, at, ...rest } = event;
-          const words = wordsOf(event);
+          const words = messageOf(event);
           return {
             id,
             at,

@@ -50,12 +50,6 @@ export function circuitBroke(
   tell(asking, pool, backend, circuit.brokeOff(era, nowMs), nowMs);
 }
 
-const EVENTS = {
-  open: 'circuit-opened',
-  'half-open': 'circuit-half-open',
-  closed: 'circuit-closed',
-} as const;
-
 function tell(
   { edge, context }: Asking,
   { name, config }: RuntimePool,
@@ -64,7 +58,9 @@ function tell(
   at: number,
 ): void {
   if (change === null) return;
-  const until = change === 'open' ? { until: at + config.circuitBreaker.openMs } : {};
-  const detail = { pool: name, backend: id, ...until };
-  edge.telemetry.event({ at, type: EVENTS[change], subject: `${name}/${id}`, detail }, context);
+  const event = { at, subject: `${name}/${id}`, detail: { pool: name, backend: id } };
+  if (change === 'open') {
+    const detail = { ...event.detail, until: at + config.circuitBreaker.openMs };
+    edge.telemetry.event({ ...event, type: 'circuit-opened', detail }, context);
+  } else edge.telemetry.event({ ...event, type: `circuit-${change}` }, context);
 }

@@ -222,6 +222,14 @@ describe('the document', () => {
         alert('error', 'backend-healthy'),
         alert('error', 'backend-healthy', 'backend-unhealthy'),
       ],
+      [
+        'unknown event type; did you mean "backend-unhealthy"?',
+        alert('error', 'backend-unhealty'),
+        alert('error', 'backend-unhealthy'),
+      ],
+      ['did you mean "disk-full"?', alert('error', 'DISK_FULL'), alert('error', 'disk-full')],
+      ['unknown event type', alert('warning', 'constructor'), alert('warning', 'panic')],
+      ['its severity is `info`', alert('warning', 'purged'), alert('warning', 'purge-given-up')],
       ['below `minSeverity`', alert('error', 'circuit-opened'), alert('warning', 'circuit-opened')],
     ],
   );

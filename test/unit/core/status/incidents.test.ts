@@ -2,9 +2,9 @@
 import { describe, expect, it } from 'vitest';
 import { AlertBook, newAlertState, type Receiver } from '../../../../core/alerts/alert-book.ts';
 import { FallbackAlerts } from '../../../../core/alerts/fallback-alerts.ts';
+import type { StoredEvent } from '../../../../core/events/event.ts';
 import { HeldEvents } from '../../../../core/status/held-events.ts';
 import { activeIncidents, NO_INCIDENTS, withEvent } from '../../../../core/status/incidents.ts';
-import type { EventSeen } from '../../../../core/status/known.ts';
 import { News } from '../../../../core/status/news.ts';
 
 const event = <T extends string>(type: T, at: number, subject = 'state') => ({
@@ -14,7 +14,7 @@ const event = <T extends string>(type: T, at: number, subject = 'state') => ({
   subject,
   detail: { count: 7 },
 });
-const storedAt = (nowMs: number, ...events: EventSeen[]) =>
+const storedAt = (nowMs: number, ...events: StoredEvent[]) =>
   events.reduce((sum, one) => withEvent(sum, one, nowMs), NO_INCIDENTS);
 const receiver = (url: string): Receiver => ({ url, events: [], minSeverity: 'warning', headers: {} });
 const FULL = event('disk-full', 1);

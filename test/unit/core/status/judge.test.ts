@@ -3,8 +3,9 @@ import { spawnSync } from 'node:child_process';
 import { describe, expect, it } from 'vitest';
 import type { ConfigDocument } from '../../../../core/config/schema/schema.ts';
 import { parseConfig } from '../../../../core/config/validate/parse-config.ts';
+import type { StoredEvent } from '../../../../core/events/event.ts';
 import { judge } from '../../../../core/status/judge.ts';
-import type { Answer, BackendSeen, EventSeen, Known, ShardSeen } from '../../../../core/status/known.ts';
+import type { Answer, BackendSeen, Known, ShardSeen } from '../../../../core/status/known.ts';
 
 const NOW = 1_800_000_000_000;
 const CONTROL = 'http://127.0.0.1:8787/_roundel';
@@ -50,7 +51,7 @@ function shard(states: readonly string[], change: Partial<ShardSeen> = {}): Shar
   return { id: 1, holds: 'pairs', primary: 'm', refusesWrites: null, bytes: 0, members, ...change };
 }
 
-const event = (id: number, type: string, subject: string, detail = {}, at = NOW - 2_000): EventSeen => ({
+const event = (id: number, type: string, subject: string, detail = {}, at = NOW - 2_000): StoredEvent => ({
   id,
   at,
   type,

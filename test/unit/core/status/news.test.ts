@@ -1,12 +1,12 @@
 // What the terminal tells of what happens: each thing once, in words, and nothing that nobody needs.
 import { describe, expect, it } from 'vitest';
-import type { EventSeen } from '../../../../core/status/known.ts';
+import type { StoredEvent } from '../../../../core/events/event.ts';
 import { News } from '../../../../core/status/news.ts';
 import { NewsTeller } from '../../../../local/start/tell-news.ts';
 import type { Control } from '../../../../local/workerd/serve-edge.ts';
 
 const AT = new Date(2026, 4, 1, 1, 53, 7).getTime();
-const event = (id: number, type: string, subject: string, detail = {}, at = AT): EventSeen => ({
+const event = (id: number, type: string, subject: string, detail = {}, at = AT): StoredEvent => ({
   id,
   at,
   type,
@@ -19,10 +19,10 @@ const fails = (id: number, at = AT, subject = 'demo/b') =>
   event(id, 'origin-unreachable', subject, { detail: `${subject}: connection refused` }, at);
 
 describe('news', () => {
-  const watching = (...known: EventSeen[]) => {
+  const watching = (...known: StoredEvent[]) => {
     const news = new News();
     expect(news.read(known)).toEqual([]);
-    return (...page: EventSeen[]) => news.read(page).map(({ text }) => text);
+    return (...page: StoredEvent[]) => news.read(page).map(({ text }) => text);
   };
 
   it('are what came since the last look, oldest first', () => {
@@ -90,7 +90,7 @@ describe('the terminal', () => {
   };
 
   it('shows a line each, with a clock time, and once where to ask what to do', async () => {
-    const answers = { '/v1/events': { events: [] as EventSeen[] } };
+    const answers = { '/v1/events': { events: [] as StoredEvent[] } };
     const { lines, teller: one } = teller(answers);
     await one.look();
     answers['/v1/events'].events = [
@@ -123,7 +123,7 @@ describe('the terminal', () => {
   });
 
   it('gets no control characters, whoever chose them', async () => {
-    const answers = { '/v1/events': { events: [] as EventSeen[] }, '/v1/status': {} };
+    const answers = { '/v1/events': { events: [] as StoredEvent[] }, '/v1/status': {} };
     const { lines, teller: one } = teller(answers);
     await one.look();
     const evil = '\u001b]0;x\u0007\r\n\u202e\u009b2J';
