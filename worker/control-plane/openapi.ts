@@ -1,6 +1,7 @@
 // The OpenAPI document, made from the operations, from the schemas that validate their input, and from the JSON
 // Schema of the configuration.
-import { OpenAPIHono, type RouteConfig, z } from '@hono/zod-openapi';
+import { OpenAPIRegistry, OpenApiGeneratorV31, type RouteConfig } from '@asteasolutions/zod-to-openapi';
+import { z } from '@hono/zod-openapi';
 import { backendSchema, configSchema, poolSchema } from '../../core/config/schema/schema.ts';
 import type { BodyDefinition, DocumentName, Operation } from '../api/operation.ts';
 
@@ -23,15 +24,14 @@ const problemSchema = z
 
 /** `prefix`: path of the control plane. */
 export function openApiDocument(operations: readonly Operation[], prefix: string): object {
-  const builder = new OpenAPIHono();
-  const registry = builder.openAPIRegistry;
+  const registry = new OpenAPIRegistry();
   registry.registerComponent('securitySchemes', 'bearer', { type: 'http', scheme: 'bearer' });
   for (const [name, schema] of Object.entries(DOCUMENTS)) {
     const { $schema: _dialect, ...described } = z.toJSONSchema(schema, { io: 'input' });
     registry.registerComponent('schemas', name, described as object);
   }
   for (const operation of operations) registry.registerPath(routeConfig(operation));
-  return builder.getOpenAPI31Document({
+  return new OpenApiGeneratorV31(registry.definitions).generateDocument({
     openapi: '3.1.0',
     info: { title: 'Roundel admin API', version: '1' },
     servers: [{ url: prefix }],
