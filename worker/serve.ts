@@ -5,10 +5,15 @@ import { isControlPlane } from './isolate/control-prefix.ts';
 import type { Edge } from './isolate/edge.ts';
 import { answerHeartbeat, isHeartbeat } from './processes/heartbeat.ts';
 import { hearOthers } from './processes/other-edges.ts';
+import { withDrainProbes } from './runtime/drain.ts';
 
 export function serve(request: Request, edge: Edge, context: ExecutionContext): Response | Promise<Response> {
   if (isControlPlane(request.url, edge.env)) return control(request, edge, context);
-  return request.method === 'PURGE' ? purge(request, edge, context) : handleRequest(request, edge, context);
+  if (request.method === 'PURGE') return purge(request, edge, context);
+  const response = handleRequest(request, edge, context);
+  // Only a supervised process drains, and a hit in memory is no stream.
+  if (!(response instanceof Promise && edge.env.ROUNDEL_HEARTBEAT_KEY)) return response;
+  return response.then((later) => withDrainProbes(later, request));
 }
 
 async function purge(request: Request, edge: Edge, context: ExecutionContext): Promise<Response> {

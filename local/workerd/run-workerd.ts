@@ -6,7 +6,7 @@ import type { Readable } from 'node:stream';
 import { isAccessLine } from '../../core/access-log/access-line.ts';
 import { programFile } from '../support/repository.ts';
 import type { SharedSocket } from './shared-port.ts';
-import { REDIS_SOCKET, socketName } from './workerd-config.ts';
+import { CANARY_SOCKET, REDIS_SOCKET, socketName } from './workerd-config.ts';
 
 export interface RunningWorkerd {
   readonly pid: number;
@@ -15,7 +15,7 @@ export interface RunningWorkerd {
   /** Where Redis clients connect; null = nowhere. */
   readonly redisPort: number | null;
   readonly exited: Promise<string>;
-  /** Rejects new connections and closes idle ones; resolves when its last request has finished. */
+  /** Refuses new connections and closes idle ones; resolves when its last request has finished. */
   drain(): Promise<void>;
   /** Asks, then insists after a second: its storage bears both. */
   stop(): Promise<void>;
@@ -108,7 +108,10 @@ export async function runWorkerd({
   });
 
   const names = Array.from({ length: edges }, (_, edge) => socketName(edge));
-  const listening = await Promise.race([portsOf(child, hasRedis ? [...names, REDIS_SOCKET] : names), exited]);
+  const listening = await Promise.race([
+    portsOf(child, [...names, CANARY_SOCKET, ...(hasRedis ? [REDIS_SOCKET] : [])]),
+    exited,
+  ]);
   if (typeof listening === 'string') throw new Error(listening);
   const end = async (signal: NodeJS.Signals) => {
     child.kill(signal);
@@ -118,10 +121,10 @@ export async function runWorkerd({
   return {
     pid: child.pid ?? 0,
     ports: listening.slice(0, edges),
-    redisPort: listening[edges] ?? null,
+    redisPort: listening[edges + 1] ?? null,
     exited,
     drain() {
-      guard.stdin?.write('drain');
+      guard.stdin?.write(String(listening[edges]));
       return end('SIGTERM');
     },
     async stop() {

@@ -54,6 +54,8 @@ export interface EdgeNetwork {
 const V8_FLAGS = ['--heap-growing-percent=50', '--max-semi-space-size=8'];
 
 export const REDIS_SOCKET = 'redis';
+/** Serves nothing. With no connection to keep it open, it closes when workerd stops accepting (guard-workerd.ts). */
+export const CANARY_SOCKET = 'canary';
 /** `address`: a host may have several. */
 export const socketName = (edge: number, address = 0): string =>
   address === 0 ? `edge-${edge}` : `edge-${edge}-${address}`;
@@ -127,6 +129,7 @@ export function workerdConfig(input: WorkerdConfigInput): string {
     );
   }
   if (amongOthers) sockets.push(...socketsAmongOthers(amongOthers));
+  sockets.push(`(name = ${text(CANARY_SOCKET)}, address = "127.0.0.1:0", http = (), service = "nothing")`);
   const beside = [
     echo,
     ...(amongOthers ? [doorService(amongOthers, wrangler), ...otherServices(amongOthers)] : []),
@@ -138,6 +141,7 @@ const config :Workerd.Config = (
   v8Flags = [${V8_FLAGS.map(text).join(', ')}],
   services = [
     (name = "internet", network = (allow = ["public", "private"], tlsOptions = (trustBrowserCas = true))),
+    (name = "nothing", external = (address = "unix:/dev/null", http = ())),
     ${[...(hasObjects ? [disk] : []), ...beside, ...edges].join(',\n    ')}
   ],
   sockets = [

@@ -1,10 +1,19 @@
 // Drain and reload. The drain limit is an hour, so whatever holds up a stop fails the test.
+import { spawnSync } from 'node:child_process';
+import { once } from 'node:events';
 import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { connect, createServer } from 'node:net';
 import { describe, expect, it } from 'vitest';
+import { onlyIf } from '../support/only-if.ts';
 import { processesOfGroup } from '../support/processes-of-group.ts';
 import { isRefused, openConnection, startService } from '../support/service.ts';
 import { waitUntil } from '../support/wait-until.ts';
 
+const WITH_PERL = onlyIf(
+  process.platform === 'linux' && spawnSync('perl', ['-e', '']).status === 0,
+  'closing a port during a drain needs Linux and perl',
+);
+const isRefusal = ({ code }: NodeJS.ErrnoException) => code === 'ECONNREFUSED';
 const times = <T>(count: number, run: (i: number) => Promise<T>) =>
   Promise.all(Array.from({ length: count }, (_, i) => run(i)));
 
@@ -57,6 +66,85 @@ describe('a stop', () => {
       expect(processesOfGroup(command.pid)).toEqual([]);
     },
   );
+
+  it('does not wait for quiet event streams whose clients have left, and finishes the others', async (test) => {
+    const { command, port, call, held } = await startService(test);
+    const open = async (path: string, text: string) => {
+      const connection = await openConnection(port, `GET /held/${path} HTTP/1.1\r\nHost: edge\r\n\r\n`);
+      const response = await waitUntil(() => held.shift());
+      response
+        .writeHead(200, { 'Content-Type': 'text/event-stream', 'Cache-Control': 'no-cache' })
+        .write(text);
+      await waitUntil(() => connection.received().includes(text));
+      return { ...connection, response };
+    };
+    const before = await open('before', 'data: 1\n\n');
+    const during = await open('during', ': ping\n');
+    const body = call('/held/stays');
+    const stays = await waitUntil(() => held.shift());
+    stays.writeHead(200, { 'Content-Type': 'text/event-stream' }).write('data: o');
+    before.socket.destroy();
+    // The probing must not hide that a stream broke off.
+    const broken = await open('broken', 'data: 1\n\n');
+    broken.response.destroy();
+    await waitUntil(() => broken.socket.closed);
+    expect(broken.received()).toMatch(/data: 1\n\n\r\n$/);
+
+    command.child.kill('SIGTERM');
+    await waitUntil(() => before.response.closed);
+    await waitUntil(() => during.received().includes('\r\n:\n\r\n'));
+    during.socket.destroy();
+    await waitUntil(() => during.response.closed);
+    stays.end('ne\n\n');
+    expect((await body).body).toMatch(/^data: one\n\n(:\n\n)*$/);
+    expect(await command.ended).toBe(0);
+  });
+
+  it('lets an open Redis transaction finish', async (test) => {
+    const { command, redisPort, token } = await startService(test);
+    const idle = await openConnection(redisPort, `AUTH n ${token}\r\n`);
+    const { socket, received } = await openConnection(redisPort, `AUTH n ${token}\r\nMULTI\r\nSET a 1\r\n`);
+    await waitUntil(() => idle.received() !== '' && received().endsWith('+QUEUED\r\n'));
+    command.child.kill('SIGTERM');
+    await waitUntil(() => idle.socket.closed);
+    socket.write('INCR a\r\n');
+    await waitUntil(() => socket.closed || received().endsWith('+QUEUED\r\n+QUEUED\r\n'));
+    socket.write('EXEC\r\n');
+    await waitUntil(() => socket.closed);
+    expect(received()).toBe('+OK\r\n+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n+OK\r\n:2\r\n');
+    expect(await command.ended).toBe(0);
+  });
+
+  it.for([1, 2])('frees the ports of %i processes while requests finish', WITH_PERL, async (count, test) => {
+    const service = await startService(test, { args: ['--processes', `${count}`] });
+    const { command, port, redisPort, token, held } = service;
+    const transaction = await openConnection(redisPort, `AUTH n ${token}\r\nMULTI\r\n`);
+    const responses = times(12, (i) => service.call(`/held/${i}`));
+    await waitUntil(() => held.length === 12 && transaction.received() === '+OK\r\n+OK\r\n');
+    command.signalGroup('SIGTERM');
+    for (const freed of [port, redisPort]) {
+      await waitUntil(() => once(connect(freed, '127.0.0.1').end(), 'close').then(() => false, isRefusal));
+      const successor = createServer();
+      await waitUntil(() => once(successor.listen(freed, '127.0.0.1'), 'listening'));
+      successor.close();
+    }
+    transaction.socket.write('DISCARD\r\n');
+    for (const response of held) response.end('done');
+    expect(await responses).toEqual(Array(12).fill({ status: 200, body: 'done' }));
+    expect(await command.ended).toBe(0);
+  });
+
+  it('resets new connections where it cannot close the port', async (test) => {
+    const { command, port, call, held } = await startService(test, { env: { PATH: '/nowhere' } });
+    const response = call('/held');
+    await waitUntil(() => held.length === 1);
+    command.child.kill('SIGTERM');
+    await waitUntil(() => command.stderr().includes('draining'));
+    await waitUntil(() => isRefused(port));
+    held[0]?.end('done');
+    expect((await response).body).toBe('done');
+    expect(await command.ended).toBe(0);
+  });
 
   it.for([
     ['second signal', '3600'],

@@ -1,5 +1,9 @@
 // Whether this process is shutting down. workerd waits for every open request, so those that never end by themselves
 // (watches, Redis connections) must learn of it. Never set on Cloudflare.
+import { isEventStream } from '../../core/http/event-stream.ts';
+
+const PROBE_INTERVAL_MS = 500;
+
 const waiting = new Set<() => void>();
 let hasBegun = false;
 
@@ -21,4 +25,42 @@ export function beginDrain(): void {
   hasBegun = true;
   for (const wake of waiting) wake();
   waiting.clear();
+}
+
+/**
+ * workerd notices that a client has closed its connection only when a write fails, so a quiet event stream would hold up
+ * the drain. From then on it gets comment lines, which clients ignore. Other responses are returned as they are.
+ */
+export function withDrainProbes(response: Response, { signal }: Request): Response {
+  const { body, headers } = response;
+  if (!isEventStream([['content-type', headers.get('content-type') ?? '']])) return response;
+  if (body === null || headers.has('content-encoding') || headers.has('content-length')) return response;
+  const reader = (body as ReadableStream<Uint8Array>).getReader();
+  let tail = '\n\n';
+  let stopProbing = () => {};
+  const stop = () => stopProbing();
+  signal.addEventListener('abort', stop, { once: true });
+  const probed = new ReadableStream<Uint8Array>({
+    start(controller) {
+      const probe = () => {
+        if (!tail.endsWith('\n') || (controller.desiredSize ?? 0) <= 0) return;
+        // A blank line would end an event that is under way. Between events, simple parsers expect one.
+        controller.enqueue(new TextEncoder().encode(/\n\r?\n$/.test(tail) ? ':\n\n' : ':\n'));
+      };
+      stopProbing = onDrain(() => {
+        const timer = setInterval(probe, PROBE_INTERVAL_MS);
+        stopProbing = () => clearInterval(timer);
+        probe();
+      });
+    },
+    async pull(controller) {
+      const { value } = await reader.read();
+      if (value === undefined) return controller.close();
+      tail = (tail + String.fromCharCode(...value.subarray(-3))).slice(-3);
+      controller.enqueue(value);
+    },
+    cancel: (reason) => reader.cancel(reason),
+  });
+  reader.closed.then(stop, stop);
+  return new Response(probed, response);
 }

@@ -74,6 +74,10 @@ export class RedisConnection {
     return this.#store !== null;
   }
 
+  get isInTransaction(): boolean {
+    return this.#queued !== null;
+  }
+
   /** Answers in order, until the client says good-bye. */
   async *answer(requests: readonly RedisRequest[]): AsyncGenerator<Iterable<Piece>> {
     for (let at = 0; at < requests.length && !this.isOver; ) {

@@ -26,11 +26,12 @@ export async function serveRedis(socket: Socket, edge: Edge, context: ExecutionC
   const timeoutMs = () => (connection.isAuthenticated ? API_IDLE_MS : authDeadlineAt - edge.now());
   let isReplying = false;
   let stopWaiting = () => {};
-  // A request that has begun to arrive is still served.
-  const unsubscribe = onDrain(() => parser.pendingBytes === 0 && stopWaiting());
+  // A drain waits for a request that has begun to arrive, and for an open transaction.
+  const isIdle = () => parser.pendingBytes === 0 && !connection.isInTransaction;
+  const unsubscribe = onDrain(() => isIdle() && stopWaiting());
 
   const receive = async (): Promise<Uint8Array | undefined> => {
-    if (isDraining() && parser.pendingBytes === 0) return undefined;
+    if (isDraining() && isIdle()) return undefined;
     if (timeoutMs() <= 0) throw new StreamStalled(AUTH_TIMEOUT_MS);
     await memory.growTo(connection.queuedBytes + parser.pendingBytes);
     // Connection pools keep idle connections, as Redis allows by default.
