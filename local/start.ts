@@ -45,6 +45,7 @@ const stopAtOnce = new AbortController();
 /** The start, then one reload after another. */
 let work = Promise.resolve();
 let reload = async (): Promise<void> => {};
+let reopenLog = async (): Promise<void> => {};
 
 async function end(status: number): Promise<void> {
   if (ending) return;
@@ -85,6 +86,7 @@ async function start(options: StartOptions): Promise<void> {
             void laterEvents.then((events) => events.post(type, 'access-log', { path })),
         });
   undo.push(() => Promise.race([accessLog?.close(), pause(FLUSH_TIMEOUT_MS)]));
+  reopenLog = async () => accessLog?.reopen();
   const file = options.config === null ? null : readConfigFile(options.config, folder);
   const usualState = join(isPackage ? folder : repository, '.roundel/state');
   const state = await openStateFolder(
@@ -161,7 +163,6 @@ async function start(options: StartOptions): Promise<void> {
   const socketPath = edge.processes[0]?.ownSocket;
   const control: Control = (path, call) => edge.control(path, socketPath ? { ...call, socketPath } : call);
   reload = async () => {
-    await accessLog?.reopen();
     if (file?.type === 'file')
       await reloadConfig({ path: file.path, statePath: state.path, control, events, say });
     else say('no configuration to reload: started without --config');
@@ -208,7 +209,9 @@ handleSignals({
   stop: (status) => void end(status),
   stopAtOnce: () => stopAtOnce.abort(),
   reload() {
-    work = work.then(() => (ending ? undefined : reload()));
+    if (ending) return;
+    // Not behind an earlier reload, which may be waiting for the edge.
+    work = Promise.all([work, reopenLog()]).then(() => (ending ? undefined : reload()));
   },
   say,
 });

@@ -1,8 +1,11 @@
 // Reads `--config` again and applies it as a restart would: only if it differs from the file last given.
+import { setTimeout as pause } from 'node:timers/promises';
 import type { EventPoster } from '../supervision/event-poster.ts';
 import { sentenceOf } from '../support/start-error.ts';
 import type { Control } from '../workerd/serve-edge.ts';
 import { adoptionOf, readConfigFile } from './initial-config.ts';
+
+const RETRY_MS = 250;
 
 export interface ReloadOptions {
   /** Absolute. */
@@ -20,10 +23,24 @@ export async function reloadConfig({ path, statePath, control, events, say }: Re
   try {
     const adopt = adoptionOf(readConfigFile(path, '/'), statePath, say);
     reason = 'the edge did not accept it';
-    await adopt?.(control);
+    await adopt?.(patiently(control, say));
     say(`reloaded ${path}${adopt ? '' : ', which is unchanged'}`);
   } catch (error) {
     say(`reload failed: ${sentenceOf(error)}`);
     events.post('reload-failed', path, { reason: `${reason}; stderr has the details` });
   }
+}
+
+/** Repeats a call until it is answered: the supervisor brings the process back, and the same file applies only once. */
+function patiently(control: Control, say: (line: string) => void): Control {
+  return async (path, call) => {
+    for (let isFirst = true; ; isFirst = false) {
+      try {
+        return await control(path, call);
+      } catch (error) {
+        if (isFirst) say(`the reload waits for the edge, which does not answer: ${sentenceOf(error)}`);
+        await pause(RETRY_MS);
+      }
+    }
+  };
 }

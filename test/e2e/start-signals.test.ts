@@ -198,3 +198,17 @@ it('SIGUSR2 reloads the configuration and reopens the access log, and a bad file
     );
   }
 });
+
+it('SIGUSR2 while the process restarts waits for it', async (test) => {
+  const { command, call, workerd, writeConfig, events } = await startService(test);
+  // Stopped first, so that the reload cannot get in before the crash.
+  const pid = workerd(0);
+  process.kill(pid, 'SIGSTOP');
+  writeConfig('two');
+  command.child.kill('SIGUSR2');
+  process.kill(pid, 'SIGKILL');
+  await waitUntil(() => /reloaded|reload failed/.test(command.stderr()));
+  expect(command.stderr()).toMatch(/reload waits[\s\S]*reloaded/);
+  await waitUntil(async () => (await call('/version')).body === 'two');
+  expect(await events('reload-failed')).toEqual([]);
+});
