@@ -6,6 +6,8 @@ import type { HeartbeatResult } from './heartbeat.ts';
 export const CHECK_INTERVAL_MS = 1_000;
 /** Stopped or deadlocked. */
 const INACTIVE_CHECKS_MAX = 20;
+/** The same while the kernel gives it connections that another process could serve. */
+const REPLACEABLE_CHECKS_MAX = 5;
 /** In an endless loop, or on a dead disk. Under any load the event loop turns far more often. */
 const SILENT_CHECKS_MAX = 120;
 /** A workerd that alone got SIGTERM closes its listeners, but the other processes keep it from exiting. */
@@ -15,6 +17,7 @@ export class HangDetector {
   readonly #activity: () => Activity | null;
   #silent = 0;
   #inactive = 0;
+  #replaceable = 0;
   #refused = 0;
   #cpuTime: string | undefined;
 
@@ -22,12 +25,17 @@ export class HangDetector {
     this.#activity = activity;
   }
 
-  /** Why the process must be replaced, or null. */
-  check(heartbeat: HeartbeatResult): string | null {
+  /**
+   * Why the process must be replaced, or null.
+   *
+   * @param hasStandIn another process on the same port has answered, so neither the machine nor the supervisor is at fault
+   */
+  check(heartbeat: HeartbeatResult, hasStandIn = false): string | null {
     this.#refused = heartbeat === 'refused' ? this.#refused + 1 : 0;
     if (heartbeat === 'answered') {
       this.#silent = 0;
       this.#inactive = 0;
+      this.#replaceable = 0;
       return null;
     }
     const activity = this.#activity();
@@ -35,8 +43,10 @@ export class HangDetector {
     this.#cpuTime = activity?.cpuTime;
     this.#silent++;
     this.#inactive = activity === null || activity.isActive || hasUsedCpu ? 0 : this.#inactive + 1;
+    this.#replaceable = hasStandIn && this.#inactive > 0 ? this.#replaceable + 1 : 0;
     if (this.#refused >= REFUSED_CHECKS_MAX) return 'it refuses connections';
-    if (this.#inactive >= INACTIVE_CHECKS_MAX) return `no response and no CPU use for ${this.#inactive} s`;
+    if (this.#inactive >= INACTIVE_CHECKS_MAX || this.#replaceable >= REPLACEABLE_CHECKS_MAX)
+      return `no response and no CPU use for ${this.#inactive} s`;
     return this.#silent >= SILENT_CHECKS_MAX ? `no response for ${this.#silent} s` : null;
   }
 }

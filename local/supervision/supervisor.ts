@@ -17,6 +17,7 @@ export interface SupervisorOptions {
 
 interface Watched {
   readonly name: string;
+  readonly servesClients: boolean;
   readonly workerd: RunningWorkerd;
   readonly heartbeat: Heartbeat;
   readonly detector: HangDetector;
@@ -63,7 +64,13 @@ export class Supervisor {
     const watch = (workerd: RunningWorkerd) => {
       const heartbeat = new Heartbeat(served.heartbeat);
       const detector = new HangDetector(() => activityOf(workerd.pid));
-      this.#watched.set(number, { name, workerd, heartbeat, detector });
+      this.#watched.set(number, {
+        name,
+        servesClients: workerd.ports.length > 0,
+        workerd,
+        heartbeat,
+        detector,
+      });
       return heartbeat.send();
     };
     void keepRunning({
@@ -97,8 +104,14 @@ export class Supervisor {
       this.#watched.clear();
       void edge.workerd.stop();
     }
-    for (const [number, { name, workerd, heartbeat, detector }] of this.#watched) {
-      const reason = detector.check(heartbeat.beat());
+    const checks = [...this.#watched].map(([number, watched]) => ({
+      ...watched,
+      number,
+      result: watched.heartbeat.beat(),
+    }));
+    const isServed = checks.some(({ servesClients, result }) => servesClients && result === 'answered');
+    for (const { number, name, workerd, servesClients, detector, result } of checks) {
+      const reason = detector.check(result, servesClients && isServed);
       if (reason === null) continue;
       this.#watched.delete(number);
       say(`killing ${name} (PID ${workerd.pid}): ${reason}`);

@@ -40,7 +40,16 @@ describe.concurrent('the service', () => {
     expect(reported).toHaveLength(3);
     expect(reported).toEqual(expect.arrayContaining(['process-crashed process-2', 'process-hung process-0']));
     expect(workerd(1)).toBe(healthy);
+    // It serves no clients, so the others gain nothing from an early end.
+    expect(command.stderr()).toMatch(/killing process-0 .* use for 20 s/);
     await waitUntil(async () => (await admin('kv/n/key')).body === 'kept');
+  });
+
+  it('replaces a hung process sooner if another serves its port', WITH_PROCESSES, async (test) => {
+    const { command, workerd } = await startService(test, { args: ['--processes', '2'] });
+    process.kill(workerd(1), 'SIGSTOP');
+    const [, checks] = await waitUntil(() => /killing process-1 .* use for (\d+) s/.exec(command.stderr()));
+    expect(Number(checks)).toBeLessThan(20);
   });
 
   it('warns of a low descriptor limit, and closes idle connections', async (test) => {

@@ -32,6 +32,18 @@ it.each([
   expect(second).toBe(hungAt ?? 500);
 });
 
+it.each([
+  ['stopped', stopped, Infinity, 5],
+  ['stopped while the other process stalls every 4 s too', stopped, 4, 20],
+  ['busy', working, Infinity, 120],
+  ['starved of CPU or waiting for the disk', () => ({ isActive: true, cpuTime: '1' }), Infinity, 120],
+])('judges a process on a shared port that is %s', (_, activity, otherMissesEvery, hungAt) => {
+  let second = 1;
+  const detector = new HangDetector(() => activity(second));
+  while (second < 500 && detector.check('silent', second % otherMissesEvery !== 0) === null) second++;
+  expect(second).toBe(hungAt);
+});
+
 it('sees whether a process uses the CPU', async ({ onTestFinished }) => {
   const child = spawn('sh', ['-c', 'while :; do :; done']);
   onTestFinished(() => void child.kill('SIGKILL'));
