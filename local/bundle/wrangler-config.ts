@@ -1,7 +1,11 @@
 // The few facts of wrangler.toml that plain workerd needs too, so that they are written once.
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { resolve } from 'node:path';
+import { parse, TomlError } from 'smol-toml';
+import { z } from 'zod';
+import { decodeText } from '../../core/decode-text.ts';
+import { readNamedFile } from '../support/named-file.ts';
 import { repository } from '../support/repository.ts';
+import { StartError, sentenceOf } from '../support/start-error.ts';
 
 export interface DurableObjectBinding {
   /** Name in the Worker's env. */
@@ -17,26 +21,42 @@ export interface WranglerConfig {
   readonly durableObjects: readonly DurableObjectBinding[];
 }
 
-/**
- * `file` is relative to the repository. Reads the plain shape that this repository's files have: no TOML library is
- * needed for that, and a test compares the result with what wrangler reads.
- */
+const fields = z.object({
+  main: z.string(),
+  compatibility_date: z.string(),
+  compatibility_flags: z.array(z.string()).default([]),
+  durable_objects: z
+    .object({ bindings: z.array(z.object({ name: z.string(), class_name: z.string() })) })
+    .default({ bindings: [] }),
+});
+
+/** `file` is relative to the repository. Throws a StartError that names the file, and the line or the field. */
 export function readWranglerConfig(file = 'wrangler.toml'): WranglerConfig {
-  const text = readFileSync(join(repository, file), 'utf8');
-  const bindings = text.matchAll(
-    /^\[\[durable_objects\.bindings\]\]\nname = "(\w+)"\nclass_name = "(\w+)"/gm,
-  );
-  const flags = /^compatibility_flags = \[(.*)\]/m.exec(text)?.[1] ?? '';
-  return {
-    main: one(text, 'main'),
-    compatibilityDate: one(text, 'compatibility_date'),
-    compatibilityFlags: [...flags.matchAll(/"([^"]+)"/g)].map((match) => match[1] ?? ''),
-    durableObjects: [...bindings].map(([, name = '', className = '']) => ({ name, className })),
-  };
+  const path = resolve(repository, file);
+  try {
+    const decoded = decodeText(readNamedFile(path));
+    if (!decoded.ok) throw new Error(`it ${decoded.why}`);
+    const { main, compatibility_date, compatibility_flags, durable_objects } = fields.parse(
+      parse(decoded.text),
+    );
+    return {
+      main,
+      compatibilityDate: compatibility_date,
+      compatibilityFlags: compatibility_flags,
+      durableObjects: durable_objects.bindings.map(({ name, class_name }) => ({
+        name,
+        className: class_name,
+      })),
+    };
+  } catch (error) {
+    throw new StartError(`Cannot read ${path}: ${causeOf(error)}`);
+  }
 }
 
-function one(text: string, key: string): string {
-  const value = new RegExp(`^${key} = "([^"]+)"`, 'm').exec(text)?.[1];
-  if (!value) throw new Error(`Cannot find ${key} in wrangler.toml`);
-  return value;
+function causeOf(error: unknown): string {
+  // The lines after the first quote the file.
+  if (error instanceof TomlError)
+    return `line ${error.line}, column ${error.column}: ${error.message.split('\n')[0]}`;
+  if (!(error instanceof z.ZodError)) return sentenceOf(error);
+  return error.issues.map(({ path, message }) => `${path.join('.')}: ${message}`).join('; ');
 }

@@ -98,7 +98,7 @@ describe('the package', PATIENT, () => {
 
   it('contains the licences of all packages that it includes', () => {
     const text = readFileSync(join(installed, 'dist/licences.txt'), 'utf8');
-    for (const name of ['zod', 'hono', 'commander', 'ws', 'jsonc-parser'])
+    for (const name of ['zod', 'hono', 'commander', 'ws', 'jsonc-parser', 'smol-toml'])
       expect(text).toContain(`\n${name} `);
   });
 
