@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { freePort } from '../../tools/bench/live/neighbours/neighbour.ts';
+import { freePort } from '../../tools/bench/harness/neighbours/neighbour.ts';
 import { programPath } from './program-path.ts';
 import { waitUntil } from './wait-until.ts';
 

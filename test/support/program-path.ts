@@ -1,6 +1,6 @@
 // External programs that some tests need. Without one its tests are skipped, except under CI, where they fail.
 import type { TestOptions } from 'vitest';
-import { onPath } from '../../tools/bench/live/neighbours/neighbour.ts';
+import { onPath } from '../../tools/bench/harness/neighbours/neighbour.ts';
 import { onlyIf } from './only-if.ts';
 
 /** .ci/run installs each of these. */

@@ -1,5 +1,5 @@
 // Eviction policies written plainly, as an oracle for the cache lab. They share no code with it, and take O(n) per eviction.
-import type { Trace } from '../../tools/bench/cache/trace.ts';
+import type { Trace } from '../../tools/bench/harness/eviction/trace.ts';
 
 interface Entry {
   readonly key: number;

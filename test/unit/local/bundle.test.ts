@@ -6,7 +6,7 @@ import { beforeAll, describe, expect, it } from 'vitest';
 import { VERSION } from '../../../core/version.ts';
 import { buildBundle } from '../../../local/bundle/build-bundle.ts';
 import { versionOfPackage } from '../../../local/support/version-of-package.ts';
-import { sourcesIn, startWork } from '../../../tools/bench/startup/start-work.ts';
+import { sourcesIn, startWork } from '../../../tools/bench/harness/start/start-work.ts';
 
 /** Some more than there are, for what is to come; the dashboard's page may take 400 kB of it. */
 const BYTES_MAX = 2_500_000;

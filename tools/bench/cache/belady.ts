@@ -2,9 +2,10 @@
 // If all objects have the same size, no policy that stores every object it fetches can miss less. If the sizes
 // differ, it is not a bound: the best choice is then NP-hard, and evicting one large object that is needed soon may
 // keep many small ones. It is then shown for comparison only.
+
+import { type Misses, missCounter } from '../harness/eviction/simulate.ts';
+import type { Trace } from '../harness/eviction/trace.ts';
 import { PriorityHeap } from './priority-heap.ts';
-import { type Misses, missCounter } from './simulate.ts';
-import type { Trace } from './trace.ts';
 
 export function simulateBelady(trace: Trace, bytesMax: number): Misses {
   const { requests, sizes, keys } = trace;

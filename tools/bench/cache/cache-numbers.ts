@@ -1,9 +1,10 @@
 // The figures with goals in the design, from the rows of a run. The goals are meant for real traces, so synthetic
 // traces have figures without goals.
+
+import type { Misses } from '../harness/eviction/simulate.ts';
+import type { Trace } from '../harness/eviction/trace.ts';
 import { type NumberRow, row } from '../report/number-row.ts';
-import type { Misses } from './simulate.ts';
 import type { SpeedRow } from './speed.ts';
-import type { Trace } from './trace.ts';
 
 export interface CacheRow extends Misses {
   readonly policy: string;

@@ -1,10 +1,10 @@
 // The command-line options of the cache lab, and what they are parsed to.
 import { resolve } from 'node:path';
 import { type Command, InvalidArgumentError } from 'commander';
+import { type Capacity, parseCapacities } from '../harness/eviction/capacity.ts';
+import { readTrace, type Trace } from '../harness/eviction/trace.ts';
 import { InputError } from '../support/input-error.ts';
-import { type Capacity, parseCapacities } from './capacity.ts';
 import { CONTENDERS } from './run-cache.ts';
-import { readTrace, type Trace } from './trace.ts';
 
 export interface CacheFlags {
   readonly trace?: readonly string[];

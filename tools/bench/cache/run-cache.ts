@@ -1,16 +1,17 @@
 // The cache lab: the share of requests and bytes that each eviction policy misses, next to the best possible, on
 // given or synthetic traces. It also measures the speed of the product's table.
-import { EVICTION_POLICIES } from '../../../core/cache/eviction/policies.ts';
+
+import { type Capacity, capacityBytes } from '../harness/eviction/capacity.ts';
+import { EVICTION_POLICIES } from '../harness/eviction/policies.ts';
+import { type Misses, simulate } from '../harness/eviction/simulate.ts';
+import type { Trace } from '../harness/eviction/trace.ts';
 import { describeEnvironment, type Environment } from '../report/environment.ts';
 import type { NumberRow } from '../report/number-row.ts';
 import { simulateBelady } from './belady.ts';
 import { type CacheRow, cacheNumbers } from './cache-numbers.ts';
-import { type Capacity, capacityBytes } from './capacity.ts';
 import { Gdsf } from './gdsf.ts';
-import { type Misses, simulate } from './simulate.ts';
 import { measureSpeed, type SpeedRow } from './speed.ts';
 import { syntheticTraces } from './synthetic-traces.ts';
-import type { Trace } from './trace.ts';
 
 type Simulation = (trace: Trace, bytesMax: number) => Misses;
 

@@ -3,12 +3,12 @@
 // They take turns in short rounds, and only this thread's processor time counts, so other programs affect both alike,
 // and little. Each has its own loop: V8 would make a shared loop slower for both, by different amounts.
 import { LRUCache } from 'lru-cache';
-import { EVICTION_POLICIES } from '../../../core/cache/eviction/policies.ts';
 import { SizedCache } from '../../../core/cache/eviction/sized-cache.ts';
 import { seededRandom } from '../../../core/random.ts';
+import { type Capacity, capacityBytes } from '../harness/eviction/capacity.ts';
+import { EVICTION_POLICIES } from '../harness/eviction/policies.ts';
+import type { Trace } from '../harness/eviction/trace.ts';
 import { makeKeys } from '../load/workload.ts';
-import { type Capacity, capacityBytes } from './capacity.ts';
-import type { Trace } from './trace.ts';
 
 export interface SpeedRow {
   readonly trace: string;

@@ -2,8 +2,8 @@
 // constant popularity, a scan through objects that are used only once, a loop, changing popularity, and keys that
 // come in bursts and never again. Keys and sizes depend only on the seed.
 import { type Random, seededRandom } from '../../../core/random.ts';
+import type { Trace } from '../harness/eviction/trace.ts';
 import { zipf } from '../load/workload.ts';
-import type { Trace } from './trace.ts';
 
 const KEYS = 10_000;
 const REQUESTS = 100_000;

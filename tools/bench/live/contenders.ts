@@ -1,9 +1,9 @@
 // The contenders of the live lab, and what is requested from each.
 
+import type { Neighbour } from '../harness/neighbours/neighbour.ts';
 import { BODY_BYTES } from '../harness/plain-answer.ts';
 import type { Asked } from '../load/asked.ts';
 import type { StrategyType } from '../resilience/stand.ts';
-import type { Neighbour } from './neighbours/neighbour.ts';
 import type { WorkloadName } from './workloads.ts';
 
 export interface Contender {

@@ -5,13 +5,13 @@ import { startBareWorkers } from '../harness/bare-workers.ts';
 import { childRunning } from '../harness/cpu-time.ts';
 import { startEdgeProcess } from '../harness/edge-process.ts';
 import { type IpcProcess, startIpcProcess } from '../harness/ipc-process.ts';
+import { haproxy } from '../harness/neighbours/haproxy.ts';
+import { type Neighbour, type Skipped, startNeighbour } from '../harness/neighbours/neighbour.ts';
+import { nginx } from '../harness/neighbours/nginx.ts';
+import { varnish } from '../harness/neighbours/varnish.ts';
 import { startPlainObjects } from '../harness/plain-objects.ts';
 import type { StrategyType } from '../resilience/stand.ts';
 import type { Places } from './contenders.ts';
-import { haproxy } from './neighbours/haproxy.ts';
-import { type Neighbour, type Skipped, startNeighbour } from './neighbours/neighbour.ts';
-import { nginx } from './neighbours/nginx.ts';
-import { varnish } from './neighbours/varnish.ts';
 import type { WorkloadName } from './workloads.ts';
 
 export interface LiveStand {

@@ -4,6 +4,7 @@
 // round after round, so that other programs on the machine affect all of them. Ratios matter more than absolute
 // figures.
 
+import type { Skipped } from '../harness/neighbours/neighbour.ts';
 import { BODY_BYTES } from '../harness/plain-answer.ts';
 import { askOnce, inTurn, takeTurn } from '../harness/taking-turns.ts';
 import type { ClosedOrder, ClosedResult } from '../load/closed-round.ts';
@@ -15,7 +16,6 @@ import { type ClosedTurn, latencyOf, type OpenTurn, throughputOf } from './live-
 import { type LatencyRow, numbersOf, type ThroughputRow } from './live-numbers.ts';
 import type { LiveInputs } from './live-options.ts';
 import { type LiveStand, startLiveStand } from './live-stand.ts';
-import type { Skipped } from './neighbours/neighbour.ts';
 import type { WorkloadName } from './workloads.ts';
 
 export interface LiveOptions extends LiveInputs {

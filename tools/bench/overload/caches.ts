@@ -2,8 +2,8 @@
 
 import { childrenRunning } from '../harness/cpu-time.ts';
 import { type EdgeProcess, startEdgeProcess } from '../harness/edge-process.ts';
-import { type Skipped, startNeighbour } from '../live/neighbours/neighbour.ts';
-import { nginx } from '../live/neighbours/nginx.ts';
+import { type Skipped, startNeighbour } from '../harness/neighbours/neighbour.ts';
+import { nginx } from '../harness/neighbours/nginx.ts';
 
 export interface Cache {
   readonly url: string;

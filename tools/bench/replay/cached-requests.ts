@@ -4,7 +4,7 @@ import { cacheKeyOf, keyPartsOf, oddSpelling } from '../../../core/cache/cache-k
 import { HEURISTICALLY_CACHEABLE } from '../../../core/cache/statuses.ts';
 import type { Route } from '../../../core/config/schema/schema.ts';
 import { fieldValue } from '../../../core/http/fields.ts';
-import type { Trace } from '../cache/trace.ts';
+import type { Trace } from '../harness/eviction/trace.ts';
 import type { LoggedRequest } from './access-log.ts';
 
 /** The client already has the response, but the cache is used all the same. */

@@ -1,7 +1,7 @@
 // The command-line options of the replay, and what they are parsed to.
 import { resolve } from 'node:path';
 import { type Command, InvalidArgumentError } from 'commander';
-import { type Capacity, parseCapacities } from '../cache/capacity.ts';
+import { type Capacity, parseCapacities } from '../harness/eviction/capacity.ts';
 import { InputError } from '../support/input-error.ts';
 import { JSON_NAMES } from './json-log.ts';
 import { readLogText } from './log-text.ts';

@@ -1,9 +1,10 @@
 // Applies a configuration to an access log: how much each backend gets, which keys are hot, how much a cache of a
 // given size would answer, and what a second configuration would move.
-import { EVICTION_POLICIES } from '../../../core/cache/eviction/policies.ts';
+
 import type { Config } from '../../../core/config/schema/schema.ts';
-import { type Capacity, capacityBytes } from '../cache/capacity.ts';
-import { simulate } from '../cache/simulate.ts';
+import { type Capacity, capacityBytes } from '../harness/eviction/capacity.ts';
+import { EVICTION_POLICIES } from '../harness/eviction/policies.ts';
+import { simulate } from '../harness/eviction/simulate.ts';
 import { describeEnvironment, type Environment } from '../report/environment.ts';
 import { InputError } from '../support/input-error.ts';
 import { type LoggedRequest, readLog } from './access-log.ts';

@@ -6,12 +6,12 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { buildBundle } from '../../../local/bundle/build-bundle.ts';
+import { type MeasuredStart, measureStart } from '../harness/start/measure-start.ts';
+import { plainWorkers } from '../harness/start/plain-workers.ts';
+import { startWork } from '../harness/start/start-work.ts';
 import { describeEnvironment, type Environment } from '../report/environment.ts';
 import { type NumberRow, row } from '../report/number-row.ts';
 import { type Spread, spreadOf } from '../support/statistics.ts';
-import { type MeasuredStart, measureStart } from './measure-start.ts';
-import { plainWorkers } from './plain-workers.ts';
-import { startWork } from './start-work.ts';
 
 export interface StartupOptions {
   readonly quick: boolean;

@@ -8,9 +8,9 @@ import { startBareWorkers } from '../harness/bare-workers.ts';
 import { childRunning } from '../harness/cpu-time.ts';
 import { startEdgeProcess } from '../harness/edge-process.ts';
 import { startIpcProcess } from '../harness/ipc-process.ts';
+import { watchMemory } from '../harness/resident-bytes.ts';
 import { describeEnvironment, type Environment } from '../report/environment.ts';
 import { type NumberRow, row } from '../report/number-row.ts';
-import { watchMemory } from './resident-bytes.ts';
 import { type Direction, download, transfer } from './transfer.ts';
 
 export interface StreamsOptions {

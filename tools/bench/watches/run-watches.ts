@@ -1,11 +1,11 @@
 // The watches lab: how long after the start of a write those that watch the pair hear of it, on plain workerd.
 
 import { type EdgeProcess, startEdgeProcess } from '../harness/edge-process.ts';
+import { PairMirror } from '../harness/pair-mirror.ts';
 import { describeEnvironment, type Environment } from '../report/environment.ts';
 import { type NumberRow, row } from '../report/number-row.ts';
 import { quantile } from '../support/statistics.ts';
 import { pause } from '../support/until.ts';
-import { PairMirror } from './pair-mirror.ts';
 
 export interface WatchesOptions {
   readonly quick: boolean;

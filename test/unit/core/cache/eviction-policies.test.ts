@@ -2,16 +2,16 @@
 // policy's point.
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { Fifo } from '../../../../core/cache/eviction/fifo.ts';
 import { GhostTable } from '../../../../core/cache/eviction/ghost-table.ts';
-import { Lru } from '../../../../core/cache/eviction/lru.ts';
 import type { EvictionPolicy } from '../../../../core/cache/eviction/policy.ts';
 import { RoundelPolicy } from '../../../../core/cache/eviction/roundel-policy.ts';
-import { S3Fifo } from '../../../../core/cache/eviction/s3-fifo.ts';
-import { Sieve } from '../../../../core/cache/eviction/sieve.ts';
 import { SizedCache } from '../../../../core/cache/eviction/sized-cache.ts';
 import { Tournament } from '../../../../core/cache/eviction/tournament.ts';
 import { seededRandom } from '../../../../core/random.ts';
+import { Fifo } from '../../../../tools/bench/harness/eviction/fifo.ts';
+import { Lru } from '../../../../tools/bench/harness/eviction/lru.ts';
+import { S3Fifo } from '../../../../tools/bench/harness/eviction/s3-fifo.ts';
+import { Sieve } from '../../../../tools/bench/harness/eviction/sieve.ts';
 
 /** Asks for each letter, stores what missed (one byte each unless named), and returns what is held, in order of name. */
 function run(policy: EvictionPolicy, bytesMax: number, requests: string, bytes: Record<string, number> = {}) {

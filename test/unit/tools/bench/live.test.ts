@@ -4,6 +4,7 @@ import { createServer, type IncomingMessage, type ServerResponse } from 'node:ht
 import type { AddressInfo } from 'node:net';
 import { fileURLToPath } from 'node:url';
 import { afterEach, describe, expect, it } from 'vitest';
+import { onPath, startNeighbour } from '../../../../tools/bench/harness/neighbours/neighbour.ts';
 import {
   type ClosedTurn,
   latencyOf,
@@ -14,7 +15,6 @@ import {
 import { numbersOf } from '../../../../tools/bench/live/live-numbers.ts';
 import { livePlots } from '../../../../tools/bench/live/live-plots.ts';
 import { liveTable } from '../../../../tools/bench/live/live-table.ts';
-import { onPath, startNeighbour } from '../../../../tools/bench/live/neighbours/neighbour.ts';
 import type { LiveReport } from '../../../../tools/bench/live/run-live.ts';
 import { dueTimes } from '../../../../tools/bench/load/arrivals.ts';
 import { closedRound } from '../../../../tools/bench/load/closed-round.ts';

@@ -1,10 +1,10 @@
 // The arithmetic and the table of the startup lab; bundle.test.ts checks what it counts, and a whole run takes a
 // minute.
 import { describe, expect, it } from 'vitest';
+import type { MeasuredStart } from '../../../../tools/bench/harness/start/measure-start.ts';
+import { sourcesIn } from '../../../../tools/bench/harness/start/start-work.ts';
 import { describeEnvironment } from '../../../../tools/bench/report/environment.ts';
-import type { MeasuredStart } from '../../../../tools/bench/startup/measure-start.ts';
 import { figuresOf, numbersOf, type Round } from '../../../../tools/bench/startup/run-startup.ts';
-import { sourcesIn } from '../../../../tools/bench/startup/start-work.ts';
 import { startupTable } from '../../../../tools/bench/startup/startup-table.ts';
 
 const start = (startMs: number, requestMs: readonly number[] = []): MeasuredStart => ({

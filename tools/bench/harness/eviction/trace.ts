@@ -1,7 +1,7 @@
 // Reads request traces: one request per line as `time key size`, plain or gzip. The time is not used; only the order
 // counts. A key is any text without white space. The size is in bytes, or 1 if the source has none (0 counts as 1).
-import { InputError } from '../support/input-error.ts';
-import { readText } from '../support/read-text.ts';
+import { InputError } from '../../support/input-error.ts';
+import { readText } from '../../support/read-text.ts';
 import { type Columns, columnsOf, PLAIN_COLUMNS, requestIn, whyNot } from './trace-lines.ts';
 
 export interface Trace {

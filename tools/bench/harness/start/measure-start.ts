@@ -2,13 +2,13 @@
 // that.
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Bundle } from '../../../local/bundle/build-bundle.ts';
-import { readWranglerConfig } from '../../../local/bundle/wrangler-config.ts';
-import { runWorkerd } from '../../../local/workerd/run-workerd.ts';
-import { workerdConfig } from '../../../local/workerd/workerd-config.ts';
-import { cpuMicros } from '../harness/cpu-time.ts';
-import { removeFolder, temporaryFolder } from '../harness/temporary-folder.ts';
-import { residentBytes } from '../streams/resident-bytes.ts';
+import type { Bundle } from '../../../../local/bundle/build-bundle.ts';
+import { readWranglerConfig } from '../../../../local/bundle/wrangler-config.ts';
+import { runWorkerd } from '../../../../local/workerd/run-workerd.ts';
+import { workerdConfig } from '../../../../local/workerd/workerd-config.ts';
+import { cpuMicros } from '../cpu-time.ts';
+import { residentBytes } from '../resident-bytes.ts';
+import { removeFolder, temporaryFolder } from '../temporary-folder.ts';
 
 export interface MeasuredStart {
   /** The time until workerd listened. By then it had read and run the Worker's module. */

@@ -4,9 +4,9 @@ import { spawnSync } from 'node:child_process';
 import { accessSync, constants } from 'node:fs';
 import { createServer } from 'node:net';
 import { delimiter, join } from 'node:path';
-import { ended, run } from '../../harness/child.ts';
-import { removeFolder, temporaryFolder } from '../../harness/temporary-folder.ts';
 import { until } from '../../support/until.ts';
+import { ended, run } from '../child.ts';
+import { removeFolder, temporaryFolder } from '../temporary-folder.ts';
 
 export interface Neighbour {
   readonly name: string;

@@ -2,8 +2,8 @@
 // shows what workerd itself takes. The other does a fixed piece of work, and shows how slow or busy the machine is.
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { readWranglerConfig } from '../../../local/bundle/wrangler-config.ts';
-import { temporaryFolder } from '../harness/temporary-folder.ts';
+import { readWranglerConfig } from '../../../../local/bundle/wrangler-config.ts';
+import { temporaryFolder } from '../temporary-folder.ts';
 import type { StartedWorker } from './measure-start.ts';
 
 const FIXED_WORK = `

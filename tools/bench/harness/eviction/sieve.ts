@@ -1,8 +1,8 @@
 // SIEVE (Zhang et al., "SIEVE is Simpler than LRU", NSDI 2024, §3, Algorithm 1): a queue that is never reordered, and
 // a hand that moves from the oldest entry to the newest. It spares entries that were used since it last passed and
 // evicts the first that was not. So new entries soon meet the hand, while old popular ones are mostly out of its way.
-import type { EvictionPolicy } from './policy.ts';
-import { grown, NONE, SlotLists } from './slot-lists.ts';
+import type { EvictionPolicy } from '../../../../core/cache/eviction/policy.ts';
+import { grown, NONE, SlotLists } from '../../../../core/cache/eviction/slot-lists.ts';
 
 export class Sieve implements EvictionPolicy {
   readonly remembered = 0;

@@ -2,10 +2,11 @@
 // entries end in a small queue with a tenth of the capacity, so entries used only once go soon. The main queue gives
 // second chances to entries that were used twice in the small one, or that return while the ghost queue remembers
 // them. Its figures for the lab's three traces equal those of libCacheSim to within 1 %.
-import { hashKey } from '../../sharding/key-hash.ts';
-import { GhostTable } from './ghost-table.ts';
-import type { EvictionPolicy } from './policy.ts';
-import { grown, NONE, SlotLists } from './slot-lists.ts';
+
+import { GhostTable } from '../../../../core/cache/eviction/ghost-table.ts';
+import type { EvictionPolicy } from '../../../../core/cache/eviction/policy.ts';
+import { grown, NONE, SlotLists } from '../../../../core/cache/eviction/slot-lists.ts';
+import { hashKey } from '../../../../core/sharding/key-hash.ts';
 
 const SMALL_SHARE = 0.1;
 const HITS_MAX = 3;

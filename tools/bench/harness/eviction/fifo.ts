@@ -1,6 +1,6 @@
 // First in, first out: a policy that ignores use. It shows what learning from use is worth.
-import type { EvictionPolicy } from './policy.ts';
-import { SlotLists } from './slot-lists.ts';
+import type { EvictionPolicy } from '../../../../core/cache/eviction/policy.ts';
+import { SlotLists } from '../../../../core/cache/eviction/slot-lists.ts';
 
 export class Fifo implements EvictionPolicy {
   readonly remembered = 0;

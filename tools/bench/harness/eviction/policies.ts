@@ -1,8 +1,9 @@
 // The eviction policies by name. The product uses `roundel`; the others are for comparison.
+
+import type { PolicyMaker } from '../../../../core/cache/eviction/policy.ts';
+import { RoundelPolicy } from '../../../../core/cache/eviction/roundel-policy.ts';
 import { Fifo } from './fifo.ts';
 import { Lru } from './lru.ts';
-import type { PolicyMaker } from './policy.ts';
-import { RoundelPolicy } from './roundel-policy.ts';
 import { S3Fifo } from './s3-fifo.ts';
 import { Sieve } from './sieve.ts';
 
