@@ -15,8 +15,11 @@ const SWEEP_EVERY_MS = 1_000;
 
 export interface Reservation {
   readonly bytes: number;
-  /** False, and nothing changes, if there is no room or it was released. Shrinking needs no room. */
-  resize(bytes: number): boolean;
+  /**
+   * False, and nothing changes, if there is no room or it was released. Shrinking needs no room. `usesHeadroom`: for a
+   * holder that others wait for.
+   */
+  resize(bytes: number, usesHeadroom?: boolean): boolean;
   /** Postpones the expiry. If the holder was only late, its bytes count again. */
   renew(): void;
   /** Lets the budget take the bytes back when others need them. `free` must drop the buffer, and do no I/O. */
@@ -75,7 +78,7 @@ export class MemoryBudget {
       get bytes() {
         return entry.bytes;
       },
-      resize: (to) => this.#resize(entry, to),
+      resize: (to, usesHeadroom) => this.#resize(entry, to, usesHeadroom),
       renew: () => this.#renew(entry),
       offer: (free) => {
         this.#renew(entry);
@@ -104,12 +107,12 @@ export class MemoryBudget {
     }
   }
 
-  #resize(entry: Entry, bytes: number): boolean {
+  #resize(entry: Entry, bytes: number, usesHeadroom = false): boolean {
     if (entry.isReleased) return false;
     this.#renew(entry);
     const growth = bytes - entry.bytes;
     if (growth > 0) {
-      const target = limitFor(bytes) - growth;
+      const target = (usesHeadroom ? BUFFER_BYTES_MAX : limitFor(bytes)) - growth;
       if (!this.#canFree(this.reservedBytes - target, entry)) return false;
       for (const other of this.#offers.keys()) {
         if (this.#reservedBytes <= target) break;

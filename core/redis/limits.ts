@@ -6,6 +6,8 @@ const MIB = 1_048_576;
 export const REPLY_BYTES_MAX = 32 * MIB;
 /** Of the commands that a transaction queues, and of the strings that it builds. */
 export const TRANSACTION_BYTES_MAX = 32 * MIB;
+/** Of the commands that wait while a RESP client does not read its replies. */
+export const PIPELINE_BYTES_MAX = 32 * MIB;
 export const WATCHED_KEYS_MAX = 10_000;
 
 /** Empty elements and arguments take memory too. */

@@ -1,4 +1,6 @@
 // What a Redis client can make the edge hold, and large values through every protocol.
+import { once } from 'node:events';
+import { createConnection } from 'node:net';
 import IoRedis from 'ioredis';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { encodeReply } from '../../core/redis/resp.ts';
@@ -138,6 +140,91 @@ describe('a large value', () => {
       Array.from({ length: 16 }, async () => (await rest('', ['STRLEN', 'large'])).json()),
     );
     expect(lengths).toEqual(Array(16).fill({ result: Buffer.byteLength(LARGE) }));
+  });
+});
+
+describe('commands that hold a large value and need another', () => {
+  const CLIENTS = [0, 1, 2, 3, 4, 5, 6, 7];
+  const valueFor = (client: number, round: number) => String(client).repeat(6_000_000 - round * 1_000_000);
+  const overResp = async (command: string[]) => {
+    const client = io.duplicate();
+    const [name = '', ...args] = command;
+    return client.call(name, args).finally(() => client.disconnect());
+  };
+  const overRest = async (command: string[]) => {
+    const reply = (await (await rest('', command)).json()) as { result?: unknown; error?: string };
+    return reply.error ?? reply.result;
+  };
+
+  it.each([
+    ['RESP', overResp],
+    ['REST', overRest],
+  ])('take turns over %s', async (protocol, ask) => {
+    const swap = async (client: number, round: number) => {
+      const old = await ask(['GETSET', `${protocol}-${client}`, valueFor(client, round)]);
+      return old === valueFor(client, round - 1) ? 'the old value' : String(old).slice(0, 100);
+    };
+    expect(await Promise.all(CLIENTS.map((client) => swap(client, 0)))).toEqual(CLIENTS.map(() => 'null'));
+    expect(await Promise.all(CLIENTS.map((client) => swap(client, 1)))).toEqual(
+      CLIENTS.map(() => 'the old value'),
+    );
+  });
+
+  it('take turns as transactions that grow', async () => {
+    const value = 'x'.repeat(2 * MIB);
+    const lengths = CLIENTS.map(async (key) => {
+      const client = io.duplicate();
+      const sets = Array(5).fill(['set', `growing-${key}`, value]);
+      const replies = await client.multi([...sets, ['strlen', `growing-${key}`]]).exec();
+      client.disconnect();
+      return replies?.at(-1)?.[1];
+    });
+    expect(await Promise.all(lengths)).toEqual(CLIENTS.map(() => value.length));
+  });
+});
+
+describe('a pipeline that is written before any reply is read', () => {
+  const TEXT = 'x'.repeat(10_000);
+
+  /** As redis-py does it. Returns the lines of the replies, with their number where they repeat. */
+  async function pipeline(commands: number): Promise<[string, number][]> {
+    const socket = createConnection(product.redisPort, '127.0.0.1').pause();
+    const requests = wire(auth()) + wire(['ECHO', TEXT]).repeat(commands) + wire(['QUIT']);
+    await new Promise((resolve, reject) => socket.on('error', reject).write(requests, resolve));
+    const chunks: Buffer[] = [];
+    await once(socket.on('data', (chunk: Buffer) => chunks.push(chunk)).resume(), 'end');
+    socket.destroy();
+    const replies = Buffer.concat(chunks).toString().replaceAll(`$10000\r\n${TEXT}`, 'echo');
+    const runs: [string, number][] = [];
+    for (const line of replies.trimEnd().split('\r\n')) {
+      const last = runs.at(-1);
+      if (last?.[0] === line) last[1]++;
+      else runs.push([line, 1]);
+    }
+    return runs;
+  }
+
+  it('is served up to the limit', async () => {
+    expect(await pipeline(3_200)).toEqual([
+      ['+OK', 1],
+      ['echo', 3_200],
+      ['+OK', 1],
+    ]);
+  });
+
+  it('gets an error for each command that did not run past it', async () => {
+    const runs = await pipeline(12_000);
+    const served = runs[1]?.[1] ?? 0;
+    expect(runs).toEqual([
+      ['+OK', 1],
+      ['echo', served],
+      [expect.stringMatching(/^-ERR the pipeline is too large.* 33554432 bytes/), 12_001 - served],
+    ]);
+  });
+
+  it('may be longer if the client reads meanwhile', async () => {
+    const replies = await io.pipeline(Array(5_000).fill(['echo', TEXT])).exec();
+    expect(replies?.filter(([, reply]) => reply === TEXT)).toHaveLength(5_000);
   });
 });
 

@@ -53,7 +53,7 @@ describe('a key with a TTL', () => {
     ['counter', ['INCR counter', 'EXPIRE counter 3600', 'INCR counter']],
   ])('cannot be evicted if Redis wrote it: a %s', async (key, commands) => {
     const edge = edgeOf(env as Env);
-    const redis = new RedisStore(edge, context, 'app', new ValueMemory(edge.budget));
+    const redis = new RedisStore(edge, context, 'app', new ValueMemory(edge));
     for (const command of commands) await retried(() => redis.run(command.split(' ')));
     expect(await isEvictable(key)).toBe(false);
   });
@@ -82,8 +82,8 @@ it('a large value streams while the memory budget is full, and is buffered once 
   const library = createKeyValue(env as Env, 'app');
   const value = 'abcdefg'.repeat(500_000);
   await retried(() => kv.put('large', new Blob([value]).stream()));
-  const others = new ValueMemory(edgeOf(env as Env).budget);
-  await others.growTo(33 * 2 ** 20);
+  const others = new ValueMemory(edgeOf(env as Env));
+  await others.hold('value', 33 * 2 ** 20);
   let isFull = true;
   const buffered = [kv.get('large'), library.get('large')].map(
     async (read) => (await read) === value && !isFull,

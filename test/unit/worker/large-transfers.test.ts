@@ -1,9 +1,11 @@
 // The APIs' idle timeouts and their wait for memory, on a fake clock.
+import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { MemoryBudget } from '../../../core/memory-budget.ts';
+import { BUFFER_BYTES_MAX, MemoryBudget, RESERVATION_TTL_MS } from '../../../core/memory-budget.ts';
 import { readBytes } from '../../../worker/api/read-body.ts';
 import { ValueMemory } from '../../../worker/kv/store/value-memory.ts';
 import { API_IDLE_MS, streamChunks } from '../../../worker/runtime/read-stream.ts';
+import { sleep } from '../../../worker/runtime/waiting.ts';
 import { writeStream } from '../../../worker/runtime/write-stream.ts';
 
 const MIB = 2 ** 20;
@@ -44,16 +46,21 @@ it('a download cancels its source only when the client has stalled', async () =>
 });
 
 describe('memory for a value', () => {
-  async function contended() {
+  function isolate() {
     const budget = new MemoryBudget(Date.now);
-    const [first, second] = [new ValueMemory(budget), new ValueMemory(budget)];
-    await first.growTo(25 * MIB);
-    return { budget, first, second };
+    return { budget, holder: () => new ValueMemory({ budget, now: Date.now }) };
+  }
+
+  async function contended() {
+    const { budget, holder } = isolate();
+    const [first, second] = [holder(), holder()];
+    await first.hold('value', 25 * MIB);
+    return { budget, holder, first, second };
   }
 
   it('is granted when another holder releases it', async () => {
     const { budget, first, second } = await contended();
-    const granted = second.growTo(20 * MIB);
+    const granted = second.hold('value', 20 * MIB);
     await vi.advanceTimersByTimeAsync(API_IDLE_MS);
     expect(budget.reservedBytes).toBe(25 * MIB);
     first.release();
@@ -61,20 +68,74 @@ describe('memory for a value', () => {
     await granted;
     expect(budget.reservedBytes).toBe(20 * MIB);
     second.release();
-    await vi.advanceTimersByTimeAsync(0);
     expect([budget.reservedBytes, vi.getTimerCount()]).toEqual([0, 0]);
   });
 
-  it('is refused after a bounded wait', async () => {
-    const { second } = await contended();
-    const refused = second.growTo(20 * MIB).catch(({ code }) => code);
+  it('is refused after a bounded wait, which then holds up nobody', async () => {
+    const { budget, holder, second } = await contended();
+    const refused = second.hold('value', 20 * MIB).catch(({ code }) => code);
     await vi.advanceTimersByTimeAsync(2 * API_IDLE_MS);
     expect(await refused).toBe('out-of-memory');
+    await holder().hold('value', 2 * MIB);
+    expect(budget.reservedBytes).toBe(27 * MIB);
   });
 
-  it('is refused at once where waiting could deadlock', async () => {
-    const { second } = await contended();
-    await second.growTo(8 * MIB);
-    await expect(second.growTo(20 * MIB)).rejects.toMatchObject({ code: 'out-of-memory' });
+  it('is granted in order of arrival, so that small values cannot starve a large one', async () => {
+    const { holder, first } = await contended();
+    const order: number[] = [];
+    for (const size of [20, 2])
+      void holder()
+        .hold('value', size * MIB)
+        .then(() => order.push(size));
+    await vi.advanceTimersByTimeAsync(1_000);
+    first.release();
+    await vi.advanceTimersByTimeAsync(100);
+    expect(order).toEqual([20, 2]);
+  });
+
+  it('is not waited for once it is needless', async () => {
+    const { budget, second } = await contended();
+    const endsAt = Date.now() + 1_000;
+    const held = second.hold('backlog', 20 * MIB, () => Date.now() < endsAt);
+    await vi.advanceTimersByTimeAsync(1_100);
+    await held;
+    expect([second.isHeld, budget.reservedBytes]).toEqual([false, 25 * MIB]);
+  });
+
+  it('is not kept for holders and waiters that the runtime has cancelled', async () => {
+    const { budget, holder, second } = await contended();
+    void second.hold('value', 20 * MIB);
+    vi.clearAllTimers();
+    const granted = holder().hold('value', 30 * MIB);
+    await vi.advanceTimersByTimeAsync(RESERVATION_TTL_MS + 2_000);
+    await granted;
+    expect(budget.reservedBytes).toBe(30 * MIB);
+  });
+
+  it('serves all holders that need more, within the budget, however long the queue', async () => {
+    const sizes = fc.array(fc.integer({ min: 1, max: 25 }), { minLength: 1, maxLength: 3 });
+    const serveAll = async (clients: number[][]) => {
+      const { budget, holder } = isolate();
+      let peak = 0;
+      const served = Promise.allSettled(
+        clients.map(async (needs) => {
+          const memory = holder();
+          for (const [i, size] of needs.entries()) {
+            await memory.hold((['request', 'value', 'replies'] as const)[i] ?? 'value', size * MIB);
+            peak = Math.max(peak, budget.reservedBytes);
+            await sleep(3_000);
+          }
+          memory.release();
+        }),
+      );
+      await vi.advanceTimersByTimeAsync(clients.length * 10_000);
+      expect((await served).map(({ status }) => status)).toEqual(clients.map(() => 'fulfilled'));
+      expect(peak).toBeLessThanOrEqual(BUFFER_BYTES_MAX);
+    };
+    await fc.assert(fc.asyncProperty(fc.array(sizes, { minLength: 2, maxLength: 10 }), serveAll), {
+      seed: 25,
+      numRuns: 15,
+      examples: [[Array(8).fill([5, 25])], [Array(10).fill([25, 25, 25])]],
+    });
   });
 });

@@ -159,9 +159,7 @@ export function createKeyValue(env: Env, namespace: string): KeyValue {
     return valueStream(found);
   };
   const read = async (key: string) => {
-    const found = await withValueMemory(edgeOf(env).budget, (memory) =>
-      readBuffered(memory, () => open(key)),
-    );
+    const found = await withValueMemory(edgeOf(env), (memory) => readBuffered(memory, () => open(key)));
     if (found.type === 'absent') return null;
     if (found.type !== 'found') throw failureProblem(found);
     return { etag: found.etag, bytes: found.body ?? new Uint8Array() };

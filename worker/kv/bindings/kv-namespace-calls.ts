@@ -89,7 +89,7 @@ export class KvNamespaceCalls {
       ttlMs,
       tags: [],
     } as const;
-    const outcome = await withValueMemory(edge.budget, async (memory) => {
+    const outcome = await withValueMemory(edge, async (memory) => {
       const body = await checkedValue(value, memory);
       return edge.shards.write(await this.#map(), command.key, edge.newRequestId(), { ...command, body });
     });
@@ -174,7 +174,7 @@ export class KvNamespaceCalls {
     sizes = new Map<string, number>(),
   ): Promise<Map<string, Found>> {
     const entryKey = this.#entryKey(key, 'GET');
-    const { shards, budget } = edgeOf(this.#env);
+    const { shards } = edgeOf(this.#env);
     const open = async () => {
       const found = await shards.kvRead(await this.#map(), entryKey, wish, true);
       if (found.type !== 'found') return found;
@@ -185,7 +185,7 @@ export class KvNamespaceCalls {
     };
     const found = await (type === 'stream'
       ? open()
-      : withValueMemory(budget, (memory) => readBuffered(memory, open)));
+      : withValueMemory(edgeOf(this.#env), (memory) => readBuffered(memory, open)));
     if (found.type !== 'found' && found.type !== 'absent') throw failureProblem(found);
     return found.type === 'found' ? new Map([[key, as(type, found)]]) : new Map();
   }

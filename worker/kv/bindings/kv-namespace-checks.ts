@@ -89,7 +89,7 @@ export async function checkedValue(value: unknown, memory: ValueMemory): Promise
     return readStream(value, {
       idleMs: API_IDLE_MS,
       maxBytes: VALUE_BYTES_MAX,
-      reserve: (bytes) => memory.growTowards(bytes, VALUE_BYTES_MAX),
+      reserve: (bytes) => memory.hold('request', bytes),
     }).catch((error) => {
       throw error instanceof StreamTooLong ? tooLong(error.bytes) : error;
     });
@@ -100,7 +100,7 @@ export async function checkedValue(value: unknown, memory: ValueMemory): Promise
       ? new Uint8Array(value)
       : new TextEncoder().encode(String(value));
   if (body.byteLength > VALUE_BYTES_MAX) throw tooLong(body.byteLength);
-  await memory.growTo(body.byteLength);
+  await memory.hold('request', body.byteLength);
   return body;
 }
 

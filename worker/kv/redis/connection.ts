@@ -22,8 +22,6 @@ type OfConnection = (args: readonly string[]) => Reply | Promise<Reply>;
 
 export class RedisConnection {
   isOver = false;
-  /** Of the open transaction. */
-  queuedBytes = 0;
   readonly #memory: ValueMemory;
   readonly #edge: Edge;
   readonly #context: ExecutionContext;
@@ -31,6 +29,7 @@ export class RedisConnection {
   #store: RedisStore | null = null;
   /** Null outside of a transaction. */
   #queued: RedisRequest[] | null = null;
+  #queuedBytes = 0;
   /** A queued command was refused: the transaction is, too. */
   #isSpoilt = false;
   #watched: { readonly etags: Map<string, string | null> } | undefined;
@@ -90,6 +89,8 @@ export class RedisConnection {
         yield respPieces(reply, this.#protocol);
       }
       at += asked.length;
+      this.#memory.release('value');
+      if (this.#queuedBytes === 0) this.#memory.release('transaction');
     }
   }
 
@@ -105,7 +106,7 @@ export class RedisConnection {
         }
       }
     } catch (error) {
-      if (this.#queued !== null) [this.#queued, this.queuedBytes, this.#isSpoilt] = [[], 0, true];
+      if (this.#queued !== null) [this.#queued, this.#queuedBytes, this.#isSpoilt] = [[], 0, true];
       const reply = { error: errorText(error) };
       for (; answered < requests.length; answered++) yield reply;
     }
@@ -133,7 +134,7 @@ export class RedisConnection {
     if (name === 'EXEC' || name === 'DISCARD') {
       const [watched, isSpoilt] = [this.#watched, this.#isSpoilt];
       [this.#queued, this.#watched, this.#isSpoilt] = [null, undefined, false];
-      this.queuedBytes = 0;
+      this.#queuedBytes = 0;
       if (name === 'DISCARD') return OK;
       if (isSpoilt) throw new RedisError('EXECABORT Transaction discarded because of previous errors.');
       return this.#signedIn().runTogether(queued, watched);
@@ -147,9 +148,9 @@ export class RedisConnection {
     // Throws for what could not run.
     keysOf([known]);
     if (!this.#isSpoilt) {
-      this.queuedBytes += requestBytes(known);
-      checkTransactionBytes(this.queuedBytes);
-      await this.#memory.growTo(this.queuedBytes);
+      this.#queuedBytes += requestBytes(known);
+      checkTransactionBytes(this.#queuedBytes);
+      await this.#memory.hold('transaction', this.#queuedBytes);
       // A parsed argument is a slice, which would keep all that was received with it in memory.
       queued.push(structuredClone(known));
     }

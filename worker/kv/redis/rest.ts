@@ -43,7 +43,7 @@ export async function answerRedis(
   edge: Edge,
   context: ExecutionContext,
 ): Promise<Response> {
-  const memory = new ValueMemory(edge.budget);
+  const memory = new ValueMemory(edge);
   const response = await answer(request, rest, edge, context, memory).catch((error) => {
     memory.release();
     return failure(error, edge);
@@ -164,8 +164,7 @@ interface Body {
 }
 
 async function bodyOf(request: Request, memory: ValueMemory): Promise<Body> {
-  const maxBytes = Number(request.headers.get('content-length')) || BODY_BYTES_MAX;
-  const bytes = await readBytes(request, BODY_BYTES_MAX, (size) => memory.growTowards(size, maxBytes));
+  const bytes = await readBytes(request, BODY_BYTES_MAX, (size) => memory.hold('request', size));
   return { binary: () => binaryOf(bytes), text: () => new TextDecoder().decode(bytes) };
 }
 

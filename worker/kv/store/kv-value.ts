@@ -18,7 +18,7 @@ export async function readBuffered(
     if (found.type !== 'found') return found;
     const { body, bodyBytes } = found;
     if (!(body instanceof ReadableStream)) return { ...found, body };
-    await memory.growTo(bodyBytes).catch((error) => {
+    await memory.hold('value', bodyBytes).catch((error) => {
       discard(body);
       throw error;
     });

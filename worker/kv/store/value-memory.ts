@@ -1,8 +1,16 @@
 // What one request or connection holds of the memory budget for large key-value data. Unlike a cache fill, it cannot do
-// without its buffer, so it waits for room.
-import type { MemoryBudget, Reservation } from '../../../core/memory-budget.ts';
+// without its buffers, so it waits for room, in order of arrival.
+//
+// A holder may need more later: a command that brought a large value reads another, a transaction grows. As in the
+// banker's algorithm, room is granted only if the largest holder could still grow to the maximum. So that one never
+// waits for another holder, and there is no deadlock.
+import {
+  BUFFER_BYTES_MAX,
+  type MemoryBudget,
+  RESERVATION_TTL_MS,
+  type Reservation,
+} from '../../../core/memory-budget.ts';
 import { Problem } from '../../api/problem.ts';
-import { holdMemory } from '../../runtime/hold-memory.ts';
 import { API_IDLE_MS } from '../../runtime/read-stream.ts';
 import { sleep } from '../../runtime/waiting.ts';
 
@@ -11,72 +19,134 @@ const MIB = 1_048_576;
 const UNCOUNTED_BYTES_MAX = MIB;
 /** Always fits into an empty budget. */
 const COUNTED_BYTES_MAX = 33 * MIB;
-/** Holders that wait for more room could deadlock. Up to this size they give theirs up meanwhile; larger ones fail. */
-const WAITING_BYTES_MAX = 4 * MIB;
 /** Outlasts a holder whose client has stalled. */
 const WAIT_MS = 1.5 * API_IDLE_MS;
 const POLL_MS = 25;
+/** The runtime may cancel a waiting request without notice. */
+const WAITER_TTL_MS = 1_000;
+
+type Part = 'request' | 'backlog' | 'transaction' | 'value' | 'replies';
+
+interface Isolate {
+  readonly budget: MemoryBudget;
+  now(): number;
+}
+
+interface Queue {
+  /** Holders and waiters, in order of arrival. */
+  readonly members: Set<ValueMemory>;
+  releasedAt: number;
+}
+
+const queues = new WeakMap<MemoryBudget, Queue>();
 
 export class ValueMemory {
-  readonly #budget: MemoryBudget;
+  readonly #isolate: Isolate;
+  readonly #queue: Queue;
+  readonly #parts = new Map<Part, number>();
   #reservation: Reservation | null = null;
   #stopRenewing = () => {};
+  #isWaiting = false;
+  #expiresAt = 0;
 
-  constructor(budget: MemoryBudget) {
-    this.#budget = budget;
+  constructor(isolate: Isolate) {
+    this.#isolate = isolate;
+    this.#queue = queues.get(isolate.budget) ?? { members: new Set(), releasedAt: 0 };
+    queues.set(isolate.budget, this.#queue);
   }
 
   get isHeld(): boolean {
     return this.#reservation !== null;
   }
 
-  /** Holds at least `bytes` in all. Throws a 503 problem if there is no room. */
-  async growTo(bytes: number): Promise<void> {
-    if (bytes <= UNCOUNTED_BYTES_MAX) return;
-    for (let waitedMs = 0; !this.#take(Math.min(bytes, COUNTED_BYTES_MAX)); waitedMs += POLL_MS) {
-      if (waitedMs >= WAIT_MS || (this.#reservation?.bytes ?? 0) > WAITING_BYTES_MAX) {
-        throw new Problem('out-of-memory', `Cannot buffer ${bytes} bytes: the memory budget is in use`, {
-          headers: { 'retry-after': '1' },
-        });
-      }
-      this.release();
+  /**
+   * Sets the size of one part, and waits for room as long as it `isNeeded`. Throws a 503 problem if no holder has
+   * finished for a long time. One call at a time.
+   */
+  async hold(part: Part, bytes: number, isNeeded = () => true): Promise<void> {
+    const before = this.#parts.get(part) ?? 0;
+    this.#parts.set(part, bytes);
+    if (this.#fit()) return;
+    const since = this.#isolate.now();
+    const isOverdue = () => this.#isolate.now() - Math.max(since, this.#queue.releasedAt) >= WAIT_MS;
+    while (isNeeded() && !isOverdue()) {
       await sleep(POLL_MS);
+      if (this.#fit()) return;
     }
+    this.#parts.set(part, before);
+    this.#fit();
+    if (!isNeeded()) return;
+    throw new Problem('out-of-memory', `Cannot buffer ${bytes} bytes: the memory budget is in use`, {
+      headers: { 'retry-after': '1' },
+    });
   }
 
-  /** For a buffer of unknown final size: takes all that it may need while it can still wait. */
-  growTowards(bytes: number, maxBytes: number): Promise<void> {
-    return this.growTo(bytes > WAITING_BYTES_MAX ? maxBytes : bytes);
+  /** Of one part, or of all. */
+  release(part?: Part): void {
+    if (part === undefined) this.#parts.clear();
+    else this.#parts.delete(part);
+    this.#fit();
   }
 
-  shrinkTo(bytes: number): void {
-    if (bytes <= UNCOUNTED_BYTES_MAX) this.release();
-    else this.#reservation?.resize(Math.min(bytes, this.#reservation.bytes));
+  /** Resizes the reservation to the sum of the parts. False if it has to wait. */
+  #fit(): boolean {
+    let sum = 0;
+    for (const bytes of this.#parts.values()) sum += bytes;
+    if (sum <= UNCOUNTED_BYTES_MAX) {
+      this.#leave();
+      return true;
+    }
+    this.#renew();
+    this.#isWaiting = !this.#take(Math.min(sum, COUNTED_BYTES_MAX));
+    return !this.#isWaiting;
   }
 
-  release(): void {
-    this.#reservation?.release();
+  /** O(members) if it grows. */
+  #take(bytes: number): boolean {
+    const own = this.#reservation;
+    if (own !== null && bytes <= own.bytes) return own.resize(bytes);
+    const nowMs = this.#isolate.now();
+    let [sum, largest, isAhead] = [bytes, bytes, true];
+    for (const other of this.#queue.members) {
+      if (other === this) isAhead = false;
+      else if (other.#expiresAt < nowMs) this.#queue.members.delete(other);
+      else if (own === null && other.#isWaiting && (isAhead || other.isHeld)) return false;
+      else {
+        sum += other.#reservation?.bytes ?? 0;
+        largest = Math.max(largest, other.#reservation?.bytes ?? 0);
+      }
+    }
+    if (sum - largest + COUNTED_BYTES_MAX > BUFFER_BYTES_MAX) return false;
+    if (own !== null) return own.resize(bytes, bytes === largest);
+    this.#reservation = this.#isolate.budget.reserve(bytes);
+    if (this.#reservation === null) return false;
+    this.#renew();
+    const timer = setInterval(() => this.#renew(), RESERVATION_TTL_MS / 3);
+    this.#stopRenewing = () => clearInterval(timer);
+    return true;
+  }
+
+  #renew(): void {
+    this.#reservation?.renew();
+    this.#expiresAt = this.#isolate.now() + (this.isHeld ? RESERVATION_TTL_MS : WAITER_TTL_MS);
+    this.#queue.members.add(this);
+  }
+
+  #leave(): void {
+    this.#queue.members.delete(this);
+    if (this.#reservation === null) return;
+    this.#reservation.release();
     this.#reservation = null;
     this.#stopRenewing();
-  }
-
-  #take(bytes: number): boolean {
-    if (this.#reservation !== null) return this.#reservation.resize(Math.max(bytes, this.#reservation.bytes));
-    this.#reservation = this.#budget.reserve(bytes);
-    if (this.#reservation === null) return false;
-    const released = new Promise<void>((resolve) => {
-      this.#stopRenewing = resolve;
-    });
-    void holdMemory(this.#reservation, () => released);
-    return true;
+    this.#queue.releasedAt = this.#isolate.now();
   }
 }
 
 export async function withValueMemory<T>(
-  budget: MemoryBudget,
+  isolate: Isolate,
   work: (memory: ValueMemory) => Promise<T>,
 ): Promise<T> {
-  const memory = new ValueMemory(budget);
+  const memory = new ValueMemory(isolate);
   try {
     return await work(memory);
   } finally {
