@@ -3,7 +3,7 @@
 import { checksOf, type ProbeCheck, VANTAGE_DEFAULT } from '../../core/config/schema/health-checks.ts';
 import type { HealthCheck } from '../../core/config/schema/health-schema.ts';
 import type { Backend, Pool } from '../../core/config/schema/schema.ts';
-import { isRefusal } from '../../core/load-balancing/attempts/after-refusal.ts';
+import { isRefusal } from '../../core/load-balancing/attempts/attempt-outcome.ts';
 import { FailedByPlatform } from '../../core/origins/platform-failure.ts';
 import { newWaysMet, type WaysMet } from '../../core/origins/way.ts';
 import type { ProbeResult } from '../interfaces/health-monitor.ts';

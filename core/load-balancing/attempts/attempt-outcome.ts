@@ -1,5 +1,6 @@
 // What one attempt says about its backend. Errors of the edge, of the connection and of the answer are counted
 // separately.
+import { compileGlob } from '../../glob.ts';
 
 /**
  * `gateway-error` = 502, 503, 504 or no answer in time; `server-error` = another 5xx; `local-error` = no HTTP answer;
@@ -21,6 +22,16 @@ export function outcomeOfStatus(status: number, isOwn = false): AttemptOutcome {
  */
 export function hadConnection(status: number): boolean {
   return status === NO_PROPER_ANSWER || status === SILENT;
+}
+
+/** True if the answer is a refusal. `headers` have lower-case names. O(statuses + headers). */
+export function isRefusal(
+  { statuses, field }: { readonly statuses: readonly number[]; readonly field: string | null },
+  status: number,
+  headers: Iterable<readonly [name: string, value: string]>,
+): boolean {
+  if (!statuses.includes(status)) return false;
+  return field === null || Array.from(headers, ([name]) => name).some(compileGlob(field.toLowerCase()));
 }
 
 const NO_PROPER_ANSWER = 520;

@@ -1,6 +1,6 @@
 // The attempts that a request could get, worked out in advance for `explain`.
 import type { NotRepeatable } from './repeatable.ts';
-import type { RetryPolicy } from './retry-decision.ts';
+import { longestBackoff, type RetryPolicy } from './retry-decision.ts';
 
 export interface PlannedAttempts {
   /** Most requests to origins; 1 if the request may not be repeated. */
@@ -28,9 +28,7 @@ export function plannedAttempts(
     attemptsMax,
     notRepeatable,
     on: attemptsMax === 1 ? [] : [...policy.on, ...policy.statuses],
-    pausesMaxMs: Array.from({ length: attemptsMax - 1 }, (_, n) =>
-      Math.min(policy.backoffMaxMs, policy.backoffMs * 2 ** n),
-    ),
+    pausesMaxMs: Array.from({ length: attemptsMax - 1 }, (_, n) => longestBackoff(n + 1, policy)),
     hedgeAfterMs: attemptsMax === 1 ? null : hedgeAfterMs,
     budgetLeft: Math.floor(budgetLeft),
   };

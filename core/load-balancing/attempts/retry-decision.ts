@@ -1,5 +1,5 @@
-// Decides after each attempt whether its result is the answer or the request is tried again, and when. Every reason
-// has a name.
+// Decides what follows an attempt: nothing, or another attempt, when and where. The caller gathers the facts and carries
+// the step out, so a decision changes nothing.
 import type { Random } from '../../random.ts';
 import type { LastReason, NextStep, RetryReason } from './attempt-journal.ts';
 import { outcomeOfStatus } from './attempt-outcome.ts';
@@ -14,7 +14,9 @@ export interface RetryPolicy extends BackoffParameters {
 }
 
 /** How the last attempt ended. */
-export type AttemptResult =
+export type AttemptResult = { readonly type: 'refused' } | Completed;
+
+type Completed =
   | {
       readonly type: 'answered';
       readonly status: number;
@@ -27,46 +29,119 @@ export type AttemptResult =
       readonly code: 'origin-unreachable' | 'origin-protocol' | 'origin-timeout';
     };
 
-export interface RetryQuestion {
+export interface RefusalPolicy {
+  /** Most other backends that are asked at once, after the first or after a pause. */
+  readonly othersMax: number;
+  readonly pausesMax: number;
+}
+
+/** What a request has done about refusals. */
+export interface Refused {
+  /** Other backends asked since the request came, or since its last pause. */
+  readonly others: number;
+  readonly pauses: number;
+}
+
+export const NEVER_REFUSED: Refused = { others: 0, pauses: 0 };
+
+export interface RefusalFacts {
+  readonly refusalPolicy: RefusalPolicy;
+  readonly refused: Refused;
+  /** False once the pool is known to have no other backend with room. */
+  readonly mayHaveOther: boolean;
+  /** The pool has no healthy backend left for the request, and a fallback pool has one. */
+  readonly hasFallback: boolean;
+  /** Of the backend; null if unknown. */
+  readonly latencyMs: number | null;
+  /** Until the request's deadline. */
+  readonly leftMs: number;
+}
+
+export interface RetryFacts extends RefusalFacts {
   readonly policy: RetryPolicy;
-  /** Attempts so far. */
+  /** Attempts so far, without refusals. */
   readonly sent: number;
   readonly notRepeatable: NotRepeatable | null;
   /** No backend has received any part of the request, and its body is still here. */
-  readonly isUnsent?: boolean;
-  readonly nowMs: number;
-  /** Epoch ms: when the time for the request ends. */
-  readonly deadlineAt: number;
-  readonly random: Random;
-  /** True if the pool's budget allows another attempt, which is then counted. So it is asked last. */
-  readonly takeFromBudget: () => boolean;
+  readonly isUnsent: boolean;
+  /** The backend takes no requests, so a retry adds no load. */
+  readonly isBackendOut: boolean;
+  /** Retries that the pool's budget allows now. */
+  readonly budgetLeft: number;
 }
+
+export type Retry = Extract<NextStep, { type: 'retry' }> & {
+  /**
+   * `untried`: see `avoidedInTurn`. `other`: a backend that has not refused since the last pause; if there is none, decide
+   * again without `mayHaveOther`. `any`: also those that refused, since they may have room after the pause.
+   */
+  readonly to: 'untried' | 'other' | 'any' | 'fallback';
+  readonly usesBudget: boolean;
+  /** For the next decision. */
+  readonly refused: Refused;
+};
+
+export type Decision = Retry | Extract<NextStep, { type: 'last' }>;
 
 /** True if an answer is final whatever `on` says, as most are. O(1). */
 export function isPlainAnswer({ statuses }: RetryPolicy, status: number): boolean {
   return status < 500 && (statuses.length === 0 || !statuses.includes(status));
 }
 
-export function decideRetry(question: RetryQuestion, result: AttemptResult): NextStep {
-  const { policy, sent, notRepeatable, isUnsent, nowMs, deadlineAt, random, takeFromBudget } = question;
+export function decideRetry(facts: RetryFacts, result: AttemptResult, random: Random): Decision {
+  if (result.type === 'refused') return afterRefusal(facts, random);
+  const { policy, sent, notRepeatable, hasFallback, refused } = facts;
   const because = retryReason(policy, result);
   if (because === null) return last(conditionsOf(result).length === 0 ? 'good' : 'not-configured');
   if (sent >= policy.attemptsMax) return last('attempts-max');
-  if (notRepeatable !== null && !isUnsent) return last(notRepeatable);
+  if (notRepeatable !== null && !facts.isUnsent) return last(notRepeatable);
   const retryAfterMs = result.type === 'answered' ? (result.retryAfterMs ?? 0) : 0;
   if (retryAfterMs > policy.retryAfterMaxMs) return last('retry-after-too-long');
   const waitMs = Math.max(backoff(sent, policy, random), retryAfterMs);
-  if (nowMs + waitMs >= deadlineAt) return last('deadline');
-  if (!takeFromBudget()) return last('budget');
-  return { type: 'retry', because, waitMs };
+  if (waitMs >= facts.leftMs) return last('deadline');
+  // A first attempt in another pool adds no load to this one.
+  const usesBudget = !hasFallback && !facts.isBackendOut;
+  if (usesBudget && facts.budgetLeft < 1) return last('budget');
+  return { type: 'retry', because, waitMs, to: hasFallback ? 'fallback' : 'untried', usesBudget, refused };
 }
 
-function last(because: LastReason): NextStep {
+/** The time of one request where none was measured, and the longest that counts. */
+const SERVICE_MS = 50;
+const SERVICE_MS_MAX = 1_000;
+
+/**
+ * A refusal promises that nothing was begun, so the limits of `retry` do not apply. The first pause is about as long as one
+ * request, and each further one twice as long. Jitter keeps requests that were refused together from returning together.
+ */
+export function afterRefusal(facts: RefusalFacts, random: Random): Decision {
+  const { refusalPolicy, leftMs } = facts;
+  const { others, pauses } = facts.refused;
+  if (leftMs <= 0) return last('deadline');
+  if (facts.mayHaveOther && others < refusalPolicy.othersMax) {
+    return askAgain('other', 0, { others: others + 1, pauses });
+  }
+  if (facts.hasFallback) return askAgain('fallback', 0, NEVER_REFUSED);
+  if (pauses >= refusalPolicy.pausesMax) return last('refused-by-all');
+  const serviceMs = Math.min(SERVICE_MS_MAX, facts.latencyMs ?? SERVICE_MS);
+  const waitMs = Math.ceil(serviceMs * 2 ** pauses * (0.5 + random.next()));
+  return waitMs >= leftMs ? last('deadline') : askAgain('any', waitMs, { others: 0, pauses: pauses + 1 });
+}
+
+/** What a retry avoids, until a backend is found: all that were tried, then the last one, then none. */
+export function avoidedInTurn(tried: readonly number[]): readonly (readonly number[])[] {
+  return [tried, tried.slice(-1), []];
+}
+
+function askAgain(to: Retry['to'], waitMs: number, refused: Refused): Retry {
+  return { type: 'retry', because: 'refused', waitMs, to, usesBudget: false, refused };
+}
+
+function last(because: LastReason): Decision {
   return { type: 'last', because };
 }
 
 /** Null if there is no reason for another attempt. */
-function retryReason({ on, statuses }: RetryPolicy, result: AttemptResult): RetryReason | null {
+function retryReason({ on, statuses }: RetryPolicy, result: Completed): RetryReason | null {
   const met = conditionsOf(result).find((condition) => on.includes(condition));
   if (met !== undefined) return met;
   return result.type === 'answered' && statuses.includes(result.status) ? 'status' : null;
@@ -74,7 +149,7 @@ function retryReason({ on, statuses }: RetryPolicy, result: AttemptResult): Retr
 
 type Condition = Exclude<RetryReason, 'status'>;
 
-function conditionsOf(result: AttemptResult): readonly Condition[] {
+function conditionsOf(result: Completed): readonly Condition[] {
   if (result.type === 'failed') return [result.code === 'origin-timeout' ? 'timeout' : 'connect-failure'];
   const { status, isOwn } = result;
   const ofPlatform = isOwn ? undefined : TIMEOUTS_OF_PLATFORM[status];
@@ -101,7 +176,10 @@ export interface BackoffParameters {
  * exponential backoff with full jitter (Brooker, "Exponential Backoff And Jitter", 2015). Clients that failed together
  * must not return together, and any fixed part of the pause would keep them in step.
  */
-export function backoff(n: number, { backoffMs, backoffMaxMs }: BackoffParameters, random: Random): number {
-  const mostMs = Math.min(backoffMaxMs, backoffMs * 2 ** (n - 1));
-  return Math.floor(random.next() * (mostMs + 1));
+export function backoff(n: number, parameters: BackoffParameters, random: Random): number {
+  return Math.floor(random.next() * (longestBackoff(n, parameters) + 1));
+}
+
+export function longestBackoff(n: number, { backoffMs, backoffMaxMs }: BackoffParameters): number {
+  return Math.min(backoffMaxMs, backoffMs * 2 ** (n - 1));
 }

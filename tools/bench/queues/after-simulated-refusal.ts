@@ -1,8 +1,8 @@
 // Where a simulated request goes when a backend has refused it: the product's own rule with its defaults, applied as in
-// worker/data-plane/attempts/refusals.ts.
+// worker/data-plane/attempts/fetch-origin.ts.
 import { TIMEOUTS_DEFAULT } from '../../../core/config/schema/attempts-schema.ts';
 import { refusalsSchema } from '../../../core/config/schema/refusals-schema.ts';
-import { type AfterRefusal, afterRefusal } from '../../../core/load-balancing/attempts/after-refusal.ts';
+import { afterRefusal } from '../../../core/load-balancing/attempts/retry-decision.ts';
 import type { Random } from '../../../core/random.ts';
 import type { Dispatcher } from './dispatchers.ts';
 
@@ -24,21 +24,31 @@ export interface RefusedRequest {
   pauses: number;
 }
 
-/** The other one of `AfterRefusal` is the index of a backend. */
+/** `other`: the index of a backend. */
+type AfterRefusal = { type: 'other'; other: number } | { type: 'pause'; waitMs: number } | { type: 'last' };
+
 export function afterSimulatedRefusal(
   request: RefusedRequest,
   dispatcher: Dispatcher,
   nowMs: number,
   random: Random,
-): AfterRefusal<number> {
+): AfterRefusal {
   const { key, cameAt, backend, tried } = request;
   tried.push(backend);
-  const takeOther = () => {
-    const other = dispatcher.chooseOther(key, tried);
-    return other >= 0 ? other : null;
+  const facts = {
+    refusalPolicy: REFUSALS,
+    refused: request,
+    mayHaveOther: true,
+    hasFallback: false,
+    latencyMs: dispatcher.latencyMs(backend),
+    leftMs: cameAt + TIMEOUTS_DEFAULT.totalMs - nowMs,
   };
-  const leftMs = cameAt + TIMEOUTS_DEFAULT.totalMs - nowMs;
-  const next = afterRefusal(REFUSALS, request, takeOther, dispatcher.latencyMs(backend), leftMs, random);
-  if (next.type === 'pause') tried.length = 0;
-  return next;
+  let step = afterRefusal(facts, random);
+  const other = step.type === 'retry' && step.to === 'other' ? dispatcher.chooseOther(key, tried) : null;
+  if (other !== null && other < 0) step = afterRefusal({ ...facts, mayHaveOther: false }, random);
+  if (step.type === 'last') return step;
+  Object.assign(request, step.refused);
+  if (other !== null && other >= 0) return { type: 'other', other };
+  tried.length = 0;
+  return { type: 'pause', waitMs: step.waitMs };
 }

@@ -2,10 +2,15 @@
 // until one succeeds or no more are allowed. core/ decides whether another attempt follows (retry-decision.ts).
 import { type Fields, fieldValue } from '../../../core/http/fields.ts';
 import { retryAfterMs } from '../../../core/http/retry-after.ts';
+import type { NotRepeatable } from '../../../core/load-balancing/attempts/repeatable.ts';
 import {
   type AttemptResult,
+  type Decision,
   decideRetry,
   isPlainAnswer,
+  NEVER_REFUSED,
+  type Retry,
+  type RetryFacts,
 } from '../../../core/load-balancing/attempts/retry-decision.ts';
 import type { RuntimePool } from '../../isolate/runtime-pool.ts';
 import { StreamStalled } from '../../runtime/read-stream.ts';
@@ -18,9 +23,8 @@ import type { Visit } from '../request/visit.ts';
 import { hedgeDelayMs, makeHedgedAttempt } from './hedge.ts';
 import { lookAgain } from './look-at-backend.ts';
 import { type Answered, type Attempt, makeAttempt, noteAttempt, type Sending } from './make-attempt.ts';
-import { type Place, type Taken, takePlace, takePlaceAgain } from './place.ts';
+import { type Place, takeOther, takePlace, takePlaceAgain } from './place.ts';
 import { tellFallBack } from './pool-events.ts';
-import { Refusals } from './refusals.ts';
 import { bodyToSend, notRepeatable } from './repetition.ts';
 import { isFull, mustWait, noPlace, waitForPlace } from './wait-for-place.ts';
 
@@ -29,7 +33,6 @@ export type OriginOutcome = Answered | { readonly type: 'failed'; readonly error
 /** Never rejects. */
 export async function fetchOrigin(visit: Visit, pool: RuntimePool, fields: Fields): Promise<OriginOutcome> {
   const { edge } = visit;
-  const { retry: policy, timeouts } = pool.config;
   const whyOnce = notRepeatable(visit, pool);
   let body: OriginBody;
   try {
@@ -44,7 +47,7 @@ export async function fetchOrigin(visit: Visit, pool: RuntimePool, fields: Field
     fields: visit.isUpgrade ? [...fields, ['upgrade', 'websocket']] : fields,
     body,
     isOnce: whyOnce !== null,
-    deadlineAt: startedAt + timeouts.totalMs,
+    deadlineAt: startedAt + pool.config.timeouts.totalMs,
   };
   let place = mustWait(pool, startedAt) ? null : takePlace(visit, pool, [], startedAt);
   if (place === null || isFull(pool, place)) {
@@ -55,100 +58,140 @@ export async function fetchOrigin(visit: Visit, pool: RuntimePool, fields: Field
   if (place.type === 'no-backend') return { type: 'failed', error: noPlace(visit, pool, place) };
   pool.state.retryBudget.request(place.takenAt);
   lookAgain(visit, pool, place.takenAt);
-  const refusals = new Refusals();
-  let tried: number[] = [];
-  /** The pool that is being tried, and the attempts made in pools before it. */
-  let current = pool;
-  let sentBefore = 0;
 
+  const attempts = new Attempts(visit, pool, sending, whyOnce);
   for (;;) {
-    tried.push(place.index);
-    const mayHedge = current === pool && whyOnce === null;
-    const kind = sentBefore + tried.length === 1 ? 'first' : 'retry';
-    const attempt = await attemptAt(visit, current, place, sending, tried, kind, mayHedge);
-    if (attempt === null)
-      throw new Error('makeAttempt returned null for an attempt that cannot be cancelled');
+    const attempt = await attempts.send(place);
+    if (attempt === null) throw new Error('An attempt that cannot be cancelled was cancelled');
     const { end } = attempt;
     // A body that is streamed from the client is gone, so the client gets the refusal.
     const isRefused = end.type === 'answered' && end.isRefused === true && !(body instanceof ReadableStream);
-    const isPlain = !isRefused && end.type === 'answered' && isPlainAnswer(policy, end.response.status);
+    const isPlain =
+      !isRefused && end.type === 'answered' && isPlainAnswer(pool.config.retry, end.response.status);
     if (isPlain && visit.attempts === null && visit.tally.record === null) return end;
 
-    const nowMs = edge.now();
-    const reach = end.type === 'failed' ? end.reach : undefined;
-    const isFree = reach !== undefined || (end.type === 'failed' && end.isPassedOver === true);
-    const onwards: { fallBack: FallBack | null } = { fallBack: null };
-    const refused = isRefused
-      ? refusals.after(visit, current, attempt.backend, tried, sending.deadlineAt, nowMs)
-      : null;
-    const next =
-      refused?.next ??
-      decideRetry(
-        {
-          policy,
-          sent: sentBefore + tried.length - refusals.count,
-          notRepeatable: whyOnce,
-          isUnsent: reach === 'unsent' && !(body instanceof ReadableStream),
-          nowMs,
-          deadlineAt: sending.deadlineAt,
-          random: edge.random,
-          takeFromBudget() {
-            // A first attempt in another pool, or after a backend that takes no requests, adds no load, so it needs no
-            // budget.
-            onwards.fallBack = fallbackAfter(edge, visit, current, tried, nowMs);
-            return onwards.fallBack !== null || isFree || pool.state.retryBudget.take(nowMs);
-          },
-        },
-        resultOf(attempt, nowMs),
-      );
-    if (next.type === 'last') {
-      noteAttempt(visit, attempt, next);
-      return isRefused ? refusedByAll(visit, current, attempt) : outcomeOf(current, attempt);
+    const plan = attempts.planAfter(attempt, isRefused);
+    const { step } = plan;
+    const next = step.type === 'retry' ? await attempts.carryOut(step, plan, attempt) : null;
+    if (next === null) {
+      noteAttempt(visit, attempt, step.type === 'last' ? step : { type: 'last', because: 'no-backend' });
+      return isRefused ? refusedByAll(visit, attempts.pool, attempt) : outcomeOf(attempts.pool, attempt);
     }
-    // The place is free for others during the pause. The response is kept: it may still be the answer.
-    if (end.type === 'answered') end.done();
-    if (next.waitMs > 0) await sleep(next.waitMs);
-    const triedAt = edge.now();
-    const { fallBack } = refused ?? onwards;
-    let again: Taken | null = refused?.place ?? null;
-    if (fallBack !== null) again = takePlace(visit, fallBack.pool, [], triedAt);
-    // After a pause, those that refused may have room.
-    else if (refused !== null) again ??= takePlace(visit, current, [], triedAt);
-    else again = takePlaceAgain(visit, current, tried, triedAt);
-    if (again.type === 'no-backend') {
-      noteAttempt(visit, attempt, { type: 'last', because: 'no-backend' });
-      return isRefused ? refusedByAll(visit, current, attempt) : outcomeOf(current, attempt);
-    }
-    noteAttempt(visit, attempt, next);
-    if (end.type === 'answered') cancelBody(end.response, end.first);
-    place = again;
-    if (fallBack === null) continue;
-    tellFallBack(visit, fallBack);
-    fallBack.pool.state.retryBudget.request(triedAt);
-    visit.tally.pool = fallBack.pool.name;
-    // The client keeps the cookie that leads back to the first pool.
-    visit.affinity = null;
-    sentBefore += tried.length;
-    tried = [];
-    current = fallBack.pool;
+    place = next;
   }
 }
 
-/** `tried` includes the backend of `place`. */
-function attemptAt(
-  visit: Visit,
-  pool: RuntimePool,
-  place: Place,
-  sending: Sending,
-  tried: number[],
-  kind: 'first' | 'retry',
-  mayHedge: boolean,
-): Promise<Attempt | null> {
-  if (pool.config.hedge.enabled && mayHedge && !visit.isUpgrade) {
-    const delayMs = hedgeDelayMs(pool, visit.edge.now());
-    return makeHedgedAttempt(visit, pool, place, sending, kind, tried, delayMs);
+interface Plan {
+  readonly step: Decision;
+  /** Where a step to `other` leads; where a step to `fallback` leads. */
+  readonly other: Place | null;
+  readonly fallBack: FallBack | null;
+}
+
+/** The attempts of one request. The first pool's retry policy and budget hold for all of them. */
+class Attempts {
+  /** The pool that is being tried. */
+  pool: RuntimePool;
+  readonly #visit: Visit;
+  readonly #first: RuntimePool;
+  readonly #sending: Sending;
+  readonly #whyOnce: NotRepeatable | null;
+  /** Indexes of the backends tried in `pool`, and how many of them before the last pause for refusals. */
+  #tried: number[] = [];
+  #triedBeforePause = 0;
+  #sentToEarlierPools = 0;
+  #refusals = 0;
+  #refused = NEVER_REFUSED;
+
+  constructor(visit: Visit, pool: RuntimePool, sending: Sending, whyOnce: NotRepeatable | null) {
+    this.pool = pool;
+    this.#visit = visit;
+    this.#first = pool;
+    this.#sending = sending;
+    this.#whyOnce = whyOnce;
   }
-  return makeAttempt(visit, pool, place, sending, kind, null);
+
+  send(place: Place): Promise<Attempt | null> {
+    const { pool } = this;
+    const visit = this.#visit;
+    this.#tried.push(place.index);
+    const kind = this.#sentToEarlierPools + this.#tried.length === 1 ? 'first' : 'retry';
+    if (pool.config.hedge.enabled && pool === this.#first && !this.#sending.isOnce && !visit.isUpgrade) {
+      const delayMs = hedgeDelayMs(pool, visit.edge.now());
+      return makeHedgedAttempt(visit, pool, place, this.#sending, kind, this.#tried, delayMs);
+    }
+    return makeAttempt(visit, pool, place, this.#sending, kind, null);
+  }
+
+  planAfter(attempt: Attempt, isRefused: boolean): Plan {
+    const { pool } = this;
+    const visit = this.#visit;
+    const { edge } = visit;
+    const nowMs = edge.now();
+    const result: AttemptResult = isRefused ? { type: 'refused' } : resultOf(attempt, nowMs);
+    const failure = attempt.end.type === 'failed' ? attempt.end : null;
+    // A refused request leaves a pool whose backends are healthy but busy, so all count as tried.
+    const tried = isRefused ? [...pool.backends.keys()] : this.#tried;
+    const fallBack = fallbackAfter(edge, visit, pool, tried, nowMs);
+    const facts: RetryFacts = {
+      policy: this.#first.config.retry,
+      sent: this.#sentToEarlierPools + this.#tried.length - this.#refusals,
+      notRepeatable: this.#whyOnce,
+      isUnsent: failure?.reach === 'unsent' && !(this.#sending.body instanceof ReadableStream),
+      isBackendOut: failure?.reach !== undefined || failure?.isPassedOver === true,
+      budgetLeft: this.#first.state.retryBudget.left(nowMs),
+      refusalPolicy: pool.config.refusals,
+      refused: this.#refused,
+      mayHaveOther: true,
+      hasFallback: fallBack !== null,
+      latencyMs: attempt.backend.state.meter.latencyMs(nowMs),
+      leftMs: this.#sending.deadlineAt - nowMs,
+    };
+    let step = decideRetry(facts, result, edge.random);
+    let other: Place | null = null;
+    if (step.type === 'retry' && step.to === 'other') {
+      other = takeOther(visit, pool, this.#tried.slice(this.#triedBeforePause), nowMs);
+      if (other === null) step = decideRetry({ ...facts, mayHaveOther: false }, result, edge.random);
+    }
+    return { step, other, fallBack: step.type === 'retry' && step.to === 'fallback' ? fallBack : null };
+  }
+
+  /** Waits, takes the next place and lets go of `attempt`. null: there is no place, so `attempt` is the last. */
+  async carryOut(step: Retry, { other, fallBack }: Plan, attempt: Attempt): Promise<Place | null> {
+    const visit = this.#visit;
+    const { because, waitMs, to } = step;
+    const { end } = attempt;
+    if (step.usesBudget) this.#first.state.retryBudget.take(visit.edge.now());
+    if (because === 'refused') this.#refusals++;
+    if (to === 'any') this.#triedBeforePause = this.#tried.length;
+    this.#refused = step.refused;
+    // The place is free for others during the pause. The response is kept: it may still be the answer.
+    if (end.type === 'answered') end.done();
+    if (waitMs > 0) await sleep(waitMs);
+    const nowMs = visit.edge.now();
+    const place =
+      to === 'untried'
+        ? takePlaceAgain(visit, this.pool, this.#tried, nowMs)
+        : (other ?? takePlace(visit, fallBack?.pool ?? this.pool, [], nowMs));
+    if (place?.type !== 'backend') return null;
+    noteAttempt(visit, attempt, { type: 'retry', because, waitMs });
+    if (end.type === 'answered') cancelBody(end.response, end.first);
+    if (fallBack !== null) this.#enter(fallBack, nowMs);
+    return place;
+  }
+
+  #enter(fallBack: FallBack, nowMs: number): void {
+    const visit = this.#visit;
+    tellFallBack(visit, fallBack);
+    this.pool = fallBack.pool;
+    this.pool.state.retryBudget.request(nowMs);
+    visit.tally.pool = this.pool.name;
+    // The client keeps the cookie that leads back to the first pool.
+    visit.affinity = null;
+    this.#sentToEarlierPools += this.#tried.length;
+    this.#tried = [];
+    this.#triedBeforePause = 0;
+  }
 }
 
 function outcomeOf(pool: RuntimePool, { backend, end }: Attempt): OriginOutcome {

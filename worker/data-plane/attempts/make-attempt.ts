@@ -1,7 +1,7 @@
 // Makes one attempt at one backend, measures and counts it, and cancels it when another attempt was quicker.
 import type { Fields } from '../../../core/http/fields.ts';
-import { isRefusal } from '../../../core/load-balancing/attempts/after-refusal.ts';
 import type { AttemptRecord, NextStep } from '../../../core/load-balancing/attempts/attempt-journal.ts';
+import { isRefusal } from '../../../core/load-balancing/attempts/attempt-outcome.ts';
 import { openMsOf } from '../../../core/origins/way.ts';
 import { isPassedOver } from '../../isolate/backend-condition.ts';
 import type { RuntimeBackend, RuntimePool } from '../../isolate/runtime-pool.ts';

@@ -1,6 +1,6 @@
 // A place for one more request in flight at a backend. It is chosen and taken in one step, since the next request
 // would choose it, too.
-
+import { avoidedInTurn } from '../../../core/load-balancing/attempts/retry-decision.ts';
 import type { RuntimePool } from '../../isolate/runtime-pool.ts';
 import { type Choice, chooseBackend } from '../pools/choose-backend.ts';
 import { type Entered, enterBackend } from '../pools/enter-backend.ts';
@@ -22,19 +22,19 @@ export function takePlace(visit: Visit, pool: RuntimePool, avoided: readonly num
     : choice;
 }
 
-/** Prefers backends that were not tried, then those that were not tried last. */
+/** A place for a retry; null if no backend may be tried. */
 export function takePlaceAgain(
   visit: Visit,
   pool: RuntimePool,
   tried: readonly number[],
   nowMs: number,
-): Taken {
-  let choice = takePlace(visit, pool, tried, nowMs);
-  for (const avoided of [tried.slice(-1), []]) {
-    if (choice.type !== 'no-backend' || choice.reason !== 'all-tried') return choice;
-    choice = takePlace(visit, pool, avoided, nowMs);
+): Place | null {
+  for (const avoided of avoidedInTurn(tried)) {
+    const choice = takePlace(visit, pool, avoided, nowMs);
+    if (choice.type === 'backend') return choice;
+    if (choice.reason !== 'all-tried') break;
   }
-  return choice;
+  return null;
 }
 
 /** A place at another backend for a request that was refused; null if none is well and has room for this edge. */

@@ -4,6 +4,7 @@ import {
   plannedAttempts,
 } from '../../../core/load-balancing/attempts/planned-attempts.ts';
 import type { NotRepeatable } from '../../../core/load-balancing/attempts/repeatable.ts';
+import { avoidedInTurn } from '../../../core/load-balancing/attempts/retry-decision.ts';
 import { explainSelection } from '../../../core/load-balancing/selection/explain-selection.ts';
 import type { RuntimePool } from '../../isolate/runtime-pool.ts';
 import { type Asking, selectionQuestion } from '../pools/choose-backend.ts';
@@ -39,9 +40,9 @@ export function plannedBackends(
   return tried.map((index) => pool.backends[index]?.id ?? String(index));
 }
 
-/** Chooses as fetch-origin.ts does for a retry. */
+/** Chooses as `takePlaceAgain` does. */
 function nextOf(asking: Asking, pool: RuntimePool, tried: readonly number[], nowMs: number): number | null {
-  for (const avoided of [tried, tried.slice(-1), []]) {
+  for (const avoided of avoidedInTurn(tried)) {
     const { selection } = explainSelection(selectionQuestion(asking, pool, avoided, nowMs));
     if (selection.type === 'backend') return selection.backend;
     if (selection.reason !== 'all-tried') return null;

@@ -1,8 +1,9 @@
 // What follows when a busy backend refuses a request.
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { afterRefusal, isRefusal } from '../../../../../core/load-balancing/attempts/after-refusal.ts';
+import { isRefusal } from '../../../../../core/load-balancing/attempts/attempt-outcome.ts';
 import { RefusalShares } from '../../../../../core/load-balancing/attempts/refusal-shares.ts';
+import { afterRefusal, NEVER_REFUSED } from '../../../../../core/load-balancing/attempts/retry-decision.ts';
 import { strategyForOthers } from '../../../../../core/load-balancing/selection/others.ts';
 import {
   BALANCERS,
@@ -10,7 +11,6 @@ import {
 } from '../../../../../core/load-balancing/strategies/create-balancer.ts';
 import { seededRandom } from '../../../../../core/random.ts';
 
-const POLICY = { othersMax: 3, pausesMax: 3 };
 const has = (...names: string[]) => names.map((name) => [name, '1'] as const);
 
 describe('an answer is a refusal', () => {
@@ -60,13 +60,15 @@ describe('after a refusal', () => {
         }),
         ({ policy, backends, serviceMs, timeMs, seed }) => {
           const random = seededRandom(seed);
-          const refused = { others: 0, pauses: 0 };
+          let refused = NEVER_REFUSED;
           let leftMs = timeMs;
           for (let asked = 1; ; asked++) {
             const { pauses } = refused;
-            const takeOther = () => (refused.others + 1 < backends ? 'another' : null);
-            const step = afterRefusal(policy, refused, takeOther, serviceMs, leftMs, random);
-            if (step.type === 'pause') {
+            const mayHaveOther = refused.others + 1 < backends;
+            const facts = { refusalPolicy: policy, refused, mayHaveOther, hasFallback: false, leftMs };
+            const step = afterRefusal({ ...facts, latencyMs: serviceMs }, random);
+            if (step.type === 'retry') refused = step.refused;
+            if (step.type === 'retry' && step.to === 'any') {
               const usualMs = serviceMs * 2 ** pauses;
               expect(step.waitMs).toBeGreaterThanOrEqual(usualMs / 2);
               expect(step.waitMs).toBeLessThanOrEqual(Math.ceil(usualMs * 1.5));
@@ -83,11 +85,6 @@ describe('after a refusal', () => {
       ),
       { seed: 1, numRuns: 300 },
     );
-  });
-
-  it('it asks nobody when its time is over', () => {
-    const step = afterRefusal(POLICY, { others: 0, pauses: 0 }, () => 'another', 50, 0, seededRandom(1));
-    expect(step).toEqual({ type: 'last', because: 'deadline' });
   });
 
   it('chance chooses the others, unless the strategy has alternatives of its own', () => {

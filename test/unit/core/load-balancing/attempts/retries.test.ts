@@ -11,8 +11,9 @@ import {
   backoff,
   decideRetry,
   isPlainAnswer,
+  NEVER_REFUSED,
+  type RetryFacts,
   type RetryPolicy,
-  type RetryQuestion,
 } from '../../../../../core/load-balancing/attempts/retry-decision.ts';
 import { RollingPair } from '../../../../../core/load-balancing/attempts/rolling-pair.ts';
 import { seededRandom } from '../../../../../core/random.ts';
@@ -26,24 +27,25 @@ const POLICY: RetryPolicy = {
   retryAfterMaxMs: 10_000,
 };
 
-function decide(
-  result: AttemptResult,
-  policy: Partial<RetryPolicy> = {},
-  question: Partial<RetryQuestion> = {},
-) {
-  return decideRetry(
-    {
-      policy: { ...POLICY, ...policy },
-      sent: 1,
-      notRepeatable: null,
-      nowMs: 1_000,
-      deadlineAt: 61_000,
-      random: seededRandom(1),
-      takeFromBudget: () => true,
-      ...question,
-    },
-    result,
-  );
+const FACTS: RetryFacts = {
+  policy: POLICY,
+  sent: 1,
+  notRepeatable: null,
+  isUnsent: false,
+  isBackendOut: false,
+  budgetLeft: 1,
+  refusalPolicy: { othersMax: 2, pausesMax: 2 },
+  refused: NEVER_REFUSED,
+  mayHaveOther: true,
+  hasFallback: false,
+  latencyMs: null,
+  leftMs: 60_000,
+};
+
+/** Jitter is in the middle of its range. */
+function decide(result: AttemptResult, policy: Partial<RetryPolicy> = {}, facts: Partial<RetryFacts> = {}) {
+  const random = { ...seededRandom(1), next: () => 0.5 };
+  return decideRetry({ ...FACTS, policy: { ...POLICY, ...policy }, ...facts }, result, random);
 }
 
 const answered = (status: number, retryAfter: number | null = null): AttemptResult => ({
@@ -55,7 +57,14 @@ const failed = (code: 'origin-unreachable' | 'origin-protocol' | 'origin-timeout
   type: 'failed',
   code,
 });
-const retry = (because: string, waitMs = 0) => ({ type: 'retry', because, waitMs });
+const retry = (because: string, waitMs = 0) => ({
+  type: 'retry',
+  because,
+  waitMs,
+  to: 'untried',
+  usesBudget: true,
+  refused: NEVER_REFUSED,
+});
 const last = (because: string) => ({ type: 'last', because });
 
 describe('after an attempt', () => {
@@ -104,36 +113,13 @@ describe('after an attempt', () => {
     expect(decide(answered(503), { statuses: [503], on: ['gateway-error'] })).toEqual(retry('gateway-error'));
   });
 
-  it('each reason against another has its own name', () => {
-    const end = failed('origin-unreachable');
-    expect(decide(end, {}, { sent: 2 })).toEqual(retry('connect-failure'));
-    expect(decide(end, {}, { sent: 3 })).toEqual(last('attempts-max'));
-    expect(decide(end, { attemptsMax: 1 })).toEqual(last('attempts-max'));
-    expect(decide(end, {}, { notRepeatable: 'not-idempotent' })).toEqual(last('not-idempotent'));
-    expect(decide(end, {}, { deadlineAt: 1_000 })).toEqual(last('deadline'));
-    expect(decide(end, {}, { takeFromBudget: () => false })).toEqual(last('budget'));
-  });
-
-  it('the budget is only used if nothing else prevents the retry', () => {
-    let asked = 0;
-    const takeFromBudget = () => ++asked > 0;
-    decide(answered(200), {}, { takeFromBudget });
-    decide(failed('origin-unreachable'), {}, { takeFromBudget, sent: 3 });
-    decide(failed('origin-unreachable'), {}, { takeFromBudget, notRepeatable: 'not-idempotent' });
-    decide(failed('origin-unreachable'), {}, { takeFromBudget, deadlineAt: 0 });
-    decide(answered(503, 99_000), { on: ['gateway-error'] }, { takeFromBudget });
-    expect(asked).toBe(0);
-  });
-
   it('the edge waits for Retry-After up to its limit and the deadline, and sends nothing if it is longer', () => {
     const on = ['gateway-error'] as const;
     expect(decide(answered(503, 2_000), { on })).toEqual(retry('gateway-error', 2_000));
     expect(decide(answered(503, 10_000), { on })).toEqual(retry('gateway-error', 10_000));
     expect(decide(answered(503, 10_001), { on })).toEqual(last('retry-after-too-long'));
-    expect(decide(answered(503, 2_000), { on }, { deadlineAt: 3_000 })).toEqual(last('deadline'));
-    expect(decide(answered(503, 2_000), { on }, { deadlineAt: 3_001 })).toEqual(
-      retry('gateway-error', 2_000),
-    );
+    expect(decide(answered(503, 2_000), { on }, { leftMs: 2_000 })).toEqual(last('deadline'));
+    expect(decide(answered(503, 2_000), { on }, { leftMs: 2_001 })).toEqual(retry('gateway-error', 2_000));
   });
 
   it('a good answer never causes another', () => {
@@ -149,6 +135,68 @@ describe('after an attempt', () => {
         },
       ),
     );
+  });
+});
+
+type Row = [name: string, facts: Partial<RetryFacts>, step: object];
+
+describe('after a failed connection', () => {
+  const again = retry('connect-failure');
+  const free = { ...again, usesBudget: false };
+  const fallback = { ...free, to: 'fallback' };
+  const post = { notRepeatable: 'not-idempotent' } as const;
+  const refused = { others: 1, pauses: 1 };
+  it.each<Row>([
+    ['one attempt is left', { sent: 2 }, again],
+    ['no attempt is left', { sent: 3 }, last('attempts-max')],
+    ['retries are off', { policy: { ...POLICY, attemptsMax: 1 } }, last('attempts-max')],
+    ['a POST may have arrived', post, last('not-idempotent')],
+    ['a POST was not sent', { ...post, isUnsent: true }, again],
+    ['the time is over', { leftMs: 0 }, last('deadline')],
+    ['the budget has less than one retry', { budgetLeft: 0.9 }, last('budget')],
+    ['a backend that is out costs no budget', { isBackendOut: true, budgetLeft: 0 }, free],
+    ['the pool has no backend left', { hasFallback: true }, fallback],
+    ['a fallback needs no budget', { hasFallback: true, budgetLeft: 0 }, fallback],
+    ['a fallback needs an attempt', { hasFallback: true, sent: 3 }, last('attempts-max')],
+    ['a fallback needs a repeatable request', { hasFallback: true, ...post }, last('not-idempotent')],
+    ['a fallback needs time', { hasFallback: true, leftMs: 0 }, last('deadline')],
+    ['earlier refusals still count', { refused }, { ...again, refused }],
+    ['attempts are checked first', { sent: 3, ...post, leftMs: 0, budgetLeft: 0 }, last('attempts-max')],
+    ['then the method', { ...post, leftMs: 0, budgetLeft: 0 }, last('not-idempotent')],
+    ['then the time, and the budget last', { leftMs: 0, budgetLeft: 0 }, last('deadline')],
+  ])('%s', (_, facts, step) => {
+    expect(decide(failed('origin-unreachable'), {}, facts)).toEqual(step);
+  });
+});
+
+describe('after a refusal', () => {
+  const ask = (to: string, waitMs: number, others: number, pauses: number) => ({
+    ...retry('refused', waitMs),
+    to,
+    usesBudget: false,
+    refused: { others, pauses },
+  });
+  const met = (others: number, pauses: number) => ({ refused: { others, pauses } });
+  it.each<Row>([
+    ['another backend is asked at once', {}, ask('other', 0, 1, 0)],
+    [
+      'the limits of retries do not apply',
+      { sent: 3, notRepeatable: 'not-idempotent', budgetLeft: 0 },
+      ask('other', 0, 1, 0),
+    ],
+    ['other backends come before the fallback', { ...met(1, 1), hasFallback: true }, ask('other', 0, 2, 1)],
+    ['the fallback comes before a pause', { ...met(2, 1), hasFallback: true }, ask('fallback', 0, 0, 0)],
+    ['the fallback needs no pause to be left', { ...met(2, 2), hasFallback: true }, ask('fallback', 0, 0, 0)],
+    ['enough others were asked', met(2, 0), ask('any', 50, 0, 1)],
+    ['no other has room', { mayHaveOther: false }, ask('any', 50, 0, 1)],
+    ['a pause is as long as a request', { ...met(2, 0), latencyMs: 200 }, ask('any', 200, 0, 1)],
+    ['the next is twice as long', { ...met(2, 1), latencyMs: 200 }, ask('any', 400, 0, 2)],
+    ['a request counts for a second at most', { ...met(2, 0), latencyMs: 9_000 }, ask('any', 1_000, 0, 1)],
+    ['no pause is left', met(2, 2), last('refused-by-all')],
+    ['the pause would reach the deadline', { ...met(2, 0), leftMs: 50 }, last('deadline')],
+    ['the time is over', { leftMs: 0, hasFallback: true }, last('deadline')],
+  ])('%s', (_, facts, step) => {
+    expect(decide({ type: 'refused' }, {}, facts)).toEqual(step);
   });
 });
 
