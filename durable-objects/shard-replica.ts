@@ -3,10 +3,10 @@
 // core/replication decides about the protocol, core/cache about stored responses.
 import { free } from '../core/cache/segments.ts';
 import { OnlyCopy } from '../core/purging/only-copy.ts';
-import { relayTarget } from '../core/replication/backup/relay.ts';
 import type { ClientRequest } from '../core/replication/state/client-requests.ts';
-import type { FillToken } from '../core/replication/state/commands.ts';
+import type { FillToken, PurgeSelector } from '../core/replication/state/commands.ts';
 import { PROTOCOLS_UNDERSTOOD } from '../core/replication/state/messages.ts';
+import type { PurgedMemberRpc } from './interfaces/purged-member.ts';
 import type {
   BatchAnswer,
   BatchRequest,
@@ -25,11 +25,11 @@ import type {
   LookupsAnswer,
   LookupsRequest,
   MemberAddress,
-  MemberRefusal,
   MemberStatus,
-  MemberWork,
   PackedMessage,
   ShardReplicaRpc,
+  SpendAnswer,
+  SpendRequest,
   StageAnswer,
   SubmitAnswer,
   SubmitRequest,
@@ -38,7 +38,7 @@ import { runBatch } from './shard-replica/batch.ts';
 import { Birth } from './shard-replica/birth.ts';
 import { BirthRecord } from './shard-replica/birth-record.ts';
 import { checked, checkStaged } from './shard-replica/chunk-hash.ts';
-import { countPurged } from './shard-replica/count-purged.ts';
+import { countPurged, countSelected } from './shard-replica/count-purged.ts';
 import { runGathered } from './shard-replica/gathered.ts';
 import { foldKv } from './shard-replica/kv-aggregate.ts';
 import { readKv } from './shard-replica/kv-open.ts';
@@ -49,21 +49,23 @@ import { MemoryShare } from './shard-replica/memory-share.ts';
 import { NewestVersions } from './shard-replica/newest-versions.ts';
 import { unpack } from './shard-replica/packed-message.ts';
 import { PeerCalls } from './shard-replica/peer-calls.ts';
+import { RateCounter } from './shard-replica/rate-counter.ts';
 import { refusalOf } from './shard-replica/refusal.ts';
 import {
-  type CallMember,
+  askPrimary,
   isForPrimary,
-  isOfThisMember,
-  relay,
-  relayRefused,
+  type Readiness,
+  type Ready,
+  Relay,
+  type Told,
   withoutRelay,
 } from './shard-replica/relay.ts';
 import { type ReplicaSurroundings, RunningReplica } from './shard-replica/run-effects.ts';
 import { submitAll } from './shard-replica/submit.ts';
-import { type Watched, WatchedMember } from './shard-replica/watched-member.ts';
 import { Watchers } from './shard-replica/watchers.ts';
 import { countedSql, WorkCount } from './shard-replica/work-count.ts';
 import { directoryOf, recordEvents } from './shared/other-objects.ts';
+import { ResumableObject } from './shared/resumable-object.ts';
 import { within } from './shared/within.ts';
 import { createTables } from './storage/schema.ts';
 import { SqliteStore } from './storage/sqlite-store.ts';
@@ -79,29 +81,28 @@ const BIRTH_WAIT_MS = 1_000;
 /** Pause after an alarm that failed. */
 const ALARM_RETRY_MS = 30_000;
 
-type Readiness =
-  | { readonly type: 'ready'; readonly replica: RunningReplica }
-  | Extract<MemberRefusal, { type: 'not-ready' | 'unknown-protocol' }>;
-
-/** An answer with the fields that every answer has. */
-type Told<A> = A & { header: EdgeHeader; work: MemberWork; groupId: string; view: number };
-
-type AnswerTo<Name extends keyof ShardReplicaRpc> = Awaited<ReturnType<ShardReplicaRpc[Name]>>;
-
-export class ShardReplica extends WatchedMember<ShardReplicaEnv> implements ShardReplicaRpc {
+export class ShardReplica
+  extends ResumableObject<ShardReplicaEnv>
+  implements ShardReplicaRpc, PurgedMemberRpc
+{
   readonly #store: SqliteStore;
   readonly #birthRecord: BirthRecord;
   readonly #birth: Birth;
   readonly #heard = new NewestVersions(() => directoryOf(this.env).newest());
   readonly #work = new WorkCount();
   readonly #memory: MemoryShare;
-  #replica: RunningReplica | null = null;
-  #peers: PeerCalls | null = null;
   readonly #onlyCopy: OnlyCopy;
-  protected readonly watched: Watched;
+  readonly #watchers: Watchers;
+  readonly #rates: RateCounter;
+  readonly #relay = new Relay({
+    ready: (to, header) => this.#ready(to, header),
+    answer: (answer) => this.#answer(answer),
+  });
+  #running: (Ready & { readonly peers: PeerCalls }) | null = null;
 
   constructor(ctx: DurableObjectState, env: ShardReplicaEnv) {
     super(ctx, env);
+    this.#rates = new RateCounter(ctx.storage.sql);
     const sql = countedSql(ctx.storage.sql, this.#work);
     createTables(sql);
     this.#store = new SqliteStore(sql);
@@ -114,14 +115,7 @@ export class ShardReplica extends WatchedMember<ShardReplicaEnv> implements Shar
       transaction: (body) => ctx.storage.transactionSync(body),
     });
     this.#memory = new MemoryShare(this.#store);
-    this.watched = {
-      watchers: new Watchers(ctx, this.#store),
-      store: this.#store,
-      replica: async (to) => {
-        const ready = this.#booted() ?? (to === undefined ? null : await this.#bear(to));
-        return ready?.type === 'ready' ? ready.replica : null;
-      },
-    };
+    this.#watchers = new Watchers(ctx, this.#store);
   }
 
   async deliver(to: MemberAddress, sent: PackedMessage): Promise<CountedMessage | null> {
@@ -135,79 +129,54 @@ export class ShardReplica extends WatchedMember<ShardReplicaEnv> implements Shar
     return answer && this.#work.tellWith(answer);
   }
 
-  async submit(request: SubmitRequest): Promise<SubmitAnswer> {
-    const { requests } = request;
-    const ready = await this.#ready(request.to, request.header);
-    if (ready.type !== 'ready') return this.#answer(ready);
-    const matched = request.counts ? await countPurged(ready.replica.state, this.#store, requests) : null;
-    const done = await submitAll(ready.replica, requests);
-    const own =
-      done.type === 'results' ? { ...done, matched, t: this.#onlyCopy.timeOf(done.bookmark) } : done;
-    return this.#orRelayed(ready.replica, own, request.header, (primary, to, header) =>
-      primary.submit({ ...request, to, header }),
-    );
+  submit(request: SubmitRequest): Promise<SubmitAnswer> {
+    return this.#relay.whole('submit', request, async (replica) => {
+      const { requests, counts } = request;
+      const matched = counts ? await countPurged(replica.state, this.#store, requests) : null;
+      const done = await submitAll(replica, requests);
+      return done.type === 'results' ? { ...done, matched, t: this.#onlyCopy.timeOf(done.bookmark) } : done;
+    });
   }
 
   lookup(request: LookupRequest): Promise<LookupAnswer> {
-    return this.#served(
-      'lookup',
-      request,
-      (replica) => lookUp(replica, this.#store, request, Date.now()),
-      cancelBody,
-    );
+    const serve = (replica: RunningReplica) => lookUp(replica, this.#store, request, Date.now());
+    return this.#relay.whole('lookup', request, serve, cancelBody);
   }
 
-  async lookups({ to, header, queries }: LookupsRequest): Promise<LookupsAnswer> {
-    const ready = await this.#ready(to, header);
-    if (ready.type !== 'ready') return this.#answer(ready);
-    const own = await lookUpEach(ready.replica, this.#store, queries, Date.now());
-    const outcomes = await relayRefused(
-      this.#callMember,
-      ready.replica.state,
-      own,
-      header,
-      async (primary, handed, which) => {
-        const refused = queries.filter((_, i) => which.has(i));
-        const answer = await primary.lookups({ ...handed, queries: refused });
-        return answer.type === 'looked-up' ? answer.outcomes : refused.map(() => answer);
-      },
+  lookups(request: LookupsRequest): Promise<LookupsAnswer> {
+    return this.#relay.each(
+      'looked-up',
+      request,
+      request.queries,
+      (replica) => lookUpEach(replica, this.#store, request.queries, Date.now()),
+      (primary, addressed, queries) => primary.lookups({ ...addressed, queries }),
     );
-    return this.#answer({ type: 'looked-up', outcomes });
   }
 
   kvRead(request: KvReadRequest): Promise<KvReadAnswer> {
-    return this.#served('kvRead', request, (own) => readKv(own, this.#readChunk, request), cancelBody);
+    return this.#relay.whole('kvRead', request, (own) => readKv(own, this.#readChunk, request), cancelBody);
   }
 
-  async gathered(request: GatheredRequest): Promise<GatheredAnswer> {
-    const ready = await this.#ready(request.to, request.header);
-    if (ready.type !== 'ready') return this.#answer(ready);
-    const { header, ops } = request;
-    const own = await runGathered(ready.replica, this.#readChunk, ops);
-    const outcomes = await relayRefused(
-      this.#callMember,
-      ready.replica.state,
-      own,
-      header,
-      async (primary, handed, which) => {
-        const refused = ops.filter((_, i) => which.has(i));
-        const answer = await primary.gathered({ ...handed, ops: refused });
-        return answer.type === 'gathered' ? answer.outcomes : refused.map(() => answer);
-      },
+  gathered(request: GatheredRequest): Promise<GatheredAnswer> {
+    return this.#relay.each(
+      'gathered',
+      request,
+      request.ops,
+      (replica) => runGathered(replica, this.#readChunk, request.ops),
+      (primary, addressed, ops) => primary.gathered({ ...addressed, ops }),
     );
-    return this.#answer({ type: 'gathered', outcomes });
   }
 
   kvBatch(request: BatchRequest): Promise<BatchAnswer> {
-    return this.#served('kvBatch', request, (replica) => runBatch(replica, this.#readChunk, request));
+    return this.#relay.whole('kvBatch', request, (replica) => runBatch(replica, this.#readChunk, request));
   }
 
   kvPage(request: KvPageRequest): Promise<KvPageAnswer> {
-    return this.#served('kvPage', request, (replica) => pageKv(replica, request));
+    return this.#relay.whole('kvPage', request, (replica) => pageKv(replica, request));
   }
 
   kvFold(request: KvFoldRequest): Promise<KvFoldAnswer> {
-    return this.#served('kvFold', request, (replica) => foldKv(replica, this.#readChunk, request));
+    return this.#relay.whole('kvFold', request, (replica) => foldKv(replica, this.#readChunk, request));
   }
 
   async stage(to: MemberAddress, header: EdgeHeader, hash: string, bytes: Uint8Array): Promise<StageAnswer> {
@@ -220,10 +189,11 @@ export class ShardReplica extends WatchedMember<ShardReplicaEnv> implements Shar
       return ask.answer;
     }
     const own = refusalOf(ask);
-    const primary = header.relay && isForPrimary(own) ? relayTarget(ready.replica.state, Date.now()) : null;
-    if (primary === null) return own;
-    const relayed = withoutRelay(header);
-    return relay(this.#callMember, primary, (member, address) => member.stage(address, relayed, hash, bytes));
+    if (!header.relay || !isForPrimary(own)) return own;
+    const passed = withoutRelay(header);
+    return (
+      (await askPrimary(ready, (primary, address) => primary.stage(address, passed, hash, bytes))) ?? own
+    );
   }
 
   async renew(to: MemberAddress, key: string, token: FillToken, isRelayed = false): Promise<void> {
@@ -243,18 +213,25 @@ export class ShardReplica extends WatchedMember<ShardReplicaEnv> implements Shar
     const ready = this.#booted() ?? (await this.#bear(to));
     if (ready.type !== 'ready') return;
     const ask = await ready.replica.ask(request);
-    const isElsewhere = ask.type === 'answered' && isForPrimary(ask.answer);
-    const primary = isElsewhere && !isRelayed ? relayTarget(ready.replica.state, Date.now()) : null;
-    if (primary === null) return;
+    if (isRelayed || ask.type !== 'answered' || !isForPrimary(ask.answer)) return;
     const { type, key, token } = request;
-    await relay(this.#callMember, primary, async (member, address) => ({
-      done: await member[type](address, key, token, true),
+    await askPrimary(ready, async (primary, address) => ({
+      done: await primary[type](address, key, token, true),
     }));
   }
 
   async status(to: MemberAddress): Promise<MemberStatus> {
     const ready = this.#booted() ?? (await this.#bear(to));
     return ready.type === 'ready' ? statusOf(to.member, ready.replica.state) : unbornStatus(to.member);
+  }
+
+  async covered(to: MemberAddress, selectors: readonly PurgeSelector[]): Promise<number | null> {
+    const ready = this.#booted() ?? (await this.#bear(to));
+    return ready.type === 'ready' ? countSelected(ready.replica.state, this.#store, selectors) : null;
+  }
+
+  spend(request: SpendRequest): Promise<SpendAnswer> {
+    return this.#rates.spend(request);
   }
 
   async forget({ name }: MemberAddress): Promise<void> {
@@ -270,52 +247,35 @@ export class ShardReplica extends WatchedMember<ShardReplicaEnv> implements Shar
 
   override async alarm(): Promise<void> {
     try {
-      const ready = this.#booted();
-      if (ready?.type === 'ready') ready.replica.alarm();
+      this.#booted()?.replica.alarm();
     } catch (error) {
       console.error(`Cannot do what the alarm was set for: ${String(error)}`);
       await this.ctx.storage.setAlarm(Date.now() + ALARM_RETRY_MS);
     }
   }
 
-  readonly #callMember: CallMember = (member, call) => {
-    if (this.#peers === null) return Promise.reject(new Error('Cannot call a member before the birth'));
-    return this.#peers.call(member, call);
-  };
-
-  /** Answers a call as a whole: this member does, or the primary if it must. */
-  async #served<
-    Name extends 'lookup' | 'kvRead' | 'kvBatch' | 'kvPage' | 'kvFold',
-    Own extends { readonly type: string },
-  >(
-    name: Name,
-    request: Parameters<ShardReplicaRpc[Name]>[0],
-    serve: (replica: RunningReplica) => Promise<Own>,
-    discard?: (late: AnswerTo<Name>) => void,
-  ): Promise<AnswerTo<Name> | Told<Own> | Told<MemberRefusal>> {
-    const ready = await this.#ready(request.to, request.header);
-    if (ready.type !== 'ready') return this.#answer(ready);
-    const own = await serve(ready.replica);
-    const pass = (primary: ShardReplicaRpc, to: MemberAddress, header: EdgeHeader) => {
-      const calls = primary as unknown as Record<Name, (handed: object) => Promise<AnswerTo<Name>>>;
-      return calls[name]({ ...request, to, header });
-    };
-    return this.#orRelayed(ready.replica, own, request.header, pass, discard);
+  override async fetch(request: Request): Promise<Response> {
+    const to = new URL(request.url).searchParams.get('to');
+    if (to === null || request.headers.get('upgrade') !== 'websocket') {
+      return new Response('Only watchers of key-value pairs connect here', { status: 426 });
+    }
+    const ready = this.#booted() ?? (await this.#bear(JSON.parse(to)));
+    if (ready.type !== 'ready') return new Response('This member is not ready', { status: 503 });
+    const response = this.#watchers.accept();
+    if (response.status === 101) ready.replica.hasWatchers();
+    return response;
   }
 
-  /** This member's answer, or the primary's if the request needs that and the caller cannot reach it. */
-  async #orRelayed<Own extends { readonly type: string }, A extends object>(
-    replica: RunningReplica,
-    own: Own,
-    header: EdgeHeader,
-    call: (primary: ShardReplicaRpc, to: MemberAddress, header: EdgeHeader) => Promise<A>,
-    discard?: (late: A) => void,
-  ): Promise<A | Told<Own> | Told<MemberRefusal>> {
-    const primary = header.relay && isForPrimary(own) ? relayTarget(replica.state, Date.now()) : null;
-    if (primary === null) return this.#answer(own);
-    const handed = withoutRelay(header);
-    const answer = await relay(this.#callMember, primary, (member, to) => call(member, to, handed), discard);
-    return isOfThisMember(answer) ? this.#answer(answer) : answer;
+  override async webSocketMessage(socket: WebSocket, message: string | ArrayBuffer): Promise<void> {
+    const ready = this.#booted();
+    // The watcher connects again, and finds out what has become of the member.
+    if (ready === null) socket.close(1012, 'This member is not ready');
+    else this.#watchers.ask(socket, String(message), ready.replica.state);
+  }
+
+  override webSocketClose(socket: WebSocket): void {
+    this.#watchers.forget(socket);
+    socket.close();
   }
 
   readonly #readChunk = (hash: string): Uint8Array | undefined => this.#store.chunk(hash);
@@ -323,7 +283,7 @@ export class ShardReplica extends WatchedMember<ShardReplicaEnv> implements Shar
   async #ready(to: MemberAddress, header: EdgeHeader): Promise<Readiness> {
     if (!PROTOCOLS_UNDERSTOOD.has(header.protocol)) return { type: 'unknown-protocol' };
     this.#heard.hear(header, Date.now());
-    const calls = this.#peers?.tooDeep.take(Date.now()) ?? 0;
+    const calls = this.#running?.peers.tooDeep.take(Date.now()) ?? 0;
     if (calls > 0) this.#tell('calls-too-deep', to.name, { shard: to.shard, member: to.member, calls });
     const ready = this.#booted() ?? (await this.#bear(to));
     if (ready.type === 'ready' && this.#onlyCopy.lacks(to.newestPurge)) {
@@ -338,32 +298,32 @@ export class ShardReplica extends WatchedMember<ShardReplicaEnv> implements Shar
     return ready;
   }
 
-  #booted(): Readiness | null {
-    if (this.#replica === null) {
-      const members = this.#birthRecord.members();
-      const head = members === null ? null : this.#store.head();
-      if (members === null || head === null) return null;
-      const peers = new PeerCalls(this.env.SHARD_REPLICA, head.identity.shard, members, this.#work);
-      this.#peers = peers;
-      this.#replica = new RunningReplica(this.#store, {
-        now: () => Date.now(),
-        nonce: crypto.randomUUID(),
-        isWatched: this.watched.watchers.isWatched,
-        stepped: (state) => this.watched.watchers.look(state),
-        storage: this.ctx.storage,
-        deliver: async (message) => checked(await peers.deliver(message)),
-        tell: this.#tell,
-        lose: () => this.#lose(),
-        fail: (error) => this.ctx.abort(`A replica must start again: ${String(error)}`),
-      });
-      this.#memory.holds(this.#replica);
-    }
-    return { type: 'ready', replica: this.#replica };
+  /** null before the birth. */
+  #booted(): Ready | null {
+    if (this.#running !== null) return this.#running;
+    const members = this.#birthRecord.members();
+    const head = members === null ? null : this.#store.head();
+    if (members === null || head === null) return null;
+    const peers = new PeerCalls(this.env.SHARD_REPLICA, head.identity.shard, members, this.#work);
+    const replica = new RunningReplica(this.#store, {
+      now: () => Date.now(),
+      nonce: crypto.randomUUID(),
+      isWatched: this.#watchers.isWatched,
+      stepped: (state) => this.#watchers.look(state),
+      storage: this.ctx.storage,
+      deliver: async (message) => checked(await peers.deliver(message)),
+      tell: this.#tell,
+      lose: () => this.#lose(),
+      fail: (error) => this.ctx.abort(`A replica must start again: ${String(error)}`),
+    });
+    this.#running = { type: 'ready', replica, peers };
+    this.#memory.holds(replica);
+    return this.#running;
   }
 
   async #bear(to: MemberAddress): Promise<Readiness> {
     const outcome = await within(this.#birth.attempt(to), BIRTH_WAIT_MS);
-    const isFirst = this.#replica === null;
+    const isFirst = this.#running === null;
     const booted = outcome?.type === 'born' ? this.#booted() : null;
     if (isFirst && outcome?.type === 'born' && outcome.incarnation > 1) {
       const { shard, member, name } = to;
@@ -387,7 +347,7 @@ export class ShardReplica extends WatchedMember<ShardReplicaEnv> implements Shar
   }
 
   #answer<A extends object>(answer: A): Told<A> {
-    const state = this.#replica?.state;
+    const state = this.#running?.replica.state;
     return {
       ...answer,
       header: this.#heard.current(Date.now()),

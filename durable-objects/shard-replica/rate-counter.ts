@@ -4,18 +4,18 @@ import { routePrefix } from '../../core/site-rules/rate-key.ts';
 import { WriteAheadStore } from '../../core/site-rules/rate-window-store.ts';
 import { RateWindows } from '../../core/site-rules/rate-windows.ts';
 import type { SpendAnswer, SpendRequest } from '../interfaces/shard-replica.ts';
-import { ResumableObject } from '../shared/resumable-object.ts';
 import { hasRateTable, RateTable } from '../storage/rate-table.ts';
 import { countedSql, WorkCount } from './work-count.ts';
 
-export class RateCounter<Env> extends ResumableObject<Env> {
+export class RateCounter {
+  readonly #sql: SqlStorage;
   readonly #work = new WorkCount();
   #windows: RateWindows | null = null;
 
-  constructor(ctx: DurableObjectState, env: Env) {
-    super(ctx, env);
+  constructor(sql: SqlStorage) {
+    this.#sql = sql;
     // Expired counts go even if the limit was removed from the configuration.
-    if (hasRateTable(ctx.storage.sql)) this.#open().sweep(Date.now());
+    if (hasRateTable(sql)) this.#open().sweep(Date.now());
   }
 
   async spend({ key, wanted, needed, rule }: SpendRequest): Promise<SpendAnswer> {
@@ -25,9 +25,7 @@ export class RateCounter<Env> extends ResumableObject<Env> {
   }
 
   #open(): RateWindows {
-    this.#windows ??= new RateWindows(
-      new WriteAheadStore(new RateTable(countedSql(this.ctx.storage.sql, this.#work))),
-    );
+    this.#windows ??= new RateWindows(new WriteAheadStore(new RateTable(countedSql(this.#sql, this.#work))));
     return this.#windows;
   }
 }

@@ -1,45 +1,125 @@
 // Passes what this member refused on to the primary, if the caller cannot reach that, and returns its answer. One hop
 // only: a relayed request does not ask to be relayed again.
 import { relayTarget } from '../../core/replication/backup/relay.ts';
-import type { ReplicaState } from '../../core/replication/state/replica-state.ts';
 import type { FailedTry } from '../../core/sharding/group-call.ts';
 import type {
   EdgeHeader,
   MemberAddress,
   MemberRefusal,
+  MemberWork,
   ShardReplicaRpc,
 } from '../interfaces/shard-replica.ts';
 import { within } from '../shared/within.ts';
+import type { RunningReplica } from './run-effects.ts';
 
-/** Calls another member of the group. */
-export type CallMember = <A>(
-  member: number,
-  call: (stub: ShardReplicaRpc, to: MemberAddress) => Promise<A>,
-) => Promise<A>;
+export interface Ready {
+  readonly type: 'ready';
+  readonly replica: RunningReplica;
+  readonly peers: {
+    call<A>(member: number, call: (stub: ShardReplicaRpc, to: MemberAddress) => Promise<A>): Promise<A>;
+  };
+}
+
+export type Readiness = Ready | Extract<MemberRefusal, { type: 'not-ready' | 'unknown-protocol' }>;
+
+/** An answer with the fields that every answer has. */
+export type Told<A> = A & { header: EdgeHeader; work: MemberWork; groupId: string; view: number };
+
+interface Member {
+  ready(to: MemberAddress, header: EdgeHeader): Promise<Readiness>;
+  answer<A extends object>(answer: A): Told<A>;
+}
+
+interface Addressed {
+  readonly to: MemberAddress;
+  readonly header: EdgeHeader;
+}
+
+type Typed = { readonly type: string };
+type AnswerTo<Name extends keyof ShardReplicaRpc> = Awaited<ReturnType<ShardReplicaRpc[Name]>>;
 
 /** A healthy primary answers sooner, and the caller has other members to ask. */
 const RELAY_MS = 700;
 
+const TIMED_OUT: MemberRefusal = { type: 'timed-out' };
 const FOR_THE_PRIMARY: ReadonlySet<FailedTry['type']> = new Set(['not-primary', 'not-ready']);
 
+export class Relay {
+  readonly #member: Member;
+
+  constructor(member: Member) {
+    this.#member = member;
+  }
+
+  /** Answers a call as a whole: this member does, or the primary if it must. */
+  async whole<
+    Name extends 'submit' | 'lookup' | 'kvRead' | 'kvBatch' | 'kvPage' | 'kvFold',
+    Own extends Typed,
+  >(
+    name: Name,
+    request: Parameters<ShardReplicaRpc[Name]>[0],
+    serve: (replica: RunningReplica) => Promise<Own>,
+    discard?: (late: AnswerTo<Name>) => void,
+  ): Promise<AnswerTo<Name> | Told<Own> | Told<MemberRefusal>> {
+    const ready = await this.#member.ready(request.to, request.header);
+    if (ready.type !== 'ready') return this.#member.answer(ready);
+    const own = await serve(ready.replica);
+    if (!request.header.relay || !isForPrimary(own)) return this.#member.answer(own);
+    const header = withoutRelay(request.header);
+    const pass = (primary: ShardReplicaRpc, to: MemberAddress) => {
+      const calls = primary as unknown as Record<Name, (passed: object) => Promise<AnswerTo<Name>>>;
+      return calls[name]({ ...request, to, header });
+    };
+    const answer = await askPrimary(ready, pass, discard);
+    if (answer === null) return this.#member.answer(own);
+    return isOfThisMember(answer) ? this.#member.answer(answer) : answer;
+  }
+
+  /** Answers a call of independent operations. The primary gets only those that need it. */
+  async each<Type extends string, Op, Outcome extends Typed>(
+    type: Type,
+    { to, header }: Addressed,
+    ops: readonly Op[],
+    serve: (replica: RunningReplica) => Promise<readonly (Outcome | MemberRefusal)[]>,
+    pass: (
+      primary: ShardReplicaRpc,
+      addressed: Addressed,
+      ops: Op[],
+    ) => Promise<{ readonly outcomes: readonly (Outcome | MemberRefusal)[] } | MemberRefusal>,
+  ): Promise<Told<{ type: Type; outcomes: readonly (Outcome | MemberRefusal)[] }> | Told<MemberRefusal>> {
+    const ready = await this.#member.ready(to, header);
+    if (ready.type !== 'ready') return this.#member.answer(ready);
+    const own = await serve(ready.replica);
+    const isPassed = header.relay ? own.map(isForPrimary) : [];
+    if (!isPassed.includes(true)) return this.#member.answer({ type, outcomes: own });
+    const passed = ops.filter((_, i) => isPassed[i]);
+    const answer = await askPrimary(ready, (primary, to) =>
+      pass(primary, { to, header: withoutRelay(header) }, passed),
+    );
+    if (answer === null) return this.#member.answer({ type, outcomes: own });
+    const relayed = 'outcomes' in answer ? [...answer.outcomes] : passed.map(() => answer);
+    const outcomes = own.map((outcome, i) => (isPassed[i] ? (relayed.shift() ?? TIMED_OUT) : outcome));
+    return this.#member.answer({ type, outcomes });
+  }
+}
+
 /** Not if a part was done here: the next member could then say that nothing was done at all. */
-export function isForPrimary({
-  type,
-  isPartlyDone,
-}: Pick<FailedTry, 'isPartlyDone'> & { readonly type: string }): boolean {
+export function isForPrimary({ type, isPartlyDone }: Pick<FailedTry, 'isPartlyDone'> & Typed): boolean {
   return isPartlyDone !== true && FOR_THE_PRIMARY.has(type as FailedTry['type']);
 }
 
 /**
- * The primary's answer, whatever it is; or that the outcome is unknown. `discard` gets an answer that comes too late.
+ * The primary's answer, whatever it is; or that the outcome is unknown. null: this member relays nothing now. `discard`
+ * gets an answer that comes too late.
  */
-export async function relay<A extends object>(
-  callMember: CallMember,
-  primary: number,
+export async function askPrimary<A extends object>(
+  { replica, peers }: Ready,
   call: (stub: ShardReplicaRpc, to: MemberAddress) => Promise<A>,
   discard: (late: A) => void = () => {},
-): Promise<A | MemberRefusal> {
-  const running = callMember(primary, call);
+): Promise<A | MemberRefusal | null> {
+  const primary = relayTarget(replica.state, Date.now());
+  if (primary === null) return null;
+  const running = peers.call(primary, call);
   try {
     const answer = await within(running, RELAY_MS);
     if (answer !== null) {
@@ -52,36 +132,12 @@ export async function relay<A extends object>(
     const isOverloaded = error instanceof Error && 'overloaded' in error && error.overloaded === true;
     if (isOverloaded) return { type: 'overloaded' };
   }
-  return { type: 'timed-out' };
+  return TIMED_OUT;
 }
 
 /** The primary's answer already has the common fields. */
-export function isOfThisMember<A extends object>(answer: A | MemberRefusal): answer is MemberRefusal {
+function isOfThisMember<A extends object>(answer: A | MemberRefusal): answer is MemberRefusal {
   return !('header' in answer);
-}
-
-/** The same for several requests. `call` has the primary answer those numbered in `which`, in order. */
-export async function relayRefused<O extends { readonly type: string }>(
-  callMember: CallMember,
-  state: ReplicaState,
-  own: readonly O[],
-  header: EdgeHeader,
-  call: (
-    primary: ShardReplicaRpc,
-    handed: { readonly to: MemberAddress; readonly header: EdgeHeader },
-    which: ReadonlySet<number>,
-  ) => Promise<readonly (O | MemberRefusal)[]>,
-): Promise<readonly (O | MemberRefusal)[]> {
-  const which = new Set(own.flatMap((outcome, i) => (isForPrimary(outcome) ? [i] : [])));
-  const primary = header.relay && which.size > 0 ? relayTarget(state, Date.now()) : null;
-  if (primary === null) return own;
-  const handed = withoutRelay(header);
-  const answer = await relay(callMember, primary, (member, to) =>
-    call(member, { to, header: handed }, which),
-  );
-  const relayed = 'type' in answer ? [] : [...answer];
-  const lost: MemberRefusal = 'type' in answer ? answer : { type: 'timed-out' };
-  return own.map((outcome, i) => (which.has(i) ? (relayed.shift() ?? lost) : outcome));
 }
 
 /** For the call that passes a request on. */

@@ -12,6 +12,7 @@ import { ShardClient } from '../../worker/shards/shard-client.ts';
 import { clearFaults, setFault } from '../support/faults/fault-table.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import {
+  address,
   askPurge,
   backupsOf,
   bytesOf,
@@ -21,10 +22,12 @@ import {
   env,
   fill,
   groupOf,
+  HEADER,
   idOf,
   keyIn,
   lookUp,
   map,
+  member,
   memberId,
   memberStub,
   nameOf,
@@ -175,6 +178,35 @@ describe('an edge that cannot reach the primary', () => {
     expect((await lookUp(other)).lease).not.toBeNull();
     expect(calls).toBe(0);
     expect(await primaryOf(3)).toBe(primary);
+  });
+
+  it('a backup relays only the operations that need the primary, and only if the edge asks for it', async () => {
+    const [key, missing] = [keyIn(3, 64), keyIn(3, 65)];
+    const anyMember = { level: 'any' } as const;
+    const primaryOnly = { level: 'linearizable' } as const;
+    const ops = [
+      { type: 'read', key: missing, need: anyMember, withBody: false },
+      { type: 'read', key, need: primaryOnly, withBody: false },
+      { type: 'read', key: missing, need: primaryOnly, withBody: false },
+    ] as const;
+    const outcomes = async (relay: boolean) => {
+      const [backup = 0] = await backupsOf(3);
+      const answer = await member(3, backup).gathered({
+        to: address(3, backup),
+        header: { ...HEADER, relay },
+        ops,
+      });
+      return answer.type === 'gathered' ? answer.outcomes.map(({ type }) => type) : [];
+    };
+    await write(key, put(key, 'here'));
+    expect(await outcomes(false)).toEqual(['absent', 'not-primary', 'not-primary']);
+    // A backup relays only while it has just heard from the primary.
+    const relayed = await waitUntil(async () => {
+      await read(key);
+      const types = await outcomes(true);
+      return types.includes('found') ? types : null;
+    });
+    expect(relayed).toEqual(['absent', 'found', 'absent']);
   });
 
   it('if the primary does not answer the backup either, the outcome is unknown', async () => {
