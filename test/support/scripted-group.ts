@@ -1,0 +1,158 @@
+// A group of real replicas whose network follows a script. A server that a step does not name is down or cut off: it
+// gets no messages, and its clock stands still.
+import type { ClientAnswer, ClientRequest, ReadLevel } from '../../core/replication/state/client-requests.ts';
+import type { Message, ReplicaEvent, TimerName } from '../../core/replication/state/messages.ts';
+import { put, Solo } from './solo.ts';
+
+const TICK_MS = 50;
+/** Time for several view changes, and less than the time after which a lonely member rests. */
+const PATIENCE_MS = 10_000;
+
+interface Server {
+  readonly solo: Solo;
+  readonly timers: Map<TimerName, number>;
+  readonly answers: Map<number, ClientAnswer>;
+}
+
+/** What the client has been told so far: `waiting`, `stored`, the value that was read, `absent`, or a refusal. */
+type Outcome = () => string;
+
+export class ScriptedGroup<Name extends string> {
+  readonly #names: readonly Name[];
+  readonly #servers: Server[] = [];
+  #inFlight: Message[] = [];
+  #requests = 0;
+
+  /** The first is the primary of view 0, the second of view 1, and so on. */
+  constructor(...names: Name[]) {
+    this.#names = names;
+    for (const name of names) this.#start(name, 1);
+    this.run(names);
+  }
+
+  /** The view of each entry in each log, as the papers draw them. */
+  logs(): Record<string, string> {
+    const entries = this.#names.map((name) => {
+      const log = this.#server(name).solo.store.logEntries(1, Infinity);
+      return [name, log.map(({ view }) => view).join(' ')];
+    });
+    return Object.fromEntries(entries);
+  }
+
+  commitOf(name: Name): number {
+    return this.#server(name).solo.state.head.commit;
+  }
+
+  write(name: Name, value: string): Outcome {
+    return this.#ask(name, { type: 'command', reqId: `r${++this.#requests}`, command: put('key', value) });
+  }
+
+  read(name: Name, level: ReadLevel = 'linearizable'): Outcome {
+    return this.#ask(name, { type: 'read', key: 'key', lease: 'none', level });
+  }
+
+  /** The server loses its memory. */
+  restart(name: Name): void {
+    const server = this.#server(name);
+    server.timers.clear();
+    server.solo.boot();
+    this.#collect(server);
+  }
+
+  /** The server loses its memory and its disk. */
+  wipe(name: Name): void {
+    this.#start(name, this.#server(name).solo.state.identity.incarnation + 1);
+  }
+
+  /** These servers talk freely for two seconds. */
+  run(names: readonly Name[]): void {
+    this.#play(names, 2_000, (message) => message);
+  }
+
+  /** The same, but no prepare carries entries beyond `op`. */
+  replicate(names: readonly Name[], { upTo }: { upTo: number }): void {
+    this.#play(names, 500, (message) => {
+      const { body } = message;
+      if (body.type !== 'prepare') return message;
+      return { ...message, body: { ...body, entries: body.entries.filter(({ op }) => op <= upTo) } };
+    });
+  }
+
+  /** The voters hear only the candidate. It stops once it has logged its view's first entry, or after ten seconds. */
+  elect(candidate: Name, voters: readonly Name[]): void {
+    const member = this.#names.indexOf(candidate);
+    const { state } = this.#server(candidate).solo;
+    const { view } = state;
+    // A group at rest holds no election until a caller complains.
+    this.#ask(candidate, { type: 'suspect', view });
+    const hasWon = () => state.view > view && state.primary !== null;
+    const viaCandidate = (message: Message) =>
+      message.from === member || message.to === member ? message : null;
+    this.#play([candidate, ...voters], PATIENCE_MS, viaCandidate, hasWon);
+  }
+
+  #play(
+    names: readonly Name[],
+    forMs: number,
+    carry: (sent: Message) => Message | null,
+    isDone = () => false,
+  ): void {
+    const up = names.map((name) => this.#server(name));
+    const isUp = (member: number) => up.includes(this.#servers[member] as Server);
+    for (let ms = 0; ms < forMs; ms += TICK_MS) {
+      while (this.#inFlight.length > 0) {
+        if (isDone()) return;
+        const sent = this.#inFlight.shift() as Message;
+        const message = isUp(sent.from) && isUp(sent.to) ? carry(sent) : null;
+        if (message !== null) this.#step(this.#servers[sent.to] as Server, { type: 'message', message });
+      }
+      for (const server of up) {
+        server.solo.now += TICK_MS;
+        for (const [name, dueAt] of server.timers) {
+          if (dueAt > server.solo.now) continue;
+          server.timers.delete(name);
+          this.#step(server, { type: 'timer', name });
+        }
+      }
+    }
+  }
+
+  #ask(name: Name, request: ClientRequest): Outcome {
+    const server = this.#server(name);
+    const id = ++this.#requests;
+    this.#step(server, { type: 'client', id, request });
+    return () => {
+      const answer = server.answers.get(id);
+      if (answer?.type === 'rows') return answer.rows[0]?.value.meta ?? 'absent';
+      return answer?.type === 'result' ? answer.result.type : (answer?.type ?? 'waiting');
+    };
+  }
+
+  #start(name: Name, incarnation: number): void {
+    const member = this.#names.indexOf(name);
+    const solo = new Solo({ members: this.#names.length, member, incarnation });
+    solo.mayBeLate = true;
+    const server = { solo, timers: new Map(), answers: new Map() };
+    this.#servers[member] = server;
+    this.#collect(server);
+  }
+
+  #step(server: Server, event: ReplicaEvent): void {
+    server.solo.run(event);
+    this.#collect(server);
+  }
+
+  #collect({ solo, timers, answers }: Server): void {
+    for (const effect of solo.effects) {
+      if (effect.type === 'send') this.#inFlight.push(effect.message);
+      if (effect.type === 'reply') answers.set(effect.id, effect.answer);
+      if (effect.type !== 'setTimer') continue;
+      if (effect.afterMs === null) timers.delete(effect.name);
+      else timers.set(effect.name, solo.now + effect.afterMs);
+    }
+  }
+
+  #server(name: Name): Server {
+    return this.#servers[this.#names.indexOf(name)] as Server;
+  }
+}
