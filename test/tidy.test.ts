@@ -42,9 +42,7 @@ describe('the house is tidy', () => {
   });
 
   it('has no folder that imports one that imports it', () => {
-    // The warnings about alerts need a catalogue of events below both folders.
-    const judged = sources.filter(({ path }) => !/^test\/|telemetry-doubts/.test(path));
-    expect(folderCircles(judged)).toEqual([]);
+    expect(folderCircles(sources.filter(({ path }) => !path.startsWith('test/')))).toEqual([]);
   });
 
   it('names no machine and no download address', () => {

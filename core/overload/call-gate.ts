@@ -14,6 +14,11 @@ export interface GateLimits {
 }
 
 export const LOOKUP_LIMITS: GateLimits = { inFlightMax: 128, queueMax: 2_048, hasFallback: true };
+/**
+ * For bodies that turned out too large to share a call. They queue apart, so that small hits do not wait behind them.
+ * The breaker of the first call has judged the shard already.
+ */
+export const LARGE_LOOKUP_LIMITS: GateLimits = { inFlightMax: 32, queueMax: 2_048, hasFallback: false };
 /** Higher, since one request may start thousands of key-value operations. */
 export const CALL_LIMITS: GateLimits = { inFlightMax: 1_024, queueMax: 16_384, hasFallback: false };
 

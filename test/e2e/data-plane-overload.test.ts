@@ -9,9 +9,10 @@ import { waitUntil } from '../support/wait-until.ts';
 import { askEdge } from './ask-edge.ts';
 
 let fetches = 0;
-const origin = createServer((_, response) => {
+const LARGE = Buffer.alloc(400_000, 'large');
+const origin = createServer(({ url }, response) => {
   fetches++;
-  response.end('page');
+  response.end(url === '/large' ? LARGE : 'page');
 });
 
 let product: Product;
@@ -78,5 +79,16 @@ it('a shard that is slower than the lookup timeout serves hits', async () => {
   await untilHit();
   fetches = 0;
   expect((await getMany(200)).map(({ status }) => status)).toEqual(Array(200).fill(200));
+  expect(fetches).toBe(0);
+});
+
+it('more large hits than may stream at once all come whole from the shard', async () => {
+  const getLarge = () => askEdge(product.url, 'site.test', { path: '/large' });
+  await waitUntil(
+    async () => `${(await getLarge()).headers['cache-status']}`.match(/; hit; ttl=\d+$/) !== null,
+  );
+  fetches = 0;
+  const answers = await Promise.all(Array.from({ length: 80 }, getLarge));
+  expect(answers.filter(({ body }) => LARGE.equals(body))).toHaveLength(80);
   expect(fetches).toBe(0);
 });

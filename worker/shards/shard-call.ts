@@ -69,6 +69,7 @@ interface AnyAnswer {
   readonly header?: EdgeHeader;
   readonly work?: MemberWork;
   readonly view?: number;
+  readonly body?: unknown;
 }
 
 export interface CallOptions<A> {
@@ -196,6 +197,7 @@ export class ShardCaller {
       lane,
       deadlineMs,
       run: (admission) => this.#untilAnswered(admission, group, deadlineMs, options, tryCall),
+      streamOf: ({ answer: { body } }) => (body instanceof ReadableStream ? body : null),
       probe: probe && ((admission) => this.#probe(admission, group, probe, anyMember)),
     });
   }

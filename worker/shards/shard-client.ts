@@ -108,8 +108,8 @@ export interface ShardClientParts extends GatherParts, GateParts {
 /** After that the origin is asked, unless the gate finds the shard only slow. Long enough to try a second member. */
 const LOOKUP_DEADLINE_MS = 1_000;
 const LOOKUP_TRY_MS = 400;
-/** Key-value data has no other source, so there is time for the election of a new primary. */
-const KV_READ_DEADLINE_MS = 5_000;
+/** Time for a failover: key-value data has no other source, and the shard of a large body has just answered. */
+const READ_DEADLINE_MS = 5_000;
 const STATUS_DEADLINE_MS = 2_000;
 const RELEASE_DEADLINE_MS = 1_000;
 const FORGET_DEADLINE_MS = 10_000;
@@ -179,6 +179,7 @@ export class ShardClient {
           takesLateAnswers: true,
           anyMember,
         },
+        { lane: `large ${need.level}`, discard: discardBody, anyMember },
       );
       if (outcome.type === 'failed')
         return { type: 'unavailable', detail: outcome.detail, isShed: outcome.isShed };
@@ -249,7 +250,7 @@ export class ShardClient {
     const anyMember = need.level !== 'linearizable';
     const outcome = await this.#askOrCall(
       group,
-      KV_READ_DEADLINE_MS,
+      READ_DEADLINE_MS,
       { type: 'read', key, need, withBody },
       (member, to, header): Promise<KvReadAnswer> =>
         member.kvRead({ to, header, key, need, withBody, acceptsStream: true }),
@@ -322,10 +323,11 @@ export class ShardClient {
     op: CommonOp,
     alone: Attempt<A>,
     options: Omit<AskOptions<Answered<CommonOutcome>>, 'read'>,
+    aloneOptions = options,
   ): Promise<CallOutcome<Answered<CommonOutcome> | A>> {
     const outcome = await this.#caller.ask(group, deadlineMs, op, options);
     if (outcome.type !== 'answered' || outcome.answer.type !== 'too-much') return outcome;
-    return this.#caller.call(group, deadlineMs, alone, { ...options, isAside: true });
+    return this.#caller.call(group, READ_DEADLINE_MS, alone, { ...aloneOptions, isAside: true });
   }
 }
 

@@ -1,17 +1,25 @@
 // Takes an isolate's shard operations through their gates (core/overload/call-gate.ts).
-import { CALL_LIMITS, CallGate, LOOKUP_LIMITS, type Ticket } from '../../core/overload/call-gate.ts';
+import {
+  CALL_LIMITS,
+  CallGate,
+  type GateLimits,
+  LARGE_LOOKUP_LIMITS,
+  LOOKUP_LIMITS,
+  type Ticket,
+} from '../../core/overload/call-gate.ts';
 import type { Random } from '../../core/random.ts';
 import type { ReadNeed } from '../../core/replication/client/read-level.ts';
 import type { ShardGroup } from '../../durable-objects/interfaces/directory.ts';
 import { RecentTexts } from '../runtime/recent-texts.ts';
 import { type Background, sleep } from '../runtime/waiting.ts';
+import { transferred } from './transfer.ts';
 import { waitPatiently } from './wait-patiently.ts';
 
 /**
  * Each lane of a shard has its own gate. So purges never queue behind lookups or fills, and a shard without a majority
  * still serves the consistency levels that need none.
  */
-export type Lane = `lookup ${ReadNeed['level']}` | 'fill' | 'other';
+export type Lane = `${'lookup' | 'large'} ${ReadNeed['level']}` | 'fill' | 'other';
 
 export interface GateParts extends Background {
   now(): number;
@@ -36,6 +44,8 @@ interface Operation<O> {
   readonly lane: Lane;
   readonly deadlineMs: number;
   run(admission: Admission): Promise<O | CallFailed>;
+  /** The body of the answer, if it is still to be read. */
+  streamOf(outcome: O): ReadableStream | null;
   /** A call without effects, for an open circuit breaker. */
   readonly probe: ((admission: Admission) => Promise<unknown>) | undefined;
 }
@@ -63,7 +73,7 @@ export class ShardGates {
 
   async #pass<O extends { readonly type: 'answered' }>(
     { groupId, shard }: ShardGroup,
-    { lane, deadlineMs, run, probe }: Operation<O>,
+    { lane, deadlineMs, run, probe, streamOf }: Operation<O>,
   ): Promise<O | CallFailed> {
     const { now, waitUntil, shed } = this.#parts;
     const gate = this.#gateOf(groupId, lane);
@@ -80,22 +90,31 @@ export class ShardGates {
         wake = () => resolve(true);
       });
       await waitPatiently(woken, gate.queuePatience(ticket, deadlineMs, wake), now);
+      // workerd reads no socket while it has work to do. Without this turn, a process that has the objects would serve
+      // its whole queue first, and look dead to the others. Gathered calls take such a turn anyway.
+      if (lane.startsWith('large')) await sleep(0);
     }
     const isAdmitted = ticket.state === 'admitted';
     const outcome = isAdmitted ? await run({ gate, ticket }) : refusal(shard, ticket);
-    if (isAdmitted) gate.leave(ticket, outcome.type === 'failed' && !outcome.isShed, now());
+    const leave = () => gate.leave(ticket, outcome.type === 'failed' && !outcome.isShed, now());
+    const stream = outcome.type === 'failed' ? null : streamOf(outcome);
+    if (stream !== null) waitUntil(transferred(stream).then(leave));
+    else if (isAdmitted) leave();
     if (outcome.type === 'failed' && outcome.isShed && lane !== 'fill') shed?.(shard);
     return outcome;
   }
 
   #gateOf(groupId: string, lane: Lane): CallGate {
     const key = `${groupId} ${lane}`;
-    const gate =
-      this.#gates.get(key) ??
-      new CallGate(lane.startsWith('lookup') ? LOOKUP_LIMITS : CALL_LIMITS, this.#parts.random);
+    const gate = this.#gates.get(key) ?? new CallGate(limitsOf(lane), this.#parts.random);
     this.#gates.set(key, gate);
     return gate;
   }
+}
+
+function limitsOf(lane: Lane): GateLimits {
+  if (lane.startsWith('large')) return LARGE_LOOKUP_LIMITS;
+  return lane.startsWith('lookup') ? LOOKUP_LIMITS : CALL_LIMITS;
 }
 
 function refusal(shard: number, { state }: Ticket): CallFailed {

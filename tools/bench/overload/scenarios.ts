@@ -85,11 +85,26 @@ async function spike(stand: Stand): Promise<NumberRow[]> {
   ];
 }
 
-async function hotLarge(stand: Stand): Promise<NumberRow[]> {
-  const page = await fill(stand, 1_500_000, 1);
-  const round = await stand.load({ ...page, connections: 500, ms: 5_000 });
+/** Hits that are too large for the memory tier. */
+async function largeHits(stand: Stand, bytes: number, addresses: number, connections: number) {
+  const pages = await fill(stand, bytes, addresses);
+  const round = await stand.load({ ...pages, connections, ms: 10_000 });
   return [
     row('origin fetches', round.fetches, 'count', '≤', 0),
+    row('failed requests', round.failures, 'count', '≤', 0),
+    row('throughput', perSecond([round]), '/s'),
+    row('memory', memoryOf(stand.cache), 'bytes', '≤', 1.2e9),
+  ];
+}
+
+async function purgeAll(stand: Stand): Promise<NumberRow[]> {
+  const pages = await fill(stand, 20_000, 2_000);
+  const [round] = await Promise.all([
+    stand.load({ ...pages, connections: 2_000, ms: 20_000 }),
+    sleep(3_000).then(() => stand.cache.admin?.('POST', 'purge', { all: true })),
+  ]);
+  return [
+    row('origin fetches for each page', round.fetches / pages.addresses, '×', '≤', 1.1),
     row('failed requests', round.failures, 'count', '≤', 0),
     row('throughput', perSecond([round]), '/s'),
     row('memory', memoryOf(stand.cache), 'bytes', '≤', 1.2e9),
@@ -167,7 +182,25 @@ async function drain({ cache, load, originFetches }: Stand): Promise<NumberRow[]
 
 export const SCENARIOS: readonly Scenario[] = [
   { name: 'spike', summary: '3 spikes of 2,000 connections, 5,000 pages of 20 KB', processes: 2, run: spike },
-  { name: 'hot-large', summary: 'one URL of 1.5 MB, 500 connections', processes: 2, run: hotLarge },
+  {
+    name: 'hot-large',
+    summary: 'one URL of 1.5 MB, 500 connections',
+    processes: 2,
+    run: (stand) => largeHits(stand, 1_500_000, 1, 500),
+  },
+  {
+    name: 'large-hits',
+    summary: '200 pages of 400 KB, 1,000 connections',
+    processes: 2,
+    run: (stand) => largeHits(stand, 400_000, 200, 1_000),
+  },
+  {
+    name: 'purge-all',
+    summary: '2,000 pages of 20 KB are purged under 2,000 connections',
+    processes: 2,
+    isRoundelOnly: true,
+    run: purgeAll,
+  },
   // Of three processes, the first serves no clients.
   {
     name: 'paused',

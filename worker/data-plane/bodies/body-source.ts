@@ -3,8 +3,10 @@
 import type { Segments } from '../../../core/cache/segments.ts';
 import type { SharedBody } from '../../../core/cache/shared-body.ts';
 import type { Reservation } from '../../../core/memory-budget.ts';
+import type { TransferHold } from '../../../core/overload/transfer-hold.ts';
 import { discard } from '../../runtime/discard.ts';
 import { within } from '../../runtime/waiting.ts';
+import { holdOf } from '../../shards/transfer.ts';
 import type { ChunkResult, FirstBytes } from '../origin/first-bytes.ts';
 
 export type Piece =
@@ -33,6 +35,7 @@ export class BodySource {
   readonly #silenceMs: number;
   #pending: Promise<ChunkResult> | null;
   readonly #isStored: boolean;
+  readonly #hold: TransferHold | undefined;
   #buffer: ArrayBuffer;
   #receivedBytes = 0;
   /** What `skip` has left of the last piece. */
@@ -40,6 +43,7 @@ export class BodySource {
 
   constructor({ body, lengthBytes, first, silenceMs, isStored = false }: BodySourceOptions) {
     this.#isStored = isStored;
+    this.#hold = isStored ? holdOf(body) : undefined;
     this.#buffer = new ArrayBuffer(isStored ? PIECE_BYTES_MAX : PIECE_BYTES_MIN);
     this.#reader = first?.reader ?? body.getReader({ mode: 'byob' });
     this.#pending = first?.read ?? null;
@@ -51,7 +55,9 @@ export class BodySource {
     const unread = this.#unread;
     this.#unread = null;
     if (unread !== null) return { type: 'bytes', bytes: unread };
+    this.#hold?.readBegins();
     const result = await read(this.#pending ?? this.#readPiece(), this.#silenceMs);
+    this.#hold?.readEnds();
     this.#pending = null;
     if (typeof result === 'string') return { type: 'cut', reason: result };
     const { done, value } = result;
@@ -81,6 +87,7 @@ export class BodySource {
   }
 
   cancel(): void {
+    this.#hold?.end();
     discard(this.#reader);
   }
 

@@ -6,6 +6,7 @@ import { seededRandom } from '../../../../core/random.ts';
 import type { ShardGroup } from '../../../../durable-objects/interfaces/directory.ts';
 import { sleep } from '../../../../worker/runtime/waiting.ts';
 import { type CallOptions, ShardCaller } from '../../../../worker/shards/shard-call.ts';
+import { holdOf } from '../../../../worker/shards/transfer.ts';
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
@@ -17,7 +18,7 @@ const GROUP = {
 } as unknown as ShardGroup;
 const NEVER = new Promise<void>(() => {});
 
-function setUp(serve: (member: number) => Promise<void>) {
+function setUp(serve: (member: number) => Promise<unknown>) {
   const shard = { serve, calledAt: [] as number[], shed: 0 };
   const get = vi.fn();
   const caller = new ShardCaller({
@@ -32,8 +33,7 @@ function setUp(serve: (member: number) => Promise<void>) {
   });
   const attempt = async (_: unknown, { member }: { member: number }) => {
     shard.calledAt.push(Date.now());
-    await shard.serve(member);
-    return { type: 'decision' };
+    return { type: 'decision', body: await shard.serve(member) };
   };
   /** Starts concurrent lookups. The result fills with the latencies of each outcome. */
   const start = (count: number, own: CallOptions<unknown> = {}) => {
@@ -86,6 +86,30 @@ it('has 128 lookups in flight and 2,048 queued, sheds the rest at once, and lets
   expect(shard.calledAt).toHaveLength(128);
   expect((await run(1, 200, { lane: 'other' })).hit).toEqual([10]);
   expect([hit.length, shed]).toEqual([128 + 2_048, [0, 0]]);
+});
+
+/** 33 lookups of large bodies, whose readers do `read`. Returns when the last one was sent. */
+async function lastOfLargeSentAfter(read: (body: ReadableStream) => void): Promise<number> {
+  const bodies: ReadableStream[] = [];
+  const { shard, run } = setUp(async () => bodies[bodies.push(new ReadableStream()) - 1]);
+  const startedAt = Date.now();
+  await run(33, 0, { lane: 'large bounded' });
+  expect(bodies).toHaveLength(32);
+  bodies.forEach(read);
+  await vi.advanceTimersByTimeAsync(2_000);
+  return (shard.calledAt[32] ?? Number.NaN) - startedAt;
+}
+
+it('streams 32 large bodies at a time, and lets the next wait only for the shard', async () => {
+  const reading = (ms: number, then: 'end' | 'readEnds') => (body: ReadableStream) => {
+    holdOf(body)?.readBegins();
+    setTimeout(() => holdOf(body)?.[then](), ms);
+  };
+  expect(await lastOfLargeSentAfter(reading(305, 'end'))).toBeCloseTo(305, -1);
+  // A slow client, a body that nobody reads, and a long download.
+  expect(await lastOfLargeSentAfter(reading(305, 'readEnds'))).toBeCloseTo(340, -1);
+  expect(await lastOfLargeSentAfter(() => {})).toBeCloseTo(40, -1);
+  expect(await lastOfLargeSentAfter(reading(60_000, 'end'))).toBeCloseTo(1_000, -1);
 });
 
 it('bypasses a paused shard at once after the first timeout, and hits as soon as it resumes', async () => {
