@@ -156,7 +156,8 @@ async function start(options: StartOptions): Promise<void> {
   undo.push(() => drain(supervisor, options.drainSeconds));
   await supervisor.start();
   void monitorDisk(state.path, events, say);
-  // Closes what an earlier run with a log file left open.
+  // These close what an earlier run left open.
+  events.post('reload-succeeded', 'config');
   if (options.accessLog === null || options.accessLog === '-')
     events.post('disk-recovered', 'access-log', {});
   // Not through the shared port, where a hung process may get the call.

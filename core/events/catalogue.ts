@@ -350,10 +350,16 @@ export const CATALOGUE = {
   'reload-failed': {
     severity: 'warning',
     when: 'the configuration file was refused',
-    message: ({ subject, reason }: With<'reason'>) =>
-      `reloading ${plain(subject)} failed, so the configuration is unchanged: ${plain(reason)}`,
+    message: ({ subject, path, reason }: With<'path' | 'reason'>) =>
+      `reloading ${plain(path || subject)} failed, so the configuration is unchanged: ${plain(reason)}`,
+    resolvedBy: 'reload-succeeded',
     isFromHost: true,
     incident: { subject: 'config', todo: () => 'Correct the file and send SIGUSR2 again' },
+  },
+  'reload-succeeded': {
+    severity: 'info',
+    when: 'a reload or a start succeeded after a failed reload',
+    isFromHost: true,
   },
 
   'alert-failed': {

@@ -33,30 +33,35 @@ export function withEvent(incidents: Incidents, event: StoredEvent, nowMs: numbe
     receivedAt: nowMs,
     count: (continued?.count ?? 0) + count,
   };
-  const fullDisksFirst = [incident, ...recent.filter((other) => other !== known)].sort(
-    (a, b) => Number(isFullDisk(b)) - Number(isFullDisk(a)),
+  const openFirst = [incident, ...recent.filter((other) => other !== known)].sort(
+    (a, b) => Number(isOpen(b)) - Number(isOpen(a)),
   );
   return {
     totals: { ...incidents.totals, [type]: (incidents.totals[type] ?? 0) + count },
-    recent: fullDisksFirst.slice(0, RECENT_MAX),
+    recent: openFirst.slice(0, RECENT_MAX),
   };
 }
 
-/** False for a supervisor's event that is already included, and for the recovery of a disk that was not full. */
+/** False for a supervisor's event that is already included, and for the end of a problem that is not open. */
 export function isNewHostEvent({ recent }: Incidents, event: EventRecord): boolean {
   const known = recent.find((incident) => belongsTo(incident, event));
   if (known !== undefined && known.event.at >= event.at) return false;
-  return event.type !== 'disk-recovered' || (known !== undefined && isFullDisk(known));
+  return resolves(event.type) === undefined || (known !== undefined && isOpen(known));
 }
 
 export function activeIncidents({ recent }: Incidents, nowMs: number): Incident[] {
-  return recent.filter((incident) => incident.event.type !== 'disk-recovered' && isRecent(incident, nowMs));
+  return recent.filter(
+    (incident) => resolves(incident.event.type) === undefined && isRecent(incident, nowMs),
+  );
 }
 
 export const isFullDisk = ({ event }: Incident): boolean => event.type === 'disk-full';
 
+/** It lasts until an event resolves it. */
+const isOpen = ({ event }: Incident): boolean => definitionOf(event.type).resolvedBy !== undefined;
+
 const isRecent = (incident: Incident, nowMs: number): boolean =>
-  isFullDisk(incident) || Math.abs(nowMs - incident.receivedAt) < CLEARS_AFTER_MS;
+  isOpen(incident) || Math.abs(nowMs - incident.receivedAt) < CLEARS_AFTER_MS;
 
 const kindOf = (type: string): string => resolves(type) ?? type;
 

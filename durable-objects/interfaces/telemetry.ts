@@ -198,7 +198,7 @@ export interface TelemetryRpc {
   append(batch: TelemetryBatch): Promise<AppendAnswer>;
   /** Called by other objects. */
   record(events: readonly NewEvent[]): Promise<void>;
-  /** Idempotent. Drops a `disk-recovered` that follows no `disk-full`. */
+  /** Idempotent. Drops an event that resolves a problem which is not open. */
   recordHostEvents(events: readonly HostEvent[], delivered: readonly Delivery[]): Promise<void>;
   incidents(): Promise<Incidents>;
   /** Newest first; `after` is a cursor from an earlier page. */

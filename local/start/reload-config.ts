@@ -25,9 +25,10 @@ export async function reloadConfig({ path, statePath, control, events, say }: Re
     reason = 'the edge did not accept it';
     await adopt?.(patiently(control, say));
     say(`reloaded ${path}${adopt ? '' : ', which is unchanged'}`);
+    events.post('reload-succeeded', 'config');
   } catch (error) {
     say(`reload failed: ${sentenceOf(error)}`);
-    events.post('reload-failed', path, { reason: `${reason}; stderr has the details` });
+    events.post('reload-failed', 'config', { path, reason: `${reason}; stderr has the details` });
   }
 }
 

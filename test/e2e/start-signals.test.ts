@@ -192,6 +192,13 @@ it('SIGUSR2 reloads the configuration and reopens the access log, and a bad file
   await waitUntil(() => readFileSync(accessLog, 'utf8').includes('/rotated'));
   expect(await service.events('process-')).toEqual([]);
 
+  const isWarned = async () => (await admin('status')).body.includes('config.json failed');
+  expect(await isWarned()).toBe(true);
+  service.writeConfig('three');
+  process.kill(starter, 'SIGUSR2');
+  await waitUntil(async () => (await service.events('reload-succeeded')).length === 1);
+  expect(await isWarned()).toBe(false);
+
   for (const key of ['', 'x'.repeat(36)]) {
     expect((await call('/_roundel/heartbeat', 'POST', 'drain', { 'Roundel-Heartbeat': key })).status).toBe(
       401,

@@ -36,7 +36,8 @@ export function visibleEvents<Event extends EventRecord>(
   if (caller.role === 'admin') return events;
   const redacted = events.map((event) => {
     // The reason may quote any part of a file that was never parsed.
-    if (event.type === 'reload-failed') return { ...event, detail: { reason: REDACTED } };
+    if (event.type === 'reload-failed')
+      return { ...event, detail: { path: event.detail.path, reason: REDACTED } };
     if (event.type !== 'config-doubtful') return event;
     return {
       ...event,

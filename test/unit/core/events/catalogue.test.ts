@@ -56,6 +56,7 @@ it('the supervisor may report these types and no others', () => {
     'process-crashed',
     'process-hung',
     'reload-failed',
+    'reload-succeeded',
   ]);
 });
 

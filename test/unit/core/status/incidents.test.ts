@@ -4,7 +4,12 @@ import { AlertBook, newAlertState, type Receiver } from '../../../../core/alerts
 import { FallbackAlerts } from '../../../../core/alerts/fallback-alerts.ts';
 import type { StoredEvent } from '../../../../core/events/event.ts';
 import { HeldEvents } from '../../../../core/status/held-events.ts';
-import { activeIncidents, NO_INCIDENTS, withEvent } from '../../../../core/status/incidents.ts';
+import {
+  activeIncidents,
+  isNewHostEvent,
+  NO_INCIDENTS,
+  withEvent,
+} from '../../../../core/status/incidents.ts';
 import { News } from '../../../../core/status/news.ts';
 
 const event = <T extends string>(type: T, at: number, subject = 'state') => ({
@@ -24,7 +29,6 @@ const TRANSIENT = [
   ['load-shed', 14],
   ['process-crashed', 2],
   ['process-hung', 2],
-  ['reload-failed', 2],
 ] as const;
 
 describe('incidents', () => {
@@ -36,6 +40,14 @@ describe('incidents', () => {
       totals: { [type]: 1.5 * count },
       recent: [{ since: 600_000, count: count / 2 }],
     });
+  });
+
+  it('show a failed reload until one succeeds', () => {
+    const [failed, succeeded] = [event('reload-failed', 1), event('reload-succeeded', 2)];
+    const incidents = storedAt(1, failed);
+    expect(activeIncidents(incidents, 1e9)).toMatchObject([{ event: failed }]);
+    expect(activeIncidents(withEvent(incidents, succeeded, 2), 2)).toEqual([]);
+    expect([incidents, NO_INCIDENTS].map((known) => isNewHostEvent(known, succeeded))).toEqual([true, false]);
   });
 
   it('are bounded, and keep a full disk until that disk recovers', () => {
