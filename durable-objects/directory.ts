@@ -1,6 +1,8 @@
 // The information that all edges must agree on, and that no request waits for: configuration versions, health
 // verdicts, the shard map and the births of its members. It is one object, and each change is one synchronous
 // transaction, so if two administrators change the same version, exactly one succeeds.
+
+import type { ConfigVersion, VersionSummary } from '../core/api/config.ts';
 import { diffConfigs } from '../core/config/diff.ts';
 import { applyEdit } from '../core/config/edit.ts';
 import { homeProblem } from '../core/config/named-objects.ts';
@@ -33,8 +35,6 @@ import type {
   BirthAnswer,
   ChangeAnswer,
   ChangeRequest,
-  ConfigVersion,
-  ConfigVersionSummary,
   DirectoryRpc,
   HealthVerdict,
   NewestThereIs,
@@ -154,7 +154,7 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
     return this.#versions.find(version);
   }
 
-  async versions(): Promise<ConfigVersionSummary[]> {
+  async versions(): Promise<VersionSummary[]> {
     return this.#versions.list();
   }
 
@@ -377,7 +377,7 @@ function fixedShards(asked: ShardsOfState, state: ShardsOfState): FieldError {
   return { path: 'shards.cache', message };
 }
 
-function summaryOf({ version, createdAt, createdBy }: ConfigVersion): ConfigVersionSummary {
+function summaryOf({ version, createdAt, createdBy }: ConfigVersion): VersionSummary {
   return { version, createdAt, createdBy };
 }
 

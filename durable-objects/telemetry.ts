@@ -1,6 +1,7 @@
 // Stores what all isolates have counted, and events. Isolates send batches, outside the path of requests. Each call
 // is one transaction, and a batch that arrives twice counts once.
 import { type Delivery, receiversOf } from '../core/alerts/alert-book.ts';
+import type { Stats } from '../core/api/telemetry.ts';
 import type { EventRecord, HostEvent, NewEvent, StoredEvent } from '../core/events/event.ts';
 import { isNewHostEvent } from '../core/status/incidents.ts';
 import type { Incidents } from '../core/status/known.ts';
@@ -8,7 +9,6 @@ import type {
   AppendAnswer,
   Counted,
   RecentCacheUse,
-  Stats,
   TelemetryBatch,
   TelemetryRpc,
 } from './interfaces/telemetry.ts';

@@ -90,6 +90,17 @@ describe('the rules bite', () => {
     expect(rulesBroken('core/replication/planted.ts', "import { x } from '../sharding/x.ts';")).toEqual([]);
   });
 
+  it('lets the dashboard and local/ use the API client and the types of the API, and no more', () => {
+    const client = "import { ApiClient } from '../worker/api/client.ts';";
+    const types = "import type { Status } from '../core/api/status.ts';";
+    for (const path of ['dashboard/planted.ts', 'local/planted.ts']) {
+      expect(rulesBroken(path, `${client}\n${types}`)).toEqual([]);
+      expect(rulesBroken(path, client.replace('client.ts', 'auth.ts'))).toEqual(['arrow']);
+      expect(rulesBroken(path, types.replace('import type', 'import'))).toEqual(['arrow']);
+    }
+    expect(rulesBroken('worker/api/client.ts', "import { Problem } from './problem.ts';")).toEqual(['arrow']);
+  });
+
   it('lets the Worker see a Durable Object as a type only', () => {
     const asType = "import type { DirectoryRpc } from '../durable-objects/interfaces/directory.ts';";
     expect(rulesBroken('worker/planted.ts', asType)).toEqual([]);

@@ -1,4 +1,6 @@
 // Reports backends that get no requests or fail them, and pools with too few other backends.
+
+import type { Status } from '../api/status.ts';
 import type { Backend, Pool } from '../config/schema/schema.ts';
 import { detailOf, type EventType, type StoredEvent } from '../events/event.ts';
 import { counted, listed, plain } from '../text/plain-text.ts';
@@ -12,11 +14,7 @@ const BACKENDS_SHOWN_MAX = 10;
 const RECENT_MS = 60_000;
 const FAILURES = ['origin-unreachable', 'origin-protocol', 'origin-timeout'] as const;
 
-export interface PoolSummary {
-  readonly backends: number;
-  /** Backends that get requests and have no known trouble. */
-  readonly usable: number;
-}
+type PoolSummary = NonNullable<Status['pools']>[string];
 
 interface Trouble {
   readonly backend: Backend;

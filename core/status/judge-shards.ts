@@ -1,5 +1,6 @@
 // Reports shards that take no writes, and missing members.
 
+import type { Status } from '../api/status.ts';
 import { detailOf } from '../events/event.ts';
 import { DEFAULT_LIMITS } from '../replication/state/limits.ts';
 import { counted, listed, plain } from '../text/plain-text.ts';
@@ -13,11 +14,7 @@ const LAG_OPS_MAX = 1_000;
 const FULL_RATIO = 0.8;
 const MANUAL = 'docs/operations.md, "When storage is lost"';
 
-export interface ShardsSummary {
-  readonly total: number;
-  /** Shards that take writes. */
-  readonly working: number;
-}
+type ShardsSummary = NonNullable<Status['shards']>;
 
 export interface ShardsJudged {
   readonly problems: Problem[];

@@ -1,5 +1,6 @@
 // Summarizes the requests of the last minute, and reports if too many of them failed.
 
+import type { Status } from '../api/status.ts';
 import { detailOf, messageOf } from '../events/event.ts';
 import { plain } from '../text/plain-text.ts';
 import { failedShare, sentence } from '../text/sentences.ts';
@@ -12,16 +13,7 @@ const ERROR_RATIO_MAX = 0.05;
 const COUNTED_MIN = 3;
 
 /** A figure is null if there was no request to calculate it from. */
-export interface TrafficSummary {
-  readonly requestsPerSecond: number;
-  /** Share of requests with a status of 500 or above. */
-  readonly errorRatio: number | null;
-  /** Share of the requests that used the cache. */
-  readonly hitRatio: number | null;
-  /** Over the last five minutes. */
-  readonly p50Ms: number | null;
-  readonly p99Ms: number | null;
-}
+type TrafficSummary = NonNullable<Status['traffic']>;
 
 export interface TrafficJudged {
   readonly problems: Problem[];

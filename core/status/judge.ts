@@ -1,33 +1,23 @@
 // Decides whether everything works. If not, says what is wrong and what to do, for people and programs.
 
+import type { Status } from '../api/status.ts';
 import { counted, plain } from '../text/plain-text.ts';
 import { Commands } from './commands.ts';
 import { judgeConfig } from './judge-config.ts';
 import { judgeHost, judgeOverload } from './judge-incidents.ts';
-import { judgePools, type PoolSummary } from './judge-pools.ts';
+import { judgePools } from './judge-pools.ts';
 import { judgePurges } from './judge-purges.ts';
-import { judgeShards, type ShardsSummary } from './judge-shards.ts';
-import { judgeTraffic, type TrafficSummary } from './judge-traffic.ts';
-import type { Known, Problem, VersionSeen } from './known.ts';
+import { judgeShards } from './judge-shards.ts';
+import { judgeTraffic } from './judge-traffic.ts';
+import type { Known, Problem } from './known.ts';
 
 /** A longer list would not help the reader. */
 const PROBLEMS_MAX = 100;
 
-export interface Status {
-  /** True if no problem is an error. */
-  readonly ok: boolean;
-  readonly summary: string;
-  /** Errors first, and causes before their effects. */
-  readonly problems: readonly Problem[];
-  /** In this and the next fields, null = not known. */
-  readonly traffic: TrafficSummary | null;
-  readonly pools: Record<string, PoolSummary> | null;
-  readonly shards: ShardsSummary | null;
-  readonly config: VersionSeen | null;
-}
+export type Judgement = Omit<Status, 'problems'> & { readonly problems: readonly Problem[] };
 
 /** `control`: URL of the control plane, used in the commands. */
-export function judge(known: Known, control: string): Status {
+export function judge(known: Known, control: string): Judgement {
   const commands = new Commands(control);
   const { pools, problems: ofPools } = judgePools(known, commands);
   const { shards, problems: ofShards } = judgeShards(known, commands);

@@ -1,5 +1,9 @@
 // The information from which the status is derived: the answers of the product's objects, or the reason why one is
 // missing.
+
+import type { VersionSummary } from '../api/config.ts';
+import type { BackendHealth, Member, Shard, StatusProblem } from '../api/status.ts';
+import type { DurationQuantiles, StatsSecond } from '../api/telemetry.ts';
 import type { Config } from '../config/schema/schema.ts';
 import type { EventType, StoredEvent } from '../events/event.ts';
 
@@ -7,54 +11,24 @@ export type Answer<T> =
   | { readonly type: 'known'; readonly value: T }
   | { readonly type: 'silent'; readonly why: string };
 
-export interface BackendSeen {
-  readonly state: 'healthy' | 'unhealthy' | 'unknown';
-  /** Epoch ms. */
-  readonly since: number | null;
-  readonly reason: string;
-  /** Epoch ms until which the edge that answers does not use it. */
-  readonly ejectedUntil: number | null;
+export type BackendSeen = Pick<BackendHealth, 'state' | 'since' | 'reason' | 'ejectedUntil'> & {
   readonly vantages: Readonly<
-    Record<string, { readonly lastProbeAt: number | null; readonly lastError: string | null }>
+    Record<string, Pick<BackendHealth['vantages'][string], 'lastProbeAt' | 'lastError'>>
   >;
-}
+};
 
 export interface PoolsSeen {
   readonly config: Config;
   readonly pools: Readonly<Record<string, { readonly backends: Readonly<Record<string, BackendSeen>> }>>;
 }
 
-export interface ShardSeen {
-  readonly id: number;
-  readonly holds: 'responses' | 'pairs' | 'both';
-  readonly primary: string | null;
-  readonly refusesWrites: 'majority-lost' | null;
-  readonly bytes: number | null;
-  readonly members: readonly {
-    readonly region: string;
-    readonly state: string;
-    readonly lagOps: number | null;
-  }[];
-}
-
-export interface VersionSeen {
-  readonly version: number;
-  /** Epoch ms. */
-  readonly createdAt: number;
-  readonly createdBy: string;
-}
+export type ShardSeen = Pick<Shard, 'id' | 'holds' | 'primary' | 'refusesWrites' | 'bytes'> & {
+  readonly members: readonly Pick<Member, 'region' | 'state' | 'lagOps'>[];
+};
 
 export interface StatsSeen {
-  readonly seconds: readonly {
-    /** Epoch s. */
-    readonly second: number;
-    readonly requests: number;
-    readonly statuses: Readonly<Record<string, number>>;
-    readonly cache: Readonly<Record<string, number>>;
-    /** Number of requests by pool. */
-    readonly pools: Readonly<Record<string, number>>;
-  }[];
-  readonly durations: { readonly all: { readonly p50Ms: number | null; readonly p99Ms: number | null } };
+  readonly seconds: readonly Omit<StatsSecond, 'p50Ms' | 'p99Ms'>[];
+  readonly durations: { readonly all: Pick<DurationQuantiles, 'p50Ms' | 'p99Ms'> };
 }
 
 /** Consecutive events of one type and subject. */
@@ -84,7 +58,7 @@ export interface PurgeSeen {
 
 export interface Known {
   readonly nowMs: number;
-  readonly version: Answer<VersionSeen>;
+  readonly version: Answer<VersionSummary>;
   readonly pools: Answer<PoolsSeen>;
   readonly shards: Answer<readonly ShardSeen[]>;
   readonly stats: Answer<StatsSeen>;
@@ -96,19 +70,7 @@ export interface Known {
   readonly purges: Answer<{ readonly oldest: readonly PurgeSeen[]; readonly total: number }>;
 }
 
-export interface Problem {
-  readonly severity: 'error' | 'warning';
-  /** What it is about: "demo/b", "shard-1", "config". */
-  readonly subject: string;
-  /** Epoch ms; null if not known. */
-  readonly since: number | null;
-  /** What is wrong, and why. */
-  readonly what: string;
-  /** The next step. */
-  readonly todo: string;
-  /** Id of the event that reported it; null if there is none. */
-  readonly event: number | null;
-}
+export type Problem = Omit<StatusProblem, 'sinceTime'>;
 
 export function newestEvent(
   events: Answer<readonly StoredEvent[]>,

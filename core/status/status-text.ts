@@ -2,7 +2,7 @@
 
 import { counted, plain } from '../text/plain-text.ts';
 import { lasting } from '../text/sentences.ts';
-import type { Status } from './judge.ts';
+import type { Judgement } from './judge.ts';
 
 /** How the reader calls the command line: "npm run -s roundel --", and what names the same edge again: " --state s". */
 export interface Caller {
@@ -11,7 +11,7 @@ export interface Caller {
 }
 
 /** O(length). */
-export function statusText(status: Status, nowMs: number, caller: Caller): string {
+export function statusText(status: Judgement, nowMs: number, caller: Caller): string {
   const { problems, ok } = status;
   const verdict =
     problems.length === 0 ? 'All is well.' : ok ? 'All is served, with a warning:' : 'Something is wrong:';
@@ -22,7 +22,7 @@ export function statusText(status: Status, nowMs: number, caller: Caller): strin
   return [verdict, ...told, '', figures(status), ''].join('\n');
 }
 
-function figures({ traffic, pools, shards, config }: Status): string {
+function figures({ traffic, pools, shards, config }: Judgement): string {
   const usable = Object.entries(pools ?? {}).map(
     ([name, pool]) => `${plain(name)} ${pool.usable} of ${counted(pool.backends, 'backend')}`,
   );

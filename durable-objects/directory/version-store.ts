@@ -1,6 +1,7 @@
 // Stores the configuration versions in SQLite. They are never changed; the newest is the current one.
+
+import type { ConfigVersion, VersionSummary } from '../../core/api/config.ts';
 import type { ConfigDocument } from '../../core/config/schema/schema.ts';
-import type { ConfigVersion, ConfigVersionSummary } from '../interfaces/directory.ts';
 
 /** Number of versions kept, which is how far a rollback can go back. Each has at most 1 MiB. */
 export const VERSIONS_MAX = 1_000;
@@ -42,7 +43,7 @@ export class VersionStore {
   }
 
   /** Newest first. */
-  list(): ConfigVersionSummary[] {
+  list(): VersionSummary[] {
     return this.#sql
       .exec<VersionRow>('SELECT version, createdAt, createdBy FROM config_versions ORDER BY version DESC')
       .toArray();

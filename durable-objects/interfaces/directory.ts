@@ -1,9 +1,11 @@
 // The calls of the Directory, a single object named "directory". The Worker imports only these types.
+
+import type { ConfigVersion, VersionSummary } from '../../core/api/config.ts';
 import type { ConfigDiff } from '../../core/config/diff.ts';
 import type { ConfigEdit } from '../../core/config/edit.ts';
 import type { ConfigPreview } from '../../core/config/preview.ts';
 import type { FieldError } from '../../core/config/schema/field-error.ts';
-import type { Config, ConfigDocument } from '../../core/config/schema/schema.ts';
+import type { Config } from '../../core/config/schema/schema.ts';
 import type { HealthState } from '../../core/load-balancing/health/health.ts';
 import type { Proof } from '../../core/load-balancing/health/proof-log.ts';
 import type { LoggedPurge } from '../../core/purging/only-copy.ts';
@@ -71,16 +73,6 @@ export interface SnapshotAnswer {
   readonly deployment?: string;
 }
 
-export interface ConfigVersion {
-  readonly version: number;
-  /** Epoch ms. */
-  readonly createdAt: number;
-  readonly createdBy: string;
-  readonly config: ConfigDocument;
-}
-
-export type ConfigVersionSummary = Omit<ConfigVersion, 'config'>;
-
 export interface ChangeRequest {
   readonly edit: ConfigEdit;
   readonly by: string;
@@ -95,9 +87,9 @@ interface Doubtful {
 }
 
 export type ChangeAnswer =
-  | (Doubtful & { readonly type: 'changed'; readonly version: ConfigVersionSummary })
+  | (Doubtful & { readonly type: 'changed'; readonly version: VersionSummary })
   /** The document is the same, so there is no new version. */
-  | (Doubtful & { readonly type: 'unchanged'; readonly version: ConfigVersionSummary })
+  | (Doubtful & { readonly type: 'unchanged'; readonly version: VersionSummary })
   | (Doubtful & { readonly type: 'dry-run'; readonly diff: ConfigDiff; readonly preview: ConfigPreview })
   | { readonly type: 'invalid'; readonly errors: readonly FieldError[] }
   | { readonly type: 'version-conflict'; readonly current: number }
@@ -142,7 +134,7 @@ export interface DirectoryRpc {
   current(): Promise<ConfigVersion>;
   version(version: number): Promise<ConfigVersion | null>;
   /** Newest first. */
-  versions(): Promise<ConfigVersionSummary[]>;
+  versions(): Promise<VersionSummary[]>;
   /**
    * Takes the configuration file of the start command. It becomes a new version only if its text differs from the
    * last one.

@@ -1,6 +1,7 @@
 // The calls of the Telemetry object, a single one named "telemetry".
 
 import type { Delivery } from '../../core/alerts/alert-book.ts';
+import type { Stats } from '../../core/api/telemetry.ts';
 import type { HostEvent, NewEvent, StoredEvent } from '../../core/events/event.ts';
 import type { FrequentName, FrequentNames } from '../../core/metrics/heavy-hitters.ts';
 import type { Incidents } from '../../core/status/known.ts';
@@ -107,72 +108,6 @@ export interface ShardWork {
   readonly objectCalls: number;
   /** Rows on all members, including those of indexes. */
   readonly rowsWritten: number;
-}
-
-/** The same requests counted by status and by cache result. */
-export interface Counts {
-  readonly requests: number;
-  readonly statuses: Record<string, number>;
-  readonly cache: Record<string, number>;
-}
-
-/** Accurate to 5 %; null if nothing was measured. */
-export interface DurationQuantiles {
-  readonly p50Ms: number | null;
-  readonly p90Ms: number | null;
-  readonly p95Ms: number | null;
-  readonly p99Ms: number | null;
-  readonly maxMs: number | null;
-}
-
-export interface StatsSecond extends Counts {
-  /** Whole second, epoch s. */
-  readonly second: number;
-  /** Requests by pool. */
-  readonly pools: Record<string, number>;
-  readonly p50Ms: number | null;
-  readonly p99Ms: number | null;
-}
-
-/** The backends' figures for ten seconds. */
-export interface StatsTen {
-  /** The first of the ten seconds, epoch s. */
-  readonly second: number;
-  /** By pool and backend id. */
-  readonly backends: Record<string, Record<string, BackendFigures>>;
-}
-
-export interface BackendFigures {
-  /** Requests to the backend, including retries. */
-  readonly attempts: number;
-  /** Requests without a response, or with a status of 500 or above. */
-  readonly failed: number;
-  readonly p50Ms: number | null;
-  readonly p99Ms: number | null;
-}
-
-export interface Stats {
-  /** Epoch ms. */
-  readonly at: number;
-  /** Start of the totals, epoch ms. */
-  readonly since: number;
-  readonly totals: Counts & {
-    readonly routes: Record<string, Counts>;
-    readonly pools: Record<string, Counts & { readonly backends: Record<string, Counts> }>;
-  };
-  /** Counted since the same time. The ratios are null until there was an operation. */
-  readonly shards: ShardWork & {
-    readonly objectCallsPerOperation: number | null;
-    readonly rowsWrittenPerOperation: number | null;
-  };
-  /** Over the last five minutes. */
-  readonly durations: { readonly all: DurationQuantiles; readonly pools: Record<string, DurationQuantiles> };
-  /** The seconds of the last five minutes with any requests, ascending. */
-  readonly seconds: readonly StatsSecond[];
-  /** For the last five minutes, ascending. */
-  readonly tens: readonly StatsTen[];
-  /** Requests at all edges that wait for a backend or receive a response from it, by pool and backend id. */
-  readonly inFlight: Record<string, Record<string, number>>;
 }
 
 /** All counts since the state was created, for `GET metrics`. */

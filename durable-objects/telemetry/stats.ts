@@ -1,15 +1,16 @@
 // Creates the answer to `GET stats` from the counts: sums by route, pool and backend since counting began, quantiles
 // of the last five minutes, and one point for each second. Names come from configurations, so the results are built
 // as Maps first.
+
 import type {
   BackendFigures,
   Counts,
   DurationQuantiles,
-  ShardWork,
   Stats,
   StatsSecond,
   StatsTen,
-} from '../interfaces/telemetry.ts';
+} from '../../core/api/telemetry.ts';
+import type { ShardWork } from '../interfaces/telemetry.ts';
 import type { BackendTens, RingSeen } from './backend-tens.ts';
 import { addHistogram, type DurationHistogram, quantileMs } from './duration-histogram.ts';
 import type { SecondCounters, Series } from './second-counters.ts';

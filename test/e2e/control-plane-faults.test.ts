@@ -1,9 +1,9 @@
 // The admin API while objects behind it cannot be reached: it says so, claims nothing that is not true, and goes on
 // when they are back.
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
+import type { Stats } from '../../core/api/telemetry.ts';
 import { kvEntryKey } from '../../core/sharding/entry-key.ts';
 import { slotOfKey, targetSlotMap } from '../../core/sharding/slot-map.ts';
-import type { Stats } from '../../durable-objects/interfaces/telemetry.ts';
 import { adminCalls, expectProblem, type Problem } from '../support/admin-calls.ts';
 import { type Product, startProduct } from '../support/product.ts';
 import { waitUntil } from '../support/wait-until.ts';

@@ -7,7 +7,7 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { Stats } from '../../durable-objects/interfaces/telemetry.ts';
+import type { Stats } from '../../core/api/telemetry.ts';
 import { repository } from '../../local/support/repository.ts';
 import { adminCalls } from '../support/admin-calls.ts';
 import { closedUrl } from '../support/closed-url.ts';

@@ -3,8 +3,8 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import type { Stats } from '../../core/api/telemetry.ts';
 import type { ConfigDocument } from '../../core/config/schema/schema.ts';
-import type { Stats } from '../../durable-objects/interfaces/telemetry.ts';
 import { adminCalls, badFields, expectProblem, type Problem } from '../support/admin-calls.ts';
 import { closedUrl } from '../support/closed-url.ts';
 import { type AdminInit, defaultWorld, type Product, startProduct } from '../support/product.ts';

@@ -5,7 +5,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { Stats } from '../../durable-objects/interfaces/telemetry.ts';
+import type { Stats } from '../../core/api/telemetry.ts';
 import { repository } from '../../local/support/repository.ts';
 import type { HeldState } from '../states/held-state.ts';
 import { adminCalls } from '../support/admin-calls.ts';

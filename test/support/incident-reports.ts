@@ -1,11 +1,11 @@
 // Reads the status, the events and the metrics as an operator would.
 
 import type { StoredEvent } from '../../core/events/event.ts';
-import type { Status } from '../../core/status/judge.ts';
+import type { Judgement } from '../../core/status/judge.ts';
 import type { Problem } from '../../core/status/known.ts';
 
 export interface IncidentReports {
-  status(): Promise<Status>;
+  status(): Promise<Judgement>;
   problem(subject: string): Promise<Problem | undefined>;
   events(type: string): Promise<StoredEvent[]>;
   /** By its name after "roundel_"; NaN if it is missing. */
@@ -13,7 +13,7 @@ export interface IncidentReports {
 }
 
 export function incidentReports(admin: (path: string) => Promise<Response>): IncidentReports {
-  const status = async () => (await (await admin('/v1/status')).json()) as Status;
+  const status = async () => (await (await admin('/v1/status')).json()) as Judgement;
   return {
     status,
     problem: async (subject) => (await status()).problems.find((problem) => problem.subject === subject),

@@ -32,6 +32,10 @@ const ARROWS: Record<string, readonly string[]> = {
   cost: ['core', 'local', 'worker'],
 };
 
+/** The one file of worker/ that these rooms may import too. */
+const API_CLIENT = 'worker/api/client.ts';
+const API_CLIENT_USERS = ['local', 'dashboard', 'package'];
+
 /** Packages that core may use: pure, and tried out in workerd. */
 const CORE_PACKAGES = ['zod', 'structured-headers', 'jsonc-parser'];
 
@@ -77,6 +81,13 @@ function arrows(file: SourceFile): Finding[] {
     }
     const target = posix.normalize(posix.join(posix.dirname(file.path), specifier));
     const targetRoom = roomOf(target);
+    if (target === API_CLIENT && API_CLIENT_USERS.includes(room)) continue;
+    if (
+      !typeOnly &&
+      (file.path === API_CLIENT || (room !== 'worker' && room !== 'core' && target.startsWith('core/api/')))
+    ) {
+      refuse(`only types may be imported here, or zod is bundled (${specifier})`);
+    }
     if (targetRoom === room) {
       if (room === 'core') {
         const from = file.path.split('/')[1] ?? '';

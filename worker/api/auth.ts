@@ -1,8 +1,10 @@
 // Checks bearer tokens, and tells their roles. A token is compared as a SHA-256 digest, in constant time, with the
 // secret of every role. So the time it takes shows neither its length, nor the first difference, nor its role.
+
+import type { Role } from '../../core/api/common.ts';
 import { Problem } from './problem.ts';
 
-export type Role = 'admin' | 'purge' | 'cache-purge' | 'kv' | 'read';
+export type { Role };
 
 const SECRETS = {
   admin: 'ROUNDEL_ADMIN_TOKEN',

@@ -70,7 +70,12 @@ export function operation<Query = unknown, Body = unknown>(
   return definition as unknown as Operation;
 }
 
-export function json(value: unknown, headers: Readonly<Record<string, string>> = {}, status = 200): Response {
+/** Name the response's type of core/api as `Body`, and the compiler holds the call to it. */
+export function json<Body>(
+  value: Body,
+  headers: Readonly<Record<string, string>> = {},
+  status = 200,
+): Response {
   return new Response(JSON.stringify(value), {
     status,
     headers: { 'content-type': 'application/json', ...headers },

@@ -1,12 +1,12 @@
 // Keeps the secrets of the configuration from callers other than the admin. Redaction happens on the way out, so it also
 // covers old versions, and the events and verdicts that earlier releases stored.
 
+import type { ConfigVersion } from '../../core/api/config.ts';
 import { isJsonObject } from '../../core/config/schema/json.ts';
 import { REDACTED, redactConfig, redactWarning } from '../../core/config/secrets.ts';
 import type { EventRecord } from '../../core/events/event.ts';
 import { isListed } from '../../core/glob.ts';
 import { decodedOnce } from '../../core/http/named-values.ts';
-import type { ConfigVersion } from '../../durable-objects/interfaces/directory.ts';
 import { snapshotOf } from './call-object.ts';
 import type { Call } from './operation.ts';
 

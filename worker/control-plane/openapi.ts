@@ -2,6 +2,7 @@
 // Schema of the configuration.
 import { OpenAPIRegistry, OpenApiGeneratorV31, type RouteConfig } from '@asteasolutions/zod-to-openapi';
 import { z } from '@hono/zod-openapi';
+import { problemSchema } from '../../core/api/common.ts';
 import { backendSchema, configSchema, poolSchema } from '../../core/config/schema/schema.ts';
 import type { BodyDefinition, DocumentName, Operation } from '../api/operation.ts';
 
@@ -10,17 +11,6 @@ const DOCUMENTS: Readonly<Record<DocumentName, z.ZodType>> = {
   Pool: poolSchema,
   Backend: backendSchema,
 };
-
-const problemSchema = z
-  .object({
-    type: z.string().describe('urn:roundel:problem:CODE'),
-    title: z.string(),
-    status: z.int(),
-    detail: z.string(),
-    requestId: z.string(),
-    errors: z.array(z.object({ path: z.string(), message: z.string() })).optional(),
-  })
-  .openapi('Problem');
 
 /** `prefix`: path of the control plane. */
 export function openApiDocument(operations: readonly Operation[], prefix: string): object {

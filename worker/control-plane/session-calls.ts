@@ -1,7 +1,6 @@
 // Signing in and out of a browser.
 
-import { z } from '@hono/zod-openapi';
-import { ROLES } from '../api/auth.ts';
+import { type Session, sessionSchema } from '../../core/api/common.ts';
 import { endSession, forgottenCookie, openSession } from '../api/browser-session.ts';
 import { callObject } from '../api/call-object.ts';
 import { json, type Operation, operation } from '../api/operation.ts';
@@ -18,16 +17,13 @@ export const SESSION_CALLS: readonly Operation[] = [
     answers: {
       200: {
         description: 'With the cookie that stands for the token from now on.',
-        schema: z.object({
-          roles: z.array(z.enum(ROLES)),
-          expiresAt: z.int().describe('Epoch ms.'),
-        }),
+        schema: sessionSchema,
       },
     },
     async handle({ request, edge, role }) {
       // The router has found one, or it would not have come here.
       const { cookie, ...opened } = await openSession(request, edge, role ?? 'read', prefixOf(edge.env));
-      const answer = json(opened);
+      const answer = json<Session>(opened);
       answer.headers.set('set-cookie', cookie);
       return answer;
     },

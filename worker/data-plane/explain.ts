@@ -1,6 +1,7 @@
 // Explains what the edge would do with a request, using the same functions as for real requests, but without acting:
 // nothing is sent to an origin, no lease is taken, and no strategy advances.
 
+import type { Explained } from '../../core/api/explain.ts';
 import { keyedUrlOf, keyPartsOf } from '../../core/cache/cache-key.ts';
 import { isKeptApart } from '../../core/config/routing/conditions.ts';
 import { routeTableOf } from '../../core/config/routing/route-table.ts';
@@ -21,7 +22,6 @@ import { cannotAsk, reusePolicyOf } from './cache/cache-lookup.ts';
 import { interpret } from './cache/read-lookup.ts';
 import {
   candidateLines,
-  type Explained,
   NOTHING_EXPLAINED,
   placeOf,
   type RuleLine,

@@ -1,39 +1,12 @@
 // The call that purges cached responses and empties key-value namespaces. It answers 200 only when no later read can
 // find what was there.
 import { z } from '@hono/zod-openapi';
+import { previewSchema, purgedSchema } from '../../core/api/purge.ts';
 import { json, type Operation, operation } from '../api/operation.ts';
 import { inSession } from '../api/session.ts';
 import { flag } from '../api/validate.ts';
 import { purgeSchema } from './purge-wish.ts';
 import { previewPurge, runPurge } from './run-purge.ts';
-
-const purgedSchema = z
-  .object({
-    purgeId: z.string(),
-    guarantee: z.enum(['committed', 'strict']),
-    shards: z.object({ acked: z.int(), total: z.int() }),
-    matched: z
-      .int()
-      .nullable()
-      .describe(
-        'How many stored responses and key-value pairs were covered. null if unknown: a shard has ' +
-          'too many to count at once, or was asked again.',
-      ),
-    tookMs: z.number(),
-  })
-  .openapi('Purged');
-
-const previewSchema = z
-  .object({
-    matched: z
-      .int()
-      .nullable()
-      .describe(
-        'How many stored responses and key-value pairs it would cover. null if unknown: a shard has too many to count ' +
-          'at once, or does not answer.',
-      ),
-  })
-  .openapi('PurgePreview');
 
 export const PURGE_CALL: Operation = operation({
   method: 'POST',

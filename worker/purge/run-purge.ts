@@ -1,5 +1,6 @@
 // Carries a purge out and waits until its guarantee holds: for the admin API and for the purge dialects of other products.
 
+import type { Purged, PurgePreview } from '../../core/api/purge.ts';
 import type { Viewstamp } from '../../core/replication/state/viewstamp.ts';
 import type { Role } from '../api/auth.ts';
 import { callObject, snapshotOf } from '../api/call-object.ts';
@@ -13,14 +14,6 @@ import { type PurgeWish, selectionOf } from './purge-wish.ts';
 const PURGE_TIMEOUT_MS = 20_000;
 
 const PREVIEW_TIMEOUT_MS = 10_000;
-
-export interface Purged {
-  readonly purgeId: string;
-  readonly guarantee: PurgeWish['guarantee'];
-  readonly shards: { readonly acked: number; readonly total: number };
-  readonly matched: number | null;
-  readonly tookMs: number;
-}
 
 /** `by`: the role of the caller; `saw` hears where the purge stands in each group. Throws a problem until the guarantee holds. */
 export async function runPurge(
@@ -67,7 +60,7 @@ export async function previewPurge(
   caller: { readonly edge: Edge; readonly context: Background },
   by: Role,
   wish: PurgeWish,
-): Promise<Pick<Purged, 'matched'>> {
+): Promise<PurgePreview> {
   const selection = selectionOf(wish, (await snapshotOf(caller)).config, by);
   const matched = await callObject(
     'purge-unavailable',

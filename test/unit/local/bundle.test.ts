@@ -42,7 +42,7 @@ describe('its start', () => {
   it('makes no schema and nothing of the control plane', () => {
     const { calls, callsBySource } = startWork(file);
     const early =
-      /^(node_modules\/(zod|hono|@hono|@asteasolutions|jsonc-parser)|worker\/(control-plane|api|kv\/(http|redis))\/|core\/config\/.*schema\.ts)/;
+      /^(node_modules\/(zod|hono|@hono|@asteasolutions|jsonc-parser)|worker\/(control-plane|api|kv\/(http|redis))\/|core\/api\/|core\/config\/.*schema\.ts)/;
     expect([...callsBySource.keys()].filter((path) => early.test(path))).toEqual([]);
     // So that nothing passes because nothing was counted.
     expect(callsBySource.has('worker/runtime/recent-texts.ts')).toBe(true);

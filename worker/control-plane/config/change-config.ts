@@ -2,6 +2,7 @@
 // `dryRun`. Turns the Directory's answer into a response.
 
 import { z } from '@hono/zod-openapi';
+import { type ConfigChanged, changedSchema, type DryRun, dryRunSchema } from '../../../core/api/config.ts';
 import type { ConfigEdit } from '../../../core/config/edit.ts';
 import { redactionErrors } from '../../../core/config/secrets.ts';
 import type { ChangeAnswer } from '../../../durable-objects/interfaces/directory.ts';
@@ -10,7 +11,7 @@ import { tagCondition } from '../../api/entity-tags.ts';
 import { type AnswerDefinition, type Call, json } from '../../api/operation.ts';
 import { invalid, Problem } from '../../api/problem.ts';
 import { flag } from '../../api/validate.ts';
-import { versionSummarySchema, versionTag } from './version-schemas.ts';
+import { versionTag } from './version-tags.ts';
 
 export const changeQuery = z.strictObject({
   dryRun: flag.optional().openapi({ description: '1: validate and preview only, without a change.' }),
@@ -21,41 +22,10 @@ export const changeHeaders = z.object({
   'If-Match': z.string().optional().describe('Versions accepted as current: `"v12"`, a list, or `*`.'),
 });
 
-const fieldErrors = z.array(z.object({ path: z.string(), message: z.string() }));
-const warnings = fieldErrors.optional().openapi({
-  description: 'Problems that do not make the configuration invalid; missing if there are none.',
-});
-
-const maxShare = z.number().nullable();
-
-const previewSchema = z
-  .object({
-    valid: z.boolean(),
-    errors: fieldErrors,
-    warnings,
-    diff: z.array(
-      z.object({ path: z.string(), before: z.unknown().optional(), after: z.unknown().optional() }),
-    ),
-    preview: z.object({
-      pools: z.record(
-        z.string(),
-        z.object({
-          keysMovedRatio: z.number().describe('0–1: share of the keys that would move to another backend.'),
-          maxShareBefore: maxShare.describe('The same as `maxShareAfter`, for the current configuration.'),
-          maxShareAfter: maxShare.describe(
-            "How far the strategy misses the weights: the largest ratio of a backend's real share to its share by weight. 1.04 = " +
-              'some backend gets 4 % more than its share. null: no backend takes requests.',
-          ),
-        }),
-      ),
-    }),
-  })
-  .openapi('ConfigPreview');
-
 export const versionAnswers: Readonly<Record<number, AnswerDefinition>> = {
   200: {
     description: 'The current version; with dryRun, what would change.',
-    schema: z.union([versionSummarySchema.extend({ warnings }).openapi('ConfigChanged'), previewSchema]),
+    schema: z.union([changedSchema, dryRunSchema]),
   },
 };
 
@@ -124,10 +94,13 @@ function respond(answer: ChangeAnswer, dryRun: boolean): Response {
     case 'changed':
     case 'unchanged': {
       const { version, createdAt, createdBy } = answer.version;
-      return json({ version, createdAt, createdBy, warnings: answer.warnings }, versionTag(version));
+      return json<ConfigChanged>(
+        { version, createdAt, createdBy, warnings: answer.warnings },
+        versionTag(version),
+      );
     }
     case 'dry-run':
-      return json({
+      return json<DryRun>({
         valid: true,
         errors: [],
         warnings: answer.warnings,
@@ -135,7 +108,8 @@ function respond(answer: ChangeAnswer, dryRun: boolean): Response {
         preview: answer.preview,
       });
     case 'invalid':
-      if (dryRun) return json({ valid: false, errors: answer.errors, diff: [], preview: { pools: {} } });
+      if (dryRun)
+        return json<DryRun>({ valid: false, errors: answer.errors, diff: [], preview: { pools: {} } });
       throw invalid(answer.errors);
     case 'version-conflict':
       throw versionConflict(answer.current);

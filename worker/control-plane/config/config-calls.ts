@@ -2,14 +2,15 @@
 // decides.
 
 import { z } from '@hono/zod-openapi';
+import { type ConfigHistory, configVersionSchema, historySchema } from '../../../core/api/config.ts';
 import { asSavedVersion } from '../../../core/config/read-document.ts';
 import { askDirectory } from '../../api/call-object.ts';
-import { asTime, timeForPeople } from '../../api/instants.ts';
+import { asTime } from '../../api/instants.ts';
 import { json, type Operation, operation } from '../../api/operation.ts';
 import { Problem } from '../../api/problem.ts';
 import { visibleVersion } from '../../api/redaction.ts';
 import { changeConfig, changeHeaders, changeQuery, versionAnswers } from './change-config.ts';
-import { configVersionSchema, notModified, versionSummarySchema, versionTag } from './version-schemas.ts';
+import { notModified, versionTag } from './version-tags.ts';
 
 /** The configuration in a body. The body may also be the answer of a GET, which names its version. */
 function contentOf(body: unknown): { readonly content: unknown; readonly version?: number } {
@@ -73,14 +74,12 @@ export const CONFIG_CALLS: readonly Operation[] = [
     answers: {
       200: {
         description: 'The versions that are kept.',
-        schema: z.object({
-          versions: z.array(versionSummarySchema.extend({ createdTime: timeForPeople })),
-        }),
+        schema: historySchema,
       },
     },
     async handle(call) {
       const versions = await askDirectory(call, 'read the history', (directory) => directory.versions());
-      return json({
+      return json<ConfigHistory>({
         versions: versions.map((one) => ({ ...one, createdTime: asTime(one.createdAt) })),
       });
     },

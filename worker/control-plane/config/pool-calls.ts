@@ -2,14 +2,14 @@
 // to the version that is current then, so concurrent calls do not undo each other.
 
 import { z } from '@hono/zod-openapi';
+import type { ConfigVersion } from '../../../core/api/config.ts';
 import type { BackendState, ConfigDocument } from '../../../core/config/schema/schema.ts';
-import type { ConfigVersion } from '../../../durable-objects/interfaces/directory.ts';
 import { askDirectory } from '../../api/call-object.ts';
 import { type Call, json, type Operation, operation } from '../../api/operation.ts';
 import { Problem } from '../../api/problem.ts';
 import { visibleVersion } from '../../api/redaction.ts';
 import { changeConfig, changeHeaders, changeQuery, versionAnswers } from './change-config.ts';
-import { notModified, versionTag } from './version-schemas.ts';
+import { notModified, versionTag } from './version-tags.ts';
 
 const POOL = '/v1/pools/{pool}';
 const BACKEND = '/v1/pools/{pool}/backends/{backend}';

@@ -1,10 +1,10 @@
 // The call that explains what the edge would do with a request.
 import { z } from '@hono/zod-openapi';
+import { explainedSchema } from '../../../core/api/explain.ts';
 import { regionName } from '../../../core/config/schema/names.ts';
 import { snapshotOf } from '../../api/call-object.ts';
 import { json, type Operation, operation } from '../../api/operation.ts';
 import { explain } from '../../data-plane/explain.ts';
-import { explainedSchema } from './explain-schemas.ts';
 
 const TOKEN = /^[!#$%&'*+\-.^_`|~0-9A-Za-z]+$/;
 

@@ -2,11 +2,11 @@
 // explanations.
 
 import { z } from '@hono/zod-openapi';
+import { type ExplainToken, explanationSchema, tokenSchema } from '../../../core/api/explain.ts';
 import { askTelemetry, callObject, TELEMETRY_TIMEOUT_MS } from '../../api/call-object.ts';
 import { json, type Operation, operation } from '../../api/operation.ts';
 import { Problem } from '../../api/problem.ts';
 import { visibleTraffic } from '../../api/redaction.ts';
-import { explanationSchema } from './explain-schemas.ts';
 
 const TTL_SECONDS_DEFAULT = 300;
 const TTL_SECONDS_MAX = 3_600;
@@ -18,13 +18,6 @@ const tokenQuery = z.strictObject({
     .optional()
     .openapi({ description: `1–${TTL_SECONDS_MAX}, default ${TTL_SECONDS_DEFAULT}.` }),
 });
-
-const tokenSchema = z
-  .object({
-    token: z.string().describe('To be sent in the request header Roundel-Explain.'),
-    expiresAt: z.int().describe('Epoch ms.'),
-  })
-  .openapi('ExplainToken');
 
 const listQuery = z.strictObject({
   route: z
@@ -63,7 +56,7 @@ export const EXPLANATION_CALLS: readonly Operation[] = [
       const token = await callObject('telemetry-unavailable', 'make a token', TELEMETRY_TIMEOUT_MS, () =>
         call.edge.explainTokens.issue(expiresAt),
       );
-      return json({ token, expiresAt });
+      return json<ExplainToken>({ token, expiresAt });
     },
   }),
 

@@ -1,6 +1,7 @@
 // The call that tells which URLs and tags clients ask the cache for most.
 
 import { z } from '@hono/zod-openapi';
+import { type CacheUse, cacheUseSchema } from '../../../core/api/telemetry.ts';
 import type { FrequentName } from '../../../core/metrics/heavy-hitters.ts';
 import { askTelemetry } from '../../api/call-object.ts';
 import { json, type Operation, operation } from '../../api/operation.ts';
@@ -20,37 +21,6 @@ const cacheUseQuery = z.strictObject({
     .openapi({ description: `URLs, and tags. 1–${LIMIT_MAX}, default ${LIMIT_DEFAULT}.` }),
 });
 
-const countsSchema = z.object({
-  requests: z.int().describe('On routes with a cache, but for methods that are never cached.'),
-  hits: z.int().describe('Those that the cache answered.'),
-  missedMax: z
-    .int()
-    .describe('At most so many requests more may have come. 0 unless there are very many different names.'),
-});
-
-const cacheUseSchema = z
-  .object({
-    since: z
-      .int()
-      .nullable()
-      .describe('When the first of it was counted, epoch ms; null if there is nothing.'),
-    urls: z
-      .array(
-        countsSchema.extend({
-          url: z
-            .string()
-            .describe(
-              'As in the key of the cache, without values of the query, but for those that `accessLog.query` names.',
-            ),
-        }),
-      )
-      .describe('The most requested first.'),
-    tags: z
-      .array(countsSchema.extend({ tag: z.string() }))
-      .describe('Tags of the responses, in the same way.'),
-  })
-  .openapi('CacheUse');
-
 const countsOf = ({ requests, hits, missedMax }: FrequentName) => ({ requests, hits, missedMax });
 
 export const CACHE_USE_CALL: Operation = operation({
@@ -65,7 +35,7 @@ export const CACHE_USE_CALL: Operation = operation({
       await call.edge.telemetry.handOver();
       return telemetry.cacheUse(call.query.limit ?? LIMIT_DEFAULT);
     });
-    return json({
+    return json<CacheUse>({
       since,
       urls: (await visibleTraffic(call, urls)).map((one) => ({ url: one.name, ...countsOf(one) })),
       tags: tags.map((one) => ({ tag: one.name, ...countsOf(one) })),

@@ -1,57 +1,12 @@
 // A pool's health as `GET health` shows it: the Directory's verdicts, which the edges use, and what each vantage saw
 // last. If a monitor does not answer, the verdicts still hold.
-import { z } from '@hono/zod-openapi';
+import type { Health } from '../../../core/api/status.ts';
 import type { Config, Pool } from '../../../core/config/schema/schema.ts';
 import type { HealthVerdict } from '../../../durable-objects/interfaces/directory.ts';
 import type { BackendProbeState } from '../../../durable-objects/interfaces/health-monitor.ts';
-import { asTime, timeForPeople } from '../../api/instants.ts';
+import { asTime } from '../../api/instants.ts';
 
-const state = z.enum(['healthy', 'unhealthy', 'unknown']);
-
-export const healthSchema = z
-  .object({
-    epoch: z.int(),
-    pools: z.record(
-      z.string(),
-      z.object({
-        backends: z.record(
-          z.string(),
-          z.object({
-            state,
-            administrative: z.enum(['active', 'draining', 'disabled']),
-            since: z
-              .int()
-              .nullable()
-              .describe('When the verdict was reached, epoch ms; null before the first.'),
-            sinceTime: timeForPeople.nullable(),
-            epoch: z.int().describe('Epoch of the verdict; 0 before the first.'),
-            vantages: z.record(
-              z.string().describe('A region, or "default" if the pool names none.'),
-              z.object({
-                state,
-                lastProbeAt: z.int().nullable().describe('Epoch ms.'),
-                lastError: z.string().nullable(),
-                lastProofAt: z
-                  .int()
-                  .nullable()
-                  .describe("When a user's request last replaced a probe, epoch ms; null if none has."),
-              }),
-            ),
-            ejectedUntil: z
-              .int()
-              .nullable()
-              .describe(
-                'The edge that answers does not use the backend until then, after failures of its own; epoch ms.',
-              ),
-            reason: z.string(),
-          }),
-        ),
-      }),
-    ),
-  })
-  .openapi('Health');
-
-type PoolHealth = z.output<typeof healthSchema>['pools'][string];
+type PoolHealth = Health['pools'][string];
 export type Probes = { readonly type: 'seen'; readonly states: Record<string, BackendProbeState> } | Silent;
 type Silent = { readonly type: 'silent'; readonly why: string };
 

@@ -1,6 +1,6 @@
 // The call `GET health`: verdicts from the Directory, and what each monitor of each pool saw last.
 
-import type { z } from '@hono/zod-openapi';
+import { type Health, healthSchema } from '../../../core/api/status.ts';
 import { vantagesOf } from '../../../core/config/schema/health-checks.ts';
 import type { Config } from '../../../core/config/schema/schema.ts';
 import { askDirectory, callObject } from '../../api/call-object.ts';
@@ -8,7 +8,7 @@ import { type Call, json, type Operation, operation } from '../../api/operation.
 import { Problem } from '../../api/problem.ts';
 import { visibleDiagnostics } from '../../api/redaction.ts';
 import { ejectedUntil } from '../../isolate/backend-condition.ts';
-import { healthSchema, type Probes, poolHealth } from './describe-health.ts';
+import { type Probes, poolHealth } from './describe-health.ts';
 
 const MONITOR_TIMEOUT_MS = 2_000;
 
@@ -20,14 +20,12 @@ export const HEALTH_CALL: Operation = operation({
   answers: { 200: { description: 'By pool and backend.', schema: healthSchema } },
   async handle(call) {
     const { epoch, pools } = await healthOf(call);
-    return json({ epoch, pools });
+    return json<Health>({ epoch, pools });
   },
 });
 
 /** With the configuration that the health belongs to. */
-export async function healthOf(
-  call: Call<unknown, unknown>,
-): Promise<z.output<typeof healthSchema> & { readonly config: Config }> {
+export async function healthOf(call: Call<unknown, unknown>): Promise<Health & { readonly config: Config }> {
   const answer = await askDirectory(call, 'read the health', (directory) =>
     directory.snapshot({ version: 0, healthEpoch: -1, mapEpoch: -1 }),
   );

@@ -1,5 +1,5 @@
 // The call that probes a pool once, and shows what its vantages see. It does not change verdicts.
-import { z } from '@hono/zod-openapi';
+import { type Probed, probedSchema } from '../../../core/api/status.ts';
 import { vantagesOf } from '../../../core/config/schema/health-checks.ts';
 import type { ProbeRound } from '../../../durable-objects/interfaces/health-monitor.ts';
 import { askDirectory, callObject } from '../../api/call-object.ts';
@@ -9,33 +9,6 @@ import { joinRounds } from './join-rounds.ts';
 
 /** The monitor starts no probe after 20 s. */
 const ROUND_TIMEOUT_MS = 60_000;
-
-const result = {
-  ok: z.boolean(),
-  status: z.int().nullable().describe('Status of the last answer; null if there was none.'),
-  error: z.string().nullable().describe('What went wrong; null if the backend is ok.'),
-  tookMs: z.number(),
-};
-
-const probedSchema = z
-  .object({
-    pool: z.string(),
-    version: z.int().describe('Version of the configuration that was used.'),
-    backends: z.record(
-      z.string(),
-      z.object({
-        ...result,
-        vantages: z
-          .record(z.string(), z.object(result))
-          .describe(
-            "What each vantage saw. The result above is the majority's, or in a tie the first vantage's.",
-          ),
-      }),
-    ),
-    unprobed: z.array(z.string()).describe('Backends that were not probed in time.'),
-    silent: z.record(z.string(), z.string()).describe('Vantages that did not answer, and why.'),
-  })
-  .openapi('Probed');
 
 export const PROBE_CALL: Operation = operation({
   method: 'POST',
@@ -77,6 +50,6 @@ export const PROBE_CALL: Operation = operation({
     rounds.sort(([a], [b]) => order.indexOf(a) - order.indexOf(b));
     const ids = definition.backends.map(({ id }) => id);
     const whySilent = Object.fromEntries(silent.map(([vantage, { message }]) => [vantage, message]));
-    return json({ pool, version, ...joinRounds(ids, rounds), silent: whySilent });
+    return json<Probed>({ pool, version, ...joinRounds(ids, rounds), silent: whySilent });
   },
 });

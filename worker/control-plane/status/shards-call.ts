@@ -1,8 +1,9 @@
 // The call that shows the shards and their members.
 import { z } from '@hono/zod-openapi';
+import { type Shard, shardSchema } from '../../../core/api/status.ts';
 import { callObject, shardMapOf } from '../../api/call-object.ts';
 import { type Call, json, type Operation, operation } from '../../api/operation.ts';
-import { describeShard, shardSchema } from './describe-shard.ts';
+import { describeShard } from './describe-shard.ts';
 
 const STATUS_TIMEOUT_MS = 10_000;
 
@@ -17,7 +18,7 @@ export const SHARDS_CALL: Operation = operation({
   },
 });
 
-export async function shardsOf(call: Call<unknown, unknown>): Promise<z.output<typeof shardSchema>[]> {
+export async function shardsOf(call: Call<unknown, unknown>): Promise<Shard[]> {
   const map = await shardMapOf(call);
   const statuses = await callObject('shard-unavailable', 'ask the shards', STATUS_TIMEOUT_MS, () =>
     call.edge.shards.status(map),

@@ -1,11 +1,11 @@
 // The call that tells whether all is well, and what to do if not. It asks every object once; core/status turns the
 // answers into sentences.
 
-import { z } from '@hono/zod-openapi';
+import { type Status, statusSchema } from '../../../core/api/status.ts';
 import { judge } from '../../../core/status/judge.ts';
 import type { Answer, Known } from '../../../core/status/known.ts';
 import { callObject } from '../../api/call-object.ts';
-import { asTime, timeForPeople } from '../../api/instants.ts';
+import { asTime } from '../../api/instants.ts';
 import { type Call, json, type Operation, operation } from '../../api/operation.ts';
 import { Problem } from '../../api/problem.ts';
 import { visibleEvents } from '../../api/redaction.ts';
@@ -18,51 +18,6 @@ import { shardsOf } from './shards-call.ts';
 const ANSWER_MS = 4_000;
 const EVENTS = 500;
 const PURGES = 5;
-
-const ratio = z.number().nullable();
-
-const statusSchema = z
-  .object({
-    ok: z.boolean().describe('True if no problem is an error.'),
-    summary: z.string().describe('One sentence.'),
-    problems: z
-      .array(
-        z.object({
-          severity: z.enum(['error', 'warning']),
-          subject: z.string().describe('`POOL/BACKEND`, `POOL`, `shard-N`, `config` …'),
-          since: z.int().nullable().describe('Epoch ms; null if unknown.'),
-          sinceTime: timeForPeople.nullable(),
-          what: z.string().describe('What is wrong, and why.'),
-          todo: z.string().describe('The next step. Commands expect the token in `$TOKEN`.'),
-          event: z.int().nullable().describe('Id of the event that reported it.'),
-        }),
-      )
-      .describe('At most 100: errors first, and causes before their consequences.'),
-    traffic: z
-      .object({
-        requestsPerSecond: z.number(),
-        errorRatio: ratio.describe('Share of requests with a status from 500 on.'),
-        hitRatio: ratio.describe('Share of hits among requests that asked the cache.'),
-        p50Ms: z.number().nullable().describe('Of the last five minutes.'),
-        p99Ms: z.number().nullable(),
-      })
-      .nullable()
-      .describe('Of the last minute. Here and below, null means that the object did not answer.'),
-    pools: z
-      .record(
-        z.string(),
-        z.object({
-          backends: z.int(),
-          usable: z.int().describe('Active, and neither unhealthy nor ejected.'),
-        }),
-      )
-      .nullable(),
-    shards: z.object({ total: z.int(), working: z.int().describe('Those that take writes.') }).nullable(),
-    config: z
-      .object({ version: z.int(), createdAt: z.int().describe('Epoch ms.'), createdBy: z.string() })
-      .nullable(),
-  })
-  .openapi('Status');
 
 export const STATUS_CALL: Operation = operation({
   method: 'GET',
@@ -82,7 +37,7 @@ export const STATUS_CALL: Operation = operation({
       const { since } = problem;
       return { ...problem, sinceTime: since === null ? null : asTime(since) };
     });
-    return json({ ...status, problems });
+    return json<Status>({ ...status, problems });
   },
 });
 

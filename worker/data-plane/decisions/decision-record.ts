@@ -1,5 +1,7 @@
 // Records the decisions about one live request while they are made, so nothing is computed twice. Only requests that
 // are explained have a record; for all others it is null.
+
+import type { Explained, Explanation } from '../../../core/api/explain.ts';
 import type { PassedOver } from '../../../core/config/routing/route-table.ts';
 import type { AttemptRecord } from '../../../core/load-balancing/attempts/attempt-journal.ts';
 import type { ExplainedSelection } from '../../../core/load-balancing/selection/explain-selection.ts';
@@ -12,63 +14,16 @@ import {
   type AttemptPlan,
   type CacheDecision,
   candidateLines,
-  type Explained,
-  type ExplainedCandidate,
   NOTHING_EXPLAINED,
   type RuleLine,
   tierLines,
 } from './explanation.ts';
 
-/** One choice of a backend. */
-export interface ExplainedChoice {
-  /** Epoch ms. */
-  readonly at: number;
-  readonly pool: string;
-  readonly candidates: readonly ExplainedCandidate[];
-  readonly candidatesOmitted: number;
-  readonly chosen: string | null;
-}
-
-/** A wait in the queue of a pool whose backends were all full. */
-export interface ExplainedWait {
-  /** Requests that were in the queue before it. */
-  readonly ahead: number;
-  readonly ms: number;
-  /**
-   * `got-place` also if the backend was a last resort. `no-backend`: a place became free, but no backend could be
-   * used.
-   */
-  readonly end: 'got-place' | 'no-backend' | 'queue-full' | 'waited-in-vain';
-}
+type ExplainedChoice = Explanation['laterChoices'][number];
+export type ExplainedWait = NonNullable<Explanation['waited']>;
 
 /** Why no hedge was sent for an attempt that was late. */
 export type HedgeHeldBack = 'no-backend' | 'budget' | 'deadline';
-
-/** An `Explained` with the first choice of a backend, and all that followed. */
-export interface Explanation extends Explained {
-  readonly id: string;
-  /** Epoch ms. */
-  readonly at: number;
-  readonly source: KeptExplanation['source'];
-  readonly request: { readonly method: string; readonly url: string };
-  /** Candidates of a large pool that are not listed. */
-  readonly candidatesOmitted: number;
-  /** The choices for retries and hedges. */
-  readonly laterChoices: readonly ExplainedChoice[];
-  /** null if it did not wait for a place. */
-  readonly waited: ExplainedWait | null;
-  /** In the order in which they ended. */
-  readonly attempts: readonly AttemptRecord[];
-  /** null if no hedge was due, or all that were due were sent. */
-  readonly hedgeHeldBack: HedgeHeldBack | null;
-  /** Status of the response to the client. */
-  readonly status: number;
-  /** Code of the edge's own error; null if an origin or the cache answered. */
-  readonly error: string | null;
-  readonly cacheStatus: string | null;
-  /** ms until the response began. */
-  readonly tookMs: number;
-}
 
 /** These limits keep an explanation well below the 64 KiB that are stored. */
 const CANDIDATES_MAX = 64;

@@ -1,12 +1,14 @@
 // The call for batches of key-value operations: at most a hundred, with one round trip for each shard concerned. Each
 // succeeds or fails by itself, in the order of the batch for one key, or all of them are one atomic write.
+
+import { resultsSchema } from '../../../core/api/kv.ts';
 import { kvEntryKey, kvRoom } from '../../../core/sharding/entry-key.ts';
 import { shardMapOf } from '../../api/call-object.ts';
 import { json, type Operation, operation } from '../../api/operation.ts';
 import { inSession } from '../../api/session.ts';
 import type { KvOp } from '../../shards/shard-kv-calls.ts';
 import { writeAtomically } from './kv-atomic.ts';
-import { batchSchema, kvOpOf, OPS_MAX, resultOf, resultsSchema } from './kv-ops.ts';
+import { batchSchema, kvOpOf, OPS_MAX, resultOf } from './kv-ops.ts';
 import { batchHeaders, kvNamespace, kvReadQuery, readWish, writeRequestId } from './kv-request.ts';
 
 export const KV_BATCH_CALL: Operation = operation({

@@ -1,6 +1,7 @@
 // The call that lists the keys of a namespace in order, page by page, merged from all shards. It is no snapshot:
 // changes made meanwhile may or may not appear.
 import { z } from '@hono/zod-openapi';
+import { type KeyList, listSchema } from '../../../core/api/kv.ts';
 import { kvRoom } from '../../../core/sharding/entry-key.ts';
 import { shardMapOf } from '../../api/call-object.ts';
 import { json, type Operation, operation } from '../../api/operation.ts';
@@ -45,13 +46,6 @@ const listQuery = z.strictObject({
   }),
 });
 
-const listSchema = z
-  .object({
-    keys: z.array(z.object({ key: z.string(), etag: z.string(), bytes: z.int() })),
-    cursor: z.string().nullable().describe('null if there are no more keys.'),
-  })
-  .openapi('KeyList');
-
 export const KV_LIST_CALL: Operation = operation({
   method: 'GET',
   path: '/v1/kv/{namespace}',
@@ -78,7 +72,7 @@ export const KV_LIST_CALL: Operation = operation({
       session.knows(map);
       const found = await gatherPage(call.edge.shards, map, { namespace, prefix, after, limit }, wish);
       for (const [groupId, bookmark] of found.seen) session.saw(groupId, bookmark);
-      return json({
+      return json<KeyList>({
         keys: found.entries.map(({ name, etag, bodyBytes }) => ({
           key: name,
           etag: `"${etag}"`,

@@ -1,5 +1,6 @@
 // The operations of a batch: as a client sends them, as commands of the shards, and their results.
 import { z } from '@hono/zod-openapi';
+import type { BatchResult } from '../../../core/api/kv.ts';
 import { parseEntityTagList } from '../../../core/http/etag.ts';
 import type { Condition } from '../../../core/replication/state/commands.ts';
 import { fenceOf } from '../../../core/replication/state/fence.ts';
@@ -87,22 +88,7 @@ export const batchSchema = z
 export type Op = z.infer<typeof batchSchema>['ops'][number];
 type KvWrite = Extract<KvOp, { type: 'write' }>;
 
-export const resultsSchema = z
-  .object({
-    results: z.array(
-      z.object({
-        status: z.int(),
-        etag: z.string().nullable().optional(),
-        fence: z.int().optional().describe('As Roundel-Fence of a single write.'),
-        value: z.union([z.string(), z.number()]).optional(),
-        valueBase64: z.string().optional(),
-        problem: z.string().optional().describe('Code of the problem if the operation failed.'),
-      }),
-    ),
-  })
-  .openapi('BatchResults');
-
-export type Result = z.infer<typeof resultsSchema>['results'][number];
+export type Result = BatchResult;
 
 export function kvOpOf(namespace: string, op: Op, ids: Pick<KvWrite, 'reqId' | 'aloneId'>): KvOp {
   const key = kvEntryKey(namespace, op.key);

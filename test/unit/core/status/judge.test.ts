@@ -1,6 +1,7 @@
 // "Is all well?", as somebody reads it who has never seen the product: what is wrong, why, and a next step that works.
 import { spawnSync } from 'node:child_process';
 import { describe, expect, it } from 'vitest';
+import type { Member } from '../../../../core/api/status.ts';
 import type { ConfigDocument } from '../../../../core/config/schema/schema.ts';
 import { parseConfig } from '../../../../core/config/validate/parse-config.ts';
 import type { StoredEvent } from '../../../../core/events/event.ts';
@@ -42,7 +43,7 @@ function poolsOf(config: ConfigDocument, seen: Record<string, BackendSeen> = {})
   return known({ config: parsed.config, pools: Object.fromEntries(shown) });
 }
 
-function shard(states: readonly string[], change: Partial<ShardSeen> = {}): ShardSeen {
+function shard(states: readonly Member['state'][], change: Partial<ShardSeen> = {}): ShardSeen {
   const members = states.map((state, i) => ({
     region: ['enam', 'wnam', 'weur'][i] ?? 'oc',
     state,
@@ -343,7 +344,7 @@ describe('shards in use, at rest or never used', () => {
     ['nearly full', ['normal', 'normal', 'normal'], { bytes: 0.9 * 2 ** 30 }, true, /90 % full/],
     ['the only one silent', ['unreachable'], { primary: null }, false, /no majority/],
   ])('%s', (_title, states, change, ok, what) => {
-    const found = status({ shards: known([shard(states, change)]) });
+    const found = status({ shards: known([shard(states as Member['state'][], change)]) });
     expect(found.ok).toBe(ok);
     expect(found.problems.map((one) => one.what)).toEqual(what ? [expect.stringMatching(what)] : []);
   });

@@ -88,7 +88,11 @@ describe('a newcomer reads in `roundel status` what is wrong and what to do when
   });
 
   it('a shard has lost its majority', () => {
-    const members = ['lost', 'lost', 'normal'].map((state) => ({ region: 'weur', state, lagOps: 0 }));
+    const members = (['lost', 'lost', 'normal'] as const).map((state) => ({
+      region: 'weur',
+      state,
+      lagOps: 0,
+    }));
     const text = textOf({
       shards: known([shard({ primary: null, refusesWrites: 'majority-lost', members })]),
     });

@@ -1,9 +1,10 @@
-// Schemas of explained decisions: of a described request (`POST explain`), and of live ones.
-import { z } from '@hono/zod-openapi';
+// Responses with the edge's decisions: of a described request (`POST explain`), and of live ones.
+import { z } from 'zod';
+import type { Infer } from './common.ts';
 
 const candidateSchema = z.object({
   backend: z.string(),
-  order: z.int(),
+  order: z.int().describe("1 is the strategy's first choice; candidates that it leaves out come last."),
   score: z.number().nullable(),
   accepted: z.boolean().describe('Whether requests may be sent to it.'),
   reason: z.string(),
@@ -70,7 +71,8 @@ const explained = {
     .describe('What may follow the first attempt.'),
 };
 
-export const explainedSchema = z.object(explained).openapi('Explained');
+/** Fields are null or empty if an earlier step ended the request. */
+export const explainedSchema = z.object(explained).meta({ id: 'Explained' });
 
 const attemptSchema = z
   .object({
@@ -84,7 +86,7 @@ const attemptSchema = z
       .object({ type: z.string(), because: z.string(), waitMs: z.number().optional() })
       .describe('What followed, and why.'),
   })
-  .openapi('Attempt');
+  .meta({ id: 'Attempt' });
 
 export const explanationSchema = z
   .object({
@@ -112,7 +114,7 @@ export const explanationSchema = z
       .object({
         ahead: z.int().describe('Requests that were in the queue before it.'),
         ms: z.number(),
-        end: z.string().describe('`got-place`, `no-backend`, `queue-full` or `waited-in-vain`.'),
+        end: z.enum(['got-place', 'no-backend', 'queue-full', 'waited-in-vain']),
       })
       .nullable()
       .describe('Its wait in the queue of a full pool; null if there was none.'),
@@ -129,4 +131,16 @@ export const explanationSchema = z
     cacheStatus: z.string().nullable(),
     tookMs: z.number().describe('Time until the response began.'),
   })
-  .openapi('Explanation');
+  .meta({ id: 'Explanation' });
+
+export const tokenSchema = z
+  .object({
+    token: z.string().describe('To be sent in the request header Roundel-Explain.'),
+    expiresAt: z.int().describe('Epoch ms.'),
+  })
+  .meta({ id: 'ExplainToken' });
+
+export type Explained = Infer<typeof explainedSchema>;
+export type ExplainedCandidate = Infer<typeof candidateSchema>;
+export type Explanation = Infer<typeof explanationSchema>;
+export type ExplainToken = Infer<typeof tokenSchema>;

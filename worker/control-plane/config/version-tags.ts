@@ -1,18 +1,5 @@
-// Schemas and entity tags of configuration versions.
-import { z } from '@hono/zod-openapi';
+// Entity tags of configuration versions.
 import { matchesWeakly, tagCondition } from '../../api/entity-tags.ts';
-
-export const versionSummarySchema = z
-  .object({
-    version: z.int(),
-    createdAt: z.int().describe('Epoch ms.'),
-    createdBy: z.string().describe("Role of the caller's token, or another source."),
-  })
-  .openapi('ConfigVersionSummary');
-
-export const configVersionSchema = versionSummarySchema
-  .extend({ config: z.unknown().openapi({ type: 'object' }) })
-  .openapi('ConfigVersion');
 
 export function versionTag(version: number): { etag: string } {
   return { etag: `"v${version}"` };

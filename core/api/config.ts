@@ -1,0 +1,58 @@
+// Responses about the configuration: versions, changes and dry runs.
+import { z } from 'zod';
+import type { ConfigDocument } from '../config/schema/schema.ts';
+import { fieldErrors, type Infer, timeForPeople } from './common.ts';
+
+export const versionSummarySchema = z
+  .object({
+    version: z.int(),
+    createdAt: z.int().describe('Epoch ms.'),
+    createdBy: z.string().describe("Role of the caller's token, or another source."),
+  })
+  .meta({ id: 'ConfigVersionSummary' });
+
+export const configVersionSchema = versionSummarySchema
+  .extend({ config: z.unknown().meta({ type: 'object' }) })
+  .meta({ id: 'ConfigVersion' });
+
+export const historySchema = z.object({
+  versions: z.array(versionSummarySchema.extend({ createdTime: timeForPeople })),
+});
+
+const warnings = fieldErrors.optional().meta({
+  description: 'Problems that do not make the configuration invalid; missing if there are none.',
+});
+
+export const changedSchema = versionSummarySchema.extend({ warnings }).meta({ id: 'ConfigChanged' });
+
+const maxShare = z.number().nullable();
+
+export const dryRunSchema = z
+  .object({
+    valid: z.boolean(),
+    errors: fieldErrors,
+    warnings,
+    diff: z.array(
+      z.object({ path: z.string(), before: z.unknown().optional(), after: z.unknown().optional() }),
+    ),
+    preview: z.object({
+      pools: z.record(
+        z.string(),
+        z.object({
+          keysMovedRatio: z.number().describe('0–1: share of the keys that would move to another backend.'),
+          maxShareBefore: maxShare.describe('The same as `maxShareAfter`, for the current configuration.'),
+          maxShareAfter: maxShare.describe(
+            "How far the strategy misses the weights: the largest ratio of a backend's real share to its share by weight. 1.04 = " +
+              'some backend gets 4 % more than its share. null: no backend takes requests.',
+          ),
+        }),
+      ),
+    }),
+  })
+  .meta({ id: 'ConfigPreview' });
+
+export type VersionSummary = Infer<typeof versionSummarySchema>;
+export type ConfigVersion = VersionSummary & { readonly config: ConfigDocument };
+export type ConfigHistory = Infer<typeof historySchema>;
+export type ConfigChanged = Infer<typeof changedSchema>;
+export type DryRun = Infer<typeof dryRunSchema>;

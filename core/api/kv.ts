@@ -1,0 +1,28 @@
+// Responses of key-value batches and listings.
+import { z } from 'zod';
+import type { Infer } from './common.ts';
+
+export const resultsSchema = z
+  .object({
+    results: z.array(
+      z.object({
+        status: z.int(),
+        etag: z.string().nullable().optional(),
+        fence: z.int().optional().describe('As Roundel-Fence of a single write.'),
+        value: z.union([z.string(), z.number()]).optional(),
+        valueBase64: z.string().optional(),
+        problem: z.string().optional().describe('Code of the problem if the operation failed.'),
+      }),
+    ),
+  })
+  .meta({ id: 'BatchResults' });
+
+export const listSchema = z
+  .object({
+    keys: z.array(z.object({ key: z.string(), etag: z.string(), bytes: z.int() })),
+    cursor: z.string().nullable().describe('null if there are no more keys.'),
+  })
+  .meta({ id: 'KeyList' });
+
+export type BatchResult = Infer<typeof resultsSchema>['results'][number];
+export type KeyList = Infer<typeof listSchema>;

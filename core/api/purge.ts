@@ -1,0 +1,34 @@
+// Responses of a purge and of its dry run.
+import { z } from 'zod';
+import type { Infer } from './common.ts';
+
+export const purgedSchema = z
+  .object({
+    purgeId: z.string(),
+    guarantee: z.enum(['committed', 'strict']),
+    shards: z.object({ acked: z.int(), total: z.int() }),
+    matched: z
+      .int()
+      .nullable()
+      .describe(
+        'How many stored responses and key-value pairs were covered. null if unknown: a shard has ' +
+          'too many to count at once, or was asked again.',
+      ),
+    tookMs: z.number(),
+  })
+  .meta({ id: 'Purged' });
+
+export const previewSchema = z
+  .object({
+    matched: z
+      .int()
+      .nullable()
+      .describe(
+        'How many stored responses and key-value pairs it would cover. null if unknown: a shard has too many to count ' +
+          'at once, or does not answer.',
+      ),
+  })
+  .meta({ id: 'PurgePreview' });
+
+export type Purged = Infer<typeof purgedSchema>;
+export type PurgePreview = Infer<typeof previewSchema>;

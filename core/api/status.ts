@@ -1,0 +1,161 @@
+// Responses about the state of a deployment: status, health of backends, probes and shards.
+import { z } from 'zod';
+import { type Infer, timeForPeople } from './common.ts';
+import { versionSummarySchema } from './config.ts';
+
+const ratio = z.number().nullable();
+
+export const statusSchema = z
+  .object({
+    ok: z.boolean().describe('True if no problem is an error.'),
+    summary: z.string().describe('One sentence.'),
+    problems: z
+      .array(
+        z.object({
+          severity: z.enum(['error', 'warning']),
+          subject: z.string().describe('`POOL/BACKEND`, `POOL`, `shard-N`, `config` …'),
+          since: z.int().nullable().describe('Epoch ms; null if unknown.'),
+          sinceTime: timeForPeople.nullable(),
+          what: z.string().describe('What is wrong, and why.'),
+          todo: z.string().describe('The next step. Commands expect the token in `$TOKEN`.'),
+          event: z.int().nullable().describe('Id of the event that reported it.'),
+        }),
+      )
+      .describe('At most 100: errors first, and causes before their consequences.'),
+    traffic: z
+      .object({
+        requestsPerSecond: z.number(),
+        errorRatio: ratio.describe('Share of requests with a status from 500 on.'),
+        hitRatio: ratio.describe('Share of hits among requests that asked the cache.'),
+        p50Ms: z.number().nullable().describe('Of the last five minutes.'),
+        p99Ms: z.number().nullable(),
+      })
+      .nullable()
+      .describe('Of the last minute. Here and below, null means that the object did not answer.'),
+    pools: z
+      .record(
+        z.string(),
+        z.object({
+          backends: z.int(),
+          usable: z.int().describe('Active, and neither unhealthy nor ejected.'),
+        }),
+      )
+      .nullable(),
+    shards: z.object({ total: z.int(), working: z.int().describe('Those that take writes.') }).nullable(),
+    config: versionSummarySchema.nullable(),
+  })
+  .meta({ id: 'Status' });
+
+const state = z.enum(['healthy', 'unhealthy', 'unknown']);
+
+export const healthSchema = z
+  .object({
+    epoch: z.int(),
+    pools: z.record(
+      z.string(),
+      z.object({
+        backends: z.record(
+          z.string(),
+          z.object({
+            state,
+            administrative: z.enum(['active', 'draining', 'disabled']),
+            since: z
+              .int()
+              .nullable()
+              .describe('When the verdict was reached, epoch ms; null before the first.'),
+            sinceTime: timeForPeople.nullable(),
+            epoch: z.int().describe('Epoch of the verdict; 0 before the first.'),
+            vantages: z.record(
+              z.string().describe('A region, or "default" if the pool names none.'),
+              z.object({
+                state,
+                lastProbeAt: z.int().nullable().describe('Epoch ms.'),
+                lastError: z.string().nullable(),
+                lastProofAt: z
+                  .int()
+                  .nullable()
+                  .describe("When a user's request last replaced a probe, epoch ms; null if none has."),
+              }),
+            ),
+            ejectedUntil: z
+              .int()
+              .nullable()
+              .describe(
+                'The edge that answers does not use the backend until then, after failures of its own; epoch ms.',
+              ),
+            reason: z.string(),
+          }),
+        ),
+      }),
+    ),
+  })
+  .meta({ id: 'Health' });
+
+const result = {
+  ok: z.boolean(),
+  status: z.int().nullable().describe('Status of the last answer; null if there was none.'),
+  error: z.string().nullable().describe('What went wrong; null if the backend is ok.'),
+  tookMs: z.number(),
+};
+
+export const probedSchema = z
+  .object({
+    pool: z.string(),
+    version: z.int().describe('Version of the configuration that was used.'),
+    backends: z.record(
+      z.string(),
+      z.object({
+        ...result,
+        vantages: z
+          .record(z.string(), z.object(result))
+          .describe(
+            "What each vantage saw. The result above is the majority's, or in a tie the first vantage's.",
+          ),
+      }),
+    ),
+    unprobed: z.array(z.string()).describe('Backends that were not probed in time.'),
+    silent: z.record(z.string(), z.string()).describe('Vantages that did not answer, and why.'),
+  })
+  .meta({ id: 'Probed' });
+
+export const shardSchema = z
+  .object({
+    id: z.int(),
+    groupId: z.string(),
+    holds: z.enum(['responses', 'pairs', 'both']).describe('Cached responses, key-value pairs, or both.'),
+    view: z.int().nullable(),
+    primary: z.string().nullable().describe('Id of the member; null if it did not answer.'),
+    op: z.int().nullable().describe("Last position of the primary's log."),
+    commit: z.int().nullable(),
+    members: z.array(
+      z.object({
+        id: z.string(),
+        region: z.string(),
+        role: z.enum(['primary', 'backup', 'unknown']),
+        state: z
+          .enum(['unborn', 'recovering', 'changing-view', 'normal', 'lost', 'unreachable'])
+          .describe('`lost`: it lost its storage and has not been readmitted yet.'),
+        lagOps: z
+          .int()
+          .nullable()
+          .describe('Committed operations that it does not know to be committed yet.'),
+      }),
+    ),
+    refusesWrites: z
+      .enum(['majority-lost'])
+      .nullable()
+      .describe(
+        '`majority-lost`: so many members have lost their storage that the others are not a majority; see `rebirth`.',
+      ),
+    entries: z.int().nullable(),
+    bytes: z.int().nullable(),
+  })
+  .meta({ id: 'Shard' });
+
+export type Status = Infer<typeof statusSchema>;
+export type StatusProblem = Status['problems'][number];
+export type Health = Infer<typeof healthSchema>;
+export type BackendHealth = Health['pools'][string]['backends'][string];
+export type Probed = Infer<typeof probedSchema>;
+export type Shard = Infer<typeof shardSchema>;
+export type Member = Shard['members'][number];

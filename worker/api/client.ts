@@ -1,0 +1,227 @@
+// The client of the admin API, for the command line, the dashboard, the tools and the tests. It runs in Node 20 and in
+// browsers, and imports only types, so that no schema is bundled with it.
+import type { ProblemDocument, Session } from '../../core/api/common.ts';
+import type { ConfigChanged, ConfigHistory, ConfigVersion, DryRun } from '../../core/api/config.ts';
+import type { Explained, ExplainToken, Explanation } from '../../core/api/explain.ts';
+import type { BatchResult, KeyList } from '../../core/api/kv.ts';
+import type { Purged, PurgePreview } from '../../core/api/purge.ts';
+import type { Health, Probed, Shard, Status } from '../../core/api/status.ts';
+import type { CacheUse, EventsPage, Stats } from '../../core/api/telemetry.ts';
+
+type HeaderMap = Readonly<Record<string, string>>;
+type Query = Readonly<Record<string, string | number | null | undefined>>;
+
+export interface FetchInit {
+  readonly method: string;
+  readonly headers: Record<string, string>;
+  readonly body?: string | Uint8Array<ArrayBuffer>;
+  readonly signal?: AbortSignal;
+}
+
+/** As much of a `Response` as the client needs. */
+export interface Reply {
+  readonly status: number;
+  text(): Promise<string>;
+}
+
+export interface ClientOptions<R extends Reply> {
+  /** Of the control plane, without a trailing slash: "http://127.0.0.1:8787/_roundel". */
+  readonly baseUrl: string;
+  /** Without one, the session cookie or `fetch` authenticates. */
+  readonly token?: string;
+  readonly fetch: (url: string, init: FetchInit) => Promise<R>;
+}
+
+export interface CallOptions {
+  /** Default: GET. */
+  readonly method?: string;
+  /** Null and undefined values are left out. */
+  readonly query?: Query;
+  readonly headers?: HeaderMap;
+  readonly json?: unknown;
+  readonly body?: FetchInit['body'];
+  readonly signal?: AbortSignal;
+}
+
+/** A call that failed. `status` is 0 if no response arrived; `problem` is null unless the edge itself refused. */
+export class ApiError extends Error {
+  readonly status: number;
+  readonly problem: ProblemDocument | null;
+
+  constructor(status: number, message: string, problem: ProblemDocument | null = null, cause?: unknown) {
+    super(message, cause === undefined ? {} : { cause });
+    this.name = 'ApiError';
+    this.status = status;
+    this.problem = problem;
+  }
+
+  /** Such as "version-conflict"; empty without a problem document. */
+  get code(): string {
+    return this.problem?.type.split(':').at(-1) ?? '';
+  }
+}
+
+const segment = encodeURIComponent;
+
+export const kvPath = (namespace: string, key?: string): string =>
+  `/v1/kv/${segment(namespace)}${key === undefined ? '' : `/${segment(key)}`}`;
+
+/** The entity tag of a configuration version. */
+export const versionTag = (version: number): string => `"v${version}"`;
+
+export type BackendAction = 'drain' | 'enable' | 'disable';
+
+interface ChangeOptions<IsDry> {
+  readonly dryRun?: IsDry;
+  readonly headers?: HeaderMap;
+}
+type Changed<IsDry> = Promise<IsDry extends true ? DryRun : ConfigChanged>;
+
+/** Paths are below the prefix: "/v1/status". All methods but `send` reject with an ApiError unless the call succeeded. */
+export class ApiClient<R extends Reply = Response> {
+  readonly #options: ClientOptions<R>;
+
+  constructor(options: ClientOptions<R>) {
+    this.#options = options;
+  }
+
+  /** The response, whatever its status. */
+  send(
+    path: string,
+    { method = 'GET', query = {}, headers, json, body, signal }: CallOptions = {},
+  ): Promise<R> {
+    const { baseUrl, token, fetch } = this.#options;
+    const search = Object.entries(query)
+      .flatMap(([name, value]) => (value === null || value === undefined ? [] : `${name}=${segment(value)}`))
+      .join('&');
+    const content = json === undefined ? body : JSON.stringify(json);
+    const defaults = [
+      ...(token === undefined ? [] : [['authorization', `Bearer ${token}`]]),
+      ...(json === undefined ? [] : [['content-type', 'application/json']]),
+    ];
+    const own = Object.entries(headers ?? {}).map(([name, value]) => [name.toLowerCase(), value]);
+    return fetch(`${baseUrl}${path}${search && `?${search}`}`, {
+      method,
+      headers: Object.fromEntries([...defaults, ...own]),
+      ...(content !== undefined && { body: content }),
+      ...(signal && { signal }),
+    });
+  }
+
+  /** A response with a 2xx status or 304. */
+  async request(path: string, options?: CallOptions): Promise<R> {
+    const response = await this.send(path, options).catch(unanswered);
+    const { status } = response;
+    if ((status >= 200 && status < 300) || status === 304) return response;
+    const problem = problemIn(await response.text().catch(() => ''));
+    throw new ApiError(status, problem?.detail ?? `Status ${status}, not from the admin API`, problem);
+  }
+
+  async text(path: string, options?: CallOptions): Promise<string> {
+    return (await this.request(path, options)).text().catch(unanswered);
+  }
+
+  /** For calls without a method of their own. */
+  async json<T>(path: string, options?: CallOptions): Promise<T> {
+    const response = await this.request(path, options);
+    const text = await response.text().catch(unanswered);
+    try {
+      return JSON.parse(text);
+    } catch {
+      throw new ApiError(response.status, `Status ${response.status}, but no JSON: not from the admin API`);
+    }
+  }
+
+  readonly status = () => this.json<Status>('/v1/status');
+  readonly health = () => this.json<Health>('/v1/health');
+  readonly shards = async () => (await this.json<{ shards: readonly Shard[] }>('/v1/shards')).shards;
+  readonly stats = (after?: number | null) => this.json<Stats>('/v1/stats', { query: { after } });
+  readonly cacheUse = (limit?: number) => this.json<CacheUse>('/v1/cache', { query: { limit } });
+  readonly events = (query: { limit?: number; after?: string | null } = {}) =>
+    this.json<EventsPage>('/v1/events', { query });
+  readonly metrics = () => this.text('/metrics');
+
+  /** Default: the current version. */
+  readonly config = (version?: number) =>
+    this.json<ConfigVersion>(version === undefined ? '/v1/config' : `/v1/config/versions/${version}`);
+  readonly history = () => this.json<ConfigHistory>('/v1/config/versions');
+  /** Text and bytes are sent as they are, comments included. */
+  readonly putConfig = <IsDry extends boolean = false>(
+    document: object | string,
+    options?: ChangeOptions<IsDry>,
+  ) => {
+    const isRaw = typeof document === 'string' || document instanceof Uint8Array;
+    const content = isRaw ? { body: document as FetchInit['body'] } : { json: document };
+    return this.#change('/v1/config', { method: 'PUT', ...content }, options);
+  };
+  readonly patchConfig = <IsDry extends boolean = false>(json: object, options?: ChangeOptions<IsDry>) =>
+    this.#change('/v1/config', { method: 'PATCH', json }, options);
+  readonly rollBack = <IsDry extends boolean = false>(version: number, options?: ChangeOptions<IsDry>) =>
+    this.#change('/v1/config/rollback', { method: 'POST', json: { version } }, options);
+  readonly setBackend = <IsDry extends boolean = false>(
+    pool: string,
+    backend: string,
+    action: BackendAction,
+    options?: ChangeOptions<IsDry>,
+  ) =>
+    this.#change(
+      `/v1/pools/${segment(pool)}/backends/${segment(backend)}/${action}`,
+      { method: 'POST' },
+      options,
+    );
+  readonly probe = (pool: string) => this.#post<Probed>(`/v1/pools/${segment(pool)}/probe`);
+
+  readonly explain = (request: object) => this.#post<Explained>('/v1/explain', request);
+  readonly explainToken = () => this.#post<ExplainToken>('/v1/explain/token');
+  readonly explanations = async () =>
+    (await this.json<{ explanations: readonly Explanation[] }>('/v1/explain')).explanations;
+
+  readonly purge = (selection: object) => this.#post<Purged>('/v1/purge', selection);
+  /** `dryRun` goes in the body: version 0.1.0 refuses it there, but ignores it in the query and would purge. */
+  readonly previewPurge = (selection: object) =>
+    this.#post<PurgePreview>('/v1/purge', { ...selection, dryRun: true });
+
+  readonly declareLost = (shard: number, member: number) =>
+    this.#post<object>(`/v1/shards/${shard}/members/${member}/lost`, {});
+  readonly rebirth = (shard: number) =>
+    this.#post<object>(`/v1/shards/${shard}/rebirth`, { losesData: true });
+
+  readonly keys = (
+    namespace: string,
+    query: { prefix?: string; limit?: number; cursor?: string | null } = {},
+  ) => this.json<KeyList>(kvPath(namespace), { query });
+  readonly batch = async (namespace: string, ops: readonly object[]) =>
+    (await this.#post<{ results: readonly BatchResult[] }>(kvPath(namespace), { ops })).results;
+
+  /** Without a token, renews the session of the cookie. */
+  readonly openSession = (token?: string) =>
+    this.json<Session>('/session', {
+      method: 'POST',
+      headers: token === undefined ? {} : { authorization: `Bearer ${token}` },
+    });
+
+  #post<T>(path: string, json?: object): Promise<T> {
+    return this.json(path, { method: 'POST', json });
+  }
+
+  #change<IsDry>(
+    path: string,
+    call: CallOptions,
+    { dryRun, headers = {} }: ChangeOptions<IsDry> = {},
+  ): Changed<IsDry> {
+    return this.json(path, { ...call, headers, query: { dryRun: dryRun ? 1 : null } });
+  }
+}
+
+function unanswered(cause: unknown): never {
+  throw new ApiError(0, `No response: ${cause instanceof Error ? cause.message : cause}`, null, cause);
+}
+
+function problemIn(text: string): ProblemDocument | null {
+  try {
+    const value = JSON.parse(text);
+    return value.type.startsWith('urn:roundel:') ? value : null;
+  } catch {
+    return null;
+  }
+}
