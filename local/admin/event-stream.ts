@@ -1,4 +1,5 @@
-// Reads an event stream as the edge writes it: each field of an event at most once, and JSON as data.
+// Reads the event stream of a key-value watch.
+import { createParser } from 'eventsource-parser';
 
 export interface StreamEvent {
   /** null: only the id is new. */
@@ -8,18 +9,19 @@ export interface StreamEvent {
 }
 
 /** Ends with the connection, and rejects if that breaks off. */
-export async function* eventsIn({ body }: Response): AsyncGenerator<StreamEvent> {
-  const decoder = new TextDecoder();
-  let rest = '';
-  for await (const bytes of body ?? []) {
-    const blocks = (rest + decoder.decode(bytes, { stream: true })).split('\n\n');
-    rest = blocks.pop() ?? '';
-    yield* blocks.map(eventOf);
+export async function* eventsIn({ body }: Response, onComment?: () => void): AsyncGenerator<StreamEvent> {
+  const events: StreamEvent[] = [];
+  const parser = createParser({
+    onComment,
+    onId: (id) => events.push({ type: null, data: {}, id }),
+    onEvent({ event = 'message', data, id = null }) {
+      // `onId` has just reported the id of this same block.
+      if (id !== null) events.pop();
+      events.push({ type: event, data: JSON.parse(data), id });
+    },
+  });
+  for await (const text of body?.pipeThrough(new TextDecoderStream()) ?? []) {
+    parser.feed(text);
+    yield* events.splice(0);
   }
-}
-
-function eventOf(block: string): StreamEvent {
-  const field = (name: string) => new RegExp(`^${name}: ?(.*)$`, 'm').exec(block)?.[1] ?? null;
-  const data = field('data');
-  return { type: data === null ? null : field('event'), data: data ? JSON.parse(data) : {}, id: field('id') };
 }

@@ -1,4 +1,5 @@
-// Reads an event stream as the HTML standard says (§9.2.6), for as long as a test needs it.
+// Collects the events of a stream for as long as a test needs it.
+import { eventsIn } from '../../local/admin/event-stream.ts';
 
 export interface StreamedEvent {
   readonly type: string;
@@ -24,25 +25,10 @@ export async function openEvents(ask: (signal: AbortSignal) => Promise<Response>
   const events: StreamedEvent[] = [];
   const reader = { response, events, lastId: '', comments: 0, isOver: false, close: () => leaving.abort() };
   const read = async () => {
-    let rest = '';
-    const decoder = new TextDecoder();
-    for await (const bytes of response.body ?? []) {
-      rest += decoder.decode(bytes, { stream: true });
-      const blocks = rest.split('\n\n');
-      rest = blocks.pop() ?? '';
-      for (const block of blocks) take(block);
+    for await (const { type, data, id } of eventsIn(response, () => reader.comments++)) {
+      reader.lastId = id ?? reader.lastId;
+      if (type !== null) events.push({ type, data, id: reader.lastId });
     }
-  };
-  const take = (block: string) => {
-    let [type, data] = ['message', ''];
-    for (const line of block.split('\n')) {
-      const [, field, value = ''] = /^([^:]*):? ?(.*)$/.exec(line) ?? [];
-      if (field === '') reader.comments += 1;
-      if (field === 'id') reader.lastId = value;
-      if (field === 'event') type = value;
-      if (field === 'data') data += value;
-    }
-    if (data !== '') events.push({ type, data: JSON.parse(data), id: reader.lastId });
   };
   read()
     .catch(() => {})
