@@ -6,18 +6,15 @@ import type { Pool } from '../core/config/schema/schema.ts';
 import type { SuspicionAnswer } from '../core/load-balancing/health/suspicion-pacer.ts';
 import { aliveEveryMs } from '../core/load-balancing/health/vantage-majority.ts';
 import { newWaysMet, type WaysMet } from '../core/origins/way.ts';
-import type { Random } from '../core/random.ts';
-import { seededRandom } from '../core/random.ts';
+import { type Random, seededRandom } from '../core/random.ts';
 import { askVantages } from './health-monitor/ask-vantages.ts';
 import { type CauseOfError, lookForCause } from './health-monitor/cause-of-error.ts';
-import type { Assignment } from './health-monitor/monitor-store.ts';
-import { MonitorStore } from './health-monitor/monitor-store.ts';
-import { probe } from './health-monitor/probe.ts';
-import { probeAll } from './health-monitor/probe-all.ts';
-import type { MonitorState } from './health-monitor/probed-backends.ts';
+import { type Assignment, MonitorStore } from './health-monitor/monitor-store.ts';
+import { probe, probeAll } from './health-monitor/probe.ts';
 import {
   dueBackends,
   earliestProbeAt,
+  type MonitorState,
   markReported,
   probedBackend,
   probeStates,

@@ -6,7 +6,7 @@ import { OnlyCopy } from '../core/purging/only-copy.ts';
 import type { ClientRequest } from '../core/replication/state/client-requests.ts';
 import type { FillToken, PurgeSelector } from '../core/replication/state/commands.ts';
 import { PROTOCOLS_UNDERSTOOD } from '../core/replication/state/messages.ts';
-import type { PurgedMemberRpc } from './interfaces/purged-member.ts';
+import { replicaStatus } from '../core/replication/status.ts';
 import type {
   BatchAnswer,
   BatchRequest,
@@ -27,6 +27,7 @@ import type {
   MemberAddress,
   MemberStatus,
   PackedMessage,
+  PurgedMemberRpc,
   ShardReplicaRpc,
   SpendAnswer,
   SpendRequest,
@@ -35,8 +36,7 @@ import type {
   SubmitRequest,
 } from './interfaces/shard-replica.ts';
 import { runBatch } from './shard-replica/batch.ts';
-import { Birth } from './shard-replica/birth.ts';
-import { BirthRecord } from './shard-replica/birth-record.ts';
+import { Birth, BirthRecord } from './shard-replica/birth.ts';
 import { checked, checkStaged } from './shard-replica/chunk-hash.ts';
 import { countPurged, countSelected } from './shard-replica/count-purged.ts';
 import { runGathered } from './shard-replica/gathered.ts';
@@ -44,7 +44,6 @@ import { foldKv } from './shard-replica/kv-aggregate.ts';
 import { readKv } from './shard-replica/kv-open.ts';
 import { pageKv } from './shard-replica/kv-page.ts';
 import { cancelBody, lookUp, lookUpEach } from './shard-replica/lookup.ts';
-import { statusOf, unbornStatus } from './shard-replica/member-status.ts';
 import { MemoryShare } from './shard-replica/memory-share.ts';
 import { NewestVersions } from './shard-replica/newest-versions.ts';
 import { unpack } from './shard-replica/packed-message.ts';
@@ -222,7 +221,15 @@ export class ShardReplica
 
   async status(to: MemberAddress): Promise<MemberStatus> {
     const ready = this.#booted() ?? (await this.#bear(to));
-    return ready.type === 'ready' ? statusOf(to.member, ready.replica.state) : unbornStatus(to.member);
+    const { member } = to;
+    if (ready.type !== 'ready') {
+      const empty = { view: 0, op: 0, commit: 0, applied: 0, entries: 0, bytes: 0 };
+      return { member, groupId: null, role: 'backup', state: 'unborn', ...empty };
+    }
+    const { groupId, view, role, state, op, commit, applied, entries, bytes, isMajorityLost } = replicaStatus(
+      ready.replica.state,
+    );
+    return { member, groupId, view, role, state, op, commit, applied, entries, bytes, isMajorityLost };
   }
 
   async covered(to: MemberAddress, selectors: readonly PurgeSelector[]): Promise<number | null> {

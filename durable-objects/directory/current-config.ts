@@ -3,7 +3,6 @@
 import { type PackedConfig, packConfig, unpackConfig } from '../../core/config/packed-config.ts';
 import type { Config } from '../../core/config/schema/schema.ts';
 import type { ShardsOfState } from '../../core/config/validate/shards-of-state.ts';
-import { ParsedConfigStore } from './parsed-config.ts';
 import type { VersionStore } from './version-store.ts';
 
 type ConfigRules = typeof import('./config-rules.ts');
@@ -66,5 +65,72 @@ export class CurrentConfig {
   #remember(version: number, packed: PackedConfig): Current {
     this.#known = { version, config: { ...unpackConfig(packed), shards: this.#parts.shards() } };
     return this.#known;
+  }
+}
+
+/** Number of JSON characters from which reading is faster than parsing the document. */
+const KEPT_FROM_LENGTH = 65_536;
+/** A row may have 2 MB. */
+const PART_BYTES = 1_500_000;
+
+type Kept = { part: number; parts: number; text: ArrayBuffer };
+
+/**
+ * Stores the parsed form of the current configuration if the document is long: parsing 10,000 routes again after
+ * every rest takes so long that new edges would have no configuration meanwhile. It is used only if this version of
+ * the code would create the same.
+ */
+class ParsedConfigStore {
+  readonly #sql: SqlStorage;
+  readonly #parserMark: () => string;
+
+  /** `parserMark`: from core/config/validate/parser-mark.ts. */
+  constructor(sql: SqlStorage, parserMark: () => string) {
+    this.#sql = sql;
+    this.#parserMark = parserMark;
+    sql.exec(`CREATE TABLE IF NOT EXISTS parsed_config (
+      part INTEGER PRIMARY KEY, parts INTEGER NOT NULL, version INTEGER NOT NULL, parser TEXT NOT NULL, text BLOB NOT NULL
+    )`);
+  }
+
+  /** Null if there is none for that version, or other code created it. */
+  read(version: number): PackedConfig | null {
+    const newest = this.#sql.exec('SELECT 1 FROM parsed_config WHERE version = ? LIMIT 1', version).toArray();
+    // The first call of `parserMark` is expensive, so check first whether there is a row at all.
+    if (newest.length === 0) return null;
+    const rows = this.#sql
+      .exec<Kept>(
+        'SELECT part, parts, text FROM parsed_config WHERE version = ? AND parser = ? ORDER BY part',
+        ...[version, this.#parserMark()],
+      )
+      .toArray();
+    if (rows.length === 0 || rows.length !== rows[0]?.parts) return null;
+    const decoder = new TextDecoder();
+    const text = rows.map((row) => decoder.decode(row.text, { stream: true })).join('');
+    return JSON.parse(text + decoder.decode()) as PackedConfig;
+  }
+
+  /** Replaces what was stored before. Never throws: if it cannot be stored, the document is parsed next time. */
+  keep(version: number, config: PackedConfig): void {
+    try {
+      this.#write(version, config);
+    } catch (error) {
+      console.warn(`Cannot keep configuration version ${version} parsed: ${String(error)}`);
+    }
+  }
+
+  #write(version: number, config: PackedConfig): void {
+    this.#sql.exec('DELETE FROM parsed_config');
+    const whole = JSON.stringify(config);
+    if (whole.length < KEPT_FROM_LENGTH) return;
+    const bytes = new TextEncoder().encode(whole);
+    const parts = Math.ceil(bytes.length / PART_BYTES);
+    for (let part = 0; part < parts; part++) {
+      const text = bytes.slice(part * PART_BYTES, (part + 1) * PART_BYTES);
+      this.#sql.exec(
+        'INSERT INTO parsed_config VALUES (?, ?, ?, ?, ?)',
+        ...[part, parts, version, this.#parserMark(), text.buffer],
+      );
+    }
   }
 }

@@ -6,7 +6,7 @@ import type { Backend, Pool } from '../../core/config/schema/schema.ts';
 import { isRefusal } from '../../core/load-balancing/attempts/attempt-outcome.ts';
 import { FailedByPlatform } from '../../core/origins/platform-failure.ts';
 import { newWaysMet, type WaysMet } from '../../core/origins/way.ts';
-import type { ProbeResult } from '../interfaces/health-monitor.ts';
+import type { ProbeResult, ProbeRound } from '../interfaces/health-monitor.ts';
 import { askBackend, RefusedRedirect } from './ask-backend.ts';
 import type { CauseOfError } from './cause-of-error.ts';
 import { AnswerOfCache } from './fetch-answer.ts';
@@ -74,4 +74,39 @@ async function askOnce(
   } finally {
     clearTimeout(timer);
   }
+}
+
+/** After this time no more probes are started. */
+const ROUND_MS_MAX = 20_000;
+
+/** Probes every backend once and stores nothing; none without `health`. Takes at most 20 s and one probe. */
+export async function probeAll(
+  { backends, health, refusals }: Pool,
+  vantage: string,
+  atOnce: number,
+  causeOf?: CauseOfError,
+): Promise<ProbeRound> {
+  if (health === undefined) return { results: {}, unprobed: backends.map(({ id }) => id) };
+  const deadlineAt = Date.now() + ROUND_MS_MAX;
+  const waiting = [...backends];
+  const results: [string, ProbeResult][] = [];
+  const unprobed: string[] = [];
+  const worker = async (): Promise<void> => {
+    while (waiting.length > 0 && Date.now() < deadlineAt) {
+      const backend = waiting.shift();
+      if (backend === undefined) continue;
+      const { unknownBecause, ...result } = await probe(
+        backend,
+        health,
+        vantage,
+        newWaysMet(),
+        causeOf,
+        refusals,
+      );
+      if (unknownBecause === 'limit') unprobed.push(backend.id, ...waiting.splice(0).map(({ id }) => id));
+      else results.push([backend.id, result]);
+    }
+  };
+  await Promise.all(Array.from({ length: atOnce }, worker));
+  return { results: Object.fromEntries(results), unprobed: [...unprobed, ...waiting.map(({ id }) => id)] };
 }

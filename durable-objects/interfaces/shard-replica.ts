@@ -5,23 +5,29 @@ import type { ReusePolicy } from '../../core/cache/policy.ts';
 import type { Fields } from '../../core/http/fields.ts';
 import type { ByteRange } from '../../core/http/ranges.ts';
 import type { SelectingFields } from '../../core/http/vary.ts';
+import type { LoggedPurge } from '../../core/purging/only-copy.ts';
 import type { ReadNeed } from '../../core/replication/client/read-level.ts';
 import type {
+  BoundNews,
   CopyTerms,
+  NotReady,
   PageEntry,
   PageWish,
   ReadLevel,
   WalkWish,
 } from '../../core/replication/state/client-requests.ts';
-import type { Command, CommandResult, FillToken, PairWrite } from '../../core/replication/state/commands.ts';
+import type {
+  Command,
+  CommandResult,
+  FillToken,
+  PairWrite,
+  PurgeSelector,
+} from '../../core/replication/state/commands.ts';
 import type { LogEntry } from '../../core/replication/state/log-entry.ts';
 import type { Message } from '../../core/replication/state/messages.ts';
 import type { Viewstamp } from '../../core/replication/state/viewstamp.ts';
 import type { Folded, FoldWish } from '../../core/sharding/fold-pairs.ts';
 import type { Grant, RateRule } from '../../core/site-rules/rate-windows.ts';
-import type { Answered, EdgeHeader, MemberAddress, MemberRefusal } from './shard-call.ts';
-
-export type { EdgeHeader, MemberAddress, MemberRefusal } from './shard-call.ts';
 
 export interface SubmitRequest {
   readonly to: MemberAddress;
@@ -371,4 +377,62 @@ export interface ShardReplicaRpc {
    * The Directory has recorded that this storage belongs to no member. It is emptied, and the object starts again.
    */
   forget(to: MemberAddress): Promise<void>;
+}
+
+/** The member that the caller means. An unborn object learns from it which member it is. */
+export interface MemberAddress {
+  readonly shard: number;
+  readonly member: number;
+  readonly name: string;
+  /**
+   * The newest purge of the group, if this member has the only copy of its responses. Its storage must have that
+   * purge.
+   */
+  readonly newestPurge?: LoggedPurge | undefined;
+}
+
+/** Sent with every request and answer, so that an edge with an old configuration notices. */
+export interface EdgeHeader {
+  readonly protocol: number;
+  readonly mapEpoch: number;
+  readonly configVersion: number;
+  readonly healthEpoch: number;
+  /** In answers: how long ago, in ms, the Directory knew nothing newer. */
+  readonly newestAgoMs?: number;
+  /** The configured staleness bound, if the caller knows one that was ever changed. */
+  readonly staleness?: BoundNews;
+  /** The caller got no answer from the primary of this view. */
+  readonly suspects?: number | null;
+  /** The caller cannot reach the primary. If this member refuses the request, it should pass it on. */
+  readonly relay?: boolean;
+}
+
+/**
+ * Refusals that every call can get. `isPartlyDone`: some of the call's commands were carried out. Their request ids are
+ * remembered.
+ */
+export type MemberRefusal = RefusalReason & { readonly isPartlyDone?: boolean };
+
+type RefusalReason =
+  | { readonly type: 'not-primary'; readonly view: number; readonly primary: number }
+  /** The member was the primary until just now. A command may or may not take effect. */
+  | { readonly type: 'deposed'; readonly view: number; readonly primary: number }
+  | { readonly type: 'not-ready'; readonly reason: NotReady }
+  | { readonly type: 'overloaded' }
+  | { readonly type: 'unknown-protocol' }
+  /** No answer in time. A command may or may not take effect; a read was not answered. */
+  | { readonly type: 'timed-out' }
+  /** Larger than a log item or chunk may be: it was never logged. */
+  | { readonly type: 'too-large'; readonly bytes: number; readonly bytesMax: number };
+
+interface Answered {
+  readonly header: EdgeHeader;
+  readonly groupId: string;
+  readonly view: number;
+}
+
+/** What the PurgeCoordinator asks before a purge. Objects of version 0.1.0 do not have this call. */
+export interface PurgedMemberRpc {
+  /** How many rows a purge would cover. null: unknown, since they are too many or this member is not the primary. */
+  covered(to: MemberAddress, selectors: readonly PurgeSelector[]): Promise<number | null>;
 }

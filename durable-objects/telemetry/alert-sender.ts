@@ -9,8 +9,8 @@ import {
   newAlertState,
   type Receiver,
 } from '../../core/alerts/alert-book.ts';
+import { WEBHOOK_TIMEOUT_MS, webhookOf } from '../../core/alerts/webhook.ts';
 import type { EventRecord, NewEvent, StoredEvent } from '../../core/events/event.ts';
-import { postAlert } from './post-alert.ts';
 
 export interface AlertSenderParts {
   readonly storage: DurableObjectStorage;
@@ -101,4 +101,33 @@ export class AlertSender {
     this.#wakesAt = at;
     void storage.setAlarm(at);
   }
+}
+
+/** Returns why the delivery failed, or null. Never rejects. */
+async function postAlert(
+  receiver: Receiver,
+  alert: Alert,
+  secret: string | undefined,
+): Promise<string | null> {
+  try {
+    const { textToSign, init } = webhookOf(receiver, alert, Date.now());
+    const mac = secret ? await sign(textToSign, secret) : null;
+    const response = await fetch(receiver.url, {
+      ...init(mac),
+      signal: AbortSignal.timeout(WEBHOOK_TIMEOUT_MS),
+    });
+    await response.body?.cancel();
+    return response.ok ? null : `it answered ${response.status}`;
+  } catch (error) {
+    return error instanceof Error && error.name === 'TimeoutError'
+      ? `no answer within ${WEBHOOK_TIMEOUT_MS / 1_000} s`
+      : 'no connection';
+  }
+}
+
+async function sign(text: string, secret: string): Promise<ArrayBuffer> {
+  const encoder = new TextEncoder();
+  const algorithm = { name: 'HMAC', hash: 'SHA-256' };
+  const key = await crypto.subtle.importKey('raw', encoder.encode(secret), algorithm, false, ['sign']);
+  return crypto.subtle.sign('HMAC', key, encoder.encode(text));
 }

@@ -10,7 +10,7 @@ import type { LogEntry } from '../../core/replication/state/log-entry.ts';
 import { type Message, PROTOCOL_VERSION } from '../../core/replication/state/messages.ts';
 import type { Write } from '../../core/replication/state/store.ts';
 import { httpEntryKey, kvEntryKey } from '../../core/sharding/entry-key.ts';
-import { BirthRecord } from '../../durable-objects/shard-replica/birth-record.ts';
+import { BirthRecord } from '../../durable-objects/shard-replica/birth.ts';
 import { lookUp as lookUpInside } from '../../durable-objects/shard-replica/lookup.ts';
 import { RunningReplica } from '../../durable-objects/shard-replica/run-effects.ts';
 import { countedSql, WorkCount } from '../../durable-objects/shard-replica/work-count.ts';

@@ -3,6 +3,7 @@ import type { Fields } from '../../../core/http/fields.ts';
 import type { AttemptRecord, NextStep } from '../../../core/load-balancing/attempts/attempt-journal.ts';
 import { isRefusal } from '../../../core/load-balancing/attempts/attempt-outcome.ts';
 import { openMsOf } from '../../../core/origins/way.ts';
+import type { AttemptOutcome } from '../../../durable-objects/interfaces/telemetry.ts';
 import { isPassedOver } from '../../isolate/backend-condition.ts';
 import type { RuntimeBackend, RuntimePool } from '../../isolate/runtime-pool.ts';
 import { TimeLimit } from '../../runtime/waiting.ts';
@@ -14,11 +15,10 @@ import { hostFor, originTarget } from '../origin/origin-target.ts';
 import { sendToOrigin } from '../origin/send-to-origin.ts';
 import type { Visit } from '../request/visit.ts';
 import { circuitBroke, enterCircuit, leaveCircuit } from './circuit.ts';
-import { countAttempt } from './count-attempt.ts';
 import { explainFailure, LateLook, lookAfter } from './look-at-backend.ts';
 import type { Place } from './place.ts';
 import { tellFailure, tellPanic, tellPlatformCache, watchRefusals } from './pool-events.ts';
-import { type BodyFault, watchBody, watchHead } from './watch-outcome.ts';
+import { type BodyFault, type HeadEnd, watchBody, watchHead } from './watch-outcome.ts';
 import { watchUpload } from './watch-upload.ts';
 
 export interface Answered {
@@ -233,4 +233,44 @@ export function noteAttempt(visit: Visit, attempt: Attempt, next: NextStep): voi
     status: end.type === 'answered' ? end.response.status : null,
     next,
   });
+}
+
+interface EndedAttempt {
+  readonly backend: { readonly id: string };
+  readonly kind: AttemptRecord['kind'];
+  /** Epoch ms. */
+  readonly startedAt: number;
+  readonly endedAt: number;
+  readonly end: (HeadEnd & { readonly isRefused?: boolean }) | { readonly type: 'given-up' };
+}
+
+/** Counts an attempt that has ended, by who caused a failure, and returns it. */
+function countAttempt<T extends EndedAttempt>(visit: Visit, pool: { readonly name: string }, attempt: T): T {
+  const { backend, kind, startedAt, endedAt, end } = attempt;
+  visit.tally.attempts++;
+  const durationMs = endedAt - startedAt;
+  // An attempt fails in the same place whether its client or its backend has disconnected.
+  const hasLeft = end.type === 'failed' && visit.request.signal.aborted;
+  const outcome = hasLeft ? 'given-up' : outcomeOf(end);
+  visit.edge.telemetry.attempt({
+    pool: pool.name,
+    backend: backend.id,
+    kind,
+    outcome,
+    endedAt,
+    durationMs,
+  });
+  return attempt;
+}
+
+function outcomeOf(end: EndedAttempt['end']): AttemptOutcome {
+  switch (end.type) {
+    case 'answered':
+      if (end.isRefused) return 'refused';
+      return end.response.status < 500 ? 'answered' : 'server-error';
+    case 'failed':
+      return end.code;
+    case 'given-up':
+      return 'given-up';
+  }
 }

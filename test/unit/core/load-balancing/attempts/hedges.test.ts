@@ -2,8 +2,7 @@
 // made of them, and both with the product's own strategies and budget in a simulation with injected time.
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { HedgeDelay } from '../../../../../core/load-balancing/attempts/hedge-delay.ts';
-import { LatencyQuantile } from '../../../../../core/load-balancing/attempts/latency-quantile.ts';
+import { HedgeDelay, LatencyQuantile } from '../../../../../core/load-balancing/attempts/hedge-delay.ts';
 import { LoadMeter } from '../../../../../core/load-balancing/attempts/load-meter.ts';
 import { RetryBudget } from '../../../../../core/load-balancing/attempts/retry-budget.ts';
 import { createBalancer } from '../../../../../core/load-balancing/strategies/create-balancer.ts';
