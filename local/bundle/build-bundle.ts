@@ -6,8 +6,7 @@ import { dirname, join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
 import { repository } from '../support/repository.ts';
 import { StartError } from '../support/start-error.ts';
-import { buildPlace, linkProject } from './build-place.ts';
-import { noteUse, pruneBuilds } from './prune-builds.ts';
+import { buildPlace, linkProject, noteUse, pruneBuilds } from './build-place.ts';
 import { readWranglerConfig } from './wrangler-config.ts';
 
 export interface Bundle {

@@ -1,8 +1,9 @@
-// The Worker as modules for workerd: an installed package brings them, a clone makes them of its sources.
-import { readdirSync } from 'node:fs';
+// The Worker, and the scripts that several processes need beside it: an installed package brings them, a clone builds them.
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { isPackage, repository } from '../support/repository.ts';
 import type { BuildOptions, Bundle } from './build-bundle.ts';
+import type { ProcessScripts } from './build-scripts.ts';
 
 const MAIN = 'library.js';
 
@@ -15,4 +16,11 @@ export async function findBundle(options: BuildOptions): Promise<Bundle> {
   // Only here, since a package has neither wrangler nor a Node that knows all that this imports.
   const { buildBundle } = await import('./build-bundle.ts');
   return buildBundle(options);
+}
+
+export async function processScripts(): Promise<ProcessScripts> {
+  if (!isPackage) return (await import('./build-scripts.ts')).buildScripts();
+  const read = (name: keyof ProcessScripts) =>
+    readFileSync(join(repository, `dist/processes/${name}.js`), 'utf8');
+  return { door: read('door'), elsewhere: read('elsewhere') };
 }

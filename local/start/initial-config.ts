@@ -4,10 +4,9 @@ import { writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { StartError } from '../support/start-error.ts';
 import type { Control } from '../workerd/serve-edge.ts';
-import { adoptConfig } from './adopt-config.ts';
+import { adoptConfig, documentDigest } from './adopt-config.ts';
 import { configFile } from './config-file.ts';
 import { isDemoConfig } from './demo-config.ts';
-import { documentDigest } from './document-digest.ts';
 
 export type InitialConfig =
   /** `text` is plain JSON, however the file has it. */

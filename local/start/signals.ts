@@ -1,5 +1,5 @@
 // Turns signals, and the exit of the npm that started this process, into requests to stop or reload.
-import { whenAbandoned } from './when-abandoned.ts';
+import { commandOf, parentOf } from '../workerd/process-table.ts';
 
 export interface SignalHandlers {
   /** May be called more than once. */
@@ -34,4 +34,27 @@ export function handleSignals({ stop, stopAtOnce, reload, say }: SignalHandlers)
       else say(`npm has exited on SIGUSR2; the edge keeps running as PID ${process.pid}`);
     }),
   );
+}
+
+const POLL_MS = process.platform === 'linux' ? 100 : 1_000;
+
+/** npm sets its process title: "npm start". */
+const isNpm = (pid: number): boolean => /^npm\b/.test(commandOf(pid) ?? '');
+
+/**
+ * Calls back once when the npm that started this process is gone, since nobody is left to press Ctrl-C. A process started
+ * by hand may outlive its shell.
+ */
+function whenAbandoned(callBack: () => void): void {
+  if (!process.env.npm_lifecycle_event) return;
+  // Unless the script uses `exec`, a shell stands in between, which does not end with npm.
+  const parent = process.ppid;
+  const npm = isNpm(parent) ? null : parentOf(parent);
+  const watchesNpm = npm !== null && isNpm(npm);
+  const timer = setInterval(() => {
+    if (process.ppid === parent && (!watchesNpm || parentOf(parent) === npm)) return;
+    clearInterval(timer);
+    callBack();
+  }, POLL_MS);
+  timer.unref();
 }

@@ -3,7 +3,6 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { activityOf } from '../workerd/process-table.ts';
 import type { RunningWorkerd } from '../workerd/run-workerd.ts';
 import type { ServedEdge, ServedProcess } from '../workerd/serve-edge.ts';
-import { ClockWatch } from './clock-watch.ts';
 import type { EventPoster } from './event-poster.ts';
 import { CHECK_INTERVAL_MS, HangDetector } from './hang-detector.ts';
 import { Heartbeat } from './heartbeat.ts';
@@ -129,5 +128,34 @@ export class Supervisor {
     for (const { ownSocket } of processes) {
       control('/v1/health', ownSocket === null ? {} : { socketPath: ownSocket }).catch(() => {});
     }
+  }
+}
+
+/** Less is over before anybody notices. */
+const SET_BACK_MS = 1_000;
+
+/**
+ * Notices that the clock was set back. workerd never shows an object an earlier time than it has seen, so time stands still
+ * there until the clock catches up. Only a new workerd helps.
+ */
+export class ClockWatch {
+  readonly #now: () => number;
+  readonly #passed: () => number;
+  #offsetMs: number;
+
+  /** @param now the machine's clock @param passed ms since any instant, whatever that clock does */
+  constructor(now: () => number, passed: () => number) {
+    this.#now = now;
+    this.#passed = passed;
+    this.#offsetMs = now() - passed();
+  }
+
+  /** By how much since the last look, ms; 0: it was not. */
+  setBackMs(): number {
+    const offsetMs = this.#now() - this.#passed();
+    const backMs = this.#offsetMs - offsetMs;
+    if (backMs > 0 && backMs < SET_BACK_MS) return 0;
+    this.#offsetMs = offsetMs;
+    return Math.max(0, backMs);
   }
 }

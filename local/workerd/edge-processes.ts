@@ -1,15 +1,16 @@
 // The workerd processes that serve an edge together. The first one has the Durable Objects and their storage, and the
 // others call them there. Each can start again by itself.
-import { rmSync } from 'node:fs';
+import { chmodSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { createServer } from 'node:net';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { ProcessScripts } from '../bundle/build-scripts.ts';
-import { processScripts } from '../bundle/process-scripts.ts';
+import { processScripts } from '../bundle/find-bundle.ts';
 import { overwriteFile } from '../support/overwrite-file.ts';
 import type { AmongOthers } from './among-others.ts';
 import { bracketed } from './call-edge.ts';
 import { type RunningWorkerd, runWorkerd } from './run-workerd.ts';
 import { openExclusiveSockets, openSharedSockets, type SharedSocket } from './shared-port.ts';
-import { socketFolder } from './socket-folder.ts';
 import type { StateFolder } from './state-folder.ts';
 import { REDIS_SOCKET, socketName, type WorkerdConfigInput, workerdConfig } from './workerd-config.ts';
 
@@ -206,4 +207,34 @@ export class EdgeProcesses {
       otherSockets: serving.flatMap((other) => (other === process ? [] : (this.ownSocket(other) ?? []))),
     };
   }
+}
+
+/** Paths of Unix sockets end there on some systems. */
+const PATH_MAX = 103;
+
+/**
+ * Where the processes call each other. Only this user may open it, since the objects ask for no token. In the state folder,
+ * or a temporary one if sockets cannot be there. `longest`: the longest name of a socket.
+ */
+export async function socketFolder(statePath: string, longest: string): Promise<string> {
+  const usual = join(statePath, 'sockets');
+  mkdirSync(usual, { recursive: true, mode: 0o700 });
+  chmodSync(usual, 0o700);
+  if (Buffer.byteLength(join(usual, longest)) <= PATH_MAX && (await canListen(join(usual, longest)))) {
+    return usual;
+  }
+  rmSync(usual, { recursive: true, force: true });
+  const other = mkdtempSync(join(tmpdir(), 'roundel-'));
+  process.once('exit', () => rmSync(other, { recursive: true, force: true }));
+  return other;
+}
+
+/** False for folders of other machines, and for those that a virtual machine shares with its host. */
+function canListen(path: string): Promise<boolean> {
+  rmSync(path, { force: true });
+  return new Promise((resolve) => {
+    const server = createServer();
+    server.once('error', () => resolve(false));
+    server.listen(path, () => server.close(() => resolve(true)));
+  });
 }

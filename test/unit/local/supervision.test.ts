@@ -5,7 +5,7 @@ import { closeSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync } f
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
-import { BUFFER_MAX, LogFile } from '../../../local/start/log-file.ts';
+import { BUFFER_MAX, LogFile } from '../../../local/start/access-log.ts';
 import { HangDetector } from '../../../local/supervision/hang-detector.ts';
 import { lockDirectory } from '../../../local/support/directory-lock.ts';
 import { type Activity, activityOf } from '../../../local/workerd/process-table.ts';

@@ -1,4 +1,6 @@
-// Looks whether every port is free before anything is started.
+// What the start checks before workerd runs, to name the cause of a failure: ports and the descriptor limit.
+
+import { spawnSync } from 'node:child_process';
 import { createServer } from 'node:net';
 import { StartError } from '../support/start-error.ts';
 
@@ -62,4 +64,22 @@ function problemOf(host: string, port: number): Promise<Problem | null> {
     });
     server.listen({ host, port, exclusive: true }, () => server.close(() => resolve(null)));
   });
+}
+
+const RECOMMENDED_MIN = 8_192;
+
+/**
+ * workerd exits when accept() runs out of descriptors. Node has raised the soft limit to the hard one by now, and a child
+ * shows what workerd will inherit.
+ */
+export function checkDescriptorLimit(say: (line: string) => void): void {
+  const { stdout } = spawnSync('/bin/sh', ['-c', 'ulimit -n'], { encoding: 'utf8' });
+  // NaN for "unlimited".
+  const limit = Number.parseInt(stdout, 10);
+  if (limit < RECOMMENDED_MIN) {
+    say(
+      `warning: the limit on open file descriptors is ${limit}, so a process can crash at about ${Math.floor(limit / 4)} ` +
+        `concurrent requests; raise it to at least ${RECOMMENDED_MIN} (ulimit -n, or LimitNOFILE in systemd)`,
+    );
+  }
 }
