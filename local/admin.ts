@@ -1,6 +1,6 @@
 // The commands of `roundel` that talk to an edge, here or deployed. Each loads what it needs when it is called.
 import { Command, InvalidArgumentError } from 'commander';
-import type { Api } from './admin/call-api.ts';
+import type { ApiClient } from '../worker/api/client.ts';
 import type { Output } from './admin/look.ts';
 import { ROUNDEL } from './support/repository.ts';
 import { shellQuoted } from './support/shell-quoted.ts';
@@ -16,7 +16,7 @@ interface Common {
 }
 
 /** `false` ends the program with status 1: something is wrong. */
-type Action<Given> = (api: Api, output: Output, given: Given, words: string[]) => Promise<unknown>;
+type Action<Given> = (api: ApiClient, output: Output, given: Given, words: string[]) => Promise<unknown>;
 
 const program = new Command(ROUNDEL).description('Looks after an edge, on this machine or deployed.');
 
@@ -36,8 +36,7 @@ function command<Given = object>(
     .option('--state <folder>', 'of the edge that runs here, if it is not .roundel/state');
   adapt(made);
   made.action(async () => {
-    const { Api: Caller } = await import('./admin/call-api.ts');
-    const { connectionOf } = await import('./admin/connection.ts');
+    const { clientFor, connectionOf, explained } = await import('./admin/connection.ts');
     const given = made.opts<Common & Given>();
     const output: Output = {
       json: given.json ?? false,
@@ -48,7 +47,10 @@ function command<Given = object>(
         .join(''),
       write: (text) => process.stdout.write(text),
     };
-    const isWell = await action(new Caller(connectionOf(given, process.env)), output, given, made.args);
+    const connection = connectionOf(given, process.env);
+    const isWell = await action(clientFor(connection), output, given, made.args).catch((error: unknown) => {
+      throw explained(error, connection);
+    });
     if (isWell === false) process.exitCode = 1;
   });
 }
@@ -227,7 +229,7 @@ command(
 );
 
 command(program, 'metrics', "Everything that is counted, in Prometheus's format.", async (api, output) =>
-  output.write((await api.text('/metrics')).text),
+  output.write(await api.metrics()),
 );
 command(
   program,
@@ -235,7 +237,7 @@ command(
   'Any call of the API: api GET pools/web',
   async (api, output, _, words) => {
     const [method = '', path = '', body] = words;
-    const { text } = await api.text(`/v1/${path.replace(/^\/?(v1\/)?/, '')}`, {
+    const text = await api.text(`/v1/${path.replace(/^\/?(v1\/)?/, '')}`, {
       method: method.toUpperCase(),
       ...(body === undefined ? {} : { body }),
     });

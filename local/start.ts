@@ -22,9 +22,9 @@ import { Supervisor } from './supervision/supervisor.ts';
 import { callersFolder, isPackage, ROUNDEL, repository } from './support/repository.ts';
 import { shellQuoted } from './support/shell-quoted.ts';
 import { StartError, sentenceOf } from './support/start-error.ts';
-import { bracketed } from './workerd/call-edge.ts';
+import { bracketed, type Control, clientOf } from './workerd/call-edge.ts';
 import { rolesOf } from './workerd/edge-processes.ts';
-import { type Control, type ServedEdge, type ServeOptions, serveEdge } from './workerd/serve-edge.ts';
+import { type ServedEdge, type ServeOptions, serveEdge } from './workerd/serve-edge.ts';
 import { openStateFolder } from './workerd/state-folder.ts';
 import { workerSettings } from './workerd/worker-settings.ts';
 
@@ -193,8 +193,12 @@ const publicUrl = (edge: ServedEdge, host: string) =>
   host === 'localhost' ? `http://${bracketed(host)}:${edge.ports[0]}` : (edge.urls[0] ?? '');
 
 async function servesDemo({ control }: ServedEdge): Promise<boolean> {
-  const { status, body } = await control('/v1/config');
-  return status === 200 && isDemoConfig((JSON.parse(body) as { config: unknown }).config);
+  return clientOf(control)
+    .config()
+    .then(
+      ({ config }) => isDemoConfig(config),
+      () => false,
+    );
 }
 
 async function main(): Promise<void> {

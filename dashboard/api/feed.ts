@@ -1,5 +1,6 @@
 // Something that the page reads again and again, for as long as a part of the page shows it.
-import { ApiError } from './call.ts';
+
+import { ApiError } from '../../worker/api/client.ts';
 import { Store } from './store.ts';
 
 export interface Loaded<T> {

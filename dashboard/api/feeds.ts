@@ -1,16 +1,10 @@
 // What the views show of the running product, and how often it is read.
-import type {
-  CacheUse,
-  ConfigVersion,
-  Explanation,
-  Happening,
-  Health,
-  Shard,
-  Stats,
-  Status,
-  VersionSummary,
-} from './answers.ts';
-import { ask, call, versionTag } from './call.ts';
+
+import type { ConfigVersion } from '../../core/api/config.ts';
+import type { Status } from '../../core/api/status.ts';
+import type { ApiEvent, Stats } from '../../core/api/telemetry.ts';
+import { versionTag } from '../../worker/api/client.ts';
+import { api } from './call.ts';
 import { EdgeClock } from './edge-clock.ts';
 import { Feed } from './feed.ts';
 import { joinEvents } from './join-events.ts';
@@ -27,7 +21,7 @@ export const edgeClock = new EdgeClock(Date.now(), performance.now());
 
 /** When it changes, so do the details in the other feeds: they are read again then, and rarely otherwise. */
 export const status = feed<Status>(1_500, async (before) => {
-  const fresh = await call<Status>('v1/status');
+  const fresh = await api.status();
   if (before !== null && outlineOf(before) !== outlineOf(fresh)) queueMicrotask(refreshDetails);
   return fresh;
 });
@@ -41,46 +35,35 @@ const outlineOf = ({ problems, pools, shards: working, config: used }: Status): 
   ]);
 
 export const stats = feed<Stats>(1_000, async (before) => {
-  const after = knownUntil(before);
-  const fresh = await call<Stats>(after === null ? 'v1/stats' : `v1/stats?after=${after}`);
+  const fresh = await api.stats(knownUntil(before));
   edgeClock.saw(fresh.at, performance.now());
   return joinStats(before, fresh);
 });
 
 const IN_DEMAND = 12;
 
-export const cacheUse = feed<CacheUse>(3_000, () => call(`v1/cache?limit=${IN_DEMAND}`));
+export const cacheUse = feed(3_000, () => api.cacheUse(IN_DEMAND));
 
-export const health = feed<Health>(10_000, () => call('v1/health'));
+export const health = feed(10_000, () => api.health());
 
-export const shards = feed<readonly Shard[]>(
-  10_000,
-  async () => (await call<{ shards: Shard[] }>('v1/shards')).shards,
-);
+export const shards = feed(10_000, () => api.shards());
 
-export const events = feed<readonly Happening[]>(3_000, async (before) => {
-  const { events: fresh } = await call<{ events: Happening[] }>(
-    `v1/events?limit=${before === null ? EVENTS_AT_FIRST : EVENTS}`,
-  );
+export const events = feed<readonly ApiEvent[]>(3_000, async (before) => {
+  const { events: fresh } = await api.events({ limit: before === null ? EVENTS_AT_FIRST : EVENTS });
   return joinEvents(before, fresh);
 });
 
 /** The same object as long as the version is. */
 export const config = feed<ConfigVersion>(20_000, async (before) => {
-  const headers: HeadersInit = before === null ? {} : { 'if-none-match': versionTag(before.version) };
-  const response = await ask('v1/config', { headers });
+  const headers: Record<string, string> =
+    before === null ? {} : { 'if-none-match': versionTag(before.version) };
+  const response = await api.request('/v1/config', { headers });
   return response.status === 304 && before !== null ? before : ((await response.json()) as ConfigVersion);
 });
 
-export const versions = feed<readonly VersionSummary[]>(
-  20_000,
-  async () => (await call<{ versions: VersionSummary[] }>('v1/config/versions')).versions,
-);
+export const versions = feed(20_000, async () => (await api.history()).versions);
 
-export const explanations = feed<readonly Explanation[]>(
-  3_000,
-  async () => (await call<{ explanations: Explanation[] }>('v1/explain')).explanations,
-);
+export const explanations = feed(3_000, () => api.explanations());
 
 const DETAILS = [health, shards, events, config, versions, explanations];
 const ALL = [status, stats, cacheUse, ...DETAILS];

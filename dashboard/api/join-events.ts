@@ -1,13 +1,13 @@
 // The newest events, together with those that were read before.
-import type { Happening } from './answers.ts';
+import type { ApiEvent } from '../../core/api/telemetry.ts';
 
 const KEPT = 1_000;
 
 /** A flood of failures does not push out what was read before it. */
 export function joinEvents(
-  known: readonly Happening[] | null,
-  fresh: readonly Happening[],
-): readonly Happening[] {
+  known: readonly ApiEvent[] | null,
+  fresh: readonly ApiEvent[],
+): readonly ApiEvent[] {
   if (known === null) return fresh;
   const ids = new Set(fresh.map(({ id }) => id));
   // An event with a negative id comes again under its final one.

@@ -1,5 +1,5 @@
 // Five minutes of figures, put together from answers that each bring only the last seconds.
-import type { Stats } from './answers.ts';
+import type { Stats } from '../../core/api/telemetry.ts';
 
 const KEPT_S = 300;
 /** Edges report up to ten seconds late: until then a second may still grow. */
@@ -13,8 +13,9 @@ export const knownUntil = (known: Stats | null): number | null =>
 export function joinStats(known: Stats | null, fresh: Stats): Stats {
   if (known === null) return fresh;
   const since = Math.floor(fresh.at / 1_000) - KEPT_S;
-  const tens = fresh.tens && joined(known.tens ?? [], fresh.tens, since);
-  return { ...fresh, seconds: joined(known.seconds, fresh.seconds, since), ...(tens ? { tens } : {}) };
+  // An object of version 0.1.0 sends no `tens`.
+  const tens = joined(known.tens ?? [], fresh.tens ?? [], since);
+  return { ...fresh, seconds: joined(known.seconds, fresh.seconds, since), tens };
 }
 
 function joined<T extends { readonly second: number }>(

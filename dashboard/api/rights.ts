@@ -1,6 +1,5 @@
 // What a session may do, from the roles of its token.
-
-export type Role = 'admin' | 'purge' | 'cache-purge' | 'kv' | 'read';
+import type { Role } from '../../core/api/common.ts';
 
 export interface Rights {
   readonly mayLook: boolean;

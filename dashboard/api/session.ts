@@ -1,13 +1,8 @@
 // The reader's session: what its token may do decides which views and buttons there are.
-import { call, whenSignedOut } from './call.ts';
-import type { Role } from './rights.ts';
-import { Store } from './store.ts';
 
-export interface Session {
-  readonly roles: readonly Role[];
-  /** Epoch ms. */
-  readonly expiresAt: number;
-}
+import type { Session } from '../../core/api/common.ts';
+import { api, whenSignedOut } from './call.ts';
+import { Store } from './store.ts';
 
 export type SessionState =
   | { readonly type: 'signed-in'; readonly session: Session }
@@ -54,7 +49,7 @@ whenSignedOut(() => {
 async function renew(): Promise<void> {
   if (session.value.type !== 'signed-in') return;
   // Refused, it ends by itself; while the edge is silent, it goes on.
-  const opened = await call<Session>('session', { method: 'POST' }).catch(() => null);
+  const opened = await api.openSession().catch(() => null);
   if (opened !== null && session.value.type === 'signed-in') signedIn(opened);
 }
 
@@ -67,14 +62,14 @@ export function keepSession(): void {
 
 /** Rejects with an ApiError when the token is refused. */
 export async function signIn(token: string): Promise<void> {
-  signedIn(await call('session', { method: 'POST', headers: { authorization: `Bearer ${token}` } }));
+  signedIn(await api.openSession(token));
 }
 
 export async function signOut(): Promise<void> {
   // First the views go, or what they still ask for would be refused.
   remember(null);
   session.set({ type: 'signed-out', why: '' });
-  const error = await call('session', { method: 'DELETE' }).then(
+  const error = await api.request('/session', { method: 'DELETE' }).then(
     () => null,
     (reason: Error) => reason,
   );

@@ -1,6 +1,6 @@
 // The head of every view: where one is, where trouble is, what time it is at the edge.
 import { useEffect, useState } from 'preact/hooks';
-import type { Problem } from '../api/answers.ts';
+import type { Problem } from '../../core/status/known.ts';
 import { status } from '../api/feeds.ts';
 import { useFeed, useNow, useRights, useSilence, useStore } from '../api/hooks.ts';
 import { signOut } from '../api/session.ts';

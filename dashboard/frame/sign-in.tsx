@@ -1,6 +1,6 @@
 // The page before signing in: the token field alone.
 import { useState } from 'preact/hooks';
-import type { ApiError } from '../api/call.ts';
+import type { ApiError } from '../../worker/api/client.ts';
 import { signIn } from '../api/session.ts';
 import { Mark } from './head.tsx';
 

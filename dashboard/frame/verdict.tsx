@@ -1,7 +1,7 @@
 // Is all well? The first thing that one reads on every view; GET status decides it.
 import type { ComponentChildren } from 'preact';
-import type { Status } from '../api/answers.ts';
-import type { ApiError } from '../api/call.ts';
+import type { Status } from '../../core/api/status.ts';
+import type { ApiError } from '../../worker/api/client.ts';
 import { status } from '../api/feeds.ts';
 import { useFeed, useNow, useSilence } from '../api/hooks.ts';
 import { linkTo } from '../browser/route.ts';

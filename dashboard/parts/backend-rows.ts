@@ -1,5 +1,8 @@
 // The backends of all pools as rows: state from GET health and GET status, figures from GET stats. Worst first.
-import type { BackendHealth, Health, Problem, Stats } from '../api/answers.ts';
+
+import type { BackendHealth, Health } from '../../core/api/status.ts';
+import type { Stats } from '../../core/api/telemetry.ts';
+import type { Problem } from '../../core/status/known.ts';
 import { figuresOf, lastTen, own } from '../plots/series.ts';
 
 /** Worst first. */
@@ -36,7 +39,7 @@ export function stateOf(
 }
 
 export interface Known {
-  readonly health: Health;
+  readonly health: Pick<Health, 'pools'>;
   readonly stats: Stats | null;
   readonly problems: readonly Problem[];
   readonly nowMs: number;

@@ -1,7 +1,7 @@
 // What differs between two configurations, a line each: "pools.shop.backends[a].weight: 1 → 2".
 
+import type { ConfigChange } from '../../core/config/diff.ts';
 import { plain } from '../../core/text/plain-text.ts';
-import type { Change } from '../api/answers.ts';
 import { plainJson } from '../words/json-text.ts';
 import { count } from '../words/numbers.ts';
 
@@ -15,7 +15,7 @@ function short(value: unknown): string {
   return text.length > TEXT_MAX ? `${text.slice(0, TEXT_MAX)}…` : text;
 }
 
-export function Changes({ changes }: { readonly changes: readonly Change[] }) {
+export function Changes({ changes }: { readonly changes: readonly ConfigChange[] }) {
   return (
     <ul class="changes">
       {changes.slice(0, SHOWN).map((change) => (
@@ -28,7 +28,7 @@ export function Changes({ changes }: { readonly changes: readonly Change[] }) {
   );
 }
 
-function Difference({ change }: { readonly change: Change }) {
+function Difference({ change }: { readonly change: ConfigChange }) {
   if (!('after' in change)) return <>removed</>;
   const after = short(change.after);
   if (!('before' in change)) return after === '{…}' ? <>added</> : <code>→ {after}</code>;

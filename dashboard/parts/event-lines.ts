@@ -1,5 +1,5 @@
 // Events as lines to read: what lasts is one line, however often it is reported.
-import type { Happening } from '../api/answers.ts';
+import type { ApiEvent } from '../../core/api/telemetry.ts';
 
 export interface Line {
   readonly id: number;
@@ -16,7 +16,7 @@ export interface Line {
 const PAUSE_MS = 60_000;
 
 /** `events`: newest first. Those without words are left out. O(events). */
-export function linesOf(events: readonly Happening[], max: number): Line[] {
+export function linesOf(events: readonly ApiEvent[], max: number): Line[] {
   const lines: Line[] = [];
   const places = new Map<string, number>();
   for (const { id, at, words, isTrouble } of events) {

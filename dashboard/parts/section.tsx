@@ -1,6 +1,6 @@
 // A titled part of a view. Where its data cannot be read it says so in its own place, and the others go on.
 import type { ComponentChildren } from 'preact';
-import type { ApiError } from '../api/call.ts';
+import type { ApiError } from '../../worker/api/client.ts';
 
 export interface SectionProps {
   readonly title: ComponentChildren;
@@ -26,12 +26,13 @@ export function Section({ title, note, class: more = '', error = null, children 
 
 /** What a refused call said, with what one needs to ask about it. */
 export function Failure({ error }: { readonly error: ApiError }) {
+  const { errors = [], requestId } = error.problem ?? {};
   return (
     <div class="failure" role="alert">
       <p class="bad">{error.message}</p>
-      {error.errors.length > 0 && (
+      {errors.length > 0 && (
         <ul>
-          {error.errors.map(({ path, message }) => (
+          {errors.map(({ path, message }) => (
             <li key={`${path} ${message}`}>
               {path !== '' && <code>{path}</code>} {message}
             </li>
@@ -41,9 +42,9 @@ export function Failure({ error }: { readonly error: ApiError }) {
       {error.code !== '' && (
         <p class="soft small">
           {error.status} <code>{error.code}</code>
-          {error.requestId !== null && (
+          {requestId !== undefined && (
             <>
-              , request <code>{error.requestId}</code>
+              , request <code>{requestId}</code>
             </>
           )}
         </p>

@@ -1,5 +1,6 @@
 // The shards and their members, by region.
-import type { Member, Shard } from '../api/answers.ts';
+
+import type { Member, Shard } from '../../core/api/status.ts';
 import { linkTo } from '../browser/route.ts';
 import { bytes, whole } from '../words/numbers.ts';
 import { Sign } from './sign.tsx';

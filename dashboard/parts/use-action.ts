@@ -1,6 +1,6 @@
 // A change that the reader asks for: whether it is under way, and what the edge said against it.
 import { useState } from 'preact/hooks';
-import { ApiError } from '../api/call.ts';
+import { ApiError } from '../../worker/api/client.ts';
 import { refreshAll } from '../api/feeds.ts';
 import { useSilence } from '../api/hooks.ts';
 

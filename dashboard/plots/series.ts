@@ -1,5 +1,5 @@
 // Lines of five minutes, a point a second, from the figures that GET stats gives.
-import type { Stats, StatsSecond, StatsTen } from '../api/answers.ts';
+import type { Stats, StatsSecond, StatsTen } from '../../core/api/telemetry.ts';
 
 export const PLOTTED_S = 300;
 /** Edges tell of a second a moment after it has ended. */

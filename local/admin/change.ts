@@ -1,10 +1,11 @@
 // Commands that change something: purges, backends, the configuration.
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
+import type { DryRun } from '../../core/api/config.ts';
 import { counted, plain } from '../../core/text/plain-text.ts';
+import { type ApiClient, ApiError, type BackendAction } from '../../worker/api/client.ts';
 import { callersFolder } from '../support/repository.ts';
 import { StartError, sentenceOf } from '../support/start-error.ts';
-import type { Api } from './call-api.ts';
 import { type Output, show } from './look.ts';
 import { clockTime, percent, table } from './tables.ts';
 
@@ -17,53 +18,44 @@ export interface Selection {
   readonly soft: boolean;
 }
 
-interface Purged {
-  readonly purgeId: string;
-  readonly matched: number | null;
-  readonly tookMs: number;
-  readonly shards: { readonly acked: number; readonly total: number };
-  readonly detail?: string;
-}
-
 /** Stored responses and key-value pairs. */
 const entries = (count: number): string => `${count} ${count === 1 ? 'entry' : 'entries'}`;
 
 /** Whether it is complete. */
-export async function purge(api: Api, output: Output, selection: Selection): Promise<boolean> {
-  const call = { method: 'POST', body: JSON.stringify(selection), allowed: [504] };
-  const { status, text } = await api.text('/v1/purge', call);
-  show(output, JSON.parse(text) as Purged, ({ purgeId, matched, tookMs, shards, detail }) => {
-    if (status === 504) {
-      return `Purge ${plain(purgeId)} is not complete yet: ${plain(detail ?? '')}. It goes on by itself; \`${output.roundel} status${output.flags}\` tells when a shard is in its way.\n`;
-    }
-    const removed = matched === null ? '' : `, ${entries(matched)}`;
-    return `Purged in ${Math.round(tookMs)} ms on ${counted(shards.total, 'shard')}${removed}\n`;
-  });
-  return status !== 504;
+export async function purge(api: ApiClient, output: Output, selection: Selection): Promise<boolean> {
+  try {
+    show(output, await api.purge(selection), ({ matched, tookMs, shards }) => {
+      const removed = matched === null ? '' : `, ${entries(matched)}`;
+      return `Purged in ${Math.round(tookMs)} ms on ${counted(shards.total, 'shard')}${removed}\n`;
+    });
+    return true;
+  } catch (error) {
+    if (!(error instanceof ApiError) || error.code !== 'purge-pending') throw error;
+    const text = `Purge ${plain(error.problem?.purgeId ?? '')} is not complete yet: ${plain(error.message)}. It continues in the background. Run \`${output.roundel} status${output.flags}\` to find blocked shards.\n`;
+    show(output, error.problem, () => text);
+    return false;
+  }
 }
 
 /** Counts what the purge would cover. */
-export async function previewPurge(api: Api, output: Output, selection: Selection): Promise<void> {
-  // In the body, since an edge of version 0.1.0 ignores the query, and would purge.
-  const body = JSON.stringify({ ...selection, dryRun: true });
-  const { text } = await api.text('/v1/purge', { method: 'POST', body });
-  show(output, JSON.parse(text) as Pick<Purged, 'matched'>, ({ matched }) =>
+export async function previewPurge(api: ApiClient, output: Output, selection: Selection): Promise<void> {
+  show(output, await api.previewPurge(selection), ({ matched }) =>
     matched === null
       ? 'There are too many entries to count, or a shard does not answer\n'
       : `Would purge ${entries(matched)}\n`,
   );
 }
 
-interface NewVersion {
-  readonly version: number;
-}
-
-export async function setBackend(api: Api, output: Output, name: string, action: string): Promise<void> {
+export async function setBackend(
+  api: ApiClient,
+  output: Output,
+  name: string,
+  action: BackendAction,
+): Promise<void> {
   const [pool, backend, ...rest] = name.split('/');
   if (!pool || !backend || rest.length > 0) {
     throw new StartError(`Cannot ${action} ${JSON.stringify(name)}: name a backend as POOL/BACKEND`);
   }
-  const path = `/v1/pools/${encodeURIComponent(pool)}/backends/${encodeURIComponent(backend)}/${action}`;
   const told = {
     drain: 'gets no new requests but those of clients pinned to it',
     disable: 'gets no requests',
@@ -71,32 +63,28 @@ export async function setBackend(api: Api, output: Output, name: string, action:
   }[action];
   show(
     output,
-    await api.json<NewVersion>(path, { method: 'POST' }),
+    await api.setBackend(pool, backend, action),
     ({ version }) => `${plain(name)} ${told} (configuration ${version})\n`,
   );
 }
 
-interface Trial {
-  readonly valid: boolean;
-  readonly errors: readonly { readonly path: string; readonly message: string }[];
-  readonly diff: readonly { readonly path: string; readonly before?: unknown; readonly after?: unknown }[];
-  readonly preview: { readonly pools: Readonly<Record<string, { readonly keysMovedRatio: number }>> };
-}
-
 /** Tries a file without a change: whether it is valid. */
-export async function tryConfig(api: Api, output: Output, file: string, withDiff: boolean): Promise<boolean> {
-  const trial = await api.json<Trial>('/v1/config?dryRun=1', { method: 'PUT', body: contentOf(file) });
+export async function tryConfig(
+  api: ApiClient,
+  output: Output,
+  file: string,
+  withDiff: boolean,
+): Promise<boolean> {
+  const trial = await api.putConfig(contentOf(file), { dryRun: true });
   show(output, trial, () => trialText(trial, file, withDiff));
   return trial.valid;
 }
 
-function trialText({ valid, errors, diff, preview }: Trial, file: string, withDiff: boolean): string {
-  if (!valid) {
-    const faults = errors.map(
-      ({ path, message }) => `  ${plain(path === '' ? message : `${path}: ${message}`)}\n`,
-    );
-    return `${plain(file)} is not valid:\n${faults.join('')}`;
-  }
+const faultLines = (errors: DryRun['errors']): string =>
+  errors.map(({ path, message }) => `\n  ${plain(path === '' ? message : `${path}: ${message}`)}`).join('');
+
+function trialText({ valid, errors, diff, preview }: DryRun, file: string, withDiff: boolean): string {
+  if (!valid) return `${plain(file)} is not valid:${faultLines(errors)}\n`;
   if (diff.length === 0) return `${plain(file)} is valid, and the same as the configuration in use\n`;
   if (!withDiff) return `${plain(file)} is valid, with ${counted(diff.length, 'change')}\n`;
   const told = (value: unknown) => (value === undefined ? '(none)' : plain(JSON.stringify(value)));
@@ -112,47 +100,30 @@ function trialText({ valid, errors, diff, preview }: Trial, file: string, withDi
   return [...changes, ...moved].join('');
 }
 
-export async function putConfig(api: Api, output: Output, file: string): Promise<void> {
-  const answer = await api.text('/v1/config', { method: 'PUT', body: contentOf(file), allowed: [422] });
-  if (answer.status === 422) {
-    const { errors = [], detail } = JSON.parse(answer.text) as { errors?: Trial['errors']; detail: string };
-    const faults = errors.map(
-      ({ path, message }) => `\n  ${plain(path === '' ? message : `${path}: ${message}`)}`,
-    );
-    throw new StartError(`Cannot use ${file}, nothing was changed:${faults.join('') || ` ${plain(detail)}`}`);
-  }
-  show(
-    output,
-    JSON.parse(answer.text) as NewVersion,
-    ({ version }) => `Configuration ${version} is in use\n`,
-  );
+export async function putConfig(api: ApiClient, output: Output, file: string): Promise<void> {
+  const changed = await api.putConfig(contentOf(file)).catch((error: unknown) => {
+    if (!(error instanceof ApiError) || error.code !== 'invalid') throw error;
+    const faults = faultLines(error.problem?.errors ?? []) || ` ${plain(error.message)}`;
+    throw new StartError(`Cannot use ${file}, nothing was changed:${faults}`);
+  });
+  show(output, changed, ({ version }) => `Configuration ${version} is in use\n`);
 }
 
-export async function rollBack(api: Api, output: Output, version: number): Promise<void> {
-  const call = { method: 'POST', body: JSON.stringify({ version }) };
+export async function rollBack(api: ApiClient, output: Output, version: number): Promise<void> {
   show(
     output,
-    await api.json<NewVersion>('/v1/config/rollback', call),
+    await api.rollBack(version),
     (made) => `Configuration ${made.version} is in use, with the content of ${version}\n`,
   );
 }
 
-export async function getConfig(api: Api, output: Output, version: number | null): Promise<void> {
-  const path = version === null ? '/v1/config' : `/v1/config/versions/${version}`;
-  const { config } = await api.json<{ config: unknown }>(path);
+export async function getConfig(api: ApiClient, output: Output, version: number | null): Promise<void> {
+  const { config } = await api.config(version ?? undefined);
   show(output, config, () => `${JSON.stringify(config, null, 2)}\n`);
 }
 
-interface History {
-  readonly versions: readonly {
-    readonly version: number;
-    readonly createdAt: number;
-    readonly createdBy: string;
-  }[];
-}
-
-export async function showHistory(api: Api, output: Output): Promise<void> {
-  show(output, await api.json<History>('/v1/config/versions'), ({ versions }) =>
+export async function showHistory(api: ApiClient, output: Output): Promise<void> {
+  show(output, await api.history(), ({ versions }) =>
     table(
       ['version', 'since', 'by'],
       versions.map(({ version, createdAt, createdBy }) => [

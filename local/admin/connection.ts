@@ -1,6 +1,8 @@
 // Which edge the command line talks to, and with which token: given, from the environment, or those of an edge that runs here.
 import { readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import { plain } from '../../core/text/plain-text.ts';
+import { ApiClient, ApiError } from '../../worker/api/client.ts';
 import { callersFolder, isPackage, repository } from '../support/repository.ts';
 import { StartError } from '../support/start-error.ts';
 
@@ -15,6 +17,9 @@ export interface Connection {
   readonly control: string;
   readonly token: string;
 }
+
+/** Longer than the slowest call, a purge. */
+const TIMEOUT_MS = 30_000;
 
 /** The file of a state folder that says where its edge listens. */
 export const ADDRESS_FILE = 'control-url';
@@ -34,6 +39,24 @@ export function connectionOf({ url, token, state }: Named, env: NodeJS.ProcessEn
   throw new StartError(
     `Cannot tell which edge is meant: none was started with the state folder ${folder}; give --url and --token, or set ROUNDEL_URL and ROUNDEL_TOKEN`,
   );
+}
+
+export const clientFor = ({ control, token }: Connection): ApiClient =>
+  new ApiClient({
+    baseUrl: control,
+    token,
+    // No redirects: the token is for this address only.
+    fetch: (url, init) => fetch(url, { redirect: 'error', signal: AbortSignal.timeout(TIMEOUT_MS), ...init }),
+  });
+
+/** A failed call becomes the StartError that ends the command; other errors stay as they are. */
+export function explained(error: unknown, { control }: Connection): unknown {
+  if (!(error instanceof ApiError)) return error;
+  const { status, problem } = error;
+  if (problem) return new StartError(`${plain(problem.title)}: ${plain(problem.detail)}`);
+  if (status !== 0) return new StartError(`The edge answered ${status}: is the address right?`);
+  const code = (error.cause as { cause?: { code?: string } } | undefined)?.cause?.code;
+  return new StartError(`No edge answers at ${control}${code ? ` (${code})` : ''}: is it running?`);
 }
 
 function textOf(file: string): string | null {

@@ -1,80 +1,84 @@
 // `roundel kv`: reads, writes and watches key-value pairs from the command line.
 import { Buffer } from 'node:buffer';
 import { readFileSync } from 'node:fs';
+import type { BatchResult, KeyList } from '../../core/api/kv.ts';
 import { plain, visible } from '../../core/text/plain-text.ts';
-import { StartError } from '../support/start-error.ts';
-import type { Api } from './call-api.ts';
+import { valueText } from '../../core/value-text.ts';
+import { type ApiClient, ApiError, kvPath } from '../../worker/api/client.ts';
+import { StartError, sentenceOf } from '../support/start-error.ts';
+import { eventsIn } from './event-stream.ts';
 import { type Output, show } from './look.ts';
 import { table } from './tables.ts';
 
 /** Before a watch that has ended is opened again. */
 const AGAIN_MS = 1_000;
 
-const pathOf = (namespace: string, key?: string): string =>
-  `/v1/kv/${encodeURIComponent(namespace)}${key === undefined ? '' : `/${encodeURIComponent(key)}`}`;
-
-interface Value {
-  readonly value?: string;
-  readonly valueBase64?: string;
-}
+type Value = Pick<BatchResult, 'value' | 'valueBase64'>;
 
 const bytesOf = ({ value = '', valueBase64 }: Value): Buffer =>
-  valueBase64 === undefined ? Buffer.from(value) : Buffer.from(valueBase64, 'base64');
+  valueBase64 === undefined ? Buffer.from(String(value)) : Buffer.from(valueBase64, 'base64');
 
 /** Prints the value byte for byte, but to a terminal only as text that cannot control it. */
-export async function getPair(api: Api, output: Output, namespace: string, key: string): Promise<void> {
-  const body = JSON.stringify({ ops: [{ op: 'get', key }] });
-  const { results } = await api.json<{
-    readonly results: readonly (Value & { readonly status: number; readonly etag?: string })[];
-  }>(pathOf(namespace), { method: 'POST', body });
-  const [found] = results;
-  if (found?.status !== 200) throw noSuchPair(namespace, key);
-  const { status: _, ...pair } = found;
+export async function getPair(api: ApiClient, output: Output, namespace: string, key: string): Promise<void> {
+  const pair = await readPair(api, namespace, key);
   if (output.json) output.write(`${JSON.stringify({ key, ...pair })}\n`);
   else if (process.stdout.isTTY)
     output.write(`${bytesOf(pair).toString().split('\n').map(visible).join('\n')}\n`);
   else process.stdout.write(bytesOf(pair));
 }
 
+async function readPair(
+  api: ApiClient,
+  namespace: string,
+  key: string,
+): Promise<Omit<BatchResult, 'status'>> {
+  // A batch reaches every key; in a URL, `fetch` would resolve "." and "..".
+  const [{ status, ...pair } = { status: 0 }] = await api.batch(namespace, [{ op: 'get', key }]);
+  if (status === 200) return pair;
+  if (status === 404) throw noSuchPair(namespace, key);
+  // A read of its own returns a value that is too large for a batch, and explains any other failure.
+  const response = await api.request(kvPath(namespace, key));
+  const bytes = await response.arrayBuffer().catch((error: unknown) => {
+    throw new StartError(`Cannot read ${JSON.stringify(key)}: ${sentenceOf(error)}`);
+  });
+  return { etag: response.headers.get('etag'), ...valueText(new Uint8Array(bytes)) };
+}
+
 /** `value`: null = standard input. */
 export async function putPair(
-  api: Api,
+  api: ApiClient,
   [namespace, key]: readonly [string, string],
   value: string | null,
   ttl: number | undefined,
 ): Promise<void> {
-  const query = ttl === undefined ? '' : `?ttl=${ttl}`;
   const body = value ?? readFileSync(0);
   const headers: Record<string, string> =
     value === null ? {} : { 'content-type': 'text/plain; charset=utf-8' };
-  await api.text(pathOf(namespace, key) + query, { method: 'PUT', body, headers });
+  await api.text(kvPath(namespace, key), { method: 'PUT', query: { ttl }, body, headers });
 }
 
-export async function deletePair(api: Api, namespace: string, key: string): Promise<void> {
-  const { status } = await api.text(pathOf(namespace, key), { method: 'DELETE', allowed: [404] });
-  if (status === 404) throw noSuchPair(namespace, key);
+export async function deletePair(api: ApiClient, namespace: string, key: string): Promise<void> {
+  await api.text(kvPath(namespace, key), { method: 'DELETE' }).catch((error: unknown) => {
+    throw error instanceof ApiError && error.code === 'not-found' ? noSuchPair(namespace, key) : error;
+  });
 }
 
 const noSuchPair = (namespace: string, key: string) =>
   new StartError(`There is no key ${JSON.stringify(key)} in the namespace ${JSON.stringify(namespace)}`);
 
-interface Page {
-  readonly keys: readonly { readonly key: string; readonly bytes: number }[];
-  readonly cursor: string | null;
-}
-
-export async function listPairs(api: Api, output: Output, namespace: string, prefix: string): Promise<void> {
-  const keys: Page['keys'][number][] = [];
-  for (let cursor: string | null = ''; cursor !== null; ) {
-    const query = new URLSearchParams({
-      limit: '1000',
-      ...(prefix && { prefix }),
-      ...(cursor && { cursor }),
-    });
-    const page: Page = await api.json(`${pathOf(namespace)}?${query}`);
+export async function listPairs(
+  api: ApiClient,
+  output: Output,
+  namespace: string,
+  prefix: string,
+): Promise<void> {
+  const keys: KeyList['keys'][number][] = [];
+  let cursor: string | null = null;
+  do {
+    const page: KeyList = await api.keys(namespace, { limit: 1_000, prefix, cursor });
     keys.push(...page.keys);
     ({ cursor } = page);
-  }
+  } while (cursor !== null);
   show(output, { keys }, () =>
     table(
       ['key', 'bytes'],
@@ -85,18 +89,24 @@ export async function listPairs(api: Api, output: Output, namespace: string, pre
 
 /** Prints a line for each change, until the command is ended. A connection that ends is opened again without a gap. */
 export async function watchPairs(
-  api: Api,
+  api: ApiClient,
   output: Output,
   namespace: string,
   prefix: string,
 ): Promise<never> {
-  const query = new URLSearchParams({ watch: '1', ...(prefix && { prefix }) });
   for (let lastId = ''; ; ) {
     const headers: Record<string, string> = lastId === '' ? {} : { 'last-event-id': lastId };
-    for await (const { type, data, id } of api.events(`${pathOf(namespace)}?${query}`, headers)) {
-      if (type !== null)
-        output.write(output.json ? `${JSON.stringify({ type, ...data })}\n` : lineOf(type, data));
-      lastId = id ?? lastId;
+    // Replaces the default signal, which is a timeout.
+    const { signal } = new AbortController();
+    const response = await api.request(kvPath(namespace), { query: { watch: 1, prefix }, headers, signal });
+    try {
+      for await (const { type, data, id } of eventsIn(response)) {
+        if (type !== null)
+          output.write(output.json ? `${JSON.stringify({ type, ...data })}\n` : lineOf(type, data));
+        lastId = id ?? lastId;
+      }
+    } catch {
+      // A connection that breaks off is opened again too.
     }
     await new Promise((resolve) => setTimeout(resolve, AGAIN_MS));
   }

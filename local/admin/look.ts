@@ -1,7 +1,9 @@
 // Commands that look: status, health, shards, events, figures, and what would happen to a request.
+
+import type { ApiEvent, Demand, Stats } from '../../core/api/telemetry.ts';
 import { type Caller, statusText } from '../../core/status/status-text.ts';
 import { plain } from '../../core/text/plain-text.ts';
-import type { Api } from './call-api.ts';
+import type { ApiClient } from '../../worker/api/client.ts';
 import { clockTime, percent, table } from './tables.ts';
 
 export interface Output extends Caller {
@@ -14,28 +16,16 @@ export function show<T>({ json, write }: Output, value: T, text: (value: T) => s
   write(json ? `${JSON.stringify(value)}\n` : text(value));
 }
 
-type Status = Parameters<typeof statusText>[0];
-
 /** Whether all is well. */
-export async function showStatus(api: Api, output: Output): Promise<boolean> {
-  const status = await api.json<Status>('/v1/status');
+export async function showStatus(api: ApiClient, output: Output): Promise<boolean> {
+  const status = await api.status();
   show(output, status, () => statusText(status, Date.now(), output));
   return status.ok;
 }
 
-interface BackendHealth {
-  readonly state: string;
-  readonly administrative: string;
-  readonly since: number | null;
-  readonly reason: string;
-}
-interface Health {
-  readonly pools: Readonly<Record<string, { readonly backends: Readonly<Record<string, BackendHealth>> }>>;
-}
-
-export async function showHealth(api: Api, output: Output): Promise<void> {
+export async function showHealth(api: ApiClient, output: Output): Promise<void> {
   const nowMs = Date.now();
-  show(output, await api.json<Health>('/v1/health'), ({ pools }) => {
+  show(output, await api.health(), ({ pools }) => {
     const rows = Object.entries(pools).flatMap(([pool, { backends }]) =>
       Object.entries(backends).map(([id, { state, administrative, since, reason }]) => {
         const use = administrative === 'active' ? '' : administrative;
@@ -46,25 +36,8 @@ export async function showHealth(api: Api, output: Output): Promise<void> {
   });
 }
 
-interface Shards {
-  readonly shards: readonly {
-    readonly id: number;
-    readonly holds: string;
-    readonly view: number | null;
-    readonly entries: number | null;
-    readonly bytes: number | null;
-    readonly refusesWrites: string | null;
-    readonly members: readonly {
-      readonly region: string;
-      readonly role: string;
-      readonly state: string;
-      readonly lagOps: number | null;
-    }[];
-  }[];
-}
-
-export async function showShards(api: Api, output: Output): Promise<void> {
-  show(output, await api.json<Shards>('/v1/shards'), ({ shards }) =>
+export async function showShards(api: ApiClient, output: Output): Promise<void> {
+  show(output, { shards: await api.shards() }, ({ shards }) =>
     table(
       ['shard', 'holds', 'member', 'role', 'state', 'behind', 'entries', 'bytes'],
       shards.flatMap(({ id, holds, entries, bytes, members }) =>
@@ -78,22 +51,19 @@ export async function showShards(api: Api, output: Output): Promise<void> {
   );
 }
 
-interface Event {
-  readonly id: number;
-  readonly at: number;
-  readonly type: string;
-  readonly subject: string;
-  readonly words: string | null;
-}
-
 const FOLLOW_EVERY_MS = 2_000;
 
 /** Oldest first, so that the newest stands above the prompt. With `follow` it never ends. */
-export async function showEvents(api: Api, output: Output, limit: number, follow: boolean): Promise<void> {
+export async function showEvents(
+  api: ApiClient,
+  output: Output,
+  limit: number,
+  follow: boolean,
+): Promise<void> {
   let last = 0;
   let heldAt = 0;
   for (;;) {
-    const { events } = await api.json<{ events: Event[] }>(`/v1/events?limit=${last === 0 ? limit : 200}`);
+    const { events } = await api.events({ limit: last === 0 ? limit : 200 });
     const fresh = events.filter(({ id }) => id > last).sort((a, b) => a.id - b.id);
     last = fresh.at(-1)?.id ?? last;
     // Events that a full disk has kept from being stored have negative ids.
@@ -105,34 +75,13 @@ export async function showEvents(api: Api, output: Output, limit: number, follow
   }
 }
 
-const lineOf = ({ at, type, subject, words }: Event): string =>
+const lineOf = ({ at, type, subject, words }: ApiEvent): string =>
   `${clockTime(at, Date.now())}  ${plain(words ?? `${type} ${subject}`)}\n`;
-
-interface Figures {
-  readonly attempts: number;
-  readonly failed: number;
-  readonly p50Ms: number | null;
-  readonly p99Ms: number | null;
-}
-interface Stats {
-  readonly at: number;
-  readonly seconds: readonly {
-    readonly second: number;
-    readonly requests: number;
-    readonly statuses: Readonly<Record<string, number>>;
-    readonly cache: Readonly<Record<string, number>>;
-  }[];
-  readonly tens: readonly {
-    readonly second: number;
-    readonly backends: Readonly<Record<string, Readonly<Record<string, Figures>>>>;
-  }[];
-  readonly inFlight: Readonly<Record<string, Readonly<Record<string, number>>>>;
-}
 
 const MINUTE_SECONDS = 60;
 
-export async function showStats(api: Api, output: Output): Promise<void> {
-  show(output, await api.json<Stats>('/v1/stats'), statsText);
+export async function showStats(api: ApiClient, output: Output): Promise<void> {
+  show(output, await api.stats(), statsText);
 }
 
 function statsText({ at, seconds, tens, inFlight }: Stats): string {
@@ -162,20 +111,11 @@ function statsText({ at, seconds, tens, inFlight }: Stats): string {
   return `${head}\n${table(['last ten seconds', 'requests', 'failed', 'p50 ms', 'p99 ms', 'in flight'], rows)}`;
 }
 
-interface Demand {
-  readonly requests: number;
-  readonly hits: number;
-}
-interface CacheUse {
-  readonly urls: readonly (Demand & { readonly url: string })[];
-  readonly tags: readonly (Demand & { readonly tag: string })[];
-}
-
-export async function showCacheUse(api: Api, output: Output, limit: number): Promise<void> {
+export async function showCacheUse(api: ApiClient, output: Output, limit: number): Promise<void> {
   const shares = ({ requests, hits }: Demand) => [requests, percent(hits / requests)];
   const text = (head: string, rows: readonly (readonly (string | number)[])[]) =>
     table([head, 'requests', 'from the cache'], rows);
-  show(output, await api.json<CacheUse>(`/v1/cache?limit=${limit}`), ({ urls, tags }) => {
+  show(output, await api.cacheUse(limit), ({ urls, tags }) => {
     if (urls.length === 0) return 'No request for a route with a cache has come within the last half hour.\n';
     const ofUrls = text(
       'URL',
@@ -189,25 +129,8 @@ export async function showCacheUse(api: Api, output: Output, limit: number): Pro
   });
 }
 
-interface Explained {
-  readonly route: string | null;
-  readonly cache: { readonly decision: string; readonly reason: string };
-  readonly pool: string | null;
-  readonly chosen: string | null;
-  readonly rules?: readonly { readonly rule: string; readonly passes: boolean; readonly reason: string }[];
-  readonly candidates: readonly {
-    readonly backend: string;
-    readonly accepted: boolean;
-    readonly reason: string;
-  }[];
-}
-
-export async function showExplanation(api: Api, output: Output, request: object): Promise<void> {
-  const explained = await api.json<Explained>('/v1/explain', {
-    method: 'POST',
-    body: JSON.stringify(request),
-  });
-  show(output, explained, ({ route, cache, pool, chosen, rules = [], candidates }) => {
+export async function showExplanation(api: ApiClient, output: Output, request: object): Promise<void> {
+  show(output, await api.explain(request), ({ route, cache, pool, chosen, rules = [], candidates }) => {
     if (route === null) return 'route    none: the request gets 404\n';
     const lines = [
       `route    ${plain(route)}`,

@@ -2,8 +2,9 @@
 // differs from the file last given so, thus a restart does not undo changes made through the API.
 
 import { createHash } from 'node:crypto';
+import { ApiError } from '../../worker/api/client.ts';
 import { StartError } from '../support/start-error.ts';
-import type { Control } from '../workerd/serve-edge.ts';
+import { type Control, clientOf } from '../workerd/call-edge.ts';
 
 /** `text` is plain JSON; `what` names it in the message of the StartError. `say` hears what is accepted and doubtful. */
 export async function adoptConfig(
@@ -12,29 +13,15 @@ export async function adoptConfig(
   what: string,
   say: (line: string) => void = () => {},
 ): Promise<void> {
-  const digest = documentDigest(text);
-  const { status, body } = await control('/v1/config', {
-    method: 'PUT',
-    headers: { 'Content-Type': 'application/json', 'Roundel-Config-File': digest },
-    body: text,
-  });
-  if (status !== 200) throw new StartError(`Cannot use ${what}: ${status} ${explain(body)}`);
-  const { warnings = [] } = JSON.parse(body) as { readonly warnings?: readonly Field[] };
-  for (const { path, message } of warnings) say(`warning: ${path}: ${message}`);
-}
-
-interface Field {
-  readonly path: string;
-  readonly message: string;
-}
-
-function explain(body: string): string {
+  const headers = { 'Content-Type': 'application/json', 'Roundel-Config-File': documentDigest(text) };
   try {
-    const problem = JSON.parse(body) as { detail?: string; errors?: Field[] };
-    const fields = (problem.errors ?? []).map(({ path, message }) => `${path}: ${message}`);
-    return fields.length > 0 ? fields.join('; ') : (problem.detail ?? body);
-  } catch {
-    return body.slice(0, 300);
+    const { warnings = [] } = await clientOf(control).putConfig(text, { headers });
+    for (const { path, message } of warnings) say(`warning: ${path}: ${message}`);
+  } catch (error) {
+    if (!(error instanceof ApiError)) throw error;
+    if (error.status === 0) throw error.cause;
+    const fields = (error.problem?.errors ?? []).map(({ path, message }) => `${path}: ${message}`);
+    throw new StartError(`Cannot use ${what}: ${error.status} ${fields.join('; ') || error.message}`);
   }
 }
 

@@ -2,8 +2,8 @@
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
-import { StartError } from '../support/start-error.ts';
-import type { Control } from '../workerd/serve-edge.ts';
+import { StartError, sentenceOf } from '../support/start-error.ts';
+import { type Control, clientOf } from '../workerd/call-edge.ts';
 import { adoptConfig, documentDigest } from './adopt-config.ts';
 import { configFile } from './config-file.ts';
 import { isDemoConfig } from './demo-config.ts';
@@ -50,9 +50,11 @@ export function adoptionOf(
 }
 
 async function mayShowDemo(control: Control): Promise<boolean> {
-  const { status, body } = await control('/v1/config');
-  if (status !== 200) throw new StartError(`Cannot read the current configuration: ${status} ${body}`);
-  const { version, config } = JSON.parse(body) as { version: number; config: unknown };
+  const { version, config } = await clientOf(control)
+    .config()
+    .catch((error: unknown) => {
+      throw new StartError(`Cannot read the current configuration: ${sentenceOf(error)}`);
+    });
   const isEmpty = JSON.stringify(config) === JSON.stringify({ pools: {}, routes: [] });
   return (version === 1 && isEmpty) || isDemoConfig(config);
 }

@@ -1,6 +1,6 @@
 // How many workerd processes serve: as many as suit this machine, or as many as the user wants, where it allows several.
 import { availableParallelism, totalmem } from 'node:os';
-import type { ConfigDocument } from '../../core/config/schema/schema.ts';
+import { clientOf } from '../workerd/call-edge.ts';
 import type { ServedEdge } from '../workerd/serve-edge.ts';
 import { canSharePorts } from '../workerd/shared-port.ts';
 
@@ -49,9 +49,10 @@ function thisMachine(): Machine {
 
 /** True if a backend may have a limited number of requests at once, which only a single process can count exactly. */
 export async function limitsInFlight({ control }: Pick<ServedEdge, 'control'>): Promise<boolean> {
-  const { status, body } = await control('/v1/config');
-  if (status !== 200) return false;
-  const { pools = {} } = (JSON.parse(body) as { config: ConfigDocument }).config;
+  const current = await clientOf(control)
+    .config()
+    .catch(() => null);
+  const pools = current?.config.pools ?? {};
   return Object.values(pools).some(({ backends = [] }) =>
     backends.some(({ maxInFlight = 0 }) => maxInFlight > 0),
   );

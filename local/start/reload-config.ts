@@ -2,7 +2,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { EventPoster } from '../supervision/event-poster.ts';
 import { sentenceOf } from '../support/start-error.ts';
-import type { Control } from '../workerd/serve-edge.ts';
+import type { Control } from '../workerd/call-edge.ts';
 import { adoptionOf, readConfigFile } from './initial-config.ts';
 
 const RETRY_MS = 250;

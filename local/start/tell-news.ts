@@ -1,10 +1,10 @@
 // What happens, on the terminal as it happens: one line each with a clock time, on stderr.
 
-import type { StoredEvent } from '../../core/events/event.ts';
 import { News } from '../../core/status/news.ts';
 import { plain } from '../../core/text/plain-text.ts';
 import { clause } from '../../core/text/sentences.ts';
-import type { Control } from '../workerd/serve-edge.ts';
+import type { ApiClient, Reply } from '../../worker/api/client.ts';
+import { type Control, clientOf } from '../workerd/call-edge.ts';
 
 /** Asks the one object that stores events, and wakes no other. */
 const ASK_EVERY_MS = 2_000;
@@ -21,12 +21,14 @@ export interface TellOptions {
 
 export class NewsTeller {
   readonly #options: TellOptions;
+  readonly #api: ApiClient<Reply>;
   readonly #news = new News();
   #isAsking = false;
   #isHinted = false;
 
   constructor(options: TellOptions) {
     this.#options = options;
+    this.#api = clientOf(options.control);
   }
 
   /** Until the process ends; keeps none alive. */
@@ -38,7 +40,7 @@ export class NewsTeller {
 
   /** What was wrong before anybody watched and still is: to be told once. Never rejects. */
   async lookBack(nowMs: number): Promise<void> {
-    const status = await this.#ask<{ problems: { what: string; event: number | null }[] }>('/v1/status');
+    const status = await this.#api.status().catch(() => null);
     for (const { what, event } of status?.problems ?? []) {
       if (event === null || !this.#news.isRead(event)) this.#tell(nowMs, clause(what), true);
     }
@@ -48,7 +50,7 @@ export class NewsTeller {
   async look(): Promise<void> {
     if (this.#isAsking) return;
     this.#isAsking = true;
-    const page = await this.#ask<{ events: StoredEvent[] }>(`/v1/events?limit=${PAGE}`);
+    const page = await this.#api.events({ limit: PAGE }).catch(() => null);
     this.#isAsking = false;
     if (page === null) return;
     for (const { at, text, isTrouble } of this.#news.read(page.events)) this.#tell(at, text, isTrouble);
@@ -60,15 +62,6 @@ export class NewsTeller {
     if (!isTrouble || this.#isHinted) return;
     this.#isHinted = true;
     log(hint);
-  }
-
-  async #ask<T>(path: string): Promise<T | null> {
-    try {
-      const { status, body } = await this.#options.control(path);
-      return status === 200 ? (JSON.parse(body) as T) : null;
-    } catch {
-      return null;
-    }
   }
 }
 

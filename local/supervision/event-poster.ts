@@ -2,7 +2,8 @@
 // retried until it has.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { HOST_EVENTS_MAX, type HostEvent } from '../../core/events/event.ts';
-import type { Control, ServedProcess } from '../workerd/serve-edge.ts';
+import type { Control } from '../workerd/call-edge.ts';
+import type { ServedProcess } from '../workerd/serve-edge.ts';
 
 const RETRY_MS = 1_000;
 const TIMEOUT_MS = 20_000;

@@ -1,5 +1,6 @@
 // One request to an edge on this machine; unlike fetch it may name another Host than the address.
 import { request } from 'node:http';
+import { ApiClient, type Reply } from '../../worker/api/client.ts';
 
 export interface EdgeAddress {
   readonly host: string;
@@ -49,6 +50,19 @@ export function callEdge(call: EdgeCall): Promise<EdgeAnswer> {
     sent.end(body);
   });
 }
+
+/** A control-plane call with the admin token; `path` is below the prefix: "/v1/config". */
+export type Control = (path: string, call?: Partial<EdgeCall>) => Promise<EdgeAnswer>;
+
+/** Does without `fetch` and `Response`, which the supervisor would otherwise have to load. */
+export const clientOf = (control: Control): ApiClient<Reply> =>
+  new ApiClient({
+    baseUrl: '',
+    async fetch(path, { method, headers, body = '' }) {
+      const answer = await control(path, { method, headers, body: Buffer.from(body).toString() });
+      return { status: answer.status, text: async () => answer.body };
+    },
+  });
 
 /** The address to call for an address to listen on, as it stands in a URL. */
 export function reachable(host: string): string {

@@ -5,7 +5,7 @@ import type { Bundle } from '../bundle/build-bundle.ts';
 import { findBundle } from '../bundle/find-bundle.ts';
 import { readWranglerConfig } from '../bundle/wrangler-config.ts';
 import { StartError, sentenceOf } from '../support/start-error.ts';
-import { bracketed, callEdge, type EdgeAnswer, type EdgeCall, reachable } from './call-edge.ts';
+import { bracketed, type Control, callEdge, type EdgeAnswer, reachable } from './call-edge.ts';
 import { EdgeProcesses, type ProcessRole } from './edge-processes.ts';
 import type { RunningWorkerd } from './run-workerd.ts';
 import type { StateFolder } from './state-folder.ts';
@@ -32,9 +32,6 @@ export interface ServeOptions {
   readonly onBuild?: () => void;
   readonly onLine?: (line: string) => void;
 }
-
-/** A control-plane call with the admin token; `path` is below the prefix: "/v1/config". */
-export type Control = (path: string, call?: Partial<EdgeCall>) => Promise<EdgeAnswer>;
 
 export interface ServedEdge {
   readonly ports: readonly number[];

@@ -41,6 +41,7 @@ function roundel(...args: string[]) {
     {
       cwd: folder,
       encoding: 'utf8',
+      maxBuffer: 2 ** 26,
       env: {
         ...process.env,
         INIT_CWD: folder,
@@ -117,6 +118,16 @@ describe('the roundel command', () => {
       status: 1,
       stderr: 'roundel: There is no key "a" in the namespace "shop"\n',
     });
+  });
+
+  it('reads a value that is too large for a batch', async () => {
+    const value = 'x'.repeat(5 * 2 ** 20);
+    await product.api.json('/redis/large', { method: 'POST', json: ['SET', 'catalog', value] });
+    expect(await product.api.batch('large', [{ op: 'get', key: 'catalog' }])).toMatchObject([
+      { problem: 'too-large' },
+    ]);
+    const { stdout, ...rest } = roundel('kv', 'get', 'large', 'catalog');
+    expect([rest, stdout === value]).toEqual([{ status: 0, stderr: '' }, true]);
   });
 
   it('drains a backend, and restores an earlier configuration', () => {

@@ -1,8 +1,9 @@
 // Every wrong request to the admin API, over HTTP on plain workerd: the right status and code, each bad field named,
 // and nothing changed.
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import type { ProblemDocument } from '../../core/api/common.ts';
 import type { ConfigDocument } from '../../core/config/schema/schema.ts';
-import { adminCalls, answerOf, badFields, expectProblem, type Problem } from '../support/admin-calls.ts';
+import { adminCalls, answerOf, badFields, expectProblem } from '../support/admin-calls.ts';
 import { type AdminInit, type Product, startProduct } from '../support/product.ts';
 
 const DOCUMENT: ConfigDocument = {
@@ -457,7 +458,7 @@ describe.each(GROUPS)('wrong %s change nothing, and what is wrong is named', (_g
   it.each(cases)('$title: $call', async ({ title, request: { call, init, expected, fields } }) => {
     const [method = '', path = ''] = call.split(' ');
     const before = await currentVersion();
-    const answer = await ask<Problem>(path, { ...init, method });
+    const answer = await ask<ProblemDocument>(path, { ...init, method });
     expect(`${answer.status} ${expectProblem(answer)}`, answer.body.detail).toBe(expected);
     expect(badFields(answer).sort()).toEqual([...fields].sort());
     // One dialect, whichever schema refuses; no codes of the program's own.
@@ -489,7 +490,7 @@ describe('bodies', () => {
       body,
       duplex: 'half',
     };
-    const answer = await answerOf<Problem>(await fetch(`${product.url}/_roundel/v1/config`, init));
+    const answer = await answerOf<ProblemDocument>(await fetch(`${product.url}/_roundel/v1/config`, init));
     expect([answer.status, expectProblem(answer)]).toEqual([413, 'too-large']);
   });
 });

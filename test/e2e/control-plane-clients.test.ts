@@ -1,6 +1,7 @@
 // What clients of the admin API rely on: extra query parameters, the OpenAPI patterns, and the end of a session's streams.
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { adminCalls, badFields, type Problem } from '../support/admin-calls.ts';
+import type { ProblemDocument } from '../../core/api/common.ts';
+import { adminCalls, badFields } from '../support/admin-calls.ts';
 import { openEvents } from '../support/event-stream.ts';
 import { type Product, startProduct } from '../support/product.ts';
 import { waitUntil } from '../support/wait-until.ts';
@@ -26,7 +27,7 @@ describe('unknown query parameters', () => {
   it.each(['dryrun', 'dry_run', 'DRY-RUN', 'dryRun[]', 'dyrRun', 'dryRn', 'dry'])(
     'are refused if like %s',
     async (name) => {
-      const { status, body } = await ask<Problem>(`/v1/purge?${name}=1`, PURGE);
+      const { status, body } = await ask<ProblemDocument>(`/v1/purge?${name}=1`, PURGE);
       expect([status, body.detail]).toEqual([422, expect.stringContaining('did you mean "dryRun"')]);
     },
   );

@@ -1,10 +1,12 @@
 // The admin API while objects behind it cannot be reached: it says so, claims nothing that is not true, and goes on
 // when they are back.
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
+import type { ProblemDocument } from '../../core/api/common.ts';
+import type { Shard } from '../../core/api/status.ts';
 import type { Stats } from '../../core/api/telemetry.ts';
 import { kvEntryKey } from '../../core/sharding/entry-key.ts';
 import { slotOfKey, targetSlotMap } from '../../core/sharding/slot-map.ts';
-import { adminCalls, expectProblem, type Problem } from '../support/admin-calls.ts';
+import { adminCalls, expectProblem } from '../support/admin-calls.ts';
 import { type Product, startProduct } from '../support/product.ts';
 import { waitUntil } from '../support/wait-until.ts';
 
@@ -49,19 +51,7 @@ async function problemsOf(subject: string): Promise<string[]> {
 const heal = () => product.faults('DELETE');
 afterEach(heal);
 
-interface Shards {
-  readonly shards: readonly {
-    readonly id: number;
-    readonly holds: string;
-    readonly primary: string | null;
-    readonly entries: number | null;
-    readonly members: readonly {
-      readonly id: string;
-      readonly state: string;
-      readonly lagOps: number | null;
-    }[];
-  }[];
-}
+type Shards = { readonly shards: readonly Shard[] };
 
 async function failBackups(shards: Shards['shards']): Promise<void> {
   for (const { primary, members } of shards) {
@@ -83,7 +73,7 @@ describe('without the Directory', () => {
       ['POST', '/v1/pools/web/backends/a/drain'],
       ['GET', '/v1/health'],
     ] as const) {
-      const answer = await ask<Problem>(path, { method, ...(method === 'PUT' && { json: {} }) });
+      const answer = await ask<ProblemDocument>(path, { method, ...(method === 'PUT' && { json: {} }) });
       expect([answer.status, expectProblem(answer)], path).toEqual([503, 'directory-unavailable']);
       expect(Number(answer.headers.get('retry-after'))).toBeGreaterThan(0);
     }
@@ -101,7 +91,7 @@ describe('without the Directory', () => {
   it('a change whose answer is lost is not called done', async () => {
     const before = await currentVersion();
     await fail('DIRECTORY', 'directory', { type: 'answer-lost', methods: ['change'], calls: 1 });
-    const answer = await ask<Problem>('/v1/pools/web/backends/a/disable', { method: 'POST' });
+    const answer = await ask<ProblemDocument>('/v1/pools/web/backends/a/disable', { method: 'POST' });
     expect(answer.status).toBe(503);
     expect(await currentVersion()).toBe(before + 1);
     await ask('/v1/pools/web/backends/a/enable', { method: 'POST' });
@@ -144,7 +134,7 @@ describe('without Telemetry', () => {
     const before = (await settled()).requests;
     await fail('TELEMETRY', 'telemetry');
     for (const path of ['/v1/stats', '/v1/events']) {
-      const answer = await ask<Problem>(path);
+      const answer = await ask<ProblemDocument>(path);
       expect([answer.status, expectProblem(answer)]).toEqual([503, 'telemetry-unavailable']);
     }
     expect(await problemsOf('telemetry')).toHaveLength(1);
@@ -179,7 +169,11 @@ describe('without the backups of a shard', () => {
     const { shards } = await read<Shards>('/v1/shards');
     await failBackups(shards);
     const put = () =>
-      ask<Problem>('/v1/kv/ns/open', { method: 'PUT', body: 'x', headers: { 'Idempotency-Key': 'open-1' } });
+      ask<ProblemDocument>('/v1/kv/ns/open', {
+        method: 'PUT',
+        body: 'x',
+        headers: { 'Idempotency-Key': 'open-1' },
+      });
     const open = await put();
     expect([open.status, expectProblem(open)]).toEqual([504, 'outcome-unknown']);
     expect(open.headers.get('roundel-bookmark')).toMatch(/^b1/);
@@ -196,7 +190,7 @@ describe('without the backups of a shard', () => {
   it('a purge is pending and says what is missing, until it is done', async () => {
     const { shards } = await read<Shards>('/v1/shards');
     await failBackups(shards.filter(({ holds }) => holds === 'responses').slice(0, 1));
-    interface Purged extends Problem {
+    interface Purged extends ProblemDocument {
       readonly purgeId: string;
       readonly shards: { readonly acked: number; readonly total: number };
       readonly missing: readonly number[];
@@ -239,8 +233,9 @@ describe('a shard whose members lose their storage', () => {
   }
   const shardsNow = async () => (await read<{ readonly shards: readonly Shard[] }>('/v1/shards')).shards;
   const declareLost = (shard: number, member: number, json: unknown) =>
-    ask<Problem>(`/v1/shards/${shard}/members/${member}/lost`, { method: 'POST', json });
-  const put = (name: string, body: string) => ask<Problem>(`/v1/kv/ns/${name}`, { method: 'PUT', body });
+    ask<ProblemDocument>(`/v1/shards/${shard}/members/${member}/lost`, { method: 'POST', json });
+  const put = (name: string, body: string) =>
+    ask<ProblemDocument>(`/v1/kv/ns/${name}`, { method: 'PUT', body });
   /** The name of a key in each shard. */
   const names = new Map<number, string>();
 

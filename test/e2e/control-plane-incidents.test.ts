@@ -1,7 +1,8 @@
 // The supervisor's events while the objects cannot store them, and afterwards.
 import { createHmac } from 'node:crypto';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { adminCalls, badFields, type Problem } from '../support/admin-calls.ts';
+import type { ProblemDocument } from '../../core/api/common.ts';
+import { adminCalls, badFields } from '../support/admin-calls.ts';
 import { incidentReports } from '../support/incident-reports.ts';
 import { type Product, startProduct } from '../support/product.ts';
 import { waitUntil } from '../support/wait-until.ts';
@@ -31,7 +32,7 @@ afterAll(async () => {
 });
 
 const { ask, read } = adminCalls(() => product);
-const reportsOf = (edge: number) => incidentReports((path) => product.admin(path, { edge }));
+const reportsOf = (edge: number) => incidentReports(product.apiOf(edge));
 const reports = reportsOf(0);
 
 /** As the supervisor does: the first edge records, and the second only holds the events. */
@@ -113,7 +114,7 @@ it('shows why a reload failed only to the admin', async () => {
 it('refuses other roles and other events', async () => {
   const init = { method: 'POST', json: { events: [{ at: 9e15, type: 'purged', subject: '' }] } };
   expect((await ask('/v1/events', { ...init, headers: READER })).status).toBe(403);
-  expect(badFields(await ask<Problem>('/v1/events', init))).toEqual([
+  expect(badFields(await ask<ProblemDocument>('/v1/events', init))).toEqual([
     'events[0].at',
     'events[0].type',
     'events[0].subject',

@@ -1,6 +1,7 @@
 // Totals of key-value pairs over HTTP and from a Worker, from all shards, with the user's own functions.
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { adminCalls, badFields, expectProblem, type Problem } from '../support/admin-calls.ts';
+import type { ProblemDocument } from '../../core/api/common.ts';
+import { adminCalls, badFields, expectProblem } from '../support/admin-calls.ts';
 import { type Product, startProduct } from '../support/product.ts';
 
 let product: Product;
@@ -72,12 +73,15 @@ describe('an aggregate', () => {
     const { cursor } = first.body;
     const second = await aggregate('numbers', { groupBy: BY_COUNTRY, limit: 2, cursor });
     expect(second.body).toEqual({ groups: [{ name: 'c', count: 1 }], cursor: null });
-    const foreign = await aggregate<Problem>('numbers', { groupBy: { separator: '-', depth: 1 }, cursor });
+    const foreign = await aggregate<ProblemDocument>('numbers', {
+      groupBy: { separator: '-', depth: 1 },
+      cursor,
+    });
     expect([foreign.status, badFields(foreign)]).toEqual([422, ['cursor']]);
   });
 
   it('tells of a sum that no JSON number holds', async () => {
-    const answer = await aggregate<Problem>('numbers', { prefix: 'b/', of: ['sum'] });
+    const answer = await aggregate<ProblemDocument>('numbers', { prefix: 'b/', of: ['sum'] });
     expect([answer.status, expectProblem(answer)]).toEqual([409, 'out-of-range']);
   });
 
@@ -130,7 +134,7 @@ describe('an aggregate', () => {
     [{ cursor: 'none' }, 'cursor'],
     [{ snapshot: true }, 'snapshot'],
   ])('refuses %j', async (json, path) => {
-    const answer = await aggregate<Problem>('numbers', json);
+    const answer = await aggregate<ProblemDocument>('numbers', json);
     expect([answer.status, badFields(answer)]).toEqual([422, [path]]);
   });
 });
@@ -148,7 +152,7 @@ describe('functions of the user', () => {
   });
 
   it('are named if they fail', async () => {
-    const answer = await aggregate<Problem>('broken', { of: ['reducer:revenue'] });
+    const answer = await aggregate<ProblemDocument>('broken', { of: ['reducer:revenue'] });
     expect([answer.status, expectProblem(answer)]).toEqual([500, 'reducer-failed']);
     expect(answer.body.detail).toMatch(/^The reducer "revenue" failed: .*JSON/);
   });

@@ -1,7 +1,8 @@
 // Watches of key-value pairs over HTTP: what they tell, from where they continue, and what ends them.
 import { isDeepStrictEqual } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { adminCalls, badFields, type Problem } from '../support/admin-calls.ts';
+import type { ProblemDocument } from '../../core/api/common.ts';
+import { adminCalls, badFields } from '../support/admin-calls.ts';
 import { type EventReader, openEvents } from '../support/event-stream.ts';
 import { type AdminInit, type Product, startProduct } from '../support/product.ts';
 import { waitUntil } from '../support/wait-until.ts';
@@ -151,14 +152,16 @@ describe('a watch', () => {
     ['consistency=any', ['consistency']],
     [`prefix=${'x'.repeat(513)}`, ['prefix']],
   ])('refuses %s', async (query, fields) => {
-    const answer = await ask<Problem>(`/v1/kv/watched?watch=1&${query}`);
+    const answer = await ask<ProblemDocument>(`/v1/kv/watched?watch=1&${query}`);
     expect([answer.status, badFields(answer)]).toEqual([422, fields]);
   });
 
   it('refuses an id that no event had, and another value of the parameter', async () => {
     const headers = { 'Last-Event-ID': '17' };
-    expect(badFields(await ask<Problem>('/v1/kv/watched?watch=1', { headers }))).toEqual(['Last-Event-ID']);
-    expect(badFields(await ask<Problem>('/v1/kv/watched?watch=yes'))).toEqual(['watch']);
+    expect(badFields(await ask<ProblemDocument>('/v1/kv/watched?watch=1', { headers }))).toEqual([
+      'Last-Event-ID',
+    ]);
+    expect(badFields(await ask<ProblemDocument>('/v1/kv/watched?watch=yes'))).toEqual(['watch']);
   });
 
   it('ends with the product, and continues after its restart without a gap', async () => {

@@ -1,6 +1,7 @@
 // Key-value data over HTTP on plain workerd: bytes, types, conditions, lifetimes, repeated writes and bookmarks.
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { adminCalls, badFields, expectProblem, type Problem } from '../support/admin-calls.ts';
+import type { ProblemDocument } from '../../core/api/common.ts';
+import { adminCalls, badFields, expectProblem } from '../support/admin-calls.ts';
 import { type AdminInit, type Product, startProduct } from '../support/product.ts';
 import { openRaw } from '../support/raw-http.ts';
 import { waitUntil } from '../support/wait-until.ts';
@@ -20,7 +21,7 @@ describe('key-value data', () => {
     body: string | Uint8Array,
     headers: Record<string, string> = {},
     query = '',
-  ) => ask<Problem>(`${path(key)}${query}`, { method: 'PUT', body, headers });
+  ) => ask<ProblemDocument>(`${path(key)}${query}`, { method: 'PUT', body, headers });
 
   it('comes back byte for byte, with its type, tag and age', async () => {
     const bytes = new Uint8Array(256).map((_, i) => i);
@@ -43,7 +44,7 @@ describe('key-value data', () => {
     expect(replaced.headers.get('etag')).not.toBe(etag);
     expect((await product.admin(path('a/b é'))).headers.get('content-type')).toMatch(/^text\/plain/);
     expect((await ask(path('a/b é'), { method: 'DELETE' })).status).toBe(204);
-    const gone = await ask<Problem>(path('a/b é'));
+    const gone = await ask<ProblemDocument>(path('a/b é'));
     expect([gone.status, expectProblem(gone)]).toEqual([404, 'not-found']);
     expect((await ask(path('a/b é'), { method: 'DELETE' })).status).toBe(404);
     expect((await ask(path('a/b é'), { method: 'HEAD' })).status).toBe(404);
@@ -190,7 +191,11 @@ describe('key-value data', () => {
 
 describe('increments', () => {
   const increment = (key: string, json: unknown = {}, headers: Record<string, string> = {}) =>
-    ask<Problem & { value: number }>(`/v1/kv/counters/${key}/increment`, { method: 'POST', json, headers });
+    ask<ProblemDocument & { value: number }>(`/v1/kv/counters/${key}/increment`, {
+      method: 'POST',
+      json,
+      headers,
+    });
 
   it('count from nothing, and back', async () => {
     const bare = await ask('/v1/kv/counters/bare/increment', { method: 'POST' });
@@ -283,7 +288,7 @@ describe('increments', () => {
 
 describe('atomic batches', () => {
   const atomic = (ops: unknown[], query = '?group=user-7', headers: Record<string, string> = {}) =>
-    ask<Problem & { results: object[]; failedOp: number }>(`/v1/kv/atomic${query}`, {
+    ask<ProblemDocument & { results: object[]; failedOp: number }>(`/v1/kv/atomic${query}`, {
       method: 'POST',
       json: { atomic: true, ops },
       headers,
@@ -517,7 +522,8 @@ describe('listings', () => {
     keys: { key: string; etag: string; bytes: number }[];
     cursor: string | null;
   }
-  const list = (query = '', namespace = 'listed') => ask<Listed & Problem>(`/v1/kv/${namespace}${query}`);
+  const list = (query = '', namespace = 'listed') =>
+    ask<Listed & ProblemDocument>(`/v1/kv/${namespace}${query}`);
   const names = Array.from({ length: 60 }, (_, i) => `item-${i}`);
   const byBytes = (keys: readonly string[]) =>
     [...keys].sort((a, b) => Buffer.compare(Buffer.from(a), Buffer.from(b)));

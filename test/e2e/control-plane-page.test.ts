@@ -1,6 +1,7 @@
 // What a browser gets of the control plane: the dashboard's files, and a session in the place of the token.
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { answerOf, expectProblem, type Problem } from '../support/admin-calls.ts';
+import type { ProblemDocument } from '../../core/api/common.ts';
+import { answerOf, expectProblem } from '../support/admin-calls.ts';
 import { type Product, startProduct } from '../support/product.ts';
 
 const READ_TOKEN = 'test-read-token';
@@ -51,7 +52,7 @@ describe('the dashboard', () => {
 
   it('has no file but its own', async () => {
     for (const path of ['/page/', '/page/constructor', '/page/main.js/x']) {
-      const answer = await answerOf<Problem>(await ask(path));
+      const answer = await answerOf<ProblemDocument>(await ask(path));
       expect([path, answer.status, expectProblem(answer)]).toEqual([path, 401, 'unauthorized']);
     }
   });
@@ -84,7 +85,9 @@ describe('a session', () => {
     const cookie = await signIn(product.adminToken);
     const change = async (origin: string | null) => {
       const headers = { cookie, ...(origin === null ? {} : { origin }) };
-      return answerOf<Problem>(await ask('/v1/pools/web/backends/a/drain', { method: 'POST', headers }));
+      return answerOf<ProblemDocument>(
+        await ask('/v1/pools/web/backends/a/drain', { method: 'POST', headers }),
+      );
     };
     for (const foreign of [null, 'null', 'https://evil.example', `${product.url}.evil.example`]) {
       const answer = await change(foreign);
@@ -98,7 +101,7 @@ describe('a session', () => {
     expect((await ask('/v1/config', { headers })).status).toBe(200);
     const renewed = await ask('/session', { method: 'POST', headers });
     expect(await renewed.json()).toMatchObject({ roles: ['read'] });
-    const refused = await answerOf<Problem>(
+    const refused = await answerOf<ProblemDocument>(
       await ask('/v1/purge', { method: 'POST', headers, body: '{"all":true}' }),
     );
     expect([refused.status, expectProblem(refused)]).toEqual([403, 'forbidden']);
@@ -109,7 +112,7 @@ describe('a session', () => {
     const [name = '', value = ''] = cookie.split('=');
     const longer = value.replace(/^\w/, 'z');
     for (const bad of [longer, value.slice(0, -1), `${value}a`, '', 'x.y.z']) {
-      const answer = await answerOf<Problem>(
+      const answer = await answerOf<ProblemDocument>(
         await ask('/v1/config', { headers: { cookie: `${name}=${bad}` } }),
       );
       expect([bad, answer.status, expectProblem(answer)]).toEqual([bad, 401, 'unauthorized']);

@@ -2,9 +2,10 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import type { ProblemDocument } from '../../core/api/common.ts';
 import type { ConfigDocument } from '../../core/config/schema/schema.ts';
 import { configFile } from '../../local/start/config-file.ts';
-import { adminCalls, badFields, type Problem } from '../support/admin-calls.ts';
+import { adminCalls, badFields } from '../support/admin-calls.ts';
 import { type Product, startProduct } from '../support/product.ts';
 import { waitUntil } from '../support/wait-until.ts';
 
@@ -106,7 +107,7 @@ it('every write refuses a redacted document, and names the fields', async () => 
       ['/v1/config', saved.config],
       ['/v1/pools/web', saved.config.pools?.web],
     ] as const) {
-      const answer = await ask<Problem>(path, { method, json });
+      const answer = await ask<ProblemDocument>(path, { method, json });
       expect(answer.status).toBe(422);
       expect(answer.body.detail).toContain('is redacted');
       expect(badFields(answer)).toContain('pools.web.health.headers.X-Key');

@@ -3,9 +3,10 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import type { ProblemDocument } from '../../core/api/common.ts';
 import type { Stats } from '../../core/api/telemetry.ts';
 import type { ConfigDocument } from '../../core/config/schema/schema.ts';
-import { adminCalls, badFields, expectProblem, type Problem } from '../support/admin-calls.ts';
+import { adminCalls, badFields, expectProblem } from '../support/admin-calls.ts';
 import { closedUrl } from '../support/closed-url.ts';
 import { type AdminInit, defaultWorld, type Product, startProduct } from '../support/product.ts';
 import { openRaw } from '../support/raw-http.ts';
@@ -45,7 +46,7 @@ afterAll(() => product?.stop());
 
 const { ask, read, currentVersion } = adminCalls(() => product);
 const put = (json: unknown, headers: Record<string, string> = {}) =>
-  ask<Problem & { version: number; createdAt: number; createdBy: string }>('/v1/config', {
+  ask<ProblemDocument & { version: number; createdAt: number; createdBy: string }>('/v1/config', {
     method: 'PUT',
     json,
     headers,
@@ -96,7 +97,7 @@ describe('access to the admin API', () => {
     ['two tokens', bearer('test-admin-token test-admin-token')],
   ])('is refused with 401 for %s, whatever the path', async (_title, headers) => {
     for (const path of ['/v1/config', '/v1/nothing', '/openapi.json', '/']) {
-      const answer = await ask<Problem>(path, { headers });
+      const answer = await ask<ProblemDocument>(path, { headers });
       expect(answer.status).toBe(401);
       expect(expectProblem(answer)).toBe('unauthorized');
       expect(answer.headers.get('www-authenticate')).toMatch(/^Bearer/);
@@ -127,7 +128,7 @@ describe('access to the admin API', () => {
     ['admin', '/v1/kv/ns/absent', {}, 404],
     ['admin', '/v1/purge', PURGE, 200],
   ] as const)('with the %s token: %s %j gets %i', async (role, path, init, status) => {
-    const answer = await ask<Problem>(path, { ...init, headers: bearer(`test-${role}-token`) });
+    const answer = await ask<ProblemDocument>(path, { ...init, headers: bearer(`test-${role}-token`) });
     expect(answer.status, JSON.stringify(answer.body)).toBe(status);
     if (status === 403) expect(expectProblem(answer)).toBe('forbidden');
   });
@@ -145,7 +146,7 @@ describe('access to the admin API', () => {
       for (const token of ['', 'undefined', 'test-read-token']) {
         const response = await fetch(`${closed.url}/_roundel/v1/config`, { headers: bearer(token) });
         expect(response.status).toBe(503);
-        const problem = (await response.json()) as Problem;
+        const problem = (await response.json()) as ProblemDocument;
         expect(problem.type).toBe('urn:roundel:problem:control-plane-closed');
         expect(problem.detail).toContain('ROUNDEL_ADMIN_TOKEN');
       }
@@ -166,15 +167,15 @@ describe('the paths of the admin API', () => {
     }
     const before = product.origins.length;
     expect(before).toBe(2);
-    const answer = await ask<Problem>('/nothing');
+    const answer = await ask<ProblemDocument>('/nothing');
     expect([answer.status, expectProblem(answer)]).toEqual([404, 'not-found']);
-    const slash = await ask<Problem>('/v1/kv/ns/a/b', { method: 'PUT', body: 'x' });
+    const slash = await ask<ProblemDocument>('/v1/kv/ns/a/b', { method: 'PUT', body: 'x' });
     expect([slash.status, expectProblem(slash)]).toEqual([404, 'not-found']);
     expect(slash.body.detail).toContain('%2F');
   });
 
   it('begin with a page that leads programs to openapi.json, and shows browsers the dashboard', async () => {
-    const program = await ask<Problem>('/');
+    const program = await ask<ProblemDocument>('/');
     expect([program.status, program.body.detail]).toEqual([404, expect.stringContaining('/openapi.json')]);
     const browser = await fetch(`${product.url}/_roundel/`, { headers: { Accept: 'text/html,*/*;q=0.8' } });
     expect(browser.headers.get('content-type')).toBe('text/html; charset=utf-8');
@@ -198,7 +199,7 @@ describe('the paths of the admin API', () => {
   it.each(['PURGE', 'OPTIONS', 'DELETE', 'POST', ...(defaultWorld === 'plain' ? ['BAN'] : [])])(
     'answer %s on the configuration with 405',
     async (method) => {
-      const answer = await ask<Problem>('/v1/config', { method });
+      const answer = await ask<ProblemDocument>('/v1/config', { method });
       expect(answer.status).toBe(405);
       expect(expectProblem(answer)).toBe('method-not-allowed');
       expect(answer.headers.get('allow')).toBe('GET, HEAD, PUT, PATCH');
@@ -277,7 +278,7 @@ describe('the configuration', () => {
     expect(patched.status).toBe(200);
     const { config } = await read<{ config: ConfigDocument }>('/v1/config');
     expect(config).toEqual({ ...document, pools: { web: pools?.web, extra: { backends: [] } } });
-    const jsonPatch = await ask<Problem>('/v1/config', {
+    const jsonPatch = await ask<ProblemDocument>('/v1/config', {
       method: 'PATCH',
       body: '[]',
       headers: { 'Content-Type': 'application/json-patch+json' },
@@ -327,11 +328,11 @@ describe('the configuration', () => {
 
     const others = await put(withWeight(4));
     const mine = { ...saved, config: withWeight(5) };
-    const late = await ask<Problem>('/v1/config', { method: 'PUT', json: mine });
+    const late = await ask<ProblemDocument>('/v1/config', { method: 'PUT', json: mine });
     expect([late.status, expectProblem(late)]).toEqual([412, 'version-conflict']);
     expect(late.body.detail).toContain(`read from version ${saved.version}`);
     expect(await currentVersion()).toBe(others.body.version);
-    const patch = await ask<Problem>('/v1/config', { method: 'PATCH', json: mine });
+    const patch = await ask<ProblemDocument>('/v1/config', { method: 'PATCH', json: mine });
     expect(patch.status).toBe(412);
 
     const insisting = await ask('/v1/config', { method: 'PUT', json: mine, headers: { 'If-Match': '*' } });
@@ -387,7 +388,10 @@ describe('the configuration', () => {
     expect([rolledBack.status, rolledBack.body.version]).toEqual([200, second + 1]);
     expect((await read<{ config: unknown }>('/v1/config')).config).toEqual(document);
 
-    const missing = await ask<Problem>('/v1/config/rollback', { method: 'POST', json: { version: 99_999 } });
+    const missing = await ask<ProblemDocument>('/v1/config/rollback', {
+      method: 'POST',
+      json: { version: 99_999 },
+    });
     expect([missing.status, expectProblem(missing)]).toEqual([404, 'not-found']);
     for (const version of ['99999', '0', '-1', '1.5', 'v1', '1e3']) {
       expect((await ask(`/v1/config/versions/${version}`)).status, version).toBe(404);
@@ -397,7 +401,7 @@ describe('the configuration', () => {
 
   it('is adopted from a file only if the file has changed', async () => {
     const adopt = (digest: string, json: unknown, path = '/v1/config') =>
-      ask<Problem & { version: number }>(path, {
+      ask<ProblemDocument & { version: number }>(path, {
         method: 'PUT',
         json,
         headers: { 'Roundel-Config-File': digest },
@@ -421,7 +425,7 @@ describe('pools and backends', () => {
   it('can be created, read, changed and removed, and each change makes a version', async () => {
     const before = await currentVersion();
     const change = async (path: string, init: AdminInit) => {
-      const answer = await ask<Problem & { version: number }>(path, init);
+      const answer = await ask<ProblemDocument & { version: number }>(path, init);
       expect(answer.status, JSON.stringify(answer.body)).toBe(200);
       expect(answer.headers.get('etag')).toBe(`"v${answer.body.version}"`);
       return answer.body.version - before;
@@ -475,14 +479,14 @@ describe('pools and backends', () => {
   ])('get 404 if they do not exist: %s %s', async (method, path) => {
     const before = await currentVersion();
     const json = method === 'PUT' || method === 'PATCH' ? { url: 'http://x.example' } : undefined;
-    const answer = await ask<Problem>(path, { method, ...(json && { json }) });
+    const answer = await ask<ProblemDocument>(path, { method, ...(json && { json }) });
     expect([answer.status, expectProblem(answer)]).toEqual([404, 'not-found']);
     expect(await currentVersion()).toBe(before);
   });
 
   it('obey If-Match and dryRun like the whole configuration', async () => {
     const before = await currentVersion();
-    const stale = await ask<Problem>('/v1/pools/web/backends/a/drain', {
+    const stale = await ask<ProblemDocument>('/v1/pools/web/backends/a/drain', {
       method: 'POST',
       headers: { 'If-Match': `"v${before - 1}"` },
     });
@@ -629,7 +633,7 @@ describe('shards', () => {
   });
 
   it('can be replaced by empty ones only if the operator accepts the loss of data, and only if they are beyond repair', async () => {
-    const post = (path: string, json: unknown) => ask<Problem>(path, { method: 'POST', json });
+    const post = (path: string, json: unknown) => ask<ProblemDocument>(path, { method: 'POST', json });
     const code = async (path: string, json: unknown) => {
       const answer = await post(path, json);
       return [answer.status, expectProblem(answer)];
@@ -652,7 +656,7 @@ describe('a purge', () => {
     shards: { acked: number; total: number };
     tookMs: number;
   }
-  const purge = (json: unknown) => ask<Purged & Problem>('/v1/purge', { method: 'POST', json });
+  const purge = (json: unknown) => ask<Purged & ProblemDocument>('/v1/purge', { method: 'POST', json });
   const cacheStatus = async (path: string) => {
     const response = await fetch(`${product.url}${path}`);
     await response.arrayBuffer();

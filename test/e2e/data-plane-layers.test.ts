@@ -1,6 +1,7 @@
 // Rules around the strategy of a pool: slow start, tiers, regions and bounded load. The origins' ledgers show which
 // backend got each request.
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import type { Explained } from '../../core/api/explain.ts';
 import type { ConfigDocument } from '../../core/config/schema/schema.ts';
 import type { RunningOrigin } from '../../origin-mock/start-origin.ts';
 import { type Product, startProduct } from '../support/product.ts';
@@ -66,12 +67,6 @@ function origin(name: Name): RunningOrigin {
 /** How many requests each origin got, without probes. */
 const asked = () =>
   product.origins.map(({ ledger }) => ledger.entries().filter(({ target }) => target !== '/health').length);
-
-interface Explained {
-  readonly chosen: string;
-  readonly tiers: readonly { readonly load: number }[];
-  readonly candidates: readonly { readonly backend: string; readonly reason: string }[];
-}
 
 async function explain(host: string, more: object = {}): Promise<Explained> {
   const json = { url: `http://${host}/`, ...more };

@@ -1,6 +1,7 @@
 // How a pool is chosen, and how clients stay with a backend. The ledgers of the origins show which backend got each
 // request.
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import type { Explained } from '../../core/api/explain.ts';
 import type { ConfigDocument } from '../../core/config/schema/schema.ts';
 import type { RunningOrigin } from '../../origin-mock/start-origin.ts';
 import { closedUrl } from '../support/closed-url.ts';
@@ -113,12 +114,6 @@ const asked = () =>
         .ledger.entries()
         .filter(({ target }) => target !== '/health').length,
   );
-
-interface Explained {
-  readonly pool: string;
-  readonly poolPath: readonly { readonly pool: string; readonly reason: string }[];
-  readonly chosen: string;
-}
 
 async function explain(host: string, headers: Record<string, string> = {}): Promise<Explained> {
   const json = { url: `http://${host}/`, headers, clientIp: '192.0.2.1' };

@@ -2,58 +2,18 @@
 // stored explanation says, and what the origins' ledgers contain. Also which clients get an explanation of a live
 // request.
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import type { ProblemDocument } from '../../core/api/common.ts';
+import type { Explained, Explanation } from '../../core/api/explain.ts';
 import type { ConfigDocument } from '../../core/config/schema/schema.ts';
 import { type Random, seededRandom } from '../../core/random.ts';
 import { comeBackLater, failFast, silent, slow } from '../../origin-mock/recipes.ts';
-import { adminCalls, badFields, expectProblem, type Problem } from '../support/admin-calls.ts';
+import { adminCalls, badFields, expectProblem } from '../support/admin-calls.ts';
 import { closedUrl } from '../support/closed-url.ts';
 import { type Product, startProduct } from '../support/product.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { type Ask, askEdge } from './ask-edge.ts';
 
 const closed = await closedUrl();
-
-interface Explained {
-  readonly configVersion: number;
-  readonly healthEpoch: number;
-  readonly route: string | null;
-  readonly cacheKey: string | null;
-  readonly cache: { readonly decision: string; readonly reason: string };
-  readonly pool: string | null;
-  readonly poolPath: readonly { readonly pool: string }[];
-  readonly tiers: readonly { readonly isHome: boolean }[];
-  readonly candidates: readonly {
-    readonly backend: string;
-    readonly accepted: boolean;
-    readonly reason: string;
-  }[];
-  readonly chosen: string | null;
-  readonly plan: { readonly attemptsMax: number; readonly backends?: readonly string[] } | null;
-}
-
-interface Attempt {
-  readonly backend: string;
-  readonly kind: string;
-  readonly outcome: string;
-  readonly status: number | null;
-  readonly next: { readonly type: string; readonly because: string; readonly waitMs?: number };
-}
-
-interface Explanation extends Explained {
-  readonly id: string;
-  readonly source: string;
-  readonly request: { readonly method: string; readonly url: string };
-  readonly laterChoices: readonly {
-    readonly chosen: string | null;
-    readonly candidates: Explained['candidates'];
-  }[];
-  readonly waited: { readonly ahead: number; readonly ms: number; readonly end: string } | null;
-  readonly attempts: readonly Attempt[];
-  readonly hedgeHeldBack: string | null;
-  readonly status: number;
-  readonly error: string | null;
-  readonly cacheStatus: string | null;
-}
 
 const [readToken, kvToken] = ['test-read-token', 'test-kv-token'];
 let product: Product;
@@ -331,18 +291,20 @@ describe('an explanation of a live request', () => {
       }
       expect((await ask('/v1/explain/token', { method: 'POST', headers })).status).toBe(status);
     }
-    const absent = await ask<Problem>('/v1/explain/none');
+    const absent = await ask<ProblemDocument>('/v1/explain/none');
     expect([expectProblem(absent), absent.headers.get('retry-after')]).toEqual(['not-found', '1']);
     for (const [path, field] of [
       ['/v1/explain?limit=0', 'limit'],
       ['/v1/explain?limit=101', 'limit'],
       ['/v1/explain?rout=x', 'rout'],
     ] as const) {
-      expect(badFields(await ask<Problem>(path))).toEqual([field]);
+      expect(badFields(await ask<ProblemDocument>(path))).toEqual([field]);
     }
     for (const ttlSeconds of [0, 3_601, Number.NaN]) {
       expect(
-        badFields((await newToken(ttlSeconds)) as unknown as Awaited<ReturnType<typeof ask<Problem>>>),
+        badFields(
+          (await newToken(ttlSeconds)) as unknown as Awaited<ReturnType<typeof ask<ProblemDocument>>>,
+        ),
       ).toEqual(['ttlSeconds']);
     }
   });
@@ -396,7 +358,7 @@ describe('an explanation of a live request', () => {
     expect(originOf('a').ledger.entries({ on: '/kept' })).toHaveLength(fetches);
     const failed = await traced('dead.test', token);
     expect(failed.status).toBe(502);
-    expect((JSON.parse(failed.body.toString()) as Problem).requestId).toBe(failed.id);
+    expect((JSON.parse(failed.body.toString()) as ProblemDocument).requestId).toBe(failed.id);
     const lost = await traced('nowhere.test', token);
     const copied = await traced('mirrored.test', token);
 

@@ -6,10 +6,12 @@ import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import type { ProblemDocument } from '../../core/api/common.ts';
+import type { Health } from '../../core/api/status.ts';
 import type { ConfigDocument } from '../../core/config/schema/schema.ts';
 import type { ProbeResult } from '../../durable-objects/interfaces/health-monitor.ts';
 import { startOrigin } from '../../origin-mock/start-origin.ts';
-import { adminCalls, badFields, expectProblem, type Problem } from '../support/admin-calls.ts';
+import { adminCalls, badFields, expectProblem } from '../support/admin-calls.ts';
 import { closedUrl } from '../support/closed-url.ts';
 import { onlyIf } from '../support/only-if.ts';
 import { defaultWorld, type Product, startProduct } from '../support/product.ts';
@@ -50,33 +52,6 @@ async function serve(more: PoolDocument = {}): Promise<void> {
     pools: { [pool]: { backends, ...more } },
     routes: [{ id: 'all', pool, response: { exposeBackend: true } }],
   });
-}
-
-interface Health {
-  readonly epoch: number;
-  readonly pools: Record<
-    string,
-    {
-      readonly backends: Record<
-        string,
-        {
-          state: string;
-          epoch: number;
-          ejectedUntil: number | null;
-          reason: string;
-          vantages: Record<
-            string,
-            {
-              state: string;
-              lastProbeAt: number | null;
-              lastError: string | null;
-              lastProofAt: number | null;
-            }
-          >;
-        }
-      >;
-    }
-  >;
 }
 
 /** The state of the backends, once this many of them have a verdict. */
@@ -156,14 +131,16 @@ describe('a probe on demand', () => {
 
   it('is refused for a pool that does not exist or has no health check', async () => {
     await serve();
-    expect(expectProblem(await ask<Problem>('/v1/pools/none/probe', { method: 'POST' }))).toBe('not-found');
-    const unprobed = await ask<Problem>(`/v1/pools/${pool}/probe`, { method: 'POST' });
+    expect(expectProblem(await ask<ProblemDocument>('/v1/pools/none/probe', { method: 'POST' }))).toBe(
+      'not-found',
+    );
+    const unprobed = await ask<ProblemDocument>(`/v1/pools/${pool}/probe`, { method: 'POST' });
     expect([unprobed.status, expectProblem(unprobed)]).toEqual([422, 'invalid']);
   });
 
   it('cannot be defined with a timeout longer than its interval, and the error names the field', async () => {
     const document = { pools: { web: { health: { path, intervalMs: 1_000, timeoutMs: 1_001 } } } };
-    const answer = await ask<Problem>('/v1/config', { method: 'PUT', json: document });
+    const answer = await ask<ProblemDocument>('/v1/config', { method: 'PUT', json: document });
     expect([answer.status, badFields(answer)]).toEqual([422, ['pools.web.health.timeoutMs']]);
   });
 });

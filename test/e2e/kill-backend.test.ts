@@ -1,6 +1,7 @@
 // A backend dies under load: no user notices, and within a second no edge sends it any more requests. Another process
 // takes over the dead backend's port, and records what arrives there.
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import type { Explained } from '../../core/api/explain.ts';
 import { type Doorkeeper, keepDoor } from '../../origin-mock/doorkeeper.ts';
 import { startOrigin } from '../../origin-mock/start-origin.ts';
 import { adminCalls } from '../support/admin-calls.ts';
@@ -33,10 +34,6 @@ afterAll(async () => {
 });
 
 const { ask } = adminCalls(() => product);
-
-interface Explained {
-  readonly candidates: readonly { readonly backend: string; readonly reason: string }[];
-}
 
 /** Why an edge would skip the backend, explained by that edge. */
 const reasonAt = async (edge: number, backend: string): Promise<string | undefined> => {

@@ -37,11 +37,8 @@ async function startObserved(test: TestContext, input: Partial<RunInput>) {
     alerts: [{ url: webhook.url }],
     pools: { web: { health: { path: '/', intervalMs: 1_000 } } },
   };
-  const { version } = JSON.parse((await service.admin('config', 'PATCH', JSON.stringify(patch))).body);
-  const headers = { Authorization: `Bearer ${service.token}` };
-  const reports = incidentReports(
-    async (path) => new Response((await service.call(`/_roundel${path}`, 'GET', '', headers)).body),
-  );
+  const { version } = await service.api.patchConfig(patch);
+  const reports = incidentReports(service.api);
   // An edge cannot learn of the receiver once the Directory is down.
   await waitUntil(async () => (await reports.metric('config_version')) === version);
   return { ...service, webhook, reports };
@@ -91,7 +88,7 @@ describe.concurrent('the operator learns of', () => {
       }),
     });
     onTestFinished(product.stop);
-    const reports = incidentReports(product.admin);
+    const reports = incidentReports(product.api);
     const { shards } = (await (await product.admin('/v1/shards')).json()) as {
       shards: { members: { id: string }[] }[];
     };

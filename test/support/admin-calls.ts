@@ -1,17 +1,8 @@
 // Calls of the admin API as the tests read them: status, fields and parsed body in one, and what a problem document
 // has to be.
 import { expect } from 'vitest';
+import type { ProblemDocument } from '../../core/api/common.ts';
 import type { AdminInit, Product } from './product.ts';
-
-export interface Problem {
-  readonly type: string;
-  readonly title: string;
-  readonly status: number;
-  readonly detail: string;
-  readonly requestId: string;
-  readonly version?: number;
-  readonly errors?: readonly { readonly path: string; readonly message: string }[];
-}
 
 export interface Answer<T> {
   readonly status: number;
@@ -36,12 +27,12 @@ export function adminCalls(product: () => Product) {
   return {
     ask,
     read: async <T>(path: string): Promise<T> => (await ask<T>(path)).body,
-    currentVersion: async () => (await ask<{ version: number }>('/v1/config')).body.version,
+    currentVersion: async () => (await product().api.config()).version,
   };
 }
 
 /** The code of a problem document that is one, through and through. */
-export function expectProblem(answer: Answer<Problem>): string {
+export function expectProblem(answer: Answer<ProblemDocument>): string {
   expect(answer.headers.get('content-type')).toBe('application/problem+json');
   expect(answer.body.type).toMatch(/^urn:roundel:problem:[a-z-]+$/);
   expect(answer.body.status).toBe(answer.status);
@@ -50,6 +41,6 @@ export function expectProblem(answer: Answer<Problem>): string {
   return answer.body.type.slice('urn:roundel:problem:'.length);
 }
 
-export function badFields(answer: Answer<Problem>): string[] {
+export function badFields(answer: Answer<ProblemDocument>): string[] {
   return (answer.body.errors ?? []).map(({ path }) => path);
 }

@@ -9,6 +9,7 @@ import { callEdge } from '../../local/workerd/call-edge.ts';
 import { type ServedEdge, serveEdge } from '../../local/workerd/serve-edge.ts';
 import { openStateFolder, type StateFolder } from '../../local/workerd/state-folder.ts';
 import { type OriginSpec, type RunningOrigin, startOrigins } from '../../origin-mock/start-origin.ts';
+import { ApiClient } from '../../worker/api/client.ts';
 import { type Network, type NetworkOptions, startNetwork } from './network/network.ts';
 import { CLIENT_FIELD } from './network/side-fields.ts';
 import { startStalls } from './stalls.ts';
@@ -78,7 +79,10 @@ export interface Product {
   readonly pid: number;
   /** null on plain workerd. */
   readonly network: Network | null;
-  /** A control-plane call with the admin token; `path` is below "/_roundel": "/v1/config". */
+  /** The typed client, at the first edge. */
+  readonly api: ApiClient;
+  apiOf(edge: number): ApiClient;
+  /** A raw control-plane call with the admin token; `path` is below "/_roundel": "/v1/config". */
   admin(path: string, init?: AdminInit): Promise<Response>;
   /** Puts a configuration and waits until every edge serves by it. Throws when it is refused. Returns its version. */
   configure(config: ConfigDocument): Promise<number>;
@@ -145,16 +149,14 @@ export async function startProduct(options: ProductOptions = {}): Promise<Produc
     return edge;
   };
   const urls = () => network?.urls ?? running().urls;
-  const admin: Product['admin'] = (path, { json, edge: number = 0, ...init } = {}) =>
-    fetch(`${urls()[number]}${running().prefix}${path}`, {
-      ...init,
-      ...(json === undefined ? {} : { body: JSON.stringify(json) }),
-      headers: {
-        Authorization: `Bearer ${variables.ROUNDEL_ADMIN_TOKEN}`,
-        ...(json === undefined ? {} : { 'Content-Type': 'application/json' }),
-        ...init.headers,
-      },
+  const apiOf = (number: number, init: RequestInit = {}) =>
+    new ApiClient({
+      baseUrl: `${urls()[number]}${running().prefix}`,
+      token: `${variables.ROUNDEL_ADMIN_TOKEN}`,
+      fetch: (url, call) => fetch(url, { ...call, ...init }),
     });
+  const admin: Product['admin'] = (path, { edge: number = 0, json, headers = {}, ...init } = {}) =>
+    apiOf(number, init as RequestInit).send(path, { json, headers });
 
   try {
     await up(config);
@@ -181,12 +183,14 @@ export async function startProduct(options: ProductOptions = {}): Promise<Produc
     stateDir,
     log,
     admin,
+    get api() {
+      return apiOf(0);
+    },
+    apiOf,
     async configure(document) {
-      const response = await admin('/v1/config', { method: 'PUT', json: document });
-      if (response.status !== 200) throw new Error(`${response.status} ${await response.text()}`);
-      const { version } = (await response.json()) as { version: number };
+      const { version } = await apiOf(0).putConfig(document);
       for (const number of running().ports.keys()) {
-        await waitUntil(async () => (await servedVersion(admin, number)) >= version, {
+        await waitUntil(async () => (await servedVersion(apiOf(number))) >= version, {
           what: `version ${version} at edge ${number}`,
         });
       }
@@ -230,9 +234,6 @@ function watchWorkerd({ processes, workerd }: ServedEdge, log: readonly string[]
 }
 
 /** The version that an edge itself serves by; reading the configuration would ask the Directory. */
-async function servedVersion(admin: Product['admin'], edge: number): Promise<number> {
-  const json = { url: 'http://version.test/', method: 'GET', headers: {}, clientIp: '192.0.2.1' };
-  const response = await admin('/v1/explain', { method: 'POST', json, edge });
-  if (!response.ok) throw new Error(`explain: ${response.status} ${await response.text()}`);
-  return ((await response.json()) as { configVersion: number }).configVersion;
+async function servedVersion(api: ApiClient): Promise<number> {
+  return (await api.explain({ url: 'http://version.test/', clientIp: '192.0.2.1' })).configVersion;
 }

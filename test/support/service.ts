@@ -6,7 +6,7 @@ import { type AddressInfo, connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { TestContext } from 'vitest';
-import { callEdge } from '../../local/workerd/call-edge.ts';
+import { callEdge, clientOf } from '../../local/workerd/call-edge.ts';
 import { commandOf, parentOf } from '../../local/workerd/process-table.ts';
 import { processesOfGroup } from './processes-of-group.ts';
 import { type RunInput, runStart } from './start-command.ts';
@@ -51,8 +51,10 @@ export async function startService({ onTestFinished }: TestContext, input: Parti
   const port = Number(new URL(url).port);
   const call = (path: string, method = 'GET', body = '', headers = {}) =>
     callEdge({ host: HOST, port, path, method, body, headers, timeoutMs: 120_000 });
+  const bearer = { Authorization: `Bearer ${token}` };
   const admin = (path: string, method?: string, body?: string) =>
-    call(`/_roundel/v1/${path}`, method, body, { Authorization: `Bearer ${token}` });
+    call(`/_roundel/v1/${path}`, method, body, bearer);
+  const api = clientOf((path, { method, body } = {}) => call(`/_roundel${path}`, method, body, bearer));
   const workerd = (number: number): number => {
     const file = number === 0 ? 'workerd.capnp' : `workerd.capnp.${number}`;
     const pid = processesOfGroup(command.pid).find((pid) => commandOf(pid)?.endsWith(file));
@@ -71,14 +73,13 @@ export async function startService({ onTestFinished }: TestContext, input: Parti
     writeConfig,
     call,
     admin,
+    api,
     workerd,
     starter: parentOf(workerd(0)) ?? command.pid,
     redisPort: Number(/redis-cli -p (\d+)/.exec(command.stdout())?.[1]),
     /** "TYPE SUBJECT" of those whose type starts with `prefix`, sorted. */
     async events(prefix: string): Promise<string[]> {
-      const { events } = JSON.parse((await admin('events')).body) as {
-        events: { type: string; subject: string }[];
-      };
+      const { events } = await api.events();
       return events
         .map(({ type, subject }) => `${type} ${subject}`)
         .filter((text) => text.startsWith(prefix))

@@ -229,6 +229,8 @@ export const configSchema = z.strictObject({
 
 /** The document as the user wrote it, without defaults. */
 export type ConfigDocument = z.input<typeof configSchema>;
+export type PoolDocument = z.input<typeof poolSchema>;
+export type BackendDocument = z.input<typeof backendSchema>;
 /** The validated document with every default filled in. */
 export type Config = z.output<typeof configSchema>;
 export type Pool = Config['pools'][string];

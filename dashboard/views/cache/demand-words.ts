@@ -1,5 +1,6 @@
 // URLs and tags that clients ask for, as the tables show them and as a purge needs them.
-import type { Demand } from '../../api/answers.ts';
+
+import type { Demand } from '../../../core/api/telemetry.ts';
 import { whole } from '../../words/numbers.ts';
 
 /** What one table shows of each row. */

@@ -1,5 +1,6 @@
 // What the cache did for the requests, by the words of RFC 9211.
-import type { Counts, Stats } from '../../api/answers.ts';
+
+import type { Counts, Stats } from '../../../core/api/telemetry.ts';
 import type { Line } from '../../plots/series.ts';
 
 /** By outcome, in plain words. */
@@ -48,7 +49,7 @@ const SMOOTHED_S = 10;
 
 /** Requests a second with the given outcomes, each point the mean of ten seconds. */
 export function outcomeLines(
-  stats: Stats | null,
+  stats: Pick<Stats, 'seconds'> | null,
   seconds: readonly number[],
   words: readonly string[],
 ): OutcomeLine[] {

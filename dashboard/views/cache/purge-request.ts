@@ -1,4 +1,6 @@
 // What a purge selects, from one field of a form, and how many entries that is.
+
+import type { PurgePreview } from '../../../core/api/purge.ts';
 import { count } from '../../words/numbers.ts';
 
 export const SELECTORS = {
@@ -32,19 +34,8 @@ export function purgeRequest(selector: Selector, text: string, isSoft: boolean):
   return { [selector]: lines, ...soft };
 }
 
-export interface Matched {
-  /** null: unknown. */
-  readonly matched: number | null;
-}
-
-export interface Purged extends Matched {
-  readonly purgeId: string;
-  readonly shards: { readonly acked: number; readonly total: number };
-  readonly tookMs: number;
-}
-
 /** Before the purge. */
-export function previewWords({ matched }: Matched): string {
+export function previewWords({ matched }: PurgePreview): string {
   if (matched === null) return 'There are too many entries to count, or a shard does not answer.';
   if (matched === 0) return 'Nothing is stored that matches.';
   return `${count(matched, 'entry matches', 'entries match')}. Nothing is purged yet.`;

@@ -1,21 +1,14 @@
 // Purging by URL, tag, prefix or namespace, with the number of entries that it would cover, or has covered.
 
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { post } from '../../api/call.ts';
+import type { Purged, PurgePreview } from '../../../core/api/purge.ts';
+import { api } from '../../api/call.ts';
 import { useRights } from '../../api/hooks.ts';
 import { Failure, Section } from '../../parts/section.tsx';
 import { useAction } from '../../parts/use-action.ts';
 import { count, NARROW, whole } from '../../words/numbers.ts';
 import { lacksValues } from './demand-words.ts';
-import {
-  type Matched,
-  type Purged,
-  previewWords,
-  purgeRequest,
-  SELECTORS,
-  type Selector,
-  type Wish,
-} from './purge-request.ts';
+import { previewWords, purgeRequest, SELECTORS, type Selector, type Wish } from './purge-request.ts';
 
 export interface PurgeProps {
   /** Fills the form whenever it changes. */
@@ -30,7 +23,7 @@ export function Purge({ wish = null }: PurgeProps) {
   const [text, setText] = useState('');
   const [isSoft, setSoft] = useState(false);
   const [isArmed, setArmed] = useState(false);
-  const [preview, setPreview] = useState<Matched | null>(null);
+  const [preview, setPreview] = useState<PurgePreview | null>(null);
   const [done, setDone] = useState<Purged | null>(null);
   const field = useRef<HTMLInputElement>(null);
   const isFocusDue = useRef(false);
@@ -49,10 +42,9 @@ export function Purge({ wish = null }: PurgeProps) {
     begin();
   };
   const countFirst = async (asked: Wish = { selector, text }) => {
-    // During a deployment an edge of version 0.1.0 may answer, which refuses this in the body and ignores it in the query.
-    const body = { ...purgeRequest(asked.selector, asked.text, isSoft), dryRun: true };
+    const selection = purgeRequest(asked.selector, asked.text, isSoft);
     setDone(null);
-    setPreview(await action.run(() => post<Matched>('v1/purge', body)));
+    setPreview(await action.run(() => api.previewPurge(selection)));
   };
   const isGap = selector === 'urls' && text === wish?.text && lacksValues(text);
   useEffect(() => {
@@ -70,7 +62,7 @@ export function Purge({ wish = null }: PurgeProps) {
   });
   const purge = async (body: object) => {
     begin();
-    setDone(await action.run(() => post<Purged>('v1/purge', body)));
+    setDone(await action.run(() => api.purge(body)));
   };
   const submit = (event: SubmitEvent) => {
     event.preventDefault();
@@ -138,14 +130,14 @@ export function Purge({ wish = null }: PurgeProps) {
         {done !== null && <Result done={done} />}
       </div>
       {action.error !== null && <Failure error={action.error} />}
-      {action.error?.purgeId != null && (
+      {action.error?.problem?.purgeId != null && (
         <p>
           It goes on by itself.{' '}
           <button
             type="button"
             class="plain"
             onClick={() =>
-              void purge({ ...purgeRequest(selector, text, isSoft), purgeId: action.error?.purgeId })
+              void purge({ ...purgeRequest(selector, text, isSoft), purgeId: action.error?.problem?.purgeId })
             }
           >
             Ask how it is getting on

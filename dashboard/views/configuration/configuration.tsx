@@ -1,5 +1,6 @@
 // The configuration: an editor with its difference in place, what a change would do, and the history.
-import type { ConfigVersion } from '../../api/answers.ts';
+
+import type { ConfigVersion } from '../../../core/api/config.ts';
 import { config } from '../../api/feeds.ts';
 import { useFeed, useNow, useRights } from '../../api/hooks.ts';
 import { Section } from '../../parts/section.tsx';

@@ -1,8 +1,8 @@
 // Editing the document: what the edge says to it, and "Apply" beside that. A change that another administrator made
 // meanwhile is shown before it can be undone.
 import { useRef, useState } from 'preact/hooks';
-import type { ConfigVersion, DryRun } from '../../api/answers.ts';
-import { ApiError } from '../../api/call.ts';
+import type { ConfigVersion, DryRun } from '../../../core/api/config.ts';
+import { ApiError } from '../../../worker/api/client.ts';
 import { useRights } from '../../api/hooks.ts';
 import { Changes } from '../../parts/changes.tsx';
 import { Failure, Section } from '../../parts/section.tsx';

@@ -2,7 +2,7 @@
 import { useEffect, useMemo, useState } from 'preact/hooks';
 import { formatPath } from '../../../core/config/schema/field-error.ts';
 import { plain } from '../../../core/text/plain-text.ts';
-import { call } from '../../api/call.ts';
+import { api } from '../../api/call.ts';
 import { possibleAt, type Schema } from './possible-fields.ts';
 
 interface OpenApi {
@@ -19,7 +19,7 @@ export function FieldHelp({ text, offset, onAdd }: FieldHelpProps) {
   const [schema, setSchema] = useState<Schema | null>(null);
   useEffect(() => {
     // Without it, the editor works all the same.
-    call<OpenApi>('openapi.json').then(
+    api.json<OpenApi>('/openapi.json').then(
       ({ components }) => setSchema(components.schemas.Config),
       () => {},
     );

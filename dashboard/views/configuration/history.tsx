@@ -1,8 +1,9 @@
 // All versions that are kept, and what going back to one would change.
 import { useEffect, useState } from 'preact/hooks';
+import type { ConfigVersion, DryRun, VersionSummary } from '../../../core/api/config.ts';
 import { diffConfigs } from '../../../core/config/diff.ts';
-import type { ConfigVersion, DryRun, VersionSummary } from '../../api/answers.ts';
-import { call, post, versionTag } from '../../api/call.ts';
+import { versionTag } from '../../../worker/api/client.ts';
+import { api } from '../../api/call.ts';
 import { versions } from '../../api/feeds.ts';
 import { useFeed, useNow, useRights } from '../../api/hooks.ts';
 import { linkTo } from '../../browser/route.ts';
@@ -84,16 +85,16 @@ function OldVersion({ old: { version }, current }: OldVersionProps) {
   useEffect(() => {
     // Only administrators may ask for a dry run; the difference is for all.
     const look = mayChange
-      ? () => post<DryRun>('v1/config/rollback?dryRun=1', { version })
+      ? () => api.rollBack(version, { dryRun: true })
       : async () => {
-          const { config } = await call<ConfigVersion>(`v1/config/versions/${version}`);
+          const { config } = await api.config(version);
           return { diff: diffConfigs(current.config, config) };
         };
     void looking.run<Pick<DryRun, 'diff' | 'warnings'> & Partial<DryRun>>(look).then(setTried);
   }, []);
   const goBack = async () => {
     const headers = { 'if-match': versionTag(current.version) };
-    const done = await action.run(() => post('v1/config/rollback', { version }, headers));
+    const done = await action.run(() => api.rollBack(version, { headers }));
     if (done !== null) location.hash = linkTo('configuration');
   };
   return (

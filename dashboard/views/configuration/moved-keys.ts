@@ -1,5 +1,6 @@
 // What a change does to the keys of the pools, in one sentence.
-import type { DryRun } from '../../api/answers.ts';
+
+import type { DryRun } from '../../../core/api/config.ts';
 import { percent } from '../../words/numbers.ts';
 
 const SHOWN = 3;

@@ -1,8 +1,9 @@
 // The document while it is edited: the version it was read from, whether the edge would take it, and whether a newer one
 // has come meanwhile.
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
-import type { ConfigVersion, DryRun } from '../../api/answers.ts';
-import { ApiError, call, versionTag } from '../../api/call.ts';
+import type { ConfigVersion, DryRun } from '../../../core/api/config.ts';
+import { ApiError, versionTag } from '../../../worker/api/client.ts';
+import { api } from '../../api/call.ts';
 import { jsonText } from '../../words/json-text.ts';
 
 /** After the last key, until the edge is asked whether it would take the text. */
@@ -51,7 +52,7 @@ export function useDraft(current: ConfigVersion): Draft {
     if (!isChanged) return;
     const timer = setTimeout(() => {
       const say = (answer: DryRun | ApiError) => round === newest.current && setTried(answer);
-      call<DryRun>('v1/config?dryRun=1', { method: 'PUT', body: text }).then(say, (error) => {
+      api.putConfig(text, { dryRun: true }).then(say, (error) => {
         say(error instanceof ApiError ? error : new ApiError(0, String(error)));
       });
     }, PAUSE_MS);
@@ -62,9 +63,9 @@ export function useDraft(current: ConfigVersion): Draft {
     setApplying(true);
     try {
       const headers = { 'if-match': versionTag(base.version) };
-      await call('v1/config', { method: 'PUT', body: text, headers });
+      await api.putConfig(text, { headers });
       // Comments and spaces are not kept: what is in use is what the edge says.
-      const applied = await call<ConfigVersion>('v1/config');
+      const applied = await api.config();
       goOnFrom(applied, false);
       return applied;
     } finally {

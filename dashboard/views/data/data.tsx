@@ -1,7 +1,8 @@
 // Key-value data: the keys of a namespace by prefix, and the chosen pair beside them.
 import { useEffect, useState } from 'preact/hooks';
+import type { KeyList } from '../../../core/api/kv.ts';
 import { plain } from '../../../core/text/plain-text.ts';
-import { call, segments } from '../../api/call.ts';
+import { api } from '../../api/call.ts';
 import { linkTo } from '../../browser/route.ts';
 import { Section } from '../../parts/section.tsx';
 import { useAction } from '../../parts/use-action.ts';
@@ -9,16 +10,6 @@ import { bytes } from '../../words/numbers.ts';
 import { Pair } from './pair.tsx';
 
 const PAGE = 100;
-
-interface Key {
-  readonly key: string;
-  readonly bytes: number;
-}
-
-interface Page {
-  readonly keys: readonly Key[];
-  readonly cursor: string | null;
-}
 
 export function Data({ chosen: [namespace = '', key] }: { readonly chosen: readonly string[] }) {
   const [prefix, setPrefix] = useState('');
@@ -88,12 +79,10 @@ interface KeysProps {
 
 function Keys({ namespace, prefix, chosen, round }: KeysProps) {
   const action = useAction();
-  const [page, setPage] = useState<Page | null>(null);
-  const read = async (before: Page | null) => {
-    const query = new URLSearchParams({ limit: String(PAGE) });
-    if (prefix !== '') query.set('prefix', prefix);
-    if (before?.cursor) query.set('cursor', before.cursor);
-    const next = await action.run(() => call<Page>(`v1/kv/${segments(namespace)}?${query}`));
+  const [page, setPage] = useState<KeyList | null>(null);
+  const read = async (before: KeyList | null) => {
+    const query = { limit: PAGE, prefix, cursor: before?.cursor ?? null };
+    const next = await action.run(() => api.keys(namespace, query));
     if (next !== null) setPage({ keys: [...(before?.keys ?? []), ...next.keys], cursor: next.cursor });
   };
   useEffect(() => void read(null), [namespace, prefix, round]);

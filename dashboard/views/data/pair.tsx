@@ -1,7 +1,8 @@
 // One key-value pair: its value to read, edit and delete. A change counts only if it was made to what is shown.
 import { useEffect, useState } from 'preact/hooks';
 import { plain } from '../../../core/text/plain-text.ts';
-import { ApiError, ask, segments } from '../../api/call.ts';
+import { ApiError, kvPath } from '../../../worker/api/client.ts';
+import { api } from '../../api/call.ts';
 import { Failure, Section } from '../../parts/section.tsx';
 import { TwoStep } from '../../parts/two-step.tsx';
 import { useAction } from '../../parts/use-action.ts';
@@ -46,10 +47,8 @@ export function Pair({ namespace, name, onChange }: PairProps) {
   );
 }
 
-const addressOf = (namespace: string, name: string) => `v1/kv/${segments(namespace, name)}`;
-
 async function readValue(namespace: string, name: string): Promise<Value> {
-  const response = await ask(addressOf(namespace, name));
+  const response = await api.request(kvPath(namespace, name));
   const body = new Uint8Array(await response.arrayBuffer());
   return {
     etag: response.headers.get('etag') ?? '',
@@ -74,12 +73,10 @@ function Editor({ namespace, name, value, onChange, onRead }: EditorProps) {
     const form = new FormData(event.currentTarget as HTMLFormElement);
     const field = (label: string) => String(form.get(label) ?? '').trim();
     const key = name ?? String(form.get('key') ?? '');
-    const query = new URLSearchParams();
-    if (field('ttl') !== '') query.set('ttl', field('ttl'));
-    if (field('tags') !== '') query.set('tags', field('tags'));
     const done = await action.run(() =>
-      ask(`${addressOf(namespace, key)}?${query}`, {
+      api.request(kvPath(namespace, key), {
         method: 'PUT',
+        query: { ttl: field('ttl') || null, tags: field('tags') || null },
         headers: {
           'content-type': field('type') || 'text/plain',
           ...(value === null ? { 'if-none-match': '*' } : { 'if-match': value.etag }),
@@ -96,7 +93,7 @@ function Editor({ namespace, name, value, onChange, onRead }: EditorProps) {
   const remove = async () => {
     if (name === null || value === null) return;
     const headers = { 'if-match': value.etag };
-    const done = await action.run(() => ask(addressOf(namespace, name), { method: 'DELETE', headers }));
+    const done = await action.run(() => api.request(kvPath(namespace, name), { method: 'DELETE', headers }));
     if (done !== null) onChange(null);
   };
   const title = name === null ? 'New pair' : <span class="code">{plain(name)}</span>;
@@ -117,7 +114,7 @@ function Editor({ namespace, name, value, onChange, onRead }: EditorProps) {
         )}
         {name !== null && (
           <p>
-            <a href={addressOf(namespace, name)} download={name}>
+            <a href={`.${kvPath(namespace, name)}`} download={name}>
               Save the value as a file
             </a>
           </p>

@@ -1,8 +1,8 @@
 // Where a request would go, and why. Sends nothing to any backend.
 import { useState } from 'preact/hooks';
+import type { Explained, ExplainedCandidate, Explanation } from '../../../core/api/explain.ts';
 import { plain } from '../../../core/text/plain-text.ts';
-import type { Candidate, Explained, Explanation } from '../../api/answers.ts';
-import { post } from '../../api/call.ts';
+import { api } from '../../api/call.ts';
 import { linkTo } from '../../browser/route.ts';
 import { Failure, Section } from '../../parts/section.tsx';
 import { useAction } from '../../parts/use-action.ts';
@@ -30,9 +30,7 @@ export function Explain() {
     if (headers.problem !== '') return;
     const clientIp = text('clientIp');
     const asked = { url: text('url'), method: text('method'), headers: headers.fields };
-    const answer = await action.run(() =>
-      post<Explained>('v1/explain', clientIp === '' ? asked : { ...asked, clientIp }),
-    );
+    const answer = await action.run(() => api.explain(clientIp === '' ? asked : { ...asked, clientIp }));
     setExplained(answer);
   };
   return (
@@ -135,7 +133,7 @@ function Answer({ explained }: { readonly explained: Explained | Explanation }) 
 }
 
 interface RowProps {
-  readonly candidate: Candidate;
+  readonly candidate: ExplainedCandidate;
   readonly explained: Explained;
   readonly pool: string;
 }

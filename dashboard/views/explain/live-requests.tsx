@@ -1,8 +1,8 @@
 // Live requests that were explained: those that carried a token, and samples of the routes that ask for them.
 import { useState } from 'preact/hooks';
+import type { ExplainToken, Explanation } from '../../../core/api/explain.ts';
 import { plain } from '../../../core/text/plain-text.ts';
-import type { Explanation } from '../../api/answers.ts';
-import { post } from '../../api/call.ts';
+import { api } from '../../api/call.ts';
 import { explanations } from '../../api/feeds.ts';
 import { useFeed, useNow } from '../../api/hooks.ts';
 import { Failure, Section } from '../../parts/section.tsx';
@@ -63,16 +63,11 @@ export function LiveRequests({ chosen, onChoose }: LiveRequestsProps) {
   );
 }
 
-interface Issued {
-  readonly token: string;
-  readonly expiresAt: number;
-}
-
 function Token() {
   const action = useAction();
-  const [issued, setIssued] = useState<Issued | null>(null);
+  const [issued, setIssued] = useState<ExplainToken | null>(null);
   const nowMs = useNow();
-  const ask = async () => setIssued(await action.run(() => post<Issued>('v1/explain/token')));
+  const ask = async () => setIssued(await action.run(() => api.explainToken()));
   return (
     <>
       <p>

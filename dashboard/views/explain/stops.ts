@@ -1,5 +1,5 @@
 // The decision about a request as a line with stops: what was decided, and why.
-import type { Candidate, Explained, Explanation } from '../../api/answers.ts';
+import type { Explained, ExplainedCandidate, Explanation } from '../../../core/api/explain.ts';
 
 export interface Stop {
   readonly name: string;
@@ -64,7 +64,10 @@ function reasonOf({ decision, reason }: Explained['cache'], shard: number | null
 const PASSED_SHOWN = 2;
 
 /** Backends that come before the chosen one and may not be used. */
-function passedOver(candidates: readonly Candidate[], chosen: string | null): readonly Candidate[] {
+function passedOver(
+  candidates: readonly ExplainedCandidate[],
+  chosen: string | null,
+): readonly ExplainedCandidate[] {
   const place = candidates.findIndex(({ backend }) => backend === chosen);
   const before = place < 0 ? candidates : candidates.slice(0, place);
   return before.filter(({ accepted }) => !accepted).slice(0, PASSED_SHOWN);

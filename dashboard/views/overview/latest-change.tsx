@@ -1,8 +1,8 @@
 // The configuration in use, what it changed, and the way back.
 import { useEffect, useState } from 'preact/hooks';
-import { diffConfigs } from '../../../core/config/diff.ts';
-import type { Change, ConfigVersion } from '../../api/answers.ts';
-import { call } from '../../api/call.ts';
+import type { ConfigVersion } from '../../../core/api/config.ts';
+import { type ConfigChange, diffConfigs } from '../../../core/config/diff.ts';
+import { api } from '../../api/call.ts';
 import { config, status } from '../../api/feeds.ts';
 import { useFeed, useNow, useRights } from '../../api/hooks.ts';
 import { linkTo } from '../../browser/route.ts';
@@ -39,15 +39,15 @@ export function LatestChange() {
 }
 
 /** null until it is known, and where the version before is not kept any more. */
-function useChangesSince(current: ConfigVersion | null): readonly Change[] | null {
-  const [changes, setChanges] = useState<readonly Change[] | null>(null);
+function useChangesSince(current: ConfigVersion | null): readonly ConfigChange[] | null {
+  const [changes, setChanges] = useState<readonly ConfigChange[] | null>(null);
   useEffect(() => {
     if (current === null || current.version < 2) return;
     let isWanted = true;
-    const show = (found: readonly Change[] | null) => {
+    const show = (found: readonly ConfigChange[] | null) => {
       if (isWanted) setChanges(found);
     };
-    call<ConfigVersion>(`v1/config/versions/${current.version - 1}`).then(
+    api.config(current.version - 1).then(
       (before) => show(diffConfigs(before.config, current.config)),
       () => show(null),
     );

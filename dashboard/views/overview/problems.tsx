@@ -1,6 +1,6 @@
 // What is wrong, cause before effect, each with its next step.
 import { useState } from 'preact/hooks';
-import type { Problem } from '../../api/answers.ts';
+import type { Problem } from '../../../core/status/known.ts';
 import { useNow } from '../../api/hooks.ts';
 import { linkOfSubject } from '../../browser/route.ts';
 import { Sign } from '../../parts/sign.tsx';

@@ -1,7 +1,9 @@
 // The chosen backend: what is known of it, its traffic, and what one can do, each with its consequences beforehand.
 import { useState } from 'preact/hooks';
-import type { BackendDocument, BackendHealth, DryRun } from '../../api/answers.ts';
-import { post, segments } from '../../api/call.ts';
+import type { DryRun } from '../../../core/api/config.ts';
+import type { BackendHealth } from '../../../core/api/status.ts';
+import type { BackendDocument } from '../../../core/config/schema/schema.ts';
+import { api } from '../../api/call.ts';
 import { config, stats } from '../../api/feeds.ts';
 import { useFeed, useNow, useRights } from '../../api/hooks.ts';
 import type { BackendRow } from '../../parts/backend-rows.ts';
@@ -72,25 +74,11 @@ function Facts({ row, health }: { readonly row: BackendRow; readonly health: Bac
   );
 }
 
-interface Probed {
-  readonly backends: Readonly<
-    Record<
-      string,
-      {
-        readonly ok: boolean;
-        readonly status: number | null;
-        readonly error: string | null;
-        readonly tookMs: number;
-      }
-    >
-  >;
-}
-
 function ProbeNow({ pool, id }: { readonly pool: string; readonly id: string }) {
   const action = useAction();
   const [seen, setSeen] = useState<{ readonly of: string; readonly text: string } | null>(null);
   const probe = async () => {
-    const answer = await action.run(() => post<Probed>(`v1/pools/${segments(pool)}/probe`));
+    const answer = await action.run(() => api.probe(pool));
     if (answer === null) return;
     const one = Object.hasOwn(answer.backends, id) ? answer.backends[id] : undefined;
     const text = one
@@ -178,15 +166,14 @@ interface ActProps {
 /** The first click shows what would happen, by the edge's own dry run as well; the second does it. */
 function Act({ row, name, situation, isPreview, onPreview, action }: ActProps) {
   const [warnings, setWarnings] = useState<DryRun['warnings']>([]);
-  const path = `v1/pools/${segments(row.pool)}/backends/${segments(row.id)}/${name}`;
   const click = async () => {
     if (isPreview) {
-      if ((await action.run(() => post(path))) !== null) onPreview(null);
+      if ((await action.run(() => api.setBackend(row.pool, row.id, name))) !== null) onPreview(null);
       return;
     }
     onPreview(name);
     setWarnings([]);
-    const tried = await action.run(() => post<DryRun>(`${path}?dryRun=1`));
+    const tried = await action.run(() => api.setBackend(row.pool, row.id, name, { dryRun: true }));
     setWarnings(tried?.warnings ?? []);
   };
   const title = ACTIONS[name].name;

@@ -1,6 +1,6 @@
 // The backends of one pool, worst first: state, share of the traffic beside the configured one, and how they do.
 import { useState } from 'preact/hooks';
-import type { Stats } from '../../api/answers.ts';
+import type { Stats } from '../../../core/api/telemetry.ts';
 import { useNow } from '../../api/hooks.ts';
 import { linkTo } from '../../browser/route.ts';
 import { type BackendRow, nameOf } from '../../parts/backend-rows.ts';

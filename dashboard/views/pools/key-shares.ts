@@ -1,7 +1,8 @@
 // Which backend gets which part of a pool's keys, by the product's own ring and strategies: now, and after a change.
-import { sharesOf } from '../../../core/load-balancing/selection/preview-shares.ts';
+
+import type { Backend, BackendDocument, PoolDocument } from '../../../core/config/schema/schema.ts';
+import { type PreviewedPool, sharesOf } from '../../../core/load-balancing/selection/preview-shares.ts';
 import { buildHashRing } from '../../../core/sharding/hash-ring.ts';
-import type { BackendDocument, PoolDocument } from '../../api/answers.ts';
 
 /** Marks around a ring. */
 export const PLACES = 240;
@@ -12,8 +13,13 @@ export const DEFAULTS = {
   backend: { weight: 1, state: 'active', priority: 0 },
 } as const;
 
-export const strategyOf = ({ strategy }: PoolDocument) => ({ ...DEFAULTS.strategy, ...strategy });
-export const withDefaults = (backend: BackendDocument) => ({ ...DEFAULTS.backend, ...backend });
+// The casts hold because JSON has no `undefined` that could replace a default.
+export const strategyOf = ({ strategy }: PoolDocument) =>
+  ({ ...DEFAULTS.strategy, ...strategy }) as PreviewedPool['strategy'];
+export const withDefaults = (backend: BackendDocument) =>
+  ({ ...DEFAULTS.backend, ...backend }) as Pick<Backend, 'id' | 'url' | keyof typeof DEFAULTS.backend> & {
+    maxInFlight?: number;
+  };
 
 /** A change of states by backend id, before it is made. */
 export type Changed = Readonly<Record<string, 'active' | 'draining' | 'disabled'>>;

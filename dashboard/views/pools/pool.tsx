@@ -1,7 +1,8 @@
 // The backends of one pool with their shares, the ring, and the panel of the chosen one.
 import type { ComponentChildren } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
-import type { BackendHealth, PoolDocument } from '../../api/answers.ts';
+import type { BackendHealth } from '../../../core/api/status.ts';
+import type { PoolDocument } from '../../../core/config/schema/schema.ts';
 import { stats, status } from '../../api/feeds.ts';
 import { useFeed, useNow } from '../../api/hooks.ts';
 import { backendRows } from '../../parts/backend-rows.ts';

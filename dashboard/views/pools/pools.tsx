@@ -1,5 +1,6 @@
 // The pools as tabs, and below them the chosen one with its events.
-import type { ConfigDocument } from '../../api/answers.ts';
+
+import type { ConfigDocument } from '../../../core/config/schema/schema.ts';
 import { config, events, health, status } from '../../api/feeds.ts';
 import { useFeed } from '../../api/hooks.ts';
 import { linkTo } from '../../browser/route.ts';

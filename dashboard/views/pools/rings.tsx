@@ -1,6 +1,6 @@
 // The hash ring of a pool, once for each backend: the places that it owns, gains (longer marks) and loses (shorter ones).
 import { useMemo } from 'preact/hooks';
-import type { PoolDocument } from '../../api/answers.ts';
+import type { PoolDocument } from '../../../core/config/schema/schema.ts';
 import { linkTo } from '../../browser/route.ts';
 import { percent } from '../../words/numbers.ts';
 import { ownersOf, PLACES } from './key-shares.ts';

@@ -1,5 +1,5 @@
 // Which repairs of a shard the edge would refuse, and why: the same rules as its own, told before the click.
-import type { Shard } from '../../api/answers.ts';
+import type { Shard } from '../../../core/api/status.ts';
 
 export interface Repair {
   /** null: allowed. */

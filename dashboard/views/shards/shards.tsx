@@ -1,7 +1,7 @@
 // The shards with all their members, and the repairs of the chosen one.
 
-import type { Shard } from '../../api/answers.ts';
-import { post } from '../../api/call.ts';
+import type { Shard } from '../../../core/api/status.ts';
+import { api } from '../../api/call.ts';
 import { shards, status } from '../../api/feeds.ts';
 import { useFeed, useRights } from '../../api/hooks.ts';
 import { Failure, Section } from '../../parts/section.tsx';
@@ -86,7 +86,7 @@ function Repairs({ shard, action }: { readonly shard: Shard; readonly action: Ac
             name={`Refill ${index}`}
             sure={`Refill ${index} now`}
             isDisabled={refusal !== null || action.isBlocked}
-            onSure={() => void action.run(() => post(`v1/shards/${id}/members/${index}/lost`, {}))}
+            onSure={() => void action.run(() => api.declareLost(id, index))}
           >
             <p>
               Empties the member in {region}, and the others fill it again: {bytes(shard.bytes)}. Only if its
@@ -100,7 +100,7 @@ function Repairs({ shard, action }: { readonly shard: Shard; readonly action: Ac
         name="Rebirth"
         sure="Lose its data"
         isDisabled={reborn.refusal !== null || action.isBlocked}
-        onSure={() => void action.run(() => post(`v1/shards/${id}/rebirth`, { losesData: true }))}
+        onSure={() => void action.run(() => api.rebirth(id))}
       >
         <p>Gives the shard new, empty members. What it still holds is gone. {lost}</p>
         {reborn.refusal !== null && <p class="soft">{reborn.refusal}</p>}

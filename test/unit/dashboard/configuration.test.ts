@@ -26,6 +26,15 @@ describe('changed lines', () => {
     expect(lineChanges(['x'], ['x'])).toEqual([]);
   });
 
+  it('are the whole part between the first change and the last if there are very many', () => {
+    const lines = (name: string) => Array.from({ length: 1_500 }, (_, i) => (i === 700 ? 'same' : name + i));
+    const changes = lineChanges(['{', ...lines('a'), '}'], ['{', ...lines('b'), '}']);
+    expect(changes).toEqual(lines('a').map((text, i) => ({ line: i + 1, isNew: true, removed: [text] })));
+    expect(lineChanges(['{', ...lines('a'), '}'], ['{', '}'])).toEqual([
+      { line: 0, isNew: false, removed: lines('a') },
+    ]);
+  });
+
   it('together with the lines that stayed make up both texts', () => {
     const text = fc.array(fc.constantFrom('a', 'b', 'c', '}'), { maxLength: 12 });
     fc.assert(
@@ -100,9 +109,8 @@ it('a document is written as people write it, and means the same', () => {
 });
 
 it('moved keys are told by pool, most first', () => {
-  const preview = {
-    pools: { a: { keysMovedRatio: 0.1 }, b: { keysMovedRatio: 0.5 }, c: { keysMovedRatio: 0 } },
-  };
+  const pool = (keysMovedRatio: number) => ({ keysMovedRatio, maxShareBefore: 1, maxShareAfter: 1 });
+  const preview = { pools: { a: pool(0.1), b: pool(0.5), c: pool(0) } };
   expect(movedKeys({ preview }).replaceAll(NARROW, ' ')).toBe(
     'Keys that move to another backend: 50.0 % of b, 10.0 % of a.',
   );

@@ -1,7 +1,7 @@
 // What the page reads again and again: only while it is shown, never twice at once, and with the last value kept.
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { ApiError } from '../../../dashboard/api/call.ts';
 import { Feed } from '../../../dashboard/api/feed.ts';
+import { ApiError } from '../../../worker/api/client.ts';
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());

@@ -1,6 +1,7 @@
 // The lines of the plots, and the rows of backends, from what the control plane counted.
 import { describe, expect, it } from 'vitest';
-import type { BackendHealth, Stats, StatsSecond } from '../../../dashboard/api/answers.ts';
+import type { BackendHealth } from '../../../core/api/status.ts';
+import type { Stats, StatsSecond } from '../../../core/api/telemetry.ts';
 import { joinStats, knownUntil } from '../../../dashboard/api/join-stats.ts';
 import { backendRows, inOrderOf, nameOf } from '../../../dashboard/parts/backend-rows.ts';
 import { backendSeries, latest, recent, scaleOf, seriesOf } from '../../../dashboard/plots/series.ts';
@@ -12,13 +13,24 @@ const second = (ago: number, requests: number, failed = 0, hits = 0): StatsSecon
   requests,
   statuses: { 200: requests - failed, 503: failed },
   cache: { hit: hits, none: requests - hits },
+  pools: {},
   p50Ms: 1,
   p99Ms: 10 * requests,
 });
 const statsOf = (seconds: readonly StatsSecond[], more: Partial<Stats> = {}): Stats => ({
   at: NOW_S * 1_000,
   since: 0,
-  totals: { requests: 0, statuses: {}, cache: {}, routes: {} },
+  totals: { requests: 0, statuses: {}, cache: {}, routes: {}, pools: {} },
+  shards: {
+    operations: 0,
+    objectCalls: 0,
+    rowsWritten: 0,
+    objectCallsPerOperation: null,
+    rowsWrittenPerOperation: null,
+  },
+  durations: { all: { p50Ms: null, p90Ms: null, p95Ms: null, p99Ms: null, maxMs: null }, pools: {} },
+  tens: [],
+  inFlight: {},
   seconds,
   ...more,
 });
@@ -66,6 +78,8 @@ const healthy: BackendHealth = {
   state: 'healthy',
   administrative: 'active',
   since: null,
+  sinceTime: null,
+  epoch: 0,
   reason: '',
   ejectedUntil: null,
   vantages: {},

@@ -1,7 +1,6 @@
 // What the page says about the keys of a pool is what the product does with them.
 import { describe, expect, it } from 'vitest';
-import { poolSchema } from '../../../core/config/schema/schema.ts';
-import type { PoolDocument } from '../../../dashboard/api/answers.ts';
+import { type PoolDocument, poolSchema } from '../../../core/config/schema/schema.ts';
 import { actionsFor, consequenceOf } from '../../../dashboard/views/pools/consequences.ts';
 import { DEFAULTS, gains, keyShares, ownersOf, PLACES } from '../../../dashboard/views/pools/key-shares.ts';
 import { NARROW } from '../../../dashboard/words/numbers.ts';

@@ -1,6 +1,7 @@
 // What single views work out: events, explanations, purges, repairs, outcomes of the cache, and values as text.
 import { describe, expect, it } from 'vitest';
-import type { Explained, Member, Shard } from '../../../dashboard/api/answers.ts';
+import type { Explained } from '../../../core/api/explain.ts';
+import type { Member, Shard } from '../../../core/api/status.ts';
 import { joinEvents } from '../../../dashboard/api/join-events.ts';
 import { linesOf } from '../../../dashboard/parts/event-lines.ts';
 import {
@@ -23,6 +24,8 @@ describe('events', () => {
     at,
     type: '',
     subject: '',
+    time: '',
+    detail: {},
     words,
     isTrouble: true,
   });
@@ -61,6 +64,11 @@ describe('an explanation', () => {
   });
   const explained: Explained = {
     configVersion: 2,
+    healthEpoch: 0,
+    passedOver: [],
+    rules: [],
+    slot: null,
+    tiers: [],
     route: 'api',
     cacheKey: null,
     shard: null,
@@ -157,10 +165,7 @@ describe('the outcomes of the cache', () => {
 
   it('are lines of requests a second, smoothed', () => {
     const stats = {
-      at: 0,
-      since: 0,
-      totals: { requests: 0, statuses: {}, cache: {}, routes: {} },
-      seconds: [{ second: 5, requests: 20, statuses: {}, cache: { hit: 20 } }],
+      seconds: [{ second: 5, requests: 20, statuses: {}, cache: { hit: 20 }, pools: {}, p50Ms: 1, p99Ms: 1 }],
     };
     expect(outcomeLines(stats, [4, 5, 14, 15], ['hit'])).toEqual([{ word: 'hit', line: [null, 2, 2, 0] }]);
   });
@@ -177,7 +182,11 @@ describe('repairs', () => {
   const shard = (...states: Member['state'][]): Shard => ({
     id: 0,
     holds: 'pairs',
+    groupId: 'g',
     view: 1,
+    primary: null,
+    op: 0,
+    commit: 0,
     members: states.map(member),
     refusesWrites: states.filter((state) => state === 'lost').length > 1 ? 'majority-lost' : null,
     entries: 0,

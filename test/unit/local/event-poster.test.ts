@@ -1,7 +1,7 @@
 // Which events the supervisor repeats, and which process records them.
 import { expect, it } from 'vitest';
 import { EventPoster } from '../../../local/supervision/event-poster.ts';
-import type { Control } from '../../../local/workerd/serve-edge.ts';
+import type { Control } from '../../../local/workerd/call-edge.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
 it('retries until stored, repeats a full disk, and changes the process only if it is gone', async () => {

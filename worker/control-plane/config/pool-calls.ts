@@ -3,7 +3,7 @@
 
 import { z } from '@hono/zod-openapi';
 import type { ConfigVersion } from '../../../core/api/config.ts';
-import type { BackendState, ConfigDocument } from '../../../core/config/schema/schema.ts';
+import type { BackendState, PoolDocument } from '../../../core/config/schema/schema.ts';
 import { askDirectory } from '../../api/call-object.ts';
 import { type Call, json, type Operation, operation } from '../../api/operation.ts';
 import { Problem } from '../../api/problem.ts';
@@ -13,8 +13,6 @@ import { notModified, versionTag } from './version-tags.ts';
 
 const POOL = '/v1/pools/{pool}';
 const BACKEND = '/v1/pools/{pool}/backends/{backend}';
-
-type PoolDocument = NonNullable<ConfigDocument['pools']>[string];
 
 async function readCurrent(call: Call<unknown, unknown>): Promise<ConfigVersion> {
   const current = await askDirectory(call, 'read the configuration', (directory) => directory.current());

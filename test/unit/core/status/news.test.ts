@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import type { StoredEvent } from '../../../../core/events/event.ts';
 import { News } from '../../../../core/status/news.ts';
 import { NewsTeller } from '../../../../local/start/tell-news.ts';
-import type { Control } from '../../../../local/workerd/serve-edge.ts';
+import type { Control } from '../../../../local/workerd/call-edge.ts';
 
 const AT = new Date(2026, 4, 1, 1, 53, 7).getTime();
 const event = (id: number, type: string, subject: string, detail = {}, at = AT): StoredEvent => ({
