@@ -6,26 +6,33 @@ const MIB = 1_048_576;
 export const BUDGET_BYTES = 64 * MIB;
 /** The share that buffers may take, so that a burst of misses cannot empty the memory tier. */
 export const BUFFER_BYTES_MAX = 48 * MIB;
+/** Lent beyond that share to fetches that several requests read, so that coalescing outlasts a full budget. */
+const BORROWED_BYTES_MAX = 12 * MIB;
 /** A buffer must leave a multiple of its size free, so that large bodies cannot crowd out small ones. */
 const HEADROOM_FACTOR = 4;
 const HEADROOM_BYTES_MAX = 12 * MIB;
 /** A reservation expires if it is not renewed for this long. */
 export const RESERVATION_TTL_MS = 15_000;
 const SWEEP_EVERY_MS = 1_000;
+/** The budget counts as full for this long after a refusal. */
+const FULL_MS = 5_000;
+
+/** `high`: half of the buffers' share is in use. `full`: something has just found no room. */
+export type Pressure = 'none' | 'high' | 'full';
 
 export interface Reservation {
   readonly bytes: number;
+  /** Of the whole budget. It tells a holder when to give up a buffer that it can do without. */
+  readonly pressure: Pressure;
   /**
    * False, and nothing changes, if there is no room or it was released. Shrinking needs no room. `usesHeadroom`: for a
    * holder that others wait for.
    */
   resize(bytes: number, usesHeadroom?: boolean): boolean;
+  /** Like `resize`, but any growth is borrowed. */
+  borrow(bytes: number): boolean;
   /** Postpones the expiry. If the holder was only late, its bytes count again. */
   renew(): void;
-  /** Lets the budget take the bytes back when others need them. `free` must drop the buffer, and do no I/O. */
-  offer(free: () => void): void;
-  /** Takes the offer back. */
-  retain(): void;
   /** Idempotent. */
   release(): void;
 }
@@ -39,6 +46,8 @@ export interface Evictable {
 
 interface Entry {
   bytes: number;
+  /** Part of `bytes`. */
+  borrowedBytes: number;
   expiresAt: number;
   isReleased: boolean;
 }
@@ -46,9 +55,9 @@ interface Entry {
 export class MemoryBudget {
   readonly #now: () => number;
   readonly #entries = new Set<Entry>();
-  /** Oldest first. */
-  readonly #offers = new Map<Entry, () => void>();
   #reservedBytes = 0;
+  #borrowedBytes = 0;
+  #refusedAt = Number.NEGATIVE_INFINITY;
   #sweptAt = Number.NEGATIVE_INFINITY;
   #tier: Evictable | null = null;
 
@@ -64,34 +73,39 @@ export class MemoryBudget {
   /** Replaces the memory tier. One that is configured larger than the budget raises the budget to its size. */
   attach(tier: Evictable): void {
     this.#tier = tier;
-    this.#count(0);
+    this.#count(0, 0);
   }
 
   /** Null if there is no room. */
   reserve(bytes: number): Reservation | null {
-    const entry: Entry = { bytes: 0, expiresAt: 0, isReleased: false };
-    if (!this.#resize(entry, bytes)) {
-      this.#remove(entry);
-      return null;
-    }
+    const reservation = this.open();
+    return reservation.resize(bytes) ? reservation : null;
+  }
+
+  /** An empty reservation. */
+  open(): Reservation {
+    const entry: Entry = { bytes: 0, borrowedBytes: 0, expiresAt: 0, isReleased: false };
+    const pressure = () => this.#pressure();
     return {
       get bytes() {
         return entry.bytes;
       },
-      resize: (to, usesHeadroom) => this.#resize(entry, to, usesHeadroom),
-      renew: () => this.#renew(entry),
-      offer: (free) => {
-        this.#renew(entry);
-        if (!entry.isReleased) this.#offers.set(entry, free);
+      get pressure() {
+        return pressure();
       },
-      retain: () => this.#offers.delete(entry),
-      release: () => this.#release(entry),
+      resize: (bytes, usesHeadroom) => this.#resize(entry, bytes, usesHeadroom),
+      borrow: (bytes) => this.#borrow(entry, bytes),
+      renew: () => this.#renew(entry),
+      release: () => {
+        entry.isReleased = true;
+        this.#remove(entry);
+      },
     };
   }
 
-  /** Whether `reserve` would succeed. Evicts nothing. */
+  /** Whether `reserve` would succeed. */
   hasRoom(bytes: number): boolean {
-    return this.#canFree(this.reservedBytes + bytes - limitFor(bytes), null);
+    return this.#fits(bytes, limitFor(bytes));
   }
 
   /** Drops expired reservations. O(reservations) once a second, otherwise O(1). */
@@ -100,63 +114,58 @@ export class MemoryBudget {
     const nowMs = this.#now();
     if (Math.abs(nowMs - this.#sweptAt) < SWEEP_EVERY_MS) return;
     this.#sweptAt = nowMs;
-    for (const entry of this.#entries) {
-      if (entry.expiresAt > nowMs) continue;
-      if (this.#offers.has(entry)) this.#reclaim(entry);
-      else this.#remove(entry);
-    }
+    for (const entry of this.#entries) if (entry.expiresAt <= nowMs) this.#remove(entry);
+  }
+
+  #pressure(): Pressure {
+    if (this.#now() - this.#refusedAt < FULL_MS) return 'full';
+    return this.reservedBytes > BUFFER_BYTES_MAX / 2 ? 'high' : 'none';
+  }
+
+  #fits(growth: number, limit: number): boolean {
+    return growth <= 0 || this.reservedBytes - this.#borrowedBytes + growth <= limit;
   }
 
   #resize(entry: Entry, bytes: number, usesHeadroom = false): boolean {
     if (entry.isReleased) return false;
     this.#renew(entry);
-    const growth = bytes - entry.bytes;
-    if (growth > 0) {
-      const target = (usesHeadroom ? BUFFER_BYTES_MAX : limitFor(bytes)) - growth;
-      if (!this.#canFree(this.reservedBytes - target, entry)) return false;
-      for (const other of this.#offers.keys()) {
-        if (this.#reservedBytes <= target) break;
-        if (other !== entry) this.#reclaim(other);
-      }
-    }
-    entry.bytes = bytes;
-    this.#count(growth);
-    return true;
+    const limit = usesHeadroom ? BUFFER_BYTES_MAX : limitFor(bytes);
+    if (this.#fits(bytes - entry.bytes + entry.borrowedBytes, limit)) return this.#set(entry, bytes, 0);
+    this.#refusedAt = this.#now();
+    return false;
   }
 
-  #canFree(bytes: number, except: Entry | null): boolean {
-    let missing = bytes;
-    for (const entry of this.#offers.keys()) {
-      if (missing <= 0) break;
-      if (entry !== except) missing -= entry.bytes;
-    }
-    return missing <= 0;
+  #borrow(entry: Entry, bytes: number): boolean {
+    if (entry.isReleased) return false;
+    this.#renew(entry);
+    const borrowedBytes = Math.max(0, bytes - entry.bytes + entry.borrowedBytes);
+    const growth = borrowedBytes - entry.borrowedBytes;
+    const fits = growth <= 0 || this.#borrowedBytes + growth <= BORROWED_BYTES_MAX;
+    return fits && this.#set(entry, bytes, borrowedBytes);
+  }
+
+  #set(entry: Entry, bytes: number, borrowedBytes: number): true {
+    this.#entries.add(entry);
+    this.#count(bytes - entry.bytes, borrowedBytes - entry.borrowedBytes);
+    entry.bytes = bytes;
+    entry.borrowedBytes = borrowedBytes;
+    return true;
   }
 
   #renew(entry: Entry): void {
     entry.expiresAt = this.#now() + RESERVATION_TTL_MS;
-    if (entry.isReleased || this.#entries.has(entry)) return;
+    if (entry.isReleased || entry.bytes === 0 || this.#entries.has(entry)) return;
     this.#entries.add(entry);
-    this.#count(entry.bytes);
-  }
-
-  #reclaim(entry: Entry): void {
-    this.#offers.get(entry)?.();
-    this.#release(entry);
-  }
-
-  #release(entry: Entry): void {
-    entry.isReleased = true;
-    this.#offers.delete(entry);
-    this.#remove(entry);
+    this.#count(entry.bytes, entry.borrowedBytes);
   }
 
   #remove(entry: Entry): void {
-    if (this.#entries.delete(entry)) this.#count(-entry.bytes);
+    if (this.#entries.delete(entry)) this.#count(-entry.bytes, -entry.borrowedBytes);
   }
 
-  #count(bytes: number): void {
+  #count(bytes: number, borrowedBytes: number): void {
     this.#reservedBytes += bytes;
+    this.#borrowedBytes += borrowedBytes;
     this.#tier?.limitTo(Math.max(0, Math.max(BUDGET_BYTES, this.#tier.bytesMax) - this.#reservedBytes));
   }
 }

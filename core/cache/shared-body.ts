@@ -1,7 +1,7 @@
 // A body in memory on its way into the cache, which requests of this isolate read at their own pace. It is plain data.
-// Each reader polls it with its own timers, so no request depends on another. A slow reader holds up nobody: when its
-// bytes have to go, it is detached, and gets the rest elsewhere.
-import type { Reservation } from '../memory-budget.ts';
+// Each reader polls it with its own timers, so no request depends on another. A slow reader whose bytes are in the way
+// is told to get the rest elsewhere, and keeps its place until it has found it: no reader is ever dropped for another.
+import type { Pressure, Reservation } from '../memory-budget.ts';
 import { checksumOf, EMPTY_CHECKSUM, free, type Segments, sliceOf } from './segments.ts';
 
 /** What a body of unknown length reserves at first. Each further segment doubles its capacity, up to a limit. */
@@ -9,8 +9,11 @@ export const FIRST_BYTES = 4_096;
 const SEGMENT_BYTES_MAX = 262_144;
 /** How far a passing body is fetched ahead of its fastest reader, which may be polling. */
 const READ_AHEAD_BYTES = 262_144;
-/** Readers may be this far apart even if the budget has no room. */
-export const WINDOW_BYTES = 1_048_576;
+/** What a body with several readers may borrow, and how far behind the fastest a reader of a passing body may stay. */
+export const WINDOW_BYTES = 2_097_152;
+/** Without room, a body waits this long after each new reader before it frees its first bytes, which others need. */
+export const JOIN_MS = 250;
+const JOIN_MS_MAX = 2_000;
 /** A running fetch reports every second. */
 const FETCH_LOST_MS = 5_000;
 /** Readers report every five seconds, even if their clients read nothing. */
@@ -21,9 +24,14 @@ export interface Reader {
   at: number;
   /** Epoch ms. */
   seenAt: number;
-  /** Set once it is detached: the checksum of the bytes before `at`. */
-  checksum: number | null;
+  /** How many times in a row `moveOf` has found it in the way. */
+  strikes: number;
+  /** The last place that it was sent to. */
+  tried: Move | null;
 }
+
+/** Where a reader should look for the rest. `origin` includes the shard. */
+export type Move = 'shard' | 'origin';
 
 export class SharedBody {
   /** From Content-Length; null if unknown. */
@@ -36,13 +44,16 @@ export class SharedBody {
   #from = 0;
   #received = 0;
   #capacity = 0;
-  /** Of the bytes before `#from`, as long as a reader could be detached. */
+  /** Of the bytes before `#from`. */
   #checksum = EMPTY_CHECKSUM;
   #end: 'open' | 'whole' | 'cut' = 'open';
   /** `passing`: too large for the cache or the budget. `closed`: the cache is done with it. */
   #state: 'kept' | 'passing' | 'closed' = 'kept';
-  /** A reader has left with all of it. */
-  #isDelivered = false;
+  /** As of the last `pace`. */
+  #fastest = 0;
+  #isFull = false;
+  readonly #beganAt: number;
+  #enteredAt: number;
   #aliveAt: number;
 
   /** `keepBytesMax` limits a body of unknown length. The body resizes, renews and releases `memory`. */
@@ -55,6 +66,8 @@ export class SharedBody {
     this.lengthBytes = lengthBytes;
     this.#bytesMax = lengthBytes ?? keepBytesMax;
     this.#memory = memory;
+    this.#beganAt = nowMs;
+    this.#enteredAt = nowMs;
     this.#aliveAt = nowMs;
   }
 
@@ -71,7 +84,11 @@ export class SharedBody {
     return this.#state === 'kept';
   }
 
-  /** Copies the bytes. */
+  get pressure(): Pressure {
+    return this.#memory?.pressure ?? 'none';
+  }
+
+  /** Copies the bytes. Call `pace` next. */
   add(bytes: Uint8Array): void {
     if (this.#received + bytes.byteLength > this.#bytesMax) this.#state = 'passing';
     for (let rest = bytes; rest.byteLength > 0; ) {
@@ -110,11 +127,9 @@ export class SharedBody {
     if (this.#end === 'open') this.#end = 'cut';
   }
 
-  /** The fetch and the fill are over. The memory is freed with the last reader, or when the budget needs it. */
+  /** The fetch and the fill are over. The memory is freed with the last reader. */
   close(): void {
     this.cut();
-    // The fastest reader of a passing body is never detached: there is no stored copy to turn to.
-    if (this.isKept || this.#isDelivered) this.#offerAll();
     this.#state = 'closed';
     if (this.#readers.size === 0) this.#freeAll();
   }
@@ -131,7 +146,8 @@ export class SharedBody {
 
   /** The reader starts with the first byte. */
   enter(nowMs: number): Reader {
-    const reader: Reader = { at: 0, seenAt: nowMs, checksum: null };
+    const reader: Reader = { at: 0, seenAt: nowMs, strikes: 0, tried: null };
+    this.#enteredAt = nowMs;
     this.#readers.add(reader);
     return reader;
   }
@@ -143,10 +159,6 @@ export class SharedBody {
 
   leave(reader: Reader): void {
     this.#readers.delete(reader);
-    this.#isDelivered ||= this.#end === 'whole' && reader.at >= this.#received;
-    if (this.#state === 'closed' && this.#isDelivered) this.#offerAll();
-    // A laggard may have become the fastest reader, whose bytes stay.
-    if (this.#state === 'passing') this.#memory?.retain();
     if (this.#state === 'closed' && this.#readers.size === 0) this.#freeAll();
   }
 
@@ -155,34 +167,84 @@ export class SharedBody {
     return [...this.#readers].some(({ seenAt }) => nowMs - seenAt < READER_LOST_MS);
   }
 
-  /**
-   * Frees what all readers of a passing body have taken, and says whether to fetch more. `ahead`: even the fastest
-   * reader has enough left. `full`: there is no room for what the slowest has left. O(readers).
-   */
-  pace(): 'more' | 'ahead' | 'full' {
-    const { slowest, fastest } = this.#positions();
-    this.#freeBefore(slowest);
-    const hasRoom = this.#memory?.resize(this.#capacity - this.#from) ?? false;
-    if (this.#received - fastest > READ_AHEAD_BYTES) return 'ahead';
-    if (fastest - slowest <= WINDOW_BYTES) return 'more';
-    this.#memory?.offer(() => this.detachLaggards());
-    return hasRoom ? 'more' : 'full';
+  isReadOnlyBy(reader: Reader): boolean {
+    return this.#readers.size === 1 && this.#readers.has(reader);
   }
 
-  /** Detaches the readers that are behind the fastest by more than the window. */
-  detachLaggards(): void {
-    const { fastest } = this.#positions();
-    this.#detach(({ at }) => fastest - at > WINDOW_BYTES);
-    this.#freeBefore(this.#positions().slowest);
+  /**
+   * Reserves what the body holds, and says whether to fetch more. A body that finds no room stops being kept. A passing
+   * body frees what all readers have taken, in O(readers).
+   */
+  pace(nowMs: number): 'more' | 'wait' {
+    if (this.isKept) {
+      if (this.#hasRoomToKeep()) return 'more';
+      if (nowMs < Math.min(this.#enteredAt + JOIN_MS, this.#beganAt + JOIN_MS_MAX)) return 'wait';
+      this.#state = 'passing';
+    }
+    let [slowest, fastest] = [this.#received, 0];
+    for (const reader of this.#readers) {
+      if (nowMs - reader.seenAt >= READER_LOST_MS) this.#readers.delete(reader);
+      slowest = Math.min(slowest, reader.at);
+      fastest = Math.max(fastest, reader.at);
+    }
+    this.#freeBefore(slowest);
+    this.#fastest = Math.min(fastest, this.#received);
+    this.#isFull = !this.#hold(this.#capacity - this.#from);
+    return this.#received - (this.#isFull ? slowest : fastest) > READ_AHEAD_BYTES ? 'wait' : 'more';
+  }
+
+  /**
+   * Call at intervals, so that a reader that is only between two polls stays. Each answer is given once. The origin is
+   * asked only if the reader holds up others, or holds more than a window for itself.
+   */
+  moveOf(reader: Reader): Move | null {
+    const move = this.#wantedMove(reader);
+    reader.strikes = move === null ? 0 : reader.strikes + 1;
+    if (reader.strikes < 2 || reader.tried === move || reader.tried === 'origin') return null;
+    reader.tried = move;
+    return move;
+  }
+
+  /** True if other readers wait for this one, or other bodies for its memory. */
+  isBlockedBy(reader: Reader): boolean {
+    return this.pressure === 'full' && this.#readers.has(reader) && this.#wantedMove(reader) !== null;
+  }
+
+  /** Of the bytes that the reader has taken. O(bytes held). */
+  checksumAt({ at }: Reader): number {
+    return this.#slice(this.#from, at).reduce((sum, bytes) => checksumOf(bytes, sum), this.#checksum);
+  }
+
+  #wantedMove({ at }: Reader): Move | null {
+    if (this.isKept || at >= this.#received) return null;
+    if (this.#state === 'passing') {
+      return this.#fastest - at > (this.#isFull ? READ_AHEAD_BYTES : WINDOW_BYTES) ? 'origin' : null;
+    }
+    const { pressure } = this;
+    if (pressure === 'none') return null;
+    const isWorthAFetch = this.#capacity - this.#from > WINDOW_BYTES * this.#readers.size;
+    return pressure === 'full' && isWorthAFetch ? 'origin' : 'shard';
+  }
+
+  #hasRoomToKeep(): boolean {
+    const all = this.lengthBytes ?? this.#capacity;
+    if (this.#memory === null || this.#memory.bytes >= all || this.#memory.resize(all)) return true;
+    // Bodies that take room bit by bit and then find no more would starve each other.
+    const bytesMax = this.#readers.size > 1 ? WINDOW_BYTES : READ_AHEAD_BYTES;
+    return this.#capacity <= bytesMax && this.#hold(this.#capacity);
+  }
+
+  #hold(bytes: number): boolean {
+    if (this.#memory === null || this.#memory.resize(bytes)) return true;
+    return this.#readers.size > 1 && bytes <= WINDOW_BYTES && this.#memory.borrow(bytes);
   }
 
   #grow(): void {
-    const wanted = Math.max(this.lengthBytes ?? this.#capacity, FIRST_BYTES);
-    let bytes = Math.min(wanted, SEGMENT_BYTES_MAX, this.#bytesMax - this.#capacity);
-    if (this.isKept && this.lengthBytes === null && this.#memory?.resize(this.#capacity + bytes) === false) {
-      this.#state = 'passing';
-    }
-    if (!this.isKept) bytes = Math.min(wanted, SEGMENT_BYTES_MAX / 2);
+    const isReserved = this.lengthBytes !== null && (this.#memory?.bytes ?? Infinity) >= this.lengthBytes;
+    const wanted = isReserved ? SEGMENT_BYTES_MAX : Math.max(this.#capacity, FIRST_BYTES);
+    const bytes = this.isKept
+      ? Math.min(wanted, SEGMENT_BYTES_MAX, this.#bytesMax - this.#capacity)
+      : Math.min(wanted, SEGMENT_BYTES_MAX / 2);
     this.#segments.push(new Uint8Array(bytes));
     this.#capacity += bytes;
   }
@@ -191,45 +253,17 @@ export class SharedBody {
     return sliceOf(this.#segments, start - this.#from, end - this.#from);
   }
 
-  #positions(): { slowest: number; fastest: number } {
-    let [slowest, fastest] = [this.#received, 0];
-    for (const { at } of this.#readers) {
-      slowest = Math.min(slowest, at);
-      fastest = Math.max(fastest, at);
-    }
-    return { slowest, fastest };
-  }
-
-  /** One pass over the bytes, however many readers go. */
-  #detach(goes: (reader: Reader) => boolean): void {
-    let [at, checksum] = [this.#from, this.#checksum];
-    for (const reader of [...this.#readers].filter(goes).sort((a, b) => a.at - b.at)) {
-      for (const bytes of this.#slice(at, reader.at)) checksum = checksumOf(bytes, checksum);
-      at = reader.at;
-      reader.checksum = checksum;
-      this.#readers.delete(reader);
-    }
-  }
-
   #freeBefore(at: number): void {
     for (
       let first = this.#segments[0];
       first && this.#from + first.byteLength <= at;
       first = this.#segments[0]
     ) {
-      // A lone reader is the fastest, so it is never detached.
-      if (this.#readers.size > 1) this.#checksum = checksumOf(first, this.#checksum);
+      this.#checksum = checksumOf(first, this.#checksum);
       this.#from += first.byteLength;
       this.#segments.shift();
       free(first);
     }
-  }
-
-  #offerAll(): void {
-    this.#memory?.offer(() => {
-      this.#detach(({ at }) => at < this.#received);
-      this.#freeAll();
-    });
   }
 
   #freeAll(): void {

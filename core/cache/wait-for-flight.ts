@@ -3,8 +3,12 @@
 // elsewhere, the request gets the response only after it is stored and a read at its own consistency level finds it,
 // so the promises of that level hold. If the fetch is made in this isolate, the request may join it earlier, once
 // that was confirmed.
+import { fieldValue } from '../http/fields.ts';
 import type { Confirmation, Flight, Flights } from './flights.ts';
 import type { LocalFetch, SharedAnswer } from './local-fetch.ts';
+import type { SharedBody } from './shared-body.ts';
+import type { StoredResponse } from './stored-response.ts';
+import { entityTagOf } from './validators.ts';
 
 export interface WaitLimits {
   /** How long a request waits for another's fetch of the same key before it fetches itself. */
@@ -14,6 +18,25 @@ export interface WaitLimits {
 }
 
 export const WAIT_LIMITS: WaitLimits = { waitMs: 15_000, pauseMinMs: 2, pauseMaxMs: 64 };
+
+const LENGTH_WAIT_MS = 1_000;
+const USED_AS_IT_ARRIVES = /^\s*text\/(?:html|event-stream)\b/i;
+
+/**
+ * True while a request should not read along yet. A body of unknown length may outgrow the cache, and without a strong
+ * ETag a second fetch may differ: its readers would be tied to the slowest. Most such bodies soon end or outgrow it.
+ */
+export function waitsForLength(
+  { fields, receivedAt }: StoredResponse,
+  body: SharedBody,
+  nowMs: number,
+): boolean {
+  if (body.lengthBytes !== null || body.end !== 'open') return false;
+  // If memory is short, a body that would fit the cache may pass through, and only its readers get it.
+  if (body.pressure !== 'none') return false;
+  if (nowMs - receivedAt >= LENGTH_WAIT_MS || entityTagOf(fields)?.weak === false) return false;
+  return !USED_AS_IT_ARRIVES.test(fieldValue(fields, 'content-type') ?? '');
+}
 
 /** Asks a majority whether all requests that have come by now may join the fetch made here. */
 export interface Question {

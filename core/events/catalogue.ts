@@ -298,14 +298,15 @@ export const CATALOGUE = {
   },
   'cache-bypassed': {
     severity: 'warning',
-    when: '`detail.count` requests bypassed an [unavailable](status.md) shard',
+    when: '`detail.count` requests bypassed an [unavailable](status.md) shard, or found no `memory`',
     message: ({ subject }: With<'count'>) =>
       `requests bypassed the cache, because ${plain(subject)} was unavailable`,
     repeats: 'by-type',
     incident: {
       subject: 'cache',
       requests: { effect: 'bypassed the cache', cause: 'unavailable' },
-      todo: () => 'Watch the load on your origins. Caching resumes when the shards answer',
+      todo: () =>
+        'Watch the load on your origins. Caching resumes when the shards answer and the memory budget has room',
     },
   },
 

@@ -79,7 +79,7 @@ const INCIDENT_COUNTERS = [
   [
     'cache-bypassed',
     'roundel_cache_bypassed_total',
-    'Requests that bypassed the cache because a shard was unavailable.',
+    'Requests that bypassed the cache because a shard was unavailable or the memory budget was full.',
   ],
   ['load-shed', 'roundel_load_shed_total', 'Requests that got 503 because a shard was overloaded.'],
   ['process-crashed', 'roundel_process_crashes_total', 'Processes that exited unexpectedly.'],

@@ -4,12 +4,14 @@ import { createServer, get, type IncomingMessage, type RequestListener } from 'n
 import type { AddressInfo } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { stallLimitMs } from '../../core/stall-limit.ts';
 import { type Product, startProduct } from '../support/product.ts';
 import { outlast, waitUntil } from '../support/wait-until.ts';
 
 const MIB = 2 ** 20;
 const FRESH = { 'cache-control': 'max-age=600' };
-const STALL_MS = 15_000;
+const IDLE_MS = 2_000;
+const STALL_MS = stallLimitMs(IDLE_MS, 64 * MIB);
 const pattern = Buffer.alloc(
   64 * MIB,
   Uint8Array.from({ length: 251 }, (_, i) => i),
@@ -28,10 +30,11 @@ beforeAll(async () => {
   const cache = { enabled: true, maxObjectBytes: 25 * MIB, defaultTtlSeconds: 600 };
   product = await startProduct({
     edges: 2,
+    entry: 'test/support/faulty-worker.ts',
     config: {
       pools: {
         web: { backends, timeouts: { idleMs: 300_000 } },
-        strict: { backends, timeouts: { idleMs: STALL_MS } },
+        strict: { backends, timeouts: { idleMs: IDLE_MS } },
       },
       routes: [
         { id: 'strict', match: { paths: ['/strict/*'] }, pool: 'strict', cache },
@@ -50,20 +53,27 @@ afterAll(async () => {
 
 function serve(listener: RequestListener, folder = '') {
   const served = { path: `${folder}/${paths.size}`, fetches: 0, open: 0 };
-  paths.set(served.path, (request, response) => {
+  paths.set(served.path, serveAgain(served, listener));
+  return served;
+}
+
+function serveAgain(served: { fetches: number; open: number }, listener: RequestListener): RequestListener {
+  return (request, response) => {
     served.fetches++;
     served.open++;
     response.on('close', () => served.open--);
     listener(request, response);
-  });
-  return served;
+  };
 }
 
 /** The origin sends one byte, and the rest once `gate` resolves. */
-function file(bytes: number, { gate = Promise.resolve(), isChunked = false, folder = '' } = {}) {
+function file(
+  bytes: number,
+  { gate = Promise.resolve(), isChunked = false, folder = '', headers = {} } = {},
+) {
   return serve((_, response) => {
     response
-      .writeHead(200, isChunked ? FRESH : { ...FRESH, 'content-length': bytes })
+      .writeHead(200, { ...FRESH, ...headers, ...(isChunked ? {} : { 'content-length': bytes }) })
       .write(pattern.subarray(0, 1));
     void gate.then(() => response.end(pattern.subarray(1, bytes)));
   }, folder);
@@ -172,6 +182,69 @@ describe('without room in the budget', () => {
   });
 });
 
+describe.each(['with', 'without'])('with a full budget and %s a shard', (shard) => {
+  const ends = closedGate();
+  beforeAll(async () => {
+    const { shards } = (await (await product.admin('/v1/shards')).json()) as {
+      shards: { members: { id: string }[] }[];
+    };
+    for (const { id: name } of shard === 'with' ? [] : shards.flatMap(({ members }) => members)) {
+      await product.faults('POST', { binding: 'SHARD_REPLICA', name, fault: { type: 'unreachable' } });
+    }
+    const slow = () =>
+      serve((_, response) => {
+        response.writeHead(200, { ...FRESH, 'content-length': 1_900_000 }).write('x');
+        void ends.gate.then(() => response.destroy());
+      });
+    for (const response of await Promise.all(Array.from({ length: 24 }, () => open(slow().path)))) {
+      response.resume();
+    }
+  });
+  afterAll(async () => {
+    ends.release();
+    await product.faults('DELETE');
+    await untilStored(file(10).path);
+  });
+
+  it.each([
+    [100, 1_900_000, false],
+    [20, 1_900_000, true],
+    [5, 3_000_000, false],
+  ])('%i requests for %i bytes share one fetch (chunked: %s)', async (count, bytes, isChunked) => {
+    const { gate, release } = closedGate();
+    const hot = file(bytes, { gate, isChunked });
+    const responses = await Promise.all(Array.from({ length: count }, () => open(hot.path)));
+    expect(hot.fetches).toBe(1);
+    release();
+    await Promise.all(responses.map((response) => expectBody(response, bytes)));
+    expect(hot.fetches).toBe(1);
+  });
+
+  it('requests still share a fetch after a response went unstored', async () => {
+    const { gate, release } = closedGate();
+    const hot = file(8 * MIB, { gate });
+    const first = await open(hot.path);
+    release();
+    await expectBody(first, 8 * MIB);
+    paths.set(
+      hot.path,
+      serveAgain(hot, (_, response) =>
+        response.writeHead(200, { ...FRESH, 'content-length': 8 * MIB }).write('x'),
+      ),
+    );
+    const responses = await Promise.all(Array.from({ length: 10 }, () => open(hot.path)));
+    for (const response of responses) response.destroy();
+    expect(hot.fetches).toBe(2);
+  });
+
+  it('the status, the events and the metrics say so', async () => {
+    const textOf = async (path: string) => (await product.admin(path)).text();
+    await waitUntil(async () => /bypassed the cache, because memory /.test(await textOf('/v1/status')));
+    expect(await textOf('/v1/events?type=cache-bypassed')).toContain('"reason":"no-memory"');
+    expect(await textOf('/metrics')).toMatch(/^roundel_cache_bypassed_total [1-9]/m);
+  });
+});
+
 describe('a paused client', () => {
   it('delays no other edge, gives up its buffer, and gets the rest from the shard', async () => {
     const largest = file(25 * MIB);
@@ -183,20 +256,62 @@ describe('a paused client', () => {
     expect(largest.fetches).toBe(fetches);
   });
 
-  it.each(['the same', 'changed'])(
-    'delays no reader of an oversized body, which is then %s at the origin',
-    async (version) => {
-      const { gate, release } = closedGate();
-      const archive = file(64 * MIB, { gate, isChunked: true });
-      const [paused, fast] = [await open(archive.path), await open(archive.path)];
-      release();
-      await expectBody(fast, 64 * MIB);
-      expect(archive.fetches).toBe(1);
-      if (version === 'the same') return expectBody(paused, 64 * MIB);
-      paths.set(archive.path, (_, response) => response.writeHead(200, FRESH).end(pattern.subarray(1)));
-      expect(await outcomeOf(paused)).toBe('aborted');
-    },
-  );
+  /** Two clients share a body that will outgrow the cache. Each later fetch gets `again`. */
+  async function shareOversized(again: RequestListener, { folder = '', headers = {} } = {}) {
+    const { gate, release } = closedGate();
+    const archive = file(64 * MIB, { gate, isChunked: true, folder, headers });
+    const [paused, fast] = [await open(archive.path), await open(archive.path)];
+    expect(archive.fetches).toBe(1);
+    paths.set(archive.path, serveAgain(archive, again));
+    release();
+    return { archive, paused, fast };
+  }
+
+  const changed: RequestListener = (_, response) => response.writeHead(200, FRESH).end(pattern.subarray(1));
+
+  it('delays no reader of an oversized body, and is safe from later changes', async () => {
+    const headers = { 'last-modified': 'Mon, 01 Jan 2024 00:00:00 GMT' };
+    const { archive, paused, fast } = await shareOversized(
+      (_, response) =>
+        response.writeHead(200, { ...FRESH, 'last-modified': 'Tue, 02 Jan 2024 00:00:00 GMT' }).end(pattern),
+      { headers },
+    );
+    await expectBody(fast, 64 * MIB);
+    paths.set(archive.path, changed);
+    await expectBody(paused, 64 * MIB);
+    expect(archive.fetches).toBe(2);
+  });
+
+  it.each<[string, RequestListener]>([
+    ['other bytes', changed],
+    [
+      'another ETag',
+      (_, response) =>
+        response.writeHead(200, { ...FRESH, etag: '"2"' }).end(Buffer.from(pattern).fill(0, 60 * MIB)),
+    ],
+    ['an error', (_, response) => response.writeHead(404).end()],
+  ])('stays with the shared fetch if its own gets %s', async (_, again) => {
+    const { archive, paused, fast } = await shareOversized(again);
+    const fastBody = expectBody(fast, 64 * MIB);
+    await waitUntil(() => archive.fetches === 2 && archive.open === 1);
+    await Promise.all([expectBody(paused, 64 * MIB), fastBody]);
+    expect(archive.fetches).toBe(2);
+  });
+
+  it('keeps its buffer if the stored response was replaced', async () => {
+    const stored = file(20 * MIB);
+    const paused = await openUntil(stored.path, /; stored/);
+    await untilStored(stored.path);
+    const { fetches } = stored;
+    paths.set(stored.path, serveAgain(stored, changed));
+    await product.admin('/v1/purge', { method: 'POST', json: { urls: [`http://site.test${stored.path}`] } });
+    (await openUntil(file(25 * MIB).path, /detail=no-memory/)).destroy();
+    await waitUntil(async () => {
+      (await open(file(25 * MIB).path)).destroy();
+      return stored.fetches > fetches;
+    });
+    await expectBody(paused, 20 * MIB);
+  });
 
   it('times out and releases the origin, while a slow one goes on', async () => {
     const folder = '/strict';
@@ -205,10 +320,13 @@ describe('a paused client', () => {
     const hits = await Promise.all(Array.from({ length: 5 }, () => open(stored.path)));
     const files = [file(64 * MIB, { folder }), file(64 * MIB, { folder, isChunked: true })];
     const stalled = await Promise.all(files.map(({ path }) => open(path)));
+    // Too slow to get a write through loopback's buffers in 15 s.
+    const slow = await open(file(64 * MIB, { folder }).path);
+    const startedAt = performance.now();
     let bytes = 0;
-    for await (const piece of await open(file(64 * MIB, { folder }).path)) {
+    for await (const piece of slow) {
       bytes += piece.length;
-      if (bytes % (4 * MIB) < piece.length) await outlast(STALL_MS / 12);
+      if (performance.now() - startedAt < 20_000) await outlast(piece.length / 60);
     }
     expect(bytes).toBe(64 * MIB);
     await waitUntil(() => files.every((served) => served.open === 0));

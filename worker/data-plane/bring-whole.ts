@@ -38,6 +38,7 @@ export function bringWhole(visit: Visit, cached: Miss, origin: Answered): WholeB
   if (!edge.wholeFetches.begin(cached.key, edge.now())) return null;
   const room = edge.budget.reserve(wish.bytesMax);
   if (room === null) {
+    edge.telemetry.noMemory(context);
     edge.wholeFetches.end(cached.key, false, edge.now());
     return { detail: 'no-memory', partIsOver: null };
   }

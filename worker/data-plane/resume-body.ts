@@ -1,5 +1,5 @@
-// Finds the rest of a body for a slow client whose buffer had to go: in the shard, or else at the origin. The new copy
-// must have the same headers and begin with the bytes that were sent, so a client never gets a mix of two versions.
+// Finds the rest of a body for a slow client whose buffer is in the way: in the shard, or else at the origin. The new copy
+// must begin with the bytes that were sent, so the client gets exactly that copy and never a mix of two versions.
 import { checksumOf, EMPTY_CHECKSUM } from '../../core/cache/segments.ts';
 import type { Reader, SharedBody } from '../../core/cache/shared-body.ts';
 import type { ReceivedResponse } from '../../core/cache/storable.ts';
@@ -16,7 +16,8 @@ import { selectPool } from './select-pool.ts';
 
 /** For hits on a route that has no single pool. */
 const SPLIT_IDLE_MS = 60_000;
-const IDENTIFYING = ['etag', 'last-modified', 'content-type', 'content-encoding'];
+/** Without Last-Modified: backends with equal files often differ in it, and many applications send the time of day. */
+const IDENTIFYING = ['etag', 'content-type', 'content-encoding'];
 
 /** `sent`: the response whose body the client gets. */
 export function recipientOf(visit: Visit, sent: ReceivedResponse, idleMs = idleMsOf(visit)): Recipient {
@@ -26,9 +27,9 @@ export function recipientOf(visit: Visit, sent: ReceivedResponse, idleMs = idleM
       return visit.request.signal;
     },
     idleMs,
-    resume: async (body, reader) =>
-      (await advance(await fromShard(visit.forCache(), sent, body, stallMsOf(client)), reader)) ??
-      advance(await fromOrigin(visit, sent, body), reader),
+    resume: async (body, reader, move) =>
+      (await advance(await fromShard(visit.forCache(), sent, body, stallMsOf(client)), body, reader)) ??
+      (move === 'origin' ? advance(await fromOrigin(visit, sent, body), body, reader) : null),
   };
   return client;
 }
@@ -97,13 +98,13 @@ function agree(a: ReceivedResponse, b: ReceivedResponse, names: readonly string[
 }
 
 /** Skips what the client has. Null if those bytes differ. */
-async function advance(rest: Rest | null, reader: Reader): Promise<Rest | null> {
+async function advance(rest: Rest | null, body: SharedBody, reader: Reader): Promise<Rest | null> {
   if (rest === null) return null;
   let checksum = EMPTY_CHECKSUM;
   const isThere = await rest.source.skip(reader.at, (bytes) => {
     checksum = checksumOf(bytes, checksum);
   });
-  if (isThere && checksum === reader.checksum) return rest;
+  if (isThere && checksum === body.checksumAt(reader)) return rest;
   rest.source.cancel();
   rest.done();
   return null;

@@ -38,7 +38,9 @@ export function store(
 ): Stored {
   const { request, context, edge, tally } = visit;
   const { response, pool, done } = origin;
-  const { plan, keep: filling } = planFill(visit, cached, origin);
+  const { plan: fill, keep: filling } = planFill(visit, cached, origin);
+  // Without room, the response is stored only if it finds some later.
+  const plan: FillPlan = filling?.hasRoom === false ? { type: 'none', reason: 'no-memory' } : fill;
   if (plan.type === 'fill') tally.stored = plan.stored;
   if (response.webSocket) {
     // The runtime connects both ends of a WebSocket, and does not tell when they close.
@@ -51,8 +53,7 @@ export function store(
   const keep = filling ?? bypass?.keep ?? null;
   const onEnd = (end: BodyEnd): Promise<void> | undefined => {
     done(bodyFault(end, response.bodyBytes));
-    bypass?.finish(end);
-    const filled = finishFill(visit, plan, end);
+    const filled = bypass ? bypass.finish(end) : finishFill(visit, fill, end);
     return whole?.partIsOver ? Promise.resolve(filled).then(whole.partIsOver, whole.partIsOver) : filled;
   };
   if (response.body === null || request.method === 'HEAD' || hasNoContent(response.status)) {
@@ -86,8 +87,11 @@ const RENEWED = { cameBytes: null, join: null, isStored: true } as const;
 export function storeRenewed(visit: Visit, answer: FromStale): boolean {
   const { cached, stored, keepMs, buffered } = answer;
   if (buffered === null) {
-    // Otherwise the waiting requests would revalidate one after the other.
-    if (answer.reason === 'no-memory') visit.edge.uncacheable.remember(cached.key);
+    if (answer.reason === 'no-memory') {
+      visit.edge.telemetry.noMemory(visit.context);
+      // Otherwise the waiting requests would revalidate one after the other.
+      visit.edge.uncacheable.remember(cached.key);
+    }
     giveBackLease(visit, cached);
     return false;
   }

@@ -1,15 +1,55 @@
-// Writes to a client of the APIs no faster than it reads, and gives up on one that has stopped.
-import { API_IDLE_MS, unlessStalled } from './read-stream.ts';
+// Writes to a client no faster than it reads, and gives up on one that has stopped.
+import { stallLimitMs } from '../../core/stall-limit.ts';
+import { API_IDLE_MS, StreamStalled } from './read-stream.ts';
+import { within } from './waiting.ts';
+
+const LOOK_EVERY_MS = 1_000;
+
+/** True while others need what the client holds. It then gets no time for bytes in socket buffers. */
+export type IsInTheWay = () => boolean;
+
+/** Its methods reject with StreamStalled or the stream's own error. */
+export class ClientWriter {
+  readonly #writer: WritableStreamDefaultWriter<Uint8Array>;
+  readonly #idleMs: number;
+  #sentBytes = 0;
+
+  constructor(writer: WritableStreamDefaultWriter<Uint8Array>, idleMs = API_IDLE_MS) {
+    this.#writer = writer;
+    this.#idleMs = idleMs;
+  }
+
+  async write(bytes: Uint8Array, isInTheWay?: IsInTheWay): Promise<void> {
+    const { byteLength } = bytes;
+    await this.#inTime(this.#writer.write(bytes), isInTheWay);
+    this.#sentBytes += byteLength;
+  }
+
+  close(isInTheWay?: IsInTheWay): Promise<void> {
+    return this.#inTime(this.#writer.close(), isInTheWay);
+  }
+
+  async #inTime(writing: Promise<void>, isInTheWay?: IsInTheWay): Promise<void> {
+    const limitMs = stallLimitMs(this.#idleMs, this.#sentBytes);
+    let waitedMs = isInTheWay ? stallLimitMs(this.#idleMs) : limitMs;
+    for (let waitMs = waitedMs; (await within(writing, waitMs)) === null; waitedMs += waitMs) {
+      if (waitedMs >= limitMs || isInTheWay?.()) throw new StreamStalled(waitedMs);
+      waitMs = LOOK_EVERY_MS;
+    }
+  }
+}
 
 /** Closes the stream, or aborts it if either side fails or stalls. Never rejects. */
 export async function writeStream(
   chunks: AsyncIterable<Uint8Array>,
   to: WritableStream<Uint8Array>,
+  isInTheWay?: IsInTheWay,
 ): Promise<void> {
   const writer = to.getWriter();
+  const client = new ClientWriter(writer);
   try {
-    for await (const chunk of chunks) await unlessStalled(writer.write(chunk), API_IDLE_MS);
-    await unlessStalled(writer.close(), API_IDLE_MS);
+    for await (const chunk of chunks) await client.write(chunk, isInTheWay);
+    await client.close(isInTheWay);
   } catch (error) {
     // Not awaited: it waits for the pending write.
     writer.abort(error).catch(() => {});

@@ -175,10 +175,19 @@ export class TelemetryRecorder {
 
   /** Counts a request that a shard did not serve. */
   shardTrouble(type: 'cache-bypassed' | 'load-shed', shard: number, context: Background): void {
-    const key = `${type} ${shard}`;
+    this.#trouble(type, `shard-${shard}`, context);
+  }
+
+  /** Counts a response that found no room in the memory budget. */
+  noMemory(context: Background): void {
+    this.#trouble('cache-bypassed', 'memory', context, { reason: 'no-memory' });
+  }
+
+  #trouble(type: 'cache-bypassed' | 'load-shed', subject: string, context: Background, detail = {}): void {
+    const key = `${type} ${subject}`;
     const at = this.#parts.now();
     const count = (this.#troubles.get(key)?.detail.count ?? 0) + 1;
-    this.#troubles.set(key, { at, type, subject: `shard-${shard}`, detail: { count } });
+    this.#troubles.set(key, { at, type, subject, detail: { ...detail, count } });
     this.#ensureLeader(context, at);
   }
 

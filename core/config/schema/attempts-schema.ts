@@ -26,7 +26,7 @@ export const timeoutsSchema = z.strictObject({
   idleMs: milliseconds
     .default(TIMEOUTS_DEFAULT.idleMs)
     .describe(
-      'Longest pause, in milliseconds, between two parts of a response body or of a request body. A whole body may take any time. A download whose client reads nothing for this long, at least 15 s, is aborted.',
+      'Longest pause, in milliseconds, between two parts of a response body or of a request body. A whole body may take any time. A download whose client reads nothing is aborted after up to 16 times as long, since socket buffers hide slow progress.',
     ),
 });
 

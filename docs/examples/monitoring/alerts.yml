@@ -41,7 +41,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Requests bypass the cache"
-          description: "A shard is unavailable, so the origins get more load. `roundel status` names it."
+          description: "A shard is unavailable or the memory budget is full, so the origins get more load. `roundel status` says which."
 
       - alert: RoundelLoadShed
         expr: increase(roundel_load_shed_total[5m]) > 0

@@ -1,4 +1,4 @@
-// The memory budget: admission, expiry, reclaiming, and its effect on the memory tier.
+// The memory budget: admission, expiry, borrowing, and its effect on the memory tier.
 import { describe, expect, it } from 'vitest';
 import { HeldAnswers } from '../../../core/cache/held-answers.ts';
 import {
@@ -55,13 +55,28 @@ describe('the memory budget', () => {
     expect(budget.reservedBytes).toBe(101);
   });
 
-  it('reclaims offered buffers, oldest first, and only if that makes room', () => {
+  it('lends 12 MiB beyond the limit, at no cost to other buffers', () => {
     const budget = new MemoryBudget(() => 0);
-    const freed: string[] = [];
-    budget.reserve(16 * MIB);
-    for (const name of ['old', 'new']) budget.reserve(10 * MIB)?.offer(() => freed.push(name));
-    expect([budget.reserve(25 * MIB), budget.hasRoom(20 * MIB), freed]).toEqual([null, true, []]);
-    expect([budget.reserve(10 * MIB)?.bytes, freed]).toEqual([10 * MIB, ['old']]);
+    budget.reserve(35 * MIB);
+    const [first, second] = [budget.open(), budget.open()];
+    expect([first.resize(MIB), first.borrow(13 * MIB), second.borrow(1)]).toEqual([true, true, false]);
+    expect([budget.reservedBytes, budget.hasRoom(2 * MIB)]).toEqual([48 * MIB, true]);
+    first.release();
+    expect([second.borrow(12 * MIB), budget.reservedBytes]).toEqual([true, 47 * MIB]);
+  });
+
+  it('tells holders when room is short', () => {
+    let nowMs = 0;
+    const budget = new MemoryBudget(() => nowMs);
+    const held = budget.open();
+    const pressures = [24, 25, 40].map((mib) => [held.resize(mib * MIB), held.pressure]);
+    expect(pressures).toEqual([
+      [true, 'none'],
+      [true, 'high'],
+      [false, 'full'],
+    ]);
+    nowMs = 5_000;
+    expect(held.pressure).toBe('high');
   });
 
   it.each([

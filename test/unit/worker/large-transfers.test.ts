@@ -45,6 +45,21 @@ it('a download cancels its source only when the client has stalled', async () =>
   expect(cancel).toHaveBeenCalledTimes(1);
 });
 
+it.each([
+  ['holds up nobody', false, 16 * API_IDLE_MS],
+  ['is in the way', true, API_IDLE_MS],
+])('a client that %s, with 8 MiB in socket buffers, times out', async (_, isInTheWay, limitMs) => {
+  const cancel = vi.fn();
+  const source = new ReadableStream({ pull: (stream) => stream.enqueue(new Uint8Array(8 * MIB)), cancel });
+  const { readable, writable } = new TransformStream();
+  void writeStream(streamChunks(source, API_IDLE_MS), writable, () => isInTheWay);
+  await readable.getReader().read();
+  await vi.advanceTimersByTimeAsync(limitMs - 1);
+  expect(cancel).toHaveBeenCalledTimes(0);
+  await vi.advanceTimersByTimeAsync(2);
+  expect(cancel).toHaveBeenCalledTimes(1);
+});
+
 describe('memory for a value', () => {
   function isolate() {
     const budget = new MemoryBudget(Date.now);

@@ -122,8 +122,9 @@ export type BodyEnd =
 export interface Keeping {
   /** Largest copy. */
   readonly bytesMax: number;
-  /** Room for the copy. The relay releases it. */
+  /** Room for the copy, if there was any. The relay asks for more, and releases it. */
   readonly memory: Reservation;
+  readonly hasRoom: boolean;
   /** The body may never end, so it is not fetched for the cache alone. */
   readonly endsWithReaders: boolean;
   /** Lets others read the body, whole or while it comes in. */
@@ -131,7 +132,7 @@ export interface Keeping {
   /** Called for each piece. */
   onProgress(): void;
   /** The body has outgrown `bytesMax` or the budget, and goes on without a copy. */
-  onCopyDropped(): void;
+  onCopyDropped(reason: 'too-large' | 'no-memory'): void;
 }
 
 export interface RelayOptions extends BodySourceOptions {

@@ -1,6 +1,6 @@
 // Reads a body from a shard into memory, within the budget, in order to store it again.
 import type { Segments } from '../../../core/cache/segments.ts';
-import { SharedBody } from '../../../core/cache/shared-body.ts';
+import { SharedBody, WINDOW_BYTES } from '../../../core/cache/shared-body.ts';
 import type { Edge } from '../../isolate/edge.ts';
 import { BodySource, type StoredBody } from './body-source.ts';
 
@@ -21,8 +21,10 @@ export async function bufferStored(
   lengthBytes: number,
 ): Promise<Buffered | 'no-memory' | null> {
   if (stored === null || (stored instanceof Uint8Array && stored.byteLength !== lengthBytes)) return null;
-  const memory = budget.reserve(lengthBytes);
-  if (memory === null) return 'no-memory';
+  const memory = budget.open();
+  // Other requests may be waiting for the renewed response.
+  if (!memory.resize(lengthBytes) && !(lengthBytes <= WINDOW_BYTES && memory.borrow(lengthBytes)))
+    return 'no-memory';
   if (stored instanceof Uint8Array) return { segments: [stored], body: stored, close: memory.release };
   const body = new SharedBody(lengthBytes, lengthBytes, now(), memory);
   const source = new BodySource({

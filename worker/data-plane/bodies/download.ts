@@ -1,9 +1,9 @@
 // A response body on its way to one client, which must keep reading it.
-import { within } from '../../runtime/waiting.ts';
+import { stallLimitMs } from '../../../core/stall-limit.ts';
+import { StreamStalled } from '../../runtime/read-stream.ts';
+import { ClientWriter, type IsInTheWay } from '../../runtime/write-stream.ts';
 import type { BodySource } from './body-source.ts';
 
-/** Socket buffers hide the progress of a slow client for seconds, so a shorter `idleMs` applies only to origins. */
-const STALL_MS_MIN = 15_000;
 export const WRITE_BYTES_MAX = 131_072;
 
 export interface Client {
@@ -14,8 +14,9 @@ export interface Client {
   readonly idleMs: number;
 }
 
+/** How long a shard may be silent while it sends a body. */
 export function stallMsOf({ idleMs }: Client): number {
-  return Math.max(idleMs, STALL_MS_MIN);
+  return stallLimitMs(idleMs);
 }
 
 export class Download {
@@ -23,14 +24,14 @@ export class Download {
   /** Called once, when the client leaves or stalls, or the body is aborted. */
   onBreak = (): void => {};
   readonly #writer: WritableStreamDefaultWriter<Uint8Array>;
-  readonly #stallMs: number;
+  readonly #client: ClientWriter;
   #isBroken = false;
 
   constructor(client: Client, lengthBytes: number | null) {
     const pipe = lengthBytes === null ? new IdentityTransformStream() : new FixedLengthStream(lengthBytes);
     this.readable = pipe.readable;
     this.#writer = pipe.writable.getWriter();
-    this.#stallMs = stallMsOf(client);
+    this.#client = new ClientWriter(this.#writer, client.idleMs);
     const leave = () => this.abort('the client has disconnected');
     // Runs also while no write is under way.
     this.#writer.closed.catch(leave);
@@ -43,9 +44,9 @@ export class Download {
   }
 
   /** Resolves when the client has taken the bytes, or the download is broken. */
-  async write(bytes: Uint8Array): Promise<void> {
+  async write(bytes: Uint8Array, isInTheWay?: IsInTheWay): Promise<void> {
     for (let at = 0; at < bytes.byteLength && !this.#isBroken; at += WRITE_BYTES_MAX) {
-      await this.#inTime(this.#writer.write(bytes.subarray(at, at + WRITE_BYTES_MAX)));
+      await this.#client.write(bytes.subarray(at, at + WRITE_BYTES_MAX), isInTheWay).catch(this.#fail);
     }
   }
 
@@ -64,7 +65,7 @@ export class Download {
   }
 
   async close(): Promise<void> {
-    if (!this.#isBroken) await this.#inTime(this.#writer.close());
+    if (!this.#isBroken) await this.#client.close().catch(this.#fail);
   }
 
   /** The response never ends as if it were complete. */
@@ -75,11 +76,6 @@ export class Download {
     this.onBreak();
   }
 
-  async #inTime(writing: Promise<void>): Promise<void> {
-    try {
-      if ((await within(writing, this.#stallMs)) === null) this.abort('the client has stopped reading');
-    } catch {
-      this.abort('the client has disconnected');
-    }
-  }
+  readonly #fail = (cause: unknown): void =>
+    this.abort(`the client has ${cause instanceof StreamStalled ? 'stopped reading' : 'disconnected'}`);
 }

@@ -18,11 +18,11 @@ export function relayBody(options: RelayOptions, client: Recipient): BodyInit {
   }
   const source = new BodySource(options);
   const download = new Download(client, lengthBytes);
-  client.context.waitUntil(
-    keep === null
-      ? relay(options, source, download)
-      : relayFill({ ...options, keep }, source, download, client),
-  );
+  const pass = async (): Promise<void> => {
+    const isOver = keep !== null && (await relayFill({ ...options, keep }, source, download, client));
+    if (!isOver) await relay(options, source, download);
+  };
+  client.context.waitUntil(pass());
   return download.readable;
 }
 
@@ -32,8 +32,12 @@ export function handOverWhole(
   bytes: Uint8Array,
   { context }: Pick<Client, 'context'>,
 ): Uint8Array {
-  const isKept = keep !== null && bytes.byteLength <= keep.bytesMax;
+  const { byteLength } = bytes;
+  const isTooLarge = byteLength > (keep?.bytesMax ?? 0);
+  const isKept =
+    keep !== null && !isTooLarge && (keep.memory.resize(byteLength) || keep.memory.borrow(byteLength));
   if (isKept) keep.share(bytes);
+  else keep?.onCopyDropped(isTooLarge ? 'too-large' : 'no-memory');
   const ended = onEnd({ type: 'complete', bytes: isKept ? [bytes] : null });
   if (ended) context.waitUntil(ended.finally(() => keep?.memory.release()));
   else keep?.memory.release();

@@ -10,20 +10,21 @@ import { type Recipient, sendShared } from './send-shared.ts';
 const BEAT_MS = 1_000;
 /** Readers in other requests are polled, less often the longer none of them moves. */
 const POLL_MS_MAX = 100;
-/** Without room, a fetch waits this long in all for its slower readers: they may only be between two polls. */
-const GRACE_MS = 500;
 const CLIENT_LEFT = { type: 'cut', reason: 'client-left' } as const;
 
+/** False if the rest of the body is for the request's own client alone, and is left in `source`. */
 export async function relayFill(
   { lengthBytes, keep, now, onEnd }: RelayOptions & { readonly keep: Keeping },
   source: BodySource,
   download: Download,
   { resume }: Recipient,
-): Promise<void> {
+): Promise<boolean> {
   const body = new SharedBody(lengthBytes, keep.bytesMax, now(), keep.memory);
   const [arrived, taken] = [new Wakeup(), new Wakeup()];
   let isAbandoned = false;
-  let graceMs = GRACE_MS;
+  let isDropped = false;
+  let isHandedOver = false;
+  const own = body.enter(now());
 
   /** Cancels a fetch that serves neither the cache nor a reader. */
   function isWanted(): boolean {
@@ -32,43 +33,45 @@ export async function relayFill(
     return !isAbandoned;
   }
 
-  async function waitForReaders(): Promise<void> {
+  async function waitForRoom(): Promise<void> {
     for (let pauseMs = 1; isWanted(); pauseMs = Math.min(2 * pauseMs, POLL_MS_MAX)) {
-      const pace = body.pace();
-      if (pace === 'more') return;
-      if (pace === 'full' && graceMs <= 0) return body.detachLaggards();
-      const pausedAt = now();
+      const pace = body.pace(now());
+      if (!body.isKept && !isDropped) {
+        isDropped = true;
+        keep.onCopyDropped(body.receivedBytes > keep.bytesMax ? 'too-large' : 'no-memory');
+      }
+      const isAlone = isDropped && body.isReadOnlyBy(own);
+      isHandedOver = isAlone && own.at === body.receivedBytes;
+      if (isAlone ? isHandedOver : pace === 'more') return;
       await within(taken.wait(), pauseMs);
-      if (pace === 'full') graceMs -= now() - pausedAt;
     }
   }
 
-  async function receive(): Promise<BodyEnd> {
+  /** Null if the body is handed over. */
+  async function receive(): Promise<BodyEnd | null> {
     while (isWanted()) {
       const piece = await source.next();
       // A cancelled source ends like a complete one.
       if (isAbandoned) break;
       if (piece.type === 'end') return { type: 'complete', bytes: body.finish() };
       if (piece.type === 'cut') return download.isBroken ? CLIENT_LEFT : piece;
-      const wasKept = body.isKept;
       body.add(piece.bytes);
       body.fetchGoesOn(now());
       arrived.wake();
       if (body.isKept) keep.onProgress();
-      else {
-        if (wasKept) keep.onCopyDropped();
-        await waitForReaders();
-      }
+      await waitForRoom();
+      if (isHandedOver) return null;
     }
     return CLIENT_LEFT;
   }
 
   download.onBreak = arrived.wake;
-  const sent = sendShared(body, body.enter(now()), download, {
+  const sent = sendShared(body, own, download, {
     now,
     resume,
     more: arrived.wait,
     taken: taken.wake,
+    isHandedOver: () => isHandedOver,
   });
   keep.share(body);
   const beat = setInterval(() => {
@@ -77,6 +80,7 @@ export async function relayFill(
   }, BEAT_MS);
   try {
     const end = await receive();
+    if (end === null) return false;
     if (end.type === 'cut') {
       body.cut();
       source.cancel();
@@ -85,6 +89,7 @@ export async function relayFill(
     const ended = onEnd(end);
     arrived.wake();
     await ended;
+    return true;
   } finally {
     clearInterval(beat);
     body.close();

@@ -1,12 +1,12 @@
 // Sends a shared body to one client, at that client's pace.
-import type { Reader, SharedBody } from '../../../core/cache/shared-body.ts';
+import type { Move, Reader, SharedBody } from '../../../core/cache/shared-body.ts';
 import { type ByteRange, rangeBytes } from '../../../core/http/ranges.ts';
 import { sleep } from '../../runtime/waiting.ts';
 import type { BodySource } from './body-source.ts';
 import { type Client, Download, WRITE_BYTES_MAX } from './download.ts';
 
-/** Shorter than the silence after which a reader counts as gone (shared-body.ts). */
-const SEEN_EVERY_MS = 5_000;
+/** How often a reader shows that it is there, and looks whether it is in the way. */
+const LOOK_EVERY_MS = 250;
 const FIRST_PAUSE_MS = 2;
 const PAUSE_MAX_MS = 32;
 
@@ -16,8 +16,8 @@ export interface Rest {
 }
 
 export interface Recipient extends Client {
-  /** The body from a detached reader's position on. Null if the response has changed or is unavailable. */
-  resume(body: SharedBody, reader: Reader): Promise<Rest | null>;
+  /** Another copy of the body, from the reader's position on. Null if the response has changed or is unavailable. */
+  resume(body: SharedBody, reader: Reader, move: Move): Promise<Rest | null>;
 }
 
 /**
@@ -71,6 +71,8 @@ export interface Sending extends Pick<Recipient, 'resume'> {
   taken(): void;
   /** Where to stop; null = at the body's end. */
   readonly endsAt?: number | null;
+  /** True once the caller takes the download over. */
+  isHandedOver?(): boolean;
 }
 
 /** Never rejects. */
@@ -82,11 +84,8 @@ export async function sendShared(
 ): Promise<void> {
   const endsAt = sending.endsAt ?? Number.POSITIVE_INFINITY;
   try {
-    await sendBuffered(body, reader, download, sending, endsAt);
-    if (download.isBroken) return;
-    if (isSent(body, reader, endsAt)) return await download.close();
-    const rest = await sending.resume(body, reader);
-    if (rest === null) return download.abort('the client fell behind, and the response has changed');
+    const rest = await sendBuffered(body, reader, download, sending, endsAt);
+    if (rest === null) return sending.isHandedOver?.() ? undefined : await download.close();
     await download.finishFrom(rest.source, endsAt - reader.at);
     rest.done();
   } catch (error) {
@@ -98,33 +97,47 @@ function isSent(body: SharedBody, { at }: Reader, endsAt: number): boolean {
   return at >= endsAt || (body.end === 'whole' && at >= body.receivedBytes);
 }
 
-/** Returns when all is sent, the download is broken, or the reader is detached. */
+/** Returns when all is sent, the download is broken or handed over, or the reader has found the rest elsewhere. */
 async function sendBuffered(
   body: SharedBody,
   reader: Reader,
   download: Download,
-  { now, more, taken }: Sending,
+  { now, more, taken, resume, isHandedOver }: Sending,
   endsAt: number,
-): Promise<void> {
-  const heartbeat = setInterval(() => body.readerGoesOn(reader, now()), SEEN_EVERY_MS);
+): Promise<Rest | null> {
+  // A paused client's write stays pending, so its reader is moved by a timer.
+  let moving = null as Promise<Rest | null> | null;
+  const moveTo = async (move: Move): Promise<Rest | null> => {
+    const rest = await resume(body, reader, move).catch(() => null);
+    if (rest === null) moving = null;
+    else body.leave(reader);
+    return rest;
+  };
+  const timer = setInterval(() => {
+    body.readerGoesOn(reader, now());
+    const move = moving === null && reader.at < endsAt ? body.moveOf(reader) : null;
+    if (move !== null) moving = moveTo(move);
+  }, LOOK_EVERY_MS);
   // The body may be freed while a write is pending, so each write is from a copy.
   let copy = new Uint8Array(0);
   try {
-    while (!download.isBroken && reader.checksum === null && !isSent(body, reader, endsAt)) {
+    for (;;) {
+      const rest = moving && (await moving);
+      if (rest !== null || download.isBroken || isSent(body, reader, endsAt) || isHandedOver?.()) return rest;
       body.readerGoesOn(reader, now());
       const piece = body.after(reader.at)?.subarray(0, Math.min(endsAt - reader.at, WRITE_BYTES_MAX));
       if (piece !== undefined) {
         if (copy.byteLength < piece.byteLength) copy = new Uint8Array(piece.byteLength);
         copy.set(piece);
         reader.at += piece.byteLength;
-        await download.write(copy.subarray(0, piece.byteLength));
+        await download.write(copy.subarray(0, piece.byteLength), () => body.isBlockedBy(reader));
         taken();
       } else if (body.end === 'cut' || !body.isAlive(now()))
         download.abort('the origin did not send all of it');
       else await more();
     }
   } finally {
-    clearInterval(heartbeat);
+    clearInterval(timer);
     body.leave(reader);
   }
 }

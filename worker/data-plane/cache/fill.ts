@@ -12,7 +12,6 @@ import { decideStorable, type NotStoredReason } from '../../../core/cache/storab
 import { encodeStored, type StoredResponse } from '../../../core/cache/stored-response.ts';
 import { isEventStream } from '../../../core/http/event-stream.ts';
 import { fieldValue } from '../../../core/http/fields.ts';
-import type { Reservation } from '../../../core/memory-budget.ts';
 import type { FillToken } from '../../../core/replication/state/commands.ts';
 import { fetchIdOf } from '../../../core/replication/state/commands.ts';
 import { keyOfPosts } from '../../isolate/uncacheable-keys.ts';
@@ -58,26 +57,48 @@ export function planFill(
   origin: Answered,
 ): { plan: FillPlan; keep: Keeping | null } {
   if (cached.type !== 'forward') return { plan: { type: 'none', reason: null }, keep: null };
-  let plan = planToFill(visit, cached, origin);
-  const memory = plan.type === 'fill' ? reserveBody(visit, origin) : null;
-  if (plan.type === 'fill' && memory === null) {
-    dropFill(visit, plan);
-    plan = { type: 'none', reason: 'no-memory' };
-  }
+  const plan = planToFill(visit, cached, origin);
   const { part } = cached;
   if (part !== null && !part.rest && (plan.type === 'none' || plan.join === null)) discard(part.body);
-  return { plan, keep: plan.type === 'fill' && memory !== null ? followFill(visit, plan, memory) : null };
+  if (plan.type === 'none') return { plan, keep: null };
+  const { key, token } = plan;
+  const keep = keepBody(visit, origin, {
+    share: (body) => shareFill(visit, plan, body),
+    onProgress: reportProgress(visit, key, token),
+    onCopyDropped(isUnshareable) {
+      if (isUnshareable && holdsLease(visit)) visit.edge.uncacheable.remember(key);
+      giveBackLease(visit, { key, lease: token });
+    },
+  });
+  return { plan, keep };
 }
 
-/** A body of unknown length reserves more as it grows. */
-export function reserveBody({ edge }: Visit, { response }: Answered): Reservation | null {
-  return edge.budget.reserve(response.bodyBytes ?? FIRST_BYTES);
+interface Sharing extends Pick<Keeping, 'share' | 'onProgress'> {
+  /** `isUnshareable`: further requests should not wait for each other's fetches. */
+  onCopyDropped(isUnshareable: boolean): void;
 }
 
-/** Releases the lease, and the requests that wait for the response. */
-function dropFill(visit: Visit, { key, token }: Pick<FillToMake, 'key' | 'token'>): void {
-  if (holdsLease(visit)) visit.edge.uncacheable.remember(key);
-  giveBackLease(visit, { key, lease: token });
+/** A body is shared even without room: it may find some, or else pass through to the requests that have joined it. */
+export function keepBody({ edge, route, context }: Visit, { response }: Answered, sharing: Sharing): Keeping {
+  const memory = edge.budget.open();
+  const hasRoom = memory.resize(response.bodyBytes ?? FIRST_BYTES);
+  if (!hasRoom) edge.telemetry.noMemory(context);
+  let isShared = false;
+  return {
+    bytesMax: route.cache.maxObjectBytes,
+    memory,
+    hasRoom,
+    endsWithReaders: isEventStream(response.fields),
+    share(body) {
+      isShared = true;
+      sharing.share(body);
+    },
+    onProgress: sharing.onProgress,
+    onCopyDropped(reason) {
+      if (reason === 'no-memory' && hasRoom) edge.telemetry.noMemory(context);
+      sharing.onCopyDropped(reason === 'too-large' || !isShared);
+    },
+  };
 }
 
 function planToFill(visit: Visit, cached: CacheForward, origin: Answered): FillPlan {
@@ -224,7 +245,7 @@ async function fill(visit: Visit, plan: FillToMake, end: BodyEnd): Promise<void>
     }
   }
   discard(join?.part.body);
-  if (end.type === 'complete' && holdsLease(visit)) visit.edge.uncacheable.remember(key);
+  if (came !== null && holdsLease(visit)) visit.edge.uncacheable.remember(key);
   await release(visit, key, token);
 }
 
@@ -240,17 +261,4 @@ async function write(visit: Visit, plan: FillToMake, body: Segments): Promise<vo
     .write(snapshot.shardMap, key, edge.newRequestId(), command, isStored)
     .finally(letGo);
   keepFilled(visit, key, { stored, body }, outcome, sentAt);
-}
-
-/** Shares the body while it comes in, and reports progress or that it became too large. */
-function followFill(visit: Visit, plan: FillToMake, memory: Reservation): Keeping {
-  const { key, token } = plan;
-  return {
-    bytesMax: visit.route.cache.maxObjectBytes,
-    memory,
-    endsWithReaders: isEventStream(plan.stored.fields),
-    share: (body) => shareFill(visit, plan, body),
-    onProgress: reportProgress(visit, key, token),
-    onCopyDropped: () => dropFill(visit, plan),
-  };
 }

@@ -3,7 +3,7 @@
 import type { Confirmation } from '../../../core/cache/flights.ts';
 import type { SharedAnswer } from '../../../core/cache/local-fetch.ts';
 import { decideReuse } from '../../../core/cache/reuse.ts';
-import type { WaitForFlight } from '../../../core/cache/wait-for-flight.ts';
+import { type WaitForFlight, waitsForLength } from '../../../core/cache/wait-for-flight.ts';
 import { withoutRange } from '../../../core/cache/whole-of-part.ts';
 import { fieldValue } from '../../../core/http/fields.ts';
 import { requestedRanges } from '../../../core/http/ranges.ts';
@@ -48,7 +48,7 @@ export function hitOfShared(
   const { ttlSeconds } = decision;
   const hit = { type: 'hit', stored, span: null, ttlSeconds, refresh: null, collapsed: true } as const;
   if (body instanceof Uint8Array) return { ...hit, body, bodyBytes: body.byteLength };
-  if (!body.isKept) return WAIT;
+  if (!body.isKept || waitsForLength(stored, body, nowMs)) return WAIT;
   const along = new ReadAlong(body, edge.now);
   return { ...hit, body: along, bodyBytes: body.lengthBytes ?? 0 };
 }

@@ -92,7 +92,8 @@ export function multipartBody(
   const send = async (): Promise<void> => {
     try {
       const whole = await new Response(body instanceof ReadAlong ? body.open(client) : body).arrayBuffer();
-      for (const piece of join(new Uint8Array(whole))) await download.write(piece);
+      for (const piece of join(new Uint8Array(whole)))
+        await download.write(piece, () => memory?.pressure === 'full');
       await download.close();
     } catch {
       download.abort('the stored body is incomplete');

@@ -3,9 +3,9 @@
 
 import type { BypassFetch, Waiter } from '../../../core/cache/bypass-fetches.ts';
 import { concat, lengthOf } from '../../../core/cache/segments.ts';
+import { JOIN_MS, WINDOW_BYTES } from '../../../core/cache/shared-body.ts';
 import { decideStorable } from '../../../core/cache/storable.ts';
 import { WAIT_LIMITS } from '../../../core/cache/wait-for-flight.ts';
-import { isEventStream } from '../../../core/http/event-stream.ts';
 import { allowsCopies } from '../../../core/replication/client/read-level.ts';
 import { BOUND_MS } from '../../../core/replication/state/limits.ts';
 import { sleep } from '../../runtime/waiting.ts';
@@ -13,7 +13,7 @@ import type { Answered } from '../attempts/make-attempt.ts';
 import type { BodyEnd, Keeping } from '../bodies/body-source.ts';
 import type { Visit } from '../request/visit.ts';
 import type { CacheAnswer, KeyedLookup } from './cache-answer.ts';
-import { reserveBody } from './fill.ts';
+import { keepBody } from './fill.ts';
 import { hitOfShared } from './join-flight.ts';
 import { holdsLease } from './lease.ts';
 import { recall } from './memory-copies.ts';
@@ -66,7 +66,8 @@ function reuseMsOf({ snapshot }: Visit): number {
 
 export interface SharedBypass {
   readonly keep: Keeping;
-  finish(end: BodyEnd): void;
+  /** The body stays in memory until the promise resolves. */
+  finish(end: BodyEnd): Promise<void> | undefined;
 }
 
 /** Null if the leader's response can answer no other request. */
@@ -84,29 +85,31 @@ export function shareBypass(visit: Visit, running: BypassFetch, origin: Answered
   const releaseWaiters = () => edge.uncacheable.remember(running.leader.id);
   const isFresh = stored !== null && !stored.alwaysValidate && stored.freshUntilAt > receivedAt;
   const isShared = isFresh && stored.part === null && (response.bodyBytes ?? 0) <= bytesMax;
-  const memory = isShared ? reserveBody(visit, origin) : null;
-  if (!isShared || memory === null) {
+  if (!isShared) {
     releaseWaiters();
     return null;
   }
   edge.uncacheable.forget(running.leader.id);
   return {
-    keep: {
-      bytesMax,
-      memory,
-      endsWithReaders: isEventStream(stored.fields),
+    keep: keepBody(visit, origin, {
       share: (body) => edge.bypassFetches.share(running, { stored, body }, edge.now()),
       onProgress() {},
-      onCopyDropped: releaseWaiters,
-    },
+      onCopyDropped: (isUnshareable) => isUnshareable && releaseWaiters(),
+    }),
     finish(end) {
       const came = end.type === 'complete' ? end.bytes : null;
-      const body = came !== null && edge.budget.hasRoom(lengthOf(came)) ? concat(came) : null;
+      if (came !== null && lengthOf(came) > WINDOW_BYTES && !edge.budget.hasRoom(lengthOf(came))) {
+        // There is no room for a copy, so waiters that have yet to poll read the original.
+        running.goesOn(edge.now());
+        return sleep(JOIN_MS).then(() => edge.bypassFetches.end(running, null));
+      }
+      const body = came && concat(came);
       edge.bypassFetches.end(running, body);
-      if (body === null || !allowsCopies(route.cache.consistency)) return;
+      if (body === null || !allowsCopies(route.cache.consistency)) return undefined;
       const askedAt = running.beganAt;
       const copy = { stored, body, askedAt, usableUntil: askedAt + reuseMsOf(visit) };
       edge.memory(snapshot.config.l1.bytesMax).keep(key, copy, edge.now());
+      return undefined;
     },
   };
 }

@@ -116,7 +116,7 @@ async function respond(
   const isLarge = replies.reduce<number>((sum, reply) => sum + sizeOf(reply), 0) > BUFFERED_BYTES_MAX;
   if (isLarge || replies.some((reply) => reply instanceof StreamedReply)) {
     const { readable, writable } = new IdentityTransformStream();
-    void writeStream(chunks, writable).then(() => memory.release());
+    void writeStream(chunks, writable, memory.isInTheWay).then(() => memory.release());
     return new Response(readable, { headers });
   }
   const whole: Uint8Array[] = [];

@@ -8,6 +8,7 @@ import type { Edge } from '../../isolate/edge.ts';
 import { isDraining, onDrain } from '../../runtime/drain.ts';
 import { API_IDLE_MS, StreamStalled, unlessStalled } from '../../runtime/read-stream.ts';
 import { within } from '../../runtime/waiting.ts';
+import { ClientWriter } from '../../runtime/write-stream.ts';
 import { ValueMemory } from '../store/value-memory.ts';
 import { binaryOf, bytesOf } from './binary-text.ts';
 import { RedisConnection } from './connection.ts';
@@ -74,6 +75,7 @@ export async function serveRedis(socket: Socket, edge: Edge, context: ExecutionC
   const connection = new RedisConnection(edge, context, memory);
   const backlog = new Backlog(socket.readable);
   const writer = socket.writable.getWriter();
+  const client = new ClientWriter(writer);
   const parser = new RespReader();
   const authDeadlineAt = edge.now() + AUTH_TIMEOUT_MS;
   const timeoutMs = () => (connection.isAuthenticated ? API_IDLE_MS : authDeadlineAt - edge.now());
@@ -109,7 +111,7 @@ export async function serveRedis(socket: Socket, edge: Edge, context: ExecutionC
   };
 
   const send = async (chunk: Uint8Array): Promise<unknown> => {
-    const written = writer.write(chunk).then(() => true);
+    const written = client.write(chunk, memory.isInTheWay).then(() => true);
     if (!connection.isAuthenticated) return unlessStalled(written, timeoutMs());
     if (await within(written, READ_AHEAD_AFTER_MS)) return;
     let isBlocked = true;
@@ -121,8 +123,8 @@ export async function serveRedis(socket: Socket, edge: Edge, context: ExecutionC
     while (isBlocked) {
       const problem = await makeRoom(() => isBlocked);
       if (!isBlocked) break;
-      if (problem === null) await unlessStalled(backlog.more(), API_IDLE_MS);
-      else if (refusal !== null) await unlessStalled(written, API_IDLE_MS);
+      if (problem === null) await backlog.more();
+      else if (refusal !== null) await written;
       else if (!(await within(written, OVERFLOW_AFTER_MS))) refusal = problem;
     }
     return written;

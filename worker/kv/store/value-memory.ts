@@ -59,6 +59,11 @@ export class ValueMemory {
     return this.#reservation !== null;
   }
 
+  /** True if it holds memory that others wait for. */
+  readonly isInTheWay = (): boolean =>
+    this.isHeld &&
+    (this.#reservation?.pressure === 'full' || [...this.#queue.members].some((other) => other.#isWaiting));
+
   /**
    * Sets the size of one part, and waits for room as long as it `isNeeded`. Throws a 503 problem if no holder has
    * finished for a long time. One call at a time.

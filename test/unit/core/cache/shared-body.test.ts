@@ -1,7 +1,7 @@
 // A body in memory while it comes in, its readers, and its share of the memory budget.
 import { describe, expect, it } from 'vitest';
 import { checksumOf, EMPTY_CHECKSUM } from '../../../../core/cache/segments.ts';
-import { FIRST_BYTES, type Reader, SharedBody } from '../../../../core/cache/shared-body.ts';
+import { FIRST_BYTES, JOIN_MS, type Reader, SharedBody } from '../../../../core/cache/shared-body.ts';
 import { MemoryBudget, RESERVATION_TTL_MS } from '../../../../core/memory-budget.ts';
 
 const MIB = 2 ** 20;
@@ -12,8 +12,16 @@ const pattern = Buffer.alloc(
 const checksumUpTo = (at: number) => checksumOf(pattern.subarray(0, at), EMPTY_CHECKSUM);
 
 function open(lengthBytes: number | null, bytesMax: number, budget = new MemoryBudget(() => 0)) {
-  const body = new SharedBody(lengthBytes, bytesMax, 0, budget.reserve(lengthBytes ?? FIRST_BYTES));
-  const add = (bytes: number) => body.add(pattern.subarray(body.receivedBytes, body.receivedBytes + bytes));
+  const body = new SharedBody(
+    lengthBytes,
+    bytesMax,
+    0,
+    budget.reserve(lengthBytes ?? FIRST_BYTES) ?? budget.open(),
+  );
+  const add = (bytes: number, nowMs = 0) => {
+    body.add(pattern.subarray(body.receivedBytes, body.receivedBytes + bytes));
+    return body.pace(nowMs);
+  };
   const drain = (reader: Reader) => {
     for (let bytes = body.after(reader.at); bytes !== null; bytes = body.after(reader.at)) {
       expect(pattern.subarray(reader.at, reader.at + bytes.byteLength).equals(bytes)).toBe(true);
@@ -63,34 +71,80 @@ describe('a shared body', () => {
     const { body, budget, add, drain } = open(null, bytesMax);
     const others = budget.reserve(Math.max(0, taken - FIRST_BYTES))?.bytes ?? 0;
     const reader = body.enter(0);
-    add(4 * MIB);
-    expect([body.isKept, body.pace()]).toEqual([false, 'ahead']);
+    expect([add(4 * MIB, JOIN_MS), body.isKept]).toEqual(['wait', false]);
     drain(reader);
-    expect([body.pace(), budget.reservedBytes - others, body.finish()]).toEqual(['more', 0, null]);
+    expect([body.pace(JOIN_MS), budget.reservedBytes - others, body.finish()]).toEqual(['more', 0, null]);
   });
 
-  it('follows its fastest reader, and detaches a slow one when the room is needed', () => {
-    const { body, budget, add, drain } = open(null, MIB);
-    const [slow, near, fast] = [body.enter(0), body.enter(0), body.enter(0)];
-    for (let i = 0; i < 8; i++) add(MIB);
+  /** No room for a body of 2 MB. */
+  function fullBudget() {
+    const budget = new MemoryBudget(() => 0);
+    while (budget.reserve(MIB / 8) !== null);
+    return budget;
+  }
+
+  it('waits for more readers before it gives up its first bytes, and borrows for them', () => {
+    const [alone, shared] = [open(2_000_000, 2 * MIB, fullBudget()), open(2_000_000, 2 * MIB, fullBudget())];
+    for (const { body, add } of [alone, shared]) {
+      body.enter(0);
+      expect([add(500_000, JOIN_MS - 1), body.isKept]).toEqual(['wait', true]);
+    }
+    alone.body.pace(JOIN_MS);
+    const before = shared.budget.reservedBytes;
+    shared.body.enter(JOIN_MS - 1);
+    expect([alone.body.isKept, shared.add(1_500_000, 10 * JOIN_MS)]).toEqual([false, 'more']);
+    expect([shared.body.finish() !== null, shared.budget.reservedBytes - before]).toEqual([true, 2_000_000]);
+  });
+
+  it('follows its fastest reader, and sends a slow one away once', () => {
+    const { body, add, drain } = open(null, MIB);
+    const readers = [body.enter(0), body.enter(0), body.enter(0)] as const;
+    const [slow, near, fast] = readers;
+    add(8 * MIB);
     [slow.at, near.at] = [1_500_001, 7 * MIB];
     drain(fast);
-    expect([body.pace(), slow.checksum]).toEqual(['more', null]);
-    budget.reserve(35 * MIB);
-    expect([slow, near, fast].map(({ checksum }) => checksum)).toEqual([checksumUpTo(1_500_001), null, null]);
-    drain(near);
+    expect([body.pace(0), body.checksumAt(slow)]).toEqual(['more', checksumUpTo(1_500_001)]);
+    const moves = readers.map((reader) => [1, 2, 3].map(() => body.moveOf(reader)).join());
+    expect(moves).toEqual([',origin,', ',,', ',,']);
+    drain(slow);
   });
 
-  it('gives way to others only after it is stored', () => {
+  it('waits for a slow reader that cannot go, if there is no room for its bytes', () => {
+    const { body, add, drain } = open(null, MIB, fullBudget());
+    const [slow, fast] = [body.enter(0), body.enter(0)];
+    add(3 * MIB);
+    drain(fast);
+    expect([body.pace(0), body.isBlockedBy(slow), body.isBlockedBy(fast)]).toEqual(['wait', true, false]);
+    drain(slow);
+    expect([body.pace(0), body.isBlockedBy(slow)]).toEqual(['more', false]);
+  });
+
+  it('does not wait for a reader whose request was cancelled', () => {
+    const { body, add, drain } = open(null, MIB, fullBudget());
+    const [, fast] = [body.enter(0), body.enter(10_000)];
+    add(3 * MIB);
+    drain(fast);
+    expect([body.pace(14_999), body.pace(15_000), body.pace(15_000)]).toEqual(['wait', 'wait', 'more']);
+  });
+
+  it.each([
+    [1, 'origin'],
+    [4, null],
+  ])('sends %i readers away only after it is stored, and when room is short', (count, last) => {
     const { body, budget, add } = open(8 * MIB, 8 * MIB);
-    const places = [700_000, 0, 5];
-    const readers = places.map((at) => Object.assign(body.enter(0), { at }));
+    const [reader] = Array.from({ length: count }, () => body.enter(0)) as [Reader];
+    const move = () => body.moveOf(reader) ?? body.moveOf(reader);
     add(8 * MIB);
     body.finish();
-    expect(budget.reserve(30 * MIB)).toBeNull();
+    const other = budget.reserve(20 * MIB);
+    expect(move()).toBeNull();
     body.close();
-    expect(budget.reserve(30 * MIB)?.bytes).toBe(30 * MIB);
-    expect(readers.map(({ checksum }) => checksum)).toEqual(places.map(checksumUpTo));
+    other?.resize(0);
+    expect(move()).toBeNull();
+    other?.resize(20 * MIB);
+    expect(move()).toBe('shard');
+    other?.resize(30 * MIB);
+    expect(move()).toBe(last);
   });
 
   it('notices that its readers and its fetch were cancelled', () => {
