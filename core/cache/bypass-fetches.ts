@@ -56,14 +56,20 @@ export class BypassFetches {
     return ++this.#arrivals;
   }
 
-  /** The fetch to wait for, or a new one that the waiter leads. Null: too many are running. O(variants × fields). */
-  join(waiter: Waiter, nowMs: number): BypassFetch | null {
-    const url = this.#urls.get(waiter.id) ?? this.#add(waiter.id, nowMs);
-    if (url === null) return null;
+  /** The running fetch of the waiter's variant. O(variants × fields). */
+  find(waiter: Waiter, nowMs: number): BypassFetch | null {
+    const url = this.#urls.get(waiter.id);
+    if (url === undefined) return null;
     url.fetches = url.fetches.filter((running) => running.isAlive(nowMs));
     const variant = selectingFields(url.vary, waiter.fields);
-    const running = url.fetches.find(({ leader }) => matchesSelecting(variant, leader.fields));
-    if (running !== undefined || url.fetches.length >= VARIANTS_MAX) return running ?? null;
+    return url.fetches.find(({ leader }) => matchesSelecting(variant, leader.fields)) ?? null;
+  }
+
+  /** The fetch to wait for, or a new one that the waiter leads. Null: too many are running. */
+  join(waiter: Waiter, nowMs: number): BypassFetch | null {
+    const running = this.find(waiter, nowMs);
+    const url = this.#urls.get(waiter.id) ?? this.#add(waiter.id, nowMs);
+    if (running !== null || url === null || url.fetches.length >= VARIANTS_MAX) return running;
     const begun = new BypassFetch(waiter, this.#arrivals, nowMs);
     url.fetches.push(begun);
     return begun;

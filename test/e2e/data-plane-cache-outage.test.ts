@@ -4,14 +4,29 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, describe, it } from 'vitest';
 import { type Product, startProduct } from '../support/product.ts';
-import { waitUntil } from '../support/wait-until.ts';
-import { askEdge } from './ask-edge.ts';
+import { outlast, waitUntil } from '../support/wait-until.ts';
+import { type Ask, askEdge } from './ask-edge.ts';
 
 /** By path: how many requests the origin has had. */
 const counts = new Map<string, number>();
 let finishHeld = (): void => {};
-const origin = createServer(({ url = '', headers }, response) => {
+const film = Buffer.alloc(
+  3_000_000,
+  Uint8Array.from({ length: 251 }, (_, i) => i),
+);
+const origin = createServer(({ url = '', method, headers }, response) => {
   counts.set(url, (counts.get(url) ?? 0) + 1);
+  const filmBytes = Number(/^\/film\/(\d+)/.exec(url)?.[1] ?? 0);
+  if (filmBytes > 0) {
+    const [first = 0, last = filmBytes - 1] = headers.range?.match(/\d+/g)?.map(Number) ?? [];
+    response.writeHead(headers.range ? 206 : 200, {
+      'content-length': last + 1 - first,
+      'x-seen': `${method} ${headers.cookie ?? ''}`.trim(),
+      ...(headers.range && { 'content-range': `bytes ${first}-${last}/${filmBytes}` }),
+    });
+    response.end(film.subarray(first, last + 1));
+    return;
+  }
   response.setHeader('vary', 'x-kind');
   if (url.includes('?click')) response.writeHead(301, { location: '/landing' });
   if (headers['if-none-match']) response.statusCode = 304;
@@ -32,6 +47,7 @@ beforeAll(async () => {
   await once(origin.listen(0, '127.0.0.1'), 'listening');
   const cache = { enabled: true, defaultTtlSeconds: 600, key: { query: { exclude: ['click'] } } };
   product = await startProduct({
+    edges: 2,
     entry: 'test/support/faulty-worker.ts',
     config: {
       pools: {
@@ -40,7 +56,7 @@ beforeAll(async () => {
       routes: [
         {
           id: 'strict',
-          match: { paths: ['/strict'] },
+          match: { paths: ['/strict', '/film/77'] },
           pool: 'web',
           cache: { ...cache, consistency: 'linearizable' },
         },
@@ -48,13 +64,17 @@ beforeAll(async () => {
       ],
     },
   });
+  await breakShards();
+});
+
+async function breakShards(): Promise<void> {
   const { shards } = (await (await product.admin('/v1/shards')).json()) as {
     shards: { members: { id: string }[] }[];
   };
   for (const { id: name } of shards.flatMap(({ members }) => members)) {
     await product.faults('POST', { binding: 'SHARD_REPLICA', name, fault: { type: 'unreachable' } });
   }
-});
+}
 afterAll(async () => {
   await product?.stop();
   origin.close();
@@ -62,6 +82,70 @@ afterAll(async () => {
 
 const get = async (path: string, headers = {}) =>
   JSON.parse(`${(await askEdge(product.url, 'site.test', { path, headers })).body}`);
+
+const ask = (what: Ask) => askEdge(product.url, 'site.test', what);
+const boundsSince = (startedAt: number) => Math.ceil((performance.now() - startedAt) / 5_000);
+
+describe('without a shard, HEAD and range requests', () => {
+  const HEAD = { method: 'HEAD' };
+  const RANGE = { headers: { range: 'bytes=10-19' } };
+
+  it('share a HEAD, which answers no GET', async ({ expect }) => {
+    const path = '/film/2999999';
+    const startedAt = performance.now();
+    const answers = await Promise.all(Array.from({ length: 30 }, () => ask({ ...HEAD, path })));
+    const seen = answers.map(
+      ({ status, headers }) => `${status} ${headers['x-seen']} ${headers['content-length']}`,
+    );
+    expect(new Set(seen)).toEqual(new Set(['200 HEAD 2999999']));
+    expect(counts.get(path)).toBeLessThanOrEqual(boundsSince(startedAt));
+    expect((await ask({ path })).body.length).toBe(2_999_999);
+  });
+
+  it.for([
+    ['different ranges of a small file', 1_000_000, 30, 2],
+    ['equal ranges of a file over the limit', 3_000_000, 3, 4],
+  ] as const)('share fetches for %s', async ([, bytes, ranges, fetches], { expect }) => {
+    const path = `/film/${bytes}`;
+    const startedAt = performance.now();
+    const firsts = Array.from({ length: 30 }, (_, i) => (i % ranges) * 30_000 + 1);
+    const answers = await Promise.all(
+      firsts.map((first) => ask({ path, headers: { range: `bytes=${first}-${first + 99}` } })),
+    );
+    expect(answers.map(({ status, headers, body }) => [status, headers['content-range'], body])).toEqual(
+      firsts.map((first) => [
+        206,
+        `bytes ${first}-${first + 99}/${bytes}`,
+        film.subarray(first, first + 100),
+      ]),
+    );
+    expect(counts.get(path)).toBeLessThanOrEqual(fetches * boundsSince(startedAt));
+  });
+
+  it.for([HEAD, RANGE])('share no personal response: %j', async (kind: Ask, { expect }) => {
+    const cookies = ['user=a', 'user=b', 'user=c'];
+    const answers = await Promise.all(
+      cookies.map((cookie) => ask({ ...kind, path: '/film/55', headers: { ...kind.headers, cookie } })),
+    );
+    expect(answers.map(({ headers }) => `${headers['x-seen']}`.split(' ')[1])).toEqual(cookies);
+  });
+
+  it.for([HEAD, RANGE])('reuse no earlier fetch on a linearizable route: %j', async (kind, { expect }) => {
+    for (let i = 0; i < 3; i++) {
+      const before = counts.get('/film/77') ?? 0;
+      await ask({ ...kind, path: '/film/77' });
+      expect(counts.get('/film/77')).toBeGreaterThan(before);
+    }
+  });
+
+  it.for([HEAD, RANGE])('see the change of their client: %j', async (kind, { expect }) => {
+    const path = `/film/${'method' in kind ? 2_500_000 : 2_600_000}`;
+    await ask({ ...kind, path });
+    await ask({ method: 'PUT', path, body: 'x' });
+    await ask({ ...kind, path });
+    expect(counts.get(path)).toBe(3);
+  });
+});
 
 describe('without a shard', () => {
   it.for(['/small', '/large'])('requests for %s share a fetch for each variant', async (path, { expect }) => {
@@ -127,4 +211,32 @@ describe('without a shard', () => {
     await askEdge(product.url, 'site.test', { method: 'PUT', path: '/changed', body: 'x' });
     expect(await get('/changed')).toEqual({ version: 3 });
   });
+});
+
+it.for([
+  ['the shard', []],
+  ['the shard and the coordinator', ['purge-coordinator']],
+] as const)('a change made without %s holds afterwards, at every edge', async ([, names], { expect }) => {
+  const path = `/edited-${names.length}`;
+  const askAt = (edge: number) => askEdge(product.urls[edge] ?? '', 'site.test', { path });
+  const versionAt = async (edge: number) => JSON.parse(`${(await askAt(edge)).body}`).version;
+  const untilStored = () =>
+    waitUntil(async () => /uri-miss.*stored/.test(`${(await askAt(0)).headers['cache-status']}`));
+  await product.faults('DELETE');
+  await untilStored();
+  await waitUntil(async () => /hit; ttl=\d+$/.test(`${(await askAt(1)).headers['cache-status']}`));
+  await breakShards();
+  for (const name of names) {
+    await product.faults('POST', { binding: 'PURGE_COORDINATOR', name, fault: { type: 'unreachable' } });
+  }
+  const changed = await ask({ method: 'POST', path, body: 'x' });
+  expect(changed.headers['cache-status']).toContain('invalidation-not-confirmed');
+  const changedAt = counts.get(path) ?? 0;
+  // By then the edge has given up its own write.
+  await outlast(6_000);
+  await product.faults('DELETE');
+  expect(await versionAt(0)).toBeGreaterThan(changedAt);
+  await waitUntil(async () => (await versionAt(1)) > changedAt);
+  await product.admin('/v1/purge', { method: 'POST', json: { urls: [`http://site.test${path}`] } });
+  await untilStored();
 });

@@ -11,6 +11,7 @@ import { discardBodies, type Miss } from './cache/cache-answer.ts';
 import { reusePolicyOf } from './cache/cache-lookup.ts';
 import { giveBackLease, holdLease } from './cache/lease.ts';
 import { interpret } from './cache/read-lookup.ts';
+import { leadFetch } from './cache/without-shard.ts';
 import { fetchForCache } from './refresh.ts';
 import type { Visit } from './request/visit.ts';
 import type { WholeBeside } from './store.ts';
@@ -23,7 +24,9 @@ const STORED_FIRST_BYTES_MAX = 1_048_576;
 
 /** Starts to fetch the whole, at once or after the part is stored. null if there is nothing to fetch or to tell. */
 export function bringWhole(visit: Visit, cached: Miss, origin: Answered): WholeBeside | null {
-  if (cached.type !== 'forward' || origin.response.status !== 206) return null;
+  const isBypass = cached.type === 'bypass' && cached.leads !== undefined;
+  if ((cached.type !== 'forward' && !isBypass) || origin.response.status !== 206) return null;
+  const { key } = visit.keyedUrl;
   const { request, route, fields, edge, context } = visit;
   const { response, requestedAt, receivedAt } = origin;
   const exchange = {
@@ -35,33 +38,41 @@ export function bringWhole(visit: Visit, cached: Miss, origin: Answered): WholeB
   };
   const wish = wishForWhole(exchange, route.cache, route.cache.maxObjectBytes);
   if (wish.type === 'leave') return wish.reason === null ? null : { detail: wish.reason, partIsOver: null };
-  if (!edge.wholeFetches.begin(cached.key, edge.now())) return null;
+  if (!edge.wholeFetches.begin(key, edge.now())) return null;
   const room = edge.budget.reserve(wish.bytesMax);
   if (room === null) {
     edge.telemetry.noMemory(context);
-    edge.wholeFetches.end(cached.key, false, edge.now());
+    edge.wholeFetches.end(key, false, edge.now());
     return { detail: 'no-memory', partIsOver: null };
   }
-  const begin = () => holdMemory(room, () => fetchWhole(visit, cached.key, room));
-  if (response.bodyBytes !== null && response.bodyBytes <= STORED_FIRST_BYTES_MAX) {
+  const begin = () => holdMemory(room, () => fetchWhole(visit.forCache(), isBypass, room));
+  if (!isBypass && response.bodyBytes !== null && response.bodyBytes <= STORED_FIRST_BYTES_MAX) {
     return { detail: 'whole-follows', partIsOver: begin };
   }
   context.waitUntil(begin());
   return { detail: 'whole-follows', partIsOver: null };
 }
 
-async function fetchWhole(visit: Visit, key: string, room: Reservation): Promise<void> {
+async function fetchWhole(visit: Visit, isBypass: boolean, room: Reservation): Promise<void> {
   const { edge } = visit;
+  const { key } = visit.keyedUrl;
   let isStored = false;
+  let letGo = (): void => {};
   try {
-    isStored = await lookUpAndFetch(visit.forCache(), key, room);
+    const cached = isBypass ? (leadFetch(visit) ?? true) : await takeLease(visit, key);
+    if (typeof cached === 'boolean') isStored = cached;
+    else {
+      letGo = holdLease(visit, cached);
+      isStored = await fetchForCache(visit, cached, room);
+    }
   } finally {
+    letGo();
     edge.wholeFetches.end(key, isStored, edge.now());
   }
 }
 
-/** True if the whole is stored, as far as that is known. */
-async function lookUpAndFetch(visit: Visit, key: string, room: Reservation): Promise<boolean> {
+/** Without a lease: whether the whole is stored, as far as that is known. */
+async function takeLease(visit: Visit, key: string): Promise<Miss | boolean> {
   const { edge, snapshot, fields, route } = visit;
   const lookup = await edge.shards.lookup(snapshot.shardMap, {
     key,
@@ -84,10 +95,5 @@ async function lookUpAndFetch(visit: Visit, key: string, room: Reservation): Pro
     discardBodies(cached);
     return false;
   }
-  const letGo = holdLease(visit, cached);
-  try {
-    return await fetchForCache(visit, cached, room);
-  } finally {
-    letGo();
-  }
+  return cached;
 }

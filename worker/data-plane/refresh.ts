@@ -5,7 +5,7 @@ import { fieldsToRefresh } from '../../core/cache/revalidation.ts';
 import { hasValidator } from '../../core/cache/validators.ts';
 import type { Reservation } from '../../core/memory-budget.ts';
 import { discard } from '../runtime/discard.ts';
-import type { CacheForward, CacheHit } from './cache/cache-answer.ts';
+import type { CacheForward, CacheHit, Miss } from './cache/cache-answer.ts';
 import { giveBackLease, holdLeaseAside } from './cache/lease.ts';
 import { forward } from './forward.ts';
 import type { Visit } from './request/visit.ts';
@@ -57,13 +57,11 @@ async function renew(visit: Visit, cached: CacheForward): Promise<void> {
  * Call while holding the lease. True if the response came whole and may be stored. `room` was set aside for the body,
  * and is released just before the fill reserves it.
  */
-export async function fetchForCache(
-  visit: Visit,
-  cached: CacheForward,
-  room?: Reservation,
-): Promise<boolean> {
+export async function fetchForCache(visit: Visit, cached: Miss, room?: Reservation): Promise<boolean> {
   // A revalidation reserves for itself, before it returns.
-  if (cached.stale !== null) room?.release();
+  if (cached.type === 'forward' && cached.stale !== null) room?.release();
+  const id = (cached.type === 'bypass' ? cached.leads?.leader.id : undefined) ?? visit.keyedUrl.key;
+  const isShared = () => !visit.edge.uncacheable.has(id);
   const origin = await forward(visit, cached, await selectPool(visit));
   room?.release();
   if (origin.type === 'failed') return false;
@@ -73,10 +71,11 @@ export async function fetchForCache(
   } else {
     // The copy for the shard is made while the body passes.
     const { body, plan } = store(visit, cached, origin);
-    const bytesMax = plan.type === 'fill' ? visit.route.cache.maxObjectBytes : 0;
+    const isKept = cached.type === 'bypass' ? isShared() : plan.type === 'fill';
+    const bytesMax = isKept ? visit.route.cache.maxObjectBytes : 0;
     if (!(await readUpTo(body, origin.response.bodyBytes, bytesMax))) return false;
   }
-  return !visit.edge.uncacheable.has(cached.key);
+  return isShared();
 }
 
 /** False if the body breaks off, or is longer than `bytesMax`: then the rest is not read. */

@@ -49,7 +49,8 @@ export function store(
   }
   const updating = updateByHead(visit, cached, origin);
   if (updating) context.waitUntil(updating);
-  const bypass = cached.type === 'bypass' && cached.leads ? shareBypass(visit, cached.leads, origin) : null;
+  const leads = cached.type === 'bypass' ? cached.leads : undefined;
+  const bypass = leads && shareBypass(visit, leads, origin, whole?.detail === 'whole-follows');
   const keep = filling ?? bypass?.keep ?? null;
   const onEnd = (end: BodyEnd): Promise<void> | undefined => {
     done(bodyFault(end, response.bodyBytes));

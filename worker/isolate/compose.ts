@@ -8,6 +8,7 @@ import { WholeFetches } from '../../core/cache/whole-fetches.ts';
 import { healthMonitor, homeOf, type SingleObject, singleObject } from '../../core/config/named-objects.ts';
 import { ProofLog } from '../../core/load-balancing/health/proof-log.ts';
 import { MemoryBudget } from '../../core/memory-budget.ts';
+import { PendingInvalidations } from '../../core/purging/pending-invalidations.ts';
 import { seededRandom } from '../../core/random.ts';
 import { GroupFreshness } from '../../core/replication/client/group-freshness.ts';
 import type { DirectoryRpc } from '../../durable-objects/interfaces/directory.ts';
@@ -96,6 +97,7 @@ function createEdge(env: Env): Edge {
     passwords: new Passwords(now),
     flights: new Flights(),
     bypassFetches: new BypassFetches(),
+    invalidations: new PendingInvalidations(),
     platformCache: new PlatformCache({ open: () => caches.open('roundel'), now, prefix: prefixOf(env) }),
     contacts: new GroupFreshness(),
     changes: new GroupFreshness(),

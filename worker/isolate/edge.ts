@@ -6,6 +6,7 @@ import type { WholeFetches } from '../../core/cache/whole-fetches.ts';
 import type { ParsedTarget } from '../../core/http/target.ts';
 import type { ProofLog } from '../../core/load-balancing/health/proof-log.ts';
 import type { MemoryBudget } from '../../core/memory-budget.ts';
+import type { PendingInvalidations } from '../../core/purging/pending-invalidations.ts';
 import type { Random } from '../../core/random.ts';
 import type { GroupFreshness } from '../../core/replication/client/group-freshness.ts';
 import type { DirectoryRpc } from '../../durable-objects/interfaces/directory.ts';
@@ -46,6 +47,7 @@ export interface Edge {
   readonly passwords: Passwords;
   readonly flights: Flights;
   readonly bypassFetches: BypassFetches;
+  readonly invalidations: PendingInvalidations;
   readonly platformCache: PlatformCache;
   /** By each group's newest op. It decides whether copies in the data center's cache may be used. */
   readonly contacts: GroupFreshness;

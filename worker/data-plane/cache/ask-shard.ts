@@ -12,6 +12,7 @@ import { sleep } from '../../runtime/waiting.ts';
 import type { ShardFailure } from '../../shards/shard-call.ts';
 import type { Visit } from '../request/visit.ts';
 import { type CacheAnswer, type CacheForward, discardBodies, type KeyedLookup } from './cache-answer.ts';
+import { repeatInvalidations } from './invalidate.ts';
 import { joinFlight, partOfFlight, WAIT } from './join-flight.ts';
 import { noteContact, recall, remember } from './memory-copies.ts';
 import { takeCopy } from './platform-copies.ts';
@@ -20,6 +21,8 @@ import { withoutShard } from './without-shard.ts';
 
 export async function askShard(visit: Visit, keyed: KeyedLookup): Promise<CacheAnswer> {
   const { edge, method, fields, route } = visit;
+  repeatInvalidations(visit);
+  if (edge.invalidations.has(keyed.key)) return withoutShard(visit, keyed);
   const mayUseCopies = allowsCopies(route.cache.consistency);
   const copied = mayUseCopies && edge.platformCache.isThere ? await takeCopy(visit, keyed) : null;
   if (copied !== null) return copied;

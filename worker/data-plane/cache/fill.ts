@@ -79,9 +79,13 @@ interface Sharing extends Pick<Keeping, 'share' | 'onProgress'> {
 }
 
 /** A body is shared even without room: it may find some, or else pass through to the requests that have joined it. */
-export function keepBody({ edge, route, context }: Visit, { response }: Answered, sharing: Sharing): Keeping {
+export function keepBody(
+  { edge, route, method, context }: Visit,
+  { response }: Answered,
+  sharing: Sharing,
+): Keeping {
   const memory = edge.budget.open();
-  const hasRoom = memory.resize(response.bodyBytes ?? FIRST_BYTES);
+  const hasRoom = method === 'HEAD' || memory.resize(response.bodyBytes ?? FIRST_BYTES);
   if (!hasRoom) edge.telemetry.noMemory(context);
   let isShared = false;
   return {

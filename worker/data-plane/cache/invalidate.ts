@@ -1,11 +1,14 @@
 // Invalidates what is stored of a URL when a request changes it through the edge (RFC 9111 §4.4). The purge is
 // logged, so a fetch that began before the change cannot store the old response. The client's response waits for the
-// purge, up to a limit: then the client reads nothing older afterwards.
+// purge, up to a limit: then the client reads nothing older afterwards. What is not confirmed by then goes to the
+// purge coordinator, and this isolate bypasses the shard for those URLs until it is done.
 import { urlsToInvalidate } from '../../../core/cache/invalidation.ts';
 import { groupTagsToInvalidate } from '../../../core/cache/response-tags.ts';
 import { parseTarget } from '../../../core/http/target.ts';
+import { type InvalidationBatch, SENDER_LOST_MS } from '../../../core/purging/pending-invalidations.ts';
+import type { Edge } from '../../isolate/edge.ts';
 import { forgetCopies, type PurgedHere } from '../../processes/other-edges.ts';
-import { within } from '../../runtime/waiting.ts';
+import { sleep, within } from '../../runtime/waiting.ts';
 import type { UnstagedCommand } from '../../shards/staging.ts';
 import type { Answered } from '../attempts/make-attempt.ts';
 import type { Visit } from '../request/visit.ts';
@@ -14,6 +17,9 @@ import { type PostFill, planPostFill } from './fill.ts';
 import { keysOfUrl } from './keys-of-url.ts';
 
 const PURGE_WAIT_MS = 3_000;
+const REPEAT_PAUSE_MS = 1_000;
+/** How long one request follows purges that the coordinator has stored. Cloudflare allows 30 s after a response. */
+const FOLLOW_MS = 20_000;
 
 export type Invalidation =
   | 'nothing-to-do'
@@ -45,18 +51,24 @@ async function purge(
 ): Promise<Invalidation> {
   const { request, target, edge, snapshot } = visit;
   const keys = new Set(urls.flatMap((url) => keysOf(visit, url)));
+  const unconfirmed = new Set(keys);
   let isStored = false;
   const purges = [...keys].map(async (key) => {
     const command: UnstagedCommand =
       key === fill?.key ? fill : { type: 'purge', selector: { type: 'url', key } };
     const outcome = await edge.shards.write(snapshot.shardMap, key, edge.newRequestId(), command);
     if (outcome.type === 'result' && outcome.result.type === 'filled') isStored = true;
+    if (outcome.type === 'result') unconfirmed.delete(key);
     await forgetCopies(edge, { keys: [key], seen: lastPurgeOf(visit, key) });
     return outcome.type === 'result';
   });
-  if (tags.length > 0) purges.push(purgeTags(visit, tags));
+  // Tagged responses may be in every shard, so the coordinator purges them.
+  if (tags.length > 0)
+    purges.push(purgeBatch(edge, { purgeId: edge.newRequestId(), keys: [], tags }).then(Boolean));
   const confirmed = await within(Promise.all(purges), PURGE_WAIT_MS);
   if (confirmed?.every((isDone) => isDone)) return isStored ? 'done-and-stored' : 'done';
+  edge.invalidations.add(unconfirmed, tags);
+  repeatInvalidations(visit);
   // Without a shard, isolates reuse their own fetches, and the client reads here next.
   await forgetCopies(edge, { keys: tags.length > 0 ? null : [...keys], seen: [] });
   edge.telemetry.event(
@@ -71,22 +83,37 @@ async function purge(
   return 'not-confirmed';
 }
 
-/** Tagged responses may be in every shard, so the coordinator purges them. */
-async function purgeTags({ edge }: Visit, tags: readonly string[]): Promise<boolean> {
-  const purgeId = edge.newRequestId();
-  let seen: PurgedHere['seen'] = [];
-  const nothingElse = { keys: [], prefixes: [], all: false, namespaces: [], soft: false };
+/** Sends what is pending in the background, unless another request does. */
+export function repeatInvalidations({ edge, context }: Visit): void {
+  if (edge.invalidations.needsSender(edge.now())) context.waitUntil(sendPending(edge));
+}
+
+async function sendPending(edge: Edge): Promise<void> {
+  const { invalidations } = edge;
+  const endsAt = edge.now() + FOLLOW_MS;
+  while (invalidations.isVolatile || edge.now() < endsAt) {
+    const batch = invalidations.next(edge.newRequestId(), edge.now());
+    if (batch === null) break;
+    const isDone = await within(purgeBatch(edge, batch), SENDER_LOST_MS - 2 * REPEAT_PAUSE_MS);
+    if (isDone !== null) invalidations.answered(batch, isDone);
+    if (!isDone) await sleep(REPEAT_PAUSE_MS);
+  }
+  invalidations.senderEnds();
+}
+
+/** Whether every shard has confirmed. Null if the coordinator may not have the purge. */
+async function purgeBatch(edge: Edge, batch: InvalidationBatch): Promise<boolean | null> {
+  const nothingElse = { prefixes: [], all: false, namespaces: [], soft: false };
   try {
     const { type, bookmarks } = await edge
       .purgeCoordinator()
-      .purge({ purgeId, by: 'origin', tags, ...nothingElse });
-    seen = Object.entries(bookmarks);
+      .purge({ ...batch, by: 'origin', ...nothingElse });
+    const seen = Object.entries(bookmarks);
     for (const [groupId, viewstamp] of seen) edge.shards.sawPurge(groupId, viewstamp);
+    if (type === 'done') await forgetCopies(edge, { keys: batch.tags.length > 0 ? null : batch.keys, seen });
     return type === 'done';
   } catch {
-    return false;
-  } finally {
-    await forgetCopies(edge, { keys: null, seen });
+    return null;
   }
 }
 

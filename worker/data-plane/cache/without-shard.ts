@@ -1,21 +1,27 @@
 // Serves requests whose shard is unreachable: they share fetches (core/cache/bypass-fetches.ts), and the responses stay
 // in the isolate's memory for the staleness bound. The usual rules decide what may be shared, and with whom.
+//
+// HEAD and range requests use a running fetch of the whole response, and otherwise share fetches of their own kind. One
+// range request goes first. If it does not bring the whole (bring-whole.ts), only equal ranges share a fetch.
 
 import type { BypassFetch, Waiter } from '../../../core/cache/bypass-fetches.ts';
+import { canAnswer } from '../../../core/cache/respond.ts';
 import { concat, lengthOf } from '../../../core/cache/segments.ts';
 import { JOIN_MS, WINDOW_BYTES } from '../../../core/cache/shared-body.ts';
 import { decideStorable } from '../../../core/cache/storable.ts';
 import { WAIT_LIMITS } from '../../../core/cache/wait-for-flight.ts';
+import { asksForPart, withoutRange } from '../../../core/cache/whole-of-part.ts';
+import { type Fields, fieldValue } from '../../../core/http/fields.ts';
+import type { SelectingFields } from '../../../core/http/vary.ts';
 import { allowsCopies } from '../../../core/replication/client/read-level.ts';
 import { BOUND_MS } from '../../../core/replication/state/limits.ts';
 import { sleep } from '../../runtime/waiting.ts';
 import type { Answered } from '../attempts/make-attempt.ts';
 import type { BodyEnd, Keeping } from '../bodies/body-source.ts';
 import type { Visit } from '../request/visit.ts';
-import type { CacheAnswer, KeyedLookup } from './cache-answer.ts';
+import type { CacheAnswer, KeyedLookup, Miss } from './cache-answer.ts';
 import { keepBody } from './fill.ts';
 import { hitOfShared } from './join-flight.ts';
-import { holdsLease } from './lease.ts';
 import { recall } from './memory-copies.ts';
 
 const BYPASS = { type: 'bypass', forward: 'bypass', reason: 'shard-unavailable' } as const;
@@ -24,33 +30,71 @@ const BYPASS = { type: 'bypass', forward: 'bypass', reason: 'shard-unavailable' 
 const SPECIAL = new Set(['authorization', 'cookie', 'cache-control', 'range']);
 
 export async function withoutShard(visit: Visit, keyed: KeyedLookup): Promise<CacheAnswer> {
-  const { edge, route } = visit;
-  const waiter = waiterOf(visit, keyed);
+  const { edge, route, method, fields } = visit;
+  const { bypassFetches, uncacheable } = edge;
+  const isForPart = asksForPart(visit);
+  const ofKind = waiterOf(visit);
+  const ofWhole = { ...ofKind, id: idOf(visit, 'GET', withoutRange(fields)) };
+  const ofRange = { ...ofKind, id: JSON.stringify([ofKind.id, fieldValue(fields, 'range')]) };
+  const ownKeyed = { ...keyed, keyParts: keyPartsOf(visit) };
   const givesUpAt = edge.now() + WAIT_LIMITS.waitMs;
-  let running: BypassFetch | null = null;
+  let running = null as BypassFetch | null;
   for (let pauseMs = WAIT_LIMITS.pauseMinMs; ; pauseMs = Math.min(2 * pauseMs, WAIT_LIMITS.pauseMaxMs)) {
     const nowMs = edge.now();
-    const shared = running?.answerFor(waiter, nowMs);
-    const hit = shared ? hitOfShared(visit, shared, keyed) : null;
-    if (hit?.type === 'hit') return hit;
-    const copy = allowsCopies(route.cache.consistency) ? recall(visit, keyed, nowMs) : null;
-    if (copy !== null) return copy;
-    if (hit?.type === 'alone' || !holdsLease(visit) || nowMs >= givesUpAt) return BYPASS;
-    running = edge.bypassFetches.join(waiter, nowMs);
+    const shared = running?.answerFor(ofKind, nowMs);
+    // A range needs the length.
+    if (shared && !(isForPart && 'lengthBytes' in shared.body && shared.body.lengthBytes === null)) {
+      const hit = hitOfShared(visit, shared, running?.leader.id === ofWhole.id ? keyed : ownKeyed);
+      if (hit.type === 'hit') return hit;
+      if (hit.type === 'alone' && shared.stored.part === null) return BYPASS;
+    }
+    if (allowsCopies(route.cache.consistency)) {
+      const copy = recall(visit, keyed, nowMs) ?? (method === 'HEAD' ? recall(visit, ownKeyed, nowMs) : null);
+      if (copy !== null) return copy;
+    }
+    if (nowMs >= givesUpAt) return BYPASS;
+    const waiter: Waiter = isForPart && uncacheable.has(ofKind.id) ? ofRange : ofKind;
+    const whole: BypassFetch | null = uncacheable.has(ofWhole.id) ? null : bypassFetches.find(ofWhole, nowMs);
+    running = whole ?? bypassFetches.join(waiter, nowMs);
     if (running === null) return BYPASS;
     if (running.leader === waiter) return { ...BYPASS, leads: running };
     // One request still leads, so that sharing resumes with the first good response after an error.
-    if (edge.uncacheable.has(waiter.id)) return BYPASS;
+    if (uncacheable.has(running.leader.id)) return BYPASS;
     await sleep(pauseMs);
   }
 }
 
-function waiterOf(visit: Visit, { key, keyParts, isAlias }: KeyedLookup): Waiter {
-  const { edge, snapshot, route, fields } = visit;
+/** For a fetch without a client. Null if another one is running. */
+export function leadFetch(visit: Visit): Miss | null {
+  const waiter = waiterOf(visit);
+  const running = visit.edge.bypassFetches.join(waiter, visit.edge.now());
+  return running?.leader === waiter ? { ...BYPASS, leads: running } : null;
+}
+
+/** A response to HEAD has no body, so it is kept under a key part that no GET has. */
+function keyPartsOf(visit: Visit): SelectingFields {
+  const keyParts = visit.keyPartsBy(visit.fields);
+  return visit.method === 'HEAD' ? [...keyParts, ['request method', 'HEAD']] : keyParts;
+}
+
+function idOf(visit: Visit, method = visit.method, fields: Fields = visit.fields): string {
+  const { key, isAlias } = visit.keyedUrl;
   const special = fields.map(([name]) => name).filter((name) => SPECIAL.has(name));
+  return JSON.stringify([
+    key,
+    visit.keyPartsBy(fields),
+    isAlias,
+    special,
+    method,
+    asksForPart({ method, fields }),
+  ]);
+}
+
+function waiterOf(visit: Visit): Waiter {
+  const { edge, snapshot, route, fields } = visit;
   const { forgottenAt } = edge.memory(snapshot.config.l1.bytesMax);
   return {
-    id: JSON.stringify([key, keyParts, isAlias, special]),
+    id: idOf(visit),
     fields,
     number: edge.bypassFetches.arrive(),
     acceptsAfter: allowsCopies(route.cache.consistency)
@@ -71,25 +115,32 @@ export interface SharedBypass {
 }
 
 /** Null if the leader's response can answer no other request. */
-export function shareBypass(visit: Visit, running: BypassFetch, origin: Answered): SharedBypass | null {
+export function shareBypass(
+  visit: Visit,
+  running: BypassFetch,
+  origin: Answered,
+  bringsWhole: boolean,
+): SharedBypass | null {
   const { edge, snapshot, route, method, fields } = visit;
   const { response, requestedAt, receivedAt } = origin;
   const { key, isAlias } = visit.keyedUrl;
-  const keyParts = visit.keyPartsBy(fields);
-  const verdict = decideStorable(
-    { request: { method, fields, isAlias }, response, keyParts, requestedAt, receivedAt },
-    route.cache,
-  );
+  const isHead = method === 'HEAD';
+  const request = { method: 'GET', fields: isHead ? withoutRange(fields) : fields, isAlias };
+  const exchange = { request, response, keyParts: keyPartsOf(visit), requestedAt, receivedAt };
+  const verdict = decideStorable(exchange, route.cache);
   const stored = verdict.type === 'storable' ? verdict.stored : null;
-  const bytesMax = route.cache.maxObjectBytes;
   const releaseWaiters = () => edge.uncacheable.remember(running.leader.id);
   const isFresh = stored !== null && !stored.alwaysValidate && stored.freshUntilAt > receivedAt;
-  const isShared = isFresh && stored.part === null && (response.bodyBytes ?? 0) <= bytesMax;
-  if (!isShared) {
+  const fits = isHead || (response.bodyBytes ?? 0) <= route.cache.maxObjectBytes;
+  const answers =
+    isFresh &&
+    (stored.part === null || (response.bodyBytes !== null && canAnswer(stored, visit, receivedAt)));
+  if (!answers || !fits) {
     releaseWaiters();
     return null;
   }
   edge.uncacheable.forget(running.leader.id);
+  if (stored.part !== null && !bringsWhole) edge.uncacheable.remember(idOf(visit));
   return {
     keep: keepBody(visit, origin, {
       share: (body) => edge.bypassFetches.share(running, { stored, body }, edge.now()),

@@ -33,6 +33,14 @@ describe('a purge through the coordinator', () => {
     expect(book.take(P, ALL, 6)).toBe('open');
   });
 
+  it('invalidations leave half of the room to other purges', () => {
+    const book = new PurgeBook(new MemoryIntents());
+    const taken = Array.from({ length: OPEN_MAX }, (_, i) =>
+      book.take({ ...P, purgeId: `p${i}`, by: 'origin' }, ALL, 5),
+    );
+    expect([taken.indexOf('full'), book.take(P, ALL, 5)]).toEqual([OPEN_MAX / 2, 'new']);
+  });
+
   it('a purge is done when every shard has committed it, in whichever round', () => {
     const store = new MemoryIntents();
     const book = new PurgeBook(store);
