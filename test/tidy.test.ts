@@ -101,6 +101,13 @@ describe('the rules bite', () => {
     expect(rulesBroken('worker/api/client.ts', "import { Problem } from './problem.ts';")).toEqual(['arrow']);
   });
 
+  it('refuses a lab that imports another', () => {
+    const imports = (folder: string) =>
+      rulesBroken('tools/bench/live/planted.ts', `import { x } from '../${folder}/x.ts';`);
+    expect(imports('shards')).toEqual(['arrow']);
+    expect(imports('harness')).toEqual([]);
+  });
+
   it('lets the Worker see a Durable Object as a type only', () => {
     const asType = "import type { DirectoryRpc } from '../durable-objects/interfaces/directory.ts';";
     expect(rulesBroken('worker/planted.ts', asType)).toEqual([]);

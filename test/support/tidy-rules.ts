@@ -42,6 +42,9 @@ const CORE_PACKAGES = ['zod', 'structured-headers', 'jsonc-parser'];
 /** Parts of core that must not know one another: they meet in compose.ts and in the Durable Objects. */
 const SEPARATE_IN_CORE = ['replication', 'load-balancing', 'cache', 'config'];
 
+/** What the labs, the other folders of tools/bench, may import besides themselves. */
+const SHARED_BY_LABS = ['harness', 'load', 'report', 'support'];
+
 interface Import {
   readonly specifier: string;
   readonly typeOnly: boolean;
@@ -89,6 +92,10 @@ function arrows(file: SourceFile): Finding[] {
       refuse(`only types may be imported here, or zod is bundled (${specifier})`);
     }
     if (targetRoom === room) {
+      const [lab, other] = [file.path, target].map((path) => /^tools\/bench\/([^/]+)\//.exec(path)?.[1]);
+      if (lab && other && lab !== other && !SHARED_BY_LABS.includes(other)) {
+        refuse(`${lab} may not import the lab ${other}`);
+      }
       if (room === 'core') {
         const from = file.path.split('/')[1] ?? '';
         const to = target.split('/')[1] ?? '';

@@ -5,7 +5,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:f
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { repository } from '../../local/support/repository.ts';
-import { cpuMicros } from '../bench/harness/cpu-time.ts';
+import { cpuMicros } from '../bench/harness/process-usage.ts';
 
 const ROUNDS = 5;
 const CLOCK_TICK_MS = 10;

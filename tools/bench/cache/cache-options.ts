@@ -1,7 +1,8 @@
 // The command-line options of the cache lab, and what they are parsed to.
+
 import { resolve } from 'node:path';
 import { type Command, InvalidArgumentError } from 'commander';
-import { type Capacity, parseCapacities } from '../harness/eviction/capacity.ts';
+import { type Capacity, capacityList } from '../harness/eviction/capacity.ts';
 import { readTrace, type Trace } from '../harness/eviction/trace.ts';
 import { InputError } from '../support/input-error.ts';
 import { CONTENDERS } from './run-cache.ts';
@@ -13,14 +14,6 @@ export interface CacheFlags {
 }
 
 const DEFAULT_CAPACITIES = '1%,10%,25%';
-
-function capacities(text: string): Capacity[] {
-  const parsed = parseCapacities(text);
-  if (parsed === null) {
-    throw new InvalidArgumentError('It must be percentages over 0 and up to 100, such as 1%,10%.');
-  }
-  return parsed;
-}
 
 function policies(text: string): string[] {
   const names = text.split(',').map((name) => name.trim());
@@ -43,7 +36,7 @@ export function addCacheOptions(command: Command): void {
     .option(
       '--capacity <list>',
       `shares of each trace's distinct bytes (default: ${DEFAULT_CAPACITIES})`,
-      capacities,
+      capacityList,
     )
     .option('--policy <list>', `which of: ${[...CONTENDERS.keys()].join(', ')} (default: all)`, policies);
 }
@@ -55,7 +48,7 @@ export function cacheInputs(flags: CacheFlags, folder: string) {
   if (twice !== undefined) throw new InputError(`Cannot use the trace ${twice} twice`);
   return {
     traces: files.map((file): Trace => readTrace(resolve(folder, file), file)),
-    capacities: flags.capacity ?? capacities(DEFAULT_CAPACITIES),
+    capacities: flags.capacity ?? capacityList(DEFAULT_CAPACITIES),
     policies: flags.policy ?? [...CONTENDERS.keys()],
   };
 }

@@ -1,7 +1,7 @@
 // The cache report as text: a table for each trace with a row for each policy, and the figures with their goals.
-import Table from 'cli-table3';
+
 import { bytesText } from '../report/number-row.ts';
-import { environmentText, numbersTable, PLAIN } from '../report/numbers-table.ts';
+import { environmentText, numbersTable, tableOf } from '../report/numbers-table.ts';
 import type { CacheRow } from './cache-numbers.ts';
 import type { CacheReport } from './run-cache.ts';
 
@@ -17,33 +17,25 @@ export function cacheTable({ environment, traces, results, speed, numbers }: Cac
     const rows = results.filter((result) => result.trace === trace);
     const capacities = [...new Set(rows.map(({ capacity }) => capacity))];
     const isSized = distinctBytes !== objects;
-    const table = new Table({
-      ...PLAIN,
-      head: ['policy', ...capacities],
-      colAligns: ['left', ...capacities.map(() => 'right' as const)],
-    });
-    for (const policy of new Set(rows.map((row) => row.policy))) {
-      const cells = rows.filter((row) => row.policy === policy).map((row) => missText(row, isSized));
-      table.push([policy, ...cells]);
-    }
+    const lines = [...new Set(rows.map((row) => row.policy))].map((policy) => [
+      policy,
+      ...rows.filter((row) => row.policy === policy).map((row) => missText(row, isSized)),
+    ]);
+    const table = tableOf(['policy', ...capacities], lines);
     const size = isSized ? `, ${bytesText(distinctBytes)}` : '';
     parts.push(`\n${trace}: ${requests} requests of ${objects} objects${size}\n${table}`);
   }
-  const table = new Table({
-    ...PLAIN,
-    head: ['trace', 'capacity', 'roundel', 'lru-cache', 'ratio'],
-    colAligns: ['left', 'right', 'right', 'right', 'right'],
-  });
   const millions = (perSecond: number): string => `${(perSecond / 1e6).toFixed(2)} M/s`;
-  for (const row of speed) {
-    table.push([
+  const table = tableOf(
+    ['trace', 'capacity', 'roundel', 'lru-cache', 'ratio'],
+    speed.map((row) => [
       row.trace,
       row.capacity,
       millions(row.roundelPerSecond),
       millions(row.lruCachePerSecond),
       `${row.ratio.toFixed(2)} ×`,
-    ]);
-  }
+    ]),
+  );
   parts.push(`\nRequests a second of processor time (get, and set where it missed)\n${table}`);
   parts.push(`\n${numbersTable(numbers)}`);
   return parts.join('\n');

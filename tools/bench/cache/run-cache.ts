@@ -5,8 +5,8 @@ import { type Capacity, capacityBytes } from '../harness/eviction/capacity.ts';
 import { EVICTION_POLICIES } from '../harness/eviction/policies.ts';
 import { type Misses, simulate } from '../harness/eviction/simulate.ts';
 import type { Trace } from '../harness/eviction/trace.ts';
-import { describeEnvironment, type Environment } from '../report/environment.ts';
-import type { NumberRow } from '../report/number-row.ts';
+import type { LabOptions, LabReport } from '../harness/lab.ts';
+import { describeEnvironment } from '../report/environment.ts';
 import { simulateBelady } from './belady.ts';
 import { type CacheRow, cacheNumbers } from './cache-numbers.ts';
 import { Gdsf } from './gdsf.ts';
@@ -27,21 +27,15 @@ export const CONTENDERS: ReadonlyMap<string, Simulation> = new Map<string, Simul
   ['belady', simulateBelady],
 ]);
 
-export interface CacheOptions {
-  readonly quick: boolean;
-  readonly seed: number;
+export interface CacheOptions extends LabOptions {
   /** If empty, synthetic traces are used. */
   readonly traces: readonly Trace[];
   readonly capacities: readonly Capacity[];
   /** Names from CONTENDERS. */
   readonly policies: readonly string[];
-  /** Receives one line at a time. */
-  readonly progress: (line: string) => void;
 }
 
-export interface CacheReport {
-  readonly lab: 'cache';
-  readonly environment: Environment;
+export interface CacheReport extends LabReport<'cache'> {
   readonly traces: readonly {
     readonly trace: string;
     readonly requests: number;
@@ -50,7 +44,6 @@ export interface CacheReport {
   }[];
   readonly results: readonly CacheRow[];
   readonly speed: readonly SpeedRow[];
-  readonly numbers: readonly NumberRow[];
 }
 
 const ALL_HELD: Capacity = { text: '100%', share: 1 };

@@ -1,7 +1,7 @@
 // The distribution report as text: a table for each size and weight pattern, and the figures with their goals.
-import Table from 'cli-table3';
+
 import { bytesText } from '../report/number-row.ts';
-import { environmentText, numbersTable, PLAIN } from '../report/numbers-table.ts';
+import { environmentText, numbersTable, tableOf } from '../report/numbers-table.ts';
 import type { DistributionReport, DistributionRow } from './run-distribution.ts';
 
 const percent = (ratio: number): string => `${(100 * ratio).toFixed(2)}%`;
@@ -53,13 +53,7 @@ export function distributionTable({ environment, keys, rows, numbers }: Distribu
       ideal?.onAdd && ideal.onRemove
         ? ` (at best ${percent(ideal.onAdd.ideal)} of the keys move on add, ${percent(ideal.onRemove.ideal)} on remove)`
         : '';
-    const table = new Table({
-      head: HEAD,
-      ...PLAIN,
-      colAligns: ['left', ...HEAD.slice(1).map(() => 'right' as const)],
-    });
-    table.push(...group.map(distributionRow));
-    parts.push(`\n${title}${best}`, table.toString());
+    parts.push(`\n${title}${best}`, tableOf(HEAD, group.map(distributionRow)));
   }
   parts.push('', numbersTable(numbers));
   return parts.join('\n');

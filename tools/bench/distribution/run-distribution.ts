@@ -1,6 +1,8 @@
 // The distribution lab: every strategy, next to npm packages and the published settings of other load balancers, for
 // various sizes, weights and key popularities.
+
 import { seededRandom } from '../../../core/random.ts';
+import type { LabOptions, LabReport } from '../harness/lab.ts';
 import {
   KEY_LENGTH,
   type Member,
@@ -10,8 +12,7 @@ import {
   type WeightPattern,
   zipf,
 } from '../load/workload.ts';
-import { describeEnvironment, type Environment } from '../report/environment.ts';
-import type { NumberRow } from '../report/number-row.ts';
+import { describeEnvironment } from '../report/environment.ts';
 import type { Contender } from './contender.ts';
 import {
   bestMs,
@@ -28,13 +29,6 @@ import { consistentHashPackage, hashringPackage, NPM_PACKAGES } from './npm-pack
 import { measureNumbers } from './numbers.ts';
 import { OWN_STRATEGIES } from './own-strategies.ts';
 import { PLAIN_RINGS } from './plain-rings.ts';
-
-export interface DistributionOptions {
-  readonly quick: boolean;
-  readonly seed: number;
-  /** Receives one line at a time. */
-  readonly progress: (line: string) => void;
-}
 
 export interface DistributionRow {
   readonly contender: string;
@@ -58,12 +52,9 @@ export interface DistributionRow {
   readonly picksPerSecond: number;
 }
 
-export interface DistributionReport {
-  readonly lab: 'distribution';
-  readonly environment: Environment;
+export interface DistributionReport extends LabReport<'distribution'> {
   readonly keys: { readonly count: number; readonly length: number; readonly zipfExponent: number };
   readonly rows: readonly DistributionRow[];
-  readonly numbers: readonly NumberRow[];
 }
 
 const BACKENDS = [10, 50, 200, 1000] as const;
@@ -90,7 +81,7 @@ function measureRow(
   backends: number,
   weights: WeightPattern,
   traffic: Traffic,
-  { quick, seed }: DistributionOptions,
+  { quick, seed }: LabOptions,
 ): DistributionRow {
   const { keys } = traffic;
   const build = (members: readonly Member[]) => contender.build(members, seededRandom(seed));
@@ -122,7 +113,7 @@ function measureRow(
 
 /** The rows for these numbers of backends: every contender with every weight pattern. */
 export function measureRows(
-  options: DistributionOptions,
+  options: LabOptions,
   sizes: readonly number[],
   contenders: readonly Contender[] = CONTENDERS,
 ): DistributionRow[] {
@@ -141,7 +132,7 @@ export function measureRows(
 }
 
 /** A quick run uses an eighth of the keys and fewer repetitions. It takes about 20 s instead of two minutes. */
-export function runDistribution(options: DistributionOptions): DistributionReport {
+export function runDistribution(options: LabOptions): DistributionReport {
   const rows = measureRows(options, BACKENDS);
   options.progress('distribution: numbers to reach');
   const { quick, seed } = options;

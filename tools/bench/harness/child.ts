@@ -1,8 +1,6 @@
 // Starts the programs that a lab needs, each as its own process. They end with the lab, however it ends.
 import { type ChildProcess, type SpawnOptions, spawn } from 'node:child_process';
-import { fileURLToPath } from 'node:url';
-
-export const repository = fileURLToPath(new URL('../../..', import.meta.url));
+import { repository } from '../../../local/support/repository.ts';
 
 const running = new Set<ChildProcess>();
 process.on('exit', () => {
@@ -32,4 +30,31 @@ export function ended(child: ChildProcess, signal: NodeJS.Signals): Promise<void
     child.once('exit', () => resolve());
     child.kill(signal);
   });
+}
+
+/** A process that replies to each message with one message. */
+export interface IpcProcess {
+  readonly pid: number;
+  /** Resolves with the next message from the process, after sending `question` if there is one. */
+  ask<T>(question?: object): Promise<T>;
+  stop(): Promise<void>;
+}
+
+/** `file` is relative to the repository. */
+export function startIpcProcess(file: string, args: readonly string[] = []): IpcProcess {
+  const child: ChildProcess = runNode([file, ...args], { stdio: ['ignore', 'ignore', 'inherit', 'ipc'] });
+  return {
+    pid: child.pid ?? 0,
+    ask: <T>(question?: object) =>
+      new Promise<T>((resolve, reject) => {
+        const gone = () => reject(new Error(`Cannot go on: ${file} has ended`));
+        child.once('exit', gone);
+        child.once('message', (message) => {
+          child.off('exit', gone);
+          resolve(message as T);
+        });
+        if (question) child.send(question);
+      }),
+    stop: () => ended(child, 'SIGKILL'),
+  };
 }

@@ -2,13 +2,17 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ConfigDocument } from '../../../core/config/schema/schema.ts';
+import { repository } from '../../../local/support/repository.ts';
 import { until } from '../support/until.ts';
 import { ended, runNode } from './child.ts';
+import { childrenRunning } from './process-usage.ts';
 import { removeFolder, temporaryFolder } from './temporary-folder.ts';
 
 export interface EdgeProcess {
   /** The process id of `npm start`; workerd is its child. */
   readonly pid: number;
+  /** Of the first workerd, which has the Durable Objects; null if the system does not tell. */
+  readonly workerdPid: number | null;
   /** Without a slash at the end. */
   readonly url: string;
   readonly token: string;
@@ -31,6 +35,8 @@ export interface EdgeProcessOptions {
   readonly stateDir?: string;
   /** Workerd processes that share the port. Default: one, so that figures of all machines compare the same. */
   readonly processes?: number;
+  /** The folder of another checkout to start, with its dependencies installed. */
+  readonly checkout?: string;
 }
 
 export async function startEdgeProcess(options: EdgeProcessOptions = {}): Promise<EdgeProcess> {
@@ -41,7 +47,11 @@ export async function startEdgeProcess(options: EdgeProcessOptions = {}): Promis
   const { npm_lifecycle_event: _, ...env } = process.env;
   const own = ['--port', '0', '--state', stateDir, '--config', configFile];
   const args = ['local/start.ts', '--no-mocks', '--processes', String(options.processes ?? 1), ...own];
-  const child = runNode(args, { env, stdio: ['ignore', 'pipe', 'pipe'] });
+  const child = runNode(args, {
+    cwd: options.checkout ?? repository,
+    env,
+    stdio: ['ignore', 'pipe', 'pipe'],
+  });
   let out = '';
   let err = '';
   child.stdout?.on('data', (data) => {
@@ -71,6 +81,7 @@ export async function startEdgeProcess(options: EdgeProcessOptions = {}): Promis
   };
   return {
     pid: child.pid ?? 0,
+    workerdPid: childrenRunning(child.pid ?? 0, 'workerd\0serve')[0] ?? null,
     url,
     token,
     admin,

@@ -2,7 +2,7 @@
 // it never limits a round. It is a process of its own. Over IPC it sends its port, and on request the number of
 // requests it has received. Its argument is the Cache-Control header, "no-store" by default.
 import { createServer } from 'node:net';
-import { BODY_BYTES } from './plain-answer.ts';
+import { BODY_BYTES } from './sample-site.ts';
 
 const [cacheControl = 'no-store'] = process.argv.slice(2);
 const HEAD = [

@@ -1,20 +1,13 @@
 // Summarizes the rounds of the live lab, without any input or output.
-import type { Turn } from '../harness/taking-turns.ts';
+
+import type { Turn } from '../harness/compare.ts';
+import { summarize } from '../harness/summarize.ts';
+import type { OpenResult } from '../load/open-round.ts';
+import { type NumberRow, row } from '../report/number-row.ts';
 import { median, quantile } from '../support/statistics.ts';
+import type { WorkloadName } from './workloads.ts';
 
-/** One turn of a contender in a closed loop. */
-export interface ClosedTurn
-  extends Pick<Turn, 'requests' | 'failures' | 'perSecond' | 'cpuMicros' | 'loadCpuMicros'> {
-  /** How many requests each origin received. */
-  readonly atOrigins: readonly number[];
-}
-
-/** One turn of a contender in an open loop. */
-export interface OpenTurn {
-  readonly tookMs: readonly number[];
-  readonly failures: number;
-  readonly lateMs: readonly number[];
-}
+export type ClosedTurn = Omit<Turn, 'bodyBytes' | 'elapsedMs'>;
 
 export interface Throughput {
   /** Medians over the turns. The ratio to the base is computed within each round. */
@@ -57,18 +50,18 @@ const sum = (values: readonly number[]): number => values.reduce((total, value) 
 /** `turns` and `base` are in the order of the rounds. */
 export function throughputOf(turns: readonly ClosedTurn[], base: readonly ClosedTurn[]): Throughput {
   const requests = sum(turns.map((turn) => turn.requests));
-  const cpu = turns.flatMap(({ cpuMicros }) => cpuMicros ?? []);
+  const { perSecond, perSecondRatio, cpuMicros } = summarize('', turns, base);
   const atOrigins = (turns[0]?.atOrigins ?? []).map((_, i) =>
     sum(turns.map((turn) => turn.atOrigins[i] ?? 0)),
   );
   // An origin that only received the few requests that fill a cache or check its health does not count.
   const asked = atOrigins.filter((count) => count > 0.01 * requests);
   return {
-    perSecond: median(turns.map(({ perSecond }) => perSecond)),
-    ratio: median(turns.map(({ perSecond }, i) => perSecond / (base[i]?.perSecond ?? Number.NaN))),
+    perSecond,
+    ratio: perSecondRatio,
     requests,
     failures: sum(turns.map(({ failures }) => failures)),
-    cpuMicros: cpu.length === 0 ? null : median(cpu),
+    cpuMicros,
     loadCores: median(turns.map(({ perSecond, loadCpuMicros }) => (perSecond * loadCpuMicros) / 1e6)),
     originRatio: sum(atOrigins) / requests,
     busiestOrigin: asked.length < 2 ? null : (Math.max(...asked) * asked.length) / sum(asked),
@@ -89,8 +82,8 @@ export function waitedQuantile(tookMs: readonly number[], failures: number, q: n
 const over = (own: number | null, base: number | null): number | null =>
   own === null || base === null ? null : own / base;
 
-export function latencyOf(turns: readonly OpenTurn[], base: readonly OpenTurn[]): Latency {
-  const quantilesOf = (of: readonly OpenTurn[]) => {
+export function latencyOf(turns: readonly OpenResult[], base: readonly OpenResult[]): Latency {
+  const quantilesOf = (of: readonly OpenResult[]) => {
     const tookMs = of.flatMap((turn) => turn.tookMs);
     const failures = sum(of.map((turn) => turn.failures));
     const at = (q: number) => waitedQuantile(tookMs, failures, q);
@@ -119,4 +112,49 @@ export function latencyOf(turns: readonly OpenTurn[], base: readonly OpenTurn[])
       0.99,
     ),
   };
+}
+
+interface Named {
+  readonly workload: WorkloadName;
+  readonly contender: string;
+}
+export interface ThroughputRow extends Named, Throughput {
+  readonly connections: number;
+}
+export interface LatencyRow extends Named, Latency {
+  /** How many requests per second were due. */
+  readonly rate: number;
+}
+
+/**
+ * The requests per second of a proxied GET compared to the bare pass-through Worker (docs/benchmarks.md says why the
+ * goal is missed).
+ */
+const PROXY_GOAL = 0.85;
+const PRODUCT = 'Roundel';
+
+/** For every row of the product, the ratios to its base: requests per second, then the median time. */
+export function numbersOf(throughput: readonly ThroughputRow[], latency: readonly LatencyRow[]): NumberRow[] {
+  const ours = ({ contender }: { contender: string }) => contender.startsWith(PRODUCT);
+  const ratios = throughput.filter(ours).map(({ workload, contender, connections, ratio }) => {
+    const figure = `${workload}: requests/s of ${contender}, ${connections} connections`;
+    return workload === 'proxy' ? row(figure, ratio, '×', '≥', PROXY_GOAL) : row(figure, ratio, '×');
+  });
+  const waits = latency
+    .filter(ours)
+    .flatMap(({ workload, contender, rate, p50Ratio }) =>
+      p50Ratio === null ? [] : [row(`${workload}: median wait with ${contender}, ${rate}/s`, p50Ratio, '×')],
+    );
+  const failures = [...throughput, ...latency].filter(ours).map((one) => one.failures);
+  return [
+    ...ratios,
+    ...waits,
+    row(
+      'failed requests of Roundel',
+      failures.reduce((sum, count) => sum + count, 0),
+      'count',
+      '≤',
+      0,
+    ),
+  ];
 }

@@ -1,10 +1,11 @@
 // The command-line options of the live lab, and what they are parsed to.
 import { type Command, InvalidArgumentError } from 'commander';
 import { STRATEGY_TYPES } from '../../../core/config/schema/strategy-schema.ts';
-import type { StrategyType } from '../resilience/stand.ts';
 import { InputError } from '../support/input-error.ts';
 import { namedList, numberList, numberWithin } from '../support/list-options.ts';
 import { WORKLOADS, type Workload } from './workloads.ts';
+
+type StrategyType = (typeof STRATEGY_TYPES)[number];
 
 export interface LiveFlags {
   readonly workload?: readonly Workload[];

@@ -1,5 +1,6 @@
 // The plots of the live lab: for each workload the requests per second compared to its base, and for each rate the
 // time that users wait.
+import { ratioPlot } from '../harness/summarize.ts';
 import type { DotPlot, Plot } from '../report/plot.ts';
 import type { LiveReport } from './run-live.ts';
 
@@ -29,21 +30,12 @@ function throughputPlot(title: string, base: string, own: LiveReport['throughput
   const contenders = [...new Set(own.map(({ contender }) => contender))];
   const ratioOf = (contender: string, count: number) =>
     own.find((row) => row.contender === contender && row.connections === count)?.ratio ?? null;
-  const first = connections[0] ?? 0;
-  const said = contenders
-    .filter((contender) => contender !== base)
-    .map((contender) => `${contender}: ${ratioOf(contender, first)?.toFixed(2) ?? 'unknown'}`);
-  return {
-    kind: 'dots',
-    title: `Requests/s, ${title}`,
-    sentence: `Times the requests/s of "${base}" over ${first} connections. ${said.join('; ')}.`,
-    axis: { label: `against "${base}"`, scale: 'linear', mark: { value: 1, label: base } },
-    series: connections.map((count) => `${count} connections`),
-    rows: contenders.map((contender) => ({
-      label: contender,
-      values: connections.map((count) => ratioOf(contender, count)),
-    })),
-  };
+  const lead = `Times the requests/s of "${base}" over ${connections.join(' and ')} connections`;
+  return ratioPlot(
+    { title: `Requests/s, ${title}`, lead, base },
+    contenders.map((label) => ({ label, values: connections.map((count) => ratioOf(label, count)) })),
+    connections.map((count) => `${count} connections`),
+  );
 }
 
 function latencyPlot(rate: number, rows: LiveReport['latency']): DotPlot {

@@ -1,20 +1,18 @@
 // The live report as text: ratios and absolute figures, then how long users wait.
-import Table from 'cli-table3';
-import { environmentText, microsText, numbersTable, PLAIN } from '../report/numbers-table.ts';
-import type { LatencyRow, ThroughputRow } from './live-numbers.ts';
+import { environmentText, microsText, numbersTable, tableOf, timesText } from '../report/numbers-table.ts';
+import type { LatencyRow, ThroughputRow } from './live-figures.ts';
 import type { LiveReport } from './run-live.ts';
 
 /** Above this, the load itself was the limit. */
 const LOAD_CORES_MAX = 0.9;
 
-const times = (ratio: number | null): string => (ratio === null ? '–' : ratio.toFixed(2));
 const ms = (value: number | null): string => (value === null ? '–' : value.toFixed(value < 10 ? 2 : 0));
 
 function throughputRow(row: ThroughputRow): string[] {
   const { perSecond, ratio, failures, cpuMicros, loadCores, originRatio, busiestOrigin } = row;
   return [
     row.contender,
-    times(ratio),
+    timesText(ratio),
     `${loadCores > LOAD_CORES_MAX ? '≥ ' : ''}${perSecond.toFixed(0)}`,
     String(failures),
     microsText(cpuMicros),
@@ -28,8 +26,8 @@ function latencyRow(row: LatencyRow): string[] {
   const { p50Ratio, p99Ratio, p50, p99Turn, p99, p999, failures, requests, lateP99 } = row;
   return [
     row.contender,
-    times(p50Ratio),
-    times(p99Ratio),
+    timesText(p50Ratio),
+    timesText(p99Ratio),
     ms(p50),
     ms(p99Turn),
     ms(p99),
@@ -39,11 +37,6 @@ function latencyRow(row: LatencyRow): string[] {
     ms(lateP99),
   ];
 }
-
-const right = (count: number) => [
-  'left' as const,
-  ...Array.from({ length: count - 1 }, () => 'right' as const),
-];
 
 export function liveTable(report: LiveReport): string {
   const { environment, rounds, roundMs, workloads, throughput, latency, skipped, load, numbers } = report;
@@ -64,10 +57,11 @@ export function liveTable(report: LiveReport): string {
         'at origins',
         'busiest origin',
       ];
-      const table = new Table({ head, ...PLAIN, colAligns: right(head.length) });
       const rows = throughput.filter((row) => row.workload === name && row.connections === connections);
-      table.push(...rows.map(throughputRow));
-      parts.push(`\n${name}: ${summary}; closed loop, ${connections} connections`, table.toString());
+      parts.push(
+        `\n${name}: ${summary}; closed loop, ${connections} connections`,
+        tableOf(head, rows.map(throughputRow)),
+      );
     }
     for (const rate of new Set(latency.map((row) => row.rate))) {
       const head = [
@@ -82,9 +76,8 @@ export function liveTable(report: LiveReport): string {
         'requests',
         'sent late, p99',
       ];
-      const table = new Table({ head, ...PLAIN, colAligns: right(head.length) });
-      table.push(...latency.filter((row) => row.workload === name && row.rate === rate).map(latencyRow));
-      parts.push(`\n${name}: ${summary}; open loop, ${rate} requests/s`, table.toString());
+      const rows = latency.filter((row) => row.workload === name && row.rate === rate);
+      parts.push(`\n${name}: ${summary}; open loop, ${rate} requests/s`, tableOf(head, rows.map(latencyRow)));
     }
   }
   if (load !== null) {

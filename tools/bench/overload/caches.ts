@@ -1,9 +1,9 @@
 // The caches that the overload lab compares, behind one interface.
 
-import { childrenRunning } from '../harness/cpu-time.ts';
 import { type EdgeProcess, startEdgeProcess } from '../harness/edge-process.ts';
 import { type Skipped, startNeighbour } from '../harness/neighbours/neighbour.ts';
 import { nginx } from '../harness/neighbours/nginx.ts';
+import { childrenRunning } from '../harness/process-usage.ts';
 
 export interface Cache {
   readonly url: string;

@@ -1,8 +1,8 @@
 // The overload lab: whether a cache protects its origin, and bounds its memory, under spikes and faults.
+
 import type { Command } from 'commander';
-import { startIpcProcess } from '../harness/ipc-process.ts';
-import type { ClosedResult } from '../load/closed-round.ts';
-import { describeEnvironment, type Environment } from '../report/environment.ts';
+import type { LabOptions, LabReport } from '../harness/lab.ts';
+import { onTestbed } from '../harness/testbed.ts';
 import type { NumberRow } from '../report/number-row.ts';
 import { environmentText, numbersTable } from '../report/numbers-table.ts';
 import { namedList } from '../support/list-options.ts';
@@ -14,17 +14,7 @@ export interface OverloadFlags {
   readonly contender?: readonly Contender[];
 }
 
-interface OverloadOptions extends OverloadFlags {
-  readonly quick: boolean;
-  /** Only recorded: this lab draws no random numbers. */
-  readonly seed: number;
-  readonly progress: (line: string) => void;
-}
-
-export interface OverloadReport {
-  readonly lab: 'overload';
-  readonly environment: Environment;
-  readonly numbers: readonly NumberRow[];
+export interface OverloadReport extends LabReport<'overload'> {
   readonly skipped: readonly string[];
 }
 
@@ -42,31 +32,21 @@ export function addOverloadOptions(command: Command): void {
     );
 }
 
-export async function runOverload(options: OverloadOptions): Promise<OverloadReport> {
-  const {
-    quick,
-    seed,
-    progress,
-    scenario: scenarios = SCENARIOS,
-    contender: contenders = CONTENDERS,
-  } = options;
-  const generator = startIpcProcess('tools/bench/load/load-process.ts');
-  const origin = startIpcProcess('tools/bench/overload/sized-origin.ts');
-  const originFetches = async () => (await origin.ask<{ requests: number }>({})).requests;
-  const load: Stand['load'] = async (order) => {
-    const before = await originFetches();
-    const result = await generator.ask<ClosedResult>(order);
-    return { ...result, fetches: (await originFetches()) - before };
-  };
-  const numbers: NumberRow[] = [];
-  const skipped = new Set<string>();
-  try {
-    const { port } = await origin.ask<{ port: number }>();
+export function runOverload(options: LabOptions & OverloadFlags): Promise<OverloadReport> {
+  const { quick, scenario: scenarios = SCENARIOS, contender: contenders = CONTENDERS } = options;
+  return onTestbed('overload', options, async (bed) => {
+    const { url, requests: originFetches } = await bed.origin('tools/bench/overload/sized-origin.ts');
+    const load: Stand['load'] = async (order) => {
+      const before = await originFetches();
+      return { ...(await bed.load(order)), fetches: (await originFetches()) - before };
+    };
+    const numbers: NumberRow[] = [];
+    const skipped = new Set<string>();
     for (const { name, processes, isRoundelOnly, run } of scenarios) {
       for (const contender of contenders.filter((one) => one === ROUNDEL || !isRoundelOnly)) {
         const label = `${name}, ${contender.name}`;
-        progress(`overload: ${label}`);
-        const cache = await contender.start(`http://127.0.0.1:${port}`, processes);
+        bed.progress(label);
+        const cache = await contender.start(url, processes);
         if ('reason' in cache) {
           skipped.add(`${cache.name}: ${cache.reason}`);
           continue;
@@ -76,11 +56,8 @@ export async function runOverload(options: OverloadOptions): Promise<OverloadRep
         numbers.push(...rows.map((one) => ({ ...one, ...goals, figure: `${label}: ${one.figure}` })));
       }
     }
-  } finally {
-    await Promise.all([generator.stop(), origin.stop()]);
-  }
-  const environment = describeEnvironment({ seed, quick }, ['workerd']);
-  return { lab: 'overload', environment, numbers, skipped: [...skipped] };
+    return { numbers, skipped: [...skipped] };
+  });
 }
 
 export function overloadTable({ environment, numbers, skipped }: OverloadReport): string {

@@ -1,6 +1,6 @@
 // What the overload lab does to a freshly started cache, and the goals.
 import { setTimeout as sleep } from 'node:timers/promises';
-import { residentBytes, watchMemory } from '../harness/resident-bytes.ts';
+import { residentBytes, watchMemory } from '../harness/process-usage.ts';
 import type { ClosedOrder, ClosedResult } from '../load/closed-round.ts';
 import { type NumberRow, row } from '../report/number-row.ts';
 import { until } from '../support/until.ts';

@@ -2,8 +2,8 @@
 // slow, fail or die. It simulates this with the product's own code.
 
 import { inThreads } from '../harness/in-threads.ts';
-import { describeEnvironment, type Environment } from '../report/environment.ts';
-import type { NumberRow } from '../report/number-row.ts';
+import type { LabOptions, LabReport } from '../harness/lab.ts';
+import { describeEnvironment } from '../report/environment.ts';
 import { REFUSALS, WAY_MS } from './after-simulated-refusal.ts';
 import type { Contender } from './contenders.ts';
 import type { Measures } from './measuring.ts';
@@ -12,9 +12,7 @@ import { runLength } from './run-length.ts';
 import type { QueueRun } from './simulate-queues.ts';
 import { SERVICE_MS, type Workload } from './workloads.ts';
 
-export interface QueuesOptions {
-  readonly quick: boolean;
-  readonly seed: number;
+export interface QueuesOptions extends LabOptions {
   readonly workloads: readonly Workload[];
   readonly contenders: readonly Contender[];
   readonly dispatchers: readonly number[];
@@ -27,8 +25,6 @@ export interface QueuesOptions {
   readonly refuseFrom: number | null;
   /** Only changes how long the lab takes. */
   readonly threads: number;
-  /** Receives one line at a time. */
-  readonly progress: (line: string) => void;
 }
 
 /** The rules under which backends refused, and edges went on. */
@@ -41,16 +37,13 @@ export interface RefusalsReport {
   readonly pausesMax: number;
 }
 
-export interface QueuesReport {
-  readonly lab: 'queues';
-  readonly environment: Environment;
+export interface QueuesReport extends LabReport<'queues'> {
   readonly serviceMs: number;
   readonly backends: number;
   /** Absent if backends never refuse. */
   readonly refusals?: RefusalsReport;
   readonly workloads: readonly { readonly name: string; readonly summary: string }[];
   readonly rows: readonly QueuesRow[];
-  readonly numbers: readonly NumberRow[];
 }
 
 export const LOADS: readonly number[] = [0.5, 0.6, 0.7, 0.8, 0.9, 0.95];

@@ -1,11 +1,14 @@
 // The command-line options of the replay, and what they are parsed to.
+
 import { resolve } from 'node:path';
-import { type Command, InvalidArgumentError } from 'commander';
-import { type Capacity, parseCapacities } from '../harness/eviction/capacity.ts';
+import type { Command } from 'commander';
+import type { Config } from '../../../core/config/schema/schema.ts';
+import { configFile } from '../../../local/start/config-file.ts';
+import { StartError } from '../../../local/support/start-error.ts';
+import { type Capacity, capacityList } from '../harness/eviction/capacity.ts';
 import { InputError } from '../support/input-error.ts';
 import { JSON_NAMES } from './json-log.ts';
 import { readLogText } from './log-text.ts';
-import { readConfig } from './read-config.ts';
 
 export interface ReplayFlags {
   readonly config?: string;
@@ -17,12 +20,6 @@ export interface ReplayFlags {
 
 const DEFAULT_CAPACITIES = '1%,5%,10%,25%,50%,100%';
 const DEFAULT_HOST = 'localhost';
-
-function capacities(text: string): Capacity[] {
-  const parsed = parseCapacities(text);
-  if (parsed) return parsed;
-  throw new InvalidArgumentError('It must be percentages over 0 and up to 100, such as 1%,10%.');
-}
 
 export function addReplayOptions(command: Command): void {
   command
@@ -36,7 +33,7 @@ export function addReplayOptions(command: Command): void {
     .option(
       '--capacity <list>',
       `cache sizes, as shares of the log's distinct bytes (default: ${DEFAULT_CAPACITIES})`,
-      capacities,
+      capacityList,
     )
     .addHelpText(
       'after',
@@ -64,6 +61,16 @@ export function replayInputs(flags: ReplayFlags, folder: string) {
     against: against === undefined ? null : named(against),
     log: { name: accessLog, text: readLogText(resolve(folder, accessLog), accessLog) },
     host,
-    capacities: flags.capacity ?? capacities(DEFAULT_CAPACITIES),
+    capacities: flags.capacity ?? capacityList(DEFAULT_CAPACITIES),
   };
+}
+
+/** @param path absolute @param name as the caller wrote it */
+function readConfig(path: string, name: string): Config {
+  try {
+    return configFile(path, name).config;
+  } catch (error) {
+    if (!(error instanceof StartError)) throw error;
+    throw new InputError(error.message);
+  }
 }

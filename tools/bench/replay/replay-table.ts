@@ -1,21 +1,11 @@
 // The replay's report as text.
-import Table from 'cli-table3';
+
 import { bytesText } from '../report/number-row.ts';
-import { environmentText, PLAIN } from '../report/numbers-table.ts';
+import { environmentText, tableOf } from '../report/numbers-table.ts';
 import type { Hot, ReplayedPoolReport, ReplayReport } from './run-replay.ts';
 
 const percent = (ratio: number): string => `${(100 * ratio).toFixed(2)} %`;
 const ROWS_MAX = 50;
-
-function tableOf(head: readonly string[], rows: readonly (readonly string[])[]): string {
-  const table = new Table({
-    head: [...head],
-    ...PLAIN,
-    colAligns: head.map((_, i) => (i === 0 ? ('left' as const) : ('right' as const))),
-  });
-  table.push(...rows.map((row) => [...row]));
-  return table.toString();
-}
 
 /** Long keys would make the table wider than a terminal. */
 const cut = (key: string): string => (key.length > 70 ? `${key.slice(0, 69)}…` : key);

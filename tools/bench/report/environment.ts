@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { availableParallelism, cpus, loadavg } from 'node:os';
-import { fileURLToPath } from 'node:url';
+import { repository } from '../../../local/support/repository.ts';
 
 export interface Environment {
   /** Null outside a git checkout. Ends in "+" if files differ from the commit. */
@@ -21,23 +21,28 @@ export interface Environment {
 }
 
 const [loadBefore = 0] = loadavg();
-const root = fileURLToPath(new URL('../../..', import.meta.url));
 
 function versionOf(packageFile: string): string {
   const { version } = JSON.parse(readFileSync(packageFile, 'utf8')) as { version: string };
   return version;
 }
 
-function git(...args: string[]): string | null {
+function git(cwd: string, ...args: string[]): string | null {
   try {
     return execFileSync('git', args, {
-      cwd: root,
+      cwd,
       encoding: 'utf8',
       stdio: ['ignore', 'pipe', 'ignore'],
     }).trim();
   } catch {
     return null;
   }
+}
+
+/** As in `Environment`. */
+export function commitOf(checkout: string): string | null {
+  const head = git(checkout, 'rev-parse', '--short', 'HEAD');
+  return head && head + (git(checkout, 'status', '--porcelain', '--untracked-files=no') ? '+' : '');
 }
 
 /** Whether other programs used so much of the machine that measured times mean little. */
@@ -48,17 +53,15 @@ export function describeEnvironment(
   options: { seed: number; quick: boolean },
   packages: readonly string[],
 ): Environment {
-  const head = git('rev-parse', '--short', 'HEAD');
-  const changed = git('status', '--porcelain', '--untracked-files=no');
   return {
-    commit: head && head + (changed ? '+' : ''),
+    commit: commitOf(repository),
     versions: {
-      roundel: versionOf(`${root}package.json`),
+      roundel: versionOf(`${repository}package.json`),
       node: process.versions.node,
       v8: process.versions.v8,
       ...Object.fromEntries(
         // The file is found by its path because some packages do not let their package.json be imported.
-        packages.map((name) => [name, versionOf(`${root}node_modules/${name}/package.json`)]),
+        packages.map((name) => [name, versionOf(`${repository}node_modules/${name}/package.json`)]),
       ),
     },
     cores: availableParallelism(),

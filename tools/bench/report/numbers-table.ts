@@ -9,6 +9,17 @@ export const PLAIN = { style: { head: [], border: [], compact: true } };
 export const microsText = (value: number | null): string => (value === null ? '–' : `${value.toFixed(0)} µs`);
 export const timesText = (value: number | null): string => (value === null ? '–' : value.toFixed(2));
 
+/** The first column is aligned to the left, the others to the right. */
+export function tableOf(head: readonly string[], rows: readonly (readonly string[])[]): string {
+  const table = new Table({
+    head: [...head],
+    ...PLAIN,
+    colAligns: head.map((_, i) => (i === 0 ? 'left' : 'right')),
+  });
+  table.push(...rows.map((row) => [...row]));
+  return table.toString();
+}
+
 function numberRow({ figure: name, measured, unit, goal, met }: NumberRow): string[] {
   return [
     name,

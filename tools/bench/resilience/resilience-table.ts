@@ -1,8 +1,8 @@
 // The resilience report as text: a table for each scenario with a line for each strategy, and every figure with its
 // goal.
-import Table from 'cli-table3';
+
 import { figureText, type NumberRow } from '../report/number-row.ts';
-import { environmentText, PLAIN } from '../report/numbers-table.ts';
+import { environmentText, tableOf } from '../report/numbers-table.ts';
 import type { ResilienceReport } from './run-resilience.ts';
 import type { Run } from './stand.ts';
 
@@ -27,14 +27,8 @@ export function resilienceTable({ environment, load, runs }: ResilienceReport): 
   ];
   for (const scenario of new Set(runs.map((run) => run.scenario))) {
     const group = runs.filter((run) => run.scenario === scenario);
-    const head = headOf(group);
-    const table = new Table({
-      head: ['strategy', ...head],
-      ...PLAIN,
-      colAligns: ['left', ...head.map(() => 'right' as const)],
-    });
-    table.push(...group.map(({ strategy, numbers }) => [strategy, ...numbers.map(cell)]));
-    parts.push(`\n${scenario}`, table.toString());
+    const rows = group.map(({ strategy, numbers }) => [strategy, ...numbers.map(cell)]);
+    parts.push(`\n${scenario}`, tableOf(['strategy', ...headOf(group)], rows));
     for (const { strategy, notes } of group) for (const note of notes) parts.push(`  ${strategy}: ${note}`);
   }
   const goals = runs.flatMap(({ numbers }) => numbers).filter(({ met }) => met !== null);

@@ -1,7 +1,10 @@
 // The resilience lab: the product on plain workerd with four origin processes and 200 GET/s. It causes one fault
 // after the other, each under every strategy for which it is interesting.
+import type { Command } from 'commander';
 import { STRATEGY_TYPES } from '../../../core/config/schema/strategy-schema.ts';
+import type { LabOptions } from '../harness/lab.ts';
 import { describeEnvironment, type Environment } from '../report/environment.ts';
+import { namedList } from '../support/list-options.ts';
 import { allDown } from './all-down.ts';
 import { backendDies } from './backend-dies.ts';
 import { backendFailsFast, failsFastAndIsEjected } from './backend-fails-fast.ts';
@@ -10,15 +13,10 @@ import { comesBack } from './comes-back.ts';
 import { PER_SECOND, type Run, type Stand, type StrategyType, startStand } from './stand.ts';
 import { weightsChange } from './weights-change.ts';
 
-export interface ResilienceOptions {
-  readonly quick: boolean;
+export interface ResilienceOptions extends LabOptions {
   readonly scenarios: readonly Scenario[];
   /** Null for the strategies that each scenario chooses. */
   readonly strategies: readonly StrategyType[] | null;
-  /** The seed of the origins' random numbers. The edge's own cannot be set. */
-  readonly seed: number;
-  /** Receives one line at a time. */
-  readonly progress: (line: string) => void;
 }
 
 export interface ResilienceReport {
@@ -113,4 +111,30 @@ export async function runResilience(options: ResilienceOptions): Promise<Resilie
   } finally {
     await stand.stop();
   }
+}
+
+export interface ResilienceFlags {
+  readonly scenario?: readonly Scenario[];
+  readonly strategy?: readonly { readonly name: StrategyType }[];
+}
+
+export function addResilienceOptions(command: Command): void {
+  command
+    .option(
+      '--scenario <list>',
+      'which of the workloads below (default: all)',
+      namedList('scenario', SCENARIOS),
+    )
+    .option(
+      '--strategy <list>',
+      `which of: ${STRATEGY_TYPES.join()} (default: those that a workload says something about)`,
+      namedList(
+        'strategy',
+        STRATEGY_TYPES.map((name) => ({ name })),
+      ),
+    );
+}
+
+export function resilienceInputs({ scenario, strategy }: ResilienceFlags) {
+  return { scenarios: scenario ?? SCENARIOS, strategies: strategy?.map(({ name }) => name) ?? null };
 }

@@ -1,7 +1,8 @@
 // What a lock costs beside plain writes: it is taken and released, which are two writes with conditions. Both kinds
 // take turns on the same connections.
+
+import type { EdgeProcess } from '../harness/edge-process.ts';
 import { median } from '../support/statistics.ts';
-import type { Product } from './contenders.ts';
 
 const CLIENTS = 8;
 /** Pairs of requests in a turn, for each client. */
@@ -12,7 +13,7 @@ interface Answer {
 }
 
 /** The time of a lock taken and released, divided by that of two plain writes: the median over the rounds. */
-export async function lockRatio({ url, token }: Product, rounds: number): Promise<number> {
+export async function lockRatio({ url, token }: EdgeProcess, rounds: number): Promise<number> {
   const ask = async (key: string, method: string, headers: Record<string, string>): Promise<Answer> => {
     const response = await fetch(`${url}/_roundel/v1/kv/lab/${key}`, {
       method,

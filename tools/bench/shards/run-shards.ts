@@ -1,114 +1,127 @@
-// The shards lab: the cost of replicated key-value data and of the cache's two tiers, compared to a single plain
-// object that does the least for the same result. It runs on plain workerd, with one shard of three replicas for each
-// kind.
-// The contenders take turns, round after round, so that other programs on the machine affect all of them. Ratios are
-// computed within a round.
-
-import { childRunning } from '../harness/cpu-time.ts';
-import { startEdgeProcess } from '../harness/edge-process.ts';
-import { startIpcProcess } from '../harness/ipc-process.ts';
-import { startPlainObjects } from '../harness/plain-objects.ts';
-import { type Round, type Summary, summarize } from '../harness/summarize.ts';
-import { askOnce, inTurn, takeGoodTurn } from '../harness/taking-turns.ts';
-import type { ClosedOrder, ClosedResult } from '../load/closed-round.ts';
-import { describeEnvironment, type Environment } from '../report/environment.ts';
+// The shards lab: the cost of replicated key-value data and of the cache's two tiers, compared to one plain object
+// that does the least for the same result. The product has one shard of three replicas for each kind.
+import { type Contender, compare } from '../harness/compare.ts';
+import type { LabOptions, LabReport } from '../harness/lab.ts';
+import { startPlainWorkers } from '../harness/plain-workers.ts';
+import {
+  hits,
+  KEYS,
+  NO_MEMORY_TIER,
+  POPULAR_KEYS,
+  reads,
+  rowReads,
+  rowWrites,
+  sampleSite,
+  writes,
+} from '../harness/sample-site.ts';
+import {
+  comparisonText,
+  type Load,
+  type Round,
+  ratioPlot,
+  type Summary,
+  summariesOf,
+  summarize,
+} from '../harness/summarize.ts';
+import { onTestbed } from '../harness/testbed.ts';
+import { goalsPlot } from '../report/goals-plot.ts';
 import { type NumberRow, row } from '../report/number-row.ts';
-import { type ContenderName, contendersOf } from './contenders.ts';
+import type { Plot } from '../report/plot.ts';
 import { lockRatio } from './lock-pairs.ts';
-import { type Measured, numbersOf } from './shards-numbers.ts';
 
-export interface ShardsOptions {
-  readonly quick: boolean;
-  /** Only recorded: this lab draws no random numbers. */
-  readonly seed: number;
-  /** Receives one line at a time. */
-  readonly progress: (line: string) => void;
-}
-
-export interface ShardsReport {
-  readonly lab: 'shards';
-  readonly environment: Environment;
-  readonly load: {
-    readonly connections: readonly number[];
-    readonly rounds: number;
-    readonly roundMs: number;
-  };
+export interface ShardsReport extends LabReport<'shards'> {
+  readonly load: Load<readonly number[]>;
   /** Ratios are relative to the constant response. */
   readonly contenders: readonly { readonly connections: number; readonly summaries: readonly Summary[] }[];
-  readonly numbers: readonly NumberRow[];
 }
 
-const CONNECTIONS = [32, 128] as const;
-const BASE: ContenderName = 'constant response';
+const CONNECTIONS = [32, 128];
 const PLAN = {
   quick: { rounds: 3, roundMs: 1_000, warmUpMs: 1_000 },
   whole: { rounds: 10, roundMs: 1_500, warmUpMs: 2_000 },
 };
-/** The origin's answer stays fresh for longer than the lab runs. */
-const CACHE_CONTROL = 'max-age=86400';
 
-/** A quick run takes about 100 s instead of five minutes. */
-export async function runShards({ quick, seed, progress }: ShardsOptions): Promise<ShardsReport> {
-  const { rounds, roundMs, warmUpMs } = quick ? PLAN.quick : PLAN.whole;
-  progress('shards: starting an origin, plain objects and the product twice');
-  const load = startIpcProcess('tools/bench/load/load-process.ts');
-  const origin = startIpcProcess('tools/bench/harness/plain-origin.ts', [CACHE_CONTROL]);
-  const stops = [load.stop, origin.stop];
-  try {
-    const { port } = await origin.ask<{ port: number }>();
-    const plain = await startPlainObjects();
-    stops.push(plain.stop);
-    const startProduct = async (memoryBytes: number | null) => {
-      const config = {
-        shards: { count: 1 },
-        pools: { plain: { backends: [{ id: 'a', url: `http://127.0.0.1:${port}` }] } },
-        routes: [{ id: 'plain', pool: 'plain', cache: { enabled: true } }],
-        ...(memoryBytes === null ? {} : { l1: { bytesMax: memoryBytes } }),
-      };
-      const edge = await startEdgeProcess({ config });
-      stops.push(edge.stop);
-      return { url: edge.url, token: edge.token, pid: childRunning(edge.pid, 'workerd') };
-    };
-    const shards = await startProduct(0);
-    const contenders = contendersOf(plain, shards, await startProduct(null));
-    const ask = (order: ClosedOrder) => load.ask<ClosedResult>(order);
-    // Writing contenders come before those that read their keys.
-    for (const { name, ask: what } of contenders) await askOnce(name, what);
-    for (const { name, ask: what } of contenders) {
-      progress(`shards: warming up: ${name}`);
-      await ask({ ...what, connections: CONNECTIONS[0], ms: warmUpMs });
-    }
-    const measured = CONNECTIONS.map((connections) => ({
-      connections,
-      rounds: new Map(contenders.map(({ name }): [ContenderName, Round[]] => [name, []])),
-    }));
-    for (let number = 0; number < rounds; number++) {
-      progress(`shards: round ${number + 1} of ${rounds}`);
-      for (const { connections, rounds: results } of measured) {
-        for (const contender of inTurn(contenders, number)) {
-          const order = { ...contender.ask, connections, ms: roundMs };
-          results.get(contender.name)?.push(await takeGoodTurn(contender, () => ask(order)));
-        }
-      }
-    }
-    progress('shards: locks beside plain writes');
+const BASE = 'constant response';
+const ROW_WRITE = 'SQLite write by one call';
+const ROW_READ = 'SQLite read by one call';
+const WRITE = 'KV write, quorum of 3';
+const LINEARIZABLE = 'KV read, linearizable';
+const BOUNDED = 'KV read, bounded';
+const SHARD_HIT = 'cache hit, shard';
+const MEMORY_HIT = 'cache hit, memory';
+
+/** The minimum ratio of two contenders' requests per second, by number of connections. */
+const GOALS: readonly (readonly [name: string, against: string, atLeast: Record<number, number>])[] = [
+  [WRITE, ROW_WRITE, { 32: 0.8, 128: 1.3 }],
+  [BOUNDED, ROW_READ, { 32: 0.9, 128: 0.9 }],
+  [LINEARIZABLE, ROW_READ, { 32: 0.3, 128: 0.6 }],
+  [SHARD_HIT, ROW_READ, { 32: 0.8 }],
+  [MEMORY_HIT, BASE, { 32: 0.65 }],
+  [MEMORY_HIT, SHARD_HIT, { 32: 2 }],
+];
+
+export function runShards(options: LabOptions): Promise<ShardsReport> {
+  const { rounds, roundMs, warmUpMs } = options.quick ? PLAN.quick : PLAN.whole;
+  const load = { connections: CONNECTIONS, rounds, roundMs };
+  return onTestbed('shards', options, async (bed) => {
+    const origin = await bed.plainOrigin('cacheable');
+    const { pid, urlOf } = bed.keep(await startPlainWorkers(origin.url));
+    const config = { ...sampleSite(origin.url), shards: { count: 1 } };
+    const shards = await bed.edge({ config: { ...config, ...NO_MEMORY_TIER } });
+    const memory = await bed.edge({ config });
+    // Writes come before the reads of their keys.
+    const contenders: Contender[] = [
+      { name: BASE, pid, asked: { url: urlOf('constant') } },
+      { name: 'one object call', pid, asked: { url: `${urlOf('object')}/call` } },
+      { name: ROW_WRITE, pid, asked: rowWrites(urlOf('object')) },
+      { name: ROW_READ, pid, asked: rowReads(urlOf('object')) },
+      { name: WRITE, pid: shards.workerdPid, asked: writes(shards) },
+      { name: LINEARIZABLE, pid: shards.workerdPid, asked: reads(shards) },
+      { name: BOUNDED, pid: shards.workerdPid, asked: reads(shards, '?consistency=bounded') },
+      { name: SHARD_HIT, pid: shards.workerdPid, asked: hits(shards, KEYS) },
+      { name: MEMORY_HIT, pid: memory.workerdPid, asked: hits(memory, POPULAR_KEYS) },
+    ];
+    const { closed } = await compare(bed, { ...load, warmUpMs }, [{ name: '1 KiB', contenders }]);
+    bed.progress('locks beside plain writes');
     const lock = await lockRatio(shards, 2 * rounds);
     return {
-      lab: 'shards',
-      environment: describeEnvironment({ seed, quick }, ['workerd']),
-      load: { connections: CONNECTIONS, rounds, roundMs },
-      contenders: measured.map(summariesOf),
+      load,
+      contenders: closed.map((one) => ({ connections: one.connections, summaries: summariesOf(one) })),
       numbers: [
-        ...numbersOf(measured),
+        ...numbersOf(closed),
         row('time of a lock taken and released against two writes', lock, '×', '≤', 2.2),
       ],
     };
-  } finally {
-    for (const stop of stops.reverse()) await stop();
-  }
+  });
 }
 
-function summariesOf({ connections, rounds }: Measured): ShardsReport['contenders'][number] {
-  const base = rounds.get(BASE) ?? [];
-  return { connections, summaries: [...rounds].map(([name, results]) => summarize(name, results, base)) };
+export function numbersOf(
+  measured: readonly {
+    readonly connections: number;
+    readonly rounds: ReadonlyMap<string, readonly Round[]>;
+  }[],
+): NumberRow[] {
+  return GOALS.flatMap(([name, against, atLeast]) =>
+    measured.map(({ connections, rounds }) => {
+      const { perSecondRatio } = summarize(name, rounds.get(name) ?? [], rounds.get(against) ?? []);
+      const figure = `${name} against ${against}, ${connections} connections`;
+      return row(figure, perSecondRatio, '×', '≥', atLeast[connections]);
+    }),
+  );
+}
+
+export function shardsTable(report: ShardsReport): string {
+  const tables = report.contenders.map((one) => ({ ...one, name: `1 KiB, ${one.connections} connections` }));
+  return comparisonText(report, BASE, tables);
+}
+
+export function shardsPlots({ contenders, numbers }: ShardsReport): (Plot | null)[] {
+  const lead = 'Times the requests/s of a constant response in the same rounds';
+  const plots = contenders.map(({ connections, summaries }) =>
+    ratioPlot(
+      { title: `Requests/s with ${connections} connections`, lead, base: BASE },
+      summaries.map(({ name, perSecondRatio }) => ({ label: name, values: [perSecondRatio] })),
+    ),
+  );
+  return [...plots, goalsPlot('Shards', numbers)];
 }

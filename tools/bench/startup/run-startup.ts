@@ -2,24 +2,18 @@
 // It compares the processor time of workerd with the product's bundle to that of workerd with an empty Worker,
 // started just before. It also reports two figures that do not depend on the machine: the size of the bundle, and the
 // number of function calls at its start.
+
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { buildBundle } from '../../../local/bundle/build-bundle.ts';
+import type { LabOptions, LabReport } from '../harness/lab.ts';
 import { type MeasuredStart, measureStart } from '../harness/start/measure-start.ts';
-import { plainWorkers } from '../harness/start/plain-workers.ts';
+import { referenceWorkers } from '../harness/start/reference-workers.ts';
 import { startWork } from '../harness/start/start-work.ts';
-import { describeEnvironment, type Environment } from '../report/environment.ts';
+import { describeEnvironment } from '../report/environment.ts';
 import { type NumberRow, row } from '../report/number-row.ts';
 import { type Spread, spreadOf } from '../support/statistics.ts';
-
-export interface StartupOptions {
-  readonly quick: boolean;
-  /** Only recorded. */
-  readonly seed: number;
-  /** Receives one line at a time. */
-  readonly progress: (line: string) => void;
-}
 
 /** Processor time in milliseconds. */
 export interface StartupFigure {
@@ -27,15 +21,12 @@ export interface StartupFigure {
   readonly ms: Spread;
 }
 
-export interface StartupReport {
-  readonly lab: 'startup';
-  readonly environment: Environment;
+export interface StartupReport extends LabReport<'startup'> {
   readonly rounds: number;
   /** Empty if the system does not tell the processor time of other processes. */
   readonly figures: readonly StartupFigure[];
   /** By source file, most calls first. */
   readonly callsBySource: readonly (readonly [source: string, calls: number])[];
-  readonly numbers: readonly NumberRow[];
 }
 
 export interface Round {
@@ -57,11 +48,11 @@ const REQUESTS = [
 ];
 
 /** A quick run takes about 10 s instead of 30 s. */
-export async function runStartup({ quick, seed, progress }: StartupOptions): Promise<StartupReport> {
+export async function runStartup({ quick, seed, progress }: LabOptions): Promise<StartupReport> {
   const count = quick ? ROUNDS.quick : ROUNDS.whole;
   progress('startup: bundling the product');
   const bundle = await buildBundle();
-  const { empty, fixedWork } = plainWorkers();
+  const { empty, fixedWork } = referenceWorkers();
   const paths = REQUESTS.map(({ path }) => path);
   const rounds: Round[] = [];
   for (let number = 1; number <= count; number++) {

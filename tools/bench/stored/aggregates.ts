@@ -1,6 +1,7 @@
 // How long an aggregate over all pairs takes, and how much longer writes take meanwhile.
-import { cpuMicros } from '../harness/cpu-time.ts';
+
 import type { EdgeProcess } from '../harness/edge-process.ts';
+import { cpuMicros } from '../harness/process-usage.ts';
 import { median, quantile } from '../support/statistics.ts';
 import { pause } from '../support/until.ts';
 
@@ -57,11 +58,8 @@ async function writeUntil({ url, token }: EdgeProcess, end: Promise<void>): Prom
 }
 
 /** Processor time of one aggregate, of several without writes beside them; null if the system does not tell. */
-export async function aggregateCpuMs(
-  edge: EdgeProcess,
-  pid: number | null,
-  pairs: number,
-): Promise<number | null> {
+export async function aggregateCpuMs(edge: EdgeProcess, pairs: number): Promise<number | null> {
+  const pid = edge.workerdPid;
   const times: number[] = [];
   for (let n = 0; n < ALONE && pid !== null; n++) {
     const before = cpuMicros(pid);

@@ -1,136 +1,112 @@
-// The lab of stored keys: whether the product stays as fast when it holds a hundred times as much, and what an aggregate over
-// all of it costs. Two products on plain workerd, one with few keys and one with many, take turns. Requests go to all
-// keys in turn, and the isolate's memory keeps no copies, so the shards answer.
-
-import { childRunning } from '../harness/cpu-time.ts';
-import { type EdgeProcess, startEdgeProcess } from '../harness/edge-process.ts';
-import { startIpcProcess } from '../harness/ipc-process.ts';
-import { type Round, type Summary, summarize } from '../harness/summarize.ts';
-import { inTurn, takeGoodTurn } from '../harness/taking-turns.ts';
-import type { ClosedOrder, ClosedResult } from '../load/closed-round.ts';
-import { describeEnvironment, type Environment } from '../report/environment.ts';
-import { type NumberRow, row } from '../report/number-row.ts';
+// The lab of stored keys: whether the product stays as fast when it holds a hundred times as much, and what an
+// aggregate over all of it costs. Requests go to all keys in turn, and the shards answer every one.
+import { compare } from '../harness/compare.ts';
+import type { EdgeProcess } from '../harness/edge-process.ts';
+import type { LabOptions, LabReport } from '../harness/lab.ts';
+import { hits, NO_MEMORY_TIER, reads, sampleSite, writes } from '../harness/sample-site.ts';
+import { comparisonText, type Load, loadOf, type Summary, summariesOf } from '../harness/summarize.ts';
+import { onTestbed } from '../harness/testbed.ts';
+import type { Asked } from '../load/asked.ts';
+import { row } from '../report/number-row.ts';
 import { median } from '../support/statistics.ts';
 import { type AggregateRound, aggregateCpuMs, aggregateRound, delayOf } from './aggregates.ts';
-import { fillCache, fillPairs } from './fill.ts';
 
-export interface StoredOptions {
-  readonly quick: boolean;
-  /** Only recorded: this lab draws no random numbers. */
-  readonly seed: number;
-  /** Receives one line at a time. */
-  readonly progress: (line: string) => void;
-}
-
-export interface StoredReport {
-  readonly lab: 'stored';
-  readonly environment: Environment;
+export interface StoredReport extends LabReport<'stored'> {
   readonly keys: { readonly few: number; readonly many: number };
-  readonly load: { readonly connections: number; readonly rounds: number; readonly roundMs: number };
+  readonly load: Load;
   /** Ratios are relative to few keys. */
   readonly kinds: readonly (readonly Summary[])[];
-  readonly numbers: readonly NumberRow[];
 }
 
-const CONNECTIONS = 32;
+/** Filling the stores is the warm-up. */
 const PLAN = {
-  quick: { few: 100, many: 10_000, rounds: 3, roundMs: 1_000 },
-  whole: { few: 1_000, many: 100_000, rounds: 8, roundMs: 1_500 },
+  quick: { few: 100, many: 10_000, rounds: 3, roundMs: 1_000, warmUpMs: 0 },
+  whole: { few: 1_000, many: 100_000, rounds: 8, roundMs: 1_500, warmUpMs: 0 },
 };
-/** The origin's answer stays fresh for longer than the lab runs. */
-const CACHE_CONTROL = 'max-age=86400';
 const RATIO_MIN = 0.9;
 const AGGREGATE_MS_MAX = 2_000;
 const DELAY_MS_MAX = 20;
+/** The most that one call may write. */
+const BATCH = 100;
+const FILLERS = 16;
 
-interface Kind {
-  readonly name: string;
-  ask(edge: EdgeProcess): Omit<ClosedOrder, 'connections' | 'ms' | 'addresses'>;
+const SCENARIOS: Readonly<Record<string, (edge: EdgeProcess, keys: number) => Asked>> = {
+  'cached responses': hits,
+  'key-value reads': (edge, addresses) => ({ ...reads(edge), addresses }),
+  // Last, since they replace the integers that aggregates sum.
+  'key-value writes': (edge, addresses) => ({ ...writes(edge), addresses, bodyBytes: 100 }),
+};
+
+export function runStored(options: LabOptions): Promise<StoredReport> {
+  const { few, many, ...plan } = options.quick ? PLAN.quick : PLAN.whole;
+  return onTestbed('stored', options, async (bed) => {
+    const config = { ...sampleSite((await bed.plainOrigin('cacheable')).url), ...NO_MEMORY_TIER };
+    const start = async (keys: number) => {
+      bed.progress(`filling a product with ${keys} pairs and as many responses`);
+      const edge = await bed.edge({ config });
+      await fill(edge, keys);
+      return { keys, edge };
+    };
+    const stores = [await start(few), await start(many)] as const;
+    bed.progress(`aggregates over ${many} pairs`);
+    const aggregates: AggregateRound[] = [];
+    for (let n = 0; n < plan.rounds; n++)
+      aggregates.push(await aggregateRound(stores[1].edge, many, plan.roundMs));
+    const cpuMs = await aggregateCpuMs(stores[1].edge, many);
+    const kinds = [];
+    const numbers = [];
+    for (const [name, askedOf] of Object.entries(SCENARIOS)) {
+      bed.progress(name);
+      const contenders = stores.map(({ edge, keys }) => ({
+        name: `${name}, ${keys} keys`,
+        pid: edge.workerdPid,
+        asked: askedOf(edge, keys),
+      }));
+      const summaries = summariesOf((await compare(bed, plan, [{ name, contenders }])).closed[0]);
+      const ratio = summaries[1]?.perSecondRatio ?? Number.NaN;
+      kinds.push(summaries);
+      numbers.push(row(`${name}: requests/s with ${many} keys against ${few}`, ratio, '×', '≥', RATIO_MIN));
+    }
+    const ms = median(aggregates.flatMap(({ aggregateMs }) => aggregateMs));
+    numbers.push(
+      row(`aggregate over ${many} pairs`, ms, 'ms', '≤', AGGREGATE_MS_MAX),
+      ...(cpuMs === null ? [] : [row(`processor time of an aggregate over ${many} pairs`, cpuMs, 'ms')]),
+      row('delay of writes meanwhile (p99 less p99)', delayOf(aggregates), 'ms', '≤', DELAY_MS_MAX),
+    );
+    return { keys: { few, many }, load: loadOf(plan), kinds, numbers };
+  });
 }
 
-const pairs = ({ url, token }: EdgeProcess) => ({
-  url: `${url}/_roundel/v1/kv/lab/key-`,
-  headers: { authorization: `Bearer ${token}` },
-});
+export const storedTable = (report: StoredReport): string =>
+  comparisonText(report, `${report.keys.few} keys`, [
+    { name: 'stored keys', summaries: report.kinds.flat() },
+  ]);
 
-const KINDS: readonly Kind[] = [
-  { name: 'cached responses', ask: ({ url }) => ({ url: `${url}/cached/` }) },
-  { name: 'key-value reads', ask: (edge) => pairs(edge) },
-  // Last, since they replace the whole numbers that aggregates sum.
-  { name: 'key-value writes', ask: (edge) => ({ ...pairs(edge), method: 'PUT', bodyBytes: 100 }) },
-];
+/** Stores `count` pairs whose values are small integers, and as many responses. */
+async function fill(edge: EdgeProcess, count: number): Promise<void> {
+  await together(Math.ceil(count / BATCH), async (batch) => {
+    const from = batch * BATCH;
+    const ops = Array.from({ length: Math.min(BATCH, count - from) }, (_, i) => ({
+      op: 'put',
+      key: `key-${from + i}`,
+      value: String((from + i) % 1_000),
+    }));
+    const { results } = await edge.admin<{ results: { status: number }[] }>('POST', 'kv/lab', { ops });
+    const refused = results.find(({ status }) => status >= 300);
+    if (refused !== undefined) throw new Error(`Cannot fill the store: a put was answered ${refused.status}`);
+  });
+  await together(count, async (n) => {
+    const response = await fetch(`${hits(edge, count).url}${n}`);
+    await response.arrayBuffer();
+    if (!response.ok)
+      throw new Error(`Cannot fill the cache: ${response.url} was answered ${response.status}`);
+  });
+}
 
-/** Most of its ten minutes go into filling the stores. A quick run takes one. */
-export async function runStored({ quick, seed, progress }: StoredOptions): Promise<StoredReport> {
-  const { few, many, rounds, roundMs } = quick ? PLAN.quick : PLAN.whole;
-  const load = startIpcProcess('tools/bench/load/load-process.ts');
-  const origin = startIpcProcess('tools/bench/harness/plain-origin.ts', [CACHE_CONTROL]);
-  const stops = [load.stop, origin.stop];
-  try {
-    const { port } = await origin.ask<{ port: number }>();
-    const start = async (keys: number) => {
-      progress(`stored: filling a product with ${keys} pairs and as many responses`);
-      const edge = await startEdgeProcess({
-        config: {
-          pools: { plain: { backends: [{ id: 'a', url: `http://127.0.0.1:${port}` }] } },
-          routes: [{ id: 'plain', pool: 'plain', cache: { enabled: true } }],
-          l1: { bytesMax: 0 },
-        },
-      });
-      stops.push(edge.stop);
-      await fillPairs(edge, keys);
-      await fillCache(`${edge.url}/cached/`, keys);
-      return { name: `${keys} keys`, keys, edge, pid: childRunning(edge.pid, 'workerd') };
-    };
-    const contenders = [await start(few), await start(many)];
-    const large = contenders[1]?.edge as EdgeProcess;
-    progress(`stored: aggregates over ${many} pairs`);
-    const aggregates: AggregateRound[] = [];
-    for (let n = 0; n < rounds; n++) aggregates.push(await aggregateRound(large, many, roundMs));
-    const cpuMs = await aggregateCpuMs(large, contenders[1]?.pid ?? null, many);
-    const kinds: Summary[][] = [];
-    for (const { name, ask } of KINDS) {
-      progress(`stored: ${name}`);
-      const measured = new Map<string, Round[]>(contenders.map((one) => [one.name, []]));
-      for (let n = 0; n < rounds; n++) {
-        for (const contender of inTurn(contenders, n)) {
-          const { edge, keys } = contender;
-          const order = { ...ask(edge), addresses: keys, connections: CONNECTIONS, ms: roundMs };
-          const turn = await takeGoodTurn(contender, () => load.ask<ClosedResult>(order));
-          measured.get(contender.name)?.push(turn);
-        }
-      }
-      const base = measured.get(contenders[0]?.name ?? '') ?? [];
-      kinds.push([...measured].map(([of, results]) => summarize(`${name}, ${of}`, results, base)));
-    }
-    return {
-      lab: 'stored',
-      environment: describeEnvironment({ seed, quick }, ['workerd']),
-      keys: { few, many },
-      load: { connections: CONNECTIONS, rounds, roundMs },
-      kinds,
-      numbers: [
-        ...KINDS.map(({ name }, i) =>
-          row(
-            `${name}: requests/s with ${many} keys against ${few}`,
-            kinds[i]?.[1]?.perSecondRatio ?? Number.NaN,
-            '×',
-            '≥',
-            RATIO_MIN,
-          ),
-        ),
-        row(
-          `aggregate over ${many} pairs`,
-          median(aggregates.flatMap(({ aggregateMs }) => aggregateMs)),
-          'ms',
-          '≤',
-          AGGREGATE_MS_MAX,
-        ),
-        ...(cpuMs === null ? [] : [row(`processor time of an aggregate over ${many} pairs`, cpuMs, 'ms')]),
-        row('delay of writes meanwhile (p99 less p99)', delayOf(aggregates), 'ms', '≤', DELAY_MS_MAX),
-      ],
-    };
-  } finally {
-    for (const stop of stops.reverse()) await stop();
-  }
+async function together(count: number, work: (n: number) => Promise<void>): Promise<void> {
+  let next = 0;
+  const filler = async () => {
+    while (next < count) await work(next++);
+  };
+  await Promise.all(Array.from({ length: FILLERS }, filler));
 }

@@ -4,22 +4,12 @@
 // Then it does the same on a route with a cache: bodies that are too large to store, with and without a
 // Content-Length; many bodies that are stored, fetched one after the other; and the same bodies from the cache.
 
-import { startBareWorkers } from '../harness/bare-workers.ts';
-import { childRunning } from '../harness/cpu-time.ts';
-import { startEdgeProcess } from '../harness/edge-process.ts';
-import { startIpcProcess } from '../harness/ipc-process.ts';
-import { watchMemory } from '../harness/resident-bytes.ts';
-import { describeEnvironment, type Environment } from '../report/environment.ts';
-import { type NumberRow, row } from '../report/number-row.ts';
+import type { LabOptions, LabReport } from '../harness/lab.ts';
+import { startPlainWorkers } from '../harness/plain-workers.ts';
+import { watchMemory } from '../harness/process-usage.ts';
+import { onTestbed } from '../harness/testbed.ts';
+import { row } from '../report/number-row.ts';
 import { type Direction, download, transfer } from './transfer.ts';
-
-export interface StreamsOptions {
-  readonly quick: boolean;
-  /** Only recorded. */
-  readonly seed: number;
-  /** Receives one line at a time. */
-  readonly progress: (line: string) => void;
-}
 
 export interface StreamRun {
   readonly contender: string;
@@ -31,11 +21,8 @@ export interface StreamRun {
   readonly memoryBytes: number | null;
 }
 
-export interface StreamsReport {
-  readonly lab: 'streams';
-  readonly environment: Environment;
+export interface StreamsReport extends LabReport<'streams'> {
   readonly runs: readonly StreamRun[];
-  readonly numbers: readonly NumberRow[];
 }
 
 const MiB = 2 ** 20;
@@ -63,18 +50,12 @@ const MEMORY_GOALS: Readonly<Record<string, number>> = {
   [HITS]: MEMORY_MAX,
 };
 
-export async function runStreams({ quick, seed, progress }: StreamsOptions): Promise<StreamsReport> {
-  const bytes = quick ? 256 * MiB : 1_024 * MiB;
-  progress('streams: starting an origin, the bare Worker and the product');
-  const origin = startIpcProcess('tools/bench/streams/flood-origin.ts');
-  const stops = [origin.stop];
-  try {
-    const { port } = await origin.ask<{ port: number }>();
-    const originUrl = `http://127.0.0.1:${port}`;
-    const bare = await startBareWorkers(originUrl);
-    stops.push(bare.stop);
-    const edge = await startEdgeProcess({ config: { shards: { count: 4 } } });
-    stops.push(edge.stop);
+export function runStreams(options: LabOptions): Promise<StreamsReport> {
+  const bytes = options.quick ? 256 * MiB : 1_024 * MiB;
+  return onTestbed('streams', options, async (bed) => {
+    const { url: originUrl } = await bed.origin('tools/bench/streams/flood-origin.ts');
+    const bare = bed.keep(await startPlainWorkers(originUrl));
+    const edge = await bed.edge({ config: { shards: { count: 4 } } });
     await edge.configure({
       pools: { flood: { backends: [{ id: 'flood', url: originUrl }] } },
       routes: [
@@ -87,7 +68,7 @@ export async function runStreams({ quick, seed, progress }: StreamsOptions): Pro
         { id: 'all', pool: 'flood' },
       ],
     });
-    const pid = childRunning(edge.pid, 'workerd');
+    const pid = edge.workerdPid;
     const runs: StreamRun[] = [];
     const measure = async (
       contender: string,
@@ -96,7 +77,7 @@ export async function runStreams({ quick, seed, progress }: StreamsOptions): Pro
       run: () => Promise<number>,
       watched: number | null,
     ): Promise<void> => {
-      progress(`streams: ${contender}, ${direction}`);
+      bed.progress(`${contender}, ${direction}`);
       const memory = watchMemory(watched);
       const startedAt = performance.now();
       const arrived = await run();
@@ -107,7 +88,7 @@ export async function runStreams({ quick, seed, progress }: StreamsOptions): Pro
       runs.push({ contender, direction, bytes: expected, bytesPerSecond, memoryBytes });
     };
     const plain = [
-      { contender: 'bare pass-through Worker', url: bare.passThroughUrl, watched: bare.pid },
+      { contender: 'bare pass-through Worker', url: bare.urlOf('pass-through'), watched: bare.pid },
       { contender: PRODUCT, url: edge.url, watched: pid },
     ];
     for (const { contender, url, watched } of plain) {
@@ -137,8 +118,6 @@ export async function runStreams({ quick, seed, progress }: StreamsOptions): Pro
       pid,
     );
     return {
-      lab: 'streams',
-      environment: describeEnvironment({ seed, quick }, ['workerd']),
       runs,
       numbers: runs.flatMap(({ contender, direction, memoryBytes }) => {
         const most = MEMORY_GOALS[contender];
@@ -146,7 +125,5 @@ export async function runStreams({ quick, seed, progress }: StreamsOptions): Pro
         return [row(`memory, ${contender}, ${direction}`, memoryBytes, 'bytes', '≤', most)];
       }),
     };
-  } finally {
-    for (const stop of stops.reverse()) await stop();
-  }
+  });
 }

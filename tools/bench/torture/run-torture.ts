@@ -2,17 +2,18 @@
 // times and started again on the same disk. At the end, every acknowledged write must be there, the clients' history must be
 // linearizable, the fences of the locks must have grown in the order of the grants, and a watch that went on through all of
 // it must know every pair.
+
 import { execFile } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { seededRandom } from '../../../core/random.ts';
-import { repository } from '../harness/child.ts';
-import { childRunning } from '../harness/cpu-time.ts';
+import { repository } from '../../../local/support/repository.ts';
 import { type EdgeProcess, startEdgeProcess } from '../harness/edge-process.ts';
+import type { LabOptions, LabReport } from '../harness/lab.ts';
 import { PairMirror } from '../harness/pair-mirror.ts';
 import { removeFolder, temporaryFolder } from '../harness/temporary-folder.ts';
-import { describeEnvironment, type Environment } from '../report/environment.ts';
-import { type NumberRow, row } from '../report/number-row.ts';
+import { describeEnvironment } from '../report/environment.ts';
+import { row } from '../report/number-row.ts';
 import { pause } from '../support/until.ts';
 import { get, NAMESPACE, runClient, type Target } from './kv-client.ts';
 import { runLockClient } from './lock-client.ts';
@@ -22,16 +23,7 @@ import { RecordedHistory } from './recorded-history.ts';
 /** Several shards, so that some go on while others are killed in the middle of a write. */
 const config = { shards: { count: 4 } };
 
-export interface TortureOptions {
-  readonly quick: boolean;
-  readonly seed: number;
-  /** Receives one line at a time. */
-  readonly progress: (line: string) => void;
-}
-
-export interface TortureReport {
-  readonly lab: 'torture';
-  readonly environment: Environment;
+export interface TortureReport extends LabReport<'torture'> {
   readonly kills: number;
   /** How many invocations and ends the history has. */
   readonly events: number;
@@ -43,7 +35,6 @@ export interface TortureReport {
   readonly lost: readonly string[];
   /** How often a lock was taken. */
   readonly locksTaken: number;
-  readonly numbers: readonly NumberRow[];
 }
 
 const CLIENTS = 6;
@@ -54,7 +45,7 @@ const LIFE_MS_MAX = 3_000;
 const WATCH_HEARS_WITHIN_MS = 10_000;
 const WATCH_POLL_MS = 100;
 
-export async function runTorture({ quick, seed, progress }: TortureOptions): Promise<TortureReport> {
+export async function runTorture({ quick, seed, progress }: LabOptions): Promise<TortureReport> {
   const kills = quick ? 10 : 100;
   const random = seededRandom(seed);
   const stateDir = temporaryFolder('torture');
@@ -135,8 +126,7 @@ export async function runTorture({ quick, seed, progress }: TortureOptions): Pro
   }
 }
 
-function killWorkerd({ pid }: EdgeProcess): void {
-  const workerd = childRunning(pid, 'workerd');
+function killWorkerd({ workerdPid: workerd }: EdgeProcess): void {
   if (workerd === null) throw new Error('Cannot find workerd: this lab needs /proc, as Linux has it');
   process.kill(workerd, 'SIGKILL');
 }

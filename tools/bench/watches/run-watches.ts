@@ -1,25 +1,16 @@
 // The watches lab: how long after the start of a write those that watch the pair hear of it, on plain workerd.
 
-import { type EdgeProcess, startEdgeProcess } from '../harness/edge-process.ts';
+import type { EdgeProcess } from '../harness/edge-process.ts';
+import type { LabOptions, LabReport } from '../harness/lab.ts';
 import { PairMirror } from '../harness/pair-mirror.ts';
-import { describeEnvironment, type Environment } from '../report/environment.ts';
+import { onTestbed } from '../harness/testbed.ts';
 import { type NumberRow, row } from '../report/number-row.ts';
+import { environmentText, numbersTable } from '../report/numbers-table.ts';
 import { quantile } from '../support/statistics.ts';
 import { pause } from '../support/until.ts';
 
-export interface WatchesOptions {
-  readonly quick: boolean;
-  /** Only recorded: this lab draws no random numbers. */
-  readonly seed: number;
-  /** Receives one line at a time. */
-  readonly progress: (line: string) => void;
-}
-
-export interface WatchesReport {
-  readonly lab: 'watches';
-  readonly environment: Environment;
+export interface WatchesReport extends LabReport<'watches'> {
   readonly writes: number;
-  readonly numbers: readonly NumberRow[];
 }
 
 const WATCHES = [1, 100] as const;
@@ -28,13 +19,13 @@ const PAUSE_MS = 20;
 /** For the slowest of a hundred writes, and a single watch. */
 const GOAL_MS = 250;
 
-export async function runWatches({ quick, seed, progress }: WatchesOptions): Promise<WatchesReport> {
-  const writes = quick ? 100 : 500;
-  const edge = await startEdgeProcess();
-  try {
+export function runWatches(options: LabOptions): Promise<WatchesReport> {
+  const writes = options.quick ? 100 : 500;
+  return onTestbed('watches', options, async (bed) => {
+    const edge = await bed.edge();
     const numbers: NumberRow[] = [];
     for (const watches of WATCHES) {
-      progress(`watches: ${writes} writes, ${watches === 1 ? 'one watch' : `${watches} watches`}`);
+      bed.progress(`${writes} writes, ${watches === 1 ? 'one watch' : `${watches} watches`}`);
       const { answered, heard } = await measure(edge, watches, writes);
       const who = watches === 1 ? 'a watch' : `the last of ${watches} watches`;
       numbers.push(
@@ -45,15 +36,8 @@ export async function runWatches({ quick, seed, progress }: WatchesOptions): Pro
           : row(`${who} hears of it, p99`, quantile(heard, 0.99), 'ms'),
       );
     }
-    return {
-      lab: 'watches',
-      environment: describeEnvironment({ seed, quick }, ['workerd']),
-      writes,
-      numbers,
-    };
-  } finally {
-    await edge.stop();
-  }
+    return { writes, numbers };
+  });
 }
 
 /** Both in ms since the start of each write. */
@@ -101,4 +85,13 @@ async function measure(
   for (const mirror of mirrors) mirror.stop();
   await Promise.all(following);
   return { answered, heard };
+}
+
+export function watchesTable({ environment, writes, numbers }: WatchesReport): string {
+  return [
+    `Watches: ${writes} writes, one after another; time since the start of each write; one shard of three replicas.`,
+    environmentText(environment),
+    '',
+    numbersTable(numbers),
+  ].join('\n');
 }

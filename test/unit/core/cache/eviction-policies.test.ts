@@ -8,8 +8,7 @@ import { RoundelPolicy } from '../../../../core/cache/eviction/roundel-policy.ts
 import { SizedCache } from '../../../../core/cache/eviction/sized-cache.ts';
 import { Tournament } from '../../../../core/cache/eviction/tournament.ts';
 import { seededRandom } from '../../../../core/random.ts';
-import { Fifo } from '../../../../tools/bench/harness/eviction/fifo.ts';
-import { Lru } from '../../../../tools/bench/harness/eviction/lru.ts';
+import { Fifo, Lru } from '../../../../tools/bench/harness/eviction/fifo.ts';
 import { S3Fifo } from '../../../../tools/bench/harness/eviction/s3-fifo.ts';
 import { Sieve } from '../../../../tools/bench/harness/eviction/sieve.ts';
 

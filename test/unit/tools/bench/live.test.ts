@@ -8,17 +8,17 @@ import { onPath, startNeighbour } from '../../../../tools/bench/harness/neighbou
 import {
   type ClosedTurn,
   latencyOf,
-  type OpenTurn,
+  numbersOf,
   throughputOf,
   waitedQuantile,
 } from '../../../../tools/bench/live/live-figures.ts';
-import { numbersOf } from '../../../../tools/bench/live/live-numbers.ts';
 import { livePlots } from '../../../../tools/bench/live/live-plots.ts';
 import { liveTable } from '../../../../tools/bench/live/live-table.ts';
 import type { LiveReport } from '../../../../tools/bench/live/run-live.ts';
 import { dueTimes } from '../../../../tools/bench/load/arrivals.ts';
 import { closedRound } from '../../../../tools/bench/load/closed-round.ts';
 import { startLoop } from '../../../../tools/bench/load/open-loop.ts';
+import type { OpenResult } from '../../../../tools/bench/load/open-round.ts';
 import { ResponseReader } from '../../../../tools/bench/load/response-reader.ts';
 import { describeEnvironment } from '../../../../tools/bench/report/environment.ts';
 import { waitUntil } from '../../../support/wait-until.ts';
@@ -221,7 +221,7 @@ const closedTurn = (perSecond: number, more: Partial<ClosedTurn> = {}): ClosedTu
   atOrigins: [0, 0],
   ...more,
 });
-const openTurn = (tookMs: number[], failures = 0): OpenTurn => ({ tookMs, failures, lateMs: [0] });
+const openTurn = (tookMs: number[], failures = 0): OpenResult => ({ tookMs, failures, lateMs: [0] });
 
 describe('the figures of the live lab', () => {
   it('compare contenders within each round', () => {

@@ -2,9 +2,8 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { describe, expect, it } from 'vitest';
-import { childRunning, cpuMicros } from '../../../../tools/bench/harness/cpu-time.ts';
-import { type Round, summarize } from '../../../../tools/bench/harness/summarize.ts';
-import { overheadTable } from '../../../../tools/bench/overhead/overhead-table.ts';
+import { childrenRunning, cpuMicros } from '../../../../tools/bench/harness/process-usage.ts';
+import { type Round, singleComparisonText, summarize } from '../../../../tools/bench/harness/summarize.ts';
 import { describeEnvironment } from '../../../../tools/bench/report/environment.ts';
 import { row } from '../../../../tools/bench/report/number-row.ts';
 import { onlyIf } from '../../../support/only-if.ts';
@@ -42,20 +41,20 @@ describe('the CPU time of a process', onlyIf(process.platform === 'linux', 'need
     await once(child.stdout, 'data');
     const pid = child.pid ?? 0;
     const spun = cpuMicros(pid) ?? 0;
-    expect(childRunning(process.pid, '"spun"')).toBe(pid);
+    expect(childrenRunning(process.pid, '"spun"')).toEqual([pid]);
     child.kill('SIGKILL');
     await once(child, 'exit');
     // On a busy machine, 100 ms of time may be only 20 ms on the processor.
     expect(spun).toBeGreaterThan(20_000);
     expect(cpuMicros(pid)).toBeNull();
-    expect(childRunning(process.pid, '"spun"')).toBeNull();
+    expect(childrenRunning(process.pid, '"spun"')).toEqual([]);
   });
 });
 
-describe('overheadTable', () => {
+describe('singleComparisonText', () => {
   it('compares every contender with the bare Worker, and marks missed goals', () => {
     const summary = summarize('roundel', [round(600, 250)], [round(1_000, 100)]);
-    const text = overheadTable({
+    const text = singleComparisonText({
       lab: 'overhead',
       environment: describeEnvironment({ seed: 1, quick: true }, []),
       load: { connections: 32, rounds: 1, roundMs: 1_000 },

@@ -1,9 +1,8 @@
 // The processes lab's report; a whole run needs the whole product.
 import { expect, it } from 'vitest';
 import type { Summary } from '../../../../tools/bench/harness/summarize.ts';
-import { processesPlots } from '../../../../tools/bench/processes/processes-plots.ts';
-import { processesTable } from '../../../../tools/bench/processes/processes-table.ts';
 import type { ProcessesReport } from '../../../../tools/bench/processes/run-processes.ts';
+import { processesPlots, processesTable } from '../../../../tools/bench/processes/run-processes.ts';
 
 const summary = (name: string, perSecondRatio: number, cpuRatio: number | null): Summary => ({
   name,
@@ -40,8 +39,8 @@ it('shows each workload beside one process, in the table and in the plot', () =>
   const cellsOf = (line = '') => line.split('│').flatMap((cell) => cell.trim() || []);
   const several = lines.filter((line) => line.includes('2 processes')).map(cellsOf);
   expect(several).toEqual([
-    ['2 processes', '1700', '1.70', '450 µs', '0.90'],
-    ['2 processes', '800', '0.80', '–', '–'],
+    ['2 processes', '1700', '1.70', '450 µs', '0.90', '50 µs'],
+    ['2 processes', '800', '0.80', '–', '–', '50 µs'],
   ]);
   expect(processesPlots(report)).toMatchObject([
     {

@@ -1,8 +1,7 @@
 // The arithmetic of the shards lab; a whole run needs the whole product.
 import { describe, expect, it } from 'vitest';
 import type { Round } from '../../../../tools/bench/harness/summarize.ts';
-import type { ContenderName } from '../../../../tools/bench/shards/contenders.ts';
-import { numbersOf } from '../../../../tools/bench/shards/shards-numbers.ts';
+import { numbersOf } from '../../../../tools/bench/shards/run-shards.ts';
 
 const rounds = (...perSecond: number[]): Round[] =>
   perSecond.map((each) => ({ perSecond: each, cpuMicros: null, loadCpuMicros: 50 }));
@@ -10,7 +9,7 @@ const rounds = (...perSecond: number[]): Round[] =>
 describe('the goals of the shards lab', () => {
   const measured = [32, 128].map((connections) => ({
     connections,
-    rounds: new Map<ContenderName, Round[]>([
+    rounds: new Map<string, Round[]>([
       ['SQLite write by one call', rounds(1_000, 100, 1_000)],
       // The ratio of the medians would be 0.9, but a slow moment of the machine affects both sides of a round.
       ['KV write, quorum of 3', rounds(900, 120, 1_200)],

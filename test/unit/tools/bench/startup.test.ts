@@ -5,7 +5,7 @@ import type { MeasuredStart } from '../../../../tools/bench/harness/start/measur
 import { sourcesIn } from '../../../../tools/bench/harness/start/start-work.ts';
 import { describeEnvironment } from '../../../../tools/bench/report/environment.ts';
 import { figuresOf, numbersOf, type Round } from '../../../../tools/bench/startup/run-startup.ts';
-import { startupTable } from '../../../../tools/bench/startup/startup-table.ts';
+import { startupTable } from '../../../../tools/bench/startup/startup-report.ts';
 
 const start = (startMs: number, requestMs: readonly number[] = []): MeasuredStart => ({
   startMs,

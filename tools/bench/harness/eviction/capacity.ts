@@ -1,5 +1,6 @@
 // The size of a simulated cache, as a share of the trace's distinct bytes: those that a cache would hold if it never
 // evicted anything.
+import { InvalidArgumentError } from 'commander';
 
 export interface Capacity {
   /** As the caller wrote it: `10%`. */
@@ -16,6 +17,13 @@ export function parseCapacities(text: string): Capacity[] | null {
     (one) => /^\d{1,3}(\.\d{1,9})?%$/.test(one.text) && one.share > 0 && one.share <= 1,
   );
   return areAllGood ? capacities : null;
+}
+
+/** For the flag `--capacity`. */
+export function capacityList(text: string): Capacity[] {
+  const parsed = parseCapacities(text);
+  if (parsed) return parsed;
+  throw new InvalidArgumentError('It must be percentages over 0 and up to 100, such as 1%,10%.');
 }
 
 export function capacityBytes({ share }: Capacity, distinctBytes: number): number {

@@ -24,3 +24,11 @@ export class Fifo implements EvictionPolicy {
     return this.#queue.shift(0);
   }
 }
+
+/** Least recently used: a use counts as a new arrival. One scan over new keys evicts everything else. */
+export class Lru extends Fifo {
+  override access(slot: number): void {
+    this.remove(slot);
+    this.insert(slot);
+  }
+}

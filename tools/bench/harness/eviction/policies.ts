@@ -2,8 +2,7 @@
 
 import type { PolicyMaker } from '../../../../core/cache/eviction/policy.ts';
 import { RoundelPolicy } from '../../../../core/cache/eviction/roundel-policy.ts';
-import { Fifo } from './fifo.ts';
-import { Lru } from './lru.ts';
+import { Fifo, Lru } from './fifo.ts';
 import { S3Fifo } from './s3-fifo.ts';
 import { Sieve } from './sieve.ts';
 

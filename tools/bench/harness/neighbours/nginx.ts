@@ -2,7 +2,7 @@
 // that keeps its connections to the origins, and is a cache.
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { BODY_BYTES } from '../plain-answer.ts';
+import { BODY_BYTES } from '../sample-site.ts';
 import type { Recipe } from './neighbour.ts';
 
 const hostOf = (url: string) => new URL(url).host;

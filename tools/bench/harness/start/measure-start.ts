@@ -6,8 +6,7 @@ import type { Bundle } from '../../../../local/bundle/build-bundle.ts';
 import { readWranglerConfig } from '../../../../local/bundle/wrangler-config.ts';
 import { runWorkerd } from '../../../../local/workerd/run-workerd.ts';
 import { workerdConfig } from '../../../../local/workerd/workerd-config.ts';
-import { cpuMicros } from '../cpu-time.ts';
-import { residentBytes } from '../resident-bytes.ts';
+import { cpuMicros, residentBytes } from '../process-usage.ts';
 import { removeFolder, temporaryFolder } from '../temporary-folder.ts';
 
 export interface MeasuredStart {

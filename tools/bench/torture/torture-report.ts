@@ -1,4 +1,5 @@
-// The plot of the torture lab.
+// The torture report as text and as a plot.
+import { environmentText, numbersTable } from '../report/numbers-table.ts';
 import type { Plot } from '../report/plot.ts';
 import type { TortureReport } from './run-torture.ts';
 
@@ -18,4 +19,16 @@ export function torturePlots({ kills, events, acknowledged, lostCount, verdict }
       ],
     },
   ];
+}
+
+export function tortureTable({ environment, numbers, verdict, lost }: TortureReport): string {
+  return [
+    'Torture: workerd killed and started again on the same disk, under writes, reads and locks of ten clients.',
+    environmentText(environment),
+    '',
+    numbersTable(numbers),
+    '',
+    `The history of the shared keys is ${verdict}.`,
+    ...lost.map((key) => `lost: ${key}`),
+  ].join('\n');
 }

@@ -11,14 +11,14 @@ let x = 0;
 for (let i = 0; i < 2e7; i++) x = (x * 31 + i) | 0;
 export const result = () => x;`;
 
-export interface PlainWorkers {
+export interface ReferenceWorkers {
   readonly empty: StartedWorker;
   readonly fixedWork: StartedWorker;
 }
 
 /** Its folder is removed when the lab ends. */
-export function plainWorkers(): PlainWorkers {
-  const folder = temporaryFolder('plain-workers');
+export function referenceWorkers(): ReferenceWorkers {
+  const folder = temporaryFolder('reference-workers');
   const objects = readWranglerConfig().durableObjects.map(
     ({ className }) => `export class ${className} extends DurableObject {}`,
   );

@@ -1,0 +1,108 @@
+// The checkouts lab: whether a change costs CPU time, per request and at start-up. This checkout and another take
+// turns. Beside itself, it shows the noise of the machine.
+import { existsSync, globSync } from 'node:fs';
+import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import type { Bundle } from '../../../local/bundle/build-bundle.ts';
+import { repository } from '../../../local/support/repository.ts';
+import { compare, inTurn, type Scenario } from '../harness/compare.ts';
+import type { EdgeProcess } from '../harness/edge-process.ts';
+import type { LabOptions, LabReport } from '../harness/lab.ts';
+import { hits, KEYS, MAIN_PATHS, NO_MEMORY_TIER, sampleSite } from '../harness/sample-site.ts';
+import { measureStart } from '../harness/start/measure-start.ts';
+import { referenceWorkers } from '../harness/start/reference-workers.ts';
+import { startWork } from '../harness/start/start-work.ts';
+import { comparisonText, type Load, loadOf, type Summary, summariesOf } from '../harness/summarize.ts';
+import { onTestbed, type Testbed } from '../harness/testbed.ts';
+import type { Asked } from '../load/asked.ts';
+import { commitOf } from '../report/environment.ts';
+import { type NumberRow, row } from '../report/number-row.ts';
+import { InputError } from '../support/input-error.ts';
+import { median } from '../support/statistics.ts';
+
+export interface CheckoutsReport extends LabReport<'checkouts'> {
+  readonly load: Load;
+  /** The commit of the other checkout, to which ratios are relative. */
+  readonly beside: string | null;
+  readonly workloads: readonly { readonly name: string; readonly summaries: readonly Summary[] }[];
+}
+
+/** Many short turns: on a shared machine, neighbouring turns then meet the same conditions. */
+const PLAN = {
+  quick: { rounds: 2, roundMs: 300, warmUpMs: 300, starts: 2 },
+  whole: { rounds: 30, roundMs: 500, warmUpMs: 3_000, starts: 21 },
+};
+const [BASE, OWN] = ['other checkout', 'this checkout'];
+const CPU_RATIO_MAX = 1.05;
+
+/** @param beside the other checkout's folder, absolute */
+export async function runCheckouts(options: LabOptions, beside: string): Promise<CheckoutsReport> {
+  const plan = options.quick ? PLAN.quick : PLAN.whole;
+  const bundles = [await bundleOf(beside), await bundleOf(repository)] as const;
+  return onTestbed('checkouts', options, async (bed) => {
+    const starts = await compareStarts(bed, plan.starts, ...bundles);
+    const site = sampleSite((await bed.plainOrigin('cacheable')).url);
+    const startBoth = async (config: typeof site) => {
+      const edges = [await bed.edge({ config, checkout: beside }), await bed.edge({ config })];
+      return (name: string, askedOf: (edge: EdgeProcess) => Asked): Scenario => ({
+        name,
+        contenders: edges.map((edge, i) => ({
+          name: i === 0 ? BASE : OWN,
+          pid: edge.workerdPid,
+          asked: askedOf(edge),
+        })),
+      });
+    };
+    const withDefaults = await startBoth(site);
+    const withoutMemory = await startBoth({ ...site, ...NO_MEMORY_TIER });
+    const { closed } = await compare(bed, plan, [
+      ...Object.entries(MAIN_PATHS).map(([name, askedOf]) => withDefaults(name, askedOf)),
+      withoutMemory('hit in a shard', (edge) => hits(edge, KEYS)),
+    ]);
+    const workloads = closed.map((one) => ({ name: one.scenario, summaries: summariesOf(one) }));
+    const perRequest = workloads.flatMap(({ name, summaries: [, own] }) =>
+      own?.cpuRatio ? [row(`${name}: CPU time a request`, own.cpuRatio, '×', '≤', CPU_RATIO_MAX)] : [],
+    );
+    return { load: loadOf(plan), beside: commitOf(beside), workloads, numbers: [...perRequest, ...starts] };
+  });
+}
+
+export const checkoutsTable = (report: CheckoutsReport): string =>
+  comparisonText(report, `${BASE} (commit ${report.beside ?? 'unknown'})`, report.workloads);
+
+/** Built by the checkout's own code, wherever that commit has it. */
+async function bundleOf(checkout: string): Promise<Bundle> {
+  const [builder] = globSync('local/**/build-bundle.ts', { cwd: checkout });
+  if (builder === undefined)
+    throw new InputError(`Cannot compare with ${checkout}: it is not a checkout of Roundel`);
+  if (!existsSync(join(checkout, 'node_modules'))) {
+    throw new InputError(`Cannot compare with ${checkout}: run npm ci there first`);
+  }
+  const { buildBundle } = (await import(pathToFileURL(join(checkout, builder)).href)) as {
+    buildBundle(): Promise<Bundle>;
+  };
+  return buildBundle();
+}
+
+async function compareStarts(bed: Testbed, count: number, other: Bundle, own: Bundle): Promise<NumberRow[]> {
+  const callsOf = ({ folder, modules }: Bundle) => startWork(join(folder, modules[0] ?? '')).calls;
+  const calls = row('start-up: functions called', callsOf(own) / callsOf(other), '×');
+  const workers = { empty: referenceWorkers().empty, other, own };
+  const rounds = [];
+  for (let round = 0; round < count; round++) {
+    bed.progress(`start ${round + 1} of ${count}`);
+    const ms = { empty: 0, other: 0, own: 0 };
+    for (const name of inTurn(['empty', 'other', 'own'] as const, round)) {
+      const start = await measureStart(workers[name]);
+      if (start === null) return [calls];
+      ms[name] = start.startMs;
+    }
+    rounds.push({ other: ms.other - ms.empty, own: ms.own - ms.empty });
+  }
+  return [
+    row('start-up: CPU time', median(rounds.map((ms) => ms.own / ms.other)), '×', '≤', CPU_RATIO_MAX),
+    row(`start-up of the ${BASE}, beyond an empty Worker`, median(rounds.map((ms) => ms.other)), 'ms'),
+    row(`start-up of ${OWN}, beyond an empty Worker`, median(rounds.map((ms) => ms.own)), 'ms'),
+    calls,
+  ];
+}

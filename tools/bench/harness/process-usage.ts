@@ -1,0 +1,67 @@
+// Measures the CPU time and memory of other processes. It reads Linux's /proc; elsewhere the results are null.
+import { readdirSync, readFileSync } from 'node:fs';
+
+/**
+ * The processor time in microseconds of all threads and of the ended processes that it started; null if the system
+ * does not tell.
+ */
+export function cpuMicros(pid: number): number | null {
+  try {
+    let micros = 0;
+    for (const thread of readdirSync(`/proc/${pid}/task`)) {
+      const [onCpu = '0'] = readFileSync(`/proc/${pid}/task/${thread}/schedstat`, 'utf8').split(' ');
+      micros += Number(onCpu) / 1_000;
+      for (const child of childrenOf(pid, thread)) micros += cpuMicros(child) ?? 0;
+    }
+    return micros;
+  } catch {
+    return null;
+  }
+}
+
+function childrenOf(pid: number, thread: string): number[] {
+  const text = readFileSync(`/proc/${pid}/task/${thread}/children`, 'utf8').trim();
+  return text === '' ? [] : text.split(' ').map(Number);
+}
+
+/** The processes that `pid` started with a command that contains `word`, oldest first; none if unknown. */
+export function childrenRunning(pid: number, word: string): number[] {
+  try {
+    const isIt = (child: number) => readFileSync(`/proc/${child}/cmdline`, 'utf8').includes(word);
+    return childrenOf(pid, String(pid)).filter(isIt);
+  } catch {
+    return [];
+  }
+}
+
+/** Null if the system does not tell. */
+export function residentBytes(pid: number): number | null {
+  try {
+    const kib = /^VmRSS:\s+(\d+) kB$/m.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1];
+    return kib === undefined ? null : Number(kib) * 1_024;
+  } catch {
+    return null;
+  }
+}
+
+export interface MemoryWatch {
+  /** The highest increase since the start; null if the system does not tell. */
+  stop(): number | null;
+}
+
+const LOOK_EVERY_MS = 20;
+
+export function watchMemory(pid: number | null): MemoryWatch {
+  const look = () => (pid === null ? null : residentBytes(pid));
+  const before = look();
+  let most = before;
+  const timer = setInterval(() => {
+    most = Math.max(most ?? 0, look() ?? 0);
+  }, LOOK_EVERY_MS);
+  return {
+    stop() {
+      clearInterval(timer);
+      return before === null || most === null ? null : Math.max(most, look() ?? 0) - before;
+    },
+  };
+}

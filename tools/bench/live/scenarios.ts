@@ -1,0 +1,125 @@
+// Starts what the live lab's workloads need, and lists the contenders of each. The first is the workload's base.
+import type { ConfigDocument } from '../../../core/config/schema/schema.ts';
+import type { Contender, Scenario } from '../harness/compare.ts';
+import type { EdgeProcess } from '../harness/edge-process.ts';
+import { haproxy } from '../harness/neighbours/haproxy.ts';
+import { type Neighbour, type Skipped, startNeighbour } from '../harness/neighbours/neighbour.ts';
+import { nginx } from '../harness/neighbours/nginx.ts';
+import { varnish } from '../harness/neighbours/varnish.ts';
+import { startPlainWorkers } from '../harness/plain-workers.ts';
+import {
+  hits,
+  KEYS,
+  NO_MEMORY_TIER,
+  POPULAR_KEYS,
+  reads,
+  rowReads,
+  rowWrites,
+  writes,
+} from '../harness/sample-site.ts';
+import type { Testbed } from '../harness/testbed.ts';
+import type { Asked } from '../load/asked.ts';
+import type { LiveInputs } from './live-options.ts';
+import { WORKLOADS, type WorkloadName } from './workloads.ts';
+
+/** The number of origins behind each proxy. */
+const ORIGINS = 4;
+
+export async function startScenarios(bed: Testbed, { workloads, strategies }: LiveInputs) {
+  const isNeeded = (...by: readonly WorkloadName[]) => workloads.some(({ name }) => by.includes(name));
+  const first = await bed.plainOrigin('uncacheable');
+  const others = await Promise.all(Array.from({ length: ORIGINS - 1 }, () => bed.plainOrigin('uncacheable')));
+  const urls = [first, ...others].map(({ url }) => url);
+  const cached = await bed.plainOrigin('cacheable');
+  const { pid, urlOf } = bed.keep(await startPlainWorkers(first.url));
+  const config = documentOf(strategies, urls, cached.url);
+  const memory = isNeeded('proxy', 'cache') ? await bed.edge({ config }) : null;
+  const shards = isNeeded('shard', 'kv-read', 'kv-write')
+    ? await bed.edge({ config: { ...config, ...NO_MEMORY_TIER } })
+    : null;
+  const neighbours: Neighbour[] = [];
+  const skipped: Skipped[] = [];
+  for (const recipe of isNeeded('constant', 'proxy', 'cache') ? [nginx, haproxy, varnish] : []) {
+    const started = await startNeighbour(recipe, { proxied: urls, cached: cached.url });
+    if ('reason' in started) skipped.push(started);
+    else neighbours.push(bed.keep(started));
+  }
+
+  const at = (url: string, addresses?: number): Asked => ({
+    url: `${url}/`,
+    ...(addresses && { addresses }),
+  });
+  const beside = (role: string, addresses?: number) =>
+    neighbours.flatMap(({ name, pid, urls }) => {
+      const url = urls.get(role);
+      return url === undefined ? [] : [{ name, pid, asked: at(url, addresses) }];
+    });
+  const roundel = (
+    name: string,
+    edge: EdgeProcess | null,
+    askedOf: (edge: EdgeProcess) => Asked,
+    setup?: typeof askedOf,
+  ) =>
+    edge === null
+      ? []
+      : [
+          {
+            name: `Roundel, ${name}`,
+            pid: edge.workerdPid,
+            asked: askedOf(edge),
+            ...(setup && { setup: setup(edge) }),
+          },
+        ];
+  const object = urlOf('object');
+  const contenders: Record<
+    WorkloadName,
+    readonly [base: Pick<Contender, 'asked' | 'setup'>, ...Contender[]]
+  > = {
+    constant: [
+      { asked: at(urlOf('constant')) },
+      { name: 'the origin itself', pid: first.pid, asked: at(first.url) },
+      ...beside('constant'),
+    ],
+    proxy: [
+      { asked: at(urlOf('pass-through'), KEYS) },
+      ...strategies.flatMap((type) => roundel(type, memory, ({ url }) => at(`${url}/${type}`, KEYS))),
+      ...beside('proxy', KEYS),
+    ],
+    cache: [
+      { asked: at(urlOf('keeping'), POPULAR_KEYS) },
+      ...roundel('memory', memory, (edge) => hits(edge, POPULAR_KEYS)),
+      ...beside('cache', POPULAR_KEYS),
+    ],
+    shard: [{ asked: { url: `${object}/call` } }, ...roundel('shard', shards, (edge) => hits(edge, KEYS))],
+    'kv-read': [
+      { asked: rowReads(object), setup: rowWrites(object) },
+      ...roundel('linearizable', shards, reads, writes),
+      ...roundel('bounded', shards, (edge) => reads(edge, '?consistency=bounded')),
+    ],
+    'kv-write': [{ asked: rowWrites(object) }, ...roundel('quorum of 3', shards, writes)],
+  };
+  const scenarios = WORKLOADS.filter(({ name }) => isNeeded(name)).map(
+    ({ name, base }): Scenario<WorkloadName> => {
+      const [plain, ...rest] = contenders[name];
+      return { name, contenders: [{ name: base, pid, ...plain }, ...rest] };
+    },
+  );
+  return { scenarios, neighbours, skipped };
+}
+
+function documentOf(
+  strategies: LiveInputs['strategies'],
+  urls: readonly string[],
+  cachedUrl: string,
+): ConfigDocument {
+  const backends = urls.map((url, i) => ({ id: `origin-${i}`, url }));
+  const pools = strategies.map((type) => [type, { backends, strategy: { type, key: ['path'] } }] as const);
+  return {
+    shards: { count: 1 },
+    pools: { cached: { backends: [{ id: 'cached', url: cachedUrl }] }, ...Object.fromEntries(pools) },
+    routes: [
+      { id: 'cached', match: { paths: ['/cached/*'] }, pool: 'cached', cache: { enabled: true } },
+      ...strategies.map((type) => ({ id: type, match: { paths: [`/${type}/*`] }, pool: type })),
+    ],
+  };
+}
