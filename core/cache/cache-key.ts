@@ -50,10 +50,6 @@ export function cacheKeyOf(target: KeyedTarget, options: UrlOptions): string {
   return keyedUrlOf(target, options).key;
 }
 
-export function oddSpelling(target: KeyedTarget, options: UrlOptions): string | null {
-  return keyedUrlOf(target, options).spelling;
-}
-
 function countedUrl({ canonicalUrl, query }: KeyedTarget, options: UrlOptions): string {
   if (query === '' || (options.query === 'all' && !options.sortQuery)) return canonicalUrl;
   return canonicalUrl.slice(0, canonicalUrl.length - query.length) + keyedQuery(query, options);
@@ -88,7 +84,7 @@ function compare(a: string, b: string): number {
 export interface Apart {
   /** The pool to which a `split` sends this client. */
   readonly half: string | null;
-  /** From `oddSpelling`. */
+  /** From `keyedUrlOf`. */
   readonly spelling: string | null;
   /** A route that not every request for the URL takes. */
   readonly route?: string | null;

@@ -26,15 +26,5 @@ export interface CachePolicy {
 
 export const STALE_IF_ERROR_SECONDS = 86_400;
 
-/** The policy of a route without settings. */
-export const DEFAULT_CACHE_POLICY: CachePolicy = {
-  heuristics: true,
-  defaultTtlSeconds: 0,
-  statusTtlSeconds: {},
-  staleWhileRevalidateSeconds: 0,
-  requestDirectives: true,
-  targetedFields: ['Roundel-CDN-Cache-Control', 'CDN-Cache-Control'],
-};
-
 /** The part of the policy that matters for stored responses. Shards get it with every lookup. */
 export type ReusePolicy = Pick<CachePolicy, 'requestDirectives' | 'staleWhileRevalidateSeconds'>;

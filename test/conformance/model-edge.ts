@@ -1,7 +1,8 @@
 // A cache with one origin and a clock that the test sets: core/cache, assembled as the edge does it, but without
 // network, shards or streams. The conformance cases thus test the decisions themselves.
+
 import type { CacheableRequest } from '../../core/cache/bypass.ts';
-import { cacheKeyOf, type KeyOptions, keyPartsOf, oddSpelling } from '../../core/cache/cache-key.ts';
+import { cacheKeyOf, type KeyOptions, keyedUrlOf, keyPartsOf } from '../../core/cache/cache-key.ts';
 import { judgeHead } from '../../core/cache/head-update.ts';
 import { urlsToInvalidate } from '../../core/cache/invalidation.ts';
 import { joinParts, joinRest } from '../../core/cache/join-parts.ts';
@@ -15,7 +16,7 @@ import {
 import { answerOnFailure, type OriginFailure } from '../../core/cache/origin-failure.ts';
 import { withOwnCookies } from '../../core/cache/own-cookies.ts';
 import { bytesNamed, fieldsForRest } from '../../core/cache/parts.ts';
-import { type CachePolicy, DEFAULT_CACHE_POLICY } from '../../core/cache/policy.ts';
+import type { CachePolicy } from '../../core/cache/policy.ts';
 import { decidePostStorable } from '../../core/cache/post-answer.ts';
 import { type AnswerBody, answerFromStored, canAnswer } from '../../core/cache/respond.ts';
 import { decideReuse } from '../../core/cache/reuse.ts';
@@ -32,6 +33,7 @@ import { fieldsToClient, fieldsToOrigin } from '../../core/http/forward-fields.t
 import type { ByteRange } from '../../core/http/ranges.ts';
 import { parseTarget, type Target } from '../../core/http/target.ts';
 import type { SelectingFields } from '../../core/http/vary.ts';
+import { DEFAULT_CACHE_POLICY } from '../support/default-cache-policy.ts';
 
 export interface ModelRequest extends CacheableRequest {
   readonly url: string;
@@ -97,7 +99,7 @@ export class ModelEdge {
     const hasBody = request.fields.some(([name]) => name === 'transfer-encoding');
     const keyParts = keyPartsOf(this.key, forward.fields, {
       half: null,
-      spelling: oddSpelling(target, this.key),
+      spelling: keyedUrlOf(target, this.key).spelling,
     });
     const { method } = request;
     const sent = { method, url: this.keyOf(target), fields: forward.fields, keyParts, hasBody };

@@ -1,10 +1,10 @@
 // What every eviction policy must do for the cache that uses it, in whatever order its methods are called.
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import type { EvictionPolicy, PolicyMaker } from '../../core/cache/eviction/policy.ts';
+import type { EvictionPolicy } from '../../core/cache/eviction/policy.ts';
 import { SizedCache } from '../../core/cache/eviction/sized-cache.ts';
 import { Gdsf } from '../../tools/bench/cache/gdsf.ts';
-import { EVICTION_POLICIES } from '../../tools/bench/harness/eviction/policies.ts';
+import { EVICTION_POLICIES, type PolicyMaker } from '../../tools/bench/harness/eviction/policies.ts';
 
 const MAKERS: [string, PolicyMaker][] = [
   ...Object.entries<PolicyMaker>(EVICTION_POLICIES),

@@ -1,12 +1,13 @@
 // Cached responses in a shard: lookups, leases, variants, large bodies.
+
 import { describe, expect, it } from 'vitest';
-import { DEFAULT_CACHE_POLICY } from '../../core/cache/policy.ts';
 import { decideStorable } from '../../core/cache/storable.ts';
 import { decodeStored, encodeStored } from '../../core/cache/stored-response.ts';
 import type { Fields } from '../../core/http/fields.ts';
 import type { FillToken } from '../../core/replication/state/commands.ts';
 import type { Lookup } from '../../worker/shards/shard-client.ts';
 import type { UnstagedCommand } from '../../worker/shards/staging.ts';
+import { DEFAULT_CACHE_POLICY } from '../support/default-cache-policy.ts';
 import { clearFaults, setFault } from '../support/faults/fault-table.ts';
 import {
   address,

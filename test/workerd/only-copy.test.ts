@@ -1,8 +1,8 @@
 // Cached responses in a group with a single member: only the Directory can know that its storage was set back.
+
 import { evictDurableObject, runDurableObjectAlarm, runInDurableObject } from 'cloudflare:test';
 import { waitUntil as goOn, env as untypedEnv } from 'cloudflare:workers';
 import { afterEach, beforeAll, beforeEach, expect, it } from 'vitest';
-import { DEFAULT_CACHE_POLICY } from '../../core/cache/policy.ts';
 import { decideStorable } from '../../core/cache/storable.ts';
 import { encodeStored } from '../../core/cache/stored-response.ts';
 import { httpEntryKey, kvEntryKey } from '../../core/sharding/entry-key.ts';
@@ -11,6 +11,7 @@ import type { PurgeCoordinatorRpc } from '../../durable-objects/interfaces/purge
 import type { TelemetryRpc } from '../../durable-objects/interfaces/telemetry.ts';
 import { sleep } from '../../worker/runtime/waiting.ts';
 import { type Lookup, ShardClient } from '../../worker/shards/shard-client.ts';
+import { DEFAULT_CACHE_POLICY } from '../support/default-cache-policy.ts';
 import { clearFaults, setFault } from '../support/faults/fault-table.ts';
 import { waitUntil } from '../support/wait-until.ts';
 

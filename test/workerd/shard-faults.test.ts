@@ -3,12 +3,12 @@
 import { abortAllDurableObjects, runDurableObjectAlarm, runInDurableObject } from 'cloudflare:test';
 import { waitUntil as goOn } from 'cloudflare:workers';
 import { describe, expect, it } from 'vitest';
-import { DEFAULT_CACHE_POLICY } from '../../core/cache/policy.ts';
 import { LINEARIZABLE } from '../../core/replication/client/read-level.ts';
 import type { ShardGroup, ShardMap } from '../../durable-objects/interfaces/directory.ts';
 import { PeerCalls } from '../../durable-objects/shard-replica/peer-calls.ts';
 import { WorkCount } from '../../durable-objects/shard-replica/work-count.ts';
 import { ShardClient } from '../../worker/shards/shard-client.ts';
+import { DEFAULT_CACHE_POLICY } from '../support/default-cache-policy.ts';
 import { clearFaults, setFault } from '../support/faults/fault-table.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import {

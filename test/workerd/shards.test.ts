@@ -4,11 +4,11 @@
 import { runDurableObjectAlarm, runInDurableObject } from 'cloudflare:test';
 import { waitUntil as goOn } from 'cloudflare:workers';
 import { describe, expect, it } from 'vitest';
-import { DEFAULT_CACHE_POLICY } from '../../core/cache/policy.ts';
 import { LINEARIZABLE, type ReadNeed } from '../../core/replication/client/read-level.ts';
 import { kvEntryKey } from '../../core/sharding/entry-key.ts';
 import type { BatchOp } from '../../durable-objects/interfaces/shard-replica.ts';
 import { ShardClient } from '../../worker/shards/shard-client.ts';
+import { DEFAULT_CACHE_POLICY } from '../support/default-cache-policy.ts';
 import { clearFaults, setFault } from '../support/faults/fault-table.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import {

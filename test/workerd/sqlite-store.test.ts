@@ -3,7 +3,6 @@
 import { runInDurableObject } from 'cloudflare:test';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { DEFAULT_CACHE_POLICY } from '../../core/cache/policy.ts';
 import type { Command, FillToken } from '../../core/replication/state/commands.ts';
 import { commandDigest } from '../../core/replication/state/digest.ts';
 import type { LogEntry } from '../../core/replication/state/log-entry.ts';
@@ -19,6 +18,7 @@ import { createTables } from '../../durable-objects/storage/schema.ts';
 import { SNAPSHOT_TABLES } from '../../durable-objects/storage/snapshot-tables.ts';
 import { SqliteStore } from '../../durable-objects/storage/sqlite-store.ts';
 import { MemoryStore } from '../../tools/simulate/engine/memory-store.ts';
+import { DEFAULT_CACHE_POLICY } from '../support/default-cache-policy.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { allOf, everythingOf, IDENTITY, inFreshStorage, writer } from './sqlite-stores.ts';
 import { env, fill, newRequestId, pattern, stubOf } from './use-shards.ts';

@@ -3,7 +3,6 @@
 import { evictDurableObject, runInDurableObject } from 'cloudflare:test';
 import { waitUntil as goOn, env as untypedEnv } from 'cloudflare:workers';
 import { afterEach, beforeAll } from 'vitest';
-import { DEFAULT_CACHE_POLICY } from '../../core/cache/policy.ts';
 import { decideStorable } from '../../core/cache/storable.ts';
 import { encodeStored } from '../../core/cache/stored-response.ts';
 import type { Fields } from '../../core/http/fields.ts';
@@ -19,6 +18,7 @@ import type { MemberStatus, ShardReplicaRpc } from '../../durable-objects/interf
 import { sleep } from '../../worker/runtime/waiting.ts';
 import { type Lookup, ShardClient } from '../../worker/shards/shard-client.ts';
 import type { UnstagedCommand } from '../../worker/shards/staging.ts';
+import { DEFAULT_CACHE_POLICY } from '../support/default-cache-policy.ts';
 import { clearFaults, setFault } from '../support/faults/fault-table.ts';
 import { waitUntil } from '../support/wait-until.ts';
 

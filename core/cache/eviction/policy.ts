@@ -21,6 +21,3 @@ export interface EvictionPolicy {
    */
   victim(): number;
 }
-
-/** @param bytesMax the capacity, for policies that divide it */
-export type PolicyMaker = (bytesMax: number) => EvictionPolicy;

@@ -1,6 +1,6 @@
 // Turns a log into a trace for the eviction simulation: the GET requests on routes with a cache whose statuses may be
 // stored without explicit permission. The log does not contain lifetimes, so everything stays fresh.
-import { cacheKeyOf, keyPartsOf, oddSpelling } from '../../../core/cache/cache-key.ts';
+import { keyedUrlOf, keyPartsOf } from '../../../core/cache/cache-key.ts';
 import { HEURISTICALLY_CACHEABLE } from '../../../core/cache/statuses.ts';
 import type { Route } from '../../../core/config/schema/schema.ts';
 import { fieldValue } from '../../../core/http/fields.ts';
@@ -27,8 +27,9 @@ export function cachedRequests(): CachedRequests {
       if (!cache.enabled || method !== 'GET' || bytes > cache.maxObjectBytes) return;
       if (!HEURISTICALLY_CACHEABLE.has(status) && status !== NOT_MODIFIED && status !== 0) return;
       if (fieldValue(fields, 'authorization') !== undefined) return;
-      const parts = keyPartsOf(cache.key, fields, { half: null, spelling: oddSpelling(target, cache.key) });
-      const key = cacheKeyOf(target, cache.key) + (parts.length === 0 ? '' : ` ${JSON.stringify(parts)}`);
+      const url = keyedUrlOf(target, cache.key);
+      const parts = keyPartsOf(cache.key, fields, { half: null, spelling: url.spelling });
+      const key = url.key + (parts.length === 0 ? '' : ` ${JSON.stringify(parts)}`);
       let index = indexes.get(key);
       if (index === undefined) {
         index = keys.push(key) - 1;

@@ -1,13 +1,14 @@
 // What an isolate remembers of its shards' answers: only inside the bound, only what is fresh, and never what it has
 // itself had changed.
+
 import { describe, expect, it } from 'vitest';
 import { freshUntil } from '../../../../core/cache/held-answers.ts';
 import { type HeldResponse, MemoryTier } from '../../../../core/cache/memory-tier.ts';
-import { DEFAULT_CACHE_POLICY } from '../../../../core/cache/policy.ts';
 import { decideStorable } from '../../../../core/cache/storable.ts';
 import { encodeStored } from '../../../../core/cache/stored-response.ts';
 import type { Fields } from '../../../../core/http/fields.ts';
 import { readStored } from '../../../../worker/data-plane/cache/read-stored.ts';
+import { DEFAULT_CACHE_POLICY } from '../../../support/default-cache-policy.ts';
 
 const NOW = Date.UTC(2026, 10, 21, 12);
 const BOUND_MS = 5_000;

@@ -1,8 +1,8 @@
 // Reuse, validation and failure: the decisions' own words, and which of several variants they speak of. What they come
 // to in the end is the matter of the conformance cases.
+
 import { describe, expect, it } from 'vitest';
 import { answerOnFailure } from '../../../../core/cache/origin-failure.ts';
-import { DEFAULT_CACHE_POLICY } from '../../../../core/cache/policy.ts';
 import { answerFromStored } from '../../../../core/cache/respond.ts';
 import { decideReuse } from '../../../../core/cache/reuse.ts';
 import { conditionalFields, fieldsToRevalidate, freshen } from '../../../../core/cache/revalidation.ts';
@@ -10,6 +10,7 @@ import { decideStorable } from '../../../../core/cache/storable.ts';
 import { byOtherClock, type StoredResponse } from '../../../../core/cache/stored-response.ts';
 import { type Fields, fieldLines } from '../../../../core/http/fields.ts';
 import { formatHttpDate } from '../../../../core/http/http-date.ts';
+import { DEFAULT_CACHE_POLICY } from '../../../support/default-cache-policy.ts';
 
 const NOW = Date.UTC(2026, 10, 21, 12);
 

@@ -1,10 +1,11 @@
 // When a request for a part brings the whole into the cache, and how much of that there may be at once.
+
 import { describe, expect, it } from 'vitest';
-import { DEFAULT_CACHE_POLICY } from '../../../../core/cache/policy.ts';
 import { decideStorable } from '../../../../core/cache/storable.ts';
 import { AGAIN_MS, WholeFetches } from '../../../../core/cache/whole-fetches.ts';
 import { asksForPart, wishForWhole, withoutRange } from '../../../../core/cache/whole-of-part.ts';
 import type { Fields } from '../../../../core/http/fields.ts';
+import { DEFAULT_CACHE_POLICY } from '../../../support/default-cache-policy.ts';
 
 const HOUR = ['cache-control', 'max-age=3600'] as const;
 

@@ -1,7 +1,7 @@
 // Spellings of one URL: which share a key, and which never do.
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { cacheKeyOf, oddSpelling } from '../../../../core/cache/cache-key.ts';
+import { cacheKeyOf, keyedUrlOf } from '../../../../core/cache/cache-key.ts';
 import { parseTarget } from '../../../../core/http/target.ts';
 import { usualSpelling } from '../../../../core/http/url-spelling.ts';
 
@@ -23,9 +23,9 @@ describe('the key of a URL', () => {
     ['http://h/?next=/a/b', 'http://h/?next=%2fa%2Fb'],
   ])('is one for all spellings of %s', (usual, ...others) => {
     for (const other of others) expect(keyOf(other)).toBe(keyOf(usual));
-    expect(oddSpelling(targetOf(usual), WHOLE)).toBeNull();
+    expect(keyedUrlOf(targetOf(usual), WHOLE).spelling).toBeNull();
     // Each has its own responses all the same.
-    expect(oddSpelling(targetOf(others[0] ?? ''), WHOLE)).not.toBeNull();
+    expect(keyedUrlOf(targetOf(others[0] ?? ''), WHOLE).spelling).not.toBeNull();
   });
 
   it.each([

@@ -1,7 +1,7 @@
 // Operations of concurrent requests that share a call: who makes it, what it carries, and that no request depends on
 // another.
+
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { DEFAULT_CACHE_POLICY } from '../../../../core/cache/policy.ts';
 import type { Patience } from '../../../../core/overload/call-gate.ts';
 import type { ShardGroup } from '../../../../durable-objects/interfaces/directory.ts';
 import type {
@@ -17,6 +17,7 @@ import {
 } from '../../../../worker/shards/gather.ts';
 import type { CommonOp } from '../../../../worker/shards/gathered-call.ts';
 import { ShardCaller } from '../../../../worker/shards/shard-call.ts';
+import { DEFAULT_CACHE_POLICY } from '../../../support/default-cache-policy.ts';
 
 const LIMIT_MS = 1_000;
 function patience(): Patience {

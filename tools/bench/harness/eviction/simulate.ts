@@ -1,7 +1,8 @@
 // Runs one trace through one cache, which fetches and stores what it does not have. It uses the product's own table
 // and policies.
-import type { PolicyMaker } from '../../../../core/cache/eviction/policy.ts';
+
 import { SizedCache } from '../../../../core/cache/eviction/sized-cache.ts';
+import type { PolicyMaker } from './policies.ts';
 import type { Trace } from './trace.ts';
 
 export interface Misses {
