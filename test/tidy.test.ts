@@ -49,6 +49,13 @@ describe('the house is tidy', () => {
     expect(texts.filter((file) => file.path !== 'test/tidy.test.ts').flatMap(leaks)).toEqual([]);
   });
 
+  it('has no report that the manual does not mention', () => {
+    const manual = texts.filter(({ path }) => /^docs\/[^/]+\.md$/.test(path));
+    const reports = paths.flatMap((path) => /^docs\/(benchmarks\/.+)/.exec(path)?.[1] ?? []);
+    expect(reports).toContain('benchmarks/live.html');
+    expect(reports.filter((name) => !manual.some(({ text }) => text.includes(name)))).toEqual([]);
+  });
+
   it('has no Markdown link that leads nowhere', () => {
     const documents = texts.filter((file) => file.path.endsWith('.md'));
     expect(documents.flatMap((file) => brokenLinks(file, (path) => existsSync(join(root, path))))).toEqual(
