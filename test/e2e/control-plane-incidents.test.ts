@@ -3,7 +3,7 @@ import { createHmac } from 'node:crypto';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { ProblemDocument } from '../../core/api/common.ts';
 import { adminCalls, badFields } from '../support/admin-calls.ts';
-import { incidentReports } from '../support/incident-reports.ts';
+import { type IncidentReports, incidentReports } from '../support/incident-reports.ts';
 import { type Product, startProduct } from '../support/product.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { startWebhookReceiver, type WebhookReceiver } from '../support/webhook-receiver.ts';
@@ -33,7 +33,10 @@ afterAll(async () => {
 
 const { ask, read } = adminCalls(() => product);
 const reportsOf = (edge: number) => incidentReports(product.apiOf(edge));
-const reports = reportsOf(0);
+let reports: IncidentReports;
+beforeAll(() => {
+  reports = reportsOf(0);
+});
 
 /** As the supervisor does: the first edge records, and the second only holds the events. */
 async function post(...events: object[]): Promise<number> {
