@@ -5,7 +5,7 @@ import { integerOf } from './commands/reply.ts';
 import { add } from './commands/strings.ts';
 
 const setAll = (space: Keyspace, keys: readonly string[], value: string, ttlMs: number): number => {
-  for (const key of keys) space.write(key, { kind: 'string', value }, ttlMs);
+  for (const key of keys) space.replace(key, { kind: 'string', value }, ttlMs);
   return keys.length;
 };
 

@@ -114,7 +114,7 @@ const checkDenyList: Script = (space, [denied = '', status = ''], values) => {
   const found = values.map((value) => (space.read('set', denied)?.has(value) ? 1 : 0));
   const entry = space.entry(status);
   if (entry !== null) return [found, entry.leftMs === null ? -1 : Math.round(entry.leftMs / 1_000)];
-  space.write(status, { kind: 'string', value: 'pending' }, DENIED_PENDING_MS);
+  space.replace(status, { kind: 'string', value: 'pending' }, DENIED_PENDING_MS);
   return [found, -2];
 };
 

@@ -243,6 +243,8 @@ export type KvFound<Body = Uint8Array> =
       /** The group's logged time now. */
       readonly t: number;
       readonly tags: readonly string[];
+      /** Replicas of earlier releases do not send it. */
+      readonly isHeld?: boolean;
       readonly body: Body | null;
       readonly bodyBytes: number;
       readonly bookmark: Viewstamp;

@@ -53,6 +53,7 @@ export function describeKv<T>(
     expireAt,
     t,
     tags,
+    isHeld: row.isHeld === true,
     body: read(value.body),
     bodyBytes: bodyBytes(value.body),
     bookmark,

@@ -53,7 +53,7 @@ describe('a key with a TTL', () => {
     ['counter', ['INCR counter', 'EXPIRE counter 3600', 'INCR counter']],
   ])('cannot be evicted if Redis wrote it: a %s', async (key, commands) => {
     const edge = edgeOf(env as Env);
-    const redis = new RedisStore(edge, context, 'app', new ValueMemory(edge));
+    const redis = new RedisStore({ edge, context }, 'app', new ValueMemory(edge));
     for (const command of commands) await retried(() => redis.run(command.split(' ')));
     expect(await isEvictable(key)).toBe(false);
   });

@@ -54,12 +54,11 @@ const count = onKeys((space, keys) => keys.filter((key) => space.entry(key) !== 
 
 const rename = (mayReplace: boolean): Command =>
   onTwoKeys(0, (space, [from = '', to = '']) => {
-    const entry = space.entry(from);
-    if (entry === null) throw new RedisError('ERR no such key');
+    if (space.entry(from) === null) throw new RedisError('ERR no such key');
     if (!mayReplace && space.entry(to) !== null) return 0;
     if (from !== to) {
+      space.copy(from, to);
       space.remove(from);
-      space.write(to, entry.stored, entry.leftMs);
     }
     return mayReplace ? OK : 1;
   });
@@ -89,9 +88,8 @@ export const KEY_COMMANDS: Commands = {
       const mayReplace = words.length > 0;
       if (words.some((word) => word.toUpperCase() !== 'REPLACE')) throw syntaxError();
       if (from === to) throw new RedisError('ERR source and destination objects are the same');
-      const entry = space.entry(from);
-      if (entry === null || (!mayReplace && space.entry(to) !== null)) return 0;
-      space.write(to, entry.stored, entry.leftMs);
+      if (space.entry(from) === null || (!mayReplace && space.entry(to) !== null)) return 0;
+      space.copy(from, to);
       return 1;
     },
     MANY,

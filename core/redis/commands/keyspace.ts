@@ -21,10 +21,15 @@ export interface Entry {
   readonly leftMs: number | null;
 }
 
-/** Of a key that was changed. `ttlMs`: 'keep' = its lifetime goes on. */
-export type Change =
-  | { readonly type: 'delete' }
-  | { readonly type: 'store'; readonly stored: StoredValue; readonly ttlMs: number | null | 'keep' };
+interface Stored {
+  readonly stored: StoredValue;
+  /** 'keep': the TTL that the store has goes on. It knows exactly when the pair ends. */
+  readonly ttlMs: number | null | 'keep';
+  /** The key, as it was read, whose content type, tags and `hold` the value keeps. Null for a replacement. */
+  readonly source: string | null;
+}
+
+export type Change = { readonly type: 'delete' } | ({ readonly type: 'store' } & Stored);
 
 const stringBytes = (stored: StoredValue | undefined): number =>
   stored?.kind === 'string' ? stored.value.length : 0;
@@ -38,8 +43,6 @@ export class Keyspace {
   /** Net growth of all strings. A short SETRANGE or COPY can add megabytes. */
   addedStringBytes = 0;
   readonly #entries: Map<string, Entry>;
-  /** Keys whose lifetime was set, or ended, by a command. */
-  readonly #hasOwnTtl = new Set<string>();
 
   constructor(entries: ReadonlyMap<string, Entry>, nowMs: number, random: () => number) {
     this.#entries = new Map(entries);
@@ -59,34 +62,25 @@ export class Keyspace {
     return stored.value as Values[K];
   }
 
-  /** Empty hashes, sets and lists do not exist. */
-  write(key: string, stored: StoredValue, ttlMs: number | null | 'keep' = 'keep'): void {
-    const { kind, value } = stored;
-    const isEmpty = kind !== 'string' && (kind === 'list' ? value.length : value.size) === 0;
-    if (isEmpty) {
-      this.remove(key);
-      return;
-    }
-    const before = this.#entries.get(key);
-    this.addedStringBytes += stringBytes(stored) - stringBytes(before?.stored);
-    const leftMs = ttlMs === 'keep' ? (before?.leftMs ?? null) : ttlMs;
-    // The store knows exactly when the pair ends, as long as no command has said otherwise.
-    const isStoresOwn = ttlMs === 'keep' && before !== undefined && !this.#hasOwnTtl.has(key);
-    if (!isStoresOwn) this.#hasOwnTtl.add(key);
-    this.#entries.set(key, { stored, leftMs });
-    this.changes.set(key, { type: 'store', stored, ttlMs: isStoresOwn ? 'keep' : leftMs });
+  /** Modifies a key or creates it. Everything but the value stays. */
+  write(key: string, stored: StoredValue): void {
+    this.#store(key, stored, 'keep', this.#sourceOf(key));
   }
 
-  /** Whatever was there goes, of any kind, and its lifetime too. */
-  replace(key: string, stored: StoredValue): void {
-    this.remove(key);
-    this.write(key, stored, null);
+  /** Whatever was there goes, of any kind. */
+  replace(key: string, stored: StoredValue, ttlMs: Stored['ttlMs'] = null): void {
+    this.#store(key, stored, ttlMs, null);
+  }
+
+  /** With everything that belongs to it. `from` must exist. */
+  copy(from: string, to: string): void {
+    const entry = this.#entries.get(from);
+    if (entry !== undefined) this.#store(to, entry.stored, entry.leftMs, this.#sourceOf(from));
   }
 
   remove(key: string): boolean {
     this.addedStringBytes -= stringBytes(this.#entries.get(key)?.stored);
     if (!this.#entries.delete(key)) return false;
-    this.#hasOwnTtl.add(key);
     this.changes.set(key, { type: 'delete' });
     return true;
   }
@@ -99,9 +93,27 @@ export class Keyspace {
     const before = this.#entries.get(key);
     if (before === undefined) return false;
     if (ttlMs !== null && ttlMs <= 0) return this.remove(key);
-    this.#hasOwnTtl.add(key);
-    this.#entries.set(key, { ...before, leftMs: ttlMs });
-    this.changes.set(key, { type: 'store', stored: before.stored, ttlMs });
+    this.#store(key, before.stored, ttlMs, this.#sourceOf(key));
     return true;
+  }
+
+  #sourceOf(key: string): string | null {
+    const change = this.changes.get(key);
+    if (change?.type === 'store') return change.source;
+    return this.#entries.has(key) ? key : null;
+  }
+
+  /** Empty hashes, sets and lists do not exist. */
+  #store(key: string, stored: StoredValue, ttlMs: Stored['ttlMs'], source: string | null): void {
+    const { kind, value } = stored;
+    if (kind !== 'string' && (kind === 'list' ? value.length : value.size) === 0) {
+      this.remove(key);
+      return;
+    }
+    const [before, change] = [this.#entries.get(key), this.changes.get(key)];
+    this.addedStringBytes += stringBytes(stored) - stringBytes(before?.stored);
+    this.#entries.set(key, { stored, leftMs: ttlMs === 'keep' ? (before?.leftMs ?? null) : ttlMs });
+    const kept = change?.type === 'store' ? change.ttlMs : before === undefined ? null : 'keep';
+    this.changes.set(key, { type: 'store', stored, ttlMs: ttlMs === 'keep' ? kept : ttlMs, source });
   }
 }

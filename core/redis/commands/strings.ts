@@ -55,7 +55,7 @@ function set(space: Keyspace, [key = '', value = '', ...words]: readonly string[
   const isThere = space.entry(key) !== null;
   const holds = flags.has('NX') ? !isThere : flags.has('XX') ? isThere : true;
   if (holds) {
-    space.write(key, text(value), flags.has('KEEPTTL') ? 'keep' : ttlMs);
+    space.replace(key, text(value), flags.has('KEEPTTL') ? 'keep' : ttlMs);
     if (ttlMs !== null && ttlMs <= 0) space.remove(key);
   }
   if (flags.has('GET')) return old;
@@ -82,7 +82,7 @@ export function add(space: Keyspace, key: string, by: number): number {
 
 const withLifetime = (unit: number, name: string) =>
   onKey(2, (space, [key = '', ttl, value = '']) => {
-    space.write(key, text(value), ttlOf(ttl, unit, name));
+    space.replace(key, text(value), ttlOf(ttl, unit, name));
     return OK;
   });
 
@@ -97,7 +97,7 @@ const setMany = (name: string, run: (space: Keyspace, args: readonly string[]) =
 });
 
 function mset(space: Keyspace, args: readonly string[]): Reply {
-  for (let i = 0; i < args.length; i += 2) space.write(args[i] ?? '', text(args[i + 1] ?? ''), null);
+  for (let i = 0; i < args.length; i += 2) space.replace(args[i] ?? '', text(args[i + 1] ?? ''));
   return OK;
 }
 

@@ -1,22 +1,15 @@
 // Key-value data for Workers that use this one as a library, without HTTP and tokens. Methods and answers are those
 // of a Workers KV namespace, so that code written for one keeps working. Conditions, tags and sums are additions.
 import { waitUntil } from 'cloudflare:workers';
-import { LINEARIZABLE } from '../../../core/replication/client/read-level.ts';
 import type { Condition } from '../../../core/replication/state/commands.ts';
-import { fenceOf } from '../../../core/replication/state/fence.ts';
-import { kvEntryKey } from '../../../core/sharding/entry-key.ts';
-import { shardMapOf } from '../../api/call-object.ts';
 import { invalid } from '../../api/problem.ts';
 import { edgeOf } from '../../isolate/compose.ts';
-import type { UnstagedCommand } from '../../shards/staging.ts';
 import type { Env } from '../../types/env.ts';
+import type { ValueType } from '../../types/kv-namespace-options.ts';
 import { checkPair, keyBytesProblem, kvAddress, kvNamespace, VALUE_MAX_BYTES } from '../store/kv-address.ts';
-import { failureProblem, metaText, writtenOf } from '../store/kv-answers.ts';
-import { encodeCursor } from '../store/kv-cursor.ts';
-import { gatherPage, nameIn } from '../store/kv-page.ts';
-import { totalsOf } from '../store/kv-totals.ts';
-import { readBuffered, valueBuffer, valueStream } from '../store/kv-value.ts';
-import { withValueMemory } from '../store/value-memory.ts';
+import { KvStore } from '../store/kv-store.ts';
+import { bytesIn, valueAs } from '../store/kv-value.ts';
+import { BYTES, TEXT, type Write } from '../store/kv-writes.ts';
 
 /** Reads see every write that was confirmed before them. Failures are thrown, with a `code` as in docs/api.md. */
 export interface KeyValue {
@@ -133,71 +126,24 @@ export interface GroupTotals {
 }
 
 const LIST_MAX = 1_000;
-const TEXT = 'text/plain; charset=utf-8';
-const BYTES = 'application/octet-stream';
+const TYPES = ['text', 'json', 'arrayBuffer', 'stream'];
 
 /** @param namespace 1–64 of a–z, 0–9 and "-". Each namespace has keys of its own. */
 export function createKeyValue(env: Env, namespace: string): KeyValue {
-  kvNamespace({ namespace });
-  const reach = async () => {
-    const edge = edgeOf(env);
-    return { edge, map: await shardMapOf({ edge, context: { waitUntil } }) };
-  };
-  const entryKey = (key: string) => {
-    kvAddress({ namespace, key });
-    return kvEntryKey(namespace, key);
-  };
-  const open = async (key: string) => {
-    const wanted = entryKey(key);
-    const { edge, map } = await reach();
-    return edge.shards.kvRead(map, wanted, LINEARIZABLE, true);
-  };
-  const stream = async (key: string) => {
-    const found = await open(key);
-    if (found.type === 'absent') return null;
-    if (found.type !== 'found') throw failureProblem(found);
-    return valueStream(found);
-  };
-  const read = async (key: string) => {
-    const found = await withValueMemory(edgeOf(env), (memory) => readBuffered(memory, () => open(key)));
-    if (found.type === 'absent') return null;
-    if (found.type !== 'found') throw failureProblem(found);
-    return { etag: found.etag, bytes: found.body ?? new Uint8Array() };
-  };
-  const write = async (command: UnstagedCommand & { readonly key: string }) => {
-    const { edge, map } = await reach();
-    const outcome = await edge.shards.write(map, command.key, edge.newRequestId(), command);
-    if (outcome.type !== 'result') throw failureProblem(outcome);
-    return outcome;
+  kvNamespace(namespace);
+  const store = () => new KvStore({ edge: edgeOf(env), context: { waitUntil } }, namespace);
+  const checked = (key: string) => kvAddress({ namespace, key }).key;
+  /** Null if the condition does not hold, or there is no such key. */
+  const write = async (wanted: Write) => {
+    checked(wanted.key);
+    const outcome = await store().write(wanted);
+    return outcome.type === 'done' ? outcome : null;
   };
 
-  /** null if the condition does not hold. */
-  const store = async (
-    key: string,
-    value: string | ArrayBuffer | ArrayBufferView,
-    settings: Omit<Extract<UnstagedCommand, { type: 'put' }>, 'type' | 'key' | 'meta' | 'body'>,
-  ): Promise<Lock | null> => {
-    const { result, groupId } = await write({
-      type: 'put',
-      key: entryKey(key),
-      meta: metaText(typeof value === 'string' ? TEXT : BYTES),
-      body: bytesOf(value),
-      ...settings,
-    });
-    if (result.type === 'condition-failed') return null;
-    const written = writtenOf(result, namespace, key);
-    if (written.type !== 'stored') throw unexpected(written.type);
-    return { etag: written.etag, fence: fenceOf(written.etag, groupId) };
-  };
-
-  async function get(key: string, type: 'text' | 'json' | 'arrayBuffer' | 'stream' = 'text') {
-    if (type === 'stream') return stream(key);
-    const found = await read(key);
-    if (found === null) return null;
-    if (type === 'arrayBuffer') return valueBuffer(found.bytes);
-    const text = new TextDecoder().decode(found.bytes);
-    if (type === 'text') return text;
-    if (type === 'json') return JSON.parse(text) as unknown;
+  async function get(key: string, type: ValueType = 'text') {
+    const found = await (type === 'stream' ? store().open(checked(key)) : store().read(checked(key)));
+    if (found.type === 'absent') return null;
+    if (TYPES.includes(type)) return valueAs(type, found);
     throw refused('type', 'must be "text", "json", "arrayBuffer" or "stream"');
   }
 
@@ -205,93 +151,62 @@ export function createKeyValue(env: Env, namespace: string): KeyValue {
     get: get as KeyValue['get'],
 
     async getWithEtag(key) {
-      const found = await read(key);
-      return found && { value: new TextDecoder().decode(found.bytes), etag: found.etag };
+      const found = await store().read(checked(key));
+      return found.type === 'found' ? { value: valueAs('text', found) as string, etag: found.etag } : null;
     },
 
-    async put(key, value, options = {}) {
-      const { ifMatch, ifAbsent, ...pair } = options;
+    async put(key, value, { ifMatch, ifAbsent, ...pair } = {}) {
       const condition = conditionOf(ifMatch, ifAbsent);
-      return (await store(key, value, { condition, ...settingsOf(pair) }))?.etag ?? null;
+      return (
+        (await write({ op: 'put', key, condition, ...settingsOf(pair), ...contentOf(value) }))?.etag ?? null
+      );
     },
 
     async increment(key, by = 1, options = {}) {
       if (!Number.isSafeInteger(by)) throw refused('by', 'must be a whole number up to ±(2^53 − 1)');
-      const { result } = await write({
-        type: 'increment',
-        key: entryKey(key),
-        by,
-        condition: null,
-        meta: metaText(TEXT),
-        ...settingsOf(options),
-      });
-      const written = writtenOf(result, namespace, key);
-      if (written.type !== 'incremented') throw unexpected(written.type);
-      return written.value;
+      return (await write({ op: 'increment', key, by, ...settingsOf(options) }))?.sum as number;
     },
 
     async delete(key, { ifMatch } = {}) {
-      const condition = conditionOf(ifMatch, false);
-      const { result } = await write({ type: 'delete', key: entryKey(key), condition });
-      if (result.type === 'condition-failed') return false;
-      if (result.type !== 'deleted') throw unexpected(result.type);
-      return result.existed;
+      return (await write({ op: 'delete', key, condition: conditionOf(ifMatch) })) !== null;
     },
 
     async touch(key, { expirationTtl, ifMatch }) {
       // Without types, it may be missing.
-      if (expirationTtl !== null) checkPair(expirationTtl ?? 0, []);
-      const ttlMs = expirationTtl === null ? null : 1_000 * expirationTtl;
-      const condition = conditionOf(ifMatch, false);
-      const { result } = await write({ type: 'touch', key: entryKey(key), condition, ttlMs });
-      if (result.type === 'condition-failed') return false;
-      if (result.type === 'full') writtenOf(result, namespace, key);
-      if (result.type !== 'touched') throw unexpected(result.type);
-      return result.etag !== null;
+      const ttlMs = expirationTtl === null ? null : settingsOf({ expirationTtl: expirationTtl ?? 0 }).ttlMs;
+      return (await write({ op: 'touch', key, condition: conditionOf(ifMatch), ttlMs })) !== null;
     },
 
     async lock(key, { expirationTtl, value = '' }) {
-      checkPair(expirationTtl ?? 0, []);
-      const condition = { type: 'absent' } as const;
-      return store(key, value, { condition, ttlMs: 1_000 * expirationTtl, hold: true, tags: [] });
+      const pair = { ...settingsOf({ expirationTtl: expirationTtl ?? 0 }), ...contentOf(value) };
+      const done = await write({ op: 'put', key, condition: { type: 'absent' }, hold: true, ...pair });
+      return done?.etag ? { etag: done.etag, fence: done.fence } : null;
     },
 
-    async list({ prefix = '', limit = LIST_MAX, cursor } = {}) {
+    async list({ prefix = '', limit = LIST_MAX, cursor: given } = {}) {
       const problem = prefix === '' ? null : keyBytesProblem(prefix);
       if (problem !== null) throw refused('prefix', problem);
       if (!Number.isInteger(limit) || limit < 1 || limit > LIST_MAX) {
         throw refused('limit', `must be a whole number from 1 to ${LIST_MAX}`);
       }
-      const after = cursor ? nameIn(cursor, namespace, prefix) : null;
-      const { edge, map } = await reach();
-      const found = await gatherPage(edge.shards, map, { namespace, prefix, after, limit }, LINEARIZABLE);
+      const { entries, cursor } = await store().list(prefix, given || null, limit);
       return {
-        keys: found.entries.map(({ name, etag, bodyBytes }) => ({ name, etag, bytes: bodyBytes })),
-        list_complete: found.upTo === null,
-        ...(found.upTo !== null && { cursor: encodeCursor(namespace, prefix, found.upTo) }),
+        keys: entries.map(({ name, etag, bodyBytes }) => ({ name, etag, bytes: bodyBytes })),
+        list_complete: cursor === null,
+        ...(cursor !== null && { cursor }),
       };
     },
 
-    async aggregate(options = {}) {
-      const { edge, map } = await reach();
-      const { groups, cursor } = await totalsOf(edge.shards, map, namespace, options, LINEARIZABLE);
-      return { groups, cursor };
-    },
+    aggregate: async (options = {}) => store().aggregate(options),
   };
 }
 
-function bytesOf(value: unknown): Uint8Array {
-  const bytes =
-    typeof value === 'string'
-      ? new TextEncoder().encode(value)
-      : ArrayBuffer.isView(value)
-        ? new Uint8Array(value.buffer, value.byteOffset, value.byteLength)
-        : value instanceof ArrayBuffer
-          ? new Uint8Array(value)
-          : null;
-  if (bytes === null) throw refused('value', 'must be a text, an ArrayBuffer or a view of one');
-  if (bytes.byteLength <= VALUE_MAX_BYTES) return bytes;
-  throw refused('value', `must have at most ${VALUE_MAX_BYTES} bytes, not ${bytes.byteLength}`);
+function contentOf(given: unknown) {
+  const isText = typeof given === 'string';
+  const value = isText ? new TextEncoder().encode(given) : bytesIn(given);
+  if (value === null) throw refused('value', 'must be a text, an ArrayBuffer or a view of one');
+  if (value.byteLength <= VALUE_MAX_BYTES) return { value, meta: { contentType: isText ? TEXT : BYTES } };
+  throw refused('value', `must have at most ${VALUE_MAX_BYTES} bytes, not ${value.byteLength}`);
 }
 
 /** Throws for options that are not supported, such as the metadata of Workers KV. */
@@ -301,12 +216,10 @@ function settingsOf({ expirationTtl, tags = [], ...unknown }: PairOptions) {
   return { ttlMs: expirationTtl === undefined ? null : expirationTtl * 1000, tags };
 }
 
-function conditionOf(ifMatch: string | undefined, ifAbsent: boolean | undefined): Condition | null {
+function conditionOf(ifMatch: string | undefined, ifAbsent?: boolean): Condition | null {
   if (ifMatch !== undefined && ifAbsent) throw refused('ifAbsent', 'cannot be combined with ifMatch');
   if (ifAbsent) return { type: 'absent' };
   return ifMatch === undefined ? null : { type: 'etag', etags: [ifMatch] };
 }
 
 const refused = (path: string, message: string) => invalid([{ path, message }]);
-
-const unexpected = (type: string) => new Error(`Unexpected result "${type}" of a key-value write`);

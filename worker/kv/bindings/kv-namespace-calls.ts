@@ -1,19 +1,12 @@
 // What the methods of a bound namespace do (kv-namespace.ts): the interface of Workers KV over the key-value store.
 // https://developers.cloudflare.com/kv/api/
 
-import { LINEARIZABLE, type ReadWish } from '../../../core/replication/client/read-level.ts';
-import { kvEntryKey } from '../../../core/sharding/entry-key.ts';
-import type { KvOpened } from '../../../durable-objects/interfaces/shard-replica.ts';
-import { shardMapOf } from '../../api/call-object.ts';
 import { edgeOf } from '../../isolate/compose.ts';
-import { discard } from '../../runtime/discard.ts';
 import type { Env } from '../../types/env.ts';
 import type { GetOptions, KvPutOptions, ValueType } from '../../types/kv-namespace-options.ts';
-import { kvNamespace } from '../store/kv-address.ts';
-import { failureProblem, type ValueMeta, writtenOf } from '../store/kv-answers.ts';
-import { encodeCursor } from '../store/kv-cursor.ts';
-import { gatherPage, nameIn } from '../store/kv-page.ts';
-import { readBuffered, valueBuffer, valueStream } from '../store/kv-value.ts';
+import { KvStore, type StoreOptions } from '../store/kv-store.ts';
+import { metaOf, type Reading, type Streamable, valueAs } from '../store/kv-value.ts';
+import { BYTES, TEXT } from '../store/kv-writes.ts';
 import { withValueMemory } from '../store/value-memory.ts';
 import {
   checkedGet,
@@ -76,64 +69,37 @@ export class KvNamespaceCalls {
     const edge = edgeOf(this.#env);
     const { metadata = null } = options;
     checkMetadata(metadata);
-    const entryKey = this.#entryKey(key, 'PUT');
+    checkKey(key, 'PUT');
+    const store = this.#store();
     const ttlMs = checkedTtlMs(options, edge.now());
-    const isBytes = typeof value === 'object' && value !== null;
-    const contentType = isBytes ? 'application/octet-stream' : 'text/plain; charset=utf-8';
-    const meta: ValueMeta = { contentType, ...(metadata === null ? {} : { metadata }) };
-    const command = {
-      type: 'put',
-      key: entryKey,
-      meta: JSON.stringify(meta),
-      condition: null,
-      ttlMs,
-      tags: [],
-    } as const;
-    const outcome = await withValueMemory(edge, async (memory) => {
-      const body = await checkedValue(value, memory);
-      return edge.shards.write(await this.#map(), command.key, edge.newRequestId(), { ...command, body });
-    });
-    if (outcome.type !== 'result') throw failureProblem(outcome);
-    writtenOf(outcome.result, this.#context.props.namespace, key);
+    const contentType = typeof value === 'object' && value !== null ? BYTES : TEXT;
+    const meta = { contentType, ...(metadata !== null && { metadata }) };
+    await withValueMemory(edge, async (memory) =>
+      store.write({ op: 'put', key, value: await checkedValue(value, memory), meta, ttlMs }),
+    );
   }
 
   async delete(key: string): Promise<void> {
-    const edge = edgeOf(this.#env);
-    const command = { type: 'delete', key: this.#entryKey(key, 'DELETE'), condition: null } as const;
-    const outcome = await edge.shards.write(await this.#map(), command.key, edge.newRequestId(), command);
-    if (outcome.type !== 'result') throw failureProblem(outcome);
+    checkKey(key, 'DELETE');
+    await this.#store().write({ op: 'delete', key });
   }
 
-  async list({ prefix = '', limit = LIST_MAX, cursor = null }: KvListOptions = {}): Promise<unknown> {
-    const namespace = kvNamespace(this.#context.props);
-    const start = prefix ?? '';
-    const after = cursor ? nameIn(cursor, namespace, start) : null;
-    const wanted = { namespace, prefix: start, after, limit: checkedLimit(limit) };
-    const { entries, upTo } = await gatherPage(
-      edgeOf(this.#env).shards,
-      await this.#map(),
-      wanted,
-      LINEARIZABLE,
-    );
-    const keys = entries.map(({ name, meta, expireAt }) => {
-      const { metadata }: ValueMeta = JSON.parse(meta);
+  async list({ prefix, limit = LIST_MAX, cursor: given }: KvListOptions = {}): Promise<unknown> {
+    const { entries, cursor } = await this.#store().list(prefix ?? '', given || null, checkedLimit(limit));
+    const keys = entries.map((entry) => {
+      const { metadata } = metaOf(entry);
       return {
-        name,
-        ...(expireAt === null ? {} : { expiration: Math.round(expireAt / 1_000) }),
-        ...(metadata === undefined ? {} : { metadata }),
+        name: entry.name,
+        ...(entry.expireAt !== null && { expiration: Math.round(entry.expireAt / 1_000) }),
+        ...(metadata !== undefined && { metadata }),
       };
     });
-    if (upTo === null) return { keys, list_complete: true, cacheStatus: null };
-    return { keys, list_complete: false, cursor: encodeCursor(namespace, start, upTo), cacheStatus: null };
+    return { keys, list_complete: cursor === null, ...(cursor !== null && { cursor }), cacheStatus: null };
   }
 
-  #map() {
-    return shardMapOf({ edge: edgeOf(this.#env), context: this.#context });
-  }
-
-  #entryKey(key: string, call: 'GET' | 'PUT' | 'DELETE'): string {
-    checkKey(key, call);
-    return kvEntryKey(kvNamespace(this.#context.props), key);
+  #store(options?: StoreOptions): KvStore {
+    const context = this.#context;
+    return new KvStore({ edge: edgeOf(this.#env), context }, context.props.namespace, options);
   }
 
   /** Keys that are not there are left out. */
@@ -143,60 +109,29 @@ export class KvNamespaceCalls {
   ): Promise<Map<string, Found>> {
     const isBulk = typeof keys !== 'string';
     const { type, cacheTtl } = checkedGet(options, isBulk);
-    const wish: ReadWish = cacheTtl === undefined ? LINEARIZABLE : { level: 'bounded', bookmark: {} };
-    if (!isBulk) return this.#readOne(keys, type, wish);
-    checkKeys(keys);
-    const reads = keys.map((key) => ({ type: 'read', key: this.#entryKey(key, 'GET') }) as const);
-    const { outcomes } = await edgeOf(this.#env).shards.kvBatch(await this.#map(), reads, wish);
+    if (isBulk) checkKeys(keys);
+    for (const key of isBulk ? keys : [keys]) checkKey(key, 'GET');
+    const store = this.#store({ consistency: cacheTtl === undefined ? 'linearizable' : 'bounded' });
     const found = new Map<string, Found>();
-    const large: string[] = [];
-    for (const [i, outcome] of outcomes.entries()) {
-      if (outcome.type === 'found') found.set(keys[i] ?? '', as(type, outcome));
-      else if (outcome.type === 'too-much') large.push(keys[i] ?? '');
-      else if (outcome.type === 'result') throw new Error('A read was answered with the result of a write');
-      else if (outcome.type !== 'absent') throw failureProblem(outcome);
+    let bytes = 0;
+    const keep = (key: string, pair: Reading<Streamable>) => {
+      if (pair.type === 'absent') return;
+      bytes += pair.bodyBytes;
+      if (bytes > BULK_BYTES_MAX) {
+        throw new Error(`KV GET_BULK failed: 413 Total size of values exceeds limit of ${BULK_BYTES_MAX}.`);
+      }
+      found.set(key, { value: valueAs(type, pair), metadata: pair.meta.metadata ?? null });
+    };
+    const unique = isBulk ? [...new Set(keys)] : [keys];
+    const together = isBulk ? await store.readMany(unique) : [];
+    const alone: string[] = [];
+    for (const [i, key] of unique.entries()) {
+      if (together[i]) keep(key, together[i]);
+      else alone.push(key);
     }
-    const sizes = new Map<string, number>();
-    while (large.length > 0) {
-      const reading = large
-        .splice(0, LARGE_READS_AT_ONCE)
-        .map((key) => this.#readOne(key, type, wish, sizes));
-      for (const one of await Promise.all(reading)) for (const [key, value] of one) found.set(key, value);
-    }
+    const read = async (key: string) =>
+      keep(key, await (type === 'stream' ? store.open(key) : store.read(key)));
+    while (alone.length > 0) await Promise.all(alone.splice(0, LARGE_READS_AT_ONCE).map(read));
     return found;
   }
-
-  /** `sizes`: of the values that the same call has read, by key. */
-  async #readOne(
-    key: string,
-    type: ValueType,
-    wish: ReadWish,
-    sizes = new Map<string, number>(),
-  ): Promise<Map<string, Found>> {
-    const entryKey = this.#entryKey(key, 'GET');
-    const { shards } = edgeOf(this.#env);
-    const open = async () => {
-      const found = await shards.kvRead(await this.#map(), entryKey, wish, true);
-      if (found.type !== 'found') return found;
-      sizes.set(key, found.bodyBytes);
-      if ([...sizes.values()].reduce((sum, bytes) => sum + bytes) <= BULK_BYTES_MAX) return found;
-      discard(found.body);
-      throw new Error(`KV GET_BULK failed: 413 Total size of values exceeds limit of ${BULK_BYTES_MAX}.`);
-    };
-    const found = await (type === 'stream'
-      ? open()
-      : withValueMemory(edgeOf(this.#env), (memory) => readBuffered(memory, open)));
-    if (found.type !== 'found' && found.type !== 'absent') throw failureProblem(found);
-    return found.type === 'found' ? new Map([[key, as(type, found)]]) : new Map();
-  }
-}
-
-function as(type: ValueType, found: Extract<KvOpened, { type: 'found' }>): Found {
-  const { metadata = null }: ValueMeta = JSON.parse(found.meta);
-  if (type === 'stream' || found.body instanceof ReadableStream)
-    return { value: valueStream(found), metadata };
-  const bytes = found.body ?? new Uint8Array();
-  if (type === 'arrayBuffer') return { value: valueBuffer(bytes), metadata };
-  const text = new TextDecoder().decode(bytes);
-  return { value: type === 'json' ? JSON.parse(text) : text, metadata };
 }

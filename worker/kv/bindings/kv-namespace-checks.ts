@@ -3,6 +3,7 @@
 
 import { API_IDLE_MS, readStream, StreamTooLong } from '../../runtime/read-stream.ts';
 import type { GetOptions, KvPutOptions, ValueType } from '../../types/kv-namespace-options.ts';
+import { bytesIn } from '../store/kv-value.ts';
 import type { ValueMemory } from '../store/value-memory.ts';
 
 const VALUE_BYTES_MAX = 26_214_400;
@@ -77,14 +78,6 @@ export function checkMetadata(metadata: unknown): void {
 }
 
 export async function checkedValue(value: unknown, memory: ValueMemory): Promise<Uint8Array> {
-  const isPlain = value === null || typeof value !== 'object';
-  const isValue =
-    isPlain || value instanceof ArrayBuffer || ArrayBuffer.isView(value) || value instanceof ReadableStream;
-  if (!isValue) {
-    throw new TypeError(
-      'KV put() accepts only strings, ArrayBuffers, ArrayBufferViews, and ReadableStreams as values.',
-    );
-  }
   if (value instanceof ReadableStream) {
     return readStream(value, {
       idleMs: API_IDLE_MS,
@@ -94,11 +87,13 @@ export async function checkedValue(value: unknown, memory: ValueMemory): Promise
       throw error instanceof StreamTooLong ? tooLong(error.bytes) : error;
     });
   }
-  const body = ArrayBuffer.isView(value)
-    ? new Uint8Array(value.buffer, value.byteOffset, value.byteLength)
-    : value instanceof ArrayBuffer
-      ? new Uint8Array(value)
-      : new TextEncoder().encode(String(value));
+  const isPlain = value === null || typeof value !== 'object';
+  const body = isPlain ? new TextEncoder().encode(String(value)) : bytesIn(value);
+  if (body === null) {
+    throw new TypeError(
+      'KV put() accepts only strings, ArrayBuffers, ArrayBufferViews, and ReadableStreams as values.',
+    );
+  }
   if (body.byteLength > VALUE_BYTES_MAX) throw tooLong(body.byteLength);
   await memory.hold('request', body.byteLength);
   return body;

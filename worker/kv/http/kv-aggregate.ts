@@ -1,11 +1,9 @@
 // The call that counts and sums the pairs of a namespace by group. The shards do it where the pairs lie.
 import { z } from '@hono/zod-openapi';
-import { kvRoom } from '../../../core/sharding/entry-key.ts';
-import { shardMapOf } from '../../api/call-object.ts';
 import { json, type Operation, operation } from '../../api/operation.ts';
-import { inSession } from '../../api/session.ts';
-import { GROUPS_MAX, TOTALS, totalsOf } from '../store/kv-totals.ts';
-import { kvNamespace, kvReadQuery, listHeaders, readWish } from './kv-request.ts';
+import { GROUPS_MAX, TOTALS } from '../store/kv-totals.ts';
+import { kvReadQuery, listHeaders } from './kv-request.ts';
+import { withStore } from './with-store.ts';
 
 /** kv-totals.ts checks the values. */
 const aggregateSchema = z
@@ -56,14 +54,5 @@ export const KV_AGGREGATE_CALL: Operation = operation({
     409: { description: 'A sum is beyond ±(2^53 − 1).' },
     503: { description: 'A shard does not answer. There are no totals of a part.' },
   },
-  handle: (call) =>
-    inSession(call.request, async (session) => {
-      const room = kvRoom(kvNamespace(call.path), call.query.group);
-      const map = await shardMapOf(call);
-      session.knows(map);
-      const wish = readWish(call.query, session);
-      const { groups, cursor, seen } = await totalsOf(call.edge.shards, map, room, call.body, wish);
-      for (const [groupId, bookmark] of Object.entries(seen)) session.saw(groupId, bookmark);
-      return json({ groups, cursor });
-    }),
+  handle: (call) => withStore(call, async (store) => json(await store.aggregate(call.body))),
 });

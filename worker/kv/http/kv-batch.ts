@@ -1,15 +1,87 @@
 // The call for batches of key-value operations: at most a hundred, with one round trip for each shard concerned. Each
 // succeeds or fails by itself, in the order of the batch for one key, or all of them are one atomic write.
-
-import { resultsSchema } from '../../../core/api/kv.ts';
-import { kvEntryKey, kvRoom } from '../../../core/sharding/entry-key.ts';
-import { shardMapOf } from '../../api/call-object.ts';
+import { z } from '@hono/zod-openapi';
+import { type BatchResult, resultsSchema } from '../../../core/api/kv.ts';
+import { parseEntityTagList } from '../../../core/http/etag.ts';
+import { valueText } from '../../../core/value-text.ts';
 import { json, type Operation, operation } from '../../api/operation.ts';
-import { inSession } from '../../api/session.ts';
-import type { KvOp } from '../../shards/shard-kv-calls.ts';
-import { writeAtomically } from './kv-atomic.ts';
-import { batchSchema, kvOpOf, OPS_MAX, resultOf } from './kv-ops.ts';
-import { batchHeaders, kvNamespace, kvReadQuery, readWish, writeRequestId } from './kv-request.ts';
+import { Problem, statusOf } from '../../api/problem.ts';
+import type { KvStore } from '../store/kv-store.ts';
+import type { Pair } from '../store/kv-value.ts';
+import type { Operation as KvOperation, Outcome } from '../store/kv-writes.ts';
+import { atMostOneLifetime, lifetime, newLifetime, oneLifetime, ttlMsOf } from './kv-lifetime.ts';
+import { batchHeaders, conditionOf, idempotencyKeyOf, kvKey, kvReadQuery, tagList } from './kv-request.ts';
+import { refusalOf, withStore } from './with-store.ts';
+
+const OPS_MAX = 100;
+const wellFormed = z.string().refine((text) => text.isWellFormed(), 'must be well-formed Unicode');
+
+const ifMatch = z
+  .string()
+  .transform((text, context) => {
+    const tags = parseEntityTagList(text);
+    if (tags !== null) return conditionOf(tags);
+    context.addIssue({ code: 'custom', message: 'must be "*" or a list of entity tags in quotes' });
+    return z.NEVER;
+  })
+  .optional()
+  .openapi({ type: 'string', description: 'Like the header field If-Match.' });
+
+const base64 = z
+  .string()
+  .regex(/^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$/, 'must be base64 (RFC 4648 §4)');
+
+const put = z
+  .strictObject({
+    op: z.literal('put'),
+    key: kvKey,
+    value: wellFormed.optional(),
+    valueBase64: base64.optional(),
+    ifMatch,
+    ...lifetime,
+    hold: z.boolean().default(false).describe('The pair is not evicted before its lifetime ends.'),
+    tags: tagList.default([]),
+  })
+  .superRefine(atMostOneLifetime)
+  .superRefine(({ value, valueBase64 }, context) => {
+    if ((value === undefined) !== (valueBase64 === undefined)) return;
+    const message = 'give exactly one of "value" and "valueBase64"';
+    context.addIssue({ code: 'custom', message, path: ['value'] });
+  });
+
+const batchSchema = z
+  .strictObject({
+    atomic: z
+      .boolean()
+      .default(false)
+      .describe(
+        'All operations take effect, or none does. Writes only, each of another key, all in one shard.',
+      ),
+    ops: z
+      .array(
+        z.discriminatedUnion('op', [
+          z.strictObject({ op: z.literal('get'), key: kvKey }),
+          put,
+          z.strictObject({ op: z.literal('delete'), key: kvKey, ifMatch }),
+          z
+            .strictObject({ op: z.literal('touch'), key: kvKey, ifMatch, ...newLifetime })
+            .superRefine(oneLifetime),
+          z
+            .strictObject({
+              op: z.literal('increment'),
+              key: kvKey,
+              by: z.int().default(1),
+              ifMatch,
+              ...lifetime,
+              tags: tagList.default([]),
+            })
+            .superRefine(atMostOneLifetime)
+            .openapi({ description: 'Lifetime and tags are for a pair that this operation creates.' }),
+        ]),
+      )
+      .max(OPS_MAX),
+  })
+  .openapi('Batch');
 
 export const KV_BATCH_CALL: Operation = operation({
   method: 'POST',
@@ -21,35 +93,48 @@ export const KV_BATCH_CALL: Operation = operation({
   body: { type: 'json', schema: batchSchema },
   answers: { 200: { description: 'The result of each operation, in order.', schema: resultsSchema } },
   handle: (call) =>
-    inSession(call.request, async (session) => {
-      const namespace = kvRoom(kvNamespace(call.path), call.query.group);
-      const { ops, atomic } = call.body;
-      const { edge, request } = call;
-      if (atomic) return json({ results: await writeAtomically(call, session, namespace, ops) });
-      const wanted = await Promise.all(
-        ops.map(async (op, place): Promise<KvOp> => {
-          const idAt = (at?: number) =>
-            writeRequestId(request.headers, namespace, op.key, edge.newRequestId, at);
-          const isRepeatable = request.headers.has('idempotency-key');
-          return kvOpOf(namespace, op, {
-            reqId: await idAt(place),
-            aloneId: isRepeatable ? await idAt() : undefined,
-          });
-        }),
-      );
-      const map = await shardMapOf(call);
-      session.knows(map);
-      const { outcomes, bookmarks } = await edge.shards.kvBatch(map, wanted, readWish(call.query, session));
-      for (const [groupId, bookmark] of Object.entries(bookmarks)) session.saw(groupId, bookmark);
-      const written = outcomes.filter(({ type }) => type === 'result');
-      if (written.length > 0 && written.every((outcome) => 'isRepeat' in outcome && outcome.isRepeat)) {
-        session.isReplay();
+    withStore(call, async (store) => {
+      const ops = call.body.ops.map(operationOf);
+      const id = idempotencyKeyOf(call.request.headers);
+      const outcomes = await (call.body.atomic ? store.atomic(ops, id) : store.batch(ops, id));
+      if (Array.isArray(outcomes)) {
+        return json({
+          results: outcomes.map((outcome, i) => resultOf(outcome, store, ops[i] as KvOperation)),
+        });
       }
-      const results = outcomes.map((outcome, i) => {
-        const key = ops[i]?.key ?? '';
-        const { groupId } = edge.shards.groupOf(map, kvEntryKey(namespace, key));
-        return resultOf(outcome, { namespace, key, groupId });
+      const { failedOp, outcome } = outcomes;
+      const { code, message, extras } = refusalOf(outcome, store, ops[failedOp]?.key ?? '');
+      const members = { ...extras.members, failedOp };
+      throw new Problem(code, `Nothing was changed, because of ops[${failedOp}]: ${message}`, {
+        ...extras,
+        members,
       });
-      return json({ results });
     }),
 });
+
+function operationOf(op: z.infer<typeof batchSchema>['ops'][number]): KvOperation {
+  if (op.op === 'get') return op;
+  const condition = op.ifMatch ?? null;
+  if (op.op === 'delete') return { ...op, condition };
+  const ttlMs = ttlMsOf(op);
+  if (op.op !== 'put') return { ...op, condition, ttlMs };
+  const value =
+    op.value ?? Uint8Array.from(atob(op.valueBase64 ?? ''), (character) => character.charCodeAt(0));
+  return { ...op, condition, ttlMs, value };
+}
+
+function resultOf(outcome: Outcome | Pair, store: KvStore, { op, key }: KvOperation): BatchResult {
+  if (outcome.type === 'found') return { status: 200, etag: `"${outcome.etag}"`, ...valueText(outcome.body) };
+  if (outcome.type === 'absent' && op === 'get') return { status: 404 };
+  if (outcome.type !== 'done') {
+    const { code, extras } = refusalOf(outcome, store, key);
+    return { status: statusOf(code), ...extras.members, problem: code };
+  }
+  const { etag, fence, created, sum } = outcome;
+  return {
+    status: sum !== null ? 200 : created ? 201 : 204,
+    ...(etag !== null && { etag: `"${etag}"` }),
+    ...(fence !== null && { fence }),
+    ...(sum !== null && { value: sum }),
+  };
+}

@@ -1,56 +1,33 @@
 // Calls for single keys of key-value data: GET, HEAD, PUT, DELETE and increment. The shards check lifetimes,
 // conditions and levels of consistency.
 import { z } from '@hono/zod-openapi';
-import type { Consistency } from '../../../core/replication/client/read-level.ts';
-import { kvEntryKey, kvRoom, roomOf } from '../../../core/sharding/entry-key.ts';
-import { shardMapOf } from '../../api/call-object.ts';
 import { matchesStrongly, matchesWeakly, tagCondition } from '../../api/entity-tags.ts';
-import { type Call, json, type Operation, operation } from '../../api/operation.ts';
+import { json, type Operation, operation } from '../../api/operation.ts';
 import { readBytes } from '../../api/read-body.ts';
-import { inSession, type Session } from '../../api/session.ts';
 import { discard } from '../../runtime/discard.ts';
 import { API_IDLE_MS, streamChunks } from '../../runtime/read-stream.ts';
 import { writeStream } from '../../runtime/write-stream.ts';
-import type { UnstagedCommand } from '../../shards/staging.ts';
 import { VALUE_MAX_BYTES } from '../store/kv-address.ts';
-import {
-  conditionFailed,
-  failureProblem,
-  metaText,
-  noSuchKey,
-  type ValueMeta,
-  type Written,
-  writtenFields,
-  writtenOf,
-} from '../store/kv-answers.ts';
+import type { KvStore } from '../store/kv-store.ts';
+import { BYTES, type Done, type Write } from '../store/kv-writes.ts';
 import { KV_AGGREGATE_CALL } from './kv-aggregate.ts';
 import { KV_BATCH_CALL } from './kv-batch.ts';
-import {
-  atMostOneLifetime,
-  type Lifetime,
-  lifetime,
-  newLifetime,
-  oneLifetime,
-  ttlMsOf,
-} from './kv-lifetime.ts';
+import { atMostOneLifetime, lifetime, newLifetime, oneLifetime, ttlMsOf } from './kv-lifetime.ts';
 import { KV_LIST_CALL } from './kv-list.ts';
 import {
+  idempotencyKeyOf,
   incrementHeaders,
-  type KvAddress,
-  kvAddress,
   kvGroupQuery,
   kvReadHeaders,
   kvReadQuery,
   kvWriteHeaders,
   kvWriteQuery,
-  readWish,
   refuseForeignRepresentation,
   writeCondition,
-  writeRequestId,
 } from './kv-request.ts';
+import { refusalOf, withStore } from './with-store.ts';
 
 const PATH = '/v1/kv/{namespace}/{key}';
-const DEFAULT_TYPE = 'application/octet-stream';
 
 const incrementSchema = z
   .strictObject({ by: z.int().default(1).describe('The number to add: a safe integer.'), ...lifetime })
@@ -73,7 +50,7 @@ export const KV_CALLS: readonly Operation[] = [
       404: { description: 'There is no such key.' },
       412: { description: 'If-Match does not name the current ETag.' },
     },
-    handle: (call) => inSession(call.request, (session) => get(call, session)),
+    handle: (call) => withStore(call, (store, key) => get(store, key, call.request)),
   }),
   operation({
     method: 'PUT',
@@ -90,7 +67,17 @@ export const KV_CALLS: readonly Operation[] = [
       504: { description: 'The outcome is unknown. Repeat with the same Idempotency-Key.' },
       507: { description: 'The shard is full.' },
     },
-    handle: (call) => inSession(call.request, (session) => put(call, session)),
+    handle: (call) =>
+      withStore(call, async (store, key) => {
+        const { request, query } = call;
+        refuseForeignRepresentation(request.headers);
+        const meta = { contentType: request.headers.get('content-type') ?? BYTES };
+        const value = await readBytes(request, VALUE_MAX_BYTES);
+        const { hold, tags } = query;
+        return respond(
+          await write(store, request, { op: 'put', key, value, meta, ttlMs: ttlMsOf(query), hold, tags }),
+        );
+      }),
   }),
   operation({
     method: 'DELETE',
@@ -105,7 +92,8 @@ export const KV_CALLS: readonly Operation[] = [
       412: { description: 'If-Match does not name the current ETag.' },
       504: { description: 'The outcome is unknown. Repeat with the same Idempotency-Key.' },
     },
-    handle: (call) => inSession(call.request, (session) => remove(call, session)),
+    handle: (call) =>
+      withStore(call, (store, key) => write(store, call.request, { op: 'delete', key }).then(respond)),
   }),
   operation({
     method: 'POST',
@@ -124,7 +112,15 @@ export const KV_CALLS: readonly Operation[] = [
       504: { description: 'The outcome is unknown. Repeat with the same Idempotency-Key.' },
       507: { description: 'The shard is full.' },
     },
-    handle: (call) => inSession(call.request, (session) => increment(call, session)),
+    handle: (call) =>
+      withStore(call, (store, key) =>
+        write(store, call.request, {
+          op: 'increment',
+          key,
+          by: call.body.by,
+          ttlMs: ttlMsOf(call.body),
+        }).then(respond),
+      ),
   }),
   operation({
     method: 'POST',
@@ -139,46 +135,26 @@ export const KV_CALLS: readonly Operation[] = [
       404: { description: 'There is no such key.' },
       412: { description: 'If-Match does not name the current ETag.' },
     },
-    handle: (call) => inSession(call.request, (session) => touch(call, session)),
+    handle: (call) =>
+      withStore(call, (store, key) =>
+        write(store, call.request, { op: 'touch', key, ttlMs: ttlMsOf(call.body) }).then(respond),
+      ),
   }),
   KV_LIST_CALL,
   KV_BATCH_CALL,
   KV_AGGREGATE_CALL,
 ];
 
-interface InGroup {
-  readonly group?: string | undefined;
-}
-
-function entryKeyIn({ group }: InGroup, { namespace, key }: KvAddress): string {
-  return kvEntryKey(kvRoom(namespace, group), key);
-}
-
-async function get(
-  call: Call<InGroup & { consistency?: Consistency | undefined }, unknown>,
-  session: Session,
-): Promise<Response> {
-  const { namespace, key } = kvAddress(call.path);
-  const { headers, method } = call.request;
+async function get(store: KvStore, key: string, { headers, method }: Request): Promise<Response> {
   const ifMatch = tagCondition(headers, 'If-Match');
   const ifNoneMatch = tagCondition(headers, 'If-None-Match');
-  const map = await shardMapOf(call);
-  session.knows(map);
-  const wish = readWish(call.query, session);
-  const found = await call.edge.shards.kvRead(
-    map,
-    entryKeyIn(call.query, { namespace, key }),
-    wish,
-    method !== 'HEAD',
-  );
-  if (found.type !== 'found' && found.type !== 'absent') throw failureProblem(found);
-  session.saw(found.groupId, found.bookmark);
+  const found = await store.open(key, method !== 'HEAD');
   const etag = found.type === 'found' ? found.etag : null;
   if (ifMatch && !matchesStrongly(ifMatch, etag)) {
     if (found.type === 'found') discard(found.body);
-    throw conditionFailed(etag);
+    throw refusalOf({ type: 'condition-failed', etag }, store, key);
   }
-  if (found.type === 'absent') throw noSuchKey(namespace, key);
+  if (found.type === 'absent') throw refusalOf(found, store, key);
 
   const answer = {
     etag: `"${found.etag}"`,
@@ -191,10 +167,9 @@ async function get(
     discard(found.body);
     return new Response(null, { status: 304, headers: answer });
   }
-  const { contentType }: ValueMeta = JSON.parse(found.meta);
   const body = found.body instanceof ReadableStream ? download(found.body, found.bodyBytes) : found.body;
-  return new Response(body, {
-    headers: { ...answer, 'content-type': contentType, 'content-length': String(found.bodyBytes) },
+  return new Response(method === 'HEAD' ? null : body, {
+    headers: { ...answer, 'content-type': found.meta.contentType, 'content-length': String(found.bodyBytes) },
   });
 }
 
@@ -205,86 +180,22 @@ function download(value: ReadableStream<Uint8Array>, bytes: number): ReadableStr
   return readable;
 }
 
-async function put(
-  call: Call<InGroup & Lifetime & { hold?: boolean | undefined; tags?: string[] | undefined }, unknown>,
-  session: Session,
-): Promise<Response> {
-  const address = kvAddress(call.path);
-  const { headers } = call.request;
-  refuseForeignRepresentation(headers);
-  const condition = writeCondition(headers);
-  const { hold, tags = [] } = call.query;
-  const { written, fields } = await write(call, session, address, {
-    type: 'put',
-    key: entryKeyIn(call.query, address),
-    meta: metaText(headers.get('content-type') ?? DEFAULT_TYPE),
-    body: await readBytes(call.request, VALUE_MAX_BYTES),
-    condition,
-    ttlMs: ttlMsOf(call.query),
-    tags,
-    ...(hold && { hold }),
-  });
-  if (written.type !== 'stored') throw unexpected(written.type);
-  return new Response(null, { status: written.created ? 201 : 204, headers: fields });
+/** With the request's condition and idempotency key. Throws if nothing was done. */
+async function write(store: KvStore, { headers }: Request, wanted: Write): Promise<Done> {
+  const outcome = await store.write(
+    { ...wanted, condition: writeCondition(headers) },
+    idempotencyKeyOf(headers),
+  );
+  if (outcome.type === 'done') return outcome;
+  throw refusalOf(outcome, store, wanted.key);
 }
 
-async function remove(call: Call<InGroup, unknown>, session: Session): Promise<Response> {
-  const address = kvAddress(call.path);
-  const condition = writeCondition(call.request.headers);
-  const key = entryKeyIn(call.query, address);
-  await write(call, session, address, { type: 'delete', key, condition });
-  return new Response(null, { status: 204 });
-}
-
-async function increment(
-  call: Call<InGroup, Lifetime & { by: number }>,
-  session: Session,
-): Promise<Response> {
-  const address = kvAddress(call.path);
-  const { written, fields } = await write(call, session, address, {
-    type: 'increment',
-    key: entryKeyIn(call.query, address),
-    by: call.body.by,
-    condition: writeCondition(call.request.headers),
-    meta: metaText('text/plain; charset=utf-8'),
-    ttlMs: ttlMsOf(call.body),
-    tags: [],
-  });
-  if (written.type !== 'incremented') throw unexpected(written.type);
-  return json({ value: written.value }, fields);
-}
-
-async function touch(call: Call<InGroup, Lifetime>, session: Session): Promise<Response> {
-  const address = kvAddress(call.path);
-  const { written, fields } = await write(call, session, address, {
-    type: 'touch',
-    key: entryKeyIn(call.query, address),
-    condition: writeCondition(call.request.headers),
-    ttlMs: ttlMsOf(call.body),
-  });
-  if (written.type !== 'touched') throw unexpected(written.type);
-  return new Response(null, { status: 204, headers: fields });
-}
-
-/** What was done, and its header fields. Refusals and failures are thrown. */
-async function write(
-  call: Call<unknown, unknown>,
-  session: Session,
-  { namespace, key }: KvAddress,
-  command: UnstagedCommand & { readonly key: string },
-): Promise<{ readonly written: Written; readonly fields: Record<string, string> }> {
-  const { edge, request } = call;
-  const requestId = await writeRequestId(request.headers, roomOf(command.key), key, edge.newRequestId);
-  const map = await shardMapOf(call);
-  session.knows(map);
-  const outcome = await edge.shards.write(map, command.key, requestId, command);
-  if (outcome.type !== 'result') throw failureProblem(outcome);
-  session.saw(outcome.groupId, outcome.bookmark);
-  if (outcome.isRepeat) session.isReplay();
-  const written = writtenOf(outcome.result, namespace, key);
-  return { written, fields: written.type === 'deleted' ? {} : writtenFields(written.etag, outcome.groupId) };
-}
-
-function unexpected(type: string): Error {
-  return new Error(`Unexpected result "${type}" of a key-value write`);
+function respond({ etag, fence, created, sum }: Done): Response {
+  const headers = {
+    ...(etag !== null && { etag: `"${etag}"` }),
+    ...(fence !== null && { 'roundel-fence': String(fence) }),
+  };
+  return sum === null
+    ? new Response(null, { status: created ? 201 : 204, headers })
+    : json({ value: sum }, headers);
 }

@@ -1,22 +1,16 @@
-// The call that lists the keys of a namespace in order, page by page, merged from all shards. It is no snapshot:
-// changes made meanwhile may or may not appear.
+// The call that lists the keys of a namespace in order, page by page, or with `watch=1` streams their changes. A listing
+// is no snapshot: changes made meanwhile may or may not appear.
 import { z } from '@hono/zod-openapi';
 import { type KeyList, listSchema } from '../../../core/api/kv.ts';
-import { kvRoom } from '../../../core/sharding/entry-key.ts';
-import { shardMapOf } from '../../api/call-object.ts';
-import { json, type Operation, operation } from '../../api/operation.ts';
-import { inSession } from '../../api/session.ts';
-import { encodeCursor } from '../store/kv-cursor.ts';
-import { gatherPage, nameIn } from '../store/kv-page.ts';
-import {
-  consistency,
-  keyBytesProblem,
-  kvGroupQuery,
-  kvNamespace,
-  listHeaders,
-  readWish,
-} from './kv-request.ts';
-import { watchPairs } from './kv-watch.ts';
+import { type Bookmark, decodeBookmark } from '../../../core/replication/client/bookmark.ts';
+import { sessionCheck } from '../../api/browser-session.ts';
+import { type Call, json, type Operation, operation } from '../../api/operation.ts';
+import { invalid } from '../../api/problem.ts';
+import { isOnCloudflare } from '../../runtime/on-cloudflare.ts';
+import { keyBytesProblem } from '../store/kv-address.ts';
+import type { KvStore } from '../store/kv-store.ts';
+import { badHeader, consistency, kvGroupQuery, listHeaders } from './kv-request.ts';
+import { withStore } from './with-store.ts';
 
 const LIMIT_MAX = 1_000;
 const limitMessage = `must be a whole number from 1 to ${LIMIT_MAX}`;
@@ -62,23 +56,56 @@ export const KV_LIST_CALL: Operation = operation({
     },
   },
   handle: (call) =>
-    inSession(call.request, async (session) => {
-      const { prefix, limit, cursor, group, watch } = call.query;
-      const namespace = kvRoom(kvNamespace(call.path), group);
-      if (watch !== undefined) return watchPairs(call, session, namespace, prefix);
-      const wish = readWish(call.query, session);
-      const after = cursor === undefined ? null : nameIn(cursor, namespace, prefix);
-      const map = await shardMapOf(call);
-      session.knows(map);
-      const found = await gatherPage(call.edge.shards, map, { namespace, prefix, after, limit }, wish);
-      for (const [groupId, bookmark] of found.seen) session.saw(groupId, bookmark);
-      return json<KeyList>({
-        keys: found.entries.map(({ name, etag, bodyBytes }) => ({
-          key: name,
-          etag: `"${etag}"`,
-          bytes: bodyBytes,
-        })),
-        cursor: found.upTo === null ? null : encodeCursor(namespace, prefix, found.upTo),
-      });
+    withStore(call, async (store) => {
+      const { prefix, limit, cursor: given = null, watch } = call.query;
+      if (watch !== undefined) return watchPairs(call, store, prefix);
+      const { entries, cursor } = await store.list(prefix, given, limit);
+      const keys = entries.map(({ name, etag, bodyBytes }) => ({
+        key: name,
+        etag: `"${etag}"`,
+        bytes: bodyBytes,
+      }));
+      return json<KeyList>({ keys, cursor });
     }),
 });
+
+const WATCH_HEADERS = {
+  'content-type': 'text/event-stream; charset=utf-8',
+  // A proxy that compresses or buffers would hold events back.
+  'cache-control': 'no-store, no-transform',
+  'x-accel-buffering': 'no',
+};
+
+/** Parameters that only listings have. */
+const OF_LISTINGS = ['limit', 'cursor', 'consistency'];
+
+/** Throws a problem if a shard cannot be reached. */
+export async function watchPairs(
+  { edge, request }: Pick<Call<unknown, unknown>, 'edge' | 'request'>,
+  store: KvStore,
+  prefix: string,
+): Promise<Response> {
+  const query = new URL(request.url).searchParams;
+  const wrong = OF_LISTINGS.filter((name) => query.has(name));
+  if (wrong.length > 0) {
+    throw invalid(wrong.map((path) => ({ path, message: 'cannot be combined with watch' })));
+  }
+  const known = lastEventId(request);
+  if (request.method === 'HEAD') return new Response(null, { headers: WATCH_HEADERS });
+  const watch = await store.watch(prefix, known, request.signal, {
+    probesClient: !isOnCloudflare(request),
+    isAuthorized: sessionCheck(request, edge),
+  });
+  const { readable, writable } = new IdentityTransformStream();
+  watch.tell(writable.getWriter());
+  return new Response(readable, { headers: WATCH_HEADERS });
+}
+
+/** null: the client begins now. */
+function lastEventId({ headers }: Request): Bookmark | null {
+  const text = headers.get('last-event-id');
+  if (text === null || text === '') return null;
+  const reading = decodeBookmark(text);
+  if (reading.type === 'bookmark') return reading.bookmark;
+  throw badHeader('Last-Event-ID', 'must be the id of an event of a watch');
+}

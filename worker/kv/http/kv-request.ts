@@ -1,17 +1,9 @@
-// Reads the parts of a key-value request: address, lifetime, tags, condition, and the id that identifies a repeated
-// write.
-
+// Reads the parameters and headers of key-value calls.
 import { z } from '@hono/zod-openapi';
-import { hexOf } from '../../../core/hex.ts';
-import {
-  CONSISTENCY_LEVELS,
-  type Consistency,
-  type ReadWish,
-} from '../../../core/replication/client/read-level.ts';
+import { CONSISTENCY_LEVELS } from '../../../core/replication/client/read-level.ts';
 import type { Condition } from '../../../core/replication/state/commands.ts';
 import { type TagCondition, tagCondition } from '../../api/entity-tags.ts';
 import { invalid, Problem } from '../../api/problem.ts';
-import type { Session } from '../../api/session.ts';
 import { flag } from '../../api/validate.ts';
 import {
   GROUP,
@@ -25,12 +17,9 @@ import {
 } from '../store/kv-address.ts';
 import { atMostOneLifetime, lifetimeInQuery } from './kv-lifetime.ts';
 
-export {
-  type KvAddress,
-  keyBytesProblem,
-  kvAddress,
-  kvNamespace,
-} from '../store/kv-address.ts';
+export function badHeader(name: string, message: string): Problem {
+  return new Problem('bad-header', `${name}: ${message}`, { errors: [{ path: name, message }] });
+}
 
 export const kvKey = z.string().superRefine((key, context) => {
   const message = keyProblem(key);
@@ -77,39 +66,24 @@ export const consistency = z
 
 export const kvReadQuery = z.strictObject({ consistency, group });
 
-/** The level of consistency, and what the client's session has seen. */
-export function readWish(
-  query: { readonly consistency?: Consistency | undefined },
-  { sent }: Session,
-): ReadWish {
-  return { level: query.consistency ?? 'linearizable', bookmark: sent };
-}
-
 const bookmark = { 'Roundel-Bookmark': z.string().optional().describe('The bookmark of the last answer.') };
+const idempotencyKey = z.string().optional().describe('Repeats within 10 minutes get the first outcome.');
 
+export const listHeaders = z.object(bookmark);
 export const kvReadHeaders = z.object({
   'If-Match': z.string().optional(),
   'If-None-Match': z.string().optional(),
   ...bookmark,
 });
-
-export const listHeaders = z.object(bookmark);
-
-const idempotencyKey = z.string().optional().describe('Repeats within 10 minutes get the first outcome.');
-
 export const batchHeaders = z.object({ 'Idempotency-Key': idempotencyKey, ...bookmark });
 
 export const incrementHeaders = z.object({
   'If-Match': z.string().optional().describe('Write only if this is the current ETag.'),
-  'Idempotency-Key': idempotencyKey,
-  ...bookmark,
+  ...batchHeaders.shape,
 });
 
-export const kvWriteHeaders = z.object({
-  'If-Match': z.string().optional().describe('Write only if this is the current ETag.'),
+export const kvWriteHeaders = incrementHeaders.extend({
   'If-None-Match': z.literal('*').optional().describe('Write only if there is no such key.'),
-  'Idempotency-Key': idempotencyKey,
-  ...bookmark,
 });
 
 /**
@@ -135,12 +109,8 @@ export function conditionOf(ifMatch: TagCondition): Condition {
 
 /** Refuses parts and coded values (RFC 9110 §14.4, §8.4): they would be stored as if they were whole and plain. */
 export function refuseForeignRepresentation(headers: Headers): void {
-  if (headers.has('content-range')) {
-    const message = 'is not supported: a value is stored whole';
-    throw new Problem('bad-header', `Content-Range: ${message}`, {
-      errors: [{ path: 'Content-Range', message }],
-    });
-  }
+  if (headers.has('content-range'))
+    throw badHeader('Content-Range', 'is not supported: a value is stored whole');
   const coding = headers.get('content-encoding');
   if (coding !== null && coding.toLowerCase() !== 'identity') {
     throw new Problem(
@@ -150,28 +120,8 @@ export function refuseForeignRepresentation(headers: Headers): void {
   }
 }
 
-/**
- * The id of a write. With an Idempotency-Key, it is the same for each repeat with that namespace and key. `place`:
- * the write's place in a batch, which gives it the id that the first release gave it there
- * (core/replication/primary/known-writes).
- */
-export async function writeRequestId(
-  headers: Headers,
-  namespace: string,
-  key: string,
-  newRequestId: () => string,
-  place?: number,
-): Promise<string> {
-  const given = headers.get('idempotency-key');
-  if (given === null) return newRequestId();
-  if (!/^[\x20-\x7e]{1,256}$/.test(given)) {
-    const message = 'must be 1–256 visible ASCII characters or spaces';
-    throw new Problem('bad-header', `Idempotency-Key: ${message}`, {
-      errors: [{ path: 'Idempotency-Key', message }],
-    });
-  }
-  const scope = place === undefined ? [namespace, key, given] : [namespace, key, given, place];
-  const scoped = new TextEncoder().encode(JSON.stringify(scope));
-  const digest = new Uint8Array(await crypto.subtle.digest('SHA-256', scoped));
-  return `kv-${hexOf(digest)}`;
+export function idempotencyKeyOf(headers: Headers): string | undefined {
+  const given = headers.get('idempotency-key') ?? undefined;
+  if (given === undefined || /^[\x20-\x7e]{1,256}$/.test(given)) return given;
+  throw badHeader('Idempotency-Key', 'must be 1–256 visible ASCII characters or spaces');
 }

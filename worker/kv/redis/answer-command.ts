@@ -6,12 +6,9 @@ import { scanOptions } from '../../../core/redis/commands/scan.ts';
 import { checkReplyBytes, replyBytes } from '../../../core/redis/limits.ts';
 import type { Request } from '../../../core/redis/run.ts';
 import { SCRIPTS } from '../../../core/redis/scripts.ts';
-import { LINEARIZABLE } from '../../../core/replication/client/read-level.ts';
-import { shardMapOf } from '../../api/call-object.ts';
 import { purgeSchema } from '../../purge/purge-wish.ts';
 import { runPurge } from '../../purge/run-purge.ts';
-import { type GatheredPage, gatherPage } from '../store/kv-page.ts';
-import { totalsOf } from '../store/kv-totals.ts';
+import { metaOf } from '../store/kv-value.ts';
 import { binaryOfText, bytesOf, textOf } from './binary-text.ts';
 import type { RedisStore } from './redis-store.ts';
 import type { AnyReply } from './reply-chunks.ts';
@@ -33,11 +30,7 @@ const OF_NAMESPACE: Readonly<Record<string, OfNamespace>> = {
   DBSIZE: {
     argumentsMin: 0,
     argumentsMax: 0,
-    async run({ edge, context, namespace }) {
-      const map = await shardMapOf({ edge, context });
-      const { groups } = await totalsOf(edge.shards, map, namespace, {}, LINEARIZABLE);
-      return Number(groups[0]?.count ?? 0);
-    },
+    run: async ({ kv }) => Number((await kv.aggregate({})).groups[0]?.count ?? 0),
   },
   FLUSHDB: { argumentsMin: 0, argumentsMax: 1, run: flush },
   FLUSHALL: { argumentsMin: 0, argumentsMax: 1, run: flush },
@@ -110,12 +103,12 @@ async function keys(store: RedisStore, [pattern = '']: readonly string[]): Promi
     /** Places in the logs at which the pages were read. */
     const seen = new Map<string, Set<string>>();
     for (let after: string | null = null; ; ) {
-      const page = await pageOf(store, prefix, after, NAMES_AT_ONCE);
+      const page = await store.kv.page(prefix, after, NAMES_AT_ONCE);
       const found = page.entries.map(({ name }) => binaryOfText(name)).filter(matches);
       bytes += replyBytes(found);
       checkReplyBytes(bytes);
       for (const name of found) names.push(name);
-      for (const [group, { view, op }] of page.seen) {
+      for (const [group, { view, op }] of page.seen.flatMap((seen) => Object.entries(seen))) {
         seen.set(group, (seen.get(group) ?? new Set()).add(`${view} ${op}`));
       }
       after = page.upTo;
@@ -126,25 +119,15 @@ async function keys(store: RedisStore, [pattern = '']: readonly string[]): Promi
   throw new RedisError('ERR the shard changes faster than its keys can be listed at one moment: use SCAN');
 }
 
-async function pageOf(
-  { edge, context, namespace }: RedisStore,
-  prefix: string,
-  after: string | null,
-  limit: number,
-): Promise<GatheredPage> {
-  const map = await shardMapOf({ edge, context });
-  return gatherPage(edge.shards, map, { namespace, prefix, after, limit }, LINEARIZABLE);
-}
-
 /** What all names that match begin with, so that only those are read. */
 const prefixOf = (pattern: string): string => textOf(fixedStart(pattern)) ?? '';
 
 async function scan(store: RedisStore, [cursor = '', ...words]: readonly string[]): Promise<Reply> {
   const { matches, pattern, count, kind } = scanOptions(words, 'scan');
   const after = cursor === '0' ? null : nameIn(cursor);
-  const { entries, upTo } = await pageOf(store, prefixOf(pattern), after, Math.min(count, PAGE_MAX));
+  const { entries, upTo } = await store.kv.page(prefixOf(pattern), after, Math.min(count, PAGE_MAX));
   const found = entries
-    .filter(({ meta }) => kind === null || kindOf(meta) === kind)
+    .filter((entry) => kind === null || kindOf(metaOf(entry)) === kind)
     .map(({ name }) => binaryOfText(name));
   return [upTo === null ? '0' : cursorOf(upTo), found.filter(matches)];
 }
@@ -164,12 +147,9 @@ function nameIn(cursor: string): string {
   return name;
 }
 
-async function flush(
-  { edge, context, namespace }: RedisStore,
-  [how = 'SYNC']: readonly string[],
-): Promise<Reply> {
+async function flush({ caller, kv }: RedisStore, [how = 'SYNC']: readonly string[]): Promise<Reply> {
   if (!['SYNC', 'ASYNC'].includes(how.toUpperCase())) throw new RedisError('ERR syntax error');
-  await runPurge({ edge, context }, 'kv', purgeSchema.parse({ namespaces: [namespace] }));
+  await runPurge(caller, 'kv', purgeSchema.parse({ namespaces: [kv.namespace] }));
   return OK;
 }
 

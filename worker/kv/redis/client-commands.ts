@@ -1,8 +1,7 @@
 // What clients ask about the server and their own connection.
-import { RedisError, type Reply } from '../../../core/redis/commands/reply.ts';
+import { OK, RedisError, type Reply } from '../../../core/redis/commands/reply.ts';
 
 export const VERSION = '7.4.0';
-const OK = { status: 'OK' };
 
 /** CLIENT: what changes nothing here is confirmed, and nothing that clients would rely on. */
 export function answerClient([what = '', ...args]: readonly string[]): Reply {

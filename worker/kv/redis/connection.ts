@@ -1,13 +1,12 @@
 // The state of a RESP connection: authentication, protocol and transaction. The user name is the namespace, the password
 // a token that may use key-value data.
 
-import { RedisError, type Reply, wrongArguments } from '../../../core/redis/commands/reply.ts';
+import { OK, RedisError, type Reply, wrongArguments } from '../../../core/redis/commands/reply.ts';
 import { checkTransactionBytes, requestBytes, WATCHED_KEYS_MAX } from '../../../core/redis/limits.ts';
 import { keysOf, type Request as RedisRequest } from '../../../core/redis/run.ts';
 import { roleFor, rolesOf } from '../../api/auth.ts';
 import { Problem } from '../../api/problem.ts';
-import type { Edge } from '../../isolate/edge.ts';
-import { kvNamespace } from '../store/kv-address.ts';
+import type { Caller } from '../store/kv-store.ts';
 import type { ValueMemory } from '../store/value-memory.ts';
 import { forTransaction } from './answer-command.ts';
 import { binaryOfText } from './binary-text.ts';
@@ -16,15 +15,12 @@ import { answerInTurn } from './in-turn.ts';
 import { RedisStore } from './redis-store.ts';
 import { type AnyReply, type Piece, respPieces } from './reply-chunks.ts';
 
-const OK = { status: 'OK' };
-
 type OfConnection = (args: readonly string[]) => Reply | Promise<Reply>;
 
 export class RedisConnection {
   isOver = false;
   readonly #memory: ValueMemory;
-  readonly #edge: Edge;
-  readonly #context: ExecutionContext;
+  readonly #caller: Caller;
   #protocol: 2 | 3 = 2;
   #store: RedisStore | null = null;
   /** Null outside of a transaction. */
@@ -32,7 +28,7 @@ export class RedisConnection {
   #queuedBytes = 0;
   /** A queued command was refused: the transaction is, too. */
   #isSpoilt = false;
-  #watched: { readonly etags: Map<string, string | null> } | undefined;
+  #watched: Map<string, string | null> | undefined;
 
   /** Commands that are not about keys. */
   readonly #own: Readonly<Record<string, OfConnection>> = {
@@ -63,10 +59,9 @@ export class RedisConnection {
     },
   };
 
-  constructor(edge: Edge, context: ExecutionContext, memory: ValueMemory) {
+  constructor(caller: Caller, memory: ValueMemory) {
     this.#memory = memory;
-    this.#edge = edge;
-    this.#context = context;
+    this.#caller = caller;
   }
 
   get isAuthenticated(): boolean {
@@ -160,14 +155,14 @@ export class RedisConnection {
   async #watch(keys: readonly string[]): Promise<Reply> {
     if (keys.length === 0) throw wrongArguments('watch');
     const store = this.#signedIn();
-    const etags = this.#watched?.etags ?? new Map<string, string | null>();
+    const etags = this.#watched ?? new Map<string, string | null>();
     // What was watched before counts from then on.
     const added = [...new Set(keys)].filter((key) => !etags.has(key));
     if (etags.size + added.length > WATCHED_KEYS_MAX) {
       throw new RedisError(`ERR too many watched keys: the limit is ${WATCHED_KEYS_MAX}`);
     }
     for (const [key, etag] of await store.look(added)) etags.set(structuredClone(key), etag);
-    this.#watched = { etags };
+    this.#watched = etags;
     return OK;
   }
 
@@ -197,8 +192,8 @@ export class RedisConnection {
   async #authorize(user: string, password: string): Promise<Reply> {
     try {
       const request = new Request('http://edge/', { headers: { authorization: `Bearer ${password}` } });
-      roleFor(await rolesOf(request, this.#edge.env), ['kv'], 'use key-value data');
-      this.#store = new RedisStore(this.#edge, this.#context, kvNamespace({ namespace: user }), this.#memory);
+      roleFor(await rolesOf(request, this.#caller.edge.env), ['kv'], 'use key-value data');
+      this.#store = new RedisStore(this.#caller, user, this.#memory);
       return OK;
     } catch (error) {
       if (!(error instanceof Problem)) throw error;

@@ -1,17 +1,16 @@
 // The most usual writes as single commands of the log, which need not read first.
-import type { Reply } from '../../../core/redis/commands/reply.ts';
+import { OK, type Reply } from '../../../core/redis/commands/reply.ts';
 import type { Request } from '../../../core/redis/run.ts';
-import type { CommandResult, Condition } from '../../../core/replication/state/commands.ts';
-import type { UnstagedCommand } from '../../shards/staging.ts';
-import { encodeValue, lifetimeOf } from './stored-value.ts';
+import type { Condition } from '../../../core/replication/state/commands.ts';
+import type { Declined, Done, Write } from '../store/kv-writes.ts';
+import { replacementOf } from './stored-value.ts';
 
-type Keyless<T extends UnstagedCommand['type']> = Omit<Extract<UnstagedCommand, { type: T }>, 'key'>;
+/** Made when it is needed: a value may be large. */
+type QuickWrite = (key: string) => Write;
 
-export interface QuickWrite {
-  /** Made when it is needed: a value may be large. */
-  command(): Keyless<'put'> | Keyless<'increment'> | Keyless<'delete'>;
-  /** Null: the command has to go the long way, which also finds the right words for what is wrong. */
-  replyTo(result: CommandResult): { readonly reply: Reply } | null;
+export function quickReply({ op }: Write, outcome: Done | Declined): Reply {
+  if (op === 'delete') return outcome.type === 'done' ? 1 : 0;
+  return outcome.type === 'done' ? (outcome.sum ?? OK) : null;
 }
 
 /** Null: the command needs to read its key, or is wrong. */
@@ -35,7 +34,7 @@ export function quickWrite([name = '', key, ...args]: Request): QuickWrite | nul
       return args.length === 1 ? increment(-wholeOf(value)) : null;
     case 'DEL':
     case 'UNLINK':
-      return args.length === 0 ? REMOVAL : null;
+      return args.length === 0 ? (name) => ({ op: 'delete', key: name }) : null;
     default:
       return null;
   }
@@ -54,33 +53,12 @@ function set(value: string, options: readonly string[]): QuickWrite | null {
     else return null;
   }
   if (ttlMs !== null && !(ttlMs > 0)) return null;
-  return {
-    command: () => ({
-      type: 'put',
-      condition,
-      ...lifetimeOf(ttlMs),
-      tags: [],
-      ...encodeValue({ kind: 'string', value }),
-    }),
-    replyTo: (result) => ({ reply: result.type === 'condition-failed' ? null : { status: 'OK' } }),
-  };
+  return (key) => ({ ...replacementOf(key, { kind: 'string', value }, ttlMs), condition });
 }
 
 /** NaN if it is none, or so large that the long way had better look at it. */
 const wholeOf = (text: string | undefined): number =>
   /^(0|-?[1-9]\d{0,11})$/.test(text ?? '') ? Number(text) : Number.NaN;
 
-function increment(by: number): QuickWrite | null {
-  if (Number.isNaN(by)) return null;
-  const { meta } = encodeValue({ kind: 'string', value: '' });
-  return {
-    // -0 would be another command to the log than 0.
-    command: () => ({ type: 'increment', by: by || 0, condition: null, meta, ttlMs: null, tags: [] }),
-    replyTo: (result) => (result.type === 'incremented' ? { reply: result.value } : null),
-  };
-}
-
-const REMOVAL: QuickWrite = {
-  command: () => ({ type: 'delete', condition: null }),
-  replyTo: (result) => ({ reply: result.type === 'deleted' && result.existed ? 1 : 0 }),
-};
+const increment = (by: number): QuickWrite | null =>
+  Number.isNaN(by) ? null : (key) => ({ op: 'increment', key, by });

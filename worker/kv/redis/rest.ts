@@ -10,7 +10,6 @@ import { readBytes } from '../../api/read-body.ts';
 import type { Edge } from '../../isolate/edge.ts';
 import { discard } from '../../runtime/discard.ts';
 import { writeStream } from '../../runtime/write-stream.ts';
-import { kvNamespace } from '../store/kv-address.ts';
 import { ValueMemory } from '../store/value-memory.ts';
 import { answerCommand, forTransaction } from './answer-command.ts';
 import { binaryOf, binaryOfText, bytesOf } from './binary-text.ts';
@@ -72,7 +71,7 @@ async function answer(
     .split('/')
     .filter((part, i) => i === 0 || part !== '')
     .map(decodeURIComponent);
-  const store = new RedisStore(edge, context, kvNamespace({ namespace }), memory);
+  const store = new RedisStore({ edge, context }, namespace, memory);
   const format = formatOf(request.headers);
   const body = await bodyOf(request, memory);
   if (path[0] === 'multi-exec') {

@@ -72,7 +72,7 @@ const weightOf = (chunk: string) => Math.max(chunk.length, 256);
 /** Resolves when the connection has ended. */
 export async function serveRedis(socket: Socket, edge: Edge, context: ExecutionContext): Promise<void> {
   const memory = new ValueMemory(edge);
-  const connection = new RedisConnection(edge, context, memory);
+  const connection = new RedisConnection({ edge, context }, memory);
   const backlog = new Backlog(socket.readable);
   const writer = socket.writable.getWriter();
   const client = new ClientWriter(writer);

@@ -1,6 +1,10 @@
 // How Redis values are kept as key-value pairs: strings as they are, so that the key-value API reads and writes the same
 // data, and everything else as JSON with its kind beside the content type.
 import type { Kind, StoredValue } from '../../../core/redis/commands/keyspace.ts';
+import { RedisError } from '../../../core/redis/commands/reply.ts';
+import { VALUE_BYTES_MAX } from '../../../core/redis/commands/strings.ts';
+import type { Pair } from '../store/kv-value.ts';
+import { TEXT, type Ttl, type ValueMeta, type Write } from '../store/kv-writes.ts';
 import { binaryOf, binaryOfText, bytesOf, textOf } from './binary-text.ts';
 
 /** Stands before members that are not UTF-8, which JSON cannot hold. */
@@ -10,30 +14,27 @@ const memberText = (binary: string): string => textOf(binary) ?? BASE64 + btoa(b
 const memberBinary = (text: string): string =>
   text.startsWith(BASE64) ? atob(text.slice(BASE64.length)) : binaryOfText(text);
 
-interface Meta {
-  readonly contentType: string;
-  readonly redis?: Kind;
-}
-
-/** Of a pair in a listing. */
-export const kindOf = (meta: string): Kind => (JSON.parse(meta) as Meta).redis ?? 'string';
+export const kindOf = (meta: ValueMeta): Kind => meta.redis ?? 'string';
 
 /** Redis removes nothing before its time unless it is told to: locks and sessions rely on that. */
-export const lifetimeOf = (ttlMs: number | null | 'keep') =>
-  typeof ttlMs === 'number' ? ({ ttlMs, hold: true } as const) : { ttlMs };
-
-export interface StoredPair {
-  readonly meta: string;
-  readonly body: Uint8Array<ArrayBuffer>;
+export function replacementOf(key: string, stored: StoredValue, ttlMs: Ttl): Write {
+  const { kind } = stored;
+  const meta = kind === 'string' ? { contentType: TEXT } : { contentType: 'application/json', redis: kind };
+  return { op: 'put', key, value: encodeValue(stored), meta, ttlMs, hold: typeof ttlMs === 'number' };
 }
 
-export function encodeValue(stored: StoredValue): StoredPair {
-  if (stored.kind === 'string') {
-    const meta: Meta = { contentType: 'text/plain; charset=utf-8' };
-    return { meta: JSON.stringify(meta), body: bytesOf(stored.value) };
-  }
-  const meta: Meta = { contentType: 'application/json', redis: stored.kind };
-  return { meta: JSON.stringify(meta), body: bytesOf(binaryOfText(JSON.stringify(plain(stored)))) };
+/** A pair without a TTL could not be evicted, and its first TTL from Redis does not change that. */
+export function modificationOf(key: string, of: Pair<unknown>, stored: StoredValue, ttlMs: Ttl): Write {
+  const hold = typeof ttlMs === 'number' && of.expireAt === null;
+  return { op: 'update', key, of, value: encodeValue(stored), ttlMs, hold };
+}
+
+function encodeValue(stored: StoredValue): Uint8Array {
+  const binary = stored.kind === 'string' ? stored.value : binaryOfText(JSON.stringify(plain(stored)));
+  if (binary.length <= VALUE_BYTES_MAX) return bytesOf(binary);
+  throw new RedisError(
+    `ERR the value would have ${binary.length} bytes, and the limit is ${VALUE_BYTES_MAX}`,
+  );
 }
 
 function plain(stored: Exclude<StoredValue, { kind: 'string' }>): unknown {
@@ -50,7 +51,7 @@ function plain(stored: Exclude<StoredValue, { kind: 'string' }>): unknown {
   }
 }
 
-export function decodeValue(meta: string, body: Uint8Array): StoredValue {
+export function decodeValue({ meta, body }: Pair): StoredValue {
   const kind = kindOf(meta);
   if (kind === 'string') return { kind, value: binaryOf(body) };
   const value = JSON.parse(new TextDecoder().decode(body));

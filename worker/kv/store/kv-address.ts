@@ -1,5 +1,4 @@
-// Checks the address, lifetime and tags of a key-value pair. It does without zod, so that Workers that use this one
-// as a library do not load it.
+// Checks the address, TTL and tags of a key-value pair.
 import type { FieldError } from '../../../core/config/schema/field-error.ts';
 import { NAMESPACE, NAMESPACE_MESSAGE } from '../../../core/sharding/entry-key.ts';
 import { invalid } from '../../api/problem.ts';
@@ -35,7 +34,7 @@ export function kvAddress(path: Readonly<Record<string, string>>): KvAddress {
   return { namespace, key };
 }
 
-export function kvNamespace({ namespace = '' }: Readonly<Record<string, string>>): string {
+export function kvNamespace(namespace = ''): string {
   if (!NAMESPACE.test(namespace)) throw invalid([{ path: 'namespace', message: NAMESPACE_MESSAGE }]);
   return namespace;
 }

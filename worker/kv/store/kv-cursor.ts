@@ -1,4 +1,5 @@
 // Cursors of listings. A cursor is opaque to clients, and valid only for the listing that it came from.
+import { invalid } from '../../api/problem.ts';
 
 /** Base64url of a JSON list: version, namespace, prefix, and the last name of the page. */
 const VERSION = 1;
@@ -12,20 +13,13 @@ export function encodeCursor(namespace: string, prefix: string, name: string): s
     .replace(/=+$/, '');
 }
 
-export type CursorReading =
-  | { readonly type: 'cursor'; readonly name: string }
-  | { readonly type: 'refused'; readonly reason: 'malformed' | 'of-another-listing' };
-
-/** Checks everything, since clients can send any text. */
-export function decodeCursor(cursor: string, namespace: string, prefix: string): CursorReading {
-  const parts = partsOf(cursor);
-  if (parts === null || parts.length !== 4 || parts[0] !== VERSION) return refused('malformed');
-  const [, ofNamespace, ofPrefix, name] = parts;
-  if (typeof name !== 'string') return refused('malformed');
-  if (ofNamespace !== namespace || ofPrefix !== prefix || !name.startsWith(prefix)) {
-    return refused('of-another-listing');
-  }
-  return { type: 'cursor', name };
+/** The last name before a cursor's page. Throws 422 unless the cursor is of this listing: clients can send any text. */
+export function nameIn(cursor: string, namespace: string, prefix: string): string {
+  const [version, ofNamespace, ofPrefix, name, ...rest] = partsOf(cursor) ?? [];
+  const isCursor = version === VERSION && typeof name === 'string' && rest.length === 0;
+  if (isCursor && ofNamespace === namespace && ofPrefix === prefix && name.startsWith(prefix)) return name;
+  const why = isCursor ? ': this one is for another namespace, prefix or grouping' : '';
+  throw invalid([{ path: 'cursor', message: `must be a cursor of this listing${why}` }]);
 }
 
 function partsOf(cursor: string): unknown[] | null {
@@ -40,8 +34,4 @@ function partsOf(cursor: string): unknown[] | null {
   } catch {
     return null;
   }
-}
-
-function refused(reason: Extract<CursorReading, { type: 'refused' }>['reason']): CursorReading {
-  return { type: 'refused', reason };
 }

@@ -1,5 +1,4 @@
-// Counts and sums key-value pairs, for HTTP calls and for Workers that use this one as a library: checks what is wanted, and
-// describes the totals of the shards. It does without zod, as kv-address.ts does.
+// Counts and sums key-value pairs: checks what is wanted, and describes the totals of the shards.
 import type { FieldError } from '../../../core/config/schema/field-error.ts';
 import type { ReadWish } from '../../../core/replication/client/read-level.ts';
 import type { Viewstamp } from '../../../core/replication/state/viewstamp.ts';
@@ -9,8 +8,8 @@ import type { ShardMap } from '../../../durable-objects/interfaces/directory.ts'
 import { invalid, Problem } from '../../api/problem.ts';
 import type { ShardClient } from '../../shards/shard-client.ts';
 import { keyBytesProblem } from './kv-address.ts';
-import { failureProblem } from './kv-answers.ts';
-import { decodeCursor, encodeCursor } from './kv-cursor.ts';
+import { encodeCursor, nameIn } from './kv-cursor.ts';
+import { failureProblem } from './kv-writes.ts';
 
 export interface TotalsWish {
   readonly prefix?: string | undefined;
@@ -46,11 +45,11 @@ export async function totalsOf(
   wish: ReadWish,
 ): Promise<Totals & { readonly seen: Readonly<Record<string, Viewstamp>> }> {
   const { prefix = '', groupBy = null, of = ['count'], limit = GROUPS_MAX, cursor = null } = wanted;
-  const errors = problemsOf({ prefix, groupBy, of, limit });
+  const errors = problemsOf(prefix, groupBy, of, limit);
   if (errors.length > 0) throw invalid(errors);
   // A cursor belongs to one question. What is asked of the groups may change.
   const scope = JSON.stringify([room, prefix, groupBy?.separator, groupBy?.depth]);
-  const after = cursor === null ? null : afterOf(cursor, scope);
+  const after = cursor === null ? null : nameIn(cursor, scope, '');
   const reducers = of.filter((one) => one.startsWith(REDUCER)).map((one) => one.slice(REDUCER.length));
   const integers = of.some((one) => OF_INTEGERS.has(one));
   const fold: FoldWish = { groupBy, after, limit, integers, reducers };
@@ -102,25 +101,12 @@ function safeSum({ name, sum }: GroupTotals): number {
   throw new Problem('out-of-range', `Cannot sum ${of}: the sum is ${sum}, beyond ±(2^53 − 1)`);
 }
 
-function afterOf(cursor: string, scope: string): string {
-  const reading = decodeCursor(cursor, scope, '');
-  if (reading.type === 'cursor') return reading.name;
-  throw invalid([
-    { path: 'cursor', message: 'must be a cursor of this question, with the same prefix and groups' },
-  ]);
-}
-
-function problemsOf({
-  prefix,
-  groupBy,
-  of,
-  limit,
-}: {
-  readonly prefix: string;
-  readonly groupBy: Grouping | null;
-  readonly of: readonly string[];
-  readonly limit: number;
-}): FieldError[] {
+function problemsOf(
+  prefix: string,
+  groupBy: Grouping | null,
+  of: readonly string[],
+  limit: number,
+): FieldError[] {
   const errors: FieldError[] = [];
   const check = (isGood: boolean, path: string, message: string) => {
     if (!isGood) errors.push({ path, message });

@@ -1,43 +1,46 @@
-// A value that was read from a shard, as a stream or in memory. Large values arrive as streams.
-import type { KvFound, KvOpened } from '../../../durable-objects/interfaces/shard-replica.ts';
-import { discard } from '../../runtime/discard.ts';
-import { API_IDLE_MS, readStream } from '../../runtime/read-stream.ts';
-import type { ShardFailure } from '../../shards/shard-call.ts';
-import type { ValueMemory } from './value-memory.ts';
+// A pair as it was read from a shard. Large values arrive as streams.
+import type { KvFound } from '../../../durable-objects/interfaces/shard-replica.ts';
+import type { ValueType } from '../../types/kv-namespace-options.ts';
+import type { ValueMeta } from './kv-writes.ts';
 
-/** A stream breaks if its replica restarts. Another replica can then serve the read. */
-const READS_MAX = 3;
+export type Streamable = Uint8Array | ReadableStream<Uint8Array>;
 
-/** Buffers the value within `memory`, and throws if that has no room. */
-export async function readBuffered(
-  memory: ValueMemory,
-  read: () => Promise<KvOpened | ShardFailure>,
-): Promise<KvFound | ShardFailure> {
-  for (let reads = 1; ; reads++) {
-    const found = await read();
-    if (found.type !== 'found') return found;
-    const { body, bodyBytes } = found;
-    if (!(body instanceof ReadableStream)) return { ...found, body };
-    await memory.hold('value', bodyBytes).catch((error) => {
-      discard(body);
-      throw error;
-    });
-    const whole = await readStream(body, { idleMs: API_IDLE_MS, expectedBytes: bodyBytes }).catch(() => null);
-    if (whole?.byteLength === bodyBytes) return { ...found, body: whole };
-    if (reads === READS_MAX) return { type: 'unavailable', detail: 'the shard did not send the whole value' };
-  }
+export interface Pair<Body = Uint8Array> extends Omit<Extract<KvFound, { type: 'found' }>, 'meta' | 'body'> {
+  readonly meta: ValueMeta;
+  readonly body: Body;
+  readonly isHeld: boolean;
+}
+
+export type Reading<Body = Uint8Array> = Pair<Body> | Extract<KvFound, { type: 'absent' }>;
+
+/** Of a pair in a listing. */
+export const metaOf = ({ meta }: { readonly meta: string }): ValueMeta => JSON.parse(meta);
+
+export function readingOf<Body>(found: KvFound<Body>): Reading<Body | Uint8Array> {
+  if (found.type === 'absent') return found;
+  // While a deployment rolls out, an older replica does not say. Holding too much loses no lock.
+  const { isHeld = true } = found;
+  return { ...found, meta: metaOf(found), body: found.body ?? new Uint8Array(), isHeld };
 }
 
 /** Has a known length, and fails if the value is truncated. */
-export function valueStream({
-  body,
-  bodyBytes,
-}: Extract<KvOpened, { type: 'found' }>): ReadableStream<Uint8Array> {
+export function valueStream({ body, bodyBytes }: Pair<Streamable>): ReadableStream<Uint8Array> {
   if (body instanceof ReadableStream) return body.pipeThrough(new FixedLengthStream(bodyBytes));
-  return new Blob(body === null ? [] : [body]).stream();
+  return new Blob([body]).stream();
 }
 
-/** Copies only a view of a larger buffer. */
-export function valueBuffer(bytes: Uint8Array): ArrayBuffer {
-  return (bytes.byteLength === bytes.buffer.byteLength ? bytes : bytes.slice()).buffer as ArrayBuffer;
+/** In a type of Workers KV. The pair must be buffered for all but 'stream'. */
+export function valueAs(type: ValueType, pair: Pair<Streamable>): unknown {
+  const { body } = pair;
+  if (type === 'stream' || body instanceof ReadableStream) return valueStream(pair);
+  if (type === 'arrayBuffer')
+    return (body.byteLength === body.buffer.byteLength ? body : body.slice()).buffer;
+  const text = new TextDecoder().decode(body);
+  return type === 'json' ? JSON.parse(text) : text;
+}
+
+/** Null for anything but an ArrayBuffer or a view of one. */
+export function bytesIn(value: unknown): Uint8Array | null {
+  if (ArrayBuffer.isView(value)) return new Uint8Array(value.buffer, value.byteOffset, value.byteLength);
+  return value instanceof ArrayBuffer ? new Uint8Array(value) : null;
 }

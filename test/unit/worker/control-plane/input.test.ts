@@ -11,14 +11,15 @@ import { readQuery } from '../../../../worker/api/query.ts';
 import { readBytes, readJson } from '../../../../worker/api/read-body.ts';
 import { validated } from '../../../../worker/api/validate.ts';
 import {
-  kvAddress,
+  idempotencyKeyOf,
   kvReadQuery,
   kvWriteQuery,
   refuseForeignRepresentation,
   writeCondition,
-  writeRequestId,
 } from '../../../../worker/kv/http/kv-request.ts';
-import { decodeCursor, encodeCursor } from '../../../../worker/kv/store/kv-cursor.ts';
+import { kvAddress } from '../../../../worker/kv/store/kv-address.ts';
+import { encodeCursor, nameIn } from '../../../../worker/kv/store/kv-cursor.ts';
+import { repeatableId } from '../../../../worker/kv/store/kv-writes.ts';
 
 /** The paths that the error names, or its code if it names none. */
 function refusal(attempt: () => unknown): string[] {
@@ -193,15 +194,8 @@ describe('key-value requests', () => {
   });
 
   it('have the same id only if the write is repeated', async () => {
-    const id = (key: string, idempotencyKey: string | null, namespace = 'ns', place?: number) =>
-      writeRequestId(
-        new Headers(idempotencyKey === null ? {} : { 'idempotency-key': idempotencyKey }),
-        namespace,
-        key,
-        () => 'fresh',
-        place,
-      );
-    expect(await id('a', null)).toBe('fresh');
+    const id = (key: string, idempotencyKey: string, namespace = 'ns', place?: number) =>
+      repeatableId(namespace, key, idempotencyKey, place);
     expect(await id('a', 'once')).toBe(await id('a', 'once'));
     const ids = [
       id('a', 'once'),
@@ -213,7 +207,9 @@ describe('key-value requests', () => {
       id('a', 'once', 'ns', 1),
     ];
     expect(new Set(await Promise.all(ids)).size).toBe(7);
-    await expect(id('a', 'x'.repeat(257))).rejects.toMatchObject({ code: 'bad-header' });
+    expect(idempotencyKeyOf(new Headers())).toBeUndefined();
+    const tooLong = new Headers({ 'idempotency-key': 'x'.repeat(257) });
+    expect(refusal(() => idempotencyKeyOf(tooLong))).toEqual(['bad-header', 'Idempotency-Key']);
   });
 });
 
@@ -223,7 +219,7 @@ describe('cursors of listings', () => {
       fc.property(fc.string({ unit: 'binary', maxLength: 60 }), (name) => {
         const cursor = encodeCursor('ns', '', name);
         expect(cursor).toMatch(/^[A-Za-z0-9_-]+$/);
-        expect(decodeCursor(cursor, 'ns', '')).toEqual({ type: 'cursor', name });
+        expect(nameIn(cursor, 'ns', '')).toBe(name);
       }),
       { seed: 1 },
     );
@@ -236,10 +232,7 @@ describe('cursors of listings', () => {
       ['ns', ''],
       ['ns', 'ab'],
     ] as const) {
-      expect(decodeCursor(cursor, namespace, prefix)).toEqual({
-        type: 'refused',
-        reason: 'of-another-listing',
-      });
+      expect(() => nameIn(cursor, namespace, prefix)).toThrow('for another namespace, prefix');
     }
   });
 
@@ -254,7 +247,7 @@ describe('cursors of listings', () => {
     '_w',
     'a'.repeat(5_000),
   ])('are refused if this product did not make them: %s', (cursor) => {
-    expect(decodeCursor(cursor, 'ns', '')).toEqual({ type: 'refused', reason: 'malformed' });
+    expect(() => nameIn(cursor, 'ns', '')).toThrow(/must be a cursor of this listing$/);
   });
 });
 

@@ -1,0 +1,29 @@
+// The store that a call addresses, and its refusals as problems.
+import type { Call } from '../../api/operation.ts';
+import { Problem } from '../../api/problem.ts';
+import { inSession } from '../../api/session.ts';
+import { kvAddress } from '../store/kv-address.ts';
+import { KvStore, type StoreOptions } from '../store/kv-store.ts';
+import { type Done, type Outcome, withEtag } from '../store/kv-writes.ts';
+
+/** Handles a call with the store that its path and query name, in the client's session. */
+export function withStore(
+  call: Call<Omit<StoreOptions, 'session'>, unknown>,
+  handle: (store: KvStore, key: string) => Promise<Response>,
+): Promise<Response> {
+  return inSession(call.request, (session) => {
+    const { namespace = '', key = '' } = 'key' in call.path ? kvAddress(call.path) : call.path;
+    const { group, consistency } = call.query;
+    return handle(new KvStore(call, namespace, { group, consistency, session }), key);
+  });
+}
+
+/** Why nothing was done with the key. */
+export function refusalOf(outcome: Exclude<Outcome, Done>, { namespace }: KvStore, key: string): Problem {
+  if (outcome.type === 'failed') return outcome.problem;
+  if (outcome.type === 'absent') {
+    return new Problem('not-found', `There is no key ${JSON.stringify(key)} in namespace "${namespace}"`);
+  }
+  const detail = outcome.etag === null ? 'There is no such key' : `The current ETag is "${outcome.etag}"`;
+  return new Problem('precondition-failed', detail, withEtag(outcome.etag));
+}

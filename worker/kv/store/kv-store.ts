@@ -1,0 +1,298 @@
+// One namespace of the key-value store, or one group in it: the only way from HTTP, Redis, Workers KV and the library to
+// the shards. Adapters check keys and sizes by their own limits. Failures are thrown as problems. It does without zod, so
+// that Workers that use the library do not load it.
+import type { Bookmark } from '../../../core/replication/client/bookmark.ts';
+import {
+  type Consistency,
+  LINEARIZABLE,
+  type ReadWish,
+} from '../../../core/replication/client/read-level.ts';
+import type { PageEntry } from '../../../core/replication/state/client-requests.ts';
+import { kvEntryKey, kvRoom } from '../../../core/sharding/entry-key.ts';
+import type { ShardMap } from '../../../durable-objects/interfaces/directory.ts';
+import { shardMapOf } from '../../api/call-object.ts';
+import { Problem } from '../../api/problem.ts';
+import type { Session } from '../../api/session.ts';
+import type { Edge } from '../../isolate/edge.ts';
+import { discard } from '../../runtime/discard.ts';
+import { API_IDLE_MS, readStream } from '../../runtime/read-stream.ts';
+import type { Background } from '../../runtime/waiting.ts';
+import type { WriteOutcome } from '../../shards/shard-client.ts';
+import { holdersOf, type KvOp } from '../../shards/shard-kv-calls.ts';
+import type { UnstagedCommand } from '../../shards/staging.ts';
+import { kvNamespace } from './kv-address.ts';
+import { encodeCursor, nameIn } from './kv-cursor.ts';
+import { type Totals, type TotalsWish, totalsOf } from './kv-totals.ts';
+import { type Pair, type Reading, readingOf, type Streamable } from './kv-value.ts';
+import {
+  atomicCommandOf,
+  commandOf,
+  type Declined,
+  type Done,
+  failureProblem,
+  type Operation,
+  type Outcome,
+  outcomeOf,
+  repeatableId,
+  type Write,
+} from './kv-writes.ts';
+import { PairWatch, type PairWatchParts } from './pair-watch.ts';
+import { type ValueMemory, withValueMemory } from './value-memory.ts';
+
+/** A stream breaks if its replica restarts. Another replica can then serve the read. */
+const READS_MAX = 3;
+/** After many purges, pages of the shards may be empty. */
+const PAGE_ROUNDS_MAX = 8;
+
+export interface Caller {
+  readonly edge: Edge;
+  readonly context: Background;
+}
+
+export interface StoreOptions {
+  readonly group?: string | undefined;
+  /** Default: linearizable. */
+  readonly consistency?: Consistency | undefined;
+  /** Learns how far each call has seen the shards. */
+  readonly session?: Session;
+}
+
+export interface Page {
+  readonly entries: readonly PageEntry[];
+  /** The last name of this page; null if there are no more. */
+  readonly upTo: string | null;
+  /** Where in their logs the shards were read, for each round of calls. */
+  readonly seen: readonly Bookmark[];
+}
+
+export class KvStore {
+  readonly namespace: string;
+  readonly #caller: Caller;
+  readonly #shards: Edge['shards'];
+  readonly #room: string;
+  readonly #session: Session | undefined;
+  readonly #wish: ReadWish;
+
+  /** Throws 422 if the namespace is not valid. */
+  constructor(caller: Caller, namespace: string, { group, consistency, session }: StoreOptions = {}) {
+    this.namespace = kvNamespace(namespace);
+    this.#caller = caller;
+    this.#shards = caller.edge.shards;
+    this.#room = kvRoom(namespace, group);
+    this.#session = session;
+    this.#wish = { level: consistency ?? 'linearizable', bookmark: session?.sent ?? {} };
+  }
+
+  /** A large value comes as a stream, which the caller must read or discard. */
+  async open(key: string, withBody = true): Promise<Reading<Streamable>> {
+    const found = await this.#shards.kvRead(await this.#map(), this.#entryKey(key), this.#wish, withBody);
+    if (found.type !== 'found' && found.type !== 'absent') throw failureProblem(found);
+    this.#session?.saw(found.groupId, found.bookmark);
+    return readingOf(found);
+  }
+
+  /** A large value counts against `memory`, or without one, against the budget while it is read. */
+  async read(key: string, memory?: ValueMemory): Promise<Reading> {
+    for (let reads = 0; reads < READS_MAX; reads++) {
+      const found = await this.open(key);
+      if (found.type === 'absent' || !(found.body instanceof ReadableStream)) return found as Reading;
+      const { body, bodyBytes } = found;
+      const buffer = async (within: ValueMemory) => {
+        await within.hold('value', bodyBytes).catch((error) => {
+          discard(body);
+          throw error;
+        });
+        return readStream(body, { idleMs: API_IDLE_MS, expectedBytes: bodyBytes }).catch(() => null);
+      };
+      const whole = await (memory ? buffer(memory) : withValueMemory(this.#caller.edge, buffer));
+      if (whole?.byteLength === bodyBytes) return { ...found, body: whole };
+    }
+    throw failureProblem({ type: 'unavailable', detail: 'the shard did not send the whole value' });
+  }
+
+  /** One call for each shard. Null for the largest values, if all are too large for one answer. */
+  async readMany(keys: readonly string[]): Promise<(Reading | null)[]> {
+    return (await this.batch(keys.map((key) => ({ op: 'get', key })))).map((outcome) => {
+      if (outcome.type !== 'failed') return outcome as Reading;
+      if (outcome.problem.code === 'too-large') return null;
+      throw outcome.problem;
+    });
+  }
+
+  /** Repeats with the same `idempotencyKey` take effect once, and get the first outcome. */
+  async write(write: Write, idempotencyKey?: string): Promise<Done | Declined> {
+    const { key } = write;
+    const { result, groupId } = await this.#submit(commandOf(this.#room, write), key, key, idempotencyKey);
+    const outcome = outcomeOf(result, key, groupId);
+    if (outcome.type === 'failed') throw outcome.problem;
+    return outcome;
+  }
+
+  /** One call for each shard. Each operation succeeds or fails by itself, those on one key in their order. */
+  async batch(ops: readonly Operation[], idempotencyKey?: string): Promise<(Outcome | Pair)[]> {
+    const wanted = await Promise.all(
+      ops.map(async (op, place): Promise<KvOp> => {
+        if (op.op === 'get') return { type: 'read', key: this.#entryKey(op.key) };
+        const reqId = await this.#requestId(op.key, idempotencyKey, place);
+        const aloneId = idempotencyKey && (await this.#requestId(op.key, idempotencyKey));
+        return { type: 'write', reqId, aloneId, command: commandOf(this.#room, op) };
+      }),
+    );
+    const map = await this.#map();
+    const { outcomes, bookmarks } = await this.#shards.kvBatch(map, wanted, this.#wish);
+    this.#saw(bookmarks);
+    const written = outcomes.filter((outcome) => outcome.type === 'result');
+    if (written.length > 0 && written.every(({ isRepeat }) => isRepeat)) this.#session?.isReplay();
+    return outcomes.map((outcome, i) => {
+      const key = ops[i]?.key ?? '';
+      switch (outcome.type) {
+        case 'found':
+        case 'absent':
+          return readingOf(outcome);
+        case 'result':
+          return outcomeOf(outcome.result, key, this.#shards.groupOf(map, this.#entryKey(key)).groupId);
+        case 'too-much':
+          return {
+            type: 'failed',
+            problem: new Problem('too-large', 'Read this value in a call of its own'),
+          };
+        default:
+          return { type: 'failed', problem: failureProblem(outcome) };
+      }
+    });
+  }
+
+  /** All writes take effect, or none does because of the one at `failedOp`. Their keys must lie in one shard. */
+  async atomic(
+    ops: readonly Operation[],
+    idempotencyKey?: string,
+  ): Promise<Outcome[] | { readonly failedOp: number; readonly outcome: Exclude<Outcome, Done> }> {
+    const map = await this.#map();
+    const keyAt = (place: number) => ops[place]?.key ?? '';
+    const command = atomicCommandOf(this.#room, ops, (key) => this.#shardOf(map, key));
+    if (ops.length === 0) return [];
+    // No key is empty, so this is no other write's id.
+    const { result, groupId } = await this.#submit(command, keyAt(0), '', idempotencyKey);
+    if (result.type === 'all-done') return result.results.map((one, i) => outcomeOf(one, keyAt(i), groupId));
+    const failedOp = result.type === 'none-done' ? result.at : null;
+    const outcome = outcomeOf(
+      result.type === 'none-done' ? result.result : result,
+      keyAt(failedOp ?? 0),
+      groupId,
+    );
+    if (failedOp !== null && outcome.type !== 'done') return { failedOp, outcome };
+    throw outcome.type === 'failed' ? outcome.problem : new Error(`Unexpected result "${result.type}"`);
+  }
+
+  async isInOneShard(keys: readonly string[]): Promise<boolean> {
+    if (keys.length < 2) return true;
+    const map = await this.#map();
+    return new Set(keys.map((key) => this.#shardOf(map, key))).size === 1;
+  }
+
+  /** Names after `after` in the order of their UTF-8 bytes, merged from all shards, each at its own moment. */
+  async page(prefix: string, after: string | null, limit: number): Promise<Page> {
+    const map = await this.#map();
+    const entries: PageEntry[] = [];
+    const seen: Bookmark[] = [];
+    let upTo = after;
+    do {
+      const wanted = { namespace: this.#room, prefix, after: upTo, limit: limit - entries.length };
+      const page = await this.#shards.kvPage(map, wanted, this.#wish);
+      if (page.type !== 'page') throw failureProblem(page);
+      this.#saw(page.bookmarks);
+      seen.push(page.bookmarks);
+      entries.push(...page.entries);
+      upTo = page.upTo;
+    } while (upTo !== null && entries.length < limit && seen.length < PAGE_ROUNDS_MAX);
+    return { entries, upTo, seen };
+  }
+
+  /** A page with opaque cursors. Throws 422 for the cursor of another listing. */
+  async list(
+    prefix: string,
+    cursor: string | null,
+    limit: number,
+  ): Promise<{ readonly entries: readonly PageEntry[]; readonly cursor: string | null }> {
+    const after = cursor === null ? null : nameIn(cursor, this.#room, prefix);
+    const { entries, upTo } = await this.page(prefix, after, limit);
+    return { entries, cursor: upTo === null ? null : encodeCursor(this.#room, prefix, upTo) };
+  }
+
+  async aggregate(wanted: TotalsWish): Promise<Totals> {
+    const { seen, ...totals } = await totalsOf(
+      this.#shards,
+      await this.#map(),
+      this.#room,
+      wanted,
+      this.#wish,
+    );
+    this.#saw(seen);
+    return totals;
+  }
+
+  /** Resolves once it is connected to every shard. Without `known`, it begins now. */
+  async watch(
+    prefix: string,
+    known: Bookmark | null,
+    signal: AbortSignal,
+    client: Pick<PairWatchParts, 'probesClient' | 'isAuthorized'>,
+  ): Promise<PairWatch> {
+    const [shards, room, map] = [this.#shards, this.#room, await this.#map()];
+    const newestPlace = async (): Promise<Bookmark> => {
+      const page = await shards.kvPage(map, { namespace: room, prefix, after: null, limit: 1 }, LINEARIZABLE);
+      if (page.type !== 'page') throw failureProblem(page);
+      return page.bookmarks;
+    };
+    const groups = holdersOf(map, room);
+    const since = known ?? (await newestPlace());
+    for (const { groupId } of groups) if (since[groupId]) this.#session?.saw(groupId, since[groupId]);
+    const parts = { shards, groups, room, prefix, since, newestPlace, map: () => shardMapOf(this.#caller) };
+    const watch = new PairWatch({ ...parts, ...client });
+    signal.addEventListener('abort', () => watch.end());
+    await watch.connect().catch((error) => {
+      watch.end();
+      const why = error instanceof AggregateError ? error.errors[0] : error;
+      throw failureProblem({ type: 'unavailable', detail: why instanceof Error ? why.message : String(why) });
+    });
+    return watch;
+  }
+
+  /** `key` chooses the shard; `idKey` is part of a repeatable request id. */
+  async #submit(
+    command: UnstagedCommand,
+    key: string,
+    idKey: string,
+    idempotencyKey: string | undefined,
+  ): Promise<WriteOutcome> {
+    const reqId = await this.#requestId(idKey, idempotencyKey);
+    const outcome = await this.#shards.write(await this.#map(), this.#entryKey(key), reqId, command);
+    if (outcome.type !== 'result') throw failureProblem(outcome);
+    this.#session?.saw(outcome.groupId, outcome.bookmark);
+    if (outcome.isRepeat) this.#session?.isReplay();
+    return outcome;
+  }
+
+  #requestId(key: string, idempotencyKey: string | undefined, place?: number): string | Promise<string> {
+    if (idempotencyKey === undefined) return this.#caller.edge.newRequestId();
+    return repeatableId(this.#room, key, idempotencyKey, place);
+  }
+
+  async #map(): Promise<ShardMap> {
+    const map = await shardMapOf(this.#caller);
+    this.#session?.knows(map);
+    return map;
+  }
+
+  #entryKey(key: string): string {
+    return kvEntryKey(this.#room, key);
+  }
+
+  #shardOf(map: ShardMap, key: string): number {
+    return this.#shards.shardOf(map, this.#entryKey(key));
+  }
+
+  #saw(bookmark: Bookmark): void {
+    for (const [groupId, viewstamp] of Object.entries(bookmark)) this.#session?.saw(groupId, viewstamp);
+  }
+}

@@ -1,0 +1,221 @@
+// Key-value writes as the adapters state them, the commands of the log that they become, and what their results mean.
+import type { FieldError } from '../../../core/config/schema/field-error.ts';
+import { hexOf } from '../../../core/hex.ts';
+import type { Kind } from '../../../core/redis/commands/keyspace.ts';
+import type { CommandResult, Condition, PairWrite } from '../../../core/replication/state/commands.ts';
+import { fenceOf } from '../../../core/replication/state/fence.ts';
+import { commandBytes } from '../../../core/replication/state/sizes.ts';
+import { kvEntryKey } from '../../../core/sharding/entry-key.ts';
+import { invalid, Problem, type ProblemExtras } from '../../api/problem.ts';
+import type { ShardFailure } from '../../shards/shard-call.ts';
+import { ATOMIC_BYTES_MAX, INLINE_BODY_BYTES, type UnstagedCommand } from '../../shards/staging.ts';
+
+export { ATOMIC_BYTES_MAX, INLINE_BODY_BYTES as ATOMIC_VALUE_BYTES_MAX };
+
+export const TEXT = 'text/plain; charset=utf-8';
+export const BYTES = 'application/octet-stream';
+
+/** Stored as JSON beside a value's bytes. */
+export interface ValueMeta {
+  readonly contentType: string;
+  /** Of a Workers KV client. */
+  readonly metadata?: unknown;
+  /** Of a Redis collection. */
+  readonly redis?: Kind;
+}
+
+/** From the moment of the write. Null: the pair stays. 'keep': its TTL and `hold` go on. */
+export type Ttl = number | null | 'keep';
+
+export type Write = { readonly key: string; readonly condition?: Condition | null } & (
+  | {
+      /** A replacement: nothing of the old pair is left, unless the TTL is 'keep'. */
+      readonly op: 'put';
+      readonly value: string | Uint8Array;
+      /** The content type defaults to plain text for a string, and to octet-stream for bytes. */
+      readonly meta?: Partial<ValueMeta>;
+      readonly ttlMs?: Ttl;
+      /** The pair is not evicted before it expires. */
+      readonly hold?: boolean | undefined;
+      readonly tags?: readonly string[] | undefined;
+    }
+  | {
+      /** A modification of a pair that was read, also under another key: its metadata, tags and `hold` stay. */
+      readonly op: 'update';
+      readonly of: { readonly meta: ValueMeta; readonly tags: readonly string[]; readonly isHeld: boolean };
+      readonly value: Uint8Array;
+      readonly ttlMs: Ttl;
+      /** Holds a pair that was not held. */
+      readonly hold?: boolean;
+    }
+  | { readonly op: 'delete' }
+  /** With 'keep', only the condition counts. */
+  | { readonly op: 'touch'; readonly ttlMs: Ttl }
+  | {
+      /** TTL and tags are for a pair that it creates. */
+      readonly op: 'increment';
+      readonly by: number;
+      readonly ttlMs?: number | null;
+      readonly tags?: readonly string[];
+    }
+);
+
+export type Operation = Write | { readonly op: 'get'; readonly key: string };
+
+export interface Done {
+  readonly type: 'done';
+  /** Null after a delete, as is the fencing token. */
+  readonly etag: string | null;
+  readonly fence: number | null;
+  readonly created: boolean;
+  /** Of an increment. */
+  readonly sum: number | null;
+}
+
+/** Nothing was written, for a reason that callers expect. */
+export type Declined =
+  | { readonly type: 'absent' }
+  | { readonly type: 'condition-failed'; readonly etag: string | null };
+
+/** Of one write among several. A single one throws the problem. */
+export type Outcome = Done | Declined | { readonly type: 'failed'; readonly problem: Problem };
+
+type PairCommand = Extract<UnstagedCommand, { type: PairWrite['type'] }>;
+
+const encoder = new TextEncoder();
+
+export function commandOf(room: string, write: Write): PairCommand {
+  const key = kvEntryKey(room, write.key);
+  const { condition = null } = write;
+  switch (write.op) {
+    case 'put': {
+      const { value, ttlMs = null, tags = [], hold } = write;
+      const isText = typeof value === 'string';
+      const meta = JSON.stringify({ contentType: isText ? TEXT : BYTES, ...write.meta });
+      const body = isText ? encoder.encode(value) : value;
+      return { type: 'put', key, condition, meta, body, ttlMs, tags, ...(hold && { hold }) };
+    }
+    case 'update': {
+      const { meta, tags, isHeld } = write.of;
+      return commandOf(room, { ...write, op: 'put', meta, tags, hold: isHeld || write.hold });
+    }
+    case 'delete':
+      return { type: 'delete', key, condition };
+    case 'touch':
+      return { type: 'touch', key, condition, ttlMs: write.ttlMs };
+    case 'increment': {
+      const { by, ttlMs = null, tags = [] } = write;
+      const meta = JSON.stringify({ contentType: TEXT });
+      // -0 would be another command to the log than 0.
+      return { type: 'increment', key, condition, by: by || 0, meta, ttlMs, tags };
+    }
+  }
+}
+
+/** Throws 422 or 413 if the operations cannot be one command in the log of one shard. */
+export function atomicCommandOf(
+  room: string,
+  ops: readonly Operation[],
+  shardOf: (key: string) => number,
+): UnstagedCommand {
+  const errors: FieldError[] = [];
+  const keys = new Set<string>();
+  let shard: number | null = null;
+  const writes = ops.flatMap((op, i): PairWrite[] => {
+    const refuse = (path: string, message: string) => errors.push({ path: `ops[${i}].${path}`, message });
+    if (op.op === 'get') {
+      refuse('op', 'must be a write: an atomic batch has no reads');
+      return [];
+    }
+    if (keys.has(op.key)) refuse('key', 'must be written once: the writes of an atomic batch have no order');
+    keys.add(op.key);
+    shard ??= shardOf(op.key);
+    if (shardOf(op.key) !== shard) refuse('key', 'lies in another shard: give all keys one `group`');
+    const command = commandOf(room, op);
+    if (command.type !== 'put') return [command];
+    const { meta, body, ...rest } = command;
+    if (body.byteLength > INLINE_BODY_BYTES) {
+      refuse('value', `must have at most ${INLINE_BODY_BYTES} bytes in an atomic batch`);
+    }
+    return [{ ...rest, value: { meta, body: { type: 'inline', bytes: body } } }];
+  });
+  if (errors.length > 0) throw invalid(errors);
+  const command = { type: 'atomic', writes } as const;
+  if (commandBytes(command) <= ATOMIC_BYTES_MAX) return command;
+  throw new Problem('too-large', `An atomic batch has at most ${ATOMIC_BYTES_MAX} bytes in all its writes`);
+}
+
+/**
+ * The request id of a write with an idempotency key: the same for each repeat. `place`: the write's place in a batch,
+ * which gives it the id that the first release gave it there (core/replication/primary/known-writes).
+ */
+export async function repeatableId(
+  room: string,
+  key: string,
+  idempotencyKey: string,
+  place?: number,
+): Promise<string> {
+  const scope = [room, key, idempotencyKey, ...(place === undefined ? [] : [place])];
+  const digest = await crypto.subtle.digest('SHA-256', encoder.encode(JSON.stringify(scope)));
+  return `kv-${hexOf(new Uint8Array(digest))}`;
+}
+
+export function outcomeOf(result: CommandResult, key: string, groupId: string): Outcome {
+  const done = (etag: string | null, created = false, sum: number | null = null): Done => {
+    return { type: 'done', etag, fence: etag === null ? null : fenceOf(etag, groupId), created, sum };
+  };
+  switch (result.type) {
+    case 'stored':
+      return done(result.etag, result.created);
+    case 'incremented':
+      return done(result.etag, false, result.value);
+    case 'deleted':
+      return result.existed ? done(null) : { type: 'absent' };
+    case 'touched':
+      return result.etag === null ? { type: 'absent' } : done(result.etag);
+    case 'condition-failed':
+      return result;
+    default:
+      return { type: 'failed', problem: problemOf(result, JSON.stringify(key)) };
+  }
+}
+
+function problemOf(result: CommandResult, key: string): Problem {
+  const cannotAdd = `Cannot increment ${key}`;
+  switch (result.type) {
+    case 'full':
+      return new Problem('full', `Cannot store ${key}: its shard is full`);
+    case 'not-an-integer':
+      return new Problem(
+        result.type,
+        `${cannotAdd}: its value is not a decimal integer`,
+        withEtag(result.etag),
+      );
+    case 'out-of-range':
+      return new Problem(
+        result.type,
+        `${cannotAdd}: the sum would be beyond ±(2^53 − 1)`,
+        withEtag(result.etag),
+      );
+    case 'request-mismatch': {
+      const message = 'was used for another write of this key within the last 10 minutes';
+      return invalid([{ path: 'Idempotency-Key', message }]);
+    }
+    default:
+      throw new Error(`Cannot answer a key-value write: a shard answered "${result.type}"`);
+  }
+}
+
+export function failureProblem(failure: ShardFailure): Problem {
+  if (failure.type === 'outcome-unknown') {
+    return new Problem('outcome-unknown', `The write may or may not have happened: ${failure.detail}`);
+  }
+  const headers = { 'retry-after': '1' };
+  return new Problem('shard-unavailable', `Nothing was done: ${failure.detail}`, { headers });
+}
+
+/** Names the current ETag in a problem. */
+export function withEtag(etag: string | null): ProblemExtras {
+  const tag = etag === null ? null : `"${etag}"`;
+  return { headers: tag === null ? {} : { etag: tag }, members: { etag: tag } };
+}
