@@ -1,8 +1,10 @@
 // Runs the product as a user starts it, with a temporary or a given state folder. The lab talks to it only over HTTP.
+
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ConfigDocument } from '../../../core/config/schema/schema.ts';
 import { repository } from '../../../local/support/repository.ts';
+import { ApiClient } from '../../../worker/api/client.ts';
 import { until } from '../support/until.ts';
 import { ended, runNode } from './child.ts';
 import { childrenRunning } from './process-usage.ts';
@@ -15,12 +17,9 @@ export interface EdgeProcess {
   readonly workerdPid: number | null;
   /** Without a slash at the end. */
   readonly url: string;
+  /** For the load generator, which writes its own requests. */
   readonly token: string;
-  /**
-   * Calls the control plane and returns the JSON answer. Throws if the call is refused. `path` is relative to
-   * "/_roundel/v1/".
-   */
-  admin<T>(method: string, path: string, json?: unknown): Promise<T>;
+  readonly api: ApiClient;
   /** Resolves when the edge uses the configuration. */
   configure(config: ConfigDocument): Promise<void>;
   stop(signal?: NodeJS.Signals): Promise<void>;
@@ -68,29 +67,17 @@ export async function startEdgeProcess(options: EdgeProcessOptions = {}): Promis
   if (child.exitCode !== null) throw new Error(`Cannot start the product: ${err.trim()}`);
   const url = /edge +(\S+)/.exec(out)?.[1] ?? '';
   const token = env.ROUNDEL_ADMIN_TOKEN?.trimEnd() || (/admin token +(\S+)/.exec(out)?.[1] ?? '');
-
-  const admin = async <T>(method: string, path: string, json?: unknown): Promise<T> => {
-    const response = await fetch(`${url}/_roundel/v1/${path}`, {
-      method,
-      headers: { Authorization: `Bearer ${token}`, 'Content-Type': 'application/json' },
-      ...(json === undefined ? {} : { body: JSON.stringify(json) }),
-    });
-    const text = await response.text();
-    if (!response.ok) throw new Error(`Cannot ${method} ${path}: ${response.status} ${text}`);
-    return JSON.parse(text || 'null') as T;
-  };
+  const api = new ApiClient({ baseUrl: `${url}/_roundel`, token, fetch });
   return {
     pid: child.pid ?? 0,
     workerdPid: childrenRunning(child.pid ?? 0, 'workerd\0serve')[0] ?? null,
     url,
     token,
-    admin,
+    api,
     async configure(config) {
-      const { version } = await admin<{ version: number }>('PUT', 'config', config);
-      const serves = async (): Promise<boolean> => {
-        const json = { url: 'http://version.test/' };
-        return (await admin<{ configVersion: number }>('POST', 'explain', json)).configVersion >= version;
-      };
+      const { version } = await api.putConfig(config);
+      const serves = async () =>
+        (await api.explain({ url: 'http://version.test/' })).configVersion >= version;
       await until(serves, `the edge to serve by version ${version}`);
     },
     async stop(signal = 'SIGTERM') {

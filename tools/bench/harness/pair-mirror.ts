@@ -1,18 +1,14 @@
 // A client that holds a copy of a namespace by means of a watch: it lists all pairs, follows what changes, and continues from
 // its bookmark when the connection breaks.
+import type { KeyList } from '../../../core/api/kv.ts';
 import { eventsIn, type StreamEvent } from '../../../local/admin/event-stream.ts';
+import { type ApiClient, type CallOptions, kvPath } from '../../../worker/api/client.ts';
 import { pause } from '../support/until.ts';
-
-export interface MirrorTarget {
-  /** Changes with every start of the product. */
-  readonly url: string;
-  readonly token: string;
-}
 
 export interface MirrorParts {
   readonly namespace: string;
   /** null while the product is down. */
-  readonly target: () => MirrorTarget | null;
+  readonly target: () => ApiClient | null;
   /** A pair was written. */
   readonly heard?: (key: string, etag: string) => void;
 }
@@ -38,7 +34,7 @@ export class PairMirror {
     while (!this.#leaving.signal.aborted) {
       try {
         if (this.#id === '') await this.list();
-        const response = await this.#get('watch=1', { 'Last-Event-ID': this.#id });
+        const response = await this.#get({ query: { watch: 1 }, headers: { 'Last-Event-ID': this.#id } });
         this.connects += 1;
         ready();
         await this.#read(response);
@@ -59,27 +55,19 @@ export class PairMirror {
     this.pairs.clear();
     let id = '';
     for (let cursor: string | null = ''; cursor !== null; ) {
-      const response = await this.#get(`limit=1000${cursor === '' ? '' : `&cursor=${cursor}`}`);
+      const response = await this.#get({ query: { limit: 1_000, cursor: cursor || null } });
       id ||= response.headers.get('roundel-bookmark') ?? '';
-      const page = (await response.json()) as {
-        readonly keys: readonly { readonly key: string; readonly etag: string }[];
-        readonly cursor: string | null;
-      };
+      const page = (await response.json()) as KeyList;
       for (const { key, etag } of page.keys) this.pairs.set(key, etag);
       cursor = page.cursor;
     }
     this.#id = id;
   }
 
-  async #get(query: string, headers: Readonly<Record<string, string>> = {}): Promise<Response> {
-    const target = this.#parts.target();
-    if (target === null) throw new Error('The product is down');
-    const response = await fetch(`${target.url}/_roundel/v1/kv/${this.#parts.namespace}?${query}`, {
-      headers: { ...headers, Authorization: `Bearer ${target.token}` },
-      signal: this.#leaving.signal,
-    });
-    if (!response.ok) throw new Error(`${response.status} ${await response.text()}`);
-    return response;
+  #get(call: CallOptions): Promise<Response> {
+    const api = this.#parts.target();
+    if (api === null) throw new Error('The product is down');
+    return api.request(kvPath(this.#parts.namespace), { ...call, signal: this.#leaving.signal });
   }
 
   async #read(response: Response): Promise<void> {

@@ -9,7 +9,7 @@ export interface Cache {
   readonly url: string;
   /** Of the serving processes. Roundel's first one has the Durable Objects. */
   readonly pids: readonly number[];
-  readonly admin?: EdgeProcess['admin'];
+  readonly api?: EdgeProcess['api'];
   /** Sends SIGTERM, and waits for the exit. */
   stop(): Promise<void>;
 }

@@ -1,5 +1,7 @@
 // What the overload lab does to a freshly started cache, and the goals.
+
 import { setTimeout as sleep } from 'node:timers/promises';
+import { kvPath } from '../../../worker/api/client.ts';
 import { residentBytes, watchMemory } from '../harness/process-usage.ts';
 import type { ClosedOrder, ClosedResult } from '../load/closed-round.ts';
 import { type NumberRow, row } from '../report/number-row.ts';
@@ -40,17 +42,19 @@ async function fill({ cache, load }: Stand, bytes: number, addresses: number) {
 }
 
 /** Latencies of a purge, a key-value write and a read; null for one that failed. */
-async function adminLatenciesMs({ admin }: Cache): Promise<(number | null)[]> {
-  if (admin === undefined) return [];
-  const timed = (...call: Parameters<typeof admin>) => {
+async function adminLatenciesMs({ api }: Cache): Promise<(number | null)[]> {
+  if (api === undefined) return [];
+  const timed = (call: () => Promise<unknown>) => {
     const startedAt = performance.now();
-    return admin(...call).then(
+    return call().then(
       () => performance.now() - startedAt,
       () => null,
     );
   };
-  const purge = timed('POST', 'purge', { tags: ['unused'] });
-  return [await timed('PUT', 'kv/lab/key', 1), await timed('GET', 'kv/lab/key'), await purge];
+  const purge = timed(() => api.purge({ tags: ['unused'] }));
+  const path = kvPath('lab', 'key');
+  const write = await timed(() => api.text(path, { method: 'PUT', json: 1 }));
+  return [write, await timed(() => api.text(path)), await purge];
 }
 
 async function spike(stand: Stand): Promise<NumberRow[]> {
@@ -81,7 +85,7 @@ async function spike(stand: Stand): Promise<NumberRow[]> {
     row('throughput', perSecond(spikes), '/s'),
     row('throughput against 50 connections', perSecond(spikes) / calmPerSecond, '×', '≥', 0.9),
     ...rounds.map(({ bytes }, i) => row(`memory after spike ${i + 1}`, bytes, 'bytes', '≤', 1.2e9)),
-    ...(cache.admin ? adminRows : []),
+    ...(cache.api ? adminRows : []),
   ];
 }
 
@@ -101,7 +105,7 @@ async function purgeAll(stand: Stand): Promise<NumberRow[]> {
   const pages = await fill(stand, 20_000, 2_000);
   const [round] = await Promise.all([
     stand.load({ ...pages, connections: 2_000, ms: 20_000 }),
-    sleep(3_000).then(() => stand.cache.admin?.('POST', 'purge', { all: true })),
+    sleep(3_000).then(() => stand.cache.api?.purge({ all: true })),
   ]);
   return [
     row('origin fetches for each page', round.fetches / pages.addresses, '×', '≤', 1.1),

@@ -96,10 +96,7 @@ export async function arrivals(origins: readonly OriginProcess[]): Promise<numbe
 
 /** Why the edge would not use the backend now; 'healthy' if it would. */
 export async function reasonOf(stand: Stand, backend: string): Promise<string> {
-  const json = { url: `${stand.edge.url}/user/0` };
-  const { candidates } = await stand.edge.admin<{
-    candidates: readonly { readonly backend: string; readonly reason: string }[];
-  }>('POST', 'explain', json);
+  const { candidates } = await stand.edge.api.explain({ url: `${stand.edge.url}/user/0` });
   return candidates.find((candidate) => candidate.backend === backend)?.reason ?? 'not a candidate';
 }
 

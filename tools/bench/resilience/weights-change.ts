@@ -34,23 +34,13 @@ async function stream(url: string, last: string): Promise<Streamed> {
   return { broken: text.includes(last) ? null : `ended after ${text.length} characters` };
 }
 
-interface Verdict {
-  readonly state: string;
-  readonly since: number;
-}
-
 export async function weightsChange(stand: Stand, strategy: StrategyType): Promise<Run> {
   const { edge, origins, others, quick, victim } = stand;
   const name = `change-${strategy}`;
   const health = { path: PROBE_PATH, intervalMs: 3_600_000 };
   const document = documentOf(stand, name, strategy, { health });
   await prepare(stand, document);
-  const verdictOf = async (): Promise<Verdict | undefined> => {
-    const { pools } = await edge.admin<{
-      pools: Record<string, { backends: Record<string, Verdict> }>;
-    }>('GET', 'health');
-    return pools[name]?.backends[victim.name];
-  };
+  const verdictOf = async () => (await edge.api.health()).pools[name]?.backends[victim.name];
 
   const loop = await load(stand);
   const { visitors } = await victim.kill();
@@ -71,7 +61,7 @@ export async function weightsChange(stand: Stand, strategy: StrategyType): Promi
   while (Date.now() < changedAt + lastsMs) {
     changes++;
     const backends = origins.map(({ name: id, url }, i) => ({ id, url, weight: 1 + ((i + changes) % 4) }));
-    await edge.admin('PATCH', `pools/${name}`, { backends });
+    await edge.api.json(`/v1/pools/${name}`, { method: 'PATCH', json: { backends } });
     await pause(CHANGE_EVERY_MS);
   }
   const reason = await reasonOf(stand, victim.name);

@@ -1,6 +1,7 @@
 // What a lock costs beside plain writes: it is taken and released, which are two writes with conditions. Both kinds
 // take turns on the same connections.
 
+import { type CallOptions, kvPath } from '../../../worker/api/client.ts';
 import type { EdgeProcess } from '../harness/edge-process.ts';
 import { median } from '../support/statistics.ts';
 
@@ -8,30 +9,22 @@ const CLIENTS = 8;
 /** Pairs of requests in a turn, for each client. */
 const PAIRS = 20;
 
-interface Answer {
-  readonly etag: string;
-}
-
 /** The time of a lock taken and released, divided by that of two plain writes: the median over the rounds. */
-export async function lockRatio({ url, token }: EdgeProcess, rounds: number): Promise<number> {
-  const ask = async (key: string, method: string, headers: Record<string, string>): Promise<Answer> => {
-    const response = await fetch(`${url}/_roundel/v1/kv/lab/${key}`, {
-      method,
-      headers: { ...headers, authorization: `Bearer ${token}` },
-      ...(method === 'PUT' && { body: 'x' }),
-    });
-    await response.arrayBuffer();
-    if (!response.ok)
-      throw new Error(`Cannot measure locks: ${method} of ${key} answered ${response.status}`);
-    return { etag: response.headers.get('etag') ?? '' };
-  };
+export async function lockRatio({ api }: EdgeProcess, rounds: number): Promise<number> {
+  const put = (key: string, call?: CallOptions) =>
+    api.request(kvPath('lab', key), { method: 'PUT', body: 'x', ...call });
   const lock = async (client: number): Promise<void> => {
-    const { etag } = await ask(`lock-${client}?ttl=60&hold=1`, 'PUT', { 'if-none-match': '*' });
-    await ask(`lock-${client}`, 'DELETE', { 'if-match': etag });
+    const taken = await put(`lock-${client}`, {
+      query: { ttl: 60, hold: 1 },
+      headers: { 'if-none-match': '*' },
+    });
+    await taken.text();
+    const headers = { 'if-match': taken.headers.get('etag') ?? '' };
+    await api.text(kvPath('lab', `lock-${client}`), { method: 'DELETE', headers });
   };
   const write = async (client: number): Promise<void> => {
-    await ask(`plain-${client}`, 'PUT', {});
-    await ask(`plain-${client}`, 'PUT', {});
+    await (await put(`plain-${client}`)).text();
+    await (await put(`plain-${client}`)).text();
   };
   const timeOf = async (pair: (client: number) => Promise<void>): Promise<number> => {
     const startedAt = performance.now();

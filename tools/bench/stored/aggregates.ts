@@ -1,5 +1,6 @@
 // How long an aggregate over all pairs takes, and how much longer writes take meanwhile.
 
+import { kvPath } from '../../../worker/api/client.ts';
 import type { EdgeProcess } from '../harness/edge-process.ts';
 import { cpuMicros } from '../harness/process-usage.ts';
 import { median, quantile } from '../support/statistics.ts';
@@ -30,27 +31,24 @@ export async function aggregateRound(edge: EdgeProcess, pairs: number, ms: numbe
 }
 
 async function aggregate(edge: EdgeProcess, pairs: number): Promise<void> {
-  const wish = { prefix: 'key-', of: ['count', 'bytes', 'sum', 'min', 'max'] };
-  const { groups } = await edge.admin<{ groups: { count: number }[] }>('POST', 'kv/lab/aggregate', wish);
+  const json = { prefix: 'key-', of: ['count', 'bytes', 'sum', 'min', 'max'] };
+  const { groups } = await edge.api.json<{ groups: { count: number }[] }>(kvPath('lab', 'aggregate'), {
+    method: 'POST',
+    json,
+  });
   if (groups[0]?.count !== pairs)
     throw new Error(`An aggregate counted ${groups[0]?.count} of ${pairs} pairs`);
 }
 
-async function writeUntil({ url, token }: EdgeProcess, end: Promise<void>): Promise<number[]> {
+async function writeUntil({ api }: EdgeProcess, end: Promise<void>): Promise<number[]> {
   const times: number[] = [];
   let isOver = false;
   const ended = end.finally(() => {
     isOver = true;
   });
-  const headers = { authorization: `Bearer ${token}` };
   for (let n = 0; !isOver; n++) {
-    const path = `${url}/_roundel/v1/kv/other/key-${n % 100}`;
-    times.push(
-      await timeOf(async () => {
-        const response = await fetch(path, { method: 'PUT', headers, body: 'value' });
-        if (!response.ok) throw new Error(`A write was answered ${response.status}`);
-      }),
-    );
+    const path = kvPath('other', `key-${n % 100}`);
+    times.push(await timeOf(() => api.text(path, { method: 'PUT', body: 'value' })));
     await pause(PAUSE_MS);
   }
   await ended;
@@ -75,7 +73,7 @@ export function delayOf(rounds: readonly AggregateRound[]): number {
   return median(rounds.map(({ aloneMs, duringMs }) => quantile(duringMs, 0.99) - quantile(aloneMs, 0.99)));
 }
 
-async function timeOf(work: () => Promise<void>): Promise<number> {
+async function timeOf(work: () => Promise<unknown>): Promise<number> {
   const startedAt = performance.now();
   await work();
   return performance.now() - startedAt;

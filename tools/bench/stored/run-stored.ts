@@ -91,8 +91,7 @@ async function fill(edge: EdgeProcess, count: number): Promise<void> {
       key: `key-${from + i}`,
       value: String((from + i) % 1_000),
     }));
-    const { results } = await edge.admin<{ results: { status: number }[] }>('POST', 'kv/lab', { ops });
-    const refused = results.find(({ status }) => status >= 300);
+    const refused = (await edge.api.batch('lab', ops)).find(({ status }) => status >= 300);
     if (refused !== undefined) throw new Error(`Cannot fill the store: a put was answered ${refused.status}`);
   });
   await together(count, async (n) => {

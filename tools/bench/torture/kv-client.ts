@@ -1,19 +1,14 @@
 // A client of the key-value store that records what it sees. It writes unique values and does linearizable reads, on
 // a few keys that all clients share. From time to time it writes a new key that only it uses, once.
+import { type ApiClient, type CallOptions, kvPath } from '../../../worker/api/client.ts';
 import type { Outcome, RecordedHistory } from './recorded-history.ts';
-
-export interface Target {
-  /** Changes with every start of the product. */
-  readonly url: string;
-  readonly token: string;
-}
 
 export interface ClientParts {
   readonly history: RecordedHistory;
   /** Uniform in [0, 1). */
   readonly random: () => number;
-  /** Null while the product is down. */
-  readonly target: () => Target | null;
+  /** Another after every start of the product; null while it is down. */
+  readonly target: () => ApiClient | null;
   readonly isOver: () => boolean;
   /** Resolves a moment later. */
   readonly pause: () => Promise<void>;
@@ -53,7 +48,7 @@ export async function runClient(name: string, parts: ClientParts): Promise<void>
   }
 }
 
-async function put(at: Target, key: string, body: string): Promise<Outcome> {
+async function put(at: ApiClient, key: string, body: string): Promise<Outcome> {
   const response = await call(at, key, { method: 'PUT', body });
   if (response === null) return 'info';
   // 503 means that nothing was done; 504 means that the outcome is unknown.
@@ -61,26 +56,22 @@ async function put(at: Target, key: string, body: string): Promise<Outcome> {
 }
 
 /** A failed read shows nothing and changes nothing. */
-export async function get(at: Target, key: string): Promise<{ outcome: Outcome; value: string | null }> {
+export async function get(at: ApiClient, key: string): Promise<{ outcome: Outcome; value: string | null }> {
   const response = await call(at, key, {});
   if (response?.status === 404) return { outcome: 'ok', value: null };
   if (!response?.ok) return { outcome: 'fail', value: null };
   return { outcome: 'ok', value: response.text };
 }
 
-/** Null if there was no complete answer. */
-async function call(
-  { url, token }: Target,
-  key: string,
-  init: RequestInit,
-): Promise<{ ok: boolean; status: number; text: string } | null> {
+/** Null if there was no complete response. */
+export async function call(api: ApiClient, key: string, options: CallOptions) {
   try {
-    const response = await fetch(`${url}/_roundel/v1/kv/${NAMESPACE}/${key}`, {
-      ...init,
-      headers: { Authorization: `Bearer ${token}` },
+    const response = await api.send(kvPath(NAMESPACE, key), {
+      ...options,
       signal: AbortSignal.timeout(TIMEOUT_MS),
     });
-    return { ok: response.ok, status: response.status, text: await response.text() };
+    const { ok, status, headers } = response;
+    return { ok, status, headers, text: await response.text() };
   } catch {
     return null;
   }

@@ -8,6 +8,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { seededRandom } from '../../../core/random.ts';
 import { repository } from '../../../local/support/repository.ts';
+import type { ApiClient } from '../../../worker/api/client.ts';
 import { type EdgeProcess, startEdgeProcess } from '../harness/edge-process.ts';
 import type { LabOptions, LabReport } from '../harness/lab.ts';
 import { PairMirror } from '../harness/pair-mirror.ts';
@@ -15,7 +16,7 @@ import { removeFolder, temporaryFolder } from '../harness/temporary-folder.ts';
 import { describeEnvironment } from '../report/environment.ts';
 import { row } from '../report/number-row.ts';
 import { pause } from '../support/until.ts';
-import { get, NAMESPACE, runClient, type Target } from './kv-client.ts';
+import { get, NAMESPACE, runClient } from './kv-client.ts';
 import { runLockClient } from './lock-client.ts';
 import { LockRecord } from './lock-record.ts';
 import { RecordedHistory } from './recorded-history.ts';
@@ -56,7 +57,7 @@ export async function runTorture({ quick, seed, progress }: LabOptions): Promise
   let isOver = false;
   try {
     edge = await startEdgeProcess({ stateDir, config });
-    let target: Target | null = edge;
+    let target: ApiClient | null = edge.api;
     const clients = Array.from({ length: CLIENTS }, (_, i) =>
       runClient(`c${i}`, {
         history,
@@ -84,17 +85,17 @@ export async function runTorture({ quick, seed, progress }: LabOptions): Promise
       target = null;
       await edge.stop('SIGKILL');
       edge = await startEdgeProcess({ stateDir, config });
-      target = edge;
+      target = edge.api;
       if (kill % 10 === 0)
         progress(`torture: killed ${kill} of ${kills} times, ${acknowledged.size} keys kept so far`);
     }
     await pause(LIFE_MS_MAX);
     isOver = true;
     await Promise.all([...clients, ...holders]);
-    const wrong = await wronglyMirrored(mirror, edge);
+    const wrong = await wronglyMirrored(mirror, edge.api);
     mirror.stop();
     await watching;
-    const lost = await missing(edge, acknowledged);
+    const lost = await missing(edge.api, acknowledged);
     const verdict = await judged(history, stateDir);
     return {
       lab: 'torture',
@@ -132,7 +133,7 @@ function killWorkerd({ workerdPid: workerd }: EdgeProcess): void {
 }
 
 /** How many pairs the mirror still has wrong after the time in which it must hear of everything. */
-async function wronglyMirrored({ pairs }: PairMirror, at: Target): Promise<number> {
+async function wronglyMirrored({ pairs }: PairMirror, at: ApiClient): Promise<number> {
   const now = new PairMirror({ namespace: NAMESPACE, target: () => at });
   await now.list();
   for (let waitedMs = 0; ; waitedMs += WATCH_POLL_MS) {
@@ -143,7 +144,7 @@ async function wronglyMirrored({ pairs }: PairMirror, at: Target): Promise<numbe
   }
 }
 
-async function missing(at: Target, acknowledged: ReadonlyMap<string, string>): Promise<string[]> {
+async function missing(at: ApiClient, acknowledged: ReadonlyMap<string, string>): Promise<string[]> {
   const lost: string[] = [];
   for (const [key, value] of acknowledged) {
     const { outcome, value: found } = await get(at, key);

@@ -1,5 +1,6 @@
 // The watches lab: how long after the start of a write those that watch the pair hear of it, on plain workerd.
 
+import { kvPath } from '../../../worker/api/client.ts';
 import type { EdgeProcess } from '../harness/edge-process.ts';
 import type { LabOptions, LabReport } from '../harness/lab.ts';
 import { PairMirror } from '../harness/pair-mirror.ts';
@@ -53,7 +54,7 @@ async function measure(
     () =>
       new PairMirror({
         namespace: NAMESPACE,
-        target: () => edge,
+        target: () => edge.api,
         heard() {
           open -= 1;
           if (open === 0) allHeard();
@@ -71,12 +72,7 @@ async function measure(
     const isHeard = new Promise<void>((resolve) => {
       allHeard = resolve;
     });
-    const response = await fetch(`${edge.url}/_roundel/v1/kv/${NAMESPACE}/k${watches}-${i}`, {
-      method: 'PUT',
-      body: 'x',
-      headers: { Authorization: `Bearer ${edge.token}` },
-    });
-    if (response.status !== 201) throw new Error(`${response.status} ${await response.text()}`);
+    await edge.api.text(kvPath(NAMESPACE, `k${watches}-${i}`), { method: 'PUT', body: 'x' });
     answered.push(performance.now() - startedAt);
     await isHeard;
     heard.push(performance.now() - startedAt);

@@ -1,11 +1,13 @@
 // Starts plain workerd with one Worker. Measures the processor time until it listens, and for each request after
 // that.
+
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Bundle } from '../../../../local/bundle/build-bundle.ts';
 import { readWranglerConfig } from '../../../../local/bundle/wrangler-config.ts';
 import { runWorkerd } from '../../../../local/workerd/run-workerd.ts';
 import { workerdConfig } from '../../../../local/workerd/workerd-config.ts';
+import { ApiClient } from '../../../../worker/api/client.ts';
 import { cpuMicros, residentBytes } from '../process-usage.ts';
 import { removeFolder, temporaryFolder } from '../temporary-folder.ts';
 
@@ -47,12 +49,10 @@ export async function measureStart(
     const memoryBytes = residentBytes(workerd.pid);
     if (startMicros === null || memoryBytes === null) return null;
     const requestMs: number[] = [];
+    const api = new ApiClient({ baseUrl: `http://127.0.0.1:${workerd.ports[0]}`, token: TOKEN, fetch });
     let before = startMicros;
     for (const path of paths) {
-      const response = await fetch(`http://127.0.0.1:${workerd.ports[0]}${path}`, {
-        headers: { authorization: `Bearer ${TOKEN}` },
-      });
-      await response.arrayBuffer();
+      await (await api.send(path)).arrayBuffer();
       const after = cpuMicros(workerd.pid) ?? before;
       requestMs.push((after - before) / 1_000);
       before = after;
