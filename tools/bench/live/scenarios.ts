@@ -2,10 +2,8 @@
 import type { ConfigDocument } from '../../../core/config/schema/schema.ts';
 import type { Contender, Scenario } from '../harness/compare.ts';
 import type { EdgeProcess } from '../harness/edge-process.ts';
-import { haproxy } from '../harness/neighbours/haproxy.ts';
 import { type Neighbour, type Skipped, startNeighbour } from '../harness/neighbours/neighbour.ts';
-import { nginx } from '../harness/neighbours/nginx.ts';
-import { varnish } from '../harness/neighbours/varnish.ts';
+import { haproxy, nginx, varnish } from '../harness/neighbours/recipes.ts';
 import { startPlainWorkers } from '../harness/plain-workers.ts';
 import {
   hits,

@@ -2,7 +2,7 @@
 
 import { type EdgeProcess, startEdgeProcess } from '../harness/edge-process.ts';
 import { type Skipped, startNeighbour } from '../harness/neighbours/neighbour.ts';
-import { nginx } from '../harness/neighbours/nginx.ts';
+import { nginx } from '../harness/neighbours/recipes.ts';
 import { childrenRunning } from '../harness/process-usage.ts';
 
 export interface Cache {

@@ -1,11 +1,11 @@
 // Reads access logs: the common log format, JSON objects (one per line or in a list), or the W3C's format, as the
 // server wrote them or wrapped by syslog or a container. Each line may have a different format.
+import { visit } from 'jsonc-parser';
 import type { Fields } from '../../../core/http/fields.ts';
 import { parseTarget, type Target } from '../../../core/http/target.ts';
 import { targetProblem } from '../../../core/http/target-words.ts';
 import { InputError } from '../support/input-error.ts';
 import { ofCommon } from './common-log.ts';
-import { listedObjects } from './json-list.ts';
 import { ofJsonText, ofObject } from './json-log.ts';
 import { unwrapped } from './log-wrappers.ts';
 import type { RawRequest, ReadLine } from './raw-request.ts';
@@ -119,4 +119,31 @@ function accept(
   if (target.type === 'target') return { line, target, ...raw };
   const problem = targetProblem(target.type === 'too-long' ? 'too-long' : target.reason);
   return { line, reason: `its URL ${problem}` };
+}
+
+interface ListedObject {
+  /** The line on which the object begins, from 1. */
+  readonly line: number;
+  readonly object: unknown;
+}
+
+/** Of a log that is one JSON list, as export tools write it; otherwise null. O(length). */
+function listedObjects(text: string): readonly ListedObject[] | null {
+  if (!/^\s*\[\s*[{\]]/.test(text)) return null;
+  let objects: unknown[];
+  try {
+    objects = JSON.parse(text) as unknown[];
+  } catch {
+    return null;
+  }
+  const lines: number[] = [];
+  let depth = 0;
+  const open = (_offset: number, _length: number, line: number) => {
+    if (depth++ === 1) lines.push(line + 1);
+  };
+  const close = () => {
+    depth--;
+  };
+  visit(text, { onObjectBegin: open, onArrayBegin: open, onObjectEnd: close, onArrayEnd: close });
+  return objects.map((object, i) => ({ line: lines[i] ?? 1, object }));
 }

@@ -9,7 +9,6 @@ import { describeEnvironment, type Environment } from '../report/environment.ts'
 import { InputError } from '../support/input-error.ts';
 import { type LoggedRequest, readLog } from './access-log.ts';
 import { cachedRequests } from './cached-requests.ts';
-import { Counts } from './counts.ts';
 import { type Movement, movements } from './movement.ts';
 import { createRouter } from './router.ts';
 
@@ -207,4 +206,31 @@ function poolReport(name: string, config: Config, counts: PoolCounts): ReplayedP
     unserved: requests.of(null),
     hotKeys: hottest(keys).map((hot) => ({ ...hot, backend: backendOf.get(hot.key) ?? null })),
   };
+}
+
+/** Counts things and finds the most frequent ones. */
+class Counts<K> {
+  readonly #counts = new Map<K, number>();
+  total = 0;
+
+  add(key: K, count = 1): void {
+    this.#counts.set(key, (this.#counts.get(key) ?? 0) + count);
+    this.total += count;
+  }
+
+  of(key: K): number {
+    return this.#counts.get(key) ?? 0;
+  }
+
+  get distinct(): number {
+    return this.#counts.size;
+  }
+
+  /** The most frequent first; with equal counts, the one that was counted first. */
+  top(count: number): { readonly key: K; readonly count: number; readonly share: number }[] {
+    return [...this.#counts]
+      .sort(([, a], [, b]) => b - a)
+      .slice(0, count)
+      .map(([key, own]) => ({ key, count: own, share: own / this.total }));
+  }
 }

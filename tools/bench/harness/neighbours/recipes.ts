@@ -1,5 +1,4 @@
-// nginx with one process, because workerd also has one thread for our Worker. It gives a constant answer, is a proxy
-// that keeps its connections to the origins, and is a cache.
+// How to run nginx, HAProxy and Varnish. The first two get one thread, as workerd has for the Worker.
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { BODY_BYTES } from '../sample-site.ts';
@@ -7,6 +6,7 @@ import type { Recipe } from './neighbour.ts';
 
 const hostOf = (url: string) => new URL(url).host;
 
+/** A constant response, a proxy that keeps its connections to the origins, and a cache. */
 export const nginx: Recipe = {
   name: 'nginx',
   command: 'nginx',
@@ -39,5 +39,52 @@ http {
 `,
     );
     return ['-p', folder, '-c', file];
+  },
+};
+
+/** A proxy that keeps its connections to the origins. */
+export const haproxy: Recipe = {
+  name: 'haproxy',
+  command: 'haproxy',
+  versionFlag: '-v',
+  roles: ['proxy'],
+  prepare(folder, ports, { proxied }) {
+    const file = join(folder, 'haproxy.cfg');
+    const servers = proxied.map((url, i) => `  server s${i} ${new URL(url).host}`);
+    writeFileSync(
+      file,
+      `global
+  nbthread 1
+  maxconn 4096
+defaults
+  mode http
+  timeout connect 5s
+  timeout client 60s
+  timeout server 60s
+  http-reuse always
+frontend lab
+  bind 127.0.0.1:${ports.get('proxy')}
+  default_backend origins
+backend origins
+  balance roundrobin
+${servers.join('\n')}
+`,
+    );
+    return ['-db', '-f', file];
+  },
+};
+
+/** A cache in memory, with its default settings and any number of threads. */
+export const varnish: Recipe = {
+  name: 'varnish',
+  command: 'varnishd',
+  versionFlag: '-V',
+  roles: ['cache'],
+  prepare(folder, ports, { cached }) {
+    const { hostname, port } = new URL(cached);
+    const file = join(folder, 'lab.vcl');
+    writeFileSync(file, `vcl 4.1;\nbackend origin { .host = "${hostname}"; .port = "${port}"; }\n`);
+    const address = `127.0.0.1:${ports.get('cache')}`;
+    return ['-F', '-j', 'none', '-n', join(folder, 'work'), '-a', address, '-f', file, '-s', 'malloc,64m'];
   },
 };
