@@ -1,5 +1,5 @@
 // Responses about the configuration: versions, changes and dry runs.
-import { z } from 'zod';
+import * as z from 'zod';
 import type { ConfigDocument } from '../config/schema/schema.ts';
 import { fieldErrors, type Infer, timeForPeople } from './common.ts';
 

@@ -1,5 +1,5 @@
 // Responses with the edge's decisions: of a described request (`POST explain`), and of live ones.
-import { z } from 'zod';
+import * as z from 'zod';
 import type { Infer } from './common.ts';
 
 const candidateSchema = z.object({

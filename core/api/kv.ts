@@ -1,5 +1,5 @@
 // Responses of key-value batches and listings.
-import { z } from 'zod';
+import * as z from 'zod';
 import type { Infer } from './common.ts';
 
 export const resultsSchema = z

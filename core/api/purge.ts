@@ -1,5 +1,5 @@
 // Responses of a purge and of its dry run.
-import { z } from 'zod';
+import * as z from 'zod';
 import type { Infer } from './common.ts';
 
 export const purgedSchema = z

@@ -1,5 +1,5 @@
 // Responses about the state of a deployment: status, health of backends, probes and shards.
-import { z } from 'zod';
+import * as z from 'zod';
 import { type Infer, timeForPeople } from './common.ts';
 import { versionSummarySchema } from './config.ts';
 

@@ -1,5 +1,5 @@
 // Responses from the Telemetry object: events, counters, and the most requested URLs and tags.
-import { z } from 'zod';
+import * as z from 'zod';
 import { type Infer, timeForPeople } from './common.ts';
 
 const eventSchema = z

@@ -1,7 +1,7 @@
 // One call of the control plane as data: its route, who may call it, its input and answers. The router, the 405s and
 // the OpenAPI document are made from these.
 
-import type { z } from '@hono/zod-openapi';
+import type { z } from 'zod';
 import type { Edge } from '../isolate/edge.ts';
 import type { Role } from './auth.ts';
 import type { Problem } from './problem.ts';

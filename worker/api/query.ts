@@ -1,6 +1,6 @@
 // Reads the query of a call. Unknown parameters are ignored, since clients add cache busters and tracing ids. Near misses
 // of real ones are refused: ignoring `dry_run` would carry out the change.
-import type { z } from '@hono/zod-openapi';
+import type { z } from 'zod';
 import { formatPath } from '../../core/config/schema/field-error.ts';
 import { fieldErrorsOf, IN_PLAIN_WORDS } from '../../core/config/validate/schema-errors.ts';
 import { isSameName, meantBy } from '../../core/text/near-miss.ts';

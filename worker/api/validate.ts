@@ -1,5 +1,5 @@
 // Checks a request's input against schemas. Errors name every bad field, in the words of the configuration's errors.
-import { z } from '@hono/zod-openapi';
+import * as z from 'zod';
 import { fieldErrorsOf, IN_PLAIN_WORDS } from '../../core/config/validate/schema-errors.ts';
 import { invalid } from './problem.ts';
 

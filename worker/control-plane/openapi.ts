@@ -1,7 +1,7 @@
 // The OpenAPI document, made from the operations, from the schemas that validate their input, and from the JSON
 // Schema of the configuration.
 import { OpenAPIRegistry, OpenApiGeneratorV31, type RouteConfig } from '@asteasolutions/zod-to-openapi';
-import { z } from '@hono/zod-openapi';
+import * as z from 'zod';
 import { problemSchema } from '../../core/api/common.ts';
 import { backendSchema, configSchema, poolSchema } from '../../core/config/schema/schema.ts';
 import type { BodyDefinition, DocumentName, Operation } from '../api/operation.ts';

@@ -1,5 +1,5 @@
 // All calls of the control plane, in the order of the documentation.
-import { z } from '@hono/zod-openapi';
+import * as z from 'zod';
 import { snapshotOf } from '../api/call-object.ts';
 import { json, type Operation, operation } from '../api/operation.ts';
 import { prefixOf } from '../isolate/control-prefix.ts';

@@ -1,6 +1,6 @@
 // Cloudflare's own purge API over this cache, so that its clients and plugins work with another base URL:
 // https://developers.cloudflare.com/api/resources/cache/methods/purge/
-import { z } from '@hono/zod-openapi';
+import * as z from 'zod';
 import { type Call, json, type Operation, operation } from '../api/operation.ts';
 import { invalid, type Problem, statusOf } from '../api/problem.ts';
 import { validated } from '../api/validate.ts';
@@ -17,7 +17,7 @@ const cloudflarePurgeSchema = z
     prefixes: texts.describe('Without a scheme: "www.example.com/foo".'),
     purge_everything: z.boolean().optional(),
   })
-  .openapi('CloudflarePurge');
+  .meta({ id: 'CloudflarePurge' });
 
 type CloudflarePurge = z.infer<typeof cloudflarePurgeSchema>;
 

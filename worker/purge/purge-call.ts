@@ -1,6 +1,6 @@
 // The call that purges cached responses and empties key-value namespaces. It answers 200 only when no later read can
 // find what was there.
-import { z } from '@hono/zod-openapi';
+import * as z from 'zod';
 import { previewSchema, purgedSchema } from '../../core/api/purge.ts';
 import { json, type Operation, operation } from '../api/operation.ts';
 import { inSession } from '../api/session.ts';
@@ -14,7 +14,7 @@ export const PURGE_CALL: Operation = operation({
   allowed: ['purge', 'cache-purge'],
   summary: 'Purges cached responses everywhere, and answers when that is done.',
   query: z.strictObject({
-    dryRun: flag.optional().openapi({ description: '1: only count what the purge would cover.' }),
+    dryRun: flag.optional().meta({ description: '1: only count what the purge would cover.' }),
   }),
   body: { type: 'json', schema: purgeSchema },
   answers: {

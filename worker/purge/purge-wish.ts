@@ -1,5 +1,5 @@
 // What a purge selects: checked, and turned into the keys, tags and prefixes that shards know.
-import { z } from '@hono/zod-openapi';
+import * as z from 'zod';
 import type { FieldError } from '../../core/config/schema/field-error.ts';
 import type { Config } from '../../core/config/schema/schema.ts';
 import { parseTarget } from '../../core/http/target.ts';
@@ -30,7 +30,7 @@ const tag = z
     'must be a single tag: list several tags separately',
   )
   // The generator would copy the flag of the expression above into the pattern.
-  .openapi({
+  .meta({
     pattern: '^[^\\x00-\\x20\\x7f-\\x9f]([^\\x00-\\x1f\\x7f-\\x9f]*[^\\x00-\\x20\\x7f-\\x9f])?$',
     maxLength: 1024,
   });
@@ -67,7 +67,7 @@ export const purgeSchema = z
         '`strict` takes about five seconds longer. After it, only reads of level `any` may show what was there before.',
       ),
   })
-  .openapi('Purge');
+  .meta({ id: 'Purge' });
 
 export type PurgeWish = z.infer<typeof purgeSchema>;
 

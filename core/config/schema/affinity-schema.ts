@@ -1,5 +1,5 @@
 // How a client stays with a backend, as configured.
-import { z } from 'zod';
+import * as z from 'zod';
 import { checkedString } from './checked-string.ts';
 import { type FieldError, formatPath } from './field-error.ts';
 import { cookieNameProblem } from './field-rules.ts';

@@ -1,6 +1,6 @@
 // How one request is tried: time limits, retries, hedges, queue and circuit breaker. Rules between these fields are
 // in attempts-rules.ts.
-import { z } from 'zod';
+import * as z from 'zod';
 
 const milliseconds = z.int().min(1).max(3_600_000);
 

@@ -1,5 +1,5 @@
 // How a route caches. core/cache/policy.ts says how the fields work together.
-import { z } from 'zod';
+import * as z from 'zod';
 import { checkedString } from './checked-string.ts';
 import * as rules from './field-rules.ts';
 

@@ -1,5 +1,5 @@
 // Text fields of the schema with a rule from field-rules.ts.
-import { z } from 'zod';
+import * as z from 'zod';
 
 /** A string for which `problemOf` returns null. Otherwise it returns what is wrong. */
 export function checkedString(problemOf: (text: string) => string | null, description: string) {

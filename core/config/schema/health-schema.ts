@@ -1,6 +1,6 @@
 // How the backends of a pool are probed: one check that every backend must pass, and optional further ones. Rules
 // between these fields are in health-rules.ts.
-import { z } from 'zod';
+import * as z from 'zod';
 import { checkedString } from './checked-string.ts';
 import * as rules from './field-rules.ts';
 import { PLACES_TEXT, REGIONS } from './regions.ts';

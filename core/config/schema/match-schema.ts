@@ -1,5 +1,5 @@
 // Which requests a route takes.
-import { z } from 'zod';
+import * as z from 'zod';
 import { checkedString } from './checked-string.ts';
 import * as rules from './field-rules.ts';
 

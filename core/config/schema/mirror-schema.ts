@@ -1,5 +1,5 @@
 // The copies of a route's requests that go to another pool.
-import { z } from 'zod';
+import * as z from 'zod';
 import { poolName } from './names.ts';
 
 export const mirrorSchema = z

@@ -1,5 +1,5 @@
 // Names that one part of a configuration uses to refer to another.
-import { z } from 'zod';
+import * as z from 'zod';
 
 export const poolName = z
   .string()

@@ -1,5 +1,5 @@
 // When an edge stops using a backend for a while because clients' requests to it fail.
-import { z } from 'zod';
+import * as z from 'zod';
 import { member } from './json.ts';
 import type { Path, Refuse } from './refuse.ts';
 

@@ -1,5 +1,5 @@
 // How backends say that they have enough to do.
-import { z } from 'zod';
+import * as z from 'zod';
 import { checkedString } from './checked-string.ts';
 import * as rules from './field-rules.ts';
 

@@ -1,5 +1,5 @@
 // Which requests a route takes, which pool they go to, and how the edge changes requests and responses.
-import { z } from 'zod';
+import * as z from 'zod';
 import { cacheSchema } from './cache-schema.ts';
 import { checkedString } from './checked-string.ts';
 import * as rules from './field-rules.ts';

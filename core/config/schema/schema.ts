@@ -1,6 +1,6 @@
 // The schema of the configuration document. It validates documents, and its types, its JSON Schema and the tables of
 // docs/configuration.md are derived from it (npm run docs). Rules between several fields are in cross-field.ts.
-import { z } from 'zod';
+import * as z from 'zod';
 import { affinitySchema } from './affinity-schema.ts';
 import {
   circuitBreakerSchema,

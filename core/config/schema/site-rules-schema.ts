@@ -1,5 +1,5 @@
 // What a route does by itself, before it asks the cache or a pool: core/config/routing/rule-order.ts has the order.
-import { z } from 'zod';
+import * as z from 'zod';
 import { defaultStatus } from '../../site-rules/fixed-answer.ts';
 import { locationProblem } from '../../site-rules/placeholders.ts';
 import { checkedString } from './checked-string.ts';

@@ -1,5 +1,5 @@
 // How a route divides its traffic between pools.
-import { z } from 'zod';
+import * as z from 'zod';
 import { isJsonObject, member } from './json.ts';
 import { poolName } from './names.ts';
 import type { Path, Refuse } from './refuse.ts';

@@ -1,5 +1,5 @@
 // How a pool distributes its requests: the strategy, and slow start.
-import { z } from 'zod';
+import * as z from 'zod';
 import { checkedString } from './checked-string.ts';
 import * as rules from './field-rules.ts';
 import { member } from './json.ts';

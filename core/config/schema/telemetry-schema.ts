@@ -1,5 +1,5 @@
 // What the edge tells others of its work: the access log, and alerts to a URL.
-import { z } from 'zod';
+import * as z from 'zod';
 import { checkedString } from './checked-string.ts';
 import * as rules from './field-rules.ts';
 

@@ -29,6 +29,12 @@ describe('the bundle', () => {
     ]);
   });
 
+  it('has only the parts of zod that it uses', () => {
+    // `import { z } from 'zod'` anywhere keeps all of it: write `import * as z`.
+    expect(sources).toContain('node_modules/zod/v4/core/to-json-schema.js');
+    expect(sources).not.toContain('node_modules/zod/v4/classic/from-json-schema.js');
+  });
+
   it('knows the version of the package', () => {
     expect(VERSION).toBe(versionOfPackage());
   });

@@ -1,7 +1,7 @@
 // Changes the configuration for all calls that do so: an edit, the versions that the caller accepts as current, and
 // `dryRun`. Turns the Directory's answer into a response.
 
-import { z } from '@hono/zod-openapi';
+import * as z from 'zod';
 import { type ConfigChanged, changedSchema, type DryRun, dryRunSchema } from '../../../core/api/config.ts';
 import type { ConfigEdit } from '../../../core/config/edit.ts';
 import { redactionErrors } from '../../../core/config/secrets.ts';
@@ -14,7 +14,7 @@ import { flag } from '../../api/validate.ts';
 import { versionTag } from './version-tags.ts';
 
 export const changeQuery = z.strictObject({
-  dryRun: flag.optional().openapi({ description: '1: validate and preview only, without a change.' }),
+  dryRun: flag.optional().meta({ description: '1: validate and preview only, without a change.' }),
 });
 type ChangeQuery = z.output<typeof changeQuery>;
 

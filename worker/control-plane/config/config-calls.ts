@@ -1,7 +1,7 @@
 // Calls for the whole configuration: read, replace, patch, try out, history and rollback. The Directory validates and
 // decides.
 
-import { z } from '@hono/zod-openapi';
+import * as z from 'zod';
 import { type ConfigHistory, configVersionSchema, historySchema } from '../../../core/api/config.ts';
 import { asSavedVersion } from '../../../core/config/read-document.ts';
 import { askDirectory } from '../../api/call-object.ts';
@@ -113,7 +113,7 @@ export const CONFIG_CALLS: readonly Operation[] = [
     summary: 'Makes a new version with the content of an old one.',
     query: changeQuery,
     headers: changeHeaders,
-    body: { type: 'json', schema: z.strictObject({ version: z.int().min(1) }).openapi('Rollback') },
+    body: { type: 'json', schema: z.strictObject({ version: z.int().min(1) }).meta({ id: 'Rollback' }) },
     answers: versionAnswers,
     handle: (call) => changeConfig(call, { type: 'rollback', version: call.body.version }),
   }),

@@ -1,7 +1,7 @@
 // Calls for parts of the configuration: pools, their backends, and a backend's state. The Directory applies each edit
 // to the version that is current then, so concurrent calls do not undo each other.
 
-import { z } from '@hono/zod-openapi';
+import * as z from 'zod';
 import type { ConfigVersion } from '../../../core/api/config.ts';
 import type { BackendState, PoolDocument } from '../../../core/config/schema/schema.ts';
 import { askDirectory } from '../../api/call-object.ts';

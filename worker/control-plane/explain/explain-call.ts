@@ -1,5 +1,5 @@
 // The call that explains what the edge would do with a request.
-import { z } from '@hono/zod-openapi';
+import * as z from 'zod';
 import { explainedSchema } from '../../../core/api/explain.ts';
 import { regionName } from '../../../core/config/schema/names.ts';
 import { snapshotOf } from '../../api/call-object.ts';
@@ -23,7 +23,7 @@ const explainSchema = z
       .optional()
       .describe('Where the client is, for pools with `preferRegion`. Default: where this call comes from.'),
   })
-  .openapi('ExplainRequest');
+  .meta({ id: 'ExplainRequest' });
 
 export const EXPLAIN_CALL: Operation = operation({
   method: 'POST',

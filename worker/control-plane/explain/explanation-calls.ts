@@ -1,7 +1,7 @@
 // Calls for explanations of live requests: tokens that have a client's requests explained, and the stored
 // explanations.
 
-import { z } from '@hono/zod-openapi';
+import * as z from 'zod';
 import { type ExplainToken, explanationSchema, tokenSchema } from '../../../core/api/explain.ts';
 import { askTelemetry, callObject, TELEMETRY_TIMEOUT_MS } from '../../api/call-object.ts';
 import { json, type Operation, operation } from '../../api/operation.ts';
@@ -16,19 +16,14 @@ const LIMIT_MAX = 100;
 const tokenQuery = z.strictObject({
   ttlSeconds: wholeNumber(TTL_SECONDS_MAX)
     .optional()
-    .openapi({ description: `1–${TTL_SECONDS_MAX}, default ${TTL_SECONDS_DEFAULT}.` }),
+    .meta({ description: `1–${TTL_SECONDS_MAX}, default ${TTL_SECONDS_DEFAULT}.` }),
 });
 
 const listQuery = z.strictObject({
-  route: z
-    .string()
-    .min(1)
-    .max(128)
-    .optional()
-    .openapi({ description: 'Id of a route. Default: all routes.' }),
+  route: z.string().min(1).max(128).optional().meta({ description: 'Id of a route. Default: all routes.' }),
   limit: wholeNumber(LIMIT_MAX)
     .optional()
-    .openapi({ description: `1–${LIMIT_MAX}, default ${LIMIT_DEFAULT}.` }),
+    .meta({ description: `1–${LIMIT_MAX}, default ${LIMIT_DEFAULT}.` }),
 });
 
 function wholeNumber(max: number) {

@@ -1,5 +1,5 @@
 // The call by which the process supervisor reports what the Worker cannot observe itself.
-import { z } from '@hono/zod-openapi';
+import * as z from 'zod';
 import { EVENT_TYPES, HOST_EVENTS_MAX, type HostEvent, isHostEventType } from '../../../core/events/event.ts';
 import { isFullDisk } from '../../../core/status/incidents.ts';
 import { askTelemetry, callObject } from '../../api/call-object.ts';

@@ -1,6 +1,6 @@
 // The call that tells which URLs and tags clients ask the cache for most.
 
-import { z } from '@hono/zod-openapi';
+import * as z from 'zod';
 import { type CacheUse, cacheUseSchema } from '../../../core/api/telemetry.ts';
 import type { FrequentName } from '../../../core/metrics/heavy-hitters.ts';
 import { askTelemetry } from '../../api/call-object.ts';
@@ -18,7 +18,7 @@ const cacheUseQuery = z.strictObject({
     .transform(Number)
     .refine((limit) => limit <= LIMIT_MAX, LIMIT_MESSAGE)
     .optional()
-    .openapi({ description: `URLs, and tags. 1–${LIMIT_MAX}, default ${LIMIT_DEFAULT}.` }),
+    .meta({ description: `URLs, and tags. 1–${LIMIT_MAX}, default ${LIMIT_DEFAULT}.` }),
 });
 
 const countsOf = ({ requests, hits, missedMax }: FrequentName) => ({ requests, hits, missedMax });

@@ -1,6 +1,6 @@
 // Calls for an operator to repair shards whose storage was lost or must not be used. The Directory records each
 // first.
-import { z } from '@hono/zod-openapi';
+import * as z from 'zod';
 import type { ShardGroup } from '../../../durable-objects/interfaces/directory.ts';
 import { askDirectory, callObject } from '../../api/call-object.ts';
 import { type Call, json, type Operation, operation } from '../../api/operation.ts';
@@ -16,18 +16,18 @@ const force = z
   .default(false)
   .describe('Continue even if the state of the members speaks against it.');
 
-const declareSchema = z.strictObject({ force }).openapi('DeclareLost');
+const declareSchema = z.strictObject({ force }).meta({ id: 'DeclareLost' });
 
 const declaredSchema = z
   .object({ shard: z.int(), member: z.int(), emptied: z.boolean() })
-  .openapi('DeclaredLost');
+  .meta({ id: 'DeclaredLost' });
 
 const rebirthSchema = z
   .strictObject({
     losesData: z.literal(true).describe('Confirms that all data left in the shard will be lost.'),
     force,
   })
-  .openapi('Rebirth');
+  .meta({ id: 'Rebirth' });
 
 const rebornSchema = z
   .object({
@@ -39,7 +39,7 @@ const rebornSchema = z
       .array(z.string())
       .describe('Former members that did not answer. Their storage remains, and is not used.'),
   })
-  .openapi('Reborn');
+  .meta({ id: 'Reborn' });
 
 export const REPAIR_CALLS: readonly Operation[] = [
   operation({

@@ -1,5 +1,5 @@
 // The call that shows the shards and their members.
-import { z } from '@hono/zod-openapi';
+import * as z from 'zod';
 import { type Shard, shardSchema } from '../../../core/api/status.ts';
 import { callObject, shardMapOf } from '../../api/call-object.ts';
 import { type Call, json, type Operation, operation } from '../../api/operation.ts';

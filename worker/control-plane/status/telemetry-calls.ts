@@ -1,6 +1,6 @@
 // Calls for events and counters, which the Telemetry object keeps.
 
-import { z } from '@hono/zod-openapi';
+import * as z from 'zod';
 import { type EventsPage, eventsPageSchema, type Stats, statsSchema } from '../../../core/api/telemetry.ts';
 import { detailOf, isTrouble, messageOf, type StoredEvent } from '../../../core/events/event.ts';
 import { askTelemetry } from '../../api/call-object.ts';
@@ -17,14 +17,14 @@ const eventsQuery = z.strictObject({
     .string()
     .regex(/^[1-9]\d{0,14}$/, 'must be a cursor of an earlier page')
     .optional()
-    .openapi({ description: 'The cursor of the previous page.' }),
+    .meta({ description: 'The cursor of the previous page.' }),
   limit: z
     .string()
     .regex(/^[1-9]\d{0,3}$/, `must be a whole number from 1 to ${PAGE_MAX}`)
     .transform(Number)
     .refine((limit) => limit <= PAGE_MAX, `must be a whole number from 1 to ${PAGE_MAX}`)
     .optional()
-    .openapi({ description: `1–${PAGE_MAX}, default ${PAGE_DEFAULT}.` }),
+    .meta({ description: `1–${PAGE_MAX}, default ${PAGE_DEFAULT}.` }),
 });
 
 const statsQuery = z.strictObject({
@@ -33,7 +33,7 @@ const statsQuery = z.strictObject({
     .regex(/^\d{1,12}$/, 'must be a second of an earlier answer')
     .transform(Number)
     .optional()
-    .openapi({ description: 'Epoch s: only `seconds` after it, and the `tens` that go on after it.' }),
+    .meta({ description: 'Epoch s: only `seconds` after it, and the `tens` that go on after it.' }),
 });
 
 /**

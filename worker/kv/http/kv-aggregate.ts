@@ -1,5 +1,5 @@
 // The call that counts and sums the pairs of a namespace by group. The shards do it where the pairs lie.
-import { z } from '@hono/zod-openapi';
+import * as z from 'zod';
 import { json, type Operation, operation } from '../../api/operation.ts';
 import { GROUPS_MAX, TOTALS } from '../store/kv-totals.ts';
 import { kvReadQuery, listHeaders } from './kv-request.ts';
@@ -20,7 +20,7 @@ const aggregateSchema = z
     limit: z.number().optional().describe(`Most groups: 1–${GROUPS_MAX}; default ${GROUPS_MAX}.`),
     cursor: z.string().nullish().describe('The cursor of the previous groups.'),
   })
-  .openapi('Aggregate');
+  .meta({ id: 'Aggregate' });
 
 const total = z.int().optional();
 
@@ -39,7 +39,7 @@ const totalsSchema = z
     ),
     cursor: z.string().nullable().describe('null if there are no more groups.'),
   })
-  .openapi('Totals');
+  .meta({ id: 'Totals' });
 
 export const KV_AGGREGATE_CALL: Operation = operation({
   method: 'POST',

@@ -1,6 +1,6 @@
 // The call for batches of key-value operations: at most a hundred, with one round trip for each shard concerned. Each
 // succeeds or fails by itself, in the order of the batch for one key, or all of them are one atomic write.
-import { z } from '@hono/zod-openapi';
+import * as z from 'zod';
 import { type BatchResult, resultsSchema } from '../../../core/api/kv.ts';
 import { parseEntityTagList } from '../../../core/http/etag.ts';
 import { valueText } from '../../../core/value-text.ts';
@@ -25,7 +25,7 @@ const ifMatch = z
     return z.NEVER;
   })
   .optional()
-  .openapi({ type: 'string', description: 'Like the header field If-Match.' });
+  .meta({ type: 'string', description: 'Like the header field If-Match.' });
 
 const base64 = z
   .string()
@@ -76,12 +76,12 @@ const batchSchema = z
               tags: tagList.default([]),
             })
             .superRefine(atMostOneLifetime)
-            .openapi({ description: 'Lifetime and tags are for a pair that this operation creates.' }),
+            .meta({ description: 'Lifetime and tags are for a pair that this operation creates.' }),
         ]),
       )
       .max(OPS_MAX),
   })
-  .openapi('Batch');
+  .meta({ id: 'Batch' });
 
 export const KV_BATCH_CALL: Operation = operation({
   method: 'POST',

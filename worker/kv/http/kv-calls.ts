@@ -1,6 +1,6 @@
 // Calls for single keys of key-value data: GET, HEAD, PUT, DELETE and increment. The shards check lifetimes,
 // conditions and levels of consistency.
-import { z } from '@hono/zod-openapi';
+import * as z from 'zod';
 import { matchesStrongly, matchesWeakly, tagCondition } from '../../api/entity-tags.ts';
 import { json, type Operation, operation } from '../../api/operation.ts';
 import { readBytes } from '../../api/read-body.ts';
@@ -32,9 +32,9 @@ const PATH = '/v1/kv/{namespace}/{key}';
 const incrementSchema = z
   .strictObject({ by: z.int().default(1).describe('The number to add: a safe integer.'), ...lifetime })
   .superRefine(atMostOneLifetime)
-  .openapi('Increment', { description: 'The lifetime is for a pair that this call creates.' });
+  .meta({ id: 'Increment', description: 'The lifetime is for a pair that this call creates.' });
 
-const touchSchema = z.strictObject(newLifetime).superRefine(oneLifetime).openapi('Touch');
+const touchSchema = z.strictObject(newLifetime).superRefine(oneLifetime).meta({ id: 'Touch' });
 
 export const KV_CALLS: readonly Operation[] = [
   operation({
@@ -104,7 +104,7 @@ export const KV_CALLS: readonly Operation[] = [
     headers: incrementHeaders,
     body: { type: 'json', schema: incrementSchema, mayBeEmpty: true },
     answers: {
-      200: { description: 'The sum.', schema: z.object({ value: z.int() }).openapi('Incremented') },
+      200: { description: 'The sum.', schema: z.object({ value: z.int() }).meta({ id: 'Incremented' }) },
       409: {
         description: 'The value is not an integer, or the sum would not be a safe one. Nothing was changed.',
       },

@@ -1,5 +1,5 @@
 // How long a pair lives, as clients write it: `ttl` in whole seconds, or `ttlMs`.
-import { z } from '@hono/zod-openapi';
+import * as z from 'zod';
 import { TTL_MAX_SECONDS, TTL_MESSAGE } from '../store/kv-address.ts';
 
 const TTL_MAX_MS = 1_000 * TTL_MAX_SECONDS;
@@ -30,10 +30,10 @@ function inQuery(max: number, message: string) {
 }
 
 export const lifetimeInQuery = {
-  ttl: inQuery(TTL_MAX_SECONDS, TTL_MESSAGE).openapi({
+  ttl: inQuery(TTL_MAX_SECONDS, TTL_MESSAGE).meta({
     description: 'Lifetime in whole seconds. Without it the pair stays until it is deleted.',
   }),
-  ttlMs: inQuery(TTL_MAX_MS, TTL_MS_MESSAGE).openapi({ description: 'The same in milliseconds.' }),
+  ttlMs: inQuery(TTL_MAX_MS, TTL_MS_MESSAGE).meta({ description: 'The same in milliseconds.' }),
 };
 
 export interface Lifetime {

@@ -1,6 +1,6 @@
 // The call that lists the keys of a namespace in order, page by page, or with `watch=1` streams their changes. A listing
 // is no snapshot: changes made meanwhile may or may not appear.
-import { z } from '@hono/zod-openapi';
+import * as z from 'zod';
 import { type KeyList, listSchema } from '../../../core/api/kv.ts';
 import { type Bookmark, decodeBookmark } from '../../../core/replication/client/bookmark.ts';
 import { sessionCheck } from '../../api/browser-session.ts';
@@ -23,18 +23,18 @@ const listQuery = z.strictObject({
       if (message !== null) context.addIssue({ code: 'custom', message });
     })
     .default('')
-    .openapi({ description: 'Of keys.' }),
+    .meta({ description: 'Of keys.' }),
   limit: z
     .string()
     .regex(/^[1-9]\d{0,3}$/, limitMessage)
     .transform(Number)
     .refine((limit) => limit <= LIMIT_MAX, limitMessage)
     .default(100)
-    .openapi({ description: `1–${LIMIT_MAX}; default 100.` }),
-  cursor: z.string().optional().openapi({ description: 'The cursor of the previous page.' }),
+    .meta({ description: `1–${LIMIT_MAX}; default 100.` }),
+  cursor: z.string().optional().meta({ description: 'The cursor of the previous page.' }),
   consistency,
   group: kvGroupQuery.shape.group,
-  watch: z.literal('1').optional().openapi({
+  watch: z.literal('1').optional().meta({
     description:
       'Answers with an event stream of what changes, instead of a page. `Last-Event-ID` continues one.',
   }),

@@ -1,5 +1,5 @@
 // Reads the parameters and headers of key-value calls.
-import { z } from '@hono/zod-openapi';
+import * as z from 'zod';
 import { CONSISTENCY_LEVELS } from '../../../core/replication/client/read-level.ts';
 import type { Condition } from '../../../core/replication/state/commands.ts';
 import { type TagCondition, tagCondition } from '../../api/entity-tags.ts';
@@ -35,7 +35,7 @@ const group = z
   .string()
   .regex(GROUP, GROUP_MESSAGE)
   .optional()
-  .openapi({ description: 'Pairs of one group lie in one shard, apart from those without it.' });
+  .meta({ description: 'Pairs of one group lie in one shard, apart from those without it.' });
 
 /** Where calls without further parameters look. */
 export const kvGroupQuery = z.strictObject({ group });
@@ -44,7 +44,7 @@ export const kvWriteQuery = z
   .strictObject({
     group,
     ...lifetimeInQuery,
-    hold: flag.optional().openapi({ description: '1: the pair is not evicted before its lifetime ends.' }),
+    hold: flag.optional().meta({ description: '1: the pair is not evicted before its lifetime ends.' }),
     tags: z
       .string()
       .transform((text, context) => {
@@ -55,14 +55,14 @@ export const kvWriteQuery = z
         return z.NEVER;
       })
       .optional()
-      .openapi({ type: 'string', description: 'Comma-separated.' }),
+      .meta({ type: 'string', description: 'Comma-separated.' }),
   })
   .superRefine(atMostOneLifetime);
 
 export const consistency = z
   .enum(CONSISTENCY_LEVELS)
   .optional()
-  .openapi({ description: 'The least consistency that reads need. Default: linearizable.' });
+  .meta({ description: 'The least consistency that reads need. Default: linearizable.' });
 
 export const kvReadQuery = z.strictObject({ consistency, group });
 
