@@ -2,6 +2,8 @@
 import { describe, expect, it } from 'vitest';
 import { checksumOf, EMPTY_CHECKSUM } from '../../../../core/cache/segments.ts';
 import { FIRST_BYTES, JOIN_MS, type Reader, SharedBody } from '../../../../core/cache/shared-body.ts';
+import type { StoredResponse } from '../../../../core/cache/stored-response.ts';
+import { waitsForLength } from '../../../../core/cache/wait-for-flight.ts';
 import { MemoryBudget, RESERVATION_TTL_MS } from '../../../../core/memory-budget.ts';
 
 const MIB = 2 ** 20;
@@ -145,6 +147,26 @@ describe('a shared body', () => {
     expect(move()).toBe('shard');
     other?.resize(30 * MIB);
     expect(move()).toBe(last);
+  });
+
+  it('is not read along in its first second if its readers could be tied to the slowest', () => {
+    const waits = (body: SharedBody, nowMs = 999, headers = {}) =>
+      waitsForLength(
+        { receivedAt: 0, fields: Object.entries(headers) } as unknown as StoredResponse,
+        body,
+        nowMs,
+      );
+    const { body } = open(null, MIB);
+    expect([waits(body), waits(body, 0, { etag: 'W/"1"' })]).toEqual([true, true]);
+    expect([
+      waits(body, 1_000),
+      waits(body, 0, { etag: '"1"' }),
+      waits(body, 0, { 'content-type': 'text/html; charset=utf-8' }),
+      waits(open(MIB, MIB).body),
+      waits(open(null, MIB, fullBudget()).body),
+    ]).toEqual([false, false, false, false, false]);
+    body.finish();
+    expect(waits(body)).toBe(false);
   });
 
   it('notices that its readers and its fetch were cancelled', () => {
