@@ -6,11 +6,14 @@ import {
   readStream,
   StreamStalled,
   StreamTooLong,
+  unlessStalled,
 } from '../runtime/read-stream.ts';
 import { invalid, Problem } from './problem.ts';
 
 /** A body that is too large is read up to this limit, so that the client gets to read the error. */
 const DISCARD_MAX_BYTES = 32 * 1024 * 1024;
+/** Up to this length, the idle timeout is a deadline for the whole body. */
+const SHORT_BYTES_MAX = 16 * 1024;
 
 /** Throws 413 if there are more than `maxBytes`, and 408 if the client stalls. */
 export async function readBytes(
@@ -18,10 +21,14 @@ export async function readBytes(
   maxBytes: number,
   reserve?: ReadLimits['reserve'],
 ): Promise<Uint8Array> {
-  if (!request.body) return new Uint8Array();
   const expectedBytes = Number(request.headers.get('content-length')) || 0;
   const isTooLarge = expectedBytes > maxBytes;
   try {
+    // The runtime enforces the length, and reads a whole body much faster than a stream.
+    if (expectedBytes > 0 && expectedBytes <= Math.min(maxBytes, SHORT_BYTES_MAX)) {
+      return new Uint8Array(await unlessStalled(request.arrayBuffer(), API_IDLE_MS));
+    }
+    if (!request.body) return new Uint8Array();
     return await readStream(request.body, {
       idleMs: API_IDLE_MS,
       expectedBytes,

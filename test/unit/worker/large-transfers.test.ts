@@ -30,6 +30,26 @@ it.each([
   expect(await read).toEqual(result);
 });
 
+it.each([
+  [3, Uint8Array.of(0, 1, 2)],
+  [4, 'request-timeout'],
+])('a short upload of 3 bytes that announces %i gives %s, with one timer', async (length, result) => {
+  const timers = vi.spyOn(globalThis, 'setTimeout');
+  const body = new ReadableStream({
+    start(stream) {
+      for (let i = 0; i < 3; i++) stream.enqueue(Uint8Array.of(i));
+      if (length === 3) stream.close();
+    },
+  });
+  const headers = { 'content-length': String(length) };
+  const request = new Request('http://edge/', { method: 'PUT', headers, body, duplex: 'half' });
+  const read = readBytes(request, 10).catch(({ code }) => code);
+  await vi.advanceTimersByTimeAsync(API_IDLE_MS);
+  const count = timers.mock.calls.length;
+  timers.mockRestore();
+  expect([await read, count]).toEqual([result, 1]);
+});
+
 it('a download cancels its source only when the client has stalled', async () => {
   const cancel = vi.fn();
   const source = new ReadableStream({ pull: (stream) => stream.enqueue(Uint8Array.of(1)), cancel });
