@@ -184,6 +184,7 @@ describe('the rules bite', () => {
 
   it('sees a link that leads nowhere and a path of one machine', () => {
     expect(brokenLinks({ path: 'docs/a.md', text: '[b](b.md)' }, () => false)).toHaveLength(1);
+    expect(brokenLinks({ path: 'docs/a.md', text: 'see `core/b.ts`' }, () => false)).toHaveLength(1);
     expect(leaks({ path: 'docs/a.md', text: ['see ', 'home', 'me/x'].join('/') })).toHaveLength(1);
   });
 

@@ -168,7 +168,7 @@ export function leaks(file: SourceFile): Finding[] {
   return findings;
 }
 
-/** Relative links in Markdown must lead to a file that is there. */
+/** Relative links in Markdown, and paths of sources in backticks, must lead to a file that is there. */
 export function brokenLinks(file: SourceFile, exists: (path: string) => boolean): Finding[] {
   const findings: Finding[] = [];
   const text = file.text.replace(/```[\s\S]*?```/g, '');
@@ -177,6 +177,10 @@ export function brokenLinks(file: SourceFile, exists: (path: string) => boolean)
     if (/^[a-z]+:/.test(link) || link.startsWith('#')) continue;
     const target = posix.normalize(posix.join(posix.dirname(file.path), link.split('#')[0] ?? ''));
     if (!exists(target)) findings.push({ path: file.path, rule: 'link', detail: `leads nowhere: ${link}` });
+  }
+  const named = /`((?:core|worker|durable-objects|dashboard|local|tools|test|docs)\/[\w./-]*)`/g;
+  for (const [, path = ''] of text.matchAll(named)) {
+    if (!exists(path)) findings.push({ path: file.path, rule: 'link', detail: `no such file: ${path}` });
   }
   return findings;
 }
