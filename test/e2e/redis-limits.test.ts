@@ -170,6 +170,15 @@ describe('commands that hold a large value and need another', () => {
     );
   });
 
+  it('take turns as REST pipelines whose replies add up', async () => {
+    await io.set('piped', 'x'.repeat(3 * MIB));
+    const lengths = CLIENTS.slice(0, 4).map(async () => {
+      const response = await rest('/pipeline', Array(4).fill(['GETRANGE', 'piped', 0, -1]));
+      return ((await response.json()) as { result?: string }[]).map(({ result }) => result?.length);
+    });
+    expect(await Promise.all(lengths)).toEqual(Array(4).fill(Array(4).fill(3 * MIB)));
+  });
+
   it('take turns as transactions that grow', async () => {
     const value = 'x'.repeat(2 * MIB);
     const lengths = CLIENTS.map(async (key) => {

@@ -10,10 +10,13 @@ import type { Caller } from '../store/kv-store.ts';
 import type { ValueMemory } from '../store/value-memory.ts';
 import { forTransaction } from './answer-command.ts';
 import { binaryOfText } from './binary-text.ts';
-import { answerClient, answerInfo, answerSelect, VERSION } from './client-commands.ts';
 import { answerInTurn } from './in-turn.ts';
 import { RedisStore } from './redis-store.ts';
 import { type AnyReply, type Piece, respPieces } from './reply-chunks.ts';
+
+const VERSION = '7.4.0';
+/** CLIENT subcommands that change nothing here, and that no client relies on. */
+const CONFIRMED = ['SETINFO', 'SETNAME', 'NO-EVICT', 'NO-TOUCH', 'MAINT_NOTIFICATIONS'];
 
 type OfConnection = (args: readonly string[]) => Reply | Promise<Reply>;
 
@@ -39,8 +42,14 @@ export class RedisConnection {
       return OK;
     },
     CLIENT: answerClient,
-    INFO: answerInfo,
-    SELECT: answerSelect,
+    INFO: () =>
+      `# Server\r\nredis_version:${VERSION}\r\nredis_mode:standalone\r\n# Persistence\r\nloading:0\r\n`,
+    SELECT([index]) {
+      if (index === '0') return OK;
+      throw new RedisError(
+        'ERR DB index is out of range: each namespace is one database, named by the user name',
+      );
+    },
     MULTI: () => {
       this.#signedIn();
       this.#queued = [];
@@ -202,6 +211,14 @@ export class RedisConnection {
       );
     }
   }
+}
+
+function answerClient([what = '', setting = '']: readonly string[]): Reply {
+  const name = what.toUpperCase();
+  if (CONFIRMED.includes(name) || (name === 'TRACKING' && setting.toUpperCase() === 'OFF')) return OK;
+  if (name === 'GETNAME') return null;
+  if (name === 'ID') return 1;
+  throw new RedisError(`ERR unknown subcommand '${what.replace(/[^\x20-\x7e]/g, '?').slice(0, 128)}'`);
 }
 
 const notSignedIn = () => new RedisError('NOAUTH Authentication required.');

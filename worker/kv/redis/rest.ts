@@ -73,25 +73,36 @@ async function answer(
     .map(decodeURIComponent);
   const store = new RedisStore({ edge, context }, namespace, memory);
   const format = formatOf(request.headers);
-  const body = await bodyOf(request, memory);
+  const body = await readBytes(request, BODY_BYTES_MAX, (size) => memory.hold('request', size));
   if (path[0] === 'multi-exec') {
     if (format === 'resp2') throw new RedisError('ERR transactions answer in JSON only');
     const commands = await Promise.all(commandsIn(body).map(forTransaction));
     return respond((await store.runTogether(commands)) ?? [], 'list', format, memory);
   }
   if (path[0] === 'pipeline')
-    return respond(await repliesTo(store, commandsIn(body)), 'list', format, memory);
-  const command =
-    path.length === 0 ? commandIn(JSON.parse(body.text())) : inPath(path, request, body.binary());
+    return respond(await repliesTo(store, commandsIn(body), memory), 'list', format, memory);
+  const command = path.length === 0 ? commandIn(parsed(body)) : inPath(path, request, binaryOf(body));
   return respond([await answerCommand(store, command)], 'single', format, memory);
 }
 
-async function repliesTo(store: RedisStore, commands: readonly RedisRequest[]): Promise<AnyReply[]> {
+async function repliesTo(
+  store: RedisStore,
+  commands: readonly RedisRequest[],
+  memory: ValueMemory,
+): Promise<AnyReply[]> {
   const replies: AnyReply[] = [];
   // The allowance is for framing, so that values can add up to the limit itself.
   let bytesLeft = REPLY_BYTES_MAX + commands.length * sizeOf(OK);
+  let heldBytes = 0;
   for await (const reply of answerInTurn(store, commands)) {
-    bytesLeft -= sizeOf(reply);
+    const bytes = sizeOf(reply);
+    bytesLeft -= bytes;
+    if (bytesLeft >= 0 && !(reply instanceof StreamedReply)) {
+      heldBytes += bytes;
+      await memory.hold('replies', heldBytes).catch(() => {
+        bytesLeft = -1;
+      });
+    }
     if (bytesLeft < 0 && reply instanceof StreamedReply) discard(reply.body);
     // A short slice of a large value would keep all of it in memory.
     const kept = typeof reply === 'string' ? structuredClone(reply) : reply;
@@ -157,15 +168,7 @@ function failure(error: unknown, edge: Edge): Response {
   );
 }
 
-interface Body {
-  binary(): string;
-  text(): string;
-}
-
-async function bodyOf(request: Request, memory: ValueMemory): Promise<Body> {
-  const bytes = await readBytes(request, BODY_BYTES_MAX, (size) => memory.hold('request', size));
-  return { binary: () => binaryOf(bytes), text: () => new TextDecoder().decode(bytes) };
-}
+const parsed = (body: Uint8Array): unknown => JSON.parse(new TextDecoder().decode(body));
 
 /** `/set/foo/bar?EX=100`: the path, then the body as one more argument, then the query. */
 function inPath(path: readonly string[], request: Request, body: string): RedisRequest {
@@ -176,8 +179,8 @@ function inPath(path: readonly string[], request: Request, body: string): RedisR
   return [...path.map(binaryOfText), ...(body === '' ? [] : [body]), ...query.map(binaryOfText)];
 }
 
-function commandsIn(body: Body): RedisRequest[] {
-  const commands: unknown = JSON.parse(body.text());
+function commandsIn(body: Uint8Array): RedisRequest[] {
+  const commands = parsed(body);
   if (!Array.isArray(commands) || commands.length > COMMANDS_MAX) {
     throw new RedisError(`ERR expected a list of at most ${COMMANDS_MAX} commands`);
   }

@@ -7,7 +7,7 @@ import { Problem } from '../../api/problem.ts';
 import type { Edge } from '../../isolate/edge.ts';
 import { isDraining, onDrain } from '../../runtime/drain.ts';
 import { API_IDLE_MS, StreamStalled, unlessStalled } from '../../runtime/read-stream.ts';
-import { within } from '../../runtime/waiting.ts';
+import { TimeLimit, within } from '../../runtime/waiting.ts';
 import { ClientWriter } from '../../runtime/write-stream.ts';
 import { ValueMemory } from '../store/value-memory.ts';
 import { binaryOf, bytesOf } from './binary-text.ts';
@@ -82,6 +82,9 @@ export async function serveRedis(socket: Socket, edge: Edge, context: ExecutionC
   // A drain waits for a request that has begun to arrive, and for an open transaction.
   const isIdle = () => parser.pendingBytes === 0 && !connection.isInTransaction;
   const unsubscribe = onDrain(() => backlog.wake());
+  // Not a timer for each reply, which would be a large part of a small command's cost.
+  let onBlocked = () => {};
+  const patience = new TimeLimit(edge.now, () => onBlocked());
   let isReplying = false;
   /** Set when the backlog overflows. From then on, commands are only counted. */
   let refusal: string | null = null;
@@ -113,7 +116,12 @@ export async function serveRedis(socket: Socket, edge: Edge, context: ExecutionC
   const send = async (chunk: Uint8Array): Promise<unknown> => {
     const written = client.write(chunk, memory.isInTheWay).then(() => true);
     if (!connection.isAuthenticated) return unlessStalled(written, timeoutMs());
-    if (await within(written, READ_AHEAD_AFTER_MS)) return;
+    const isWritten = new Promise<boolean>((resolve, reject) => {
+      onBlocked = () => resolve(false);
+      written.then(resolve, reject);
+    });
+    patience.allow(READ_AHEAD_AFTER_MS);
+    if (await isWritten) return;
     let isBlocked = true;
     const unblock = () => {
       isBlocked = false;
@@ -167,6 +175,7 @@ export async function serveRedis(socket: Socket, edge: Edge, context: ExecutionC
     if (error !== null) writer.write(bytesOf(encodeReply({ error }, 2))).catch(() => {});
   } finally {
     unsubscribe();
+    patience.stop();
     memory.release();
     // Closing waits for pending writes. The runtime drops the socket when this function returns.
     await within(
