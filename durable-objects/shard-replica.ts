@@ -3,7 +3,6 @@
 // core/replication decides about the protocol, core/cache about stored responses.
 import { free } from '../core/cache/segments.ts';
 import { OnlyCopy } from '../core/purging/only-copy.ts';
-import type { ClientRequest } from '../core/replication/state/client-requests.ts';
 import type { FillToken, PurgeSelector } from '../core/replication/state/commands.ts';
 import { PROTOCOLS_UNDERSTOOD } from '../core/replication/state/messages.ts';
 import { replicaStatus } from '../core/replication/status.ts';
@@ -20,6 +19,7 @@ import type {
   KvPageRequest,
   KvReadAnswer,
   KvReadRequest,
+  Lease,
   LookupAnswer,
   LookupRequest,
   LookupsAnswer,
@@ -195,27 +195,34 @@ export class ShardReplica
     );
   }
 
-  async renew(to: MemberAddress, key: string, token: FillToken, isRelayed = false): Promise<void> {
-    await this.#tellOfLease(to, { type: 'renew', key, token }, isRelayed);
+  async renew(
+    to: MemberAddress,
+    key: string,
+    token: FillToken,
+    isRelayed = false,
+    more: readonly Lease[] = [],
+  ): Promise<void> {
+    await this.#tellOfLeases('renew', to, [{ key, token }, ...more], isRelayed);
   }
 
   async release(to: MemberAddress, key: string, token: FillToken, isRelayed = false): Promise<void> {
-    await this.#tellOfLease(to, { type: 'release', key, token }, isRelayed);
+    await this.#tellOfLeases('release', to, [{ key, token }], isRelayed);
   }
 
   /** If this member is not the primary, the request is passed on to it. */
-  async #tellOfLease(
+  async #tellOfLeases(
+    type: 'renew' | 'release',
     to: MemberAddress,
-    request: Extract<ClientRequest, { type: 'renew' | 'release' }>,
+    leases: readonly [Lease, ...Lease[]],
     isRelayed: boolean,
   ): Promise<void> {
     const ready = this.#booted() ?? (await this.#bear(to));
     if (ready.type !== 'ready') return;
-    const ask = await ready.replica.ask(request);
-    if (isRelayed || ask.type !== 'answered' || !isForPrimary(ask.answer)) return;
-    const { type, key, token } = request;
+    const [ask] = await ready.replica.askAll(leases.map(({ key, token }) => ({ type, key, token })));
+    if (isRelayed || ask?.type !== 'answered' || !isForPrimary(ask.answer)) return;
+    const [{ key, token }, ...more] = leases;
     await askPrimary(ready, async (primary, address) => ({
-      done: await primary[type](address, key, token, true),
+      done: await primary[type](address, key, token, true, more),
     }));
   }
 

@@ -356,6 +356,11 @@ export interface SpendAnswer extends Grant {
   readonly work?: MemberWork;
 }
 
+export interface Lease {
+  readonly key: string;
+  readonly token: FillToken;
+}
+
 export interface ShardReplicaRpc {
   /** From member to member. There is at most one message in return, which the caller takes as an event. */
   deliver(to: MemberAddress, message: PackedMessage): Promise<CountedMessage | null>;
@@ -369,8 +374,14 @@ export interface ShardReplicaRpc {
   kvFold(request: KvFoldRequest): Promise<KvFoldAnswer>;
   /** Stores a chunk of a large body at this member and its peers, before the command that names it. */
   stage(to: MemberAddress, header: EdgeHeader, hash: string, bytes: Uint8Array): Promise<StageAnswer>;
-  /** The fetch under this lease still runs. */
-  renew(to: MemberAddress, key: string, token: FillToken, isRelayed?: boolean): Promise<void>;
+  /** The fetches under this lease and under `more` still run. Earlier releases ignore `more`; those leases expire. */
+  renew(
+    to: MemberAddress,
+    key: string,
+    token: FillToken,
+    isRelayed?: boolean,
+    more?: readonly Lease[],
+  ): Promise<void>;
   /** The fetch under this lease brought nothing that can be stored. */
   release(to: MemberAddress, key: string, token: FillToken, isRelayed?: boolean): Promise<void>;
   status(to: MemberAddress): Promise<MemberStatus>;

@@ -1,10 +1,12 @@
 // Cached responses in a shard: lookups, leases, variants, large bodies.
 
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { decideStorable } from '../../core/cache/storable.ts';
 import { decodeStored, encodeStored } from '../../core/cache/stored-response.ts';
 import type { Fields } from '../../core/http/fields.ts';
 import type { FillToken } from '../../core/replication/state/commands.ts';
+import type { Lease } from '../../durable-objects/interfaces/shard-replica.ts';
+import { RunningReplica } from '../../durable-objects/shard-replica/run-effects.ts';
 import type { Lookup } from '../../worker/shards/shard-client.ts';
 import type { UnstagedCommand } from '../../worker/shards/staging.ts';
 import { DEFAULT_CACHE_POLICY } from '../support/default-cache-policy.ts';
@@ -175,6 +177,22 @@ describe('cached responses', () => {
     expect(leases.length).toBe(1);
     await client.release(map, key, leases[0] as FillToken);
     expect((await lookUp(key)).lease).not.toBeNull();
+  });
+
+  it('concurrent renewals reach the primary in one call, also by way of a backup', async () => {
+    const keys = [0, 1, 2].map((n) => urlKeyIn(1, n, 'renewed'));
+    const leases = await Promise.all(keys.map(async (key) => ({ key, token: tokenOf(await lookUp(key)) })));
+    const asked = vi.spyOn(RunningReplica.prototype, 'askAll');
+    onTestFinished(() => asked.mockRestore());
+    const renewals = leases.map((lease) => ({ type: 'renew', ...lease }));
+    await Promise.all(leases.map(({ key, token }) => client.renew(map, key, token)));
+    expect(asked.mock.calls[0]).toEqual([renewals]);
+
+    asked.mockClear();
+    const [backup = 0] = await backupsOf(1);
+    const [{ key, token }, ...more] = leases as [Lease, ...Lease[]];
+    await member(1, backup).renew(address(1, backup), key, token, false, more);
+    expect(asked.mock.calls).toEqual([[renewals], [renewals]]);
   });
 
   it('a fetch that began before a purge does not bring a response back', async () => {

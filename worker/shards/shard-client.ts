@@ -23,11 +23,13 @@ import type {
   EdgeHeader,
   KvOpened,
   KvReadAnswer,
+  Lease,
   LookedUp,
   LookupAnswer,
   MemberStatus,
 } from '../../durable-objects/interfaces/shard-replica.ts';
 import { discard } from '../runtime/discard.ts';
+import { sleep } from '../runtime/waiting.ts';
 import type { GatherParts } from './gather.ts';
 import type { CommonOp, CommonOutcome } from './gathered-call.ts';
 import { groupOfKey } from './group-of-key.ts';
@@ -112,6 +114,8 @@ const LOOKUP_TRY_MS = 400;
 const READ_DEADLINE_MS = 5_000;
 const STATUS_DEADLINE_MS = 2_000;
 const RELEASE_DEADLINE_MS = 1_000;
+const RENEWALS_WAIT_MS = 100;
+const RENEWALS_MAX = 255;
 const FORGET_DEADLINE_MS = 10_000;
 
 export class ShardClient {
@@ -119,6 +123,8 @@ export class ShardClient {
   readonly #newRequestId: () => string;
   readonly #caller: ShardCaller;
   readonly #purges = createPurgesSeen();
+  /** By group: the renewals that leave with the first one. */
+  readonly #renewals = new Map<string, { readonly more: Lease[]; readonly openedAt: number }>();
 
   constructor({ now, newRequestId, heardOf, header, costs = {}, ...parts }: ShardClientParts) {
     this.#now = now;
@@ -281,10 +287,24 @@ export class ShardClient {
     return kvTotals(this.#caller, map, pairs, wish);
   }
 
-  /** Says that the fetch for which the token was given goes on, since other requests wait for it. Never rejects. */
+  /**
+   * Says that the fetch for which the token was given goes on, since other requests wait for it. Renewals share calls:
+   * one for each of a thousand fetches would leave the shard no time for their fills. Never rejects.
+   */
   async renew(map: ShardMap, key: string, token: FillToken): Promise<void> {
-    await this.#caller.call(groupOfKey(map, key), RELEASE_DEADLINE_MS, async (member, to) => {
-      await member.renew(to, key, token);
+    const group = groupOfKey(map, key);
+    const open = this.#renewals.get(group.groupId);
+    // A batch that is older has lost the request that was to send it.
+    if (open && open.more.length < RENEWALS_MAX && this.#now() - open.openedAt < RELEASE_DEADLINE_MS) {
+      open.more.push({ key, token });
+      return;
+    }
+    const batch = { more: [], openedAt: this.#now() };
+    this.#renewals.set(group.groupId, batch);
+    await sleep(RENEWALS_WAIT_MS);
+    if (this.#renewals.get(group.groupId) === batch) this.#renewals.delete(group.groupId);
+    await this.#caller.call(group, RELEASE_DEADLINE_MS, async (member, to) => {
+      await member.renew(to, key, token, false, batch.more);
       return { type: 'renewed' };
     });
   }

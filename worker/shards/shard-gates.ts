@@ -90,9 +90,6 @@ export class ShardGates {
         wake = () => resolve(true);
       });
       await waitPatiently(woken, gate.queuePatience(ticket, deadlineMs, wake), now);
-      // workerd reads no socket while it has work to do. Without this turn, a process that has the objects would serve
-      // its whole queue first, and look dead to the others. Gathered calls take such a turn anyway.
-      if (lane.startsWith('large')) await sleep(0);
     }
     const isAdmitted = ticket.state === 'admitted';
     const outcome = isAdmitted ? await run({ gate, ticket }) : refusal(shard, ticket);

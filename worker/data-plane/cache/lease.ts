@@ -58,7 +58,7 @@ function holdBypassFetch(visit: Visit, running: BypassFetch): () => void {
 function keepLease(visit: Visit, key: string, lease: FillToken, goesOn: () => void): () => void {
   return keepAlive(visit, () => {
     goesOn();
-    visit.edge.shards.renew(visit.snapshot.shardMap, key, lease).catch(() => {});
+    visit.context.waitUntil(visit.edge.shards.renew(visit.snapshot.shardMap, key, lease));
   });
 }
 
