@@ -5,10 +5,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import type { ProblemDocument } from '../../core/api/common.ts';
 import { adminCalls, badFields, expectProblem } from '../support/admin-calls.ts';
 import { type Product, startProduct } from '../support/product.ts';
 import { waitUntil } from '../support/wait-until.ts';
-import type { ProblemDocument } from '../../core/api/common.ts';
 
 let product: Product;
 beforeAll(async () => {
@@ -20,7 +20,11 @@ const { ask } = adminCalls(() => product);
 
 const at = (key: string) => `/v1/kv/locks/${key}`;
 const take = (key: string, owner: string, query = '?ttl=60&hold=1') =>
-  ask<ProblemDocument>(`${at(key)}${query}`, { method: 'PUT', body: owner, headers: { 'If-None-Match': '*' } });
+  ask<ProblemDocument>(`${at(key)}${query}`, {
+    method: 'PUT',
+    body: owner,
+    headers: { 'If-None-Match': '*' },
+  });
 const change = (key: string, etag: string, json: object) =>
   ask<ProblemDocument>(`${at(key)}/touch`, { method: 'POST', json, headers: { 'If-Match': etag } });
 const release = (key: string, etag: string) =>
@@ -114,7 +118,8 @@ describe('a lifetime', () => {
 
   it('is given once, in seconds or milliseconds', async () => {
     const json = { ttl: 1, ttlMs: 1 };
-    const post = (path: string, document: object) => ask<ProblemDocument>(path, { method: 'POST', json: document });
+    const post = (path: string, document: object) =>
+      ask<ProblemDocument>(path, { method: 'POST', json: document });
     const cases: [Promise<{ status: number; body: ProblemDocument }>, string[]][] = [
       [take('bad', 'x', '?ttl=1&ttlMs=1'), ['ttlMs']],
       [take('bad', 'x', '?ttlMs=0.5'), ['ttlMs']],
