@@ -11,14 +11,22 @@ export interface GateLimits {
   readonly queueMax: number;
   /** The origin can stand in for the shard, so there is a circuit breaker. */
   readonly hasFallback: boolean;
+  /** In place of `WAIT_MAX_MS`. */
+  readonly waitMaxMs?: number;
 }
 
 export const LOOKUP_LIMITS: GateLimits = { inFlightMax: 128, queueMax: 2_048, hasFallback: true };
 /**
  * For bodies that turned out too large to share a call. They queue apart, so that small hits do not wait behind them.
- * The breaker of the first call has judged the shard already.
+ * The breaker of the first call has judged the shard already. The wait is long, since a client would otherwise spend
+ * that time on a download that shares the same bandwidth with all others.
  */
-export const LARGE_LOOKUP_LIMITS: GateLimits = { inFlightMax: 32, queueMax: 2_048, hasFallback: false };
+export const LARGE_LOOKUP_LIMITS: GateLimits = {
+  inFlightMax: 32,
+  queueMax: 2_048,
+  hasFallback: false,
+  waitMaxMs: 60_000,
+};
 /** Higher, since one request may start thousands of key-value operations. */
 export const CALL_LIMITS: GateLimits = { inFlightMax: 1_024, queueMax: 16_384, hasFallback: false };
 
@@ -214,7 +222,8 @@ export class CallGate {
   }
 
   #isOverdue({ arrivedAt, answersAtArrival }: Ticket, nowMs: number): boolean {
-    return nowMs - arrivedAt >= WAIT_MAX_MS && answersAtArrival < this.#answers && !this.#isSilent(nowMs);
+    const { waitMaxMs = WAIT_MAX_MS } = this.#limits;
+    return nowMs - arrivedAt >= waitMaxMs && answersAtArrival < this.#answers && !this.#isSilent(nowMs);
   }
 
   #admitQueued(): void {

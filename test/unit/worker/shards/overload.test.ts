@@ -80,6 +80,13 @@ it('waits for a slow shard without a retry, and sheds after ten seconds', async 
   expect([bypass, shard.calledAt.length, shard.shed]).toEqual([[], 120, shed.length]);
 });
 
+it('lets large bodies wait for a minute while the shard sends others', async () => {
+  const { hit, shed, bypass } = await setUp(inTurn(100)).run(700, 61_000, { lane: 'large bounded' });
+  expect(hit.length).toBeGreaterThanOrEqual(595);
+  expect([shed.length, bypass]).toEqual([700 - hit.length, []]);
+  expect(Math.min(...shed)).toBe(60_000);
+});
+
 it('has 128 lookups in flight and 2,048 queued, sheds the rest at once, and lets other calls pass', async () => {
   const { shard, start, run } = setUp(() => sleep(10));
   const { hit, shed } = start(128 + 2_048 + 2);
