@@ -9,6 +9,11 @@ type Forget = Extract<Write, { type: 'forgetDedupe' }>;
 
 /** Most bytes to read and parse when looking for one id. */
 export const RUN_ROWS_MAX = 128;
+/**
+ * An atomic command has a result for each key. Cloudflare allows 2 MB in a row, and a committed entry that cannot be
+ * persisted stops every replica for good. The largest single result has about 0.7 MB.
+ */
+const RUN_LENGTH_MAX = 262_144;
 
 type StoredRow = [
   reqId: string,
@@ -46,8 +51,16 @@ export class DedupeTable {
 
   /** In op order, after all earlier ones. If an id comes twice, the later one counts. O(rows). */
   put(rows: readonly DedupeRow[]): void {
-    for (let first = 0; first < rows.length; first += RUN_ROWS_MAX) {
-      this.#putRun(rows.slice(first, first + RUN_ROWS_MAX));
+    const texts = rows.map(textOf);
+    for (let first = 0, end = 0; first < rows.length; first = end) {
+      for (
+        let length = 0;
+        end < rows.length && end - first < RUN_ROWS_MAX && length < RUN_LENGTH_MAX;
+        end++
+      ) {
+        length += texts[end]?.length ?? 0;
+      }
+      this.#putRun(rows.slice(first, end), `[${texts.slice(first, end).join(',')}]`);
     }
   }
 
@@ -66,7 +79,7 @@ export class DedupeTable {
     this.#index.forgetBefore(first ?? Infinity);
   }
 
-  #putRun(rows: readonly DedupeRow[]): void {
+  #putRun(rows: readonly DedupeRow[], content: string): void {
     const index = this.#index ?? this.#fill();
     this.#index = index;
     const run = this.#nextRun();
@@ -79,12 +92,7 @@ export class DedupeTable {
       last?.op,
       last?.t,
       hashes.buffer,
-      JSON.stringify(
-        rows.map(
-          ({ reqId, op, t, digest, result, slot }): StoredRow =>
-            slot === undefined ? [reqId, op, t, digest, result] : [reqId, op, t, digest, result, slot],
-        ),
-      ),
+      content,
     );
   }
 
@@ -125,6 +133,12 @@ export class DedupeTable {
     this.#lastRun = (this.#lastRun ?? 0) + 1;
     return this.#lastRun;
   }
+}
+
+function textOf({ reqId, op, t, digest, result, slot }: DedupeRow): string {
+  const row: StoredRow =
+    slot === undefined ? [reqId, op, t, digest, result] : [reqId, op, t, digest, result, slot];
+  return JSON.stringify(row);
 }
 
 /** In the order of their ops. Throws if the bytes are not the content of a run. */

@@ -5,6 +5,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Command, FillToken } from '../../core/replication/state/commands.ts';
 import { commandDigest } from '../../core/replication/state/digest.ts';
+import { DEFAULT_LIMITS } from '../../core/replication/state/limits.ts';
 import type { LogEntry } from '../../core/replication/state/log-entry.ts';
 import { type Message, PROTOCOL_VERSION } from '../../core/replication/state/messages.ts';
 import type { Write } from '../../core/replication/state/store.ts';
@@ -155,6 +156,28 @@ describe('the SQLite store', () => {
       store.write([forget(2 * many)]);
       // Results that share a run with later ones stay with them.
       expect(opsOf([0, 7, many - 200, many, many + 9])).toEqual(all([null, many + 9, null, many, many + 9]));
+    });
+  });
+
+  it("results of many large transactions fit Cloudflare's 2 MB a row, and are all found", async () => {
+    await inFreshStorage((sql) => {
+      // As many writes as one command may have.
+      const stored = { type: 'stored', created: false, etag: `"${'e'.repeat(48)}"` } as const;
+      const results = Array.from({ length: DEFAULT_LIMITS.itemBytesMax / 64 }, () => stored);
+      const rows = Array.from({ length: 20 }, (_, op) => ({
+        reqId: `r${op}`,
+        digest: 'd',
+        op,
+        t: op,
+        result: { type: 'all-done' as const, results: op % 3 === 0 ? [stored] : results },
+      }));
+      new SqliteStore(sql).write(rows.map((row) => ({ type: 'dedupe', row })));
+      const longest = sql.exec('SELECT max(length(CAST(content AS BLOB))) AS n FROM dedupeRuns').one().n;
+      expect(longest).toBeLessThan(2_000_000);
+      const restarted = new SqliteStore(sql);
+      expect(JSON.stringify(rows.map(({ reqId }) => restarted.dedupe(reqId)?.result))).toBe(
+        JSON.stringify(rows.map(({ result }) => result)),
+      );
     });
   });
 

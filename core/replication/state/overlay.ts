@@ -65,9 +65,13 @@ export function coverTombstone(overlay: Overlay, tombstone: Tombstone): void {
   overlay.changes += 1;
 }
 
+/** About what the result of one write takes. A key that an atomic command only checks has one too. */
+const RESULT_BYTES = 64;
+
 export function coverDedupe(overlay: Overlay, row: DedupeRow): void {
   overlay.dedupe.set(row.reqId, row);
   overlay.changes += 1;
+  if (row.result.type === 'all-done') overlay.bytes += RESULT_BYTES * row.result.results.length;
 }
 
 export function coverInvalidation(overlay: Overlay, row: Invalidation): void {
