@@ -164,4 +164,13 @@ describe('a repeated answer', () => {
     expect(await isReplay('/v1/kv/locks?group=g', atomic)).toBeNull();
     expect(await isReplay('/v1/kv/locks?group=g', atomic)).toBe('true');
   });
+
+  it('is not given to a write of the same key in another group', async () => {
+    const increment = { method: 'POST', json: {}, headers: { 'Idempotency-Key': 'locks-2' } };
+    // Two shards, so at least two of the three groups share one.
+    for (const group of ['a', 'b', 'c']) {
+      const { status, headers, body } = await ask(`${at('visits')}/increment?group=${group}`, increment);
+      expect([status, headers.get('idempotency-replayed'), body]).toEqual([200, null, { value: 1 }]);
+    }
+  });
 });

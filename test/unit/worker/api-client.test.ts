@@ -1,6 +1,6 @@
 // What the API client sends, and how it reports failures. Its calls against the product: test/e2e.
 import { expect, it } from 'vitest';
-import { ApiClient, ApiError, type FetchInit } from '../../../worker/api/client.ts';
+import { ApiClient, ApiError, type FetchInit, kvPath } from '../../../worker/api/client.ts';
 
 function clientWith(respond: () => Response | Promise<Response> = () => Response.json({})) {
   const sent: ({ url: string } & FetchInit)[] = [];
@@ -21,6 +21,10 @@ it('encodes names and queries, and leaves out what is not given', async () => {
     'GET /v1/kv/shop?prefix=a%2Bb%20%26c',
     'GET /v1/stats',
   ]);
+});
+
+it('makes one path segment of a key', () => {
+  expect(kvPath('shop', 'jobs/7?a#b%')).toBe('/v1/kv/shop/jobs%2F7%3Fa%23b%25');
 });
 
 it('sends a document as JSON, and text as it is', async () => {

@@ -1,0 +1,30 @@
+// What a backup answers when the request that it passed on to the primary fails.
+import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { askPrimary, type Ready } from '../../../durable-objects/shard-replica/relay.ts';
+
+beforeEach(() => void vi.useFakeTimers());
+afterEach(() => void vi.useRealTimers());
+
+/** A backup that has just heard from its primary, whose calls end as `call` does. */
+function backup(call: () => Promise<object>): Ready {
+  const state = {
+    view: 0,
+    identity: { memberCount: 3 },
+    primary: null,
+    joining: null,
+    watch: { isRefuted: false, evidenceAt: Date.now(), suspectedAt: null },
+    limits: { probeAfterMs: 1_000 },
+  };
+  return { type: 'ready', replica: { state }, peers: { call } } as unknown as Ready;
+}
+
+// With null, the backup would answer `not-primary`, which promises that a write was not carried out.
+it.each([
+  ['loses its connection', () => Promise.reject(new Error('Network connection lost.')), 'timed-out'],
+  ['gets no answer', () => new Promise<object>(() => {}), 'timed-out'],
+  ['is shed', () => Promise.reject(Object.assign(new Error('Busy'), { overloaded: true })), 'overloaded'],
+])('a relayed call that %s is not answered with the refusal of the backup', async (_, call, type) => {
+  const answer = askPrimary(backup(call), call);
+  await vi.runAllTimersAsync();
+  expect(await answer).toEqual({ type });
+});
