@@ -16,6 +16,9 @@ import type { ReplicaStore, Write } from '../../core/replication/state/store.ts'
 
 type EventEffect = Extract<Effect, { type: 'event' }>;
 
+/** A key may expire after the year 2189, which `setAlarm` refuses. An alarm that comes early sets the next one. */
+const ALARM_AHEAD_MS_MAX = 365 * 86_400_000;
+
 export interface WritableStore extends ReplicaStore {
   /** Called inside the transaction of the step. */
   write(writes: readonly Write[]): void;
@@ -270,7 +273,8 @@ export class RunningReplica {
 
   #setAlarm(atMs: number | null): void {
     const { storage } = this.#around;
-    const done = atMs === null ? storage.deleteAlarm() : storage.setAlarm(atMs);
+    const latestAt = this.#around.now() + ALARM_AHEAD_MS_MAX;
+    const done = atMs === null ? storage.deleteAlarm() : storage.setAlarm(Math.min(atMs, latestAt));
     done.catch((error: unknown) => this.#around.fail(error));
   }
 

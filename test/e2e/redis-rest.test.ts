@@ -19,6 +19,20 @@ async function ask(path: string, init: Parameters<Product['admin']>[1] = {}) {
 
 const post = (body: unknown, headers = {}) => ({ method: 'POST', body: JSON.stringify(body), headers });
 
+// First, since only the nearest expiry of a shard sets its alarm.
+it.each([
+  ['EXAT', 1_800_000_000_000],
+  ['PX', Number.MAX_SAFE_INTEGER],
+])('the shard serves on after a far expiry by %s', async (option, time) => {
+  const key = `far-${option}`;
+  expect((await ask('', post(['SET', key, 'v', option, time]))).body).toEqual({ result: 'OK' });
+  expect((await ask('', post(['TTL', key]))).body.result).toBeGreaterThan(1e12);
+  expect((await product.admin('/v1/kv/other/x', { method: 'PUT', body: option })).ok).toBe(true);
+  expect(await (await product.admin('/v1/kv/app')).text()).toContain(key);
+  expect(await (await product.admin(`/v1/kv/app/${key}`)).text()).toBe('v');
+  expect((await ask('', post(['DEL', key]))).body).toEqual({ result: 1 });
+});
+
 it.each<[string, string, Parameters<Product['admin']>[1], unknown]>([
   ['a command in the body', '', post(['SET', 'n', 7, 'EX', 60]), 'OK'],
   ['a slash at the end', '/', post(['GET', 'n']), '7'],
