@@ -42,7 +42,7 @@ export const statusSchema = z
       )
       .nullable(),
     shards: z.object({ total: z.int(), working: z.int().describe('Those that take writes.') }).nullable(),
-    config: versionSummarySchema.nullable(),
+    config: z.union([versionSummarySchema, z.null()]),
   })
   .meta({ id: 'Status' });
 

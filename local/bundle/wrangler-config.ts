@@ -23,7 +23,7 @@ export interface WranglerConfig {
 
 const fields = z.object({
   main: z.string(),
-  compatibility_date: z.iso.date(),
+  compatibility_date: z.iso.date('must be a date in quotes, such as "2026-10-20"'),
   compatibility_flags: z.array(z.string()).default([]),
   durable_objects: z
     .object({ bindings: z.array(z.object({ name: z.string(), class_name: z.string() })) })

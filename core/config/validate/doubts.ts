@@ -26,8 +26,10 @@ export function doubtsAbout({
   readonly document: ConfigDocument;
 }): FieldError[] {
   const doubts: FieldError[] = [];
+  let count = 0;
   const doubt: Refuse = (path, message) => {
-    if (doubts.length < DOUBTS_MAX) doubts.push({ path: formatPath(path), message });
+    count += 1;
+    if (count <= DOUBTS_MAX) doubts.push({ path: formatPath(path), message });
   };
   const doubtRegions = (path: readonly string[], regions: Parameters<typeof crowdedRegions>[0]) => {
     const crowded = crowdedRegions(regions);
@@ -52,7 +54,12 @@ export function doubtsAbout({
     if (cache !== undefined)
       doubtRegions(['shards', 'cache', 'region'], regionsOfCache(cache, shards.regions));
   }
-  return doubts;
+  const last = doubts[DOUBTS_MAX - 1];
+  if (last === undefined || count === DOUBTS_MAX) return doubts;
+  return doubts.with(-1, {
+    ...last,
+    message: `${last.message} (${count - DOUBTS_MAX} more warnings are not shown)`,
+  });
 }
 
 const SWITCHES_OF_POOL = {

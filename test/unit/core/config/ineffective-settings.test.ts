@@ -250,3 +250,16 @@ describe('examples in the documentation', () => {
     expect(warningsOf(JSON.parse(/```json\n([^`]*)/.exec(page)?.[1] ?? ''))).toEqual([]);
   });
 });
+
+it('says so if it leaves warnings out', () => {
+  const warningsFor = (length: number) => {
+    const events = Array.from({ length }, (_, i) => `unknown-${i}`);
+    const alerts = [0, 20, 40].map((at) => ({
+      url: `https://a.example/${at}`,
+      events: events.slice(at, at + 20),
+    }));
+    return warningsOf({ ...site({}, {}), alerts });
+  };
+  expect(warningsFor(50)[49]).toMatch(/unknown event type$/);
+  expect(warningsFor(53).slice(49)).toEqual([expect.stringMatching(/\(3 more warnings are not shown\)$/)]);
+});
