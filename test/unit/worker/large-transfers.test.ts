@@ -46,7 +46,8 @@ it.each([
   const read = readBytes(request, 10).catch(({ code }) => code);
   await vi.advanceTimersByTimeAsync(API_IDLE_MS);
   const count = timers.mock.calls.length;
-  timers.mockRestore();
+  // After `mockRestore`, vitest would restore again at the end of the file, and leave the fake timer to the next one.
+  vi.restoreAllMocks();
   expect([await read, count]).toEqual([result, 1]);
 });
 
