@@ -289,6 +289,11 @@ describe('a paused client', () => {
       (_, response) =>
         response.writeHead(200, { ...FRESH, etag: '"2"' }).end(Buffer.from(pattern).fill(0, 60 * MIB)),
     ],
+    [
+      'a private response that begins alike',
+      (_, response) =>
+        response.writeHead(200, { 'cache-control': 'private' }).end(Buffer.from(pattern).fill(0, 60 * MIB)),
+    ],
     ['an error', (_, response) => response.writeHead(404).end()],
   ])('stays with the shared fetch if its own gets %s', async (_, again) => {
     const { archive, paused, fast } = await shareOversized(again);

@@ -107,6 +107,19 @@ describe('memory for a value', () => {
     expect([budget.reservedBytes, vi.getTimerCount()]).toEqual([0, 0]);
   });
 
+  it('is in the way only while another waits for it', async () => {
+    const { first, second } = await contended();
+    expect(first.isInTheWay()).toBe(false);
+    let isNeeded = true;
+    // The budget has room for this, but the largest holder could not grow then.
+    const waiting = second.hold('value', 16 * MIB, () => isNeeded);
+    expect([first.isInTheWay(), second.isInTheWay()]).toEqual([true, false]);
+    isNeeded = false;
+    await vi.advanceTimersByTimeAsync(100);
+    await waiting;
+    expect(first.isInTheWay()).toBe(false);
+  });
+
   it('is refused after a bounded wait, which then holds up nobody', async () => {
     const { budget, holder, second } = await contended();
     const refused = second.hold('value', 20 * MIB).catch(({ code }) => code);
