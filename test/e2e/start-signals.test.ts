@@ -7,6 +7,7 @@ import { describe, expect, it } from 'vitest';
 import { onlyIf } from '../support/only-if.ts';
 import { processesOfGroup } from '../support/processes-of-group.ts';
 import { isRefused, openConnection, startService } from '../support/service.ts';
+import { runStart } from '../support/start-command.ts';
 import { waitUntil } from '../support/wait-until.ts';
 
 const WITH_PERL = onlyIf(
@@ -204,6 +205,18 @@ it('SIGUSR2 reloads the configuration and reopens the access log, and a bad file
       401,
     );
   }
+});
+
+it('SIGUSR2 while the program is still loading does not end it', async () => {
+  const hook = `import { registerHooks } from 'node:module';
+    registerHooks({ load(url, context, next) {
+      if (url.endsWith('start-options.ts')) process.kill(process.pid, 'SIGUSR2'), console.log('signalled');
+      return next(url, context);
+    } });`;
+  const env = { NODE_OPTIONS: `--import=data:text/javascript,${encodeURIComponent(hook)}` };
+  const command = runStart({ args: ['--help'], env });
+  expect(await command.ended).toBe(0);
+  expect(command.stdout()).toMatch(/signalled.*--drain-seconds/s);
 });
 
 it('SIGUSR2 while the process restarts waits for it', async (test) => {

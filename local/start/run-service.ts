@@ -1,0 +1,229 @@
+// Starts the edge on plain workerd with durable state, and with the mocks and the demo unless told otherwise; reloads and stops it.
+import { randomUUID } from 'node:crypto';
+import { writeFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
+import { isAccessLine } from '../../core/access-log/access-line.ts';
+import { ADDRESS_FILE } from '../admin/connection.ts';
+import { monitorDisk } from '../supervision/disk-monitor.ts';
+import { EventPoster } from '../supervision/event-poster.ts';
+import { Supervisor } from '../supervision/supervisor.ts';
+import { callersFolder, isPackage, ROUNDEL, repository } from '../support/repository.ts';
+import { shellQuoted } from '../support/shell-quoted.ts';
+import { StartError, sentenceOf } from '../support/start-error.ts';
+import { bracketed, type Control, clientOf } from '../workerd/call-edge.ts';
+import { rolesOf } from '../workerd/edge-processes.ts';
+import { type ServedEdge, type ServeOptions, serveEdge } from '../workerd/serve-edge.ts';
+import { openStateFolder } from '../workerd/state-folder.ts';
+import { workerSettings } from '../workerd/worker-settings.ts';
+import { openAccessLog } from './access-log.ts';
+import { DEMO_ORIGINS, demoConfig, isDemoConfig } from './demo-config.ts';
+import { adoptionOf, type InitialConfig, readConfigFile } from './initial-config.ts';
+import { checkDescriptorLimit, checkPorts } from './preflight.ts';
+import { limitsInFlight, processesToRun } from './processes-to-run.ts';
+import { reloadConfig } from './reload-config.ts';
+import { handleSignals } from './signals.ts';
+import { startMocks } from './start-mocks.ts';
+import { parseStartOptions, type StartOptions } from './start-options.ts';
+import { NewsTeller } from './tell-news.ts';
+import { welcome } from './welcome.ts';
+
+const log = (line: string) => console.error(line);
+const say = (line: string) => log(`roundel: ${line}`);
+
+/** The port opens shortly before the start is complete, so a stop waits that long for something to drain. */
+const START_GRACE_MS = 1_000;
+const FLUSH_TIMEOUT_MS = 2_000;
+/** An idle edge has stopped by then, without a message. */
+const QUIET_DRAIN_MS = 500;
+
+/** What was started, in order: undone backwards, once. */
+const undo: (() => Promise<void> | void)[] = [];
+let ending = false;
+const stopAtOnce = new AbortController();
+/** The start, then one reload after another. */
+let work = Promise.resolve();
+let reload = async (): Promise<void> => {};
+let reopenLog = async (): Promise<void> => {};
+
+async function end(status: number): Promise<void> {
+  if (ending) return;
+  ending = true;
+  await Promise.race([work, pause(START_GRACE_MS)]);
+  for (const step of undo.splice(0).reverse()) await step();
+  process.exit(status);
+}
+
+async function drain(supervisor: Supervisor, seconds: number): Promise<void> {
+  const notice = setTimeout(
+    say,
+    QUIET_DRAIN_MS,
+    `draining: requests in flight have up to ${seconds} s; a second signal stops at once`,
+  );
+  const limit = pause(seconds * 1_000, `the drain limit of ${seconds} s has passed`, {
+    signal: stopAtOnce.signal,
+  });
+  const reason = await Promise.race([supervisor.drain(), limit.catch(() => 'second signal')]);
+  clearTimeout(notice);
+  if (reason) say(`${reason}: closing the remaining connections`);
+  await supervisor.kill();
+}
+
+async function start(options: StartOptions): Promise<void> {
+  const settings = workerSettings(process.env);
+  const folder = callersFolder();
+  let connectEvents: (events: EventPoster) => void = () => {};
+  const laterEvents = new Promise<EventPoster>((resolve) => {
+    connectEvents = resolve;
+  });
+  const accessLog =
+    options.accessLog === null
+      ? null
+      : await openAccessLog(options.accessLog, folder, {
+          say,
+          onDisk: (type, path) =>
+            void laterEvents.then((events) => events.post(type, 'access-log', { path })),
+        });
+  undo.push(() => Promise.race([accessLog?.close(), pause(FLUSH_TIMEOUT_MS)]));
+  reopenLog = async () => accessLog?.reopen();
+  const file = options.config === null ? null : readConfigFile(options.config, folder);
+  const usualState = join(isPackage ? folder : repository, '.roundel/state');
+  const state = await openStateFolder(
+    options.state === null ? usualState : resolve(folder, options.state),
+    say,
+  );
+  undo.push(state.release);
+  await checkPorts([
+    { host: options.host, port: options.port, what: 'the edge', flag: '--port' },
+    ...(options.redisPort === null
+      ? []
+      : [{ host: options.host, port: options.redisPort, what: 'Redis clients', flag: '--redis-port' }]),
+    ...(options.mocks ? DEMO_ORIGINS : []).map((name, i) => ({
+      host: '127.0.0.1',
+      port: options.mockPort === 0 ? 0 : options.mockPort + i,
+      what: `mock origin ${name}`,
+      flag: '--mock-port',
+    })),
+  ]);
+  checkDescriptorLimit(say);
+
+  let config: InitialConfig | null = file;
+  if (options.mocks) {
+    const mocks = await startMocks({
+      names: DEMO_ORIGINS,
+      firstPort: options.mockPort,
+      onEnd: (name) => {
+        // A service manager may signal them as well.
+        if (!ending) say(`mock origin ${name} has ended`);
+      },
+    });
+    undo.push(mocks.stop);
+    config ??= { type: 'demo', text: JSON.stringify(demoConfig(mocks.urls)) };
+  }
+  const adminToken = settings.ROUNDEL_ADMIN_TOKEN ?? state.adminToken();
+  const processes = await processesToRun(options.processes, say);
+  const serving: ServeOptions = {
+    state,
+    host: options.host,
+    variables: {
+      ...settings,
+      ROUNDEL_ADMIN_TOKEN: adminToken,
+      ROUNDEL_HEARTBEAT_KEY: randomUUID(),
+      ...(accessLog ? { ROUNDEL_ACCESS_LOG: 'all' } : {}),
+    },
+    onLine: (line: string) => {
+      if (accessLog && isAccessLine(line)) accessLog.write(line);
+      else log(line);
+    },
+    roles: rolesOf(processes),
+    ports: [options.port],
+    redisPort: options.redisPort ?? undefined,
+    prepare: config && adoptionOf(config, state.path, say),
+    onBuild: () => say('bundling the Worker (once after every change) …'),
+  };
+  let edge = await serveEdge(serving);
+  if (options.processes === null && processes > 1 && (await limitsInFlight(edge))) {
+    say(
+      'one process serves: the configuration limits requests in flight (maxInFlight), and several would each count their own',
+    );
+    await edge.workerd.stop();
+    edge = await serveEdge({ ...serving, roles: rolesOf(1), prepare: null });
+  }
+  const events = new EventPoster(edge);
+  connectEvents(events);
+  const supervisor = new Supervisor({ edge, events, say });
+  undo.push(() => drain(supervisor, options.drainSeconds));
+  await supervisor.start();
+  void monitorDisk(state.path, events, say);
+  // These close what an earlier run left open.
+  events.post('reload-succeeded', 'config');
+  if (options.accessLog === null || options.accessLog === '-')
+    events.post('disk-recovered', 'access-log', {});
+  // Not through the shared port, where a hung process may get the call.
+  const socketPath = edge.processes[0]?.ownSocket;
+  const control: Control = (path, call) => edge.control(path, socketPath ? { ...call, socketPath } : call);
+  reload = async () => {
+    if (file?.type === 'file')
+      await reloadConfig({ path: file.path, statePath: state.path, control, events, say });
+    else say('no configuration to reload: started without --config');
+  };
+  if (!options.mocks && !file && (await servesDemo(edge))) {
+    say(
+      'this state has the demo configuration, whose four origins --no-mocks leaves out: every page will fail; ' +
+        'bring your own with --config, or start without --no-mocks',
+    );
+  }
+  const url = publicUrl(edge, options.host);
+  // For the command line.
+  writeFileSync(join(state.path, ADDRESS_FILE), `${url}${edge.prefix}\n`);
+  const greeting = welcome({ edge, url, adminToken, settings, mocks: options.mocks, file });
+  // Whoever reads the access log there reads nothing else.
+  if (options.accessLog === '-') log(greeting);
+  else console.log(greeting);
+  new NewsTeller({
+    control,
+    log: (line) => {
+      if (!ending) log(line);
+    },
+    hint: `roundel: what to do: ${ROUNDEL} status${options.state === null ? '' : ` --state ${shellQuoted(options.state)}`}`,
+  }).start();
+}
+
+const publicUrl = (edge: ServedEdge, host: string) =>
+  host === 'localhost' ? `http://${bracketed(host)}:${edge.ports[0]}` : (edge.urls[0] ?? '');
+
+async function servesDemo({ control }: ServedEdge): Promise<boolean> {
+  return clientOf(control)
+    .config()
+    .then(
+      ({ config }) => isDemoConfig(config),
+      () => false,
+    );
+}
+
+async function main(): Promise<void> {
+  const options = parseStartOptions(process.argv.slice(2));
+  if ('help' in options) process.stdout.write(options.help);
+  else await start(options);
+}
+
+// Serving goes on when nobody reads the output any more.
+for (const stream of [process.stdout, process.stderr]) stream.on('error', () => {});
+handleSignals({
+  stop: (status) => void end(status),
+  stopAtOnce: () => stopAtOnce.abort(),
+  reload() {
+    if (ending) return;
+    // Not behind an earlier reload, which may be waiting for the edge.
+    work = Promise.all([work, reopenLog()]).then(() => (ending ? undefined : reload()));
+  },
+  say,
+});
+
+work = main().catch((error: unknown) => {
+  // The stop signal may have reached a workerd that was starting.
+  if (ending) return;
+  if (!(error instanceof StartError)) throw error;
+  say(sentenceOf(error));
+  void end(1);
+});
