@@ -18,6 +18,8 @@ const JOIN_MS_MAX = 2_000;
 const FETCH_LOST_MS = 5_000;
 /** Readers report every five seconds, even if their clients read nothing. */
 const READER_LOST_MS = 15_000;
+/** How long in all a reader without another copy may keep faster ones waiting. */
+const HOLD_UP_MS_MAX = 10_000;
 
 export interface Reader {
   /** Position of the next byte to send. */
@@ -28,6 +30,8 @@ export interface Reader {
   strikes: number;
   /** The last place that it was sent to. */
   tried: Move | null;
+  /** How long faster readers have waited for it since. */
+  heldUpMs: number;
 }
 
 /** Where a reader should look for the rest. `origin` includes the shard. */
@@ -146,7 +150,7 @@ export class SharedBody {
 
   /** The reader starts with the first byte. */
   enter(nowMs: number): Reader {
-    const reader: Reader = { at: 0, seenAt: nowMs, strikes: 0, tried: null };
+    const reader: Reader = { at: 0, seenAt: nowMs, strikes: 0, tried: null, heldUpMs: 0 };
     this.#enteredAt = nowMs;
     this.#readers.add(reader);
     return reader;
@@ -203,6 +207,14 @@ export class SharedBody {
     if (reader.strikes < 2 || reader.tried === move || reader.tried === 'origin') return null;
     reader.tried = move;
     return move;
+  }
+
+  /** Call every `intervalMs` while the reader is not looking for a copy. If true, its download must be aborted. */
+  mustGo(reader: Reader, intervalMs: number): boolean {
+    const isAwaited = this.#state === 'passing' && this.#isFull && this.#fastest === this.#received;
+    if (isAwaited && reader.tried === 'origin' && this.#wantedMove(reader) !== null)
+      reader.heldUpMs += intervalMs;
+    return reader.heldUpMs >= HOLD_UP_MS_MAX;
   }
 
   /** True if other readers wait for this one, or other bodies for its memory. */

@@ -303,6 +303,12 @@ describe('a paused client', () => {
     expect(archive.fetches).toBe(2);
   });
 
+  it('is cut if it has no other copy and goes on holding up the others', async () => {
+    const { paused, fast } = await shareOversized(changed);
+    await expectBody(fast, 64 * MIB);
+    expect(await outcomeOf(paused)).toBe('aborted');
+  });
+
   it('keeps its buffer if the stored response was replaced', async () => {
     const stored = file(20 * MIB);
     const paused = await openUntil(stored.path, /; stored/);

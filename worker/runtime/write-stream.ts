@@ -4,6 +4,11 @@ import { API_IDLE_MS, StreamStalled } from './read-stream.ts';
 import { within } from './waiting.ts';
 
 const LOOK_EVERY_MS = 1_000;
+/** A stalled download takes about 3 MB in workerd, so only this many get the time for bytes in socket buffers. */
+const OVERDUE_MAX = 64;
+
+/** This isolate's clients that have been silent for longer than their `idleMs`. */
+let overdue = 0;
 
 /** True while others need what the client holds. It then gets no time for bytes in socket buffers. */
 export type IsInTheWay = () => boolean;
@@ -31,10 +36,17 @@ export class ClientWriter {
 
   async #inTime(writing: Promise<void>, isInTheWay?: IsInTheWay): Promise<void> {
     const limitMs = stallLimitMs(this.#idleMs, this.#sentBytes);
-    let waitedMs = isInTheWay ? stallLimitMs(this.#idleMs) : limitMs;
-    for (let waitMs = waitedMs; (await within(writing, waitMs)) === null; waitedMs += waitMs) {
-      if (waitedMs >= limitMs || isInTheWay?.()) throw new StreamStalled(waitedMs);
-      waitMs = LOOK_EVERY_MS;
+    let waitedMs = stallLimitMs(this.#idleMs);
+    if ((await within(writing, waitedMs)) !== null) return;
+    if (overdue >= OVERDUE_MAX) throw new StreamStalled(waitedMs);
+    overdue += 1;
+    try {
+      for (; waitedMs < limitMs && !isInTheWay?.(); waitedMs += LOOK_EVERY_MS) {
+        if ((await within(writing, LOOK_EVERY_MS)) !== null) return;
+      }
+      throw new StreamStalled(waitedMs);
+    } finally {
+      overdue -= 1;
     }
   }
 }

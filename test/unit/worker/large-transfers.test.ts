@@ -81,6 +81,27 @@ it.each([
   expect(cancel).toHaveBeenCalledTimes(1);
 });
 
+it('only 64 stalled clients at a time get more than the idle timeout', async () => {
+  const cancel = vi.fn();
+  const stall = async (count: number) => {
+    for (let i = 0; i < count; i++) {
+      const source = new ReadableStream({
+        pull: (stream) => stream.enqueue(new Uint8Array(MIB / 2)),
+        cancel,
+      });
+      const { readable, writable } = new TransformStream();
+      void writeStream(streamChunks(source, API_IDLE_MS), writable);
+      await readable.getReader().read();
+    }
+    await vi.advanceTimersByTimeAsync(API_IDLE_MS + 1);
+    const early = cancel.mock.calls.length;
+    await vi.advanceTimersByTimeAsync(API_IDLE_MS);
+    return [early, cancel.mock.calls.splice(0).length];
+  };
+  expect(await stall(66)).toEqual([2, 66]);
+  expect(await stall(1)).toEqual([0, 1]);
+});
+
 describe('memory for a value', () => {
   function isolate() {
     const budget = new MemoryBudget(Date.now);

@@ -117,6 +117,9 @@ async function sendBuffered(
     body.readerGoesOn(reader, now());
     const move = moving === null && reader.at < endsAt ? body.moveOf(reader) : null;
     if (move !== null) moving = moveTo(move);
+    if (moving !== null || !body.mustGo(reader, LOOK_EVERY_MS)) return;
+    download.abort('the client holds up others, and the response has changed');
+    body.leave(reader);
   }, LOOK_EVERY_MS);
   // The body may be freed while a write is pending, so each write is from a copy.
   let copy = new Uint8Array(0);

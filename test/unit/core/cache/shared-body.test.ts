@@ -121,6 +121,22 @@ describe('a shared body', () => {
     expect([body.pace(0), body.isBlockedBy(slow)]).toEqual(['more', false]);
   });
 
+  it('gives up on a slow reader without another copy once others have waited ten seconds', () => {
+    const { body, add, drain } = open(null, MIB, fullBudget());
+    const [slow, fast] = [body.enter(0), body.enter(0)];
+    add(3 * MIB);
+    drain(fast);
+    body.pace(0);
+    // It has not looked for a copy yet.
+    expect(body.mustGo(slow, 60_000)).toBe(false);
+    expect([body.moveOf(slow), body.moveOf(slow)]).toEqual([null, 'origin']);
+    expect([body.mustGo(slow, 9_999), body.mustGo(slow, 1), body.mustGo(fast, 60_000)]).toEqual([
+      false,
+      true,
+      false,
+    ]);
+  });
+
   it('does not wait for a reader whose request was cancelled', () => {
     const { body, add, drain } = open(null, MIB, fullBudget());
     const [, fast] = [body.enter(0), body.enter(10_000)];
