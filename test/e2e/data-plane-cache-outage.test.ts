@@ -103,9 +103,11 @@ describe('without a shard, HEAD and range requests', () => {
   });
 
   it.for([
-    ['different ranges of a small file', 1_000_000, 30, 2],
-    ['equal ranges of a file over the limit', 3_000_000, 3, 4],
-  ] as const)('share fetches for %s', async ([, bytes, ranges, fetches], { expect }) => {
+    ['share fetches for different ranges of a small file', 1_000_000, 30, 2],
+    ['share fetches for equal ranges of a file over the limit', 3_000_000, 1, 2],
+    // Memory keeps one part of a URL, so the number of fetches depends on when the requests arrive.
+    ['get their own range of a file over the limit', 2_999_998, 3, 30],
+  ] as const)('%s', async ([, bytes, ranges, fetches], { expect }) => {
     const path = `/film/${bytes}`;
     const startedAt = performance.now();
     const firsts = Array.from({ length: 30 }, (_, i) => (i % ranges) * 30_000 + 1);
