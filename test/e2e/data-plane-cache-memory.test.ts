@@ -296,9 +296,13 @@ describe('a paused client', () => {
     ],
     ['an error', (_, response) => response.writeHead(404).end()],
   ])('stays with the shared fetch if its own gets %s', async (_, again) => {
-    const { archive, paused, fast } = await shareOversized(again);
+    const ownFetch = closedGate();
+    const { archive, paused, fast } = await shareOversized((request, response) =>
+      again(request, response.on('close', ownFetch.release)),
+    );
     const fastBody = expectBody(fast, 64 * MIB);
-    await waitUntil(() => archive.fetches === 2 && archive.open === 1);
+    // Whether the shared fetch is still open at the origin depends on the size of the kernel's buffers.
+    await ownFetch.gate;
     await Promise.all([expectBody(paused, 64 * MIB), fastBody]);
     expect(archive.fetches).toBe(2);
   });
