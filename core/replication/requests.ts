@@ -28,10 +28,17 @@ export interface Client {
   readonly request: ClientRequest;
 }
 
+/** Of the requests that arrive together. */
+interface Call {
+  /** Then later commands are refused too: a small one would overtake a large one of its key, which is sent again. */
+  isQueueFull: boolean;
+}
+
 /** Commands are queued, and those that arrive together share an entry if they fit. O(commands) and their reads. */
 export function handleClients(step: Step, clients: readonly Client[]): void {
   const { primary } = step.state;
   const reason = whyUnable(step.state);
+  const call: Call = { isQueueFull: false };
   wake(step);
   for (const { id, request } of clients) {
     if (request.type === 'suspect') handleSuspect(step, id, request.view);
@@ -41,6 +48,7 @@ export function handleClients(step: Step, clients: readonly Client[]): void {
     else if (request.type === 'page') handlePage(step, id, request);
     else if (request.type === 'walk') handleWalk(step, id, request);
     else if (primary === null) reply(step, id, notPrimary(step));
+    else if (request.type === 'command') handleCommand(step, primary, id, request, call);
     else handleClient(step, primary, id, request);
   }
   if (primary !== null) noteActivity(step, primary);
@@ -68,13 +76,10 @@ function handleClient(
   step: Step,
   primary: PrimaryState,
   id: number,
-  request: Exclude<ClientRequest, { type: 'suspect' | 'bound' | 'read' | 'page' | 'walk' }>,
+  request: Exclude<ClientRequest, { type: 'suspect' | 'bound' | 'read' | 'page' | 'walk' | 'command' }>,
 ): void {
   const { state, nowMs } = step;
   switch (request.type) {
-    case 'command':
-      handleCommand(step, primary, id, request);
-      break;
     case 'lease':
     case 'token': {
       if (!isNormal(state)) {
@@ -114,6 +119,7 @@ function handleCommand(
   primary: PrimaryState,
   id: number,
   { reqId: givenId, place, command }: Extract<ClientRequest, { type: 'command' }>,
+  call: Call,
 ): void {
   const { state } = step;
   const { limits } = state;
@@ -156,7 +162,9 @@ function handleCommand(
     reply(step, id, { type: 'not-ready', reason: 'chunks-missing' });
     return;
   }
-  if (primary.pendingCount >= limits.queueMax || primary.queueBytes + bytes > limits.queueBytesMax) {
+  call.isQueueFull ||=
+    primary.pendingCount >= limits.queueMax || primary.queueBytes + bytes > limits.queueBytesMax;
+  if (call.isQueueFull) {
     refuseAsFull(step, primary, id);
     return;
   }

@@ -2,6 +2,7 @@
 // together or refused as a whole. A refused call may have been carried out in part. That part is remembered by
 // request id, so the same call again completes it.
 import { wavesOf } from '../../core/replication/client/batch-waves.ts';
+import { chunksOf } from '../../core/replication/state/body-chunks.ts';
 import type { BatchPlace } from '../../core/replication/state/client-requests.ts';
 import { commandDigest } from '../../core/replication/state/digest.ts';
 import { bodyBytes } from '../../core/replication/state/sizes.ts';
@@ -36,7 +37,9 @@ export async function runBatch(
 ): Promise<Outcomes | MemberRefusal> {
   const waves = wavesOf(
     ops.map((op) =>
-      op.type === 'read' ? { key: op.key, isWrite: false } : { key: op.command.key, isWrite: true },
+      op.type === 'read'
+        ? { key: op.key, isWrite: false }
+        : { key: op.command.key, isWrite: true, isStaged: chunksOf(op.command).length > 0 },
     ),
   );
   const outcomes = new Map<BatchOp, BatchOutcome>();

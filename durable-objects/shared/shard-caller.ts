@@ -3,7 +3,7 @@ import { NO_RUNTIME_RETRIES } from '../../core/overload/backoff.ts';
 import { CALL_LIMITS, CallGate, type Patience, type Ticket } from '../../core/overload/call-gate.ts';
 import type { Random } from '../../core/random.ts';
 import type { CommandResult } from '../../core/replication/state/commands.ts';
-import { PROTOCOL_VERSION } from '../../core/replication/state/messages.ts';
+import { protocolOfCommands } from '../../core/replication/state/messages.ts';
 import { primaryOf } from '../../core/replication/state/quorum.ts';
 import type { Viewstamp } from '../../core/replication/state/viewstamp.ts';
 import {
@@ -144,7 +144,8 @@ export class ShardCaller {
   ): Promise<SubmitAnswer | FailedTry | null> {
     const { target: member, suspects } = call;
     const { stub, to } = memberAt<ShardReplicaRpc>(this.#namespace, group, member, NO_RUNTIME_RETRIES);
-    const known = { protocol: PROTOCOL_VERSION, mapEpoch, configVersion: 0, healthEpoch: 0 };
+    const protocol = protocolOfCommands(asked.requests.map(({ command }) => command));
+    const known = { protocol, mapEpoch, configVersion: 0, healthEpoch: 0 };
     const header = { ...known, suspects, relay: asksRelay(call) };
     try {
       const running = stub.submit({ ...asked, to, header });

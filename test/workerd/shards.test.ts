@@ -8,6 +8,8 @@ import { LINEARIZABLE, type ReadNeed } from '../../core/replication/client/read-
 import { kvEntryKey } from '../../core/sharding/entry-key.ts';
 import type { BatchOp } from '../../durable-objects/interfaces/shard-replica.ts';
 import { ShardClient } from '../../worker/shards/shard-client.ts';
+import type { KvOp } from '../../worker/shards/shard-kv-calls.ts';
+import { stageable } from '../../worker/shards/staging.ts';
 import { DEFAULT_CACHE_POLICY } from '../support/default-cache-policy.ts';
 import { clearFaults, setFault } from '../support/faults/fault-table.ts';
 import { waitUntil } from '../support/wait-until.ts';
@@ -28,6 +30,7 @@ import {
   newRequestId,
   nextTurn,
   pattern,
+  primaryOf,
   put,
   read,
   statusOf,
@@ -222,6 +225,32 @@ describe('a shard', () => {
       requests: [{ reqId: 'to-backup', command }],
     });
     expect(answer).toMatchObject({ type: 'not-primary', view: 0, primary: 0, groupId: groupOf(0).groupId });
+  });
+
+  it('a batch keeps the order of a key when the primary lacks the chunks of a write', async () => {
+    const key = keyIn(0, 41);
+    const writes = [put(key, pattern(300_000)), put(key, 'later')].map((command) => ({
+      type: 'write',
+      reqId: newRequestId(),
+      command,
+    }));
+    const unstaged = await Promise.all(
+      writes.map(async (op) => ({ ...op, command: (await stageable(op.command)).logged }) as BatchOp),
+    );
+    const primary = await primaryOf(0);
+    expect(
+      await member(0, primary).kvBatch({
+        to: address(0, primary),
+        header: HEADER,
+        need: { level: 'linearizable' },
+        ops: unstaged,
+      }),
+    ).toMatchObject({ reason: 'chunks-missing' });
+    await waitUntil(async () => {
+      const { outcomes } = await client.kvBatch(map, writes as KvOp[], LINEARIZABLE);
+      return outcomes.every(({ type }) => type === 'result');
+    });
+    expect((await read(key))?.slice(0, 20)).toBe('later');
   });
 
   it('backups answer batches and pages that may be a little old, and no others', async () => {

@@ -1,4 +1,5 @@
 // The one call that carries gathered operations to a member.
+import { PROTOCOL_VERSION, protocolOfCommands } from '../../core/replication/state/messages.ts';
 import type {
   EdgeHeader,
   GatheredAnswer,
@@ -36,9 +37,12 @@ export async function callGathered(
   const queries = ops.flatMap((op) => (op.type === 'lookup' ? [op.query] : []));
   const [only] = queries;
   if (only === undefined) {
-    const gathered = ops.filter((op) => op.type !== 'lookup');
-    const answer = await member.gathered({ to, header, ops: gathered });
-    return { answer, outcomes: answer.type === 'gathered' ? answer.outcomes : ops.map(() => answer) };
+    return callWithOps(
+      member,
+      to,
+      header,
+      ops.filter((op) => op.type !== 'lookup'),
+    );
   }
   if (queries.length === 1) {
     // A large body comes as a stream, which belongs to the request that makes the call.
@@ -47,6 +51,25 @@ export async function callGathered(
   }
   const answer = await member.lookups({ to, header, queries });
   return { answer, outcomes: answer.type === 'looked-up' ? answer.outcomes : ops.map(() => answer) };
+}
+
+/** During an upgrade a member may refuse a call for one of its commands. It gets the others again. */
+async function callWithOps(
+  member: ShardReplicaRpc,
+  to: MemberAddress,
+  header: EdgeHeader,
+  ops: readonly GatheredOp[],
+): Promise<CommonAnswer> {
+  const protocols = ops.map((op) =>
+    op.type === 'command' ? protocolOfCommands([op.command]) : PROTOCOL_VERSION,
+  );
+  const protocol = Math.max(...protocols);
+  const answer = await member.gathered({ to, header: { ...header, protocol }, ops });
+  if (answer.type === 'gathered') return { answer, outcomes: answer.outcomes };
+  const older = answer.type === 'unknown-protocol' ? ops.filter((_, i) => protocols[i] !== protocol) : [];
+  if (older.length === 0) return { answer, outcomes: ops.map(() => answer) };
+  const again = await callWithOps(member, to, header, older);
+  return { ...again, outcomes: ops.map((op) => again.outcomes[older.indexOf(op)] ?? answer) };
 }
 
 /**

@@ -61,7 +61,8 @@ export interface ShardCallParts extends GatherParts, GateParts {
 export type Attempt<A> = (member: ShardReplicaRpc, to: MemberAddress, header: EdgeHeader) => Promise<A>;
 
 export type CallOutcome<A> =
-  | { readonly type: 'answered'; readonly answer: Exclude<A, MemberRefusal> }
+  /** `maybeDone`: an earlier try may have been carried out. */
+  | { readonly type: 'answered'; readonly answer: Exclude<A, MemberRefusal>; readonly maybeDone: boolean }
   | CallFailed;
 
 interface AnyAnswer {
@@ -260,7 +261,7 @@ export class ShardCaller {
       if (!isFailure(answer)) {
         late.close();
         this.#learnFrom(group, ended, answer.view ?? 0, options);
-        return { type: 'answered', answer: answer as never };
+        return { type: 'answered', answer: answer as never, maybeDone: call.maybeDone };
       }
       // Waiting for a slow member, or for this isolate's own event loop, leaves the other members their time.
       deadlineAt += Math.max(0, now() - begun.startedAt - limitMs);

@@ -46,7 +46,7 @@ import {
 } from './shard-call.ts';
 import type { GateParts } from './shard-gates.ts';
 import { type KvBatch, type KvOp, type KvPage, kvBatch, kvPage } from './shard-kv-calls.ts';
-import { STAGINGS_MAX, stage, stageable, type UnstagedCommand, writeDeadlineMs } from './staging.ts';
+import { orChunksMissing, sendStaged, stageable, type UnstagedCommand, writeDeadlineMs } from './staging.ts';
 import { watchSocket } from './watch-socket.ts';
 
 export type Lookup = LookedUp & { readonly groupId: string };
@@ -217,32 +217,27 @@ export class ShardClient {
     const group = groupOfKey(map, key);
     const { logged, chunks } = await stageable(command);
     const deadlineAt = this.#now() + writeDeadlineMs(chunks);
-    for (let staging = isStored ? 0 : 1; ; staging++) {
-      const leftMs = () => deadlineAt - this.#now();
-      const missing = staging === 0 ? null : await stage(this.#caller, group, chunks, leftMs);
-      if (missing !== null) return unavailable(missing);
-      const op = {
-        type: 'command',
-        reqId: reqId === '' ? this.#newRequestId() : reqId,
-        command: logged,
-      } as const;
-      const lane = command.type === 'fill' ? 'fill' : 'other';
-      const outcome = await this.#caller.ask(group, leftMs(), op, { lane, read: orChunksMissing });
-      if (outcome.type === 'failed') {
-        const { maybeDone, detail } = outcome;
-        return { type: maybeDone ? 'outcome-unknown' : 'unavailable', detail };
-      }
-      const { answer } = outcome;
-      if (answer.type === 'chunks-missing') {
-        if (staging < STAGINGS_MAX) continue;
-        return unavailable(`shard ${group.shard} does not keep the chunks of the body`);
-      }
-      if (answer.type !== 'result') throw new Error(`Unexpected answer "${answer.type}" to a write`);
-      if (command.type === 'purge' || (command.type === 'fill' && command.purges)) {
-        this.#purges.saw(answer.groupId, answer.bookmark);
-      }
-      return answer;
+    const leftMs = () => deadlineAt - this.#now();
+    const op = {
+      type: 'command',
+      reqId: reqId === '' ? this.#newRequestId() : reqId,
+      command: logged,
+    } as const;
+    const lane = command.type === 'fill' ? 'fill' : 'other';
+    const outcome = await sendStaged<Answered<CommonOutcome>>(
+      { caller: this.#caller, group, chunks, leftMs, isStored },
+      () => this.#caller.ask(group, leftMs(), op, { lane, read: orChunksMissing }),
+    );
+    if (outcome.type === 'failed') {
+      const { maybeDone, detail } = outcome;
+      return { type: maybeDone ? 'outcome-unknown' : 'unavailable', detail };
     }
+    const { answer } = outcome;
+    if (answer.type !== 'result') throw new Error(`Unexpected answer "${answer.type}" to a write`);
+    if (command.type === 'purge' || (command.type === 'fill' && command.purges)) {
+      this.#purges.saw(answer.groupId, answer.bookmark);
+    }
+    return answer;
   }
 
   async kvRead(
@@ -349,15 +344,6 @@ export class ShardClient {
     if (outcome.type !== 'answered' || outcome.answer.type !== 'too-much') return outcome;
     return this.#caller.call(group, READ_DEADLINE_MS, alone, { ...aloneOptions, isAside: true });
   }
-}
-
-interface ChunksMissing {
-  readonly type: 'chunks-missing';
-}
-
-function orChunksMissing(outcome: Answered<CommonOutcome>): Answered<CommonOutcome> | ChunksMissing {
-  const lacks = outcome.type === 'not-ready' && outcome.reason === 'chunks-missing';
-  return lacks ? { type: 'chunks-missing' } : outcome;
 }
 
 async function statusOf(caller: ShardCaller, group: ShardGroup): Promise<ShardStatus> {

@@ -4,6 +4,7 @@
 import { needOf, type ReadWish } from '../../core/replication/client/read-level.ts';
 import type { PageEntry, PageWish } from '../../core/replication/state/client-requests.ts';
 import type { PairWrite } from '../../core/replication/state/commands.ts';
+import { protocolOfCommands } from '../../core/replication/state/messages.ts';
 import type { Viewstamp } from '../../core/replication/state/viewstamp.ts';
 import { kvEntryKey } from '../../core/sharding/entry-key.ts';
 import { mayHold, shardOfKey } from '../../core/sharding/key-owners.ts';
@@ -19,8 +20,8 @@ import { groupOfKey } from './group-of-key.ts';
 import type { CallOutcome, ShardCaller, ShardFailure } from './shard-call.ts';
 import {
   type Chunk,
-  STAGINGS_MAX,
-  stage,
+  orChunksMissing,
+  sendStaged,
   stageable,
   type UnstagedCommand,
   writeDeadlineMs,
@@ -95,28 +96,19 @@ async function batchOfShard(
   const hasWrites = ops.some(({ type }) => type === 'write');
   const deadlineAt = now() + (hasWrites ? writeDeadlineMs(chunks) : READ_DEADLINE_MS);
   const need = needOf(wish, group.groupId);
-  for (let staging = 1; ; staging++) {
-    const missing = await stage(caller, group, chunks, () => deadlineAt - now());
-    if (missing !== null) return { type: 'failed', maybeDone: false, detail: missing };
-    const outcome = await caller.call(
+  const leftMs = () => deadlineAt - now();
+  const asked = { need, ops: staged.map(({ op }) => op) };
+  const protocol = protocolOfCommands(asked.ops.flatMap((op) => (op.type === 'write' ? [op.command] : [])));
+  return sendStaged<BatchAnswer>({ caller, group, chunks, leftMs }, () =>
+    caller.call(
       group,
-      deadlineAt - now(),
-      async (member, to, header): Promise<BatchAnswer | { readonly type: 'chunks-missing' }> => {
-        const answer = await member.kvBatch({ to, header, need, ops: staged.map(({ op }) => op) });
-        const lacks = answer.type === 'not-ready' && answer.reason === 'chunks-missing';
-        return lacks ? { type: 'chunks-missing' } : answer;
-      },
+      leftMs(),
+      async (member, to, header) =>
+        orChunksMissing<BatchAnswer>(await member.kvBatch({ to, header: { ...header, protocol }, ...asked })),
       // Writes go to the primary, and the reads of the same batch go with them.
       { anyMember: !hasWrites && need.level !== 'linearizable', isTypical: false },
-    );
-    if (outcome.type === 'failed') return outcome;
-    const { answer } = outcome;
-    if (answer.type !== 'chunks-missing') return { type: 'answered', answer };
-    // The member may have carried out earlier writes of the batch.
-    if (staging === STAGINGS_MAX) {
-      return { type: 'failed', maybeDone: true, detail: `shard ${group.shard} does not keep the chunks` };
-    }
-  }
+    ),
+  );
 }
 
 async function stagedOp(op: KvOp): Promise<{ readonly op: BatchOp; readonly chunks: readonly Chunk[] }> {

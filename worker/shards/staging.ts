@@ -8,7 +8,8 @@ import type { Command } from '../../core/replication/state/commands.ts';
 import { DEFAULT_LIMITS } from '../../core/replication/state/limits.ts';
 import { CHUNK_BYTES } from '../../core/replication/state/sizes.ts';
 import type { ShardGroup } from '../../durable-objects/interfaces/directory.ts';
-import type { ShardCaller } from './shard-call.ts';
+import type { MemberRefusal } from '../../durable-objects/interfaces/shard-replica.ts';
+import type { CallOutcome, ShardCaller } from './shard-call.ts';
 
 export type UnstagedCommand =
   | Unstaged<Extract<Command, { type: 'put' }>, Uint8Array>
@@ -29,7 +30,7 @@ export const INLINE_BODY_BYTES = 256 * 1024;
 /** Most bytes of writes that take effect together: they are one item of the log. */
 export const ATOMIC_BYTES_MAX = DEFAULT_LIMITS.itemBytesMax - 1_024;
 /** How often a shard gets the chunks before the edge gives up. */
-export const STAGINGS_MAX = 3;
+const STAGINGS_MAX = 3;
 
 const WRITE_DEADLINE_MS = 5_000;
 const CHUNK_DEADLINE_MS = 1_000;
@@ -83,8 +84,47 @@ async function withCopy<T>(
   }
 }
 
+/** Not a failure of the member: the caller must stage again. */
+interface ChunksMissing {
+  readonly type: 'chunks-missing';
+  readonly isPartlyDone: boolean;
+}
+
+export function orChunksMissing<A extends { readonly type: string }>(answer: A): A | ChunksMissing {
+  const refusal = answer as MemberRefusal;
+  const isMissing = refusal.type === 'not-ready' && refusal.reason === 'chunks-missing';
+  return isMissing ? { type: 'chunks-missing', isPartlyDone: refusal.isPartlyDone === true } : answer;
+}
+
+interface Staging {
+  readonly caller: ShardCaller;
+  readonly group: ShardGroup;
+  readonly chunks: readonly Chunk[];
+  leftMs(): number;
+  /** The shard has the chunks already, unless it says otherwise. */
+  readonly isStored?: boolean;
+}
+
+/** Stages the chunks and calls `send`; again if a new primary lacks them. A failure speaks for all rounds. */
+export async function sendStaged<A extends { readonly type: string }>(
+  { caller, group, chunks, leftMs, isStored = false }: Staging,
+  send: () => Promise<CallOutcome<A | ChunksMissing>>,
+): Promise<CallOutcome<A>> {
+  let maybeDone = false;
+  for (let staging = isStored ? 0 : 1; staging <= STAGINGS_MAX; staging++) {
+    const missing = staging === 0 ? null : await stage(caller, group, chunks, leftMs);
+    if (missing !== null) return { type: 'failed', maybeDone, detail: missing };
+    const outcome = await send();
+    maybeDone ||= outcome.maybeDone;
+    if (outcome.type === 'failed') return { ...outcome, maybeDone };
+    if (outcome.answer.type !== 'chunks-missing') return outcome as CallOutcome<A>;
+    maybeDone ||= (outcome.answer as ChunksMissing).isPartlyDone;
+  }
+  return { type: 'failed', maybeDone, detail: `shard ${group.shard} does not keep the chunks of the body` };
+}
+
 /** Sends the chunks to the group. null if all are there, else what went wrong. */
-export async function stage(
+async function stage(
   caller: ShardCaller,
   group: ShardGroup,
   chunks: readonly Chunk[],

@@ -4,18 +4,22 @@
 export interface BatchStep {
   readonly key: string;
   readonly isWrite: boolean;
+  /** The write names chunks. */
+  readonly isStaged?: boolean;
 }
 
 /**
  * The wave of each step, from 0. Writes of the same key share a wave, since the log keeps their order. A read after a
- * write, or a write after a read, goes to the next wave. O(steps).
+ * write, or a write after a read, goes to the next wave. So does what follows a staged write: that may be refused for
+ * its chunks and sent again, and must not be overtaken meanwhile. O(steps).
  */
 export function wavesOf(steps: readonly BatchStep[]): number[] {
-  const last = new Map<string, { readonly wave: number; readonly isWrite: boolean }>();
-  return steps.map(({ key, isWrite }) => {
-    const before = last.get(key);
-    const wave = before === undefined ? 0 : before.wave + (before.isWrite === isWrite ? 0 : 1);
-    last.set(key, { wave, isWrite });
+  const last = new Map<string, { readonly wave: number; readonly step: BatchStep }>();
+  return steps.map((step) => {
+    const before = last.get(step.key);
+    const sharesWave = before?.step.isWrite === step.isWrite && !before.step.isStaged;
+    const wave = before === undefined ? 0 : before.wave + (sharesWave ? 0 : 1);
+    last.set(step.key, { wave, step });
     return wave;
   });
 }

@@ -14,16 +14,19 @@ import type { Viewstamp } from './viewstamp.ts';
 export const PROTOCOL_VERSION = 2;
 /** For messages that carry a readmission, or a state that one has changed. */
 const READMISSION_PROTOCOL = 3;
-/** For messages with an atomic command or a touch. */
+/** For messages with an atomic command, a touch, or a put that keeps its TTL. */
 const ATOMIC_PROTOCOL = 4;
 /** For messages with a held pair: other code would evict it. */
 const HOLD_PROTOCOL = 5;
+/** For messages with a purge by `response-tag`, or its stamp. */
+const RESPONSE_TAG_PROTOCOL = 6;
 
 export const PROTOCOLS_UNDERSTOOD: ReadonlySet<number> = new Set([
   PROTOCOL_VERSION,
   READMISSION_PROTOCOL,
   ATOMIC_PROTOCOL,
   HOLD_PROTOCOL,
+  RESPONSE_TAG_PROTOCOL,
 ]);
 
 /** O(items of the message). */
@@ -34,25 +37,47 @@ export function protocolOf(body: MessageBody): number {
       return READMISSION_PROTOCOL;
     case 'prepare':
     case 'pulled':
-      return Math.max(PROTOCOL_VERSION, ...body.entries.map(protocolOfEntry));
+      return protocolOfCommands(body.entries.flatMap(({ items }) => items.map(({ command }) => command)));
     case 'snapshotPart':
-      if (body.writes.some((write) => write.type === 'putRow' && write.row.isHeld)) return HOLD_PROTOCOL;
-      return (body.end?.head.incarnations.length ?? 0) > 0 ? READMISSION_PROTOCOL : PROTOCOL_VERSION;
+      return body.writes.reduce(
+        (protocol, write) => Math.max(protocol, protocolOfWrite(write)),
+        (body.end?.head.incarnations.length ?? 0) > 0 ? READMISSION_PROTOCOL : PROTOCOL_VERSION,
+      );
     default:
       return PROTOCOL_VERSION;
   }
 }
 
-function protocolOfEntry({ items }: LogEntry): number {
-  if (items.some(({ command }) => holds(command))) return HOLD_PROTOCOL;
-  if (items.some(({ command: { type } }) => type === 'atomic' || type === 'touch')) return ATOMIC_PROTOCOL;
-  return items.some(({ command }) => command.type === 'readmit') ? READMISSION_PROTOCOL : PROTOCOL_VERSION;
+/** Also for a caller's header: a primary must not log what it cannot apply. */
+export function protocolOfCommands(commands: readonly Command[]): number {
+  return commands.reduce(
+    (protocol, command) => Math.max(protocol, protocolOfCommand(command)),
+    PROTOCOL_VERSION,
+  );
 }
 
-function holds(command: Command): boolean {
-  return command.type === 'atomic'
-    ? command.writes.some(holds)
-    : command.type === 'put' && command.hold === true;
+function protocolOfCommand(command: Command): number {
+  switch (command.type) {
+    case 'readmit':
+      return READMISSION_PROTOCOL;
+    case 'touch':
+      return ATOMIC_PROTOCOL;
+    case 'atomic':
+      return Math.max(ATOMIC_PROTOCOL, protocolOfCommands(command.writes));
+    case 'put':
+      if (command.hold === true) return HOLD_PROTOCOL;
+      return command.ttlMs === 'keep' ? ATOMIC_PROTOCOL : PROTOCOL_VERSION;
+    case 'purge':
+      return command.selector.type === 'response-tag' ? RESPONSE_TAG_PROTOCOL : PROTOCOL_VERSION;
+    default:
+      return PROTOCOL_VERSION;
+  }
+}
+
+function protocolOfWrite(write: Write): number {
+  if (write.type === 'putRow' && write.row.isHeld) return HOLD_PROTOCOL;
+  const isResponseTag = write.type === 'invalidation' && write.row.scope.startsWith('response-tag:');
+  return isResponseTag ? RESPONSE_TAG_PROTOCOL : PROTOCOL_VERSION;
 }
 
 /** A member's own time, and the life whose clock gave it. It is never compared with another member's. */

@@ -40,7 +40,7 @@ function shards(answers: (group: ShardGroup, after: string | null) => boolean): 
         groupId: group.groupId,
         bookmark: { view: 0, op: from },
       };
-      return { type: 'answered', answer: answer as never };
+      return { type: 'answered', maybeDone: false, answer: answer as never };
     },
   };
 }

@@ -104,6 +104,9 @@ describe('a held pair', () => {
       commit: 0,
     });
     expect(protocolOf(prepare(put(LOCK, 'plain')))).toBe(2);
+    expect(protocolOf(prepare(put(LOCK, 'plain', { ttlMs: 'keep' })))).toBe(4);
+    expect(protocolOf(prepare({ type: 'purge', selector: { type: 'tag', tag: 't' } }))).toBe(2);
+    expect(protocolOf(prepare({ type: 'purge', selector: { type: 'response-tag', tag: 't' } }))).toBe(6);
     expect(protocolOf(prepare(take()))).toBe(5);
     expect(protocolOf(prepare({ type: 'atomic', writes: [take()] }))).toBe(5);
     const group = new Solo();

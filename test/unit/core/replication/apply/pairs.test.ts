@@ -302,6 +302,11 @@ describe('a batch', () => {
   it.each([
     ['of different keys is one wave', [write('a'), read('b'), write('c')], [0, 0, 0]],
     ['of writes of one key is one wave: the log keeps their order', [write('a'), write('a')], [0, 0]],
+    [
+      'lets no write overtake a large one of its key',
+      [write('a'), { ...write('a'), isStaged: true }, write('a'), write('a'), write('b')],
+      [0, 0, 1, 1, 0],
+    ],
     ['reads after a write what that wrote', [write('a'), read('a'), read('b')], [0, 1, 0]],
     ['reads before a write what was there', [read('a'), write('a'), read('a')], [0, 1, 2]],
     ['that is empty has no waves', [], []],

@@ -161,6 +161,26 @@ describe('group commit', () => {
     expect(byBytes.store.logEntries(2, 1e6).map(({ items }) => items.length)).toEqual([1, 1, 1, 1]);
   });
 
+  it('a small command does not overtake a large one that the queue has no room for', () => {
+    const primary = warmedUp({ queueBytesMax: 10_000 });
+    const clients = [10, 20_000, 10].map((bytes, i) => ({
+      id: 100 + i,
+      request: {
+        type: 'command',
+        reqId: `r${i}`,
+        command: put(KEY, '', { value: text('m', bytes) }),
+      } as const,
+    }));
+    primary.run({ type: 'clients', clients });
+    expect(clients.map(({ id }) => primary.answerTo(id)?.type)).toEqual([
+      undefined,
+      'overloaded',
+      'overloaded',
+    ]);
+    primary.hear(1, ok(2));
+    expect(primary.answerTo(100)).toMatchObject({ type: 'result' });
+  });
+
   it('a full queue and a command that is too large are refused at once', () => {
     const primary = warmedUp({ queueMax: 6 });
     for (let i = 0; i < 6; i++) submit(primary, `w${i}`);
