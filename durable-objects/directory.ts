@@ -1,6 +1,7 @@
 // The information that all edges must agree on, and that no request waits for: configuration versions, health
 // verdicts, the shard map and the births of its members. It is one object, and each change is one synchronous
-// transaction, so if two administrators change the same version, exactly one succeeds.
+// transaction, so if two administrators change the same version, exactly one succeeds. What could not be learnt again
+// is confirmed only once a witness has a copy (core/directory).
 
 import type { ConfigVersion, VersionSummary } from '../core/api/config.ts';
 import { diffConfigs } from '../core/config/diff.ts';
@@ -17,6 +18,8 @@ import {
   shardsAsked,
   shardsOfNewState,
 } from '../core/config/validate/shards-of-state.ts';
+import { knowsMore, type RunningNumbers } from '../core/directory/witnesses.ts';
+import { CATALOGUE } from '../core/events/catalogue.ts';
 import type { NewEvent } from '../core/events/event.ts';
 import { previewPool } from '../core/load-balancing/selection/preview-shares.ts';
 import type { LoggedPurge } from '../core/purging/only-copy.ts';
@@ -24,13 +27,15 @@ import type { BoundNews } from '../core/replication/state/client-requests.ts';
 import { BOUND_MS } from '../core/replication/state/limits.ts';
 import { CurrentConfig } from './directory/current-config.ts';
 import { EndedSessions } from './directory/ended-sessions.ts';
-import { MetaStore } from './directory/meta-store.ts';
+import { MetaStore, randomId } from './directory/meta-store.ts';
 import { MonitorOutbox } from './directory/monitor-outbox.ts';
 import { ProofBook } from './directory/proof-book.ts';
+import { RecordStore } from './directory/record-store.ts';
 import { ShardRegistry } from './directory/shard-registry.ts';
 import { eventOfVerdict } from './directory/verdict-event.ts';
 import { VerdictStore } from './directory/verdict-store.ts';
 import { VersionStore } from './directory/version-store.ts';
+import { type Acquaintance, newAcquaintance, WitnessLink } from './directory/witness-link.ts';
 import type {
   BirthAnswer,
   ChangeAnswer,
@@ -43,17 +48,22 @@ import type {
   SnapshotAnswer,
   SnapshotQuestion,
 } from './interfaces/directory.ts';
-import { healthMonitorOf, recordEvents } from './shared/other-objects.ts';
+import { healthMonitorOf, recordEvents, witnessOf } from './shared/other-objects.ts';
 import { ResumableObject } from './shared/resumable-object.ts';
+import { within } from './shared/within.ts';
 
 type ConfigRules = typeof import('./directory/config-rules.ts');
 
 interface DirectoryEnv {
+  readonly DIRECTORY: DurableObjectNamespace;
+  readonly SHARD_REPLICA: DurableObjectNamespace;
   readonly HEALTH_MONITOR: DurableObjectNamespace;
   readonly TELEMETRY: DurableObjectNamespace;
   /** The edges use the same environment, so what is set here is set there. */
   readonly ROUNDEL_AFFINITY_SECRET?: string;
   readonly ROUNDEL_HOME?: string;
+  /** Set by the local start if it has found files of members. */
+  readonly ROUNDEL_HAS_MEMBERS?: string;
 }
 
 /** Limit for a document as JSON text. It must fit into a row (2 MB). */
@@ -63,6 +73,9 @@ const DOUBTS_TOLD_MAX = 20;
 
 const RETRY_MS_MIN = 1_000;
 const RETRY_MS_MAX = 60_000;
+
+/** By object id. So waking up from hibernation costs no call to the witnesses. */
+const acquaintances = new Map<string, Acquaintance>();
 
 type ShardsAnswer =
   | { readonly type: 'as-they-are' }
@@ -77,7 +90,9 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
   readonly #outbox: MonitorOutbox;
   readonly #endedSessions: EndedSessions;
   readonly #proofs = new ProofBook();
-  readonly #deployment: string;
+  readonly #stored: RecordStore;
+  readonly #witnesses: WitnessLink;
+  #deployment: string;
   /** Loaded before the first call. */
   #rules!: ConfigRules;
   readonly #config: CurrentConfig;
@@ -103,6 +118,29 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
     this.#outbox = new MonitorOutbox(sql, (pool, vantage) =>
       healthMonitorOf(env.HEALTH_MONITOR, pool, vantage),
     );
+    this.#stored = new RecordStore({
+      meta: this.#meta,
+      versions: this.#versions,
+      shards: this.#shards,
+      verdicts: this.#verdicts,
+      endedSessions: this.#endedSessions,
+    });
+    const known = acquaintances.get(`${ctx.id}`) ?? newAcquaintance();
+    acquaintances.set(`${ctx.id}`, known);
+    this.#witnesses = new WitnessLink({
+      record: this.#stored,
+      known,
+      hasMembers: env.ROUNDEL_HAS_MEMBERS !== undefined,
+      now: () => Date.now(),
+      randomId,
+      ask: (witness, offer) => witnessOf(env, ctx.id, witness).witness(offer),
+      within,
+      transaction: (body) => this.#transaction(body),
+      recover: (text, cause) => this.#recover(text, cause, []),
+      started: () => this.#askForVerdicts(),
+      unsettled: () => this.#retryLater(),
+      warn: (line) => console.warn(line),
+    });
     ctx.blockConcurrencyWhile(async () => {
       this.#rules = await import('./directory/config-rules.ts');
       this.#tellOfUselessHome(env.ROUNDEL_HOME ?? '');
@@ -111,10 +149,12 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
   }
 
   async snapshot(question: SnapshotQuestion): Promise<SnapshotAnswer> {
+    await this.#witnesses.ready();
+    if (knowsMore(question, this.#stored.numbers())) await this.#overtake(question);
     const { version } = this.#versions.current();
     if (question.proofs) this.#proofs.take(version, question.version, question.proofs, Date.now());
     const healthEpoch = this.#verdicts.epoch();
-    const shardMap = this.#shards.map();
+    const shardMap = this.#map();
     return {
       version,
       healthEpoch,
@@ -127,40 +167,45 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
   }
 
   async newest(): Promise<NewestThereIs> {
+    await this.#witnesses.ready();
     return {
-      mapEpoch: this.#shards.map().epoch,
+      mapEpoch: this.#map().epoch,
       configVersion: this.#versions.current().version,
       healthEpoch: this.#verdicts.epoch(),
     };
   }
 
   async change(request: ChangeRequest): Promise<ChangeAnswer> {
-    return this.#change(request, null);
+    return this.#changeAndTell(request, null);
   }
 
   async adoptFile(document: unknown, digest: string): Promise<ChangeAnswer> {
+    await this.#witnesses.ready();
     if (this.#meta.read('fileDigest') === digest) {
       return { type: 'unchanged', version: summaryOf(this.#versions.current()) };
     }
     const edit = { type: 'replace', document } as const;
-    return this.#change({ edit, by: 'file', ifMatch: null, dryRun: false }, digest);
+    return this.#changeAndTell({ edit, by: 'file', ifMatch: null, dryRun: false }, digest);
   }
 
   async current(): Promise<ConfigVersion> {
+    await this.#witnesses.ready();
     return this.#versions.current();
   }
 
   async version(version: number): Promise<ConfigVersion | null> {
+    await this.#witnesses.ready();
     return this.#versions.find(version);
   }
 
   async versions(): Promise<VersionSummary[]> {
+    await this.#witnesses.ready();
     return this.#versions.list();
   }
 
   async registerBirth(shard: number, member: number, nonce: string, name?: string): Promise<BirthAnswer> {
     const birth = { shard, member, nonce, name };
-    const { reborn, answer } = this.#transaction(() => ({
+    const { reborn, answer } = await this.#witnessed(() => ({
       reborn: this.#shards.replaceLostCache(birth),
       answer: this.#shards.registerBirth(birth, Date.now()),
     }));
@@ -169,11 +214,12 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
   }
 
   async keepPurges(newest: Readonly<Record<string, LoggedPurge>>): Promise<readonly string[]> {
+    await this.#witnesses.ready();
     return this.#transaction(() => this.#shards.keepPurges(newest));
   }
 
   async declareLost(shard: number, member: number, by: string): Promise<boolean> {
-    const isKnown = this.#transaction(() => this.#shards.declareLost(shard, member));
+    const isKnown = await this.#witnessed(() => this.#shards.declareLost(shard, member));
     if (isKnown) {
       const detail = { shard, member, by };
       this.#record([{ at: Date.now(), type: 'member-declared-lost', subject: `shard-${shard}`, detail }]);
@@ -182,7 +228,7 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
   }
 
   async rebirth(shard: number, groupId: string, by: string): Promise<RebirthAnswer> {
-    const answer = this.#transaction(() => this.#shards.rebirth(shard, groupId));
+    const answer = await this.#witnessed(() => this.#shards.rebirth(shard, groupId));
     this.#recordRebirth(shard, answer, by);
     return answer;
   }
@@ -195,14 +241,16 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
   }
 
   async shardMap(): Promise<ShardMap> {
-    return this.#shards.map();
+    await this.#witnesses.ready();
+    return this.#map();
   }
 
   async endSession(id: string, until: number): Promise<void> {
-    this.#endedSessions.add(id, until, Date.now());
+    await this.#witnessed(() => this.#endedSessions.add(id, until, Date.now()));
   }
 
   async isSessionEnded(id: string): Promise<boolean> {
+    await this.#witnesses.ready();
     return this.#endedSessions.has(id);
   }
 
@@ -211,6 +259,7 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
     vantage: string,
     verdicts: Record<string, HealthVerdict>,
   ): Promise<void> {
+    await this.#witnesses.ready();
     const { config } = this.#config.get();
     const definition = Object.hasOwn(config.pools, pool) ? config.pools[pool] : undefined;
     if (definition === undefined) return;
@@ -224,9 +273,71 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
     return this.#proofs.of(this.#versions.current().version, pool, Date.now());
   }
 
-  /** Repeats deliveries that failed or that a restart interrupted. */
+  /** Repeats deliveries and copies that failed or that a restart interrupted. */
   override async alarm(): Promise<void> {
+    // An empty Directory has nothing to deliver, and its next caller tries again.
+    const isReady = await this.#witnesses.ready().then(
+      () => true,
+      () => false,
+    );
+    if (!isReady) return;
+    await this.#witnesses.catchUp();
     await this.#deliver();
+    if (!this.#isAllTold()) this.#retryMs = Math.min(2 * this.#retryMs, RETRY_MS_MAX);
+  }
+
+  /** Makes a change in one transaction, and resolves when a witness has it. */
+  async #witnessed<T>(change: () => T): Promise<T> {
+    await this.#witnesses.ready();
+    const result = this.#transaction(change);
+    await this.#witnesses.confirm();
+    return result;
+  }
+
+  /** A new map need not wait for a witness: no member can be born before one has it. */
+  #map(): ShardMap {
+    if (this.#shards.isKnown()) return this.#shards.map();
+    const map = this.#shards.map();
+    this.ctx.waitUntil(this.#witnesses.confirm().catch(() => {}));
+    return map;
+  }
+
+  /** The edge would ignore this Directory's answers, even if the witnesses know no more than it does. */
+  async #overtake(edge: RunningNumbers): Promise<void> {
+    await this.#witnesses.look();
+    this.#map();
+    if (!knowsMore(edge, this.#stored.numbers())) return;
+    this.#transaction(() => this.#recover(null, 'rolled-back', [edge]));
+    await this.#witnesses.confirm().catch(() => {});
+  }
+
+  /** Call within a transaction. */
+  #recover(text: string | null, cause: 'lost' | 'rolled-back', others: readonly RunningNumbers[]): void {
+    const at = Date.now();
+    const before = this.#config.orEmpty();
+    const detail = { cause, version: this.#stored.recover(text, others, at) };
+    const after = this.#config.orEmpty();
+    this.#deployment = this.#meta.deployment();
+    this.#verdicts.keepOnly(after, at);
+    this.#outbox.add(before, after, this.#versions.current().version);
+    this.#askForVerdicts();
+    const event = { at, type: 'directory-recovered', subject: 'directory' } as const;
+    // The terminal shows no events from before the start was complete.
+    console.warn(CATALOGUE[event.type].message({ ...event, ...detail }));
+    this.#record([{ ...event, detail }]);
+  }
+
+  /** Witnesses keep no verdicts, so they cannot tell whether these were set back. */
+  #askForVerdicts(): void {
+    this.#outbox.addAll(this.#config.orEmpty(), this.#versions.current().version);
+    if (!this.#outbox.isEmpty()) this.#deliverSoon();
+  }
+
+  async #changeAndTell(request: ChangeRequest, fileDigest: string | null): Promise<ChangeAnswer> {
+    await this.#witnesses.ready();
+    const answer = this.#change(request, fileDigest);
+    if (answer.type === 'changed' || answer.type === 'unchanged') await this.#witnesses.confirm();
+    return answer;
   }
 
   /**
@@ -343,17 +454,24 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
 
   /** Sets the alarm first, which repeats the delivery if it fails or a restart interrupts it. */
   #deliverSoon(): void {
-    this.ctx.waitUntil(this.ctx.storage.setAlarm(Date.now() + this.#retryMs));
+    this.#retryLater();
     this.ctx.waitUntil(this.#deliver());
   }
 
+  #retryLater(): void {
+    this.ctx.waitUntil(this.ctx.storage.setAlarm(Date.now() + this.#retryMs));
+  }
+
+  #isAllTold(): boolean {
+    return this.#outbox.isEmpty() && this.#witnesses.isSettled();
+  }
+
   async #deliver(): Promise<void> {
-    const allTold = await this.#outbox.deliver(() => this.#config.get());
-    if (allTold) {
+    await this.#outbox.deliver(() => this.#config.get());
+    if (this.#isAllTold()) {
       this.#retryMs = RETRY_MS_MIN;
       await this.ctx.storage.deleteAlarm();
     } else {
-      this.#retryMs = Math.min(2 * this.#retryMs, RETRY_MS_MAX);
       await this.ctx.storage.setAlarm(Date.now() + this.#retryMs);
     }
   }

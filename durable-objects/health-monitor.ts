@@ -16,6 +16,7 @@ import {
   earliestProbeAt,
   type MonitorState,
   markReported,
+  markUnreported,
   probedBackend,
   probeStates,
   redefine,
@@ -101,9 +102,10 @@ export class HealthMonitor extends ResumableObject<HealthMonitorEnv> implements 
     this.#assignment = { pool, vantage, version, definition };
     this.#ways.clear();
     this.#probesMax = Number.POSITIVE_INFINITY;
-    this.#state = redefine(this.#state, definition, Date.now());
+    this.#state = markUnreported(redefine(this.#state, definition, Date.now()));
     this.#store.writeAssignment(this.#assignment);
     this.#store.writeState(this.#state);
+    this.ctx.waitUntil(this.#report());
     await this.#arm();
   }
 

@@ -2,6 +2,7 @@
 // (birth before identity, boot before anything else, one event at a time) and turns calls into events.
 // core/replication decides about the protocol, core/cache about stored responses.
 import { free } from '../core/cache/segments.ts';
+import type { Offer, Testimony } from '../core/directory/witnesses.ts';
 import { OnlyCopy } from '../core/purging/only-copy.ts';
 import type { FillToken, PurgeSelector } from '../core/replication/state/commands.ts';
 import { PROTOCOLS_UNDERSTOOD } from '../core/replication/state/messages.ts';
@@ -35,6 +36,7 @@ import type {
   SubmitAnswer,
   SubmitRequest,
 } from './interfaces/shard-replica.ts';
+import type { WitnessRpc } from './interfaces/witness.ts';
 import { runBatch } from './shard-replica/batch.ts';
 import { Birth, BirthRecord } from './shard-replica/birth.ts';
 import { checked, checkStaged } from './shard-replica/chunk-hash.ts';
@@ -62,6 +64,7 @@ import {
 import { type ReplicaSurroundings, RunningReplica } from './shard-replica/run-effects.ts';
 import { submitAll } from './shard-replica/submit.ts';
 import { Watchers } from './shard-replica/watchers.ts';
+import { testify } from './shard-replica/witness.ts';
 import { countedSql, WorkCount } from './shard-replica/work-count.ts';
 import { directoryOf, recordEvents } from './shared/other-objects.ts';
 import { ResumableObject } from './shared/resumable-object.ts';
@@ -82,7 +85,7 @@ const ALARM_RETRY_MS = 30_000;
 
 export class ShardReplica
   extends ResumableObject<ShardReplicaEnv>
-  implements ShardReplicaRpc, PurgedMemberRpc
+  implements ShardReplicaRpc, PurgedMemberRpc, WitnessRpc
 {
   readonly #store: SqliteStore;
   readonly #birthRecord: BirthRecord;
@@ -246,6 +249,10 @@ export class ShardReplica
 
   spend(request: SpendRequest): Promise<SpendAnswer> {
     return this.#rates.spend(request);
+  }
+
+  async witness(offer: Offer): Promise<Testimony> {
+    return testify(this.ctx.storage, offer);
   }
 
   async forget({ name }: MemberAddress): Promise<void> {

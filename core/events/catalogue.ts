@@ -283,6 +283,12 @@ export const CATALOGUE = {
     when: 'a shard was reset (`rebirth`)',
     message: ({ shard }: With<'shard'>) => `shard ${shard} starts again, empty`,
   },
+  'directory-recovered': {
+    severity: 'warning',
+    when: "the Directory's storage was lost or rolled back, and it [recovered](operations.md#the-directory)",
+    message: ({ cause, version }: With<'cause' | 'version'>) =>
+      `the Directory's storage was ${cause === 'lost' ? 'lost' : 'rolled back'}: it recovered the shard map and configuration ${version}`,
+  },
   'calls-too-deep': { severity: 'info', when: 'a chain of calls between objects grew too long' },
   'load-shed': {
     severity: 'error',

@@ -16,7 +16,7 @@ export class EndedSessions {
 
   /** `until`: when the session would have ended, epoch ms. */
   add(id: string, until: number, nowMs: number): void {
-    const kept = Object.entries({ ...this.#read(), [id]: until })
+    const kept = Object.entries({ ...this.all(), [id]: until })
       .filter(([, end]) => end > nowMs)
       .sort(([, a], [, b]) => b - a)
       .slice(0, KEPT_MAX);
@@ -24,10 +24,10 @@ export class EndedSessions {
   }
 
   has(id: string): boolean {
-    return Object.hasOwn(this.#read(), id);
+    return Object.hasOwn(this.all(), id);
   }
 
-  #read(): Ended {
+  all(): Ended {
     return (this.#meta.read(NAME) as Ended | undefined) ?? {};
   }
 }

@@ -24,6 +24,21 @@ export class MetaStore {
     return made;
   }
 
+  /** In the order of the names. */
+  all(except: readonly string[]): Record<string, unknown> {
+    const rows = this.#sql
+      .exec<{ name: string; value: string }>('SELECT * FROM meta ORDER BY name')
+      .toArray();
+    return Object.fromEntries(
+      rows.filter(({ name }) => !except.includes(name)).map(({ name, value }) => [name, JSON.parse(value)]),
+    );
+  }
+
+  replaceAll(values: Readonly<Record<string, unknown>>, except: readonly string[]): void {
+    for (const name of Object.keys(this.all(except))) this.#sql.exec('DELETE FROM meta WHERE name = ?', name);
+    for (const [name, value] of Object.entries(values)) this.write(name, value);
+  }
+
   write(name: string, value: unknown): void {
     this.#sql.exec(
       'INSERT INTO meta VALUES (?, ?) ON CONFLICT (name) DO UPDATE SET value = excluded.value',

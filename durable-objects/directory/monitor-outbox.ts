@@ -24,7 +24,7 @@ const BATCH = 6;
 export class MonitorOutbox {
   readonly #sql: SqlStorage;
   readonly #monitorOf: MonitorOf;
-  #running: Promise<boolean> | null = null;
+  #running: Promise<void> | null = null;
 
   constructor(sql: SqlStorage, monitorOf: MonitorOf) {
     this.#sql = sql;
@@ -39,32 +39,43 @@ export class MonitorOutbox {
     for (const pool of new Set([...Object.keys(before.pools), ...Object.keys(after.pools)])) {
       for (const vantage of new Set([...vantagesIn(before, pool), ...vantagesIn(after, pool)])) {
         if (jsonEquals(probedPool(before, pool, vantage), probedPool(after, pool, vantage))) continue;
-        this.#sql.exec(
-          `INSERT INTO monitors_to_tell VALUES (?, ?, ?)
-             ON CONFLICT (pool, vantage) DO UPDATE SET version = excluded.version`,
-          ...[pool, vantage, version],
-        );
+        this.#add(pool, vantage, version);
       }
     }
+  }
+
+  /** Every monitor that `config` has. */
+  addAll(config: Config, version: number): void {
+    for (const pool of Object.keys(config.pools)) {
+      for (const vantage of vantagesIn(config, pool)) this.#add(pool, vantage, version);
+    }
+  }
+
+  #add(pool: string, vantage: string, version: number): void {
+    this.#sql.exec(
+      `INSERT INTO monitors_to_tell VALUES (?, ?, ?)
+         ON CONFLICT (pool, vantage) DO UPDATE SET version = excluded.version`,
+      ...[pool, vantage, version],
+    );
   }
 
   isEmpty(): boolean {
     return this.#sql.exec('SELECT 1 FROM monitors_to_tell LIMIT 1').toArray().length === 0;
   }
 
-  /** Tells every monitor in the list once. Returns true if none is left. Runs once at a time and never throws. */
-  async deliver(current: () => Current): Promise<boolean> {
+  /** Tells every monitor in the list once. Runs once at a time and never throws. */
+  async deliver(current: () => Current): Promise<void> {
     this.#running ??= this.#deliverAll(current).finally(() => {
       this.#running = null;
     });
     return this.#running;
   }
 
-  async #deliverAll(current: () => Current): Promise<boolean> {
+  async #deliverAll(current: () => Current): Promise<void> {
     const tried = new Set<string>();
     for (;;) {
       const waiting = this.#waiting().filter((one) => !tried.has(keyOf(one)));
-      if (waiting.length === 0) return this.isEmpty();
+      if (waiting.length === 0) return;
       await Promise.all(
         waiting.slice(0, BATCH).map(async (one) => {
           tried.add(keyOf(one));

@@ -5,6 +5,7 @@ import {
   regionsOfCache,
   type ShardsOfState,
 } from '../../core/config/validate/shards-of-state.ts';
+import { RECOVERY_LEAP } from '../../core/directory/witnesses.ts';
 import { isOnlyCopyOfResponses, type LoggedPurge } from '../../core/purging/only-copy.ts';
 import { newGroupId } from '../../core/replication/state/fence.ts';
 import { isNewer } from '../../core/replication/state/viewstamp.ts';
@@ -18,6 +19,14 @@ interface BirthCall {
   readonly member: number;
   readonly nonce: string;
   readonly name: string | undefined;
+}
+
+type BirthRow = { groupId: string; member: number; nonce: string; bornAt: number; incarnation: number };
+
+export interface Births {
+  readonly births: readonly BirthRow[];
+  /** Nonces of storages that were replaced. */
+  readonly formerBirths: readonly string[];
 }
 
 /** Stored as the nonce of a member whose storage was declared lost. */
@@ -111,7 +120,8 @@ export class ShardRegistry {
   #incarnationOf(groupId: string, member: number, nonce: string, nowMs: number): number {
     const recorded = this.#birth(groupId, member);
     if (recorded?.nonce === nonce) return recorded.incarnation;
-    const incarnation = (recorded?.incarnation ?? 0) + 1;
+    const incarnation =
+      recorded === undefined ? 1 : Math.max(recorded.incarnation + 1, this.#incarnationMin());
     if (recorded !== undefined) {
       this.#sql.exec('INSERT INTO formerBirths VALUES (?) ON CONFLICT DO NOTHING', recorded.nonce);
     }
@@ -182,6 +192,45 @@ export class ShardRegistry {
       this.#keep({ ...map, epoch: map.epoch + 1, groups });
     }
     return map.groups.flatMap(({ groupId }) => (Object.hasOwn(newest, groupId) ? [groupId] : []));
+  }
+
+  /** Of the groups in the map. */
+  births(): Births {
+    const groupIds = new Set(this.#map?.groups.map(({ groupId }) => groupId));
+    const births = this.#sql.exec<BirthRow>('SELECT * FROM births ORDER BY groupId, member').toArray();
+    const former = this.#sql
+      .exec<{ nonce: string }>('SELECT nonce FROM formerBirths ORDER BY nonce')
+      .toArray();
+    return {
+      births: births.filter(({ groupId }) => groupIds.has(groupId)),
+      formerBirths: former.map(({ nonce }) => nonce),
+    };
+  }
+
+  /**
+   * Call within a transaction, once `meta` has the recovered settings and map. A group with the only copy of its
+   * responses starts anew, because its newest purge is no longer known.
+   */
+  recover({ births, formerBirths }: Births, epoch: number): void {
+    const known = [...births, ...this.births().births].map(({ incarnation }) => incarnation);
+    this.#meta.write('incarnationMin', Math.max(this.#incarnationMin(), ...known) + RECOVERY_LEAP);
+    for (const { groupId, member, nonce, bornAt, incarnation } of births) {
+      this.#sql.exec(
+        'INSERT OR REPLACE INTO births (groupId, member, nonce, bornAt, incarnation) VALUES (?, ?, ?, ?, ?)',
+        ...[groupId, member, nonce, bornAt, incarnation],
+      );
+    }
+    for (const nonce of formerBirths) this.#sql.exec('INSERT OR IGNORE INTO formerBirths VALUES (?)', nonce);
+    this.#settings = readSettings(this.#meta);
+    this.#map = (this.#meta.read('shardMap') as ShardMap | undefined) ?? null;
+    if (this.#map === null) return;
+    const { groups } = this.#keep({ ...this.#map, epoch });
+    for (const { shard, groupId } of groups.filter(isOnlyCopyOfResponses)) this.rebirth(shard, groupId);
+  }
+
+  /** Above every incarnation that a lost history may have given out. */
+  #incarnationMin(): number {
+    return (this.#meta.read('incarnationMin') as number | undefined) ?? 0;
   }
 
   #birth(groupId: string, member: number): { nonce: string; incarnation: number } | undefined {

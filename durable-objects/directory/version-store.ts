@@ -53,8 +53,19 @@ export class VersionStore {
   append(document: ConfigDocument, createdBy: string, nowMs: number): ConfigVersion {
     const version = this.#current.version + 1;
     this.#current = this.#insert(version, nowMs, createdBy, document);
-    this.#sql.exec('DELETE FROM config_versions WHERE version <= ?', version - VERSIONS_MAX);
+    // By count, since a recovery leaps over numbers.
+    this.#sql.exec(
+      `DELETE FROM config_versions WHERE version <=
+         (SELECT version FROM config_versions ORDER BY version DESC LIMIT 1 OFFSET ${VERSIONS_MAX})`,
+    );
     return this.#current;
+  }
+
+  /** Call within a transaction. Puts a witness's version into the history, and goes on with its content as `version`. */
+  recover(copy: ConfigVersion, version: number, nowMs: number): void {
+    this.#sql.exec('DELETE FROM config_versions WHERE version = ?', copy.version);
+    this.#insert(copy.version, copy.createdAt, copy.createdBy, copy.config);
+    this.#current = this.#insert(version, nowMs, 'recovery', copy.config);
   }
 
   #insert(version: number, createdAt: number, createdBy: string, document: ConfigDocument): ConfigVersion {

@@ -172,6 +172,15 @@ export function markReported(state: MonitorState, verdicts: Record<string, Healt
   return { epoch: state.epoch, backends: Object.fromEntries(backends) };
 }
 
+/** For a Directory that may have lost them. It ignores those that it has. */
+export function markUnreported(state: MonitorState): MonitorState {
+  const backends = Object.entries(state.backends).map(([id, backend]): [string, ProbedBackend] => [
+    id,
+    { ...backend, unreported: backend.epoch > 0 },
+  ]);
+  return { epoch: state.epoch, backends: Object.fromEntries(backends) };
+}
+
 export function probeStates(state: MonitorState): Record<string, BackendProbeState> {
   return Object.fromEntries(
     Object.entries(state.backends).map(

@@ -34,7 +34,7 @@ export interface ProbeRound {
 export interface HealthMonitorRpc {
   /**
    * Idempotent; ignores a `version` older than the known one. Null ends probing, because the pool is gone or is no
-   * longer probed from this vantage.
+   * longer probed from this vantage. The monitor then reports all its verdicts again.
    */
   configure(
     pool: string,

@@ -2,10 +2,12 @@
 
 import { healthMonitor, homeOf, singleObject } from '../../core/config/named-objects.ts';
 import type { Region } from '../../core/config/schema/regions.ts';
+import { WITNESS_NAMES, witnessRegion } from '../../core/directory/witnesses.ts';
 import type { NewEvent } from '../../core/events/event.ts';
 import type { DirectoryRpc } from '../interfaces/directory.ts';
 import type { HealthMonitorRpc } from '../interfaces/health-monitor.ts';
 import type { TelemetryRpc } from '../interfaces/telemetry.ts';
+import type { WitnessRpc } from '../interfaces/witness.ts';
 
 interface Home {
   readonly ROUNDEL_HOME?: string;
@@ -13,6 +15,18 @@ interface Home {
 
 export function directoryOf(env: Home & { readonly DIRECTORY: DurableObjectNamespace }): DirectoryRpc {
   return singleObject(env.DIRECTORY, 'directory', homeOf(env.ROUNDEL_HOME));
+}
+
+/** Any other object of the Directory's class has witnesses of its own, so that it cannot overwrite these. */
+export function witnessOf(
+  env: Home & Record<'DIRECTORY' | 'SHARD_REPLICA', DurableObjectNamespace>,
+  directory: DurableObjectId,
+  witness: number,
+): WitnessRpc {
+  const suffix = env.DIRECTORY.idFromName('directory').equals(directory) ? '' : `/${directory}`;
+  const id = env.SHARD_REPLICA.idFromName(`${WITNESS_NAMES[witness]}${suffix}`);
+  const locationHint = witnessRegion(witness, homeOf(env.ROUNDEL_HOME)) as DurableObjectLocationHint;
+  return env.SHARD_REPLICA.get(id, { locationHint }) as unknown as WitnessRpc;
 }
 
 export function healthMonitorOf(

@@ -4,6 +4,8 @@ import { writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { StartError, sentenceOf } from '../support/start-error.ts';
 import { type Control, clientOf } from '../workerd/call-edge.ts';
+import type { StateFolder } from '../workerd/state-folder.ts';
+import { hasMembers } from '../workerd/stored-objects.ts';
 import { adoptConfig, documentDigest } from './adopt-config.ts';
 import { configFile } from './config-file.ts';
 import { isDemoConfig } from './demo-config.ts';
@@ -21,6 +23,13 @@ export function readConfigFile(file: string, folder: string): InitialConfig {
   return { type: 'file', path, text: JSON.stringify(document) };
 }
 
+const noteFileOf = (stateFolder: string): string => join(stateFolder, 'config-given');
+
+/** Call before a start. Only beside members is the Directory sure not to start empty, whatever the note says. */
+export function dropNoteIfMayBeEmpty({ path, objectsFolder }: StateFolder): void {
+  if (!hasMembers(objectsFolder)) rmSync(noteFileOf(path), { force: true });
+}
+
 /**
  * The step that hands it to the edge; null when the state has it from an earlier start. The Directory decides in the
  * end: the note in the state folder only spares the step.
@@ -30,7 +39,7 @@ export function adoptionOf(
   stateFolder: string,
   say: (line: string) => void = () => {},
 ): ((control: Control) => Promise<void>) | null {
-  const noteFile = join(stateFolder, 'config-given');
+  const noteFile = noteFileOf(stateFolder);
   const note = `${config.type} ${documentDigest(config.text)}\n`;
   if (existsSync(noteFile) && readFileSync(noteFile, 'utf8') === note) return null;
   return async (control) => {

@@ -18,7 +18,7 @@ import { openStateFolder } from '../workerd/state-folder.ts';
 import { workerSettings } from '../workerd/worker-settings.ts';
 import { openAccessLog } from './access-log.ts';
 import { DEMO_ORIGINS, demoConfig, isDemoConfig } from './demo-config.ts';
-import { adoptionOf, type InitialConfig, readConfigFile } from './initial-config.ts';
+import { adoptionOf, dropNoteIfMayBeEmpty, type InitialConfig, readConfigFile } from './initial-config.ts';
 import { checkDescriptorLimit, checkPorts } from './preflight.ts';
 import { limitsInFlight, processesToRun } from './processes-to-run.ts';
 import { reloadConfig } from './reload-config.ts';
@@ -122,6 +122,7 @@ async function start(options: StartOptions): Promise<void> {
   }
   const adminToken = settings.ROUNDEL_ADMIN_TOKEN ?? state.adminToken();
   const processes = await processesToRun(options.processes, say);
+  dropNoteIfMayBeEmpty(state);
   const serving: ServeOptions = {
     state,
     host: options.host,

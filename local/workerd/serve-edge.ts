@@ -1,6 +1,7 @@
 // Brings up the product on plain workerd over a state folder: bundle, configuration, process, readiness. What
 // `npm start` and the end-to-end tests share.
 import type { RequestOptions } from 'node:http';
+import { NO_MAP } from '../../core/directory/refusals.ts';
 import type { Bundle } from '../bundle/build-bundle.ts';
 import { findBundle } from '../bundle/find-bundle.ts';
 import { readWranglerConfig } from '../bundle/wrangler-config.ts';
@@ -9,6 +10,7 @@ import { bracketed, type Control, callEdge, type EdgeAnswer, reachable } from '.
 import { EdgeProcesses, type ProcessRole } from './edge-processes.ts';
 import type { RunningWorkerd } from './run-workerd.ts';
 import type { StateFolder } from './state-folder.ts';
+import { hasMembers, membersFolder } from './stored-objects.ts';
 import type { WorkerdConfigInput } from './workerd-config.ts';
 
 export interface ServeOptions {
@@ -92,7 +94,11 @@ export async function serveEdge(options: ServeOptions): Promise<ServedEdge> {
 }
 
 async function bringUp(bundle: Bundle, options: ServeOptions): Promise<ServedEdge> {
-  const { state, host, variables, roles = ['both'], onLine = () => {} } = options;
+  const { state, host, roles = ['both'], onLine = () => {} } = options;
+  const variables: ServeOptions['variables'] = {
+    ...options.variables,
+    ...(hasMembers(state.objectsFolder) ? { ROUNDEL_HAS_MEMBERS: 'yes' } : {}),
+  };
   const wrangler = readWranglerConfig();
   const compatibilityFlags = [...wrangler.compatibilityFlags, ...(options.compatibilityFlags ?? [])];
   const processes = await EdgeProcesses.create({
@@ -137,7 +143,7 @@ async function bringUp(bundle: Bundle, options: ServeOptions): Promise<ServedEdg
     const socketPath = processes.ownSocket(number);
     const ways = socketPath === null ? running.ports.map((port) => ({ port })) : [{ socketPath }];
     try {
-      await Promise.all(ways.map((way) => untilReady(running, () => control('/ready', way))));
+      await Promise.all(ways.map((way) => untilReady(running, state, () => control('/ready', way))));
     } catch (error) {
       await running.kill9();
       throw error;
@@ -167,7 +173,11 @@ async function bringUp(bundle: Bundle, options: ServeOptions): Promise<ServedEdg
   }
 }
 
-async function untilReady(workerd: RunningWorkerd, ask: () => Promise<EdgeAnswer>): Promise<void> {
+async function untilReady(
+  workerd: RunningWorkerd,
+  state: StateFolder,
+  ask: () => Promise<EdgeAnswer>,
+): Promise<void> {
   const deadlineAt = Date.now() + READY_TIMEOUT_MS;
   const ended = workerd.exited.then((why) => {
     throw new StartError(`workerd ended while starting: ${why.replaceAll(/\s*\n\s*/g, ' ')}`);
@@ -179,6 +189,12 @@ async function untilReady(workerd: RunningWorkerd, ask: () => Promise<EdgeAnswer
     const answer = await Promise.race([ask().catch(sentenceOf), ended]);
     if (typeof answer !== 'string' && answer.status === 200) return;
     last = typeof answer === 'string' ? answer : `${answer.status} ${answer.body}`.replaceAll(/\s+/g, ' ');
+    if (last.includes(NO_MAP)) {
+      throw new StartError(
+        `Cannot start: ${NO_MAP}, which a new shard map would hide. Restore ${state.objectsFolder} from a backup, ` +
+          `or move ${membersFolder(state.objectsFolder)} away to start without that data`,
+      );
+    }
     await Promise.race([new Promise((resolve) => setTimeout(resolve, READY_POLL_MS)), ended]);
   }
   throw new StartError(`The edge is not ready after ${READY_TIMEOUT_MS / 1_000} s: ${last.slice(0, 300)}`);

@@ -15,6 +15,7 @@ import {
   socketsAmongOthers,
 } from './among-others.ts';
 import { text } from './capnp-text.ts';
+import { uniqueKeyOf } from './stored-objects.ts';
 
 export interface WorkerdConfigInput {
   readonly bundle: Pick<Bundle, 'folder' | 'modules'>;
@@ -70,7 +71,7 @@ export function workerdConfig(input: WorkerdConfigInput): string {
   });
   const namespaces = wrangler.durableObjects.map(
     ({ className }) =>
-      `(className = ${text(className)}, uniqueKey = ${text(`roundel-${className}`)}, enableSql = true)`,
+      `(className = ${text(className)}, uniqueKey = ${text(uniqueKeyOf(className))}, enableSql = true)`,
   );
   // On Cloudflare nothing stands beside the Worker.
   const isPlain = (edge: number) => network(edge).worker === undefined;

@@ -53,9 +53,8 @@ interface Caller {
 export async function snapshotOf(call: Caller): Promise<EdgeSnapshot> {
   const snapshot = await call.edge.snapshots.current(call.context);
   if (snapshot) return snapshot;
-  throw new Problem('no-config', 'Cannot answer: this edge has not reached the directory yet', {
-    headers: RETRY_AFTER,
-  });
+  const why = call.edge.snapshots.refusal() ?? 'this edge has not reached the directory yet';
+  throw new Problem('no-config', `Cannot answer: ${why}`, { headers: RETRY_AFTER });
 }
 
 export async function shardMapOf(call: Caller): Promise<ShardMap> {

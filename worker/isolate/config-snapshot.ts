@@ -5,6 +5,7 @@
 // context, or hang if that request is cancelled.
 
 import type { Config } from '../../core/config/schema/schema.ts';
+import { refusalIn } from '../../core/directory/refusals.ts';
 import type { ProofLog } from '../../core/load-balancing/health/proof-log.ts';
 import { Backoff, type BackoffRange, isOverloaded, OVERLOAD_BACKOFF } from '../../core/overload/backoff.ts';
 import type { Random } from '../../core/random.ts';
@@ -79,6 +80,7 @@ export class SnapshotSource {
   #waiters = 0;
   #isChecking = false;
   #newerExists = false;
+  #refusal: string | null = null;
 
   constructor(parts: SnapshotSourceParts) {
     this.#parts = parts;
@@ -88,6 +90,11 @@ export class SnapshotSource {
   /** The copy as it is. */
   peek(): EdgeSnapshot | null {
     return this.#snapshot;
+  }
+
+  /** Why the Directory refused the last failed check, if it said so. */
+  refusal(): string | null {
+    return this.#refusal;
   }
 
   /**
@@ -177,6 +184,7 @@ export class SnapshotSource {
       this.#checkedAt = Math.max(this.#checkedAt, startedAt);
     } catch (error) {
       // The edge goes on with the copy that it has.
+      this.#refusal = refusalIn(error);
       this.#backoff.failed(now(), isOverloaded(error) ? OVERLOAD_BACKOFF : RETRY_BACKOFF);
     } finally {
       if (this.#checkStartedAt === startedAt) this.#isChecking = false;

@@ -1,0 +1,105 @@
+// The decisions that let the Directory outlive its storage. Two witnesses keep a copy of its record, and a change is
+// confirmed once one of them has it. So either witness may be behind, and only both together know the newest copy.
+import { REGIONS, type Region } from '../config/schema/regions.ts';
+import { continues, isNewer, type Position } from './position.ts';
+
+/** Names of ShardReplica objects. They must never change: an empty Directory knows nothing else. */
+export const WITNESS_NAMES = ['witness-0', 'witness-1'] as const;
+
+/** Away from the Directory, so that one outage does not take two copies. */
+export function witnessRegion(witness: number, home: Region): Region {
+  return REGIONS.filter((region) => region !== home)[witness] ?? home;
+}
+
+export interface Copy {
+  readonly position: Position;
+  /** The record as JSON. */
+  readonly text: string;
+}
+
+/** The Directory's position, with its record unless it only asks. */
+export interface Offer {
+  readonly position: Position | null;
+  readonly text: string | null;
+}
+
+/** What a witness holds after an offer. It sends `text` only if the Directory lacks something. */
+export interface Testimony {
+  readonly position: Position | null;
+  readonly text: string | null;
+}
+
+/** A witness never gives up a copy for one that does not follow from it. */
+export function accepts(held: Position | null, offered: Position): boolean {
+  return held === null || (held.id !== offered.id && continues(offered, held));
+}
+
+/** Whether a witness's copy has changes that the Directory does not know. */
+export function isAhead(held: Position, own: Position | null): boolean {
+  return own === null || !continues(own, held);
+}
+
+export interface Standing {
+  /** Null if the Directory's storage is empty. */
+  readonly position: Position | null;
+  /** Its newest position that a witness is known to have had. Null in a state from before there were witnesses. */
+  readonly confirmed: Position | null;
+}
+
+export type Decision =
+  /** No witness that answered knows more than the Directory. */
+  | { readonly type: 'keep' }
+  /** The deployment is new. */
+  | { readonly type: 'create' }
+  /** The Directory is empty, and a silent witness may have the newest copy. */
+  | { readonly type: 'wait' }
+  /** There is data, but no map of it. */
+  | { readonly type: 'refuse' }
+  /** `witness` has the copy to go on with; null: the Directory's own wins over a fork. */
+  | { readonly type: 'recover'; readonly witness: number | null };
+
+/** `answers`: by witness, null if it is silent. `hasMembers`: the host knows that shards have storage. */
+export function decide(
+  own: Standing,
+  answers: readonly (Pick<Testimony, 'position'> | null)[],
+  hasMembers: boolean,
+): Decision {
+  if (own.position === null && answers.includes(null)) return { type: 'wait' };
+  let best: { readonly witness: number; readonly position: Position } | null = null;
+  for (const [witness, answer] of answers.entries()) {
+    const position = answer?.position ?? null;
+    if (position === null || !isAhead(position, own.position)) continue;
+    if (best === null || isNewer(position, best.position)) best = { witness, position };
+  }
+  if (best === null) return { type: own.position !== null ? 'keep' : hasMembers ? 'refuse' : 'create' };
+  // What the Directory changed after `confirmed` was promised to nobody.
+  const keepsOwn = own.confirmed !== null && !isNewer(best.position, own.confirmed);
+  return { type: 'recover', witness: keepsOwn ? null : best.witness };
+}
+
+/**
+ * Edges, monitors and members may have seen versions and incarnations that no surviving copy has. A recovery leaps
+ * over them, since a number that is used twice would be ignored or mistaken.
+ */
+export const RECOVERY_LEAP = 1_000;
+
+export interface RunningNumbers {
+  readonly version: number;
+  readonly healthEpoch: number;
+  readonly mapEpoch: number;
+}
+
+/** Epochs also grow without the witnesses, by any amount, but more slowly than the time in ms. */
+export function numbersAfterRecovery(known: readonly RunningNumbers[], nowMs: number): RunningNumbers {
+  const highest = (name: keyof RunningNumbers) => Math.max(...known.map((numbers) => numbers[name]));
+  return {
+    version: highest('version') + RECOVERY_LEAP,
+    healthEpoch: Math.max(highest('healthEpoch') + 1, nowMs),
+    mapEpoch: Math.max(highest('mapEpoch') + 1, nowMs),
+  };
+}
+
+/** An edge with a higher number has it from a history that the Directory has lost. */
+export function knowsMore(edge: RunningNumbers, own: RunningNumbers): boolean {
+  return edge.version > own.version || edge.healthEpoch > own.healthEpoch || edge.mapEpoch > own.mapEpoch;
+}

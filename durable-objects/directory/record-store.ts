@@ -1,0 +1,99 @@
+// The Directory's record, which is what its witnesses keep: all that could not be learnt again. That leaves out
+// verdicts, which the monitors repeat, and earlier versions of the configuration.
+import type { ConfigVersion } from '../../core/api/config.ts';
+import { numbersAfterRecovery, type RunningNumbers } from '../../core/directory/witnesses.ts';
+import type { BoundNews } from '../../core/replication/state/client-requests.ts';
+import { BOUND_MS } from '../../core/replication/state/limits.ts';
+import { hashKey } from '../../core/sharding/key-hash.ts';
+import type { ShardMap } from '../interfaces/directory.ts';
+import type { EndedSessions } from './ended-sessions.ts';
+import type { MetaStore } from './meta-store.ts';
+import type { Births, ShardRegistry } from './shard-registry.ts';
+import type { VerdictStore } from './verdict-store.ts';
+import type { VersionStore } from './version-store.ts';
+import type { StoredStanding, WitnessedRecord } from './witness-link.ts';
+
+interface DirectoryRecord extends Births {
+  readonly meta: Readonly<Record<string, unknown>>;
+  readonly config: ConfigVersion;
+}
+
+/** Rows of `meta` that are not copied. */
+const LOCAL_NAMES = ['standing', 'healthEpoch', 'uselessHome'];
+
+export interface RecordStoreParts {
+  readonly meta: MetaStore;
+  readonly versions: VersionStore;
+  readonly shards: ShardRegistry;
+  readonly verdicts: VerdictStore;
+  readonly endedSessions: EndedSessions;
+}
+
+export class RecordStore implements WitnessedRecord {
+  readonly #parts: RecordStoreParts;
+
+  constructor(parts: RecordStoreParts) {
+    this.#parts = parts;
+  }
+
+  standing(): StoredStanding | null {
+    return (this.#parts.meta.read('standing') as StoredStanding | undefined) ?? null;
+  }
+
+  keepStanding(standing: StoredStanding): void {
+    this.#parts.meta.write('standing', standing);
+  }
+
+  isEmpty(): boolean {
+    return !this.#parts.shards.isKnown() && this.#parts.versions.current().version === 1;
+  }
+
+  text(): string {
+    return JSON.stringify(this.#record());
+  }
+
+  /** Purges change the map's epoch and `newestPurge`, and are not worth a copy. A version's number stands for it. */
+  fingerprint(): string {
+    const { config, ...rest } = this.#record();
+    const text = JSON.stringify([config.version, rest], (name, value) =>
+      name === 'epoch' || name === 'newestPurge' ? undefined : value,
+    );
+    return `${hashKey(text, 1)}-${hashKey(text, 2)}`;
+  }
+
+  numbers(): RunningNumbers {
+    const { versions, verdicts, shards } = this.#parts;
+    return {
+      version: versions.current().version,
+      healthEpoch: verdicts.epoch(),
+      mapEpoch: shards.isKnown() ? shards.map().epoch : 0,
+    };
+  }
+
+  /**
+   * Call within a transaction. Goes on from the record in `text`, or from its own, with numbers above all that
+   * `others` know. Returns the version whose configuration it has taken.
+   */
+  recover(text: string | null, others: readonly RunningNumbers[], nowMs: number): number {
+    const { meta, versions, shards, endedSessions } = this.#parts;
+    const record = text === null ? this.#record() : (JSON.parse(text) as DirectoryRecord);
+    const mapEpoch = (record.meta.shardMap as ShardMap | undefined)?.epoch ?? 0;
+    const copied = { version: record.config.version, healthEpoch: 0, mapEpoch };
+    const numbers = numbersAfterRecovery([this.numbers(), copied, ...others], nowMs);
+    const ended = endedSessions.all();
+    meta.replaceAll(record.meta, LOCAL_NAMES);
+    for (const [id, until] of Object.entries(ended)) endedSessions.add(id, until, nowMs);
+    meta.write('healthEpoch', numbers.healthEpoch);
+    // Shards may have heard of a later bound than this one.
+    const boundMs = (record.meta.staleness as BoundNews | undefined)?.boundMs ?? BOUND_MS;
+    meta.write('staleness', { boundMs, since: numbers.version });
+    versions.recover(record.config, numbers.version, nowMs);
+    shards.recover(record, numbers.mapEpoch);
+    return record.config.version;
+  }
+
+  #record(): DirectoryRecord {
+    const { meta, shards, versions } = this.#parts;
+    return { meta: meta.all(LOCAL_NAMES), ...shards.births(), config: versions.current() };
+  }
+}

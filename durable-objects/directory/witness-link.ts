@@ -1,0 +1,268 @@
+// The Directory's calls to its witnesses, in rounds that never overlap. core/directory decides what their answers
+// mean. Witnesses are called for a change, and for a look when the Directory starts in an isolate that does not know
+// its storage: only then can that have been replaced.
+import { advance, type Position, supersede } from '../../core/directory/position.ts';
+import { NO_MAP, waitsFor } from '../../core/directory/refusals.ts';
+import {
+  decide,
+  type Offer,
+  type Standing,
+  type Testimony,
+  WITNESS_NAMES,
+} from '../../core/directory/witnesses.ts';
+
+/** Stored by the Directory. */
+export interface StoredStanding extends Standing {
+  /** Of the record at `position`. It also reveals changes by a release that knows no witnesses. */
+  readonly fingerprint: string;
+}
+
+/** What outlives the object's hibernation, but not its isolate. */
+export interface Acquaintance {
+  /** The Directory's position as last seen here. */
+  positionId: string | null;
+  lookedAt: number;
+  /** By witness: the id of its position; null if it is empty, undefined if it has to be asked. */
+  held: (string | null | undefined)[];
+  /** The record may have changed since the last round began. */
+  isTouched: boolean;
+}
+
+export const newAcquaintance = (): Acquaintance => ({
+  positionId: null,
+  lookedAt: Number.NEGATIVE_INFINITY,
+  held: WITNESS_NAMES.map(() => undefined),
+  isTouched: false,
+});
+
+/** The Directory's storage. */
+export interface WitnessedRecord {
+  standing(): StoredStanding | null;
+  keepStanding(standing: StoredStanding): void;
+  /** True if it holds nothing that could be lost. */
+  isEmpty(): boolean;
+  fingerprint(): string;
+  text(): string;
+}
+
+export interface WitnessLinkParts {
+  readonly record: WitnessedRecord;
+  readonly known: Acquaintance;
+  /** The host knows that shards have storage. */
+  readonly hasMembers: boolean;
+  now(): number;
+  randomId(): string;
+  ask(witness: number, offer: Offer): Promise<Testimony>;
+  /** Null if `promise` has not settled in time. */
+  within<T>(promise: Promise<T>, limitMs: number): Promise<T | null>;
+  transaction(body: () => void): void;
+  /** Makes `text` the Directory's record, within a transaction. Null: it keeps its own. */
+  recover(text: string | null, cause: 'lost' | 'rolled-back'): void;
+  /** After the first look in this isolate. */
+  started(): void;
+  /** A witness is behind or silent: `catchUp` must be called. */
+  unsettled(): void;
+  warn(line: string): void;
+}
+
+const ANSWER_TIMEOUT_MS = 3_000;
+/** How long a Directory with a record waits for the second answer. */
+const SECOND_ANSWER_MS = 1_000;
+/** A Directory that runs for days looks again, which refills a witness that has lost its copy. */
+export const LOOK_EVERY_MS = 6 * 3_600_000;
+
+export class WitnessLink {
+  readonly #parts: WitnessLinkParts;
+  readonly #known: Acquaintance;
+  #standing: StoredStanding | null;
+  #isReady: boolean;
+  #recoveries = 0;
+  #running: Promise<void> | null = null;
+  #queued: Promise<void> | null = null;
+  /** Witnesses whose silence was logged. */
+  readonly #warnedOf = new Set<number>();
+
+  constructor(parts: WitnessLinkParts) {
+    this.#parts = parts;
+    this.#known = parts.known;
+    this.#standing = parts.record.standing();
+    this.#isReady = this.#standing?.position?.id === this.#known.positionId;
+    if (!this.#isReady) this.#forgetAnswers();
+  }
+
+  /** Await before the record is read or changed. Rejects while an empty Directory cannot recover. */
+  async ready(): Promise<void> {
+    if (!this.#isReady) return this.#running ?? this.#round();
+    if (this.#parts.now() - this.#known.lookedAt < LOOK_EVERY_MS) return;
+    this.#forgetAnswers();
+    this.#parts.unsettled();
+  }
+
+  /** Asks the witnesses again, because something suggests that the Directory was set back. */
+  look(): Promise<void> {
+    this.#forgetAnswers();
+    return this.#round();
+  }
+
+  /** Call in the turn that changed the record. Resolves when a witness has the change. */
+  async confirm(): Promise<void> {
+    const recoveries = this.#recoveries;
+    this.#known.isTouched = true;
+    await this.#round();
+    if (recoveries !== this.#recoveries) {
+      throw new Error('the Directory was recovered from a witness meanwhile; check the result and try again');
+    }
+    const { position = null, confirmed = null } = this.#standing ?? {};
+    // A state of an earlier release goes on as before until a witness answers: they may still run that release.
+    if (confirmed === null || confirmed.id === position?.id) return;
+    throw new Error('no witness answers, so the change is in effect but would be lost with the Directory');
+  }
+
+  /** Brings both witnesses up to date, as far as they answer. Never rejects. */
+  async catchUp(): Promise<void> {
+    if (!this.isSettled()) await this.#round().catch(() => {});
+  }
+
+  /** True if both witnesses are known to have the record, or there is none to give them. */
+  isSettled(): boolean {
+    const { held, isTouched } = this.#known;
+    const id = this.#standing?.position?.id;
+    return id === undefined || (!isTouched && held.every((one) => one === id));
+  }
+
+  #forgetAnswers(): void {
+    this.#known.held = this.#known.held.map(() => undefined);
+    this.#known.lookedAt = this.#parts.now();
+  }
+
+  /** A round that begins after this call. Callers that come during one round share the next. */
+  #round(): Promise<void> {
+    if (this.#running !== null) {
+      const next = () => {
+        this.#queued = null;
+        return this.#round();
+      };
+      this.#queued ??= this.#running.then(next, next);
+      return this.#queued;
+    }
+    this.#running = this.#exchangeAll().finally(() => {
+      this.#running = null;
+    });
+    return this.#running;
+  }
+
+  async #exchangeAll(): Promise<void> {
+    // What an exchange reveals or makes (an empty witness, a recovery) is copied by a second one.
+    if (await this.#exchange()) await this.#exchange();
+    if (!this.#isReady) this.#parts.started();
+    this.#isReady = true;
+    this.#known.positionId = this.#standing?.position?.id ?? null;
+    if (!this.isSettled()) this.#parts.unsettled();
+  }
+
+  /** True if a witness answered, and lacks the record. */
+  async #exchange(): Promise<boolean> {
+    const { record, hasMembers, now, randomId } = this.#parts;
+    this.#noteChanges();
+    const own: Standing = this.#standing ?? { position: null, confirmed: null };
+    const answers = await this.#askBoth(own);
+    const decision = decide(own, answers, hasMembers);
+    switch (decision.type) {
+      case 'wait':
+        throw new Error(waitsFor(WITNESS_NAMES.filter((_, witness) => answers[witness] === null)));
+      case 'refuse':
+        throw new Error(NO_MAP);
+      case 'create': {
+        const position = advance(null, null, randomId(), now());
+        this.#keep({ position, confirmed: position, fingerprint: record.fingerprint() });
+        break;
+      }
+      case 'recover':
+        this.#recover(own, answers, decision.witness);
+        break;
+      case 'keep':
+        if (this.#standing === null || own.confirmed?.id === own.position?.id) break;
+        if (answers.some((answer) => answer?.position?.id === own.position?.id)) {
+          this.#keep({ ...this.#standing, confirmed: own.position });
+        }
+    }
+    return this.#known.held.some((id) => id !== undefined && id !== this.#standing?.position?.id);
+  }
+
+  #noteChanges(): void {
+    const { record, now, randomId } = this.#parts;
+    this.#known.isTouched = false;
+    if (this.#standing === null && record.isEmpty()) return;
+    const fingerprint = record.fingerprint();
+    if (fingerprint === this.#standing?.fingerprint) return;
+    const { position = null, confirmed = null } = this.#standing ?? {};
+    this.#keep({ position: advance(position, confirmed, randomId(), now()), confirmed, fingerprint });
+  }
+
+  /** Null for a witness that is silent. One that is known to have this position is not called. */
+  async #askBoth({ position, confirmed }: Standing): Promise<(Testimony | null)[]> {
+    const { record, within } = this.#parts;
+    const known = this.#known.held;
+    const answers: (Testimony | null)[] = known.map(() => null);
+    let text: string | null = null;
+    const calls = known.flatMap((id, witness) => {
+      if (position !== null && id === position.id) {
+        answers[witness] = { position, text: null };
+        return [];
+      }
+      const mayHaveIt = position === null || (id === undefined && position.id === confirmed?.id);
+      if (!mayHaveIt) text ??= record.text();
+      return this.#ask(witness, { position, text: mayHaveIt ? null : text }).then((answer) => {
+        answers[witness] = answer;
+      });
+    });
+    if (calls.length === 0) return answers;
+    const all = Promise.all(calls);
+    await within(Promise.race(calls), ANSWER_TIMEOUT_MS);
+    const canGoOn = position !== null && answers.some((answer) => answer !== null);
+    await (canGoOn ? within(all, SECOND_ANSWER_MS) : all);
+    // A look that began meanwhile wants answers of its own.
+    if (this.#known.held === known) {
+      this.#known.held = answers.map((answer) =>
+        answer === null ? undefined : (answer.position?.id ?? null),
+      );
+    }
+    return [...answers];
+  }
+
+  async #ask(witness: number, offer: Offer): Promise<Testimony | null> {
+    const { ask, within, warn } = this.#parts;
+    try {
+      const answer = await within(ask(witness, offer), ANSWER_TIMEOUT_MS);
+      if (answer === null) throw new Error(`no answer within ${ANSWER_TIMEOUT_MS} ms`);
+      this.#warnedOf.delete(witness);
+      return answer;
+    } catch (error) {
+      if (!this.#warnedOf.has(witness)) warn(`Cannot reach ${WITNESS_NAMES[witness]}: ${String(error)}`);
+      this.#warnedOf.add(witness);
+      return null;
+    }
+  }
+
+  #recover(own: Standing, answers: readonly (Testimony | null)[], witness: number | null): void {
+    const { record, recover, transaction, randomId } = this.#parts;
+    const copy = witness === null ? null : answers[witness];
+    const winner = (copy ? copy.position : own.position) as Position;
+    const others = [own, ...answers].flatMap((one) => one?.position ?? []);
+    this.#recoveries += 1;
+    transaction(() => {
+      recover(copy?.text ?? null, own.position === null ? 'lost' : 'rolled-back');
+      this.#keep({
+        position: supersede(winner, others, randomId()),
+        confirmed: copy ? winner : own.confirmed,
+        fingerprint: record.fingerprint(),
+      });
+    });
+  }
+
+  #keep(standing: StoredStanding): void {
+    this.#parts.record.keepStanding(standing);
+    this.#standing = standing;
+    if (this.#isReady) this.#known.positionId = standing.position?.id ?? null;
+  }
+}

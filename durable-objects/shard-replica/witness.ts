@@ -1,0 +1,40 @@
+// A ShardReplica as a witness: it keeps one copy of the Directory's record, and is a member of no group. A class of
+// its own would need a migration in every user's wrangler.toml.
+import type { Position } from '../../core/directory/position.ts';
+import { accepts, type Copy, isAhead, type Offer, type Testimony } from '../../core/directory/witnesses.ts';
+
+/** A row may have 2 MB, and a record holds a configuration of 1 MiB and the map and births of up to 2,560 members. */
+const PART_BYTES = 1_000_000;
+/** Part 0 is the position, so that a look does not read the record. */
+const TABLE = 'CREATE TABLE IF NOT EXISTS witnessCopy (part INTEGER PRIMARY KEY, bytes BLOB NOT NULL)';
+
+export function testify(storage: DurableObjectStorage, { position, text }: Offer): Testimony {
+  const { sql } = storage;
+  sql.exec(TABLE);
+  const held = JSON.parse(read(sql, 'part = 0') || 'null') as Position | null;
+  if (position !== null && text !== null && accepts(held, position)) {
+    storage.transactionSync(() => write(sql, { position, text }));
+    return { position, text: null };
+  }
+  return { position: held, text: held !== null && isAhead(held, position) ? read(sql, 'part > 0') : null };
+}
+
+function read(sql: SqlStorage, condition: string): string {
+  const decoder = new TextDecoder();
+  return sql
+    .exec<{ bytes: ArrayBuffer }>(`SELECT bytes FROM witnessCopy WHERE ${condition} ORDER BY part`)
+    .toArray()
+    .map(({ bytes }) => decoder.decode(bytes, { stream: true }))
+    .join('');
+}
+
+function write(sql: SqlStorage, { position, text }: Copy): void {
+  const encoder = new TextEncoder();
+  const bytes = encoder.encode(text);
+  const parts = [encoder.encode(JSON.stringify(position))];
+  for (let at = 0; at < bytes.length; at += PART_BYTES) parts.push(bytes.slice(at, at + PART_BYTES));
+  sql.exec('DELETE FROM witnessCopy WHERE part >= ?', parts.length);
+  for (const [part, { buffer }] of parts.entries()) {
+    sql.exec('INSERT OR REPLACE INTO witnessCopy VALUES (?, ?)', part, buffer);
+  }
+}
