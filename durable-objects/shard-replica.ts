@@ -16,6 +16,8 @@ import type {
   GatheredRequest,
   KvFoldAnswer,
   KvFoldRequest,
+  KvNamesAnswer,
+  KvNamesRequest,
   KvPageAnswer,
   KvPageRequest,
   KvReadAnswer,
@@ -43,6 +45,7 @@ import { checked, checkStaged } from './shard-replica/chunk-hash.ts';
 import { countPurged, countSelected } from './shard-replica/count-purged.ts';
 import { runGathered } from './shard-replica/gathered.ts';
 import { foldKv } from './shard-replica/kv-aggregate.ts';
+import { listNames } from './shard-replica/kv-names.ts';
 import { readKv } from './shard-replica/kv-open.ts';
 import { pageKv } from './shard-replica/kv-page.ts';
 import { cancelBody, lookUp, lookUpEach } from './shard-replica/lookup.ts';
@@ -171,6 +174,10 @@ export class ShardReplica
 
   kvBatch(request: BatchRequest): Promise<BatchAnswer> {
     return this.#relay.whole('kvBatch', request, (replica) => runBatch(replica, this.#readChunk, request));
+  }
+
+  kvNames(request: KvNamesRequest): Promise<KvNamesAnswer> {
+    return this.#relay.whole('kvNames', request, (replica) => listNames(replica, this.#store, request));
   }
 
   kvPage(request: KvPageRequest): Promise<KvPageAnswer> {

@@ -186,6 +186,15 @@ command<{ prefix: string }>(
     (await pairs()).listPairs(api, output, namespace, prefix),
   prefixOption,
 );
+command(kv, 'namespaces', 'All namespaces that have pairs, in order.', async (api, output) =>
+  (await pairs()).listNames(api, output, null),
+);
+command(
+  kv,
+  'groups <namespace>',
+  'All groups of a namespace that have pairs, in order.',
+  async (api, output, _, [namespace = '']) => (await pairs()).listNames(api, output, namespace),
+);
 command<{ prefix: string }>(
   kv,
   'watch <namespace>',

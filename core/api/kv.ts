@@ -24,5 +24,17 @@ export const listSchema = z
   })
   .meta({ id: 'KeyList' });
 
+const namesCursor = z.string().nullable().meta({ description: 'null if there are no more.' });
+
+export const namespaceListSchema = z
+  .object({ namespaces: z.array(z.string()), cursor: namesCursor })
+  .meta({ id: 'NamespaceList' });
+
+export const groupListSchema = z
+  .object({ groups: z.array(z.string()), cursor: namesCursor })
+  .meta({ id: 'GroupList' });
+
+export type NamespaceList = Infer<typeof namespaceListSchema>;
+export type GroupList = Infer<typeof groupListSchema>;
 export type BatchResult = Infer<typeof resultsSchema>['results'][number];
 export type KeyList = Infer<typeof listSchema>;

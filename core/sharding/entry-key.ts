@@ -44,6 +44,11 @@ export function namespaceOf(entryKey: string): string {
   return roomOf(entryKey).split(GROUP_MARK, 1)[0] ?? '';
 }
 
+/** The group in the key of a key-value pair; null if it has none. O(length). */
+export function groupOf(entryKey: string): string | null {
+  return roomOf(entryKey).split(GROUP_MARK)[1] ?? null;
+}
+
 /** Namespace and group, as `kvRoom` makes them; '' for other keys. O(length). */
 export function roomOf(entryKey: string): string {
   return splitKvKey(entryKey)?.room ?? '';

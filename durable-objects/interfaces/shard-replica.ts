@@ -7,6 +7,7 @@ import type { ByteRange } from '../../core/http/ranges.ts';
 import type { SelectingFields } from '../../core/http/vary.ts';
 import type { LoggedPurge } from '../../core/purging/only-copy.ts';
 import type { ReadNeed } from '../../core/replication/client/read-level.ts';
+import type { NamesPage, NamesWish } from '../../core/replication/reads/names.ts';
 import type {
   BoundNews,
   CopyTerms,
@@ -123,6 +124,12 @@ export interface GatheredRequest {
 }
 
 export interface KvPageRequest extends PageWish {
+  readonly to: MemberAddress;
+  readonly header: EdgeHeader;
+  readonly need: ReadNeed;
+}
+
+export interface KvNamesRequest extends NamesWish {
   readonly to: MemberAddress;
   readonly header: EdgeHeader;
   readonly need: ReadNeed;
@@ -314,6 +321,8 @@ export type KvPageAnswer = Answered &
     | MemberRefusal
   );
 
+export type KvNamesAnswer = Answered & (({ readonly type: 'names' } & NamesPage) | MemberRefusal);
+
 export type KvFolded =
   | {
       readonly type: 'folded';
@@ -371,6 +380,8 @@ export interface ShardReplicaRpc {
   gathered(request: GatheredRequest): Promise<GatheredAnswer>;
   kvBatch(request: BatchRequest): Promise<BatchAnswer>;
   kvPage(request: KvPageRequest): Promise<KvPageAnswer>;
+  /** A page of namespaces, or of the groups of one. */
+  kvNames(request: KvNamesRequest): Promise<KvNamesAnswer>;
   kvFold(request: KvFoldRequest): Promise<KvFoldAnswer>;
   /** Stores a chunk of a large body at this member and its peers, before the command that names it. */
   stage(to: MemberAddress, header: EdgeHeader, hash: string, bytes: Uint8Array): Promise<StageAnswer>;

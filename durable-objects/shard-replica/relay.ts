@@ -53,7 +53,7 @@ export class Relay {
 
   /** Answers a call as a whole: this member does, or the primary if it must. */
   async whole<
-    Name extends 'submit' | 'lookup' | 'kvRead' | 'kvBatch' | 'kvPage' | 'kvFold',
+    Name extends 'submit' | 'lookup' | 'kvRead' | 'kvBatch' | 'kvPage' | 'kvNames' | 'kvFold',
     Own extends Typed,
   >(
     name: Name,

@@ -1,7 +1,7 @@
 // A namespace's pairs in the order of their names, from the one index that `rows` has anyway. That index sorts keys
 // by the length of the name first, since the key begins with it. So there is one sorted run of keys for each length,
 // and the runs are merged. A separate index would cost a written row for each new pair.
-import type { PairHead } from '../../core/replication/state/store.ts';
+import type { PairHead, RowHead } from '../../core/replication/state/store.ts';
 import { nameOf } from '../../core/sharding/entry-key.ts';
 import { compareTexts } from '../../core/sharding/text-order.ts';
 import { HEAD_COLUMNS, type HeadColumns, headOf } from './row-codec.ts';
@@ -35,6 +35,12 @@ export function pairsAfter(
     if (!advance(first, prefix)) runs.splice(runs.indexOf(first), 1);
   }
   return found;
+}
+
+/** Of all namespaces, in the order of the keys. "l" is the character after the one that they begin with. */
+export function pairsFrom(sql: SqlStorage, from: string, limit: number): RowHead[] {
+  const query = `SELECT ${HEAD_COLUMNS} FROM rows WHERE key >= max(?, 'k') AND key < 'l' ORDER BY key LIMIT ?`;
+  return sql.exec<HeadColumns>(query, from, limit).toArray().map(headOf);
 }
 
 /** The lengths of existing names, as the keys have them, from that of the key `start` on. One search for each. */

@@ -28,7 +28,7 @@ import { type HeadRow, headFromRow } from './head-row.ts';
 import { InvalidationTable } from './invalidation-table.ts';
 import { LogTable } from './log-table.ts';
 import { MissedKeys } from './missed-keys.ts';
-import { pairsAfter } from './pairs-after.ts';
+import { pairsAfter, pairsFrom } from './pairs-after.ts';
 import { RowTable } from './row-table.ts';
 import { clearSnapshotRange, readSnapshotPart } from './snapshot-tables.ts';
 
@@ -175,6 +175,10 @@ export class SqliteStore implements ReplicaStore {
 
   pairsAfter(namespace: string, prefix: string, after: string | null, limit: number): PairHead[] {
     return pairsAfter(this.#sql, namespace, prefix, after, limit);
+  }
+
+  pairsFrom(from: string, limit: number): RowHead[] {
+    return pairsFrom(this.#sql, from, limit);
   }
 
   pairsByKey(walk: PairWalk): WalkedRow[] {

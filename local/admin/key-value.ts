@@ -1,7 +1,7 @@
 // `roundel kv`: reads, writes and watches key-value pairs from the command line.
 import { Buffer } from 'node:buffer';
 import { readFileSync } from 'node:fs';
-import type { BatchResult, KeyList } from '../../core/api/kv.ts';
+import type { BatchResult, GroupList, KeyList, NamespaceList } from '../../core/api/kv.ts';
 import { plain, visible } from '../../core/text/plain-text.ts';
 import { valueText } from '../../core/value-text.ts';
 import { type ApiClient, ApiError, kvPath } from '../../worker/api/client.ts';
@@ -85,6 +85,22 @@ export async function listPairs(
       keys.map(({ key, bytes }) => [key, bytes]),
     ),
   );
+}
+
+/** Of all namespaces, or with `groupsOf` of the groups in one. */
+export async function listNames(api: ApiClient, output: Output, groupsOf: string | null): Promise<void> {
+  const names: string[] = [];
+  let cursor: string | null = null;
+  do {
+    const query: { limit: number; cursor: string | null } = { limit: 1_000, cursor };
+    const page: NamespaceList | GroupList = await (groupsOf === null
+      ? api.namespaces(query)
+      : api.groups(groupsOf, query));
+    names.push(...('groups' in page ? page.groups : page.namespaces));
+    ({ cursor } = page);
+  } while (cursor !== null);
+  const listed = { [groupsOf === null ? 'namespaces' : 'groups']: names };
+  output.write(output.json ? `${JSON.stringify(listed)}\n` : names.map((name) => `${name}\n`).join(''));
 }
 
 /** Prints a line for each change, until the command is ended. A connection that ends is opened again without a gap. */

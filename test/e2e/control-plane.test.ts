@@ -894,6 +894,8 @@ describe('openapi.json', () => {
         'POST /v1/kv/{namespace}/{key}/touch',
         ...['GET', 'POST'].map((method) => `${method} /v1/kv/{namespace}`),
         'POST /v1/kv/{namespace}/aggregate',
+        'GET /v1/namespaces',
+        'GET /v1/namespaces/{namespace}/groups',
         'GET /v1/events',
         'POST /v1/events',
         'GET /v1/stats',

@@ -193,6 +193,9 @@ export function everythingOf(store: ReplicaStore, ops: number) {
         ),
       ),
     ),
+    pairsFrom: ['', 'k', kvEntryKey('n', 'x'), 'k1;'].flatMap((from) =>
+      [1, 99].map((limit) => store.pairsFrom(from, limit).map(withoutValue)),
+    ),
     walked: ['', 'x'].flatMap((prefix) =>
       [null, kvEntryKey('n', 'x')].flatMap((after) =>
         [2, 99].map((limit) => walkedOf(store, { namespace: 'n', prefix, after, limit, eagerBytes: 9 })),

@@ -3,7 +3,7 @@
 import type { ProblemDocument, Session } from '../../core/api/common.ts';
 import type { ConfigChanged, ConfigHistory, ConfigVersion, DryRun } from '../../core/api/config.ts';
 import type { Explained, ExplainToken, Explanation } from '../../core/api/explain.ts';
-import type { BatchResult, KeyList } from '../../core/api/kv.ts';
+import type { BatchResult, GroupList, KeyList, NamespaceList } from '../../core/api/kv.ts';
 import type { Purged, PurgePreview } from '../../core/api/purge.ts';
 import type { Health, Probed, Shard, Status } from '../../core/api/status.ts';
 import type { CacheUse, EventsPage, Stats } from '../../core/api/telemetry.ts';
@@ -186,6 +186,10 @@ export class ApiClient<R extends Reply = Response> {
   readonly rebirth = (shard: number) =>
     this.#post<object>(`/v1/shards/${shard}/rebirth`, { losesData: true });
 
+  readonly namespaces = (query: { limit?: number; cursor?: string | null } = {}) =>
+    this.json<NamespaceList>('/v1/namespaces', { query });
+  readonly groups = (namespace: string, query: { limit?: number; cursor?: string | null } = {}) =>
+    this.json<GroupList>(`/v1/namespaces/${segment(namespace)}/groups`, { query });
   readonly keys = (
     namespace: string,
     query: { prefix?: string; limit?: number; cursor?: string | null } = {},

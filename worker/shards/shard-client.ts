@@ -46,6 +46,7 @@ import {
 } from './shard-call.ts';
 import type { GateParts } from './shard-gates.ts';
 import { type KvBatch, type KvOp, type KvPage, kvBatch, kvPage } from './shard-kv-calls.ts';
+import { type KvNames, kvNames, type NamesWanted } from './shard-kv-names.ts';
 import { orChunksMissing, sendStaged, stageable, type UnstagedCommand, writeDeadlineMs } from './staging.ts';
 import { watchSocket } from './watch-socket.ts';
 
@@ -271,6 +272,11 @@ export class ShardClient {
   /** Names in order, from every shard that may hold pairs. Complete up to `upTo`; null = to the end. */
   kvPage(map: ShardMap, page: PageWish, wish: ReadWish): Promise<KvPage | ShardFailure> {
     return kvPage(this.#caller, map, page, wish);
+  }
+
+  /** Namespaces or groups in order, from every shard that may hold pairs. */
+  kvNames(map: ShardMap, wanted: NamesWanted): Promise<KvNames | ShardFailure> {
+    return kvNames(this.#caller, map, wanted);
   }
 
   /** Totals over every shard that may hold pairs. */

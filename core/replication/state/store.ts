@@ -238,6 +238,8 @@ export interface ReplicaStore {
   pairsAfter(namespace: string, prefix: string, after: string | null, limit: number): PairHead[];
   /** The same in the order of the entries' keys, of which `after` is one. Stores do this faster. */
   pairsByKey(walk: PairWalk): WalkedRow[];
+  /** Up to `limit` key-value rows of any namespace with keys from `from` on, in the order of the keys. */
+  pairsFrom(from: string, limit: number): RowHead[];
 }
 
 export interface PairWalk {

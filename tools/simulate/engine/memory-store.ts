@@ -31,6 +31,7 @@ import type {
 } from '../../../core/replication/state/store.ts';
 import { compareViewstamps, isNewer, type Viewstamp } from '../../../core/replication/state/viewstamp.ts';
 import { isKvEntryKey } from '../../../core/sharding/entry-key.ts';
+import { compareTexts } from '../../../core/sharding/text-order.ts';
 import { evictablePairs, expiredPairs, expiredResponses, nextExpiryOf } from './memory-expiry.ts';
 import { pairsByKey, pairsByName } from './memory-pairs.ts';
 import {
@@ -248,6 +249,13 @@ export class MemoryStore implements ReplicaStore {
 
   pairsAfter(namespace: string, prefix: string, after: string | null, limit: number): PairHead[] {
     return pairsByName(this.everyRow(), namespace, prefix, after).slice(0, limit);
+  }
+
+  pairsFrom(from: string, limit: number): RowHead[] {
+    return [...this.everyRow()]
+      .filter(({ key }) => isKvEntryKey(key) && compareTexts(key, from) >= 0)
+      .sort((a, b) => compareTexts(a.key, b.key))
+      .slice(0, limit);
   }
 
   pairsByKey(walk: PairWalk): WalkedRow[] {

@@ -14,6 +14,7 @@ import { KV_AGGREGATE_CALL } from './kv-aggregate.ts';
 import { KV_BATCH_CALL } from './kv-batch.ts';
 import { atMostOneLifetime, lifetime, newLifetime, oneLifetime, ttlMsOf } from './kv-lifetime.ts';
 import { KV_LIST_CALL } from './kv-list.ts';
+import { KV_NAMES_CALLS } from './kv-names.ts';
 import {
   idempotencyKeyOf,
   incrementHeaders,
@@ -143,6 +144,7 @@ export const KV_CALLS: readonly Operation[] = [
   KV_LIST_CALL,
   KV_BATCH_CALL,
   KV_AGGREGATE_CALL,
+  ...KV_NAMES_CALLS,
 ];
 
 async function get(store: KvStore, key: string, { headers, method }: Request): Promise<Response> {

@@ -15,6 +15,17 @@ import { withStore } from './with-store.ts';
 const LIMIT_MAX = 1_000;
 const limitMessage = `must be a whole number from 1 to ${LIMIT_MAX}`;
 
+export const pageParameters = {
+  limit: z
+    .string()
+    .regex(/^[1-9]\d{0,3}$/, limitMessage)
+    .transform(Number)
+    .refine((limit) => limit <= LIMIT_MAX, limitMessage)
+    .default(100)
+    .meta({ description: `1–${LIMIT_MAX}; default 100.` }),
+  cursor: z.string().optional().meta({ description: 'The cursor of the previous page.' }),
+};
+
 const listQuery = z.strictObject({
   prefix: z
     .string()
@@ -24,14 +35,7 @@ const listQuery = z.strictObject({
     })
     .default('')
     .meta({ description: 'Of keys.' }),
-  limit: z
-    .string()
-    .regex(/^[1-9]\d{0,3}$/, limitMessage)
-    .transform(Number)
-    .refine((limit) => limit <= LIMIT_MAX, limitMessage)
-    .default(100)
-    .meta({ description: `1–${LIMIT_MAX}; default 100.` }),
-  cursor: z.string().optional().meta({ description: 'The cursor of the previous page.' }),
+  ...pageParameters,
   consistency,
   group: kvGroupQuery.shape.group,
   watch: z.literal('1').optional().meta({

@@ -1,0 +1,125 @@
+// Lists the namespaces that have a live pair, or the groups of one namespace, in the order of their names. Keys sort by the
+// length of their room first (`kvRoom`), so there is one sorted run for each length. The runs are merged, and the search
+// skips to the next name as soon as it has found one live pair.
+
+import { groupOf, kvRoom, NAMESPACE, namespaceOf, roomOf } from '../../sharding/entry-key.ts';
+import { compareTexts } from '../../sharding/text-order.ts';
+import { readTime } from '../state/group-time.ts';
+import type { ReplicaState } from '../state/replica-state.ts';
+import { visibilityOf } from '../state/row-visibility.ts';
+import type { DatedRow, ReplicaStore } from '../state/store.ts';
+
+export interface NamesWish {
+  /** The namespace whose groups are listed; null = namespaces are. */
+  readonly groupsOf: string | null;
+  /** The page begins after this name; null = at the start. */
+  readonly after: string | null;
+  /** From an answer with the same `after`. */
+  readonly resumeAt: string | null;
+  readonly limit: number;
+}
+
+export interface NamesPage {
+  readonly names: readonly string[];
+  /** Complete up to this name; null = to the end. */
+  readonly upTo: string | null;
+  /** If not null, the page says nothing: the next name has so many dead rows that its search stopped at this key. */
+  readonly resumeAt: string | null;
+}
+
+/** Most stored rows to look at for one page, besides the first of each run. */
+const LOOKED_AT_MAX = 4_096;
+const BATCH_MAX = 256;
+
+/** Rooms of one length. */
+interface Run {
+  /** What its keys begin with. */
+  readonly start: string;
+  readonly roomLength: number;
+  /** Its first stored row that is still to be judged. */
+  next: DatedRow;
+  name: string;
+}
+
+/** O(lengths × log rows + names + dead rows looked at + rows in memory). */
+export function namesPage(
+  state: ReplicaState,
+  store: ReplicaStore,
+  { groupsOf, after, resumeAt, limit }: NamesWish,
+  nowMs: number,
+): NamesPage {
+  const { overlay } = state;
+  const t = readTime(state, nowMs);
+  const isLive = (row: DatedRow) => visibilityOf(overlay, store, row, t).type === 'live';
+  const nameIn = (key: string): string | null => {
+    if (groupsOf === null) return namespaceOf(key) || null;
+    return namespaceOf(key) === groupsOf ? groupOf(key) : null;
+  };
+  const roomFor = (name: string) => (groupsOf === null ? name : kvRoom(groupsOf, name));
+
+  const liveInMemory = new Set<string>();
+  for (const [key, variants] of overlay.rows) {
+    const [name, row] = [nameIn(key), variants.get('')];
+    if (name !== null && row && compareTexts(name, after ?? '') > 0 && isLive(row)) liveInMemory.add(name);
+  }
+
+  /** The run from the first name after this one, if there is any. */
+  const runAfter = ({ start, roomLength }: Pick<Run, 'start' | 'roomLength'>, name: string): Run[] => {
+    const [next] = store.pairsFrom(start + beyond(roomFor(name), roomLength), 1);
+    const nextName = next?.key.startsWith(start) ? nameIn(next.key) : null;
+    return next && nextName !== null ? [{ start, roomLength, next, name: nextName }] : [];
+  };
+  let looked = 0;
+  /** Whether the run has a live pair of its name, or the key at which the search had to stop. */
+  const search = ({ start, name, next }: Run): boolean | string => {
+    const isResumed = resumeAt !== null && nameIn(resumeAt) === name && compareTexts(resumeAt, next.key) > 0;
+    let rows = isResumed ? store.pairsFrom(resumeAt, 1) : [next];
+    for (let batch = 4; ; batch = Math.min(4 * batch, BATCH_MAX)) {
+      for (const row of rows) {
+        if (!row.key.startsWith(start) || nameIn(row.key) !== name) return false;
+        if (looked++ >= LOOKED_AT_MAX) return row.key;
+        if (!overlay.rows.has(row.key) && isLive(row)) return true;
+      }
+      const last = rows.at(-1);
+      if (last === undefined) return false;
+      rows = store.pairsFrom(last.key, batch + 1).slice(1);
+    }
+  };
+
+  let runs = [...roomLengths(store)].flatMap((run) => runAfter(run, after ?? ''));
+  const inMemory = [...liveInMemory].sort(compareTexts);
+  const names: string[] = [];
+  for (let upTo: string | null = null; ; ) {
+    const name = least([...runs.map((run) => run.name), ...inMemory.slice(0, 1)]);
+    if (name === null) return { names, upTo: null, resumeAt: null };
+    if (names.length === limit) return { names, upTo, resumeAt: null };
+    let found: boolean | string = inMemory[0] === name;
+    if (found) inMemory.shift();
+    for (const run of runs) if (found === false && run.name === name) found = search(run);
+    if (typeof found === 'string') return { names, upTo, resumeAt: upTo === null ? found : null };
+    // Roundel keeps pairs of its own under names that no user can give.
+    if (found && (groupsOf !== null || NAMESPACE.test(name))) names.push(name);
+    upTo = name;
+    runs = runs.flatMap((run) => (run.name === name ? runAfter(run, name) : run));
+  }
+}
+
+/** In the order of the keys. One search for each. */
+function* roomLengths(store: ReplicaStore): Generator<Pick<Run, 'start' | 'roomLength'>> {
+  for (let [row] = store.pairsFrom('k', 1); row !== undefined; ) {
+    const roomLength = roomOf(row.key).length;
+    yield { start: `k${roomLength}:`, roomLength };
+    // ";" is the character after ":".
+    [row] = store.pairsFrom(`k${roomLength};`, 1);
+  }
+}
+
+/**
+ * Among rooms of one length, a text that sorts after the keys of `room`, of its groups and of all rooms before it, and before
+ * all others. In a key, a digit follows the room.
+ */
+const beyond = (room: string, roomLength: number): string =>
+  room.length < roomLength ? `${room}\u0001` : `${room.slice(0, roomLength)};`;
+
+const least = (names: readonly string[]): string | null =>
+  names.reduce<string | null>((a, b) => (a === null || compareTexts(b, a) < 0 ? b : a), null);

@@ -1,0 +1,95 @@
+// The list of namespaces and groups in one member: complete, in order, without dead ones, and without reading every pair.
+import fc from 'fast-check';
+import { expect, it, vi } from 'vitest';
+import { namesPage } from '../../../../core/replication/reads/names.ts';
+import { kvEntryKey, kvRoom } from '../../../../core/sharding/entry-key.ts';
+import { put, Solo } from '../../../support/solo.ts';
+
+function listed(group: Solo, groupsOf: string | null, limit: number): { names: string[]; calls: number } {
+  const names: string[] = [];
+  let place: { after: string | null; resumeAt: string | null } = { after: null, resumeAt: null };
+  for (let calls = 1; ; calls++) {
+    const page = namesPage(group.state, group.store, { groupsOf, limit, ...place }, group.now);
+    expect(page.names.length).toBeLessThanOrEqual(limit);
+    names.push(...page.names);
+    if (page.upTo === null && page.resumeAt === null) return { names, calls };
+    place = { after: page.upTo ?? place.after, resumeAt: page.resumeAt };
+  }
+}
+
+/** Digits and "-" sort around the characters that separate the parts of a key. */
+const name = (...units: string[]) =>
+  fc.string({ unit: fc.constantFrom(...units), minLength: 1, maxLength: 3 });
+const steps = fc.array(
+  fc.record({
+    op: fc.constantFrom('put', 'put', 'put', 'expiring', 'delete', 'purge', 'persist'),
+    namespace: fc.oneof(name('a', '1', '-'), fc.constantFrom('a', 'a'.repeat(10))),
+    group: fc.option(name('!', '1', ':', ';', '~'), { nil: undefined, freq: 2 }),
+    key: fc.constantFrom('k', '1:', 'x'.repeat(12)),
+  }),
+  { maxLength: 60, size: 'max' },
+);
+
+it('lists exactly the namespaces and groups with a live pair, stored or in memory, with any page size', () => {
+  fc.assert(
+    fc.property(steps, fc.integer({ min: 1, max: 5 }), (wanted, limit) => {
+      const member = new Solo({ limits: { overlayOpsMax: 7 } });
+      const live = new Map<string, (typeof wanted)[number]>();
+      for (const step of wanted) {
+        const { op, namespace } = step;
+        const key = kvEntryKey(kvRoom(namespace, step.group), step.key);
+        if (op === 'persist') member.run({ type: 'timer', name: 'follow' });
+        else if (op === 'purge') {
+          member.command({ type: 'purge', selector: { type: 'namespace', namespace } });
+          for (const [other, pair] of live) if (pair.namespace === namespace) live.delete(other);
+        } else if (op === 'put') {
+          member.command(put(key, 'x'));
+          live.set(key, step);
+        } else {
+          member.command(
+            op === 'delete' ? { type: op, key, condition: null } : put(key, 'x', { ttlMs: 500 }),
+          );
+          live.delete(key);
+        }
+      }
+      member.now += 1_000;
+      const sorted = (names: string[]) => [...new Set(names)].sort();
+      const pairs = [...live.values()];
+      expect(listed(member, null, limit).names).toEqual(sorted(pairs.map(({ namespace }) => namespace)));
+      for (const namespace of new Set(wanted.map((step) => step.namespace))) {
+        const groups = pairs.flatMap((pair) => (pair.namespace === namespace ? (pair.group ?? []) : []));
+        expect(listed(member, namespace, limit).names).toEqual(sorted(groups));
+      }
+    }),
+    { seed: 1, numRuns: 300 },
+  );
+});
+
+function fill(member: Solo, room: string, count: number, ttlMs: number | null = null): void {
+  for (let first = 0; first < count; first += 100) {
+    const keys = Array.from({ length: Math.min(100, count - first) }, (_, i) => `${10_000 + first + i}`);
+    const writes = keys.map((key) => put(kvEntryKey(room, key), 'x', { ttlMs }));
+    member.command({ type: 'atomic', writes } as Parameters<Solo['command']>[0]);
+  }
+  member.run({ type: 'timer', name: 'follow' });
+}
+
+it('reads a few rows for each namespace, however many pairs it has, and hides internal ones', () => {
+  const member = new Solo();
+  for (const room of ['a', 'b', 'cc', '.own']) fill(member, room, 500);
+  const reads = vi.spyOn(member.store, 'pairsFrom');
+  expect(listed(member, null, 10)).toEqual({ names: ['a', 'b', 'cc'], calls: 1 });
+  expect(reads.mock.results.flatMap(({ value }) => value).length).toBeLessThan(15);
+});
+
+it('searches dead rows in bounded steps, and finds a live pair behind them', () => {
+  const member = new Solo();
+  fill(member, 'a', 1);
+  for (const room of ['b', kvRoom('b', 'g'), 'c']) fill(member, room, 4_500, 60_000);
+  member.command(put(kvEntryKey(kvRoom('b', 'g'), '99999'), 'x'));
+  fill(member, 'd', 1);
+  member.now += 120_000;
+  const { names, calls } = listed(member, null, 10);
+  expect(names).toEqual(['a', 'b', 'd']);
+  expect(calls).toBeGreaterThan(3);
+});

@@ -1,0 +1,51 @@
+// A page of namespaces, or of the groups of one, merged from all shards that may hold pairs.
+import type { NamesWish } from '../../core/replication/reads/names.ts';
+import { mayHold } from '../../core/sharding/key-owners.ts';
+import { mergePages, type Page } from '../../core/sharding/merge-pages.ts';
+import type { ShardGroup, ShardMap } from '../../durable-objects/interfaces/directory.ts';
+import type { KvNamesAnswer } from '../../durable-objects/interfaces/shard-replica.ts';
+import type { ShardCaller, ShardFailure } from './shard-call.ts';
+
+export type NamesWanted = Omit<NamesWish, 'resumeAt'>;
+export type KvNames = { readonly type: 'names' } & Page<{ readonly name: string }>;
+
+const READ_DEADLINE_MS = 5_000;
+
+export async function kvNames(
+  caller: ShardCaller,
+  map: ShardMap,
+  wanted: NamesWanted,
+): Promise<KvNames | ShardFailure> {
+  const holders = map.groups.filter((group) => mayHold(group, 'pairs'));
+  const outcomes = await Promise.all(holders.map((group) => namesOfShard(caller, group, wanted)));
+  const pages = outcomes.filter((outcome) => outcome.type === 'names');
+  const failure = outcomes.find((outcome) => outcome.type !== 'names');
+  if (failure !== undefined) return failure;
+  const seen = new Set<string>();
+  const distinct = pages.map(({ entries, upTo }) => ({
+    entries: entries.filter(({ name }) => !seen.has(name) && seen.add(name)),
+    upTo,
+  }));
+  return { type: 'names', ...mergePages(distinct, wanted.limit) };
+}
+
+async function namesOfShard(
+  caller: ShardCaller,
+  group: ShardGroup,
+  wanted: NamesWanted,
+): Promise<KvNames | ShardFailure> {
+  for (let resumeAt: string | null = null; ; ) {
+    const wish: NamesWish = { ...wanted, resumeAt };
+    const outcome = await caller.call(
+      group,
+      READ_DEADLINE_MS,
+      (member, to, header): Promise<KvNamesAnswer> =>
+        member.kvNames({ to, header, need: { level: 'linearizable' }, ...wish }),
+      { isTypical: false },
+    );
+    if (outcome.type === 'failed') return { type: 'unavailable', detail: outcome.detail };
+    const { names, upTo } = outcome.answer;
+    ({ resumeAt } = outcome.answer);
+    if (resumeAt === null) return { type: 'names', entries: names.map((name) => ({ name })), upTo };
+  }
+}
