@@ -72,6 +72,7 @@ import { countedSql, WorkCount } from './shard-replica/work-count.ts';
 import { directoryOf, recordEvents } from './shared/other-objects.ts';
 import { ResumableObject } from './shared/resumable-object.ts';
 import { within } from './shared/within.ts';
+import { MigratingStorage } from './storage/row-migration.ts';
 import { createTables } from './storage/schema.ts';
 import { SqliteStore } from './storage/sqlite-store.ts';
 
@@ -91,6 +92,7 @@ export class ShardReplica
   implements ShardReplicaRpc, PurgedMemberRpc, WitnessRpc
 {
   readonly #store: SqliteStore;
+  readonly #storage: MigratingStorage;
   readonly #birthRecord: BirthRecord;
   readonly #birth: Birth;
   readonly #heard = new NewestVersions(() => directoryOf(this.env).newest());
@@ -111,6 +113,7 @@ export class ShardReplica
     const sql = countedSql(ctx.storage.sql, this.#work);
     createTables(sql);
     this.#store = new SqliteStore(sql);
+    this.#storage = new MigratingStorage(ctx.storage, sql);
     this.#onlyCopy = new OnlyCopy(this.#store);
     this.#birthRecord = new BirthRecord(ctx.storage.sql);
     this.#birth = new Birth(this.#birthRecord, this.#store, {
@@ -275,6 +278,7 @@ export class ShardReplica
 
   override async alarm(): Promise<void> {
     try {
+      this.#storage.resume();
       this.#booted()?.replica.alarm();
     } catch (error) {
       console.error(`Cannot do what the alarm was set for: ${String(error)}`);
@@ -333,12 +337,13 @@ export class ShardReplica
     const head = members === null ? null : this.#store.head();
     if (members === null || head === null) return null;
     const peers = new PeerCalls(this.env.SHARD_REPLICA, head.identity.shard, members, this.#work);
+    this.#storage.resume();
     const replica = new RunningReplica(this.#store, {
       now: () => Date.now(),
       nonce: crypto.randomUUID(),
       isWatched: this.#watchers.isWatched,
       stepped: (state) => this.#watchers.look(state),
-      storage: this.ctx.storage,
+      storage: this.#storage,
       deliver: async (message) => checked(await peers.deliver(message)),
       tell: this.#tell,
       lose: () => this.#lose(),

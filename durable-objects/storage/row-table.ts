@@ -15,6 +15,7 @@ import {
   rowOf,
   tagsText,
 } from './row-codec.ts';
+import { CONTENT, type RowTableName, rowTablesOf, tableFor } from './row-layout.ts';
 import { RowMemory } from './row-memory.ts';
 
 export class RowTable {
@@ -24,13 +25,13 @@ export class RowTable {
   readonly #read = new RowMemory(READ_ROWS_BYTES_MAX);
   /** The last HTTP row that was checked for expiry; null = none in the present pass. */
   #lookedUpTo: RowAddress | null = null;
-  /** Only where each row has an id of its own (schema). */
-  #ids: RowIds | null | undefined;
+  readonly #tables: readonly RowTableName[];
   readonly #free: FreePlaces;
 
   constructor(sql: SqlStorage) {
     this.#sql = sql;
-    this.#free = new FreePlaces(sql);
+    this.#tables = rowTablesOf(sql);
+    this.#free = new FreePlaces(sql, this.#tables);
   }
 
   /** Its caches may use this part of what all members of an isolate may use. */
@@ -61,7 +62,7 @@ export class RowTable {
   expired(t: number, limit: number): RowHead[] {
     return this.#sql
       .exec<HeadColumns>(
-        `SELECT ${HEAD_COLUMNS} FROM rows INDEXED BY pairsByExpiry
+        `SELECT ${HEAD_COLUMNS} FROM rows
          WHERE expireAt <= ? AND id < 0 ORDER BY expireAt LIMIT ?`,
         t,
         limit,
@@ -71,12 +72,13 @@ export class RowTable {
   }
 
   nextExpiry(afterT: number): number | null {
-    return this.#sql
-      .exec<{ t: number | null }>(
-        'SELECT min(expireAt) AS t FROM rows INDEXED BY pairsByExpiry WHERE expireAt > ? AND id < 0',
+    const [next] = this.#sql
+      .exec<{ expireAt: number }>(
+        'SELECT expireAt FROM rows WHERE expireAt > ? AND id < 0 ORDER BY expireAt LIMIT 1',
         afterT,
       )
-      .one().t;
+      .toArray();
+    return next?.expireAt ?? null;
   }
 
   /** Looks at the next HTTP rows, and starts again at the end. */
@@ -107,7 +109,7 @@ export class RowTable {
   evictablePairs(limit: number): RowHead[] {
     return this.#sql
       .exec<HeadColumns>(
-        `SELECT ${HEAD_COLUMNS} FROM rows INDEXED BY pairsByExpiry
+        `SELECT ${HEAD_COLUMNS} FROM rows
          WHERE expireAt IS NOT NULL AND id < 0 AND NOT ${IS_HELD} ORDER BY expireAt LIMIT ?`,
         limit,
       )
@@ -142,7 +144,6 @@ export class RowTable {
     const { body } = value;
     this.#read.forget(key);
     const isKv = isKvEntryKey(key);
-    const free = isKv ? undefined : this.#free.takeFor(head);
     const content = [
       key,
       variant,
@@ -160,8 +161,11 @@ export class RowTable {
       value.meta,
       body.type === 'chunks' ? null : body.bytes,
     ];
-    if (free === undefined) this.#sql.exec(PUT, ...content, this.#idFor(isKv));
-    else this.#sql.exec(PUT_OVER, ...content, free.key, free.variant);
+    const table = tableFor(content);
+    for (const other of this.#tables) if (other !== table) this.#deleteFrom(other, head);
+    const free = isKv ? undefined : this.#free.takeFor(head, table);
+    if (free === undefined) this.#sql.exec(putInto(table), ...content, isKv ? -1 : 1);
+    else this.#sql.exec(putOver(table), ...content, free.key, free.variant);
     const known = this.#recent.get(key);
     if (known !== undefined) this.#remember(key, [...without(known, variant), head]);
   }
@@ -179,8 +183,12 @@ export class RowTable {
     for (const address of this.#free.takeAll()) this.#deleteNow(address);
   }
 
-  #deleteNow({ key, variant }: RowAddress): void {
-    this.#sql.exec('DELETE FROM rows WHERE key = ? AND variant = ?', key, variant);
+  #deleteNow(address: RowAddress): void {
+    for (const table of this.#tables) this.#deleteFrom(table, address);
+  }
+
+  #deleteFrom(table: RowTableName, { key, variant }: RowAddress): void {
+    this.#sql.exec(`DELETE FROM ${table} WHERE key = ? AND variant = ?`, key, variant);
   }
 
   #headsOf(key: string): readonly RowHead[] {
@@ -203,29 +211,6 @@ export class RowTable {
       .exec<{ body: ArrayBuffer }>('SELECT body FROM rows WHERE key = ? AND variant = ?', key, variant)
       .one().body;
   }
-
-  #idFor(isKv: boolean): number {
-    if (this.#ids === undefined) this.#ids = ownIds(this.#sql);
-    if (this.#ids === null) return isKv ? -1 : 1;
-    return isKv ? --this.#ids.leastKv : ++this.#ids.greatestHttp;
-  }
-}
-
-interface RowIds {
-  greatestHttp: number;
-  leastKv: number;
-}
-
-/** null: the id only tells the kind. */
-function ownIds(sql: SqlStorage): RowIds | null {
-  const isKey = sql.exec("SELECT 1 FROM pragma_table_info('rows') WHERE name = 'id' AND pk = 1").toArray();
-  if (isKey.length === 0) return null;
-  const { least, greatest } = sql
-    .exec<{ least: number | null; greatest: number | null }>(
-      'SELECT (SELECT min(id) FROM rows) AS least, (SELECT max(id) FROM rows) AS greatest',
-    )
-    .one();
-  return { leastKv: Math.min(0, least ?? 0), greatestHttp: Math.max(0, greatest ?? 0) };
 }
 
 /** Shared by all members in an isolate. */
@@ -233,16 +218,15 @@ const READ_ROWS_BYTES_MAX = 16 * 1024 * 1024;
 const REMEMBERED_KEYS_MAX = 8_192;
 const REMEMBERED_KEY_LENGTH_MAX = 1_024;
 
-const CONTENT = `key, variant, view, op, item, bornView, bornOp, writtenAt, expireAt, bytes, tags, hashes, bodyBytes,
-  meta, body`;
 const NEW_CONTENT = `view = excluded.view, op = excluded.op, item = excluded.item, bornView = excluded.bornView,
   bornOp = excluded.bornOp, writtenAt = excluded.writtenAt, expireAt = excluded.expireAt, bytes = excluded.bytes,
   tags = excluded.tags, hashes = excluded.hashes, bodyBytes = excluded.bodyBytes, meta = excluded.meta,
   body = excluded.body`;
-const PUT = `INSERT INTO rows (${CONTENT}, id) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)
-  ON CONFLICT (key, variant) DO UPDATE SET ${NEW_CONTENT}`;
-const PUT_OVER = `UPDATE rows SET (${CONTENT}) = (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)
-  WHERE key = ? AND variant = ?`;
+const putInto = (table: RowTableName): string =>
+  `INSERT INTO ${table} (${CONTENT}, id) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)
+   ON CONFLICT (key, variant) DO UPDATE SET ${NEW_CONTENT}`;
+const putOver = (table: RowTableName): string =>
+  `UPDATE ${table} SET (${CONTENT}) = (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?) WHERE key = ? AND variant = ?`;
 
 function without(heads: readonly RowHead[], variant: string): RowHead[] {
   return heads.filter((head) => head.variant !== variant);
@@ -253,41 +237,42 @@ function byVariant<R extends RowAddress>(rows: R[]): R[] {
   return rows.length < 2 ? rows : rows.sort((a, b) => (a.variant < b.variant ? -1 : 1));
 }
 
-/**
- * Places of removed HTTP rows. A new row is written over a removed one, which counts as one written row instead of
- * two.
- */
+/** Places of removed HTTP rows. A new row is written over a removed one of its table, which saves a written row. */
 class FreePlaces {
   readonly #sql: SqlStorage;
   /** By `nameOf`. Their rows are still in the table. */
-  readonly #places = new Map<string, RowAddress>();
+  readonly #places = new Map<RowTableName, Map<string, RowAddress>>();
 
-  constructor(sql: SqlStorage) {
+  constructor(sql: SqlStorage, tables: readonly RowTableName[]) {
     this.#sql = sql;
+    for (const table of tables) this.#places.set(table, new Map());
   }
 
   /** A row may have been removed before it was ever written. */
-  add({ key, variant }: RowAddress): void {
-    if (this.#isStored({ key, variant })) this.#places.set(nameOf({ key, variant }), { key, variant });
+  add(address: RowAddress): void {
+    for (const [table, places] of this.#places) {
+      if (this.#isStored(address, table)) places.set(nameOf(address), address);
+    }
   }
 
-  /** For an HTTP row that is about to be written; undefined = the row has a place of its own. */
-  takeFor(address: RowAddress): RowAddress | undefined {
-    if (this.#places.size === 0) return undefined;
-    const own = this.#places.get(nameOf(address));
-    const place = own ?? (this.#isStored(address) ? undefined : this.#places.values().next().value);
-    if (place !== undefined) this.#places.delete(nameOf(place));
+  /** For an HTTP row that is about to be written, and is in no other table; undefined = it takes no other's place. */
+  takeFor(address: RowAddress, table: RowTableName): RowAddress | undefined {
+    for (const places of this.#places.values()) if (places.size > 0) places.delete(nameOf(address));
+    const places = this.#places.get(table);
+    const place = places?.values().next().value;
+    if (place === undefined || this.#isStored(address, table)) return undefined;
+    places?.delete(nameOf(place));
     return place;
   }
 
   takeAll(): RowAddress[] {
-    const all = [...this.#places.values()];
-    this.#places.clear();
+    const all = [...this.#places.values()].flatMap((places) => [...places.values()]);
+    for (const places of this.#places.values()) places.clear();
     return all;
   }
 
-  #isStored({ key, variant }: RowAddress): boolean {
-    const found = this.#sql.exec('SELECT 1 FROM rows WHERE key = ? AND variant = ?', key, variant);
+  #isStored({ key, variant }: RowAddress, table: RowTableName): boolean {
+    const found = this.#sql.exec(`SELECT 1 FROM ${table} WHERE key = ? AND variant = ?`, key, variant);
     return found.toArray().length > 0;
   }
 }

@@ -1,11 +1,5 @@
 // The tables of one shard member. Rows that every request writes lie in as few B-trees as possible, because each of them
-// is a page to write, and a row to pay for on Cloudflare.
-//
-// `rows` has an `id` that tells the kind: 1 for HTTP rows, -1 for key-value rows. Only the latter are indexed by their
-// expiry. In storages that version 0.1.0 made, `id` is the table's own key and different in each row, and (key, variant) is
-// an index. These tables stay as they are, since moving everything would take too long; each new entry costs a row more.
-// So code that reads rows must go by (key, variant). Values stand last, so that reading the front of a row touches no
-// overflow page.
+// is a page to write, and a row to pay for on Cloudflare. The tables of responses and pairs are in row-layout.
 //
 // `log.total` is the sum of `bytes` of all entries ever, so that the log's size needs no scan at boot. `log.items` holds at
 // most ITEMS_PART_BYTES; the rest is in `logParts` (a value may have 2 MB). `dedupeRuns` are numbered in op order, so the
@@ -13,6 +7,7 @@
 // reads only them.
 
 import { hasColumn } from './has-column.ts';
+import { createRowTables } from './row-layout.ts';
 
 export const ITEMS_PART_BYTES = 1_500_000;
 
@@ -45,15 +40,6 @@ CREATE INDEX IF NOT EXISTS logWithChunks ON log (op) WHERE hashes IS NOT NULL;
 CREATE TABLE IF NOT EXISTS logParts (
   op INTEGER NOT NULL, part INTEGER NOT NULL, items BLOB NOT NULL, PRIMARY KEY (op, part)
 );
-CREATE TABLE IF NOT EXISTS rows (
-  id INTEGER NOT NULL, key TEXT NOT NULL, variant TEXT NOT NULL,
-  view INTEGER NOT NULL, op INTEGER NOT NULL, item INTEGER NOT NULL,
-  bornView INTEGER NOT NULL, bornOp INTEGER NOT NULL, writtenAt INTEGER NOT NULL, expireAt INTEGER,
-  bytes INTEGER NOT NULL, tags TEXT, hashes TEXT, bodyBytes INTEGER NOT NULL,
-  meta TEXT NOT NULL, body BLOB, PRIMARY KEY (key, variant)
-) WITHOUT ROWID;
-CREATE INDEX IF NOT EXISTS pairsByExpiry ON rows (expireAt) WHERE expireAt IS NOT NULL AND id < 0;
-CREATE INDEX IF NOT EXISTS rowsWithChunks ON rows (id) WHERE hashes IS NOT NULL;
 CREATE TABLE IF NOT EXISTS tombstones (
   key TEXT PRIMARY KEY, view INTEGER NOT NULL, op INTEGER NOT NULL, t INTEGER NOT NULL
 ) WITHOUT ROWID;
@@ -72,13 +58,12 @@ CREATE TABLE IF NOT EXISTS chunks (
 CREATE INDEX IF NOT EXISTS chunksByAge ON chunks (stagedAt);
 `;
 
-/** In a storage that version 0.1.0 made, it only adds what is missing. */
+/** In the storage of an earlier release, it adds what is missing. */
 export function createTables(sql: SqlStorage): void {
   sql.exec(TABLES);
+  createRowTables(sql);
   for (const column of ['changedT', 'clockT', 'notedT']) {
     if (hasColumn(sql, 'head', column)) continue;
     sql.exec(`ALTER TABLE head ADD COLUMN ${column} INTEGER NOT NULL DEFAULT 0`);
   }
-  // Version 0.1.0 used it to look for expired responses.
-  sql.exec('DROP INDEX IF EXISTS rowsByExpiry');
 }

@@ -4,6 +4,7 @@
 import type { Invalidation, Row, Tombstone, Write } from '../../core/replication/state/store.ts';
 import { rowsOfRun } from './dedupe-table.ts';
 import { HEAD_COLUMNS, type RowColumns, rowOf } from './row-codec.ts';
+import { rowTablesOf } from './row-layout.ts';
 
 type Key = readonly (string | number)[];
 
@@ -46,14 +47,11 @@ export const SNAPSHOT_TABLES: readonly SnapshotTable[] = [
         }),
     clear(sql, after, to) {
       const from = [after?.[0] ?? NO_TEXT, after?.[1] ?? NO_TEXT];
-      if (to === null) sql.exec('DELETE FROM rows WHERE (key, variant) > (?, ?)', ...from);
-      else
-        sql.exec(
-          'DELETE FROM rows WHERE (key, variant) > (?, ?) AND (key, variant) <= (?, ?)',
-          ...from,
-          to[0],
-          to[1],
-        );
+      for (const table of rowTablesOf(sql)) {
+        const deleteAfter = `DELETE FROM ${table} WHERE (key, variant) > (?, ?)`;
+        if (to === null) sql.exec(deleteAfter, ...from);
+        else sql.exec(`${deleteAfter} AND (key, variant) <= (?, ?)`, ...from, to[0], to[1]);
+      }
     },
   },
   keyedByText('tombstones', 'key', (sql, after, limit) =>

@@ -82,7 +82,7 @@ describe('a purge of more than one URL', () => {
         await runInDurableObject(memberStub(shard, index), (_, { storage }) => {
           storage.sql.exec(
             `WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < ?)
-             INSERT INTO rows (id, key, variant, view, op, item, bornView, bornOp, writtenAt, expireAt, bytes, tags,
+             INSERT INTO largeRows (id, key, variant, view, op, item, bornView, bornOp, writtenAt, expireAt, bytes, tags,
                bodyBytes, meta, body)
              SELECT 1000000 + i, 'h' || i || 'copy', '', view, op, item, bornView, bornOp, writtenAt, expireAt, bytes,
                tags, bodyBytes, meta, body FROM n, rows WHERE rows.key = ?`,
@@ -115,7 +115,7 @@ describe('a purge of more than one URL', () => {
     for (const { shard, members } of map.groups) {
       for (const index of members.keys()) {
         await runInDurableObject(memberStub(shard, index), (_, { storage }) => {
-          storage.sql.exec('DELETE FROM rows WHERE id > 1000000');
+          storage.sql.exec('DELETE FROM largeRows WHERE id > 1000000');
         });
       }
     }

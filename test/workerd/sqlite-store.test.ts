@@ -21,26 +21,14 @@ import { SqliteStore } from '../../durable-objects/storage/sqlite-store.ts';
 import { MemoryStore } from '../../tools/simulate/engine/memory-store.ts';
 import { DEFAULT_CACHE_POLICY } from '../support/default-cache-policy.ts';
 import { waitUntil } from '../support/wait-until.ts';
+import { RELEASES } from './old-row-tables.ts';
 import { allOf, everythingOf, IDENTITY, inFreshStorage, writer } from './sqlite-stores.ts';
 import { env, fill, newRequestId, pattern, stubOf } from './use-shards.ts';
 
-const ROWS_OF_0_1 = `DROP TABLE rows;
-CREATE TABLE rows (
-  id INTEGER PRIMARY KEY, key TEXT NOT NULL, variant TEXT NOT NULL,
-  view INTEGER NOT NULL, op INTEGER NOT NULL, item INTEGER NOT NULL,
-  bornView INTEGER NOT NULL, bornOp INTEGER NOT NULL, writtenAt INTEGER NOT NULL, expireAt INTEGER,
-  bytes INTEGER NOT NULL, tags TEXT, hashes TEXT, bodyBytes INTEGER NOT NULL,
-  meta TEXT NOT NULL, body BLOB, UNIQUE (key, variant)
-);
-CREATE INDEX rowsByExpiry ON rows (expireAt) WHERE expireAt IS NOT NULL`;
-
 describe('the SQLite store', () => {
-  it.each([
-    ['of this version', ''],
-    ['that version 0.1.0 made', ROWS_OF_0_1],
-  ])(
-    'the store returns the same as a store in memory, also after a restart, in a storage %s',
-    async (_, before) => {
+  it.each([null, ...RELEASES])(
+    'the store returns the same as a store in memory, also after a restart, in a storage of release %s',
+    async (release) => {
       const choices = fc.infiniteStream(fc.nat(1_000_000));
       await fc.assert(
         fc.asyncProperty(fc.integer({ min: 1, max: 40 }), choices, (writes, stream) =>
@@ -59,7 +47,7 @@ describe('the SQLite store', () => {
             const expected = everythingOf(memory, 130);
             expect(everythingOf(store, 130)).toEqual(expected);
             expect(everythingOf(new SqliteStore(sql), 130)).toEqual(expected);
-          }, before),
+          }, release),
         ),
         { numRuns: 25, seed: 7 },
       );
@@ -120,7 +108,10 @@ describe('the SQLite store', () => {
         .toArray()
         .map(({ name }) => name),
     );
-    expect(tables.sort()).toEqual([...ofTheMemberAlone, ...SNAPSHOT_TABLES.map(({ name }) => name)].sort());
+    const replicated = SNAPSHOT_TABLES.flatMap(({ name }) =>
+      name === 'rows' ? ['smallRows', 'largeRows'] : name,
+    );
+    expect(tables.sort()).toEqual([...ofTheMemberAlone, ...replicated].sort());
   });
 
   it('the latest result of each request id is found among many, and the oldest are removed', async () => {
@@ -242,8 +233,8 @@ describe('rows that a fill writes on each member, as the runtime counts them', (
   const GROUP = IDENTITY.groupId;
   const urlOf = (n: number) => httpEntryKey(`http://www.example/row-${n}`);
 
-  const fillOf = (key: string, token: FillToken): Command => {
-    const value = { meta: '{}', body: { type: 'inline' as const, bytes: pattern(100).slice() } };
+  const fillOf = (key: string, token: FillToken, bodyBytes: number): Command => {
+    const value = { meta: '{}', body: { type: 'inline' as const, bytes: pattern(bodyBytes).slice() } };
     return { type: 'fill', key, variant: '', value, token, ttlMs: 600_000, tags: [] };
   };
 
@@ -251,8 +242,13 @@ describe('rows that a fill writes on each member, as the runtime counts them', (
    * Rows written for each fill, once the log is as long as it gets. `urls` are fetched in turn, `apartMs` apart at a
    * primary.
    */
-  async function rowsPerFill(role: 'primary' | 'backup', urls: number, apartMs = 0): Promise<number> {
-    const name = `rows-${role}-${urls}-${apartMs}`;
+  async function rowsPerFill(
+    role: 'primary' | 'backup',
+    urls: number,
+    apartMs = 0,
+    bodyBytes = 100,
+  ): Promise<number> {
+    const name = `rows-${role}-${urls}-${apartMs}-${bodyBytes}`;
     return runInDurableObject(stubOf(env.SHARD_REPLICA, name), async (_, { storage }) => {
       const work = new WorkCount();
       const sql = countedSql(storage.sql, work);
@@ -279,12 +275,12 @@ describe('rows that a fill writes on each member, as the runtime counts them', (
         const asked = await replica.ask({ type: 'token', key: urlOf(n % urls) });
         const lease = asked.type === 'answered' && asked.answer.type === 'lease' ? asked.answer.lease : null;
         if (lease === null) throw new Error(`No token: ${JSON.stringify(asked)}`);
-        const command = fillOf(urlOf(n % urls), lease.token);
+        const command = fillOf(urlOf(n % urls), lease.token, bodyBytes);
         const filled = await replica.ask({ type: 'command', reqId: `f${n}`, command });
         expect(filled).toMatchObject({ answer: { result: { type: 'filled' } } });
       };
       const asBackup = (n: number) => {
-        const command = fillOf(urlOf(n % urls), { groupId: GROUP, view: 0, op: n, t });
+        const command = fillOf(urlOf(n % urls), { groupId: GROUP, view: 0, op: n, t }, bodyBytes);
         const items = [{ reqId: `f${n}`, digest: commandDigest(command), command }];
         const message: Message = {
           protocol: PROTOCOL_VERSION,
@@ -310,7 +306,7 @@ describe('rows that a fill writes on each member, as the runtime counts them', (
       for (let n = FILLS; n < 2 * FILLS; n++) await fillOne(n);
       expect(replica.state.head.applied).toBeGreaterThanOrEqual(2 * FILLS - 1);
       const rows = work.take().rowsWritten / FILLS;
-      console.info(`A fill at a ${role}, ${urls} URLs: ${rows.toFixed(2)} rows`);
+      console.info(`A fill at a ${role}, ${urls} URLs of ${bodyBytes} bytes: ${rows.toFixed(2)} rows`);
       return rows;
     });
   }
@@ -326,6 +322,12 @@ describe('rows that a fill writes on each member, as the runtime counts them', (
   it('are only a few more if responses expire, because new ones are written over them', async () => {
     // Each response has expired when 300 others have come.
     expect(await rowsPerFill('primary', 2 * FILLS, 2_000)).toBeLessThan(2.7);
+  });
+
+  it('are as many for a large response, and one more if its URL is new', async () => {
+    expect(await rowsPerFill('primary', 200, 0, 5_000)).toBeLessThan(2.1);
+    expect(await rowsPerFill('primary', 2 * FILLS, 0, 5_000)).toBeLessThan(3.1);
+    expect(await rowsPerFill('primary', 2 * FILLS, 2_000, 5_000)).toBeLessThan(3.7);
   });
 });
 

@@ -8,6 +8,7 @@ import type { Identity, PairWalk, ReplicaStore, Row, Write } from '../../core/re
 import { httpEntryKey, kvEntryKey } from '../../core/sharding/entry-key.ts';
 import { createTables } from '../../durable-objects/storage/schema.ts';
 import type { SqliteStore } from '../../durable-objects/storage/sqlite-store.ts';
+import { layOutAs, type Release } from './old-row-tables.ts';
 import { env, pattern, stubOf, text, UTF8 } from './use-shards.ts';
 
 export const IDENTITY: Identity = {
@@ -243,9 +244,9 @@ function withoutValue<T extends object>(head: T | undefined) {
 /** A member's storage that no other test uses. */
 let stores = 0;
 
-export const inFreshStorage = <T>(body: (sql: SqlStorage) => T, before = ''): Promise<T> =>
+export const inFreshStorage = <T>(body: (sql: SqlStorage) => T, release: Release | null = null): Promise<T> =>
   runInDurableObject(stubOf(env.SHARD_REPLICA, `store-${++stores}`), (_, { storage }) => {
-    if (before !== '') storage.sql.exec(before);
+    if (release !== null) layOutAs(release, storage.sql);
     createTables(storage.sql);
     return body(storage.sql);
   });

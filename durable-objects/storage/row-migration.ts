@@ -1,0 +1,85 @@
+// Moves the rows of an earlier release's table into today's (row-layout), a step at a time while the member serves. A
+// step is one transaction, and what is left in `oldRows` is all its progress, so it goes on after any crash. The view
+// `rows` shows the same before and after each step: members need not agree on how far they are.
+import { CONTENT, hasOldRows, IS_SMALL } from './row-layout.ts';
+
+export const STEP_ROWS_MAX = 512;
+export const STEP_BYTES_MAX = 1024 * 1024;
+/** Leaves most of the thread to requests. */
+const PAUSE_MS = 50;
+/** Timers end with the object's life. An alarm brings it back, also where no request does. */
+export const RESUME_MS = 30_000;
+
+const FIRST_ROWS = 'FROM oldRows ORDER BY key, variant LIMIT ?';
+
+/** One step. The caller holds the transaction. Returns whether rows are left. */
+export function moveOldRows(sql: SqlStorage): boolean {
+  const sizes = sql
+    .exec<{ bytes: number }>(
+      `SELECT CASE WHEN hashes IS NULL THEN bytes ELSE bytes - bodyBytes END AS bytes ${FIRST_ROWS}`,
+      STEP_ROWS_MAX,
+    )
+    .toArray();
+  let count = 0;
+  for (let bytes = 0; count < sizes.length && bytes < STEP_BYTES_MAX; count++)
+    bytes += sizes[count]?.bytes ?? 0;
+  // Version 0.1.0 gave each row an id of its own.
+  const moved = `SELECT CASE WHEN id < 0 THEN -1 ELSE 1 END, ${CONTENT} FROM (SELECT * ${FIRST_ROWS})`;
+  sql.exec(`INSERT INTO smallRows (id, ${CONTENT}) ${moved} WHERE ${IS_SMALL}`, count);
+  sql.exec(`INSERT INTO largeRows (id, ${CONTENT}) ${moved} WHERE NOT (${IS_SMALL})`, count);
+  sql.exec(`DELETE FROM oldRows WHERE (key, variant) IN (SELECT key, variant ${FIRST_ROWS})`, count);
+  return hasOldRows(sql);
+}
+
+interface Storage {
+  transactionSync<T>(body: () => T): T;
+  setAlarm(atMs: number): Promise<void>;
+  deleteAlarm(): Promise<void>;
+}
+
+/** Stands between the replica and its storage, since an object has only one alarm. The replica tolerates early ones. */
+export class MigratingStorage implements Storage {
+  readonly #storage: Storage;
+  readonly #sql: SqlStorage;
+  #isMigrating: boolean;
+  #timer: ReturnType<typeof setTimeout> | null = null;
+
+  constructor(storage: Storage, sql: SqlStorage) {
+    this.#storage = storage;
+    this.#sql = sql;
+    this.#isMigrating = hasOldRows(sql);
+  }
+
+  /** At a boot and at each alarm, before the replica sets its own alarm. */
+  resume(): void {
+    if (!this.#isMigrating) return;
+    this.setAlarm(Infinity).catch(report);
+    this.#timer ??= setTimeout(() => this.#step(), PAUSE_MS);
+  }
+
+  transactionSync<T>(body: () => T): T {
+    return this.#storage.transactionSync(body);
+  }
+
+  setAlarm(atMs: number): Promise<void> {
+    return this.#storage.setAlarm(this.#isMigrating ? Math.min(atMs, Date.now() + RESUME_MS) : atMs);
+  }
+
+  deleteAlarm(): Promise<void> {
+    return this.#isMigrating ? this.setAlarm(Infinity) : this.#storage.deleteAlarm();
+  }
+
+  #step(): void {
+    this.#timer = null;
+    try {
+      this.#isMigrating = this.#storage.transactionSync(() => moveOldRows(this.#sql));
+      if (this.#isMigrating) this.#timer = setTimeout(() => this.#step(), PAUSE_MS);
+    } catch (error) {
+      report(error);
+    }
+  }
+}
+
+function report(error: unknown): void {
+  console.error(`Cannot migrate the rows of an earlier release, and will try again: ${String(error)}`);
+}
