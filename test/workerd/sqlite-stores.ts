@@ -175,8 +175,8 @@ export function writer(choose: (below: number) => number) {
   return () => (choose(3) === 0 ? Array.from({ length: 6 }, () => pick(ofRows)()) : [pick(kinds)()]);
 }
 
-export function everythingOf(store: ReplicaStore, ops: number) {
-  return {
+export function everythingOf(store: ReplicaStore, ops: number): unknown {
+  return withBytesAsText({
     head: store.head(),
     rows: KEYS.map((key) => store.rows(key)),
     heads: KEYS.map((key) => store.rowHeads(key)).map((heads) => heads.map(withoutValue)),
@@ -212,14 +212,22 @@ export function everythingOf(store: ReplicaStore, ops: number) {
       found.map(({ expireAt }) => expireAt),
     ),
     nextExpiry: [0, 2_500, 9_999].map((t) => store.nextExpiry(t)),
-  };
+  });
+}
+
+/** `toEqual` takes microseconds for each byte of an array. */
+function withBytesAsText(value: unknown): unknown {
+  if (value instanceof Uint8Array) return { latin1: new TextDecoder('latin1').decode(value) };
+  if (Array.isArray(value)) return value.map(withBytesAsText);
+  if (typeof value !== 'object' || value === null) return value;
+  return Object.fromEntries(Object.entries(value).map(([name, inner]) => [name, withBytesAsText(inner)]));
 }
 
 /** Without `born`, which is the viewstamp of every real pair. */
 function walkedOf(store: ReplicaStore, walk: PairWalk) {
   return store.pairsByKey(walk).map(({ key, viewstamp, item, expireAt, tags, bodyBytes, value }) => {
     const { body } = value;
-    const held = body.type === 'inline' ? [...body.bytes] : body.hashes;
+    const held = body.type === 'inline' ? body.bytes : body.hashes;
     return { key, viewstamp, item, expireAt, tags, bodyBytes, held };
   });
 }
