@@ -61,7 +61,7 @@ const OBJECTS = {
   version: ['directory', 'error', 'the configuration and the state of the backends are not known'],
   pools: ['directory', 'error', 'the configuration and the state of the backends are not known'],
   shards: ['shards', 'error', 'it is not known whether they take writes'],
-  purges: ['purge coordinator', 'warning', 'it is not known whether a purge waits'],
+  purges: ['purge coordinator', 'error', 'purges fail'],
   stats: ['telemetry', 'warning', 'requests and failures of the last minutes are not known'],
   events: ['telemetry', 'warning', 'requests and failures of the last minutes are not known'],
 } as const;

@@ -364,7 +364,7 @@ it('makes a problem of each object that does not answer, and null of what it wou
   expect(problems.map(({ severity, subject }) => [severity, subject])).toEqual([
     ['error', 'directory'],
     ['error', 'shards'],
-    ['warning', 'purge coordinator'],
+    ['error', 'purge coordinator'],
     ['warning', 'telemetry'],
   ]);
   expect(problems[0]?.what).toContain('no answer within 4000 ms');
