@@ -91,16 +91,18 @@ export class ShardReplica
   extends ResumableObject<ShardReplicaEnv>
   implements ShardReplicaRpc, PurgedMemberRpc, WitnessRpc
 {
-  readonly #store: SqliteStore;
-  readonly #storage: MigratingStorage;
-  readonly #birthRecord: BirthRecord;
-  readonly #birth: Birth;
+  // `#open` sets the fields without a value. `#booted` calls it, and comes before every use of them.
+  #store!: SqliteStore;
+  #storage!: MigratingStorage;
+  #birthRecord!: BirthRecord;
+  #birth!: Birth;
   readonly #heard = new NewestVersions(() => directoryOf(this.env).newest());
   readonly #work = new WorkCount();
-  readonly #memory: MemoryShare;
-  readonly #onlyCopy: OnlyCopy;
-  readonly #watchers: Watchers;
-  readonly #rates: RateCounter;
+  #memory!: MemoryShare;
+  #onlyCopy!: OnlyCopy;
+  #watchers!: Watchers;
+  #rates!: RateCounter;
+  #isOpen = false;
   readonly #relay = new Relay({
     ready: (to, header) => this.#ready(to, header),
     answer: (answer) => this.#answer(answer),
@@ -109,6 +111,16 @@ export class ShardReplica
 
   constructor(ctx: DurableObjectState, env: ShardReplicaEnv) {
     super(ctx, env);
+    try {
+      this.#open();
+    } catch {
+      // `forget` must work on a storage that cannot be opened. Every other call tries again, and throws the error.
+    }
+  }
+
+  #open(): void {
+    if (this.#isOpen) return;
+    const { ctx, env } = this;
     this.#rates = new RateCounter(ctx.storage.sql);
     const sql = countedSql(ctx.storage.sql, this.#work);
     createTables(sql);
@@ -124,6 +136,7 @@ export class ShardReplica
     });
     this.#memory = new MemoryShare(this.#store);
     this.#watchers = new Watchers(ctx, this.#store);
+    this.#isOpen = true;
   }
 
   async deliver(to: MemberAddress, sent: PackedMessage): Promise<CountedMessage | null> {
@@ -258,6 +271,7 @@ export class ShardReplica
   }
 
   spend(request: SpendRequest): Promise<SpendAnswer> {
+    this.#open();
     return this.#rates.spend(request);
   }
 
@@ -278,6 +292,7 @@ export class ShardReplica
 
   override async alarm(): Promise<void> {
     try {
+      this.#open();
       this.#storage.resume();
       this.#booted()?.replica.alarm();
     } catch (error) {
@@ -306,7 +321,7 @@ export class ShardReplica
   }
 
   override webSocketClose(socket: WebSocket): void {
-    this.#watchers.forget(socket);
+    if (this.#isOpen) this.#watchers.forget(socket);
     socket.close();
   }
 
@@ -333,6 +348,7 @@ export class ShardReplica
   /** null before the birth. */
   #booted(): Ready | null {
     if (this.#running !== null) return this.#running;
+    this.#open();
     const members = this.#birthRecord.members();
     const head = members === null ? null : this.#store.head();
     if (members === null || head === null) return null;

@@ -53,6 +53,23 @@ describe('a member whose storage is lost', () => {
     expect(await read(keys[0] ?? '')).toBe('after');
   });
 
+  it('a member whose tables cannot be opened can be emptied, and is readmitted', async () => {
+    const key = keyIn(0, 69);
+    await write(key, put(key, 'kept'));
+    const primary = await primaryOf(0);
+    const { commit } = await statusOf(0, primary);
+    const broken = (primary + 1) % 3;
+    await runInDurableObject(memberStub(0, broken), async (_, { storage }) => {
+      storage.sql.exec('DROP TABLE log; CREATE TABLE log (unexpected)');
+      await storage.sync();
+    });
+    await abortAllDurableObjects();
+    await expect(async () => statusOf(0, broken)).rejects.toThrow('no such column');
+    await member(0, broken).forget(address(0, broken));
+    await waitUntil(() => statusOf(0, broken).catch(() => null));
+    await isAsGoodAs(0, broken, commit);
+  });
+
   it('a primary that loses its storage stops being the primary, and the loss is reported', async () => {
     const key = keyIn(0, 71);
     const gone = await primaryOf(0);
