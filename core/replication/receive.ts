@@ -22,7 +22,7 @@ import {
   handleSnapshotPart,
 } from './recovery/install.ts';
 import { handleAskReadmission } from './recovery/readmission.ts';
-import { handleHello, handleHelloOk, noteSeen } from './recovery/rollback-alarm.ts';
+import { handleHello, handleHelloOk, noteSeen, noticeRollback } from './recovery/rollback-alarm.ts';
 import { handleSnapshotAsk, handleSnapshotDone } from './recovery/snapshot-source.ts';
 import { armBatch } from './state/command-queue.ts';
 import { isAdmitted, newestIncarnation } from './state/incarnations.ts';
@@ -200,7 +200,7 @@ function handleAsBackup(step: Step, message: Message): void {
 function handleAsPrimary(step: Step, primary: PrimaryState, { from, incarnation, body }: Message): void {
   const { state, nowMs } = step;
   const peer = primary.peers.find(({ member }) => member === from);
-  if (peer === undefined) return;
+  if (peer === undefined || noticeRollback(step, body)) return;
   if (incarnation > peer.incarnation) renewPeer(state, peer, incarnation);
   hearFromPeer(state, peer, nowMs);
   switch (body.type) {

@@ -8,6 +8,7 @@ import { hearBound } from './primary/staleness-bound.ts';
 import { grantLease, releaseLease, renewLease, tokenOf } from './reads/leases.ts';
 import { handlePage } from './reads/pages.ts';
 import { handleRead, notPrimary } from './reads/reads.ts';
+import { survivingState } from './reads/survivor.ts';
 import { handleWalk } from './reads/walk.ts';
 import { chunksOf, holdsChunk, storeChunk } from './state/body-chunks.ts';
 import type { BoundNews, ClientRequest, Lease, NotReady } from './state/client-requests.ts';
@@ -44,9 +45,10 @@ export function handleClients(step: Step, clients: readonly Client[]): void {
     if (request.type === 'suspect') handleSuspect(step, id, request.view);
     else if (request.type === 'bound') handleBound(step, id, request);
     else if (reason !== null) reply(step, id, { type: 'not-ready', reason });
-    else if (request.type === 'read') handleRead(step, id, request);
-    else if (request.type === 'page') handlePage(step, id, request);
-    else if (request.type === 'walk') handleWalk(step, id, request);
+    else if (request.type === 'read')
+      handleRead(request.level === 'any' ? survivingState(step) : step, id, request);
+    else if (request.type === 'page') handlePage(survivingState(step), id, request);
+    else if (request.type === 'walk') handleWalk(survivingState(step), id, request);
     else if (primary === null) reply(step, id, notPrimary(step));
     else if (request.type === 'command') handleCommand(step, primary, id, request, call);
     else handleClient(step, primary, id, request);

@@ -80,19 +80,25 @@ export function betterHint(known: PrimaryHint, told: PrimaryHint): PrimaryHint {
   return told.view >= known.view ? told : known;
 }
 
-/** `leftMs`: time until the caller's deadline. `members`: number of members in the group. `jitter`: in [0, 1). */
+/**
+ * `leftMs`: time until the caller's deadline. `members`: number of members in the group. `jitter`: in [0, 1).
+ * `seeksSurvivor`: one member may answer although the majority is lost.
+ */
 export function afterFailure(
   call: GroupCall,
   failure: FailedTry,
   leftMs: number,
   members: number,
   jitter = 0,
+  seeksSurvivor = false,
 ): NextMove {
   const tries = call.tries + 1;
   const maybeDone = call.maybeDone || mayHaveRun(failure);
   const isShed = failure.type === 'overloaded' || (failure.type === 'threw' && failure.overloaded);
   const giveUp: NextMove = { type: 'give-up', maybeDone, isShed, detail: describe(failure, call.target) };
-  if (isFinal(failure)) return giveUp;
+  // Every member is asked twice: a survivor may learn of the loss only when the first round wakes the others.
+  const isSeeking = seeksSurvivor && failure.type === 'not-ready' && members > 1 && tries < 2 * members;
+  if (isFinal(failure) && !isSeeking) return giveUp;
   const told = failure.type === 'not-primary' || failure.type === 'deposed' ? failure : null;
   const hint = told === null ? call.hint : betterHint(call.hint, told);
   const isSilent = failure.type === 'threw' || failure.type === 'timed-out';

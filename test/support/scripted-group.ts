@@ -43,12 +43,17 @@ export class ScriptedGroup<Name extends string> {
     return this.#server(name).solo.state.head.commit;
   }
 
-  write(name: Name, value: string): Outcome {
-    return this.#ask(name, { type: 'command', reqId: `r${++this.#requests}`, command: put('key', value) });
+  write(name: Name, value: string, key = 'key'): Outcome {
+    return this.#ask(name, { type: 'command', reqId: `r${++this.#requests}`, command: put(key, value) });
   }
 
-  read(name: Name, level: ReadLevel = 'linearizable'): Outcome {
-    return this.#ask(name, { type: 'read', key: 'key', lease: 'none', level });
+  read(name: Name, level: ReadLevel = 'linearizable', key = 'key'): Outcome {
+    return this.#ask(name, { type: 'read', key, lease: 'none', level });
+  }
+
+  /** The names in the namespace, with commas between. */
+  list(name: Name, namespace: string): Outcome {
+    return this.#ask(name, { type: 'page', namespace, prefix: '', after: null, limit: 100 });
   }
 
   /** The server loses its memory. */
@@ -64,9 +69,38 @@ export class ScriptedGroup<Name extends string> {
     this.#start(name, this.#server(name).solo.state.identity.incarnation + 1);
   }
 
+  /** Copies the server's disk. The returned function restarts it on that copy, without notice. */
+  copyDisk(name: Name): () => void {
+    const { solo } = this.#server(name);
+    const copy = solo.store.clone();
+    return () => {
+      solo.store = copy;
+      this.restart(name);
+    };
+  }
+
+  /** Whether the server has found that its disk was set back. */
+  isForsaken(name: Name): boolean {
+    return this.#server(name).solo.state.loss.isForsaken;
+  }
+
+  /** A forsaken server starts again on the same disk, as a new incarnation. */
+  renew(name: Name): void {
+    const { solo } = this.#server(name);
+    const { identity } = solo.state;
+    solo.store = solo.store.clone({ ...identity, incarnation: identity.incarnation + 1 });
+    this.restart(name);
+  }
+
   /** These servers talk freely for two seconds. */
   run(names: readonly Name[]): void {
     this.#play(names, 2_000, (message) => message);
+  }
+
+  /** The same until the condition holds. What is on its way then is lost. */
+  runUntil(names: readonly Name[], isDone: () => boolean): void {
+    this.#play(names, 2_000, (message) => message, isDone);
+    this.#inFlight = [];
   }
 
   /** The same, but no prepare carries entries beyond `op`. */
@@ -124,6 +158,7 @@ export class ScriptedGroup<Name extends string> {
     return () => {
       const answer = server.answers.get(id);
       if (answer?.type === 'rows') return answer.rows[0]?.value.meta ?? 'absent';
+      if (answer?.type === 'page') return answer.entries.map((entry) => entry.name).join();
       return answer?.type === 'result' ? answer.result.type : (answer?.type ?? 'waiting');
     };
   }

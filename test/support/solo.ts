@@ -13,7 +13,7 @@ import { PROTOCOL_VERSION } from '../../core/replication/state/messages.ts';
 import { MemoryStore } from '../../tools/simulate/engine/memory-store.ts';
 
 export class Solo {
-  readonly store: MemoryStore;
+  store: MemoryStore;
   state: ReplicaState;
   /** Epoch ms of its clock. */
   now = 1_000_000;

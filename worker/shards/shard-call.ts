@@ -232,6 +232,8 @@ export class ShardCaller {
       discard,
     } = options;
     const { now, random } = this.#parts;
+    // A cache lookup has the origin to turn to.
+    const seeksSurvivor = anyMember && (options.lane ?? 'other') === 'other';
     let deadlineAt = now() + deadlineMs;
     const via = this.#relays.via(groupId, now());
     let call = beginCall(this.#hints.get(groupId) ?? FIRST_PRIMARY, via);
@@ -267,7 +269,7 @@ export class ShardCaller {
       deadlineAt += Math.max(0, now() - begun.startedAt - limitMs);
       if (answer.type === 'not-primary' || answer.type === 'deposed') this.#remember(groupId, answer);
       if (asksRelay(call)) this.#relays.forget(groupId);
-      let move = afterFailure(call, answer, deadlineAt - now(), members.length, random.next());
+      let move = afterFailure(call, answer, deadlineAt - now(), members.length, random.next(), seeksSurvivor);
       if (move.type === 'try' && move.afterMs > 0) {
         await sleep(move.afterMs);
         // A try that has no time left would only make the outcome unknown.

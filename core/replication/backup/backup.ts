@@ -3,6 +3,7 @@
 import { applyCommitted } from '../apply/apply.ts';
 import { settleEcho } from '../reads/freshness.ts';
 import { installing } from '../recovery/install.ts';
+import { forkOf } from '../recovery/rollback-alarm.ts';
 import { mayApply } from '../recovery/snapshot-source.ts';
 import { assert } from '../state/assert.ts';
 import { chunksOf, holdsChunk, storeChunk } from '../state/body-chunks.ts';
@@ -10,7 +11,7 @@ import { hearTime } from '../state/group-time.ts';
 import { isAdmitted } from '../state/incarnations.ts';
 import type { LogEntry } from '../state/log-entry.ts';
 import type { Message, MessageBody } from '../state/messages.ts';
-import { appendToLog, truncateSuffix, viewstampAt } from '../state/op-log.ts';
+import { appendToLog, logEndOf, truncateSuffix, viewstampAt } from '../state/op-log.ts';
 import { type Step, send, sendVote } from '../state/step.ts';
 import { sameViewstamp, type Viewstamp } from '../state/viewstamp.ts';
 
@@ -27,6 +28,13 @@ export function handlePrepare(step: Step, from: number, prepare: Prepare): void 
     send(step, from, installing(state));
     return;
   }
+  const fork = forkOf(step, prepare);
+  if (fork?.view === state.view) {
+    send(step, from, { type: 'refuse', reason: 'rolled-back' });
+    return;
+  }
+  // An earlier primary wrote this place twice, and the present one has the other entry.
+  if (fork !== undefined && fork.op > state.head.commit) truncateSuffix(step, fork.op);
   const meetsAt = whereLogsMeet(step, prepare.prev);
   if (meetsAt !== prepare.prev.op) {
     send(step, from, { type: 'prepareNack', lastOp: meetsAt, missingChunks: [] });
@@ -44,7 +52,9 @@ export function handlePrepare(step: Step, from: number, prepare: Prepare): void 
       sendVote(step, from, { type: 'learnt', op: verified, commit });
       return;
     }
-    sendVote(step, from, { type: 'prepareOk', op: verified, commit, ...(isRead && { isRead }) });
+    const end = verified <= state.log.before.op && state.log.before.op > 0 ? logEndOf(state) : undefined;
+    const notes = { ...(isRead && { isRead }), ...(end && { end }) };
+    sendVote(step, from, { type: 'prepareOk', op: verified, commit, ...notes });
   }
 }
 

@@ -10,6 +10,7 @@ import { answerConfirmedReads } from '../reads/reads.ts';
 import { armBatch } from '../state/command-queue.ts';
 import { isDeaf, isNormal, isRoundDue } from '../state/member-condition.ts';
 import type { Clock, MessageBody } from '../state/messages.ts';
+import { logEndOf } from '../state/op-log.ts';
 import type { ConfirmRound, Peer, PrimaryState } from '../state/primary-state.ts';
 import { quorumOf } from '../state/quorum.ts';
 import type { ReplicaState } from '../state/replica-state.ts';
@@ -68,7 +69,7 @@ export function handleConfirm(step: Step, from: number, { id, echo }: Confirm): 
   const { state, nowMs } = step;
   hearEcho(state, echo);
   const clock = ownClock(state, nowMs);
-  sendVote(step, from, { type: 'confirmOk', id, clock, mark: newestMark(state) });
+  sendVote(step, from, { type: 'confirmOk', id, clock, mark: newestMark(state), end: logEndOf(state) });
 }
 
 export function handleConfirmOk(

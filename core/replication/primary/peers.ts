@@ -6,7 +6,7 @@ import { CHUNKS_AT_ONCE } from '../state/body-chunks.ts';
 import { groupTime } from '../state/group-time.ts';
 import { isDeaf } from '../state/member-condition.ts';
 import type { Message, MessageBody } from '../state/messages.ts';
-import { readLog, viewstampAt } from '../state/op-log.ts';
+import { readLog, timeAt, viewstampAt } from '../state/op-log.ts';
 import type { Peer, PrimaryState } from '../state/primary-state.ts';
 import type { ReplicaState } from '../state/replica-state.ts';
 import { type Step, send } from '../state/step.ts';
@@ -56,7 +56,8 @@ function sendPrepare(step: Step, primary: PrimaryState, peer: Peer): boolean {
   const endOp = prev.op + entries.length;
   const isHeard = !isDeaf(state, primary, nowMs);
   const { commit } = state.head;
-  send(step, peer.member, { type: 'prepare', prev, entries, commit, isHeard, t: groupTime(state, nowMs) });
+  const times = { prevT: timeAt(state, store, prev.op), t: groupTime(state, nowMs) };
+  send(step, peer.member, { type: 'prepare', prev, entries, commit, isHeard, ...times });
   peer.outstanding.push({ startOp: peer.next, endOp, sentAt: nowMs });
   peer.next = endOp + 1;
   return true;

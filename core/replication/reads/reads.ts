@@ -16,6 +16,7 @@ import { reply, type Step } from '../state/step.ts';
 import { ageMsOf, isWithinBound, latestTime } from './freshness.ts';
 import { grantLease } from './leases.ts';
 import { awaitSession, takeReadySessions } from './session-wait.ts';
+import { mayLackPair } from './survivor.ts';
 
 type Read = Extract<ClientRequest, { type: 'read' }>;
 
@@ -31,8 +32,11 @@ export function handleRead(step: Step, id: number, request: Read, mayWait = true
   const mustWait = primary !== null && isNormal(state) && hurries(state, primary, key);
   const rows = !mustWait && mayAnswerAtOnce(step, request) ? liveRows(step, key) : null;
   const mayLease = primary !== null && isNormal(state);
-  if (rows !== null && (mayLease || !wantsLease(lease, rows))) {
+  const isUnsure = rows?.length === 0 && mayLackPair(step, key);
+  if (rows !== null && !isUnsure && (mayLease || !wantsLease(lease, rows))) {
     answerRows(step, { id, key, lease, asker }, rows);
+  } else if (isUnsure && primary === null) {
+    reply(step, id, { type: 'not-ready', reason: 'behind' });
   } else if (primary === null || isMajorityLost(state)) {
     if (!mayWait || primary !== null || !awaitSession(step, id, request)) reply(step, id, notPrimary(step));
   } else if (primary.waitingReads.length < state.limits.queueMax) {

@@ -3,11 +3,16 @@
 // boots tells the others where its disk is, and they answer if it was further before. This is an alarm and not a
 // guarantee: memories are short, and the member does not wait for the answers. An announced restore goes through the
 // Directory.
+//
+// A primary that was set back would also log other entries at places that its backups hold, and answer reads from an old
+// state. Their disks show that, whatever they remember: logged time tells two entries of one place apart, and a backup
+// never holds more of a view than its primary.
 
 import type { Message, MessageBody } from '../state/messages.ts';
+import { timeAt, viewstampAt } from '../state/op-log.ts';
 import type { ReplicaState } from '../state/replica-state.ts';
 import { type Step, send } from '../state/step.ts';
-import { isNewer } from '../state/viewstamp.ts';
+import { isNewer, type Viewstamp } from '../state/viewstamp.ts';
 
 /** Call it for each message. O(1). */
 export function noteSeen({ loss: { seen } }: ReplicaState, { from, incarnation, view, body }: Message): void {
@@ -51,13 +56,41 @@ export function handleHello(step: Step, from: number): void {
 }
 
 /** The answer may be old, so it is compared with what is on this disk now. */
-export function handleHelloOk(
-  { state, outputs }: Step,
-  { seen }: Extract<MessageBody, { type: 'helloOk' }>,
-): void {
-  const { identity, view, log } = state;
+export function handleHelloOk(step: Step, { seen }: Extract<MessageBody, { type: 'helloOk' }>): void {
+  const { identity, view, log } = step.state;
   if (seen?.incarnation !== identity.incarnation) return;
   if (!isNewer(seen, { view, op: log.last.op })) return;
+  forsake(step, seen);
+}
+
+/** The first place of the prepare at which this log has another entry of the same view. O(entries that it has). */
+export function forkOf(
+  { state, store }: Step,
+  { prev, prevT, entries }: Extract<MessageBody, { type: 'prepare' }>,
+): Viewstamp | undefined {
+  return [{ ...prev, t: prevT }, ...entries].find(
+    ({ view, op, t }) =>
+      t !== undefined &&
+      (timeAt(state, store, op) ?? t) !== t &&
+      viewstampAt(state, store, op)?.view === view,
+  );
+}
+
+/** The primary calls it before it counts an answer. True if that shows an entry which it wrote and does not have. */
+export function noticeRollback(step: Step, answer: MessageBody): boolean {
+  const { state, store } = step;
+  const { view, log } = state;
+  const end = 'end' in answer && answer.type !== 'snapshotPart' ? answer.end : undefined;
+  const isRolledBack =
+    end === undefined
+      ? answer.type === 'refuse' && answer.reason === 'rolled-back'
+      : end.op > log.last.op || (timeAt(state, store, end.op) ?? end.t) !== end.t;
+  if (isRolledBack) forsake(step, { view, op: end?.op ?? log.last.op });
+  return isRolledBack;
+}
+
+function forsake({ state, outputs }: Step, seen: Viewstamp): void {
+  const { identity, view, log } = state;
   const { groupId, shard, memberId } = identity;
   const detail = { shard, member: memberId, view, op: log.last.op, seenView: seen.view, seenOp: seen.op };
   outputs.push({ type: 'event', name: 'member-rolled-back', subject: groupId, detail });

@@ -175,6 +175,8 @@ export type NotReady =
   | 'unborn'
   | 'recovering'
   | 'installing'
+  /** The member has not applied the pair that was asked for, and it may exist. */
+  | 'behind'
   /** The member lost its storage and has not been readmitted yet. */
   | 'lost'
   /**

@@ -92,6 +92,12 @@ export interface HashMark {
   readonly hash: number;
 }
 
+/** The last entry of a backup's log, if the primary of the current view wrote it (rollback-alarm). */
+export interface LogEnd {
+  readonly op: number;
+  readonly t: number;
+}
+
 /** Everything committed before `s` is among the first `commit` ops. */
 export interface Echo extends Clock {
   readonly commit: number;
@@ -104,6 +110,8 @@ export type MessageBody =
   | {
       readonly type: 'prepare';
       readonly prev: Viewstamp;
+      /** Logged time of `prev`, if the sender knows it (rollback-alarm). */
+      readonly prevT?: number | undefined;
       readonly entries: readonly LogEntry[];
       readonly commit: number;
       /**
@@ -123,6 +131,8 @@ export type MessageBody =
       readonly commit: number;
       /** The sender is being read out as a snapshot, and applies nothing meanwhile. */
       readonly isRead?: boolean;
+      /** Only if the sender's log has been cut beyond `op`, so that it could compare nothing. */
+      readonly end?: LogEnd | undefined;
     }
   /** `lastOp`: where the two logs may agree. `missingChunks`: body chunks that the sender lacks. */
   | { readonly type: 'prepareNack'; readonly lastOp: number; readonly missingChunks: readonly string[] }
@@ -140,6 +150,7 @@ export type MessageBody =
       readonly clock: Clock;
       /** The sender's newest note of its state hash. */
       readonly mark?: HashMark | null;
+      readonly end?: LogEnd | undefined;
     }
   /** Asks a suspected primary whether it works. Only a normal one says so. */
   | { readonly type: 'probe' }
@@ -251,6 +262,8 @@ export type Refusal =
   | 'unknown-group'
   | 'unknown-member'
   | 'old-incarnation'
+  /** The receiver once logged another entry at the same place of this view. */
+  | 'rolled-back'
   | 'old-view'
   | 'malformed'
   | 'lost';

@@ -4,6 +4,7 @@
 import { assert } from './assert.ts';
 import { readmissionsOf } from './incarnations.ts';
 import type { LogEntry } from './log-entry.ts';
+import type { LogEnd } from './messages.ts';
 import type { ReplicaState, TailEntry } from './replica-state.ts';
 import { entryBytes } from './sizes.ts';
 import type { Step } from './step.ts';
@@ -58,6 +59,19 @@ export function viewstampAt(state: ReplicaState, store: ReplicaStore, op: number
   if (op < log.before.op || op > log.last.op) return undefined;
   const view = inTail(state, op)?.entry.view ?? store.viewAt(op);
   return view === undefined ? undefined : { view, op };
+}
+
+/** The logged time of `op`; undefined if the log does not hold it. O(1) or one read. */
+export function timeAt(state: ReplicaState, store: ReplicaStore, op: number): number | undefined {
+  const { log } = state;
+  if (op <= log.before.op || op > log.last.op) return undefined;
+  return op === log.last.op ? log.lastT : (inTail(state, op)?.entry.t ?? store.logPlaces(op, 1)[0]?.t);
+}
+
+export function logEndOf({ log, view }: ReplicaState): LogEnd | undefined {
+  return log.last.view === view && log.last.op > log.before.op
+    ? { op: log.last.op, t: log.lastT }
+    : undefined;
 }
 
 /**

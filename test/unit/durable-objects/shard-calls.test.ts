@@ -518,3 +518,20 @@ describe('RecentMap', () => {
     expect(['a', 'b', 'c'].map((key) => recent.get(key))).toEqual([3, undefined, 4]);
   });
 });
+
+describe('a read that a survivor can answer', () => {
+  const asked = (members: number, seeksSurvivor: boolean) => {
+    const targets: number[] = [];
+    for (let call = beginCall({ view: 0, primary: 0 }); ; ) {
+      targets.push(call.target);
+      const lost = { type: 'not-ready', reason: 'majority-lost' } as const;
+      const move = afterFailure(call, lost, LONG_MS, members, 0, seeksSurvivor);
+      if (move.type === 'give-up') return targets;
+      call = move.call;
+    }
+  };
+
+  it('asks every member of a group that has lost its majority, and ends', () => {
+    expect([asked(3, true), asked(1, true), asked(3, false)]).toEqual([[0, 1, 2, 0, 1, 2], [0], [0]]);
+  });
+});

@@ -40,9 +40,8 @@ export const LOG_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: `${R}backup/backup.ts`,
-        find: "sendVote(step, from, { type: 'prepareOk', op: verified, commit, ...(isRead && { isRead }) });",
-        replace:
-          "sendVote(step, from, { type: 'prepareOk', op: state.log.last.op, commit, ...(isRead && { isRead }) });",
+        find: "sendVote(step, from, { type: 'prepareOk', op: verified, commit, ...notes });",
+        replace: "sendVote(step, from, { type: 'prepareOk', op: state.log.last.op, commit, ...notes });",
       },
     ],
   },

@@ -157,8 +157,9 @@ export const VIEW_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: `${R}primary/confirm-round.ts`,
-        find: "sendVote(step, from, { type: 'confirmOk', id, clock, mark: newestMark(state) });",
-        replace: "send(step, from, { type: 'confirmOk', id, clock, mark: newestMark(state) });",
+        find: "sendVote(step, from, { type: 'confirmOk', id, clock, mark: newestMark(state), end: logEndOf(state) });",
+        replace:
+          "send(step, from, { type: 'confirmOk', id, clock, mark: newestMark(state), end: logEndOf(state) });",
       },
       {
         file: `${R}primary/confirm-round.ts`,

@@ -83,9 +83,9 @@ describe('a backup with a clock of its own', () => {
     const backup = new Solo({ members: 3, member: 1 });
     backup.hear(0, told(backup.now + HOUR));
     backup.now += 5_000;
-    expect(backup.read('k').t).toBe(backup.now + HOUR);
+    expect(backup.read('h').t).toBe(backup.now + HOUR);
     backup.boot();
-    expect(backup.read('k').t).toBe(backup.now + HOUR);
+    expect(backup.read('h').t).toBe(backup.now + HOUR);
   });
 
   it('a late message does not set the time back, and a slower clock is followed', () => {
@@ -93,11 +93,11 @@ describe('a backup with a clock of its own', () => {
     backup.hear(0, told(backup.now));
     backup.now += 1_000;
     backup.hear(0, told(backup.now - 900));
-    expect(backup.now - backup.read('k').t).toBeLessThanOrEqual(20);
+    expect(backup.now - backup.read('h').t).toBeLessThanOrEqual(20);
     for (let second = 1; second <= 100; second++) {
       backup.now += 1_000;
       backup.hear(0, told(backup.now - 10 * second));
     }
-    expect(backup.now - backup.read('k').t).toBe(1_000);
+    expect(backup.now - backup.read('h').t).toBe(1_000);
   });
 });

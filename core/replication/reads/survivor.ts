@@ -1,0 +1,64 @@
+// Reads of level `any` at a member that cannot learn what is committed. Its stored commit index may be a hundred ops
+// behind its log, so acknowledged writes can lie in the part that it has not applied.
+
+import { isKvEntryKey } from '../../sharding/entry-key.ts';
+import { applyCommitted } from '../apply/apply.ts';
+import type { Command } from '../state/commands.ts';
+import { isMajorityLost, isNormal } from '../state/member-condition.ts';
+import { readLog } from '../state/op-log.ts';
+import { beginStep, type Step } from '../state/step.ts';
+import { isWithinBound } from './freshness.ts';
+
+const READ_BYTES = 1024 * 1024;
+
+/**
+ * The step to read from. Once the majority is lost nothing will commit again, so a rescue gets a copy of the state with
+ * the whole log applied, writes of unknown outcome included. O(overlay + unapplied items) then, otherwise O(members).
+ */
+export function survivingState(step: Step): Step {
+  const { state, store, nowMs, outputs } = step;
+  const { head, log, overlay } = state;
+  if (head.applied === log.last.op || state.isInstalling || !isMajorityLost(state)) return step;
+  const copy = {
+    ...state,
+    primary: null,
+    head: { ...head, commit: log.last.op },
+    log: { ...log },
+    loss: { ...state.loss },
+    hashMarks: [],
+    overlay: {
+      ...overlay,
+      rows: new Map([...overlay.rows].map(([key, variants]) => [key, new Map(variants)])),
+      tombstones: new Map(overlay.tombstones),
+      dedupe: new Map(overlay.dedupe),
+      invalidations: new Map(overlay.invalidations),
+    },
+  };
+  const whole = beginStep(copy, store, nowMs);
+  applyCommitted(whole, () => {});
+  return { ...whole, outputs };
+}
+
+/**
+ * Whether this member must not say that there is no such pair: it has never had anything, or has not applied a write of
+ * that key, and no primary has told it lately that it is up to date. The empty key precedes a listing.
+ */
+export function mayLackPair({ state, store, nowMs }: Step, key: string): boolean {
+  if ((key !== '' && !isKvEntryKey(key)) || isWithinBound(state, nowMs)) return false;
+  const { head, log, identity } = state;
+  if (log.last.op === 0) return identity.memberCount > 1;
+  if (key === '' || isNormal(state)) return false;
+  for (let op = head.applied; op < log.last.op; ) {
+    const entries = readLog(state, store, op + 1, READ_BYTES);
+    if (entries.some(({ items }) => items.some(({ command }) => mayCreate(command, key)))) return true;
+    op = entries.at(-1)?.op ?? log.last.op;
+  }
+  return false;
+}
+
+function mayCreate(command: Command, key: string): boolean {
+  if (command.type === 'atomic') return command.writes.some((write) => mayCreate(write, key));
+  // A touch may have kept a pair that seems to have expired.
+  const isWrite = command.type === 'put' || command.type === 'increment' || command.type === 'touch';
+  return isWrite && command.key === key;
+}

@@ -1,0 +1,52 @@
+// A primary whose disk was set back while the whole group was down, so that no member remembers how far it had come.
+import { describe, expect, it } from 'vitest';
+import { ScriptedGroup } from '../../../../support/scripted-group.ts';
+
+const ALL = ['A', 'B', 'C'] as const;
+
+/** A has "old", and the others have `lost` more entries, the last of them "new". */
+function setBack(lost: number) {
+  const group = new ScriptedGroup(...ALL);
+  group.write('A', 'old');
+  group.run(ALL);
+  const restore = group.copyDisk('A');
+  for (let i = 0; i < lost; i++) {
+    const written = group.write('A', 'new');
+    group.run(ALL);
+    expect(written()).toBe('stored');
+  }
+  group.restart('B');
+  group.restart('C');
+  restore();
+  return group;
+}
+
+describe.each([1, 3])('a primary that was set back by %i entries', (lost) => {
+  it('answers no read', () => {
+    const group = setBack(lost);
+    const read = group.read('A');
+    group.run(ALL);
+    expect([read(), group.isForsaken('A')]).toEqual(['waiting', true]);
+  });
+
+  it('commits no write, and drops what it logged when it is readmitted', () => {
+    const group = setBack(lost);
+    const written = [group.write('A', 'forked'), group.write('A', 'forked')];
+    const read = group.read('A');
+    group.run(ALL);
+    expect([...written, read].map((outcome) => outcome())).toEqual(['waiting', 'waiting', 'waiting']);
+    expect(group.isForsaken('A')).toBe(true);
+    group.renew('A');
+    group.elect('B', ['C']);
+    group.run(ALL);
+    group.run(ALL);
+    expect(ALL.map((name) => group.read(name, 'any')())).toEqual(['new', 'new', 'new']);
+  });
+});
+
+it('a primary that has only restarted goes on', () => {
+  const group = setBack(0);
+  const read = group.read('A');
+  group.run(ALL);
+  expect([read(), group.isForsaken('A')]).toEqual(['old', false]);
+});
