@@ -2,6 +2,7 @@
 // transaction.
 
 import { forgetWrites } from './apply/forget.ts';
+import { armAlarm } from './primary/alarm.ts';
 import type { Effect } from './state/effects.ts';
 import { keepTime } from './state/group-time.ts';
 import { trimTail } from './state/op-log.ts';
@@ -31,15 +32,18 @@ export function finishStep(step: Step): Effect[] {
   if (state.loss.isForsaken) return giveUp(step);
   const isFull = overlay.changes > limits.overlayRowsMax || overlay.bytes > limits.overlayBytesMax;
   const isDue = overlay.isOverdue || overlay.ops > limits.overlayOpsMax;
-  const writesAnyway = writes.length > 0 || step.votes || step.sweepStagedBefore !== null;
+  const writesAnyway = writes.length > 0 || step.votes || step.sweep !== null;
   if (overlay.ops > 0 && (step.flush || isFull || (isDue && writesAnyway))) {
     writes.push(...takeWrites(overlay), { type: 'applied', ...state.head }, ...forgetWrites(step));
   }
-  if (step.sweepStagedBefore !== null) {
-    writes.push({ type: 'sweepChunks', stagedBefore: step.sweepStagedBefore });
+  if (step.sweep !== null) writes.push(step.sweep);
+  if (state.upkeep !== state.storedUpkeep && (writes.length > 0 || step.flush || step.votes)) {
+    state.storedUpkeep = state.upkeep;
+    writes.push({ type: 'upkeep', upkeep: state.upkeep });
   }
   if (step.votes && writes.length === 0) writes.push({ type: 'touch' });
   if (writes.length > 0) keepTime(step);
   trimTail(state);
+  armAlarm(step);
   return writes.length === 0 ? step.outputs : [{ type: 'persist', writes }, ...step.outputs];
 }

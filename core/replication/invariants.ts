@@ -3,6 +3,9 @@
 import { assert } from './state/assert.ts';
 import type { ReplicaState } from './state/replica-state.ts';
 
+/** Housekeeping is queued even if the queue is full, but only one round of each kind. */
+const OWN_COMMANDS_MAX = 1_024;
+
 export function assertInvariants(state: ReplicaState): void {
   const { head, log, limits, primary, overlay } = state;
   assert(head.applied === head.commit, () => `commit is ${head.commit}, but applied is ${head.applied}`);
@@ -26,7 +29,7 @@ export function assertInvariants(state: ReplicaState): void {
     () => `${inFlight} entries are in flight, at most ${limits.windowMax}`,
   );
   assert(
-    primary.pendingCount <= limits.queueMax + 4 * 128,
+    primary.pendingCount <= limits.queueMax + OWN_COMMANDS_MAX,
     () => `${primary.pendingCount} commands are pending, at most ${limits.queueMax}`,
   );
   for (const peer of primary.peers) {

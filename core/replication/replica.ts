@@ -8,6 +8,7 @@
 // (lost storage and snapshots), and client (what callers of a group use).
 
 import { applyCommitted } from './apply/apply.ts';
+import { sweepYoungChunks } from './apply/sweep-chunks.ts';
 import { finishStep } from './finish-step.ts';
 import { assertInvariants } from './invariants.ts';
 import { makeUpForStandstill, runLateTimers } from './late-timers.ts';
@@ -16,13 +17,7 @@ import { armHeartbeat, startWantedRound } from './primary/confirm-round.ts';
 import { wake } from './primary/idle-group.ts';
 import { onSendFailed } from './primary/peers.ts';
 import { settleBound } from './primary/staleness-bound.ts';
-import {
-  armAlarm,
-  expectWatchers,
-  expireResponses,
-  handleAlarm,
-  proposeEvictions,
-} from './primary/upkeep.ts';
+import { expectWatchers, freeSpace, handleAlarm, resumeUpkeep } from './primary/upkeep.ts';
 import { answerSessions } from './reads/reads.ts';
 import { handleMessage } from './receive.ts';
 import { onAskFailed } from './recovery/install.ts';
@@ -33,10 +28,8 @@ import { keepTime, resumeTime } from './state/group-time.ts';
 import { isAdmitted } from './state/incarnations.ts';
 import { initialState } from './state/initial-state.ts';
 import type { ReplicaLimits } from './state/limits.ts';
-import { CHUNK_LIFE_MS } from './state/limits.ts';
 import { isNormal } from './state/member-condition.ts';
 import type { ReplicaEvent } from './state/messages.ts';
-import { expectDiscards } from './state/primary-state.ts';
 import type { ReplicaState } from './state/replica-state.ts';
 import { beginStep, type Step } from './state/step.ts';
 import type { ReplicaStore } from './state/store.ts';
@@ -70,13 +63,12 @@ export function step(state: ReplicaState, store: ReplicaStore, event: ReplicaEve
   settleBound(current);
   if (primary !== null && !state.isAtRest) {
     appendQueued(current, primary);
+    freeSpace(current, primary);
     startWantedRound(current, primary);
-    proposeEvictions(current, primary);
-    expireResponses(current, primary);
     armResend(current, primary);
     armHeartbeat(current, primary);
   }
-  armAlarm(current);
+  sweepYoungChunks(current);
   const effects = finishStep(current);
   if (!state.loss.isForsaken) assertInvariants(state);
   return effects;
@@ -119,7 +111,7 @@ function handleEvent(current: Step, event: ReplicaEvent): void {
  * once a majority holds that: at once if all of it was committed, or if it is alone.
  */
 function boot(current: Step, { nonce, isWatched }: Extract<ReplicaEvent, { type: 'boot' }>): void {
-  const { state, store, nowMs } = current;
+  const { state, nowMs } = current;
   const { primary, log, head } = state;
   state.nonce = nonce;
   state.isWatched = isWatched === true;
@@ -132,14 +124,11 @@ function boot(current: Step, { nonce, isWatched }: Extract<ReplicaEvent, { type:
     head.commit = head.applied;
   }
   applyCommitted(current, () => {});
-  const chunkAt = store.newestChunkAt();
-  // Older chunks were looked at when they were due. Waking up is no reason to look at them again.
-  if (chunkAt !== null && chunkAt + 2 * CHUNK_LIFE_MS > nowMs) state.sweepAt = chunkAt;
   if (log.last.view < state.view) beginJoining(current);
   if (isAdmitted(state)) greet(current);
   else if (state.identity.memberCount > 1) wake(current);
   if (primary === null) return;
-  if (store.invalidationSpan() !== null) expectDiscards(primary, nowMs);
+  resumeUpkeep(current, primary);
   advanceCommit(current, primary);
   primary.announced = head.commit;
   // A group of one never rests: it has no timers, and sleeps between its alarms.

@@ -37,6 +37,7 @@ export function handleTimer(step: Step, name: TimerName): void {
       if (!restIfIdle(step, primary)) beat(step, primary);
       break;
     case 'watch':
+    case 'discard':
       break;
     default:
       name satisfies never;

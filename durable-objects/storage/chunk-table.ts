@@ -34,13 +34,14 @@ export class ChunkTable {
   }
 
   /** O(chunks, and the rows and entries that name some). */
-  sweep(stagedBefore: number): void {
+  sweep(stagedBefore: number, spared: readonly string[]): void {
     this.#sql.exec(
-      `DELETE FROM chunks WHERE stagedAt < ? AND hash NOT IN (
+      `DELETE FROM chunks WHERE stagedAt < ? AND hash NOT IN (SELECT value FROM json_each(?)) AND hash NOT IN (
          SELECT named.value FROM rows, json_each(rows.hashes) AS named WHERE rows.hashes IS NOT NULL
          UNION SELECT named.value FROM log, json_each(log.hashes) AS named
            WHERE log.hashes IS NOT NULL AND log.op > (SELECT beforeOp FROM head))`,
       stagedBefore,
+      JSON.stringify(spared),
     );
   }
 }

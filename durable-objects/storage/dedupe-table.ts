@@ -49,6 +49,12 @@ export class DedupeTable {
     return forgottenUpTo === 0 ? undefined : this.#findUpTo(forgottenUpTo, hash, reqId);
   }
 
+  /** The last op of the oldest run, which goes as a whole. */
+  oldestOp(): number | null {
+    const found = this.#sql.exec<{ lastOp: number }>('SELECT lastOp FROM dedupeRuns ORDER BY run LIMIT 1');
+    return found.toArray()[0]?.lastOp ?? null;
+  }
+
   /** In op order, after all earlier ones. If an id comes twice, the later one counts. O(rows). */
   put(rows: readonly DedupeRow[]): void {
     const texts = rows.map(textOf);

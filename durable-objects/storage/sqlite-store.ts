@@ -19,6 +19,7 @@ import type {
   WalkedRow,
   Write,
 } from '../../core/replication/state/store.ts';
+import type { Upkeep } from '../../core/replication/state/upkeep-record.ts';
 import type { Viewstamp } from '../../core/replication/state/viewstamp.ts';
 import { isKvEntryKey } from '../../core/sharding/entry-key.ts';
 import { ChunkTable } from './chunk-table.ts';
@@ -73,6 +74,10 @@ export class SqliteStore implements ReplicaStore {
     return headFromRow(row, this.#log.ends(), { isInstalling, forsaken, aheadMs });
   }
 
+  upkeep(): Upkeep | null {
+    return JSON.parse(this.#fact('upkeep') ?? 'null');
+  }
+
   snapshotPart(after: string | null, bytesMax: number): { writes: Write[]; to: string | null } {
     return readSnapshotPart(this.#sql, after, bytesMax);
   }
@@ -96,6 +101,10 @@ export class SqliteStore implements ReplicaStore {
     return found === undefined ? undefined : { key, stamp: { view: found.view, op: found.op }, t: found.t };
   }
 
+  hasTombstones(): boolean {
+    return this.#sql.exec('SELECT 1 FROM tombstones LIMIT 1').toArray().length > 0;
+  }
+
   invalidation(scope: string): Invalidation | undefined {
     return this.#invalidations.find(scope);
   }
@@ -110,6 +119,10 @@ export class SqliteStore implements ReplicaStore {
 
   dedupe(reqId: string): DedupeRow | undefined {
     return this.#dedupe.find(reqId);
+  }
+
+  oldestDedupeOp(): number | null {
+    return this.#dedupe.oldestOp();
   }
 
   logEntries(fromOp: number, bytesMax: number): LogEntry[] {
@@ -251,7 +264,7 @@ export class SqliteStore implements ReplicaStore {
         this.#chunks.put(write.hash, write.bytes, write.stagedAt);
         break;
       case 'sweepChunks':
-        this.#chunks.sweep(write.stagedBefore);
+        this.#chunks.sweep(write.stagedBefore, write.spared ?? []);
         break;
       case 'installing':
         this.#sql.exec("INSERT INTO facts VALUES ('installing', '') ON CONFLICT DO NOTHING");
@@ -261,6 +274,9 @@ export class SqliteStore implements ReplicaStore {
         break;
       case 'ahead':
         this.#setFact('aheadMs', write.aheadMs);
+        break;
+      case 'upkeep':
+        this.#setFact('upkeep', JSON.stringify(write.upkeep));
         break;
       case 'replaceRange':
         clearSnapshotRange(this.#sql, write.after, write.to);
@@ -308,7 +324,7 @@ export class SqliteStore implements ReplicaStore {
     return found[0]?.value ?? null;
   }
 
-  #setFact(name: string, value: number): void {
+  #setFact(name: string, value: number | string): void {
     this.#sql.exec(
       'INSERT INTO facts VALUES (?, ?) ON CONFLICT (name) DO UPDATE SET value = excluded.value',
       name,

@@ -5,6 +5,7 @@ import type { Value } from '../../core/replication/state/commands.ts';
 import type { LogEntry } from '../../core/replication/state/log-entry.ts';
 import { rowBytes } from '../../core/replication/state/sizes.ts';
 import type { Identity, PairWalk, ReplicaStore, Row, Write } from '../../core/replication/state/store.ts';
+import { firstUpkeep } from '../../core/replication/state/upkeep-record.ts';
 import { httpEntryKey, kvEntryKey } from '../../core/sharding/entry-key.ts';
 import { createTables } from '../../durable-objects/storage/schema.ts';
 import type { SqliteStore } from '../../durable-objects/storage/sqlite-store.ts';
@@ -165,6 +166,8 @@ export function writer(choose: (below: number) => number) {
       return { type: 'chunk', hash, bytes: UTF8.encode(`content of ${hash}`), stagedAt: ++t };
     },
     () => ({ type: 'sweepChunks', stagedBefore: t - choose(20) }),
+    () => ({ type: 'sweepChunks', stagedBefore: t + 1, spared: [pick(HASHES)] }),
+    () => ({ type: 'upkeep', upkeep: firstUpkeep(choose(2) === 0 ? null : t) }),
     () => ({ type: 'touch' }),
   ];
   const ofRows: (() => Write)[] = [
@@ -208,6 +211,9 @@ export function everythingOf(store: ReplicaStore, ops: number): unknown {
     places: [store.logPlaces(1, 3), store.logPlaces(4, 99)],
     chunks: HASHES.map((hash) => [store.hasChunk(hash), text(store.chunk(hash) ?? null)]),
     newestChunkAt: store.newestChunkAt(),
+    upkeep: store.upkeep(),
+    hasTombstones: store.hasTombstones(),
+    hasDedupe: store.oldestDedupeOp() !== null,
     expired: [store.expired(2_500, 2), store.expired(9_999, 99)].map((found) =>
       found.map(({ expireAt }) => expireAt),
     ),

@@ -18,6 +18,7 @@ import { coverInvalidation, forgetInvalidations, readInvalidation } from '../sta
 import { scopeOf } from '../state/purge-scope.ts';
 import type { Step } from '../state/step.ts';
 import type { PurgeStamp } from '../state/store.ts';
+import { changeUpkeep } from '../state/upkeep-record.ts';
 import { isNewer, type Viewstamp } from '../state/viewstamp.ts';
 import { removeAll } from './apply-removal.ts';
 
@@ -46,6 +47,7 @@ export function applyPurge(step: Step, point: ApplyPoint, reqId: string, command
   if (reqId !== '' && reqIds.includes(reqId)) return { type: 'purged' };
 
   noteChange(step, point);
+  if (step.state.upkeep.purgedT === null) changeUpkeep(step.state, { purgedT: point.t });
   const stamp: PurgeStamp = { ...point.stamp, item: point.item, t: point.t };
   coverInvalidation(overlay, {
     scope,

@@ -137,4 +137,5 @@ function moveFillFloor(step: Step, stamp: Viewstamp, t: number): void {
   head.fillFloor = head.fillMark;
   head.fillMark = stamp;
   head.fillMarkT = t;
+  if (head.fillFloor.op > 0) step.state.forgotAt = -Infinity;
 }

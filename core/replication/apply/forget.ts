@@ -1,6 +1,7 @@
 // What a replica may forget: old applied log entries, and request ids and tombstones that can no longer change an
 // outcome. No outcome depends on whether these were already removed.
 
+import { expectUnusedChunks, INLINE_BYTES_MAX } from '../state/body-chunks.ts';
 import { DEDUPE_LIFE_MS, DEDUPE_OPS } from '../state/limits.ts';
 import { inTail } from '../state/op-log.ts';
 import type { PrimaryState } from '../state/primary-state.ts';
@@ -9,8 +10,13 @@ import type { Step } from '../state/step.ts';
 import type { DedupeRow, Write } from '../state/store.ts';
 import type { Viewstamp } from '../state/viewstamp.ts';
 
-/** Request ids and tombstones are swept every so many ops, since a sweep costs a query even if it finds nothing. */
+/**
+ * Request ids and tombstones are swept every so many ops, since a sweep costs a query even if it finds nothing, and
+ * whenever the fill floor has moved.
+ */
 const FORGET_EVERY_OPS = 32;
+/** Most ops whose request ids go at once, as after a burst that silence followed. */
+const FORGET_OPS_MAX = 4_096;
 
 /** Most entries cut from the log in one step, so that no step takes long. */
 const CUT_MAX = 512;
@@ -29,7 +35,8 @@ export function forgetWrites(step: Step): Write[] {
   const { state } = step;
   const { head } = state;
   const writes: Write[] = [];
-  if (head.applied - state.forgotAt >= FORGET_EVERY_OPS) {
+  const ops = Math.min(head.applied - state.forgotAt, FORGET_OPS_MAX);
+  if (ops >= FORGET_EVERY_OPS) {
     state.forgotAt = head.applied;
     writes.push(
       { type: 'forgetTombstones', upTo: head.fillFloor },
@@ -37,7 +44,7 @@ export function forgetWrites(step: Step): Write[] {
         type: 'forgetDedupe',
         beforeT: head.appliedT - DEDUPE_LIFE_MS,
         beforeOp: head.applied - DEDUPE_OPS,
-        limit: 256 * FORGET_EVERY_OPS,
+        limit: 256 * ops,
       },
     );
   }
@@ -72,7 +79,7 @@ function cutLog(step: Step): Viewstamp | null {
     if (!mayGo) break;
     log.bytes -= bytes;
     cut = { view, op };
-    if (bytes > limits.chunkBytesMax) state.sweepAt ??= step.nowMs;
+    if (bytes > INLINE_BYTES_MAX) expectUnusedChunks(step);
   }
   if (cut !== null) log.before = cut;
   return cut;

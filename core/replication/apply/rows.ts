@@ -1,5 +1,6 @@
 // All changes of rows go through here, so that totals, expiry and the state hash always follow.
 import { isKvEntryKey } from '../../sharding/entry-key.ts';
+import { expectUnusedChunks, INLINE_BYTES_MAX } from '../state/body-chunks.ts';
 import { mixHash } from '../state/digest.ts';
 import type { ApplyPoint } from '../state/log-entry.ts';
 import { coverRow, coverTombstone, readRowHead, readTombstone } from '../state/overlay.ts';
@@ -7,9 +8,6 @@ import { visibilityOf } from '../state/row-visibility.ts';
 import type { Step } from '../state/step.ts';
 import type { Row, RowHead } from '../state/store.ts';
 import { isNewer, type Viewstamp } from '../state/viewstamp.ts';
-
-/** Larger bodies lie in chunks. When their row goes, the chunks may be unused, and a sweep is due. */
-const INLINE_BYTES_MAX = 256 * 1024;
 
 /** The key-value pair (or variant) if it is live at this point of the log. */
 export function liveRow(step: Step, key: string, variant: string, t: number): RowHead | undefined {
@@ -66,7 +64,7 @@ function count(step: Step, row: RowHead, sign: 1 | -1): void {
     head.kvBytes += sign * row.bytes;
     if (isKept(row)) head.kvKeptBytes += sign * row.bytes;
   } else head.httpBytes += sign * row.bytes;
-  if (sign < 0 && row.bytes > INLINE_BYTES_MAX) step.state.sweepAt ??= step.nowMs;
+  if (sign < 0 && row.bytes > INLINE_BYTES_MAX) expectUnusedChunks(step);
 }
 
 function mix(step: Step, text: string): void {

@@ -24,7 +24,9 @@ import { expectDiscards, type PendingItem, type PrimaryState } from '../state/pr
 import { heldByQuorum } from '../state/quorum.ts';
 import type { ReplicaState } from '../state/replica-state.ts';
 import { reply, type Step, setTimer } from '../state/step.ts';
+import { expectLeftovers } from './leftovers.ts';
 import { pumpAll } from './peers.ts';
+import { waitsForRoom } from './room.ts';
 
 /** Logs the first op of a new primary's view. The primary is normal once it commits. */
 export function startView(step: Step, primary: PrimaryState): void {
@@ -47,7 +49,9 @@ export function appendQueued(step: Step, primary: PrimaryState): void {
   if (!isNormal(state) || primary.batchArmed) return;
   const mayStart = mayStartEntry(step, primary);
   while (mayStart && primary.queue.length > 0 && inFlight(state) < state.limits.windowMax) {
-    const batch = takeBatch(state, primary).filter((pending) => keepsChunks(step, primary, pending));
+    const taken = waitsForRoom(step, primary) ? takeOwn(state, primary) : takeBatch(state, primary);
+    if (taken.length === 0) break;
+    const batch = taken.filter((pending) => keepsChunks(step, primary, pending));
     if (batch.length === 0) continue;
     const op = state.log.last.op + 1;
     const t = Math.max(state.log.lastT + 1, groupTime(state, nowMs));
@@ -60,6 +64,7 @@ export function appendQueued(step: Step, primary: PrimaryState): void {
   }
   if (primary.queue.length === 0) {
     primary.gathering.isUrgent = false;
+    primary.roomWantedAt = null;
     // The queue is empty, so no timer has to end its wait.
     if (state.timers.has('batch')) setTimer(step, 'batch', null);
   }
@@ -94,8 +99,17 @@ function inFlight(state: ReplicaState): number {
   return state.log.last.op - state.head.commit;
 }
 
-function takeBatch(state: ReplicaState, primary: PrimaryState): PendingItem[] {
-  const { entryItemsMax, entryBytesMax } = state.limits;
+/** Like `takeBatch`, but only commands of the primary itself. They overtake those of clients. */
+function takeOwn(state: ReplicaState, primary: PrimaryState): PendingItem[] {
+  const { queue } = primary;
+  const own = queue.filter(({ clients }) => clients.length === 0);
+  queue.splice(0, queue.length, ...own, ...queue.filter(({ clients }) => clients.length > 0));
+  return takeBatch(state, primary, own.length);
+}
+
+function takeBatch(state: ReplicaState, primary: PrimaryState, countMax = Infinity): PendingItem[] {
+  const { entryBytesMax } = state.limits;
+  const entryItemsMax = Math.min(state.limits.entryItemsMax, countMax);
   let bytes = 0;
   let count = 0;
   for (const { bytes: more } of primary.queue) {
@@ -172,8 +186,9 @@ function answerApplied(
     if (command.type === 'fill') fills += 1;
     followLeases(primary, command, entry);
     if (command.type === 'readmit') tellReadmitted(step, command);
-    if (leavesStamp(command)) expectDiscards(primary, step.nowMs);
+    if (leavesStamp(command)) expectDiscards(primary, bookmark, entry.t);
   }
+  expectLeftovers(step.state, primary, entry.op);
   primary.filledSinceLook += Math.max(1, fills);
   primary.gathering.unread += fills;
   const pending = primary.pendingByOp.get(entry.op);
@@ -186,7 +201,7 @@ function answerApplied(
     const { reqId, command } = waiting.item;
     if (primary.pendingByReqId.get(reqId) === waiting) primary.pendingByReqId.delete(reqId);
     if (command.type === 'evict') primary.evicting -= 1;
-    if (command.type === 'discard') primary.discards.proposed -= 1;
+    if (primary.awaited === waiting) primary.awaited = null;
     const limitMs = boundMaxMsOf(step.state);
     const copy = copyTerms(step, command, index);
     const isKnown = wasKnown(step, waiting.item, entry.op);

@@ -1,70 +1,116 @@
-// The slow end of purges, in the background of a primary: it removes purged rows through the log, some at a time, and
-// once it has looked at all rows, the stamps may go too (apply-purge). It waits a while after a purge, so that a
-// purge costs the same whatever it covers. Without stamps it does nothing, and an idle group can rest.
+// The slow end of purges, in the background of a primary. A pass looks through all rows and removes the purged ones
+// through the log; its last command lets the stamps go that are due (apply-purge). When a pass is due follows from the
+// stamps and from the stored `Upkeep`, which also holds its cursor, so a new life of the object goes on where the last
+// one ended. Without stamps there is no pass, and an idle group can rest.
 import { armBatch, propose } from '../state/command-queue.ts';
-import { groupTime, ownTime } from '../state/group-time.ts';
+import { groupTime } from '../state/group-time.ts';
 import { TOMBSTONE_LIFE_MS } from '../state/limits.ts';
 import { isNormal } from '../state/member-condition.ts';
+import { readInvalidationSpan } from '../state/overlay.ts';
 import type { PrimaryState } from '../state/primary-state.ts';
+import type { ReplicaState } from '../state/replica-state.ts';
 import { isUseless, visibilityOf } from '../state/row-visibility.ts';
-import type { Step } from '../state/step.ts';
+import { type Step, setTimer } from '../state/step.ts';
+import { changeUpkeep, type DiscardPass } from '../state/upkeep-record.ts';
 import { isNewer } from '../state/viewstamp.ts';
+import { stayAwake } from './idle-group.ts';
 
-const NEXT_LOOK_MS = 1_000;
-/** Most rows to look at in one turn. */
-const LOOKED_AT_MAX = 128;
-/** The fill floor moves with the log. A floor proposed this much later finds it moved. */
-const NEXT_FLOOR_MS = TOMBSTONE_LIFE_MS + 1_000;
+/** From a purge to its pass: purges that come together share one, and a purge costs the same whatever it covers. */
+const FIRST_LOOK_MS = 60_000;
+/** Between two passes. The fill floor has moved by then, and stamps cannot go before it has. */
+const PAUSE_MIN_MS = TOMBSTONE_LIFE_MS + 1_000;
+/** However often a large shard is purged, passes read no more than 2,000 rows a second on average. */
+const PAUSE_MS_PER_ROW = 0.5;
+/** Leaves the object's thread to requests. */
+const TURN_PAUSE_MS = 20;
+/** A turn reads pages until its removals nearly fill a log entry, or it has looked at `LOOKED_AT_MAX` rows. */
+const PAGE_ROWS = 64;
+const REMOVALS_MIN = 192;
+const LOOKED_AT_MAX = 2_048;
 
-/** Does one limited piece of the work, if it is due. */
-export function discardSome(step: Step, primary: PrimaryState): void {
-  const { state, store, nowMs } = step;
-  const { discards } = primary;
-  if (discards.dueAt === null || discards.dueAt > nowMs) return;
-  discards.dueAt = nowMs + NEXT_LOOK_MS;
-  if (!isNormal(state) || discards.proposed > 0) return;
-  const span = store.invalidationSpan();
-  if (span === null) {
-    if (state.overlay.invalidations.size > 0) step.flush = true;
-    else discards.dueAt = null;
-  } else if (isNewer(span.newest, discards.doneUpTo) || isLateFor(span.firstGoesAt)) {
-    lookOn(step, primary);
-  } else if (span.firstGoesAt < discards.doneT) {
-    propose(primary, { type: 'floor', upTo: discards.doneUpTo, t: discards.doneT });
-    discards.dueAt = nowMs + NEXT_FLOOR_MS;
-  } else {
-    discards.dueAt = Math.max(ownTime(state, span.firstGoesAt), nowMs) + NEXT_LOOK_MS;
-  }
-  armBatch(step, primary);
+/** What waits for the space of purged rows: nothing, evictions of live rows, or a write. */
+export type Demand = 'none' | 'evictions' | 'write';
 
-  /** The stamp is due to go, but the last pass was too early to tell that no row needs it. */
-  function isLateFor(goesAt: number): boolean {
-    return goesAt < groupTime(state, nowMs) && goesAt >= discards.doneT;
-  }
+/** Whether rows may be stored that a purge has made useless. O(1). */
+export function mayHoldPurged({ upkeep }: ReplicaState, { discards: { span } }: PrimaryState): boolean {
+  return span !== null && isNewer(span.newest, upkeep.passedUpTo);
 }
 
-function lookOn(step: Step, primary: PrimaryState): void {
-  const { state, store, nowMs } = step;
+/** The group's time at which the next turn is due; Infinity if there are no stamps. O(1). */
+export function discardDueT(state: ReplicaState, primary: PrimaryState, demand: Demand = 'none'): number {
+  const { span, pass } = primary.discards;
+  const { passedT, purgedT } = state.upkeep;
+  if (pass !== null) return 0;
+  if (span === null) return Infinity;
+  const isPurged = mayHoldPurged(state, primary);
+  if (isPurged && demand === 'write') return 0;
+  const lookT = demand === 'none' ? (purgedT ?? 0) + FIRST_LOOK_MS : 0;
+  const pauseMs = Math.max(PAUSE_MIN_MS, PAUSE_MS_PER_ROW * state.head.entries);
+  return Math.max(passedT + pauseMs, Math.min(isPurged ? lookT : Infinity, span.firstGoesAt + 1));
+}
+
+/** Call it when a member becomes the primary. O(stamps). */
+export function resumeDiscards({ state, store }: Step, { discards }: PrimaryState): void {
+  discards.span = readInvalidationSpan(state.overlay, store);
+  discards.pass = state.upkeep.pass;
+}
+
+/** Call it in every step. Takes the next turn if it is due and the removals of the last one are applied. */
+export function discardSome(step: Step, primary: PrimaryState, demand: Demand): void {
+  const { state, nowMs } = step;
   const { discards } = primary;
-  const { pass } = discards;
-  if (pass === null) {
-    // The pass reads the store, so rows that are only in memory are written first. The pass begins with the next
-    // turn.
+  const t = Math.max(groupTime(state, nowMs), state.head.appliedT);
+  const isBusy = primary.awaited !== null || state.timers.has('discard');
+  if (isBusy || !isNormal(state) || discardDueT(state, primary, demand) > t) return;
+  stayAwake(step, primary);
+  setTimer(step, 'discard', demand === 'write' ? 0 : TURN_PAUSE_MS);
+  if (discards.pass === null) {
+    // The pass reads the store, so rows that are only in memory are written first.
     step.flush = true;
-    const from = { view: state.appliedView, op: state.head.applied };
-    discards.pass = { from, t: Math.max(groupTime(state, nowMs), state.head.appliedT), cursor: null };
+    discards.pass = { from: { view: state.appliedView, op: state.head.applied }, t, cursor: null };
+    changeUpkeep(state, { purgedT: null });
     return;
   }
-  const { rows, cursor } = store.rowsAfter(pass.cursor, LOOKED_AT_MAX);
-  for (const row of rows) {
-    if (!isUseless(visibilityOf(state.overlay, store, row, pass.t), pass.t)) continue;
-    const { key, variant, viewstamp } = row;
-    propose(primary, { type: 'discard', address: { key, variant }, viewstamp });
-    discards.proposed += 1;
+  // After a restart the clock may show less. A removal is judged by its own logged time, and must not fail.
+  const pass = { ...discards.pass, t: Math.min(discards.pass.t, t) };
+  if (discards.isAtEnd) endPass(step, primary, pass);
+  else lookOn(step, primary, pass);
+}
+
+function lookOn(step: Step, primary: PrimaryState, pass: DiscardPass): void {
+  const { state, store } = step;
+  const { discards } = primary;
+  let { cursor } = pass;
+  // Every removal before the cursor is applied.
+  if (cursor !== null) changeUpkeep(state, { pass });
+  for (let looked = 0, found = 0; !discards.isAtEnd && found < REMOVALS_MIN && looked < LOOKED_AT_MAX; ) {
+    const page = store.rowsAfter(cursor, PAGE_ROWS);
+    for (const row of page.rows) {
+      const visibility = visibilityOf(state.overlay, store, row, pass.t);
+      // A row that has expired as well does not show that it is purged.
+      const type = visibility.type === 'expired' ? 'expire' : 'discard';
+      if (type === 'discard' && !isUseless(visibility, pass.t)) continue;
+      const { key, variant, viewstamp } = row;
+      primary.awaited = propose(primary, { type, address: { key, variant }, viewstamp });
+      found += 1;
+    }
+    cursor = page.cursor;
+    looked += PAGE_ROWS;
+    discards.isAtEnd = page.rows.length < PAGE_ROWS;
   }
-  pass.cursor = cursor;
-  if (rows.length === LOOKED_AT_MAX) return;
-  discards.doneUpTo = pass.from;
-  discards.doneT = pass.t;
+  discards.pass = { ...pass, cursor };
+  if (discards.isAtEnd) primary.awaited = propose(primary, { type: 'floor', upTo: pass.from, t: pass.t });
+  primary.gathering.isUrgent ||= primary.awaited !== null;
+  armBatch(step, primary);
+}
+
+function endPass(step: Step, { discards }: PrimaryState, { from, t }: DiscardPass): void {
+  const { state, store } = step;
+  step.flush = true;
+  // The store still shows the stamps that have gone.
+  if (state.overlay.forgotten !== null) return;
+  changeUpkeep(state, { passedUpTo: from, passedT: t, pass: null });
+  discards.span = readInvalidationSpan(state.overlay, store);
   discards.pass = null;
+  discards.isAtEnd = false;
 }

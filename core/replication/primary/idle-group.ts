@@ -1,8 +1,8 @@
 // A group without requests rests, so that its objects can sleep. The primary asks every member to confirm that it has
-// applied and persisted everything; then no member holds a timer or an alarm, or sends anything. Any event wakes a
-// member: its evidence of the primary counts from then on, and a woken backup probes the primary. If others do not
-// agree to rest (they are down, or this member is cut off), a member rests alone after a while and looks again by
-// alarm, at growing intervals.
+// applied and persisted everything; then no member holds a timer or sends anything, and only one with something to free
+// holds an alarm. Any event wakes a member: its evidence of the primary counts from then on, and a woken backup probes
+// the primary. If others do not agree to rest (they are down, or this member is cut off), a member rests alone after a
+// while and looks again by alarm, at growing intervals.
 
 import { isNormal } from '../state/member-condition.ts';
 import type { MessageBody } from '../state/messages.ts';
@@ -11,6 +11,7 @@ import type { PrimaryState } from '../state/primary-state.ts';
 import { quorumOf } from '../state/quorum.ts';
 import type { ReplicaState } from '../state/replica-state.ts';
 import { type Step, send, setTimer } from '../state/step.ts';
+import { lookForLeftovers } from './leftovers.ts';
 import { isSettled, pumpAll, pumpPeer } from './peers.ts';
 
 const LOOK_AGAIN_MIN_MS = 60_000;
@@ -22,6 +23,7 @@ export function wake(step: Step, isByAlarm = false): void {
   const { primary, watch } = state;
   if (!state.isAtRest) return;
   state.isAtRest = false;
+  state.hasWoken = true;
   state.lookAgainAt = null;
   watch.evidenceAt = nowMs;
   watch.isRefuted = false;
@@ -45,8 +47,13 @@ export function wake(step: Step, isByAlarm = false): void {
 
 /** Call it for a request or a commit: the group is not idle. */
 export function noteActivity(step: Step, primary: PrimaryState): void {
-  const wasResting = primary.restingSince !== null;
   primary.activeAt = step.nowMs;
+  stayAwake(step, primary);
+}
+
+/** Call it for housekeeping: the group rests as soon as that is done, but not before. */
+export function stayAwake(step: Step, primary: PrimaryState): void {
+  const wasResting = primary.restingSince !== null;
   stayActive(primary);
   // Backups that already rest must hear from their primary before they suspect it.
   if (!wasResting) return;
@@ -93,7 +100,7 @@ export function restIfIdle(step: Step, primary: PrimaryState): boolean {
 function isIdle(state: ReplicaState, primary: PrimaryState, nowMs: number): boolean {
   const isDone = primary.queue.length === 0 && state.head.commit === state.log.last.op;
   const isQuiet = nowMs - primary.activeAt >= state.limits.idleMs && primary.waitingReads.length === 0;
-  return isNormal(state) && isDone && isQuiet;
+  return isNormal(state) && isDone && isQuiet && primary.discards.pass === null;
 }
 
 /** A member rests only once it has applied everything; this step persists the rest. */
@@ -151,6 +158,7 @@ function goToRest(step: Step): void {
   const { state } = step;
   const { watch, primary } = state;
   state.isAtRest = true;
+  state.hasWoken = true;
   step.flush = true;
   watch.exits.clear();
   watch.heard.clear();
@@ -161,9 +169,12 @@ function goToRest(step: Step): void {
   if (primary === null) return;
   primary.restingSince = null;
   primary.rounds = [];
-  for (const name of ['heartbeat', 'resend', 'follow'] as const) setTimer(step, name, null);
+  for (const name of ['heartbeat', 'resend', 'follow', 'discard'] as const) setTimer(step, name, null);
   primary.heartbeatArmed = false;
   primary.followArmed = false;
   primary.followPauseMs = Infinity;
   primary.resendAt = null;
+  // While awake these err on the early side. At rest that would cost a wake.
+  state.nextExpiryAt = readNextExpiry(state.overlay, step.store, 0);
+  lookForLeftovers(step, primary);
 }

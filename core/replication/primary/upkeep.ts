@@ -1,21 +1,21 @@
-// Slow housekeeping. The object's one alarm drives it, so that an idle group may sleep. It removes expired rows and
-// rows over the limit through the log, sweeps chunks that nothing names, and tries backups again that were
-// unreachable for long.
+// Housekeeping: what a member does at its alarm, so that an idle group may sleep, and what a primary does when space
+// runs out. Rows go through the log: first the purged and expired ones, then live ones over the limit.
 
-import { chunksOf } from '../state/body-chunks.ts';
+import { sweepOldChunks } from '../apply/sweep-chunks.ts';
 import { armBatch, propose } from '../state/command-queue.ts';
-import { groupTime, ownTime } from '../state/group-time.ts';
-import { CHUNK_LIFE_MS } from '../state/limits.ts';
+import { groupTime } from '../state/group-time.ts';
 import { isNormal } from '../state/member-condition.ts';
 import { readNextExpiry } from '../state/overlay.ts';
-import type { PrimaryState } from '../state/primary-state.ts';
+import type { PendingItem, PrimaryState } from '../state/primary-state.ts';
 import type { ReplicaState } from '../state/replica-state.ts';
 import { type Step, setTimer } from '../state/step.ts';
 import type { RowHead } from '../state/store.ts';
-import { discardSome } from './discard.ts';
-import { wake } from './idle-group.ts';
+import { ALARM_GRAIN_MS } from './alarm.ts';
+import { discardSome, mayHoldPurged, resumeDiscards } from './discard.ts';
+import { stayAwake, wake } from './idle-group.ts';
+import { lookForLeftovers, tickIfDue } from './leftovers.ts';
 import { pumpAll } from './peers.ts';
-import { boundSettlesAt } from './staleness-bound.ts';
+import { holdsExpired } from './room.ts';
 
 /** Most removals proposed at a time. */
 const REMOVALS_MAX = 128;
@@ -24,8 +24,8 @@ const REMOVALS_MAX = 128;
  * clients write between two looks.
  */
 const EXPIRED_PAIRS_MAX = 1_024;
-/** Readers notice expiry at once. The rows themselves are removed in batches this far apart. */
-const EXPIRY_GRAIN_MS = 1_000;
+/** While purged rows may be stored, live ones are evicted only beyond this multiple of the limit. */
+const PURGED_SLACK = 17 / 16;
 const LOOK_AGAIN_MS = 5_000;
 /** After this many stored responses, expired ones are looked for. */
 const LOOK_EVERY_FILLS = 32;
@@ -36,20 +36,18 @@ const LOOKED_AT = 4 * LOOK_EVERY_FILLS;
  */
 const EXPIRED_MAX = 1.5 * LOOK_EVERY_FILLS;
 
+/** Call it when a member becomes the primary: finds out from the store what is to do. */
+export function resumeUpkeep(step: Step, primary: PrimaryState): void {
+  resumeDiscards(step, primary);
+  lookForLeftovers(step, primary);
+}
+
 export function handleAlarm(step: Step): void {
   const { state, store, nowMs } = step;
   const { primary } = state;
   state.alarmAt = null;
   wake(step, true);
-  if (state.sweepAt !== null && state.sweepAt + CHUNK_LIFE_MS <= nowMs && waitsWithChunks(primary)) {
-    // A sweep does not see commands that are not logged yet, and would remove their chunks.
-    state.sweepAt = nowMs - CHUNK_LIFE_MS + LOOK_AGAIN_MS;
-  } else if (state.sweepAt !== null && state.sweepAt + CHUNK_LIFE_MS <= nowMs) {
-    step.sweepStagedBefore = nowMs - CHUNK_LIFE_MS;
-    step.flush = true;
-    const newestAt = store.newestChunkAt();
-    state.sweepAt = newestAt !== null && newestAt + CHUNK_LIFE_MS > nowMs ? newestAt : null;
-  }
+  sweepOldChunks(step);
   if (primary === null) return;
   const t = groupTime(state, nowMs);
   // Expired rows are looked up in the store, so it must be up to date.
@@ -65,21 +63,45 @@ export function handleAlarm(step: Step): void {
   const again = primary.queue.length > 0 || isBehind || !isNormal(state);
   const next = readNextExpiry(state.overlay, store, t);
   // The store has the rows after this step.
-  const pauseMs = isBehind || isMore ? EXPIRY_GRAIN_MS : LOOK_AGAIN_MS;
+  const pauseMs = isBehind || isMore ? ALARM_GRAIN_MS : LOOK_AGAIN_MS;
   state.nextExpiryAt = again ? Math.min(next ?? Infinity, t + pauseMs) : next;
-  discardSome(step, primary);
+  tickIfDue(step, primary);
+  if (primary.queue.length > 0) stayAwake(step, primary);
   pumpAll(step, primary);
 }
 
-function waitsWithChunks(primary: PrimaryState | null): boolean {
-  return primary?.queue.some(({ item }) => chunksOf(item.command).length > 0) ?? false;
+/** Call it in every step of a primary that is awake, after the queue is logged. */
+export function freeSpace(step: Step, primary: PrimaryState): void {
+  const { head, limits } = step.state;
+  const isWanted = primary.roomWantedAt !== null;
+  const isOver = head.httpBytes > limits.httpBytesMax || head.kvBytes > limits.kvBytesMax;
+  if (isWanted) expirePairsNow(step, primary);
+  discardSome(step, primary, isWanted ? 'write' : isOver ? 'evictions' : 'none');
+  proposeEvictions(step, primary);
+  expireResponses(step, primary);
+}
+
+function expirePairsNow(step: Step, primary: PrimaryState): void {
+  const { state, store, nowMs } = step;
+  if (primary.awaited !== null || !holdsExpired(step)) return;
+  primary.awaited = proposeExpiry(state, primary, store.expired(groupTime(state, nowMs), REMOVALS_MAX));
+  if (primary.awaited !== null) armBatch(step, primary);
+  else lookAgainInStore(step, primary);
+}
+
+/** Rows that could go may be only in memory. Persists them, then causes another step. */
+function lookAgainInStore(step: Step, primary: PrimaryState): void {
+  if (step.state.overlay.changes === 0 || primary.batchArmed) return;
+  step.flush = true;
+  primary.batchArmed = true;
+  setTimer(step, 'batch', 0);
 }
 
 /**
  * Expired responses are removed as new ones are stored: for each new one, the primary looks at a few. So they need no
  * alarm and no index.
  */
-export function expireResponses(step: Step, primary: PrimaryState): void {
+function expireResponses(step: Step, primary: PrimaryState): void {
   const { state, store, nowMs } = step;
   if (primary.filledSinceLook < LOOK_EVERY_FILLS || !isNormal(state)) return;
   primary.filledSinceLook -= LOOK_EVERY_FILLS;
@@ -88,10 +110,17 @@ export function expireResponses(step: Step, primary: PrimaryState): void {
   armBatch(step, primary);
 }
 
-function proposeExpiry(state: ReplicaState, primary: PrimaryState, rows: readonly RowHead[]): void {
+/** Returns the last proposal. */
+function proposeExpiry(
+  state: ReplicaState,
+  primary: PrimaryState,
+  rows: readonly RowHead[],
+): PendingItem | null {
+  let last: PendingItem | null = null;
   for (const { key, variant, viewstamp } of unchanged(state, rows)) {
-    propose(primary, { type: 'expire', address: { key, variant }, viewstamp });
+    last = propose(primary, { type: 'expire', address: { key, variant }, viewstamp });
   }
+  return last;
 }
 
 /**
@@ -103,21 +132,19 @@ function unchanged({ overlay }: ReplicaState, rows: readonly RowHead[]): RowHead
 }
 
 /** Proposes evictions while rows of one kind take too much space. The next round waits until these are applied. */
-export function proposeEvictions(step: Step, primary: PrimaryState): void {
+function proposeEvictions(step: Step, primary: PrimaryState): void {
   const { state, store } = step;
   const { head, limits } = state;
-  const httpExcess = head.httpBytes - limits.httpBytesMax;
-  const kvExcess = head.kvBytes - limits.kvBytesMax;
+  const slack = mayHoldPurged(state, primary) ? PURGED_SLACK : 1;
+  const httpExcess = head.httpBytes - slack * limits.httpBytesMax;
+  const kvExcess = head.kvBytes - slack * limits.kvBytesMax;
   if ((httpExcess <= 0 && kvExcess <= 0) || primary.evicting > 0 || !isNormal(state)) return;
   if (httpExcess > 0) evict(primary, unchanged(state, store.evictable(httpExcess, REMOVALS_MAX)), httpExcess);
   if (kvExcess > 0) evict(primary, unchanged(state, store.evictablePairs(REMOVALS_MAX)), kvExcess);
+  // A cache that was made smaller has many rounds to go.
+  primary.gathering.isUrgent ||= primary.evicting >= REMOVALS_MAX;
   if (primary.evicting > 0) armBatch(step, primary);
-  else if (state.overlay.changes > 0 && !primary.batchArmed) {
-    // Rows that could go may be only in memory. Persist them, then look again.
-    step.flush = true;
-    primary.batchArmed = true;
-    setTimer(step, 'batch', 0);
-  }
+  else lookAgainInStore(step, primary);
 }
 
 function evict(primary: PrimaryState, rows: readonly RowHead[], excessBytes: number): void {
@@ -130,59 +157,9 @@ function evict(primary: PrimaryState, rows: readonly RowHead[], excessBytes: num
   }
 }
 
-/** Sets the alarm earlier if something is due sooner. An alarm that finds nothing to do does no harm. */
-export function armAlarm(step: Step): void {
-  const { state, nowMs } = step;
-  if (state.isAtRest) {
-    restAlarm(step);
-    return;
-  }
-  const due = Math.min(expiryDue(step), discardDue(step), sweepDue(step), boundDue(step));
-  if (!Number.isFinite(due)) return;
-  const atMs = Math.max(nextGrain(due), nowMs + EXPIRY_GRAIN_MS);
-  if (state.alarmAt !== null && state.alarmAt <= atMs) return;
-  state.alarmAt = atMs;
-  step.outputs.push({ type: 'setAlarm', atMs });
-}
-
-/**
- * No alarm, unless a member did not agree to rest, or watchers must hear that a pair expires. Other work waits until the
- * group is awake again.
- */
-function restAlarm(step: Step): void {
-  const { state, outputs } = step;
-  const expiryAt = state.isWatched ? expiryDue(step) : Number.POSITIVE_INFINITY;
-  const due = Math.min(state.lookAgainAt ?? Number.POSITIVE_INFINITY, nextGrain(expiryAt));
-  const atMs = Number.isFinite(due) ? due : null;
-  if (state.alarmAt === atMs) return;
-  state.alarmAt = atMs;
-  outputs.push({ type: 'setAlarm', atMs });
-}
-
-/** A primary at rest has set no alarm for the next expiry. It wakes for a moment, and then it has. */
+/** A primary at rest has set its alarm for long after the next expiry. It wakes for a moment, and sets it again. */
 export function expectWatchers(step: Step): void {
   const { state, store } = step;
   state.isWatched = true;
   if (state.primary !== null && readNextExpiry(state.overlay, store, 0) !== null) wake(step, true);
-}
-
-function nextGrain(dueAt: number): number {
-  return Math.ceil(dueAt / EXPIRY_GRAIN_MS) * EXPIRY_GRAIN_MS;
-}
-
-function expiryDue({ state }: Step): number {
-  if (state.primary === null || state.nextExpiryAt === null) return Number.POSITIVE_INFINITY;
-  return ownTime(state, state.nextExpiryAt);
-}
-
-function discardDue({ state }: Step): number {
-  return state.primary?.discards.dueAt ?? Number.POSITIVE_INFINITY;
-}
-
-function boundDue({ state }: Step): number {
-  return state.primary === null ? Number.POSITIVE_INFINITY : boundSettlesAt(state, state.primary);
-}
-
-function sweepDue({ state }: Step): number {
-  return state.sweepAt === null ? Number.POSITIVE_INFINITY : state.sweepAt + CHUNK_LIFE_MS;
 }

@@ -13,6 +13,9 @@ import type { PairHead } from '../state/store.ts';
 
 /** Most stored rows to look at for one page, useless ones included. */
 const LOOKED_AT_MAX = 4_096;
+/** Each read of the store costs some queries for every length of names, so reads grow while they meet useless rows. */
+const GROWTH = 8;
+const STEP_ROWS_MAX = 1_024;
 
 /** Any member answers from what it has applied. The read before it made sure that this is fresh enough. */
 export function handlePage(step: Step, id: number, wish: PageWish): void {
@@ -38,18 +41,16 @@ function pageOf(
   const isLive = (row: PairHead): boolean => visibilityOf(overlay, store, row, t).type === 'live';
   const live: PairHead[] = [];
   let from = after;
-  for (let looked = 0; ; ) {
-    const stored = store.pairsAfter(namespace, prefix, from, limit);
+  for (let looked = 0, asked = limit; ; asked = Math.max(limit, Math.min(GROWTH * asked, STEP_ROWS_MAX))) {
+    const stored = store.pairsAfter(namespace, prefix, from, asked);
     live.push(...stored.filter((row) => !covers.has(row.key) && isLive(row)));
     looked += stored.length;
-    const last = stored.at(-1);
-    if (last === undefined || stored.length < limit) {
-      from = null;
-      break;
-    }
-    from = nameOf(last.key);
-    if (live.length >= limit || looked >= LOOKED_AT_MAX) break;
+    const isEnd = stored.length < asked && live.length <= limit;
+    const last = live.length > limit ? live[limit - 1] : stored.at(-1);
+    from = isEnd || last === undefined ? null : nameOf(last.key);
+    if (from === null || live.length >= limit || looked >= LOOKED_AT_MAX) break;
   }
+  live.splice(limit);
   const upTo = from;
   for (const row of covers.values()) {
     const isWithin = row !== null && (upTo === null || compareTexts(nameOf(row.key), upTo) <= 0);

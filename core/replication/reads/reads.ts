@@ -4,6 +4,7 @@
 // asks a majority. The number of waiting reads and their time are limited.
 
 import { boundMsOf } from '../apply/apply-bound.ts';
+import { useChunks } from '../state/body-chunks.ts';
 import type { ClientAnswer, ClientRequest, LeaseWish, LiveRow } from '../state/client-requests.ts';
 import { hurries } from '../state/command-queue.ts';
 import { readTime } from '../state/group-time.ts';
@@ -111,6 +112,7 @@ function answerRows(
   const { state, nowMs } = step;
   const { primary } = state;
   if (primary !== null && rows.length > 0) primary.gathering.unread = 0;
+  for (const { value } of rows) if (value.body.type === 'chunks') useChunks(step, value.body.hashes);
   const wanted = primary !== null && wantsLease(wish, rows);
   const lease = wanted ? grantLease(state, primary, key, nowMs, asker) : null;
   const bookmark = { view: state.appliedView, op: state.head.applied };

@@ -4,7 +4,13 @@
 // start over what the last one left. The step that takes in the last part switches over.
 
 import { forsakeIfReplaced } from '../apply/apply-readmission.ts';
-import { CHUNKS_AT_ONCE, chunksOfWrites, holdsChunk, storeChunk } from '../state/body-chunks.ts';
+import {
+  CHUNKS_AT_ONCE,
+  chunksOfWrites,
+  expectUnusedChunks,
+  holdsChunk,
+  storeChunk,
+} from '../state/body-chunks.ts';
 import type { Message, MessageBody } from '../state/messages.ts';
 import { viewstampAt } from '../state/op-log.ts';
 import { takeWrites } from '../state/overlay.ts';
@@ -202,6 +208,7 @@ function switchOver(step: Step, from: number, end: NonNullable<SnapshotPart['end
   state.appliedView = at.view;
   takeWrites(state.overlay);
   state.forgotAt = head.applied;
+  if (store.newestChunkAt() !== null) expectUnusedChunks(step);
   state.isInstalling = false;
   state.install = null;
   state.heldCommit = commit;

@@ -3,14 +3,40 @@
 import type { Body, Command } from './commands.ts';
 import type { Step } from './step.ts';
 import type { Write } from './store.ts';
+import { changeUpkeep } from './upkeep-record.ts';
 
 /** Most chunks on their way to one receiver: it holds them in memory until they are durable. */
 export const CHUNKS_AT_ONCE = 4;
 
+/** Most chunks that a sweep spares because they are in use. */
+const IN_USE_MAX = 1_024;
+
+/** Larger bodies lie in chunks. */
+export const INLINE_BYTES_MAX = 256 * 1024;
+
 export function storeChunk(step: Step, hash: string, bytes: Uint8Array): void {
   step.writes.push({ type: 'chunk', hash, bytes, stagedAt: step.nowMs });
   step.chunksWritten.add(hash);
-  step.state.sweepAt ??= step.nowMs;
+  changeUpkeep(step.state, { stagedBytes: step.state.upkeep.stagedBytes + bytes.byteLength });
+  useChunks(step, [hash]);
+  expectUnusedChunks(step);
+}
+
+/** An upload or a download needs these chunks, whether or not anything names them. O(hashes). */
+export function useChunks({ state: { chunksInUse }, nowMs }: Step, hashes: readonly string[]): void {
+  for (const hash of hashes) {
+    chunksInUse.delete(hash);
+    chunksInUse.set(hash, nowMs);
+  }
+  for (const oldest of chunksInUse.keys()) {
+    if (chunksInUse.size <= IN_USE_MAX) break;
+    chunksInUse.delete(oldest);
+  }
+}
+
+/** Call it when a chunk is stored, or something goes that may have named one: a sweep is due (apply/sweep-chunks). */
+export function expectUnusedChunks({ state, nowMs }: Step): void {
+  if ((state.upkeep.unusedAt ?? Infinity) > nowMs) changeUpkeep(state, { unusedAt: nowMs });
 }
 
 /** The chunks of a command's body. */

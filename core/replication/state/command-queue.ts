@@ -15,9 +15,11 @@ import { itemBytes } from './sizes.ts';
 import { type Step, setTimer } from './step.ts';
 
 /** Queues a command of the primary itself: no caller waits for it, and no request id remembers it. */
-export function propose(primary: PrimaryState, command: Command): void {
+export function propose(primary: PrimaryState, command: Command): PendingItem {
   const item = { reqId: '', digest: commandDigest(command), command };
-  enqueue(primary, { item, bytes: itemBytes(item), clients: [] });
+  const pending = { item, bytes: itemBytes(item), clients: [] };
+  enqueue(primary, pending);
+  return pending;
 }
 
 export function enqueue(primary: PrimaryState, pending: PendingItem): void {

@@ -8,6 +8,7 @@ import { primaryState } from './primary-state.ts';
 import { primaryOf } from './quorum.ts';
 import type { GroupClock, LossState, ReplicaState, Watch } from './replica-state.ts';
 import type { DurableHead, ReplicaStore } from './store.ts';
+import { firstUpkeep } from './upkeep-record.ts';
 
 /** Reads the store's head, which must have an identity. Writes nothing. */
 export function initialState(store: ReplicaStore, limits: Partial<ReplicaLimits>): ReplicaState {
@@ -21,6 +22,7 @@ export function initialState(store: ReplicaStore, limits: Partial<ReplicaLimits>
     Number.isInteger(memberId) && memberId >= 0 && memberId < memberCount,
     () => `member ${memberId} is not one of ${memberCount}`,
   );
+  const upkeep = store.upkeep() ?? firstUpkeep(store.newestChunkAt());
   return {
     identity,
     limits: { ...DEFAULT_LIMITS, ...limits },
@@ -65,7 +67,10 @@ export function initialState(store: ReplicaStore, limits: Partial<ReplicaLimits>
     lonelyRests: 0,
     lookAgainAt: null,
     alarmAt: null,
-    sweepAt: null,
+    hasWoken: false,
+    upkeep,
+    storedUpkeep: upkeep,
+    chunksInUse: new Map(),
     isWatched: false,
     nextExpiryAt: null,
     boundKnownAt: null,

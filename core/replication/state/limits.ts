@@ -22,6 +22,8 @@ export interface ReplicaLimits {
   /** Most bytes of one log entry, unless it has a single item, and of one prepare. */
   readonly entryBytesMax: number;
   readonly chunkBytesMax: number;
+  /** After this many bytes of new chunks, unused ones are removed whatever their age. */
+  readonly sweepEveryBytes: number;
   /** Most log entries that are appended and not yet committed; also most open prepares to one backup. */
   readonly windowMax: number;
   /** A lease ends if its fetch is silent for this long. Then another request may fetch. */
@@ -106,6 +108,7 @@ export const DEFAULT_LIMITS: ReplicaLimits = {
   entryItemsMax: 256,
   entryBytesMax: MIB,
   chunkBytesMax: MIB,
+  sweepEveryBytes: 128 * MIB,
   windowMax: 4,
   leaseMs: 4_000,
   leasesMax: 20_000,

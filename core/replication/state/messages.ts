@@ -283,9 +283,10 @@ export interface Message {
 /**
  * `batch` appends what was queued while the last answers left (0 ms: in the next turn). `resend` looks after backups
  * that owe an answer. `follow` tells the backups of the last commit. `heartbeat` shows the backups of an active group
- * that the primary works. With `watch`, every member checks its evidence of that.
+ * that the primary works. With `watch`, every member checks its evidence of that. `discard` ends the pause between two
+ * turns of removing purged rows.
  */
-export type TimerName = 'batch' | 'resend' | 'follow' | 'heartbeat' | 'watch';
+export type TimerName = 'batch' | 'resend' | 'follow' | 'heartbeat' | 'watch' | 'discard';
 
 export type ReplicaEvent =
   | { readonly type: 'message'; readonly message: Message }

@@ -2,6 +2,7 @@
 // removed only if a newer view contradicts them. The newest entries are kept in memory too, because a step cannot
 // read back what it is about to write.
 import { assert } from './assert.ts';
+import { chunksOf, expectUnusedChunks, INLINE_BYTES_MAX } from './body-chunks.ts';
 import { readmissionsOf } from './incarnations.ts';
 import type { LogEntry } from './log-entry.ts';
 import type { LogEnd } from './messages.ts';
@@ -17,7 +18,7 @@ const TAIL_BYTES = 2 * 1024 * 1024;
 
 /** Entries must continue the log: `op` by one, `t` strictly upwards. O(entries). */
 export function appendToLog(step: Step, entries: readonly LogEntry[]): void {
-  const { log } = step.state;
+  const { log, chunksInUse } = step.state;
   for (const entry of entries) {
     assert(entry.op === log.last.op + 1, () => `op ${entry.op} cannot follow op ${log.last.op}`);
     log.last = { view: entry.view, op: entry.op };
@@ -25,6 +26,7 @@ export function appendToLog(step: Step, entries: readonly LogEntry[]): void {
     const bytes = entryBytes(entry);
     log.bytes += bytes;
     log.tail.push({ entry, bytes });
+    for (const { command } of entry.items) for (const hash of chunksOf(command)) chunksInUse.delete(hash);
     const readmissions = readmissionsOf(entry);
     if (readmissions.length > 0) log.readmissions = [...log.readmissions, ...readmissions];
   }
@@ -42,7 +44,9 @@ export function truncateSuffix(step: Step, fromOp: number): void {
   const last = viewstampAt(state, store, fromOp - 1);
   assert(last !== undefined, () => `op ${fromOp - 1} is missing before a contradicted one`);
   for (let op = fromOp; op <= log.last.op; op++) {
-    log.bytes -= inTail(state, op)?.bytes ?? store.logPlaces(op, 1)[0]?.bytes ?? 0;
+    const bytes = inTail(state, op)?.bytes ?? store.logPlaces(op, 1)[0]?.bytes ?? 0;
+    log.bytes -= bytes;
+    if (bytes > INLINE_BYTES_MAX) expectUnusedChunks(step);
   }
   log.lastT = inTail(state, last.op)?.entry.t ?? store.logPlaces(last.op, 1)[0]?.t ?? head.appliedT;
   while ((log.tail.at(-1)?.entry.op ?? 0) >= fromOp) log.tail.pop();

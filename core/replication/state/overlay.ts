@@ -5,7 +5,16 @@
 import { isKvEntryKey } from '../../sharding/entry-key.ts';
 import type { RowAddress } from './commands.ts';
 import { dueToGoAt, newestStamp } from './purge-scope.ts';
-import type { DedupeRow, Invalidation, ReplicaStore, Row, RowHead, Tombstone, Write } from './store.ts';
+import type {
+  DedupeRow,
+  Invalidation,
+  InvalidationSpan,
+  ReplicaStore,
+  Row,
+  RowHead,
+  Tombstone,
+  Write,
+} from './store.ts';
 import { isNewer, type Viewstamp } from './viewstamp.ts';
 
 export interface ForgottenInvalidations {
@@ -118,6 +127,17 @@ export function readInvalidation(
   const stored = store.invalidation(scope);
   const isGone = stored !== undefined && overlay.forgotten !== null && isForgotten(stored, overlay.forgotten);
   return isGone ? undefined : stored;
+}
+
+/** Stamps that have gone or were replaced in memory still count. O(invalidations). */
+export function readInvalidationSpan(overlay: Overlay, store: ReplicaStore): InvalidationSpan | null {
+  let span = store.invalidationSpan();
+  for (const row of overlay.invalidations.values()) {
+    const stamp = newestStamp(row);
+    const newest = span === null || isNewer(stamp, span.newest) ? stamp : span.newest;
+    span = { newest, firstGoesAt: Math.min(dueToGoAt(row), span?.firstGoesAt ?? Infinity) };
+  }
+  return span;
 }
 
 export function readTombstone(overlay: Overlay, store: ReplicaStore, key: string): Tombstone | undefined {

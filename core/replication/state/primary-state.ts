@@ -3,8 +3,11 @@
 
 import type { LeaseWish } from './client-requests.ts';
 import type { FillToken } from './commands.ts';
+import { DEDUPE_LIFE_MS } from './limits.ts';
 import type { LogItem } from './log-entry.ts';
 import type { Clock, Echo, HashMark } from './messages.ts';
+import type { InvalidationSpan } from './store.ts';
+import type { DiscardPass } from './upkeep-record.ts';
 import type { Viewstamp } from './viewstamp.ts';
 
 /** A command that is queued, or logged and not yet applied. */
@@ -33,35 +36,18 @@ export interface HeldLease {
   readonly asker: string | null;
 }
 
-/** Time from a purge to the first look at the rows. */
-const FIRST_LOOK_MS = 60_000;
-
-/** One look through all rows. When it began, everything applied was on the disk. */
-export interface DiscardPass {
-  readonly from: Viewstamp;
-  /** Logged time when it began. */
-  readonly t: number;
-  cursor: string | null;
-}
-
 export interface DiscardState {
-  /** When the next piece of work is due, epoch ms; null = not before the next purge. */
-  dueAt: number | null;
+  /** Of the stamps that are applied; null = there is none. It may reach too far until the next pass ends. */
+  span: InvalidationSpan | null;
+  /** As far as removals are proposed. */
   pass: DiscardPass | null;
-  /** Removals proposed and not yet applied. */
-  proposed: number;
-  /** The last complete pass: no row was left that a purge up to there had made useless at that time. */
-  doneUpTo: Viewstamp;
-  doneT: number;
+  /** The pass has looked at all rows. */
+  isAtEnd: boolean;
 }
 
-export function newDiscardState(): DiscardState {
-  return { dueAt: null, pass: null, proposed: 0, doneUpTo: { view: 0, op: 0 }, doneT: 0 };
-}
-
-/** Call it after a purge that leaves a stamp. */
-export function expectDiscards({ discards }: { readonly discards: DiscardState }, nowMs: number): void {
-  discards.dueAt ??= nowMs + FIRST_LOOK_MS;
+/** Call it after a purge that leaves a stamp. `t`: its logged time. */
+export function expectDiscards({ discards }: PrimaryState, newest: Viewstamp, t: number): void {
+  discards.span = { newest, firstGoesAt: discards.span?.firstGoesAt ?? t + DEDUPE_LIFE_MS };
 }
 
 export interface GatherState {
@@ -188,6 +174,12 @@ export interface PrimaryState {
   filledSinceLook: number;
   /** Evictions proposed and not yet applied. */
   evicting: number;
+  /** The last removal of a round of housekeeping, until it is applied. The next round waits for it. */
+  awaited: PendingItem | null;
+  /** Since when the writes at the head of the queue wait for space (room); null = they do not. */
+  roomWantedAt: number | null;
+  /** Tombstones or request ids may be stored that only a further op lets the members forget (leftovers). */
+  mayHaveLeftovers: boolean;
   readonly discards: DiscardState;
   readonly gathering: GatherState;
 }
@@ -247,7 +239,10 @@ export function primaryState(memberId: number, memberCount: number, lastOp: numb
     boundSettled: 0,
     filledSinceLook: 0,
     evicting: 0,
-    discards: newDiscardState(),
+    awaited: null,
+    roomWantedAt: null,
+    mayHaveLeftovers: false,
+    discards: { span: null, pass: null, isAtEnd: false },
     gathering: newGatherState(),
   };
 }

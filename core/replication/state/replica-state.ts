@@ -8,6 +8,7 @@ import type { Echo, HashMark, Seen, TimerName } from './messages.ts';
 import type { Overlay } from './overlay.ts';
 import type { PrimaryState } from './primary-state.ts';
 import type { AppliedHead, Identity } from './store.ts';
+import type { Upkeep } from './upkeep-record.ts';
 import type { Viewstamp } from './viewstamp.ts';
 
 export interface TailEntry {
@@ -194,8 +195,13 @@ export interface ReplicaState {
   lookAgainAt: number | null;
   /** The alarm that this life of the object has set; null = none. */
   alarmAt: number | null;
-  /** When to look for unused chunks; null = nothing changed since the last look. */
-  sweepAt: number | null;
+  /** This life has been awake. Until then the alarm is an earlier life's. */
+  hasWoken: boolean;
+  upkeep: Upkeep;
+  /** The value on the disk. */
+  storedUpkeep: Upkeep;
+  /** Chunks that were stored and are not logged yet, or that are being read, and since when; the oldest first. */
+  readonly chunksInUse: Map<string, number>;
   /** Watchers of key-value pairs are connected to this member, so they must hear when a pair expires (watches). */
   isWatched: boolean;
   /** The next known expiry of a key-value row, by the group's time; null = none. */
@@ -204,6 +210,6 @@ export interface ReplicaState {
   boundKnownAt: number | null;
   /** When the primary was last told of a newer bound. */
   boundToldAt: number;
-  /** The op at which request ids were last forgotten. */
+  /** The op at which request ids were last forgotten; -Infinity = logged time has moved on, so it is due. */
   forgotAt: number;
 }

@@ -25,7 +25,7 @@ export interface Step {
   /** Persist what is applied even if nothing else is written. */
   flush: boolean;
   /** Look for unused chunks, after all other writes. */
-  sweepStagedBefore: number | null;
+  sweep: Extract<Write, { type: 'sweepChunks' }> | null;
 }
 
 export function beginStep(state: ReplicaState, store: ReplicaStore, nowMs: number): Step {
@@ -41,7 +41,7 @@ export function beginStep(state: ReplicaState, store: ReplicaStore, nowMs: numbe
     wantsProbe: false,
     wantsRound: false,
     flush: false,
-    sweepStagedBefore: null,
+    sweep: null,
   };
 }
 

@@ -8,6 +8,7 @@
 // `applied` op.
 import type { Body, CommandResult, RowAddress, ScopeKind, Value } from './commands.ts';
 import type { LogEntry } from './log-entry.ts';
+import type { Upkeep } from './upkeep-record.ts';
 import type { Viewstamp } from './viewstamp.ts';
 
 /** A row without its value: enough for conditions, expiry and eviction. */
@@ -177,18 +178,23 @@ export interface LogPlace {
 export interface ReplicaStore {
   /** null: the member has no identity yet. */
   head(): DurableHead | null;
+  /** null: none was stored yet. */
+  upkeep(): Upkeep | null;
   rowHead(address: RowAddress): RowHead | undefined;
   /** All rows under a key, by variant in code-unit order. */
   rowHeads(key: string): RowHead[];
   /** The same with their values. */
   rows(key: string): Row[];
   tombstone(key: string): Tombstone | undefined;
+  hasTombstones(): boolean;
   invalidation(scope: string): Invalidation | undefined;
   /** How many there are of each kind. Mostly there are none, and then nothing has to be looked up. O(1). */
   invalidationCounts(): Readonly<Record<ScopeKind, number>>;
   /** null if there is none. O(invalidations). */
   invalidationSpan(): InvalidationSpan | null;
   dedupe(reqId: string): DedupeRow | undefined;
+  /** The first `forgetDedupe` to remove anything needs a `beforeOp` above this; null if there is no row. O(1). */
+  oldestDedupeOp(): number | null;
   /** Entries from `fromOp` on in op order: at least one if there is one, then as many as fit in `bytesMax`. */
   logEntries(fromOp: number, bytesMax: number): LogEntry[];
   /** The view of the entry at `op`; undefined if the log does not hold it. */
@@ -259,6 +265,7 @@ export type Write =
   | { readonly type: 'forsaken'; readonly incarnation: number }
   /** As `aheadMs` of the head. */
   | { readonly type: 'ahead'; readonly aheadMs: number }
+  | { readonly type: 'upkeep'; readonly upkeep: Upkeep }
   | { readonly type: 'append'; readonly entries: readonly LogEntry[] }
   /** Removes every entry with `op >= fromOp`. */
   | { readonly type: 'truncateSuffix'; readonly fromOp: number }
@@ -288,9 +295,9 @@ export type Write =
   | { readonly type: 'chunk'; readonly hash: string; readonly bytes: Uint8Array; readonly stagedAt: number }
   /**
    * Removes chunks that were staged before this time and that no row and no log entry names after the writes before
-   * this one. Writing a `chunk` that exists only updates its `stagedAt`.
+   * this one, except the `spared`. Writing a `chunk` that exists only updates its `stagedAt`.
    */
-  | { readonly type: 'sweepChunks'; readonly stagedBefore: number }
+  | { readonly type: 'sweepChunks'; readonly stagedBefore: number; readonly spared?: readonly string[] }
   /** From here until `installed`, the rows are an incomplete snapshot. */
   | { readonly type: 'installing' }
   /** Replaces everything after `after` and up to `to` (null: to the end) by `writes`. */

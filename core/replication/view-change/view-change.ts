@@ -5,6 +5,7 @@
 
 import { advanceCommit, startView } from '../primary/commit.ts';
 import { pumpAll } from '../primary/peers.ts';
+import { resumeUpkeep } from '../primary/upkeep.ts';
 import { askInNextView } from '../recovery/install.ts';
 import { groupTime, leadTime } from '../state/group-time.ts';
 import { isAdmitted, newestIncarnation } from '../state/incarnations.ts';
@@ -12,7 +13,7 @@ import { newWatch } from '../state/initial-state.ts';
 import { isFit } from '../state/member-condition.ts';
 import type { MessageBody } from '../state/messages.ts';
 import { readNextExpiry } from '../state/overlay.ts';
-import { expectDiscards, primaryState } from '../state/primary-state.ts';
+import { primaryState } from '../state/primary-state.ts';
 import { primaryOf, quorumOf } from '../state/quorum.ts';
 import type { Election, ReplicaState } from '../state/replica-state.ts';
 import { reply, type Step, send, sendVote } from '../state/step.ts';
@@ -41,6 +42,7 @@ export function beginJoining(step: Step): void {
   Object.assign(state.watch, newWatch(nowMs), { exits, heard, dueAt });
   exits.delete(memberId);
   state.isAtRest = false;
+  state.hasWoken = true;
   state.joining = { since: nowMs, sentAt: null, isAnswered: false };
   const isMine = primaryOf(state.view, memberCount) === memberId;
   state.election = isMine ? { joins: new Map(), pull: null } : null;
@@ -134,8 +136,7 @@ function beginView(step: Step, { joins }: Election): void {
   primary.activeAt = nowMs;
   state.primary = primary;
   state.nextExpiryAt = readNextExpiry(state.overlay, store, 0);
-  if (store.invalidationSpan() !== null || state.overlay.invalidations.size > 0)
-    expectDiscards(primary, nowMs);
+  resumeUpkeep(step, primary);
   startView(step, primary);
   advanceCommit(step, primary);
   pumpAll(step, primary);

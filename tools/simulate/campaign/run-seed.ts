@@ -7,6 +7,7 @@ import { STORED_FROM_MS } from '../../../core/replication/state/group-time.ts';
 import { checkConverged } from '../checks/converged.ts';
 import { LastingCopies } from '../checks/copies.ts';
 import { GroupChecker } from '../checks/group-checker.ts';
+import { checkLeftovers } from '../checks/leftovers.ts';
 import { checkLinearizable } from '../checks/linearizable.ts';
 import { checkLocks, checkRebirth, type Fences } from '../checks/locks.ts';
 import type { Model } from '../checks/model.ts';
@@ -193,6 +194,7 @@ function run(seed: number, options: RunOptions, clusters: Cluster[], groupId = '
       for (const watch of watches) watch.look(op, model);
     };
     const end = checkReplay(seen, checker.entries, { shard, variantsMax, look });
+    checkLeftovers(cluster, end);
     for (const watch of watches) watch.finish(history, end, healedAt);
     lasting.check();
     checkSessions(seen);

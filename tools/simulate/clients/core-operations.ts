@@ -12,6 +12,8 @@ import type { Operate } from './workload.ts';
 
 const HOT_KEYS = 2;
 const LEVELS: readonly ReadLevel[] = ['linearizable', 'linearizable', 'session', 'bounded', 'any'];
+/** What a body in chunks says of its size: only the removal of a large row makes a sweep due. */
+const LARGE_BYTES = 300_000;
 const BYTES = new Uint8Array(8);
 
 export function coreOperations(chance: Chance): Operate {
@@ -61,7 +63,8 @@ export function coreOperations(chance: Chance): Operate {
     }
     const hash = `chunk-${number}`;
     session.ask({ type: 'stage', hash, bytes: BYTES }, (answer) => {
-      if (answer?.type === 'staged') store({ meta, body: { type: 'chunks', hashes: [hash], bytes: 8 } });
+      if (answer?.type === 'staged')
+        store({ meta, body: { type: 'chunks', hashes: [hash], bytes: LARGE_BYTES } });
       else done();
     });
   };

@@ -149,10 +149,10 @@ export class Cluster {
     return instance.isGone ? null : instance;
   }
 
-  /** The member loses its memory, as every object does that is not used. Watchers stay connected to one at rest. */
+  /** The member loses its memory, as every object does that is not used. Watchers stay connected to an idle one. */
   evict(member: Member): void {
     const { instance, disk } = member;
-    const sleeps = instance?.state.isAtRest && !instance.isTelling && disk.isSettled;
+    const sleeps = instance?.timers.size === 0 && !instance.isTelling && disk.isSettled;
     const sleepers = sleeps ? [...instance.watchers] : [];
     if (sleeps) instance.watchers.clear();
     this.crash(member, 0);

@@ -29,6 +29,7 @@ import type {
   WalkedRow,
   Write,
 } from '../../../core/replication/state/store.ts';
+import type { Upkeep } from '../../../core/replication/state/upkeep-record.ts';
 import { compareViewstamps, isNewer, type Viewstamp } from '../../../core/replication/state/viewstamp.ts';
 import { isKvEntryKey } from '../../../core/sharding/entry-key.ts';
 import { compareTexts } from '../../../core/sharding/text-order.ts';
@@ -54,6 +55,7 @@ export class MemoryStore implements ReplicaStore {
   private isInstalling = false;
   private forsaken = 0;
   private aheadMs = 0;
+  private upkeepRecord: Upkeep | null = null;
   private log: LogEntry[] = [];
   private logBytes = 0;
   /** Entries that were cut last from the beginning of the log. */
@@ -84,6 +86,10 @@ export class MemoryStore implements ReplicaStore {
       forsaken: this.forsaken,
       aheadMs: this.aheadMs,
     };
+  }
+
+  upkeep(): Upkeep | null {
+    return this.upkeepRecord;
   }
 
   get commit(): number {
@@ -122,6 +128,10 @@ export class MemoryStore implements ReplicaStore {
     return this.tombstones.get(key);
   }
 
+  hasTombstones(): boolean {
+    return this.tombstones.size > 0;
+  }
+
   invalidation(scope: string): Invalidation | undefined {
     return this.invalidations.get(scope);
   }
@@ -142,6 +152,11 @@ export class MemoryStore implements ReplicaStore {
 
   dedupe(reqId: string): DedupeRow | undefined {
     return this.dedupeRows.get(reqId);
+  }
+
+  oldestDedupeOp(): number | null {
+    const oldest = [...this.dedupeRows.values()].reduce((least, { op }) => Math.min(least, op), Infinity);
+    return oldest === Infinity ? null : oldest;
   }
 
   logEntries(fromOp: number, bytesMax: number): LogEntry[] {
@@ -233,6 +248,7 @@ export class MemoryStore implements ReplicaStore {
     copy.isInstalling = this.isInstalling;
     copy.forsaken = this.forsaken;
     copy.aheadMs = this.aheadMs;
+    copy.upkeepRecord = this.upkeepRecord;
     copy.log = this.log.slice();
     copy.logBytes = this.logBytes;
     for (const [key, variants] of this.rowsByKey) copy.rowsByKey.set(key, new Map(variants));
@@ -289,6 +305,12 @@ export class MemoryStore implements ReplicaStore {
     return this.chunks.size;
   }
 
+  /** The chunks that no row and no log entry names. */
+  unusedChunks(): string[] {
+    const named = namedChunks(this.everyRow(), this.log);
+    return [...this.chunks.keys()].filter((hash) => !named.has(hash));
+  }
+
   private everyRow(): Row[] {
     return [...this.rowsByKey.values()].flatMap((variants) => [...variants.values()]);
   }
@@ -305,6 +327,9 @@ export class MemoryStore implements ReplicaStore {
         break;
       case 'ahead':
         this.aheadMs = write.aheadMs;
+        break;
+      case 'upkeep':
+        this.upkeepRecord = write.upkeep;
         break;
       case 'append':
         for (const entry of write.entries) {
@@ -383,7 +408,10 @@ export class MemoryStore implements ReplicaStore {
         this.chunks.set(write.hash, { bytes: write.bytes, stagedAt: write.stagedAt });
         break;
       case 'sweepChunks':
-        this.sweepChunks(write.stagedBefore);
+        for (const hash of this.unusedChunks()) {
+          const isOld = (this.chunks.get(hash)?.stagedAt ?? 0) < write.stagedBefore;
+          if (isOld && !write.spared?.includes(hash)) this.chunks.delete(hash);
+        }
         break;
       case 'touch':
         break;
@@ -396,12 +424,5 @@ export class MemoryStore implements ReplicaStore {
     const variants = this.rowsByKey.get(key);
     variants?.delete(variant);
     if (variants?.size === 0) this.rowsByKey.delete(key);
-  }
-
-  private sweepChunks(stagedBefore: number): void {
-    const named = namedChunks(this.everyRow(), this.log);
-    for (const [hash, { stagedAt }] of this.chunks) {
-      if (stagedAt < stagedBefore && !named.has(hash)) this.chunks.delete(hash);
-    }
   }
 }

@@ -9,6 +9,7 @@ import type { Mutant } from './mutant.ts';
 import { OVERLOAD_MUTANTS } from './overload-mutants.ts';
 import { PURGE_MUTANTS } from './purge-mutants.ts';
 import { SNAPSHOT_MUTANTS } from './snapshot-mutants.ts';
+import { UPKEEP_MUTANTS } from './upkeep-mutants.ts';
 import { VIEW_MUTANTS } from './view-mutants.ts';
 import { WALK_MUTANTS } from './walk-mutants.ts';
 import { WATCH_MUTANTS } from './watch-mutants.ts';
@@ -25,5 +26,6 @@ export const MUTANTS: readonly Mutant[] = [
   ...LOCK_MUTANTS,
   ...WATCH_MUTANTS,
   ...WALK_MUTANTS,
+  ...UPKEEP_MUTANTS,
   ...OVERLOAD_MUTANTS,
 ];

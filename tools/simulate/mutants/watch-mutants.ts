@@ -39,8 +39,8 @@ export const WATCH_MUTANTS: readonly Mutant[] = [
     name: 'a group at rest leaves its watchers with expired pairs',
     edits: [
       {
-        file: 'core/replication/primary/upkeep.ts',
-        find: 'const expiryAt = state.isWatched ? expiryDue(step) : Number.POSITIVE_INFINITY;',
+        file: 'core/replication/primary/alarm.ts',
+        find: 'const expiryAt = state.isWatched ? expiryDue(state) : Number.POSITIVE_INFINITY;',
         replace: 'const expiryAt = Number.POSITIVE_INFINITY;',
       },
     ],

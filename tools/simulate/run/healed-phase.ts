@@ -7,6 +7,7 @@ import type { Session } from '../clients/session.ts';
 import type { Workload } from '../clients/workload.ts';
 import { isAdmitted } from '../engine/admitted.ts';
 import type { Cluster } from '../engine/cluster.ts';
+import { hibernate } from '../engine/hibernation.ts';
 import type { Member } from '../engine/member.ts';
 import { EDGES_FROM } from '../engine/network.ts';
 import { must } from '../engine/violation.ts';
@@ -53,6 +54,7 @@ export function checkLiveness(world: World, workload: Workload, profile: Profile
   const failoverMs = whole === undefined ? null : failOver(whole, workload, profile);
   serve(workload, profile, 'the last trouble');
   for (const cluster of clusters) forgetOne(cluster);
+  for (const cluster of clusters) if (chance.hits(0.8)) hibernate(cluster);
   const isSilent = scheduler.run(() => false, scheduler.now + SILENT_WITHIN_MS);
   must(isSilent, 'idle', () => 'the groups are not silent days after the last request');
   must(workload.coordinator.isDone, 'liveness', () => 'a purge was never carried out in all its groups');

@@ -36,6 +36,8 @@ export function drawLimits(profile: ProfileName, chance: Chance, faults: Faults)
     // Watchers are told in pieces what has changed.
     ...(profile === 'core' && chance.hits(0.5) ? { watchedPairsMax: 1 + chance.below(3) } : {}),
     ...(profile === 'locks' && { kvBytesMax: ROOM_BYTES }),
+    // Young chunks are swept too, also while they are on their way into the log.
+    ...(profile === 'core' && chance.hits(0.3) ? { sweepEveryBytes: 1 } : {}),
     // With reads all the time.
     unreadFills: 1,
     // States are compared many times in a run.

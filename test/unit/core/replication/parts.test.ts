@@ -220,10 +220,10 @@ describe('the alarm', () => {
     const group = new Solo();
     group.command(put('k1:n1:a', 'a', { ttlMs: 1_000 }));
     for (let i = 0; i < 5; i++) {
-      group.now += 6_000;
+      group.now = group.state.alarmAt ?? group.now;
       group.run({ type: 'alarm' });
     }
-    expect(group.state.head.entries).toBe(0);
+    expect([group.state.head.entries, group.store.hasTombstones()]).toEqual([0, false]);
     expect(group.state.alarmAt).toBeNull();
   });
 });

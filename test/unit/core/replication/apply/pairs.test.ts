@@ -1,7 +1,7 @@
 // Key-value data beyond put and delete: increments, full shards, pages of a namespace, the order within batches, and
 // what a consistency level asks of one group.
 import fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { wavesOf } from '../../../../../core/replication/client/batch-waves.ts';
 import { needOf, promiseOf } from '../../../../../core/replication/client/read-level.ts';
 import type { Command } from '../../../../../core/replication/state/commands.ts';
@@ -212,6 +212,18 @@ describe('a page', () => {
     expect(backup.ask(ask)).toMatchObject({ entries: [{ name: 'a' }], bookmark: { op: 1 } });
     backup.hear(0, { type: 'installFrom', source: 2, firstOp: 9 });
     expect(backup.ask(ask)).toEqual({ type: 'not-ready', reason: 'installing' });
+  });
+
+  it('a small page reads the store a few times, however many purged pairs come first', () => {
+    const group = new Solo();
+    const write = (name: string) => put(kvEntryKey('ns', name), 'x') as Extract<Command, { type: 'put' }>;
+    group.command({ type: 'atomic', writes: Array.from({ length: 3_000 }, (_, i) => write(`dead-${i}`)) });
+    group.command({ type: 'purge', selector: { type: 'namespace', namespace: 'ns' } });
+    for (const name of ['x', 'y', 'z']) group.command(write(name));
+    const reads = vi.spyOn(group.store, 'pairsAfter');
+    expect(page(group, { limit: 2 })).toEqual({ names: ['x', 'y'], upTo: 'y' });
+    expect(reads).toHaveBeenCalledTimes(6);
+    expect(page(group, { limit: 2, after: 'y' })).toEqual({ names: ['z'], upTo: null });
   });
 
   it('page after page has each name once, whatever the limit', () => {

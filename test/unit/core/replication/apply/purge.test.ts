@@ -142,6 +142,9 @@ describe('a hard purge', () => {
     for (let i = 0; i < 100; i++) filled(group, httpEntryKey(`http://o.test/${i}`), ['a']);
     group.run({ type: 'timer', name: 'follow' });
     group.command(byTag('a'), 'once');
+    expect(group.written()).toEqual(['append', 'invalidation', 'applied', 'upkeep']);
+    // Only the first purge notes when to look for its rows.
+    group.command(byTag('b'), 'another');
     expect(group.written()).toEqual(['append', 'invalidation', 'applied']);
     expect(group.state.head.entries).toBe(100);
   });
@@ -329,7 +332,7 @@ describe('what a purge made unusable', () => {
     const ops = group.state.log.last.op;
     pass(group, 60 * MINUTE);
     expect(group.state.log.last.op).toBe(ops);
-    expect(group.state.primary?.discards.dueAt).toBeNull();
+    expect(group.state.alarmAt).toBeNull();
   });
 
   it('softly purged rows are kept for a day, are never fresh again, and go before their stamp', () => {
@@ -345,7 +348,7 @@ describe('what a purge made unusable', () => {
     expect([isStored(group, PAGE), isStored(group, OTHER)]).toEqual([false, true]);
     expect(group.state.head.entries).toBe(1);
     expect(group.store.invalidationCounts().tag).toBe(0);
-    expect(group.state.primary?.discards.dueAt).toBeNull();
+    expect(group.state.alarmAt).toBeNull();
   });
 
   it('purged rows stay hidden when the stamps go, and no older fill brings them back', () => {

@@ -154,7 +154,7 @@ describe('bodies in chunks', () => {
       type: 'chunkOk',
       hash: 'h1',
     });
-    expect(member.written()).toEqual(['chunk']);
+    expect(member.written()).toEqual(['chunk', 'upkeep']);
     const sent = member.hear(0, prepare(START, [entry(1, 0, 'a'), big]));
     expect(sent).toEqual([{ type: 'prepareOk', op: 2, commit: 0 }]);
   });

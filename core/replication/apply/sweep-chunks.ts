@@ -1,0 +1,50 @@
+// Removes chunks that no row and no log entry names. Each member does so by itself: no outcome depends on them.
+import { chunksOf } from '../state/body-chunks.ts';
+import { CHUNK_LIFE_MS } from '../state/limits.ts';
+import type { ReplicaState } from '../state/replica-state.ts';
+import type { Step } from '../state/step.ts';
+import { changeUpkeep } from '../state/upkeep-record.ts';
+
+const LOOK_AGAIN_MS = 5_000;
+
+/** By the member's clock; Infinity if no chunk can be unused. */
+export function sweepDueAt({ upkeep: { unusedAt } }: ReplicaState): number {
+  return unusedAt === null ? Infinity : unusedAt + CHUNK_LIFE_MS;
+}
+
+/** At an alarm: removes the unused chunks that are older than any upload may take. */
+export function sweepOldChunks(step: Step): void {
+  const { state, store, nowMs } = step;
+  if (sweepDueAt(state) > nowMs) return;
+  const stagedBefore = nowMs - CHUNK_LIFE_MS;
+  if (queuedChunks(state).length > 0) {
+    // A sweep does not see commands that are not logged yet, and would remove their chunks.
+    changeUpkeep(state, { unusedAt: stagedBefore + LOOK_AGAIN_MS });
+    return;
+  }
+  step.sweep = { type: 'sweepChunks', stagedBefore };
+  step.flush = true;
+  const newestAt = store.newestChunkAt();
+  changeUpkeep(state, {
+    unusedAt: newestAt !== null && newestAt >= stagedBefore ? newestAt : null,
+    stagedBytes: 0,
+  });
+}
+
+/**
+ * Call it in every step. Values that are replaced fast would fill the storage before their chunks are old. So after a
+ * certain amount young ones go too, except those that are being uploaded or read. If an upload loses one all the same
+ * (it began in an earlier life), its command is refused as `chunks-missing`.
+ */
+export function sweepYoungChunks(step: Step): void {
+  const { state, nowMs } = step;
+  if (state.upkeep.stagedBytes < state.limits.sweepEveryBytes) return;
+  const inUse = [...state.chunksInUse].filter(([, at]) => at + CHUNK_LIFE_MS > nowMs).map(([hash]) => hash);
+  step.sweep = { type: 'sweepChunks', stagedBefore: nowMs + 1, spared: [...inUse, ...queuedChunks(state)] };
+  step.flush = true;
+  changeUpkeep(state, { stagedBytes: 0 });
+}
+
+function queuedChunks({ primary }: ReplicaState): string[] {
+  return primary?.queue.flatMap(({ item }) => chunksOf(item.command)) ?? [];
+}

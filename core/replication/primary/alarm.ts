@@ -1,0 +1,53 @@
+// When the object's one alarm goes off. Every due time follows from what is stored, so a member that has hibernated
+// finds the same ones. A member with nothing to free sets no alarm.
+import { sweepDueAt } from '../apply/sweep-chunks.ts';
+import { ownTime } from '../state/group-time.ts';
+import type { ReplicaState } from '../state/replica-state.ts';
+import type { Step } from '../state/step.ts';
+import { discardDueT } from './discard.ts';
+import { tickDueT } from './leftovers.ts';
+import { boundSettlesAt } from './staleness-bound.ts';
+
+/** Alarms are at least this far apart, so that what is due at nearly the same time is done together. */
+export const ALARM_GRAIN_MS = 1_000;
+/** Readers notice expiry at once, and waking costs money. So a group at rest lets expired pairs gather for this long. */
+const EXPIRY_AT_REST_MS = 600_000;
+
+/** Call it at the end of every step. Reads nothing from the store. An alarm that finds nothing to do does no harm. */
+export function armAlarm({ state, nowMs, outputs }: Step): void {
+  // The alarm that an earlier life has set may be for a member that did not agree to rest.
+  if (!state.hasWoken) return;
+  const soonestAt = nowMs + ALARM_GRAIN_MS;
+  const dueAt = Math.max(state.isAtRest ? dueAtRest(state) : dueAwake(state), soonestAt);
+  const setAt = state.alarmAt ?? Infinity;
+  // An early alarm is cheaper than moving it with every op, but it would wake a group at rest.
+  if (state.isAtRest ? Math.max(setAt, soonestAt) === dueAt : setAt <= dueAt) return;
+  state.alarmAt = Number.isFinite(dueAt) ? dueAt : null;
+  outputs.push({ type: 'setAlarm', atMs: state.alarmAt });
+}
+
+function dueAwake(state: ReplicaState): number {
+  const boundAt = state.primary === null ? Infinity : boundSettlesAt(state, state.primary);
+  return nextGrain(Math.min(expiryDue(state), freeingDue(state), boundAt));
+}
+
+/** A group that lacks members may be unable to commit, so it does its housekeeping when it looks for them. */
+function dueAtRest(state: ReplicaState): number {
+  const workAt = nextGrain(Math.min(expiryDue(state) + EXPIRY_AT_REST_MS, freeingDue(state)));
+  const expiryAt = state.isWatched ? expiryDue(state) : Number.POSITIVE_INFINITY;
+  return Math.min(state.lookAgainAt ?? workAt, nextGrain(expiryAt));
+}
+
+function nextGrain(dueAt: number): number {
+  return Math.ceil(dueAt / ALARM_GRAIN_MS) * ALARM_GRAIN_MS;
+}
+
+function expiryDue(state: ReplicaState): number {
+  return state.primary === null ? Infinity : ownTime(state, state.nextExpiryAt ?? Infinity);
+}
+
+function freeingDue(state: ReplicaState): number {
+  const { primary } = state;
+  const t = primary === null ? Infinity : Math.min(discardDueT(state, primary), tickDueT(state, primary));
+  return Math.min(ownTime(state, t), sweepDueAt(state));
+}

@@ -1,0 +1,37 @@
+// Members forget tombstones and request ids by logged time (apply/forget), which stands still while nothing is logged.
+// So a primary that holds some logs a command without effect once its log has been quiet for long enough.
+import { propose } from '../state/command-queue.ts';
+import { groupTime } from '../state/group-time.ts';
+import { DEDUPE_LIFE_MS, DEDUPE_OPS } from '../state/limits.ts';
+import { isNormal } from '../state/member-condition.ts';
+import type { PrimaryState } from '../state/primary-state.ts';
+import type { ReplicaState } from '../state/replica-state.ts';
+import type { Step } from '../state/step.ts';
+
+/** That command makes one more op's ids old enough. They are left, or it would be followed by another. */
+const SPARE_OPS = 32;
+
+/** The group's time at which to log it; Infinity if there is nothing to forget. */
+export function tickDueT({ log }: ReplicaState, { mayHaveLeftovers }: PrimaryState): number {
+  return mayHaveLeftovers ? log.lastT + DEDUPE_LIFE_MS + 1 : Infinity;
+}
+
+/** Call it for each applied op. Reads nothing. */
+export function expectLeftovers({ overlay }: ReplicaState, primary: PrimaryState, op: number): void {
+  primary.mayHaveLeftovers ||= overlay.tombstones.size > 0 || (op > DEDUPE_OPS && op % SPARE_OPS === 0);
+}
+
+export function lookForLeftovers({ state, store }: Step, primary: PrimaryState): void {
+  const { overlay, head } = state;
+  const hasOldIds = (store.oldestDedupeOp() ?? Infinity) < head.applied - DEDUPE_OPS - SPARE_OPS;
+  primary.mayHaveLeftovers = hasOldIds || overlay.tombstones.size > 0 || store.hasTombstones();
+}
+
+/** At an alarm. */
+export function tickIfDue(step: Step, primary: PrimaryState): void {
+  const { state, nowMs } = step;
+  lookForLeftovers(step, primary);
+  if (!isNormal(state) || primary.pendingCount > 0 || tickDueT(state, primary) > groupTime(state, nowMs))
+    return;
+  propose(primary, { type: 'floor', upTo: state.floor, t: 0 });
+}

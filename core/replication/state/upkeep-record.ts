@@ -1,0 +1,44 @@
+// What a member stores about its housekeeping, so that hibernation and restarts neither delay nor repeat it. It is the
+// member's own: it decides when work is proposed or done, never what an op does, and is not part of a snapshot.
+import type { Viewstamp } from './viewstamp.ts';
+
+/** One look through all rows for purged ones (primary/discard). */
+export interface DiscardPass {
+  /** When it began, everything up to this op was in the store. */
+  readonly from: Viewstamp;
+  /** Logged time when it began. */
+  readonly t: number;
+  /** As of `rowsAfter`. */
+  readonly cursor: string | null;
+}
+
+export interface Upkeep {
+  /** Since when some chunk may be unused, epoch ms; null = none is. */
+  readonly unusedAt: number | null;
+  /** Bytes of chunks stored since the last sweep. */
+  readonly stagedBytes: number;
+  /** Logged time of the first purge since a pass last began; null = none is known. */
+  readonly purgedT: number | null;
+  /** The pass under way, as far as its removals are applied. */
+  readonly pass: DiscardPass | null;
+  /** The last complete pass: no row is left that a purge up to this op had made useless at this logged time. */
+  readonly passedUpTo: Viewstamp;
+  readonly passedT: number;
+}
+
+/** For a storage without the record. Earlier versions did not store one, and may have left unused chunks. */
+export function firstUpkeep(newestChunkAt: number | null): Upkeep {
+  return {
+    unusedAt: newestChunkAt,
+    stagedBytes: 0,
+    purgedT: null,
+    pass: null,
+    passedUpTo: { view: 0, op: 0 },
+    passedT: 0,
+  };
+}
+
+/** It is stored along with the next write. */
+export function changeUpkeep(state: { upkeep: Upkeep }, change: Partial<Upkeep>): void {
+  state.upkeep = { ...state.upkeep, ...change };
+}

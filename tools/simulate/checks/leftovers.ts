@@ -1,0 +1,29 @@
+// I17: after quiet time, in which only alarms woke the members, each one stores live data and a log of limited size.
+import { isKvEntryKey } from '../../../core/sharding/entry-key.ts';
+import type { Cluster } from '../engine/cluster.ts';
+import { must } from '../engine/violation.ts';
+import type { Model } from './model.ts';
+
+/** Request ids are promised for 1,000 ops, and forgotten in batches. */
+const REMEMBERED_OPS_MAX = 1_100;
+
+/** Call it when the group has no timer and no alarm left. `model`: the state after the whole log. */
+export function checkLeftovers({ members }: Cluster, model: Model): void {
+  for (const { id, disk } of members) {
+    const store = disk.durable;
+    const none = (isThere: boolean, what: string): void =>
+      must(!isThere, 'I17', () => `member ${id} keeps ${what} for ever`);
+    const { applied, lastLogged } = store.head();
+    none(store.invalidationSpan() !== null, 'the stamp of a purge');
+    none(store.hasTombstones(), 'a tombstone');
+    none(store.unusedChunks().length > 0, 'a chunk that nothing names');
+    none((store.oldestDedupeOp() ?? Infinity) < applied - REMEMBERED_OPS_MAX, 'an old request id');
+    // A group of one may have the end of its log only in memory, and then its stored rows are not the last ones.
+    if (applied < lastLogged.op) continue;
+    for (const { key, variant, expireAt, writtenAt } of store.rowsAfter(null, Infinity).rows) {
+      // Nothing is due any more, so the time of every pair that has a lifetime has come. Responses go by eviction.
+      none(isKvEntryKey(key) && expireAt !== null, `the expired pair ${key}`);
+      none(!model.live(key, writtenAt).some((row) => row.variant === variant), `the purged row ${key}`);
+    }
+  }
+}

@@ -1,0 +1,48 @@
+// Deliberate bugs in housekeeping: what is no longer needed stays on a quiet shard.
+import type { Mutant } from './mutant.ts';
+
+const R = 'core/replication/';
+const ALARM = `${R}primary/alarm.ts`;
+
+export const UPKEEP_MUTANTS: readonly Mutant[] = [
+  {
+    name: 'a group at rest keeps what was purged',
+    edits: [{ file: ALARM, find: 'discardDueT(state, primary), ', replace: '' }],
+  },
+  {
+    name: 'a group at rest keeps expired pairs',
+    edits: [{ file: ALARM, find: 'expiryDue(state) + EXPIRY_AT_REST_MS', replace: 'Infinity' }],
+  },
+  {
+    name: 'a quiet log keeps its tombstones',
+    edits: [{ file: ALARM, find: ', tickDueT(state, primary)', replace: '' }],
+  },
+  {
+    name: 'only many ops in one life make a member forget',
+    edits: [{ file: `${R}apply/apply.ts`, find: 'step.state.forgotAt = -Infinity;', replace: ';' }],
+  },
+  {
+    name: 'hibernation forgets that a sweep is due',
+    edits: [
+      {
+        file: `${R}state/initial-state.ts`,
+        find: 'store.upkeep() ?? firstUpkeep(store.newestChunkAt())',
+        replace: '{ ...(store.upkeep() ?? firstUpkeep(null)), unusedAt: null }',
+      },
+    ],
+  },
+  {
+    name: 'a new life of the primary does not look for stamps',
+    edits: [{ file: `${R}replica.ts`, find: 'resumeUpkeep(current, primary);', replace: '' }],
+  },
+  {
+    name: 'a pass leaves rows that are purged and expired',
+    edits: [
+      {
+        file: `${R}primary/discard.ts`,
+        find: "visibility.type === 'expired' ? 'expire' : 'discard'",
+        replace: "'discard'",
+      },
+    ],
+  },
+];
