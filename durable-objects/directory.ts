@@ -48,7 +48,7 @@ import type {
   SnapshotAnswer,
   SnapshotQuestion,
 } from './interfaces/directory.ts';
-import { healthMonitorOf, recordEvents, witnessOf } from './shared/other-objects.ts';
+import { healthMonitorOf, recordEvents, retire, witnessOf } from './shared/other-objects.ts';
 import { ResumableObject } from './shared/resumable-object.ts';
 import { within } from './shared/within.ts';
 
@@ -318,6 +318,8 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
     const detail = { cause, version: this.#stored.recover(text, others, at) };
     const after = this.#config.orEmpty();
     this.#deployment = this.#meta.deployment();
+    for (const group of this.#shards.replaceOnlyCopies())
+      this.ctx.waitUntil(retire(this.env.SHARD_REPLICA, group));
     this.#verdicts.keepOnly(after, at);
     this.#outbox.add(before, after, this.#versions.current().version);
     this.#askForVerdicts();

@@ -208,8 +208,7 @@ export class ShardRegistry {
   }
 
   /**
-   * Call within a transaction, once `meta` has the recovered settings and map. A group with the only copy of its
-   * responses starts anew, because its newest purge is no longer known.
+   * Call within a transaction, once `meta` has the recovered settings and map.
    */
   recover({ births, formerBirths }: Births, epoch: number): void {
     const known = [...births, ...this.births().births].map(({ incarnation }) => incarnation);
@@ -223,9 +222,14 @@ export class ShardRegistry {
     for (const nonce of formerBirths) this.#sql.exec('INSERT OR IGNORE INTO formerBirths VALUES (?)', nonce);
     this.#settings = readSettings(this.#meta);
     this.#map = (this.#meta.read('shardMap') as ShardMap | undefined) ?? null;
-    if (this.#map === null) return;
-    const { groups } = this.#keep({ ...this.#map, epoch });
-    for (const { shard, groupId } of groups.filter(isOnlyCopyOfResponses)) this.rebirth(shard, groupId);
+    if (this.#map !== null) this.#keep({ ...this.#map, epoch });
+  }
+
+  /** After a recovery their newest purge is not known, so they could be set back unnoticed. Returns the old groups. */
+  replaceOnlyCopies(): ShardGroup[] {
+    const groups = this.#map?.groups.filter(isOnlyCopyOfResponses) ?? [];
+    for (const { shard, groupId } of groups) this.rebirth(shard, groupId);
+    return groups;
   }
 
   /** Above every incarnation that a lost history may have given out. */

@@ -1,7 +1,7 @@
 // The Directory's calls to its witnesses, in rounds that never overlap. core/directory decides what their answers
 // mean. Witnesses are called for a change, and for a look when the Directory starts in an isolate that does not know
 // its storage: only then can that have been replaced.
-import { advance, type Position, supersede } from '../../core/directory/position.ts';
+import { advance, continues, type Position, supersede } from '../../core/directory/position.ts';
 import { NO_MAP, waitsFor } from '../../core/directory/refusals.ts';
 import {
   decide,
@@ -77,8 +77,8 @@ export class WitnessLink {
   #standing: StoredStanding | null;
   #isReady: boolean;
   #recoveries = 0;
-  #running: Promise<void> | null = null;
-  #queued: Promise<void> | null = null;
+  #running: Promise<Position | null> | null = null;
+  #queued: Promise<Position | null> | null = null;
   /** Witnesses whose silence was logged. */
   readonly #warnedOf = new Set<number>();
 
@@ -92,29 +92,29 @@ export class WitnessLink {
 
   /** Await before the record is read or changed. Rejects while an empty Directory cannot recover. */
   async ready(): Promise<void> {
-    if (!this.#isReady) return this.#running ?? this.#round();
+    if (!this.#isReady) await (this.#running ?? this.#round());
     if (this.#parts.now() - this.#known.lookedAt < LOOK_EVERY_MS) return;
     this.#forgetAnswers();
     this.#parts.unsettled();
   }
 
   /** Asks the witnesses again, because something suggests that the Directory was set back. */
-  look(): Promise<void> {
+  async look(): Promise<void> {
     this.#forgetAnswers();
-    return this.#round();
+    await this.#round();
   }
 
   /** Call in the turn that changed the record. Resolves when a witness has the change. */
   async confirm(): Promise<void> {
     const recoveries = this.#recoveries;
     this.#known.isTouched = true;
-    await this.#round();
+    const offered = await this.#round();
     if (recoveries !== this.#recoveries) {
       throw new Error('the Directory was recovered from a witness meanwhile; check the result and try again');
     }
-    const { position = null, confirmed = null } = this.#standing ?? {};
+    const confirmed = this.#standing?.confirmed ?? null;
     // A state of an earlier release goes on as before until a witness answers: they may still run that release.
-    if (confirmed === null || confirmed.id === position?.id) return;
+    if (confirmed === null || (offered !== null && continues(confirmed, offered))) return;
     throw new Error('no witness answers, so the change is in effect but would be lost with the Directory');
   }
 
@@ -135,8 +135,11 @@ export class WitnessLink {
     this.#known.lookedAt = this.#parts.now();
   }
 
-  /** A round that begins after this call. Callers that come during one round share the next. */
-  #round(): Promise<void> {
+  /**
+   * A round that begins after this call, and the position with which it began. Callers that come during one round
+   * share the next.
+   */
+  #round(): Promise<Position | null> {
     if (this.#running !== null) {
       const next = () => {
         this.#queued = null;
@@ -151,19 +154,24 @@ export class WitnessLink {
     return this.#running;
   }
 
-  async #exchangeAll(): Promise<void> {
+  async #exchangeAll(): Promise<Position | null> {
+    this.#noteChanges();
+    const offered = this.#standing?.position ?? null;
     // What an exchange reveals or makes (an empty witness, a recovery) is copied by a second one.
-    if (await this.#exchange()) await this.#exchange();
+    if (await this.#exchange()) {
+      this.#noteChanges();
+      await this.#exchange();
+    }
     if (!this.#isReady) this.#parts.started();
     this.#isReady = true;
     this.#known.positionId = this.#standing?.position?.id ?? null;
     if (!this.isSettled()) this.#parts.unsettled();
+    return offered;
   }
 
   /** True if a witness answered, and lacks the record. */
   async #exchange(): Promise<boolean> {
     const { record, hasMembers, now, randomId } = this.#parts;
-    this.#noteChanges();
     const own: Standing = this.#standing ?? { position: null, confirmed: null };
     const answers = await this.#askBoth(own);
     const decision = decide(own, answers, hasMembers);

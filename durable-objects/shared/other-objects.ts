@@ -4,8 +4,9 @@ import { healthMonitor, homeOf, singleObject } from '../../core/config/named-obj
 import type { Region } from '../../core/config/schema/regions.ts';
 import { WITNESS_NAMES, witnessRegion } from '../../core/directory/witnesses.ts';
 import type { NewEvent } from '../../core/events/event.ts';
-import type { DirectoryRpc } from '../interfaces/directory.ts';
+import type { DirectoryRpc, ShardGroup } from '../interfaces/directory.ts';
 import type { HealthMonitorRpc } from '../interfaces/health-monitor.ts';
+import type { ShardReplicaRpc } from '../interfaces/shard-replica.ts';
 import type { TelemetryRpc } from '../interfaces/telemetry.ts';
 import type { WitnessRpc } from '../interfaces/witness.ts';
 
@@ -27,6 +28,21 @@ export function witnessOf(
   const id = env.SHARD_REPLICA.idFromName(`${WITNESS_NAMES[witness]}${suffix}`);
   const locationHint = witnessRegion(witness, homeOf(env.ROUNDEL_HOME)) as DurableObjectLocationHint;
   return env.SHARD_REPLICA.get(id, { locationHint }) as unknown as WitnessRpc;
+}
+
+/** Empties the members of a group that has left the map. Never rejects: at worst their storage stays in use. */
+export async function retire(
+  namespace: DurableObjectNamespace,
+  { shard, members }: ShardGroup,
+): Promise<void> {
+  await Promise.allSettled(
+    members.map(({ name, region }, member) => {
+      const stub = namespace.get(namespace.idFromName(name), {
+        locationHint: region as DurableObjectLocationHint,
+      });
+      return (stub as unknown as ShardReplicaRpc).forget({ shard, member, name });
+    }),
+  );
 }
 
 export function healthMonitorOf(

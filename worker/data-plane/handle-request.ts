@@ -92,15 +92,15 @@ function accept(arrival: Arrival): Answer | Promise<Answer> {
     const target = acceptTarget(url, received, edge.targetOf);
     if (target.type !== 'target') return target.error;
     return whenKnown(edge.snapshots.current(context, startedAt), (snapshot) =>
-      snapshot === null ? NO_CONFIG : takeRoute(arrival, target, snapshot),
+      snapshot === null ? noConfig(edge.snapshots.refusal()) : takeRoute(arrival, target, snapshot),
     );
   });
 }
 
-const NO_CONFIG: EdgeError = {
+const noConfig = (refusal: string | null): EdgeError => ({
   code: 'no-config',
-  detail: 'Cannot route: the directory has not answered yet',
-};
+  detail: `Cannot route: ${refusal ?? 'the directory has not answered yet'}`,
+});
 
 function takeRoute(arrival: Arrival, asked: Target, snapshot: EdgeSnapshot): Answer | Promise<Answer> {
   const { request, edge, startedAt, received, tally } = arrival;

@@ -1,6 +1,7 @@
 // The snapshot source, with a directory, a clock and timers that the test controls.
 import { describe, expect, it } from 'vitest';
 import type { Config } from '../../../core/config/schema/schema.ts';
+import { waitsFor } from '../../../core/directory/refusals.ts';
 import { ProofLog } from '../../../core/load-balancing/health/proof-log.ts';
 import type { SnapshotAnswer, SnapshotQuestion } from '../../../durable-objects/interfaces/directory.ts';
 import { SnapshotSource } from '../../../worker/isolate/config-snapshot.ts';
@@ -16,6 +17,7 @@ function setUp() {
     /** How many ms an answer takes; null = it never comes. */
     latencyMs: 1 as number | null,
     fails: false,
+    failure: 'unreachable',
     overloaded: false,
   };
   const sleep = (ms: number) =>
@@ -35,7 +37,7 @@ function setUp() {
         if (directory.latencyMs === null) return new Promise<never>(() => {});
         await sleep(directory.latencyMs);
         if (directory.fails)
-          throw Object.assign(new Error('unreachable'), { overloaded: directory.overloaded });
+          throw Object.assign(new Error(directory.failure), { overloaded: directory.overloaded });
         return answer;
       },
     }),
@@ -314,4 +316,14 @@ it('backs off from an overloaded directory, and serves from its copy', async () 
     expect((await ask()).version).toBe(1);
   }
   expect(questions).toHaveLength(1 + 3);
+});
+
+it('passes on why an empty Directory refuses, but none of its other errors, which may quote secrets', async () => {
+  const { source, directory, ask } = setUp();
+  Object.assign(directory, { fails: true, failure: waitsFor(['witness-1']) });
+  expect((await ask()).version).toBeNull();
+  expect(source.refusal()).toBe(directory.failure);
+  directory.failure = 'Cannot use configuration version 2: secret';
+  await ask();
+  expect(source.refusal()).toBeNull();
 });

@@ -1,0 +1,262 @@
+// One seeded run of the Directory's real link to its witnesses. The record is a list of numbered changes. Calls fail,
+// lose their answers or arrive late at any time; a storage is lost or set back once the previous one is repaired.
+import {
+  accepts,
+  type Copy,
+  isAhead,
+  type Offer,
+  type Testimony,
+} from '../../../core/directory/witnesses.ts';
+import { seededRandom } from '../../../core/random.ts';
+import {
+  newAcquaintance,
+  type StoredStanding,
+  WitnessLink,
+} from '../../../durable-objects/directory/witness-link.ts';
+
+interface Disk {
+  readonly changes: readonly number[];
+  readonly standing: StoredStanding | null;
+}
+
+const EMPTY: Disk = { changes: [], standing: null };
+const NETWORKS = ['up', 'up', 'up', 'down', 'answer-lost', 'late'] as const;
+const STEPS = 120;
+
+/** What a run has met. */
+export type Met = 'lost' | 'rolled-back' | 'waited' | 'unconfirmed' | 'forked' | 'outgrown';
+
+async function ticks(count: number): Promise<null> {
+  for (let i = 0; i < count; i++) await null;
+  return null;
+}
+
+class Run {
+  readonly met = new Set<Met>();
+  readonly #random: () => number;
+  #disk = EMPTY;
+  readonly #copies: (Copy | null)[] = [null, null];
+  readonly #networks: (typeof NETWORKS)[number][] = ['up', 'up'];
+  readonly #lateCalls: (() => void)[] = [];
+  readonly #backups: { readonly disk: Disk; readonly copies: readonly (Copy | null)[] }[] = [];
+  #known = newAcquaintance();
+  #counter = 0;
+  #link = this.#boot();
+  /** Changes that must not be lost. */
+  #promised: readonly number[] = [];
+  #fault: 'lost' | 'rolled-back' | 'witness' | null = null;
+  #faultAt = 0;
+  #isAlarmSet = false;
+
+  constructor(seed: number) {
+    this.#random = seededRandom(seed).next;
+  }
+
+  async play(): Promise<void> {
+    for (let step = 0; step < STEPS; step++) {
+      await this.#pick([
+        () => this.#change(1 + Math.floor(this.#random() * 3)),
+        () => this.#change(1),
+        () => this.#read(),
+        () => this.#networks.splice(this.#pick([0, 1]), 1, this.#pick(NETWORKS)),
+        () => this.#networks.splice(0, 2, this.#pick(NETWORKS), this.#pick(NETWORKS)),
+        () => this.#lateCalls.splice(Math.floor(this.#random() * this.#lateCalls.length), 1)[0]?.(),
+        () => this.#backups.push({ disk: this.#disk, copies: [...this.#copies] }),
+        () => this.#restart(this.#random() < 0.5),
+        () => this.#alarm(),
+        () => this.#damage(),
+        () => (this.#random() < 0.3 ? this.#heal() : null),
+        () => (this.#random() < 0.02 ? this.#manyChanges() : null),
+      ])();
+    }
+    await this.#heal();
+  }
+
+  #pick<T>(choices: readonly T[]): T {
+    return choices[Math.floor(this.#random() * choices.length)] as T;
+  }
+
+  #boot(): WitnessLink {
+    const text = () => JSON.stringify(this.#disk.changes);
+    return new WitnessLink({
+      record: {
+        standing: () => this.#disk.standing,
+        keepStanding: (standing) => {
+          this.#disk = { ...this.#disk, standing };
+          this.#noteFork();
+        },
+        isEmpty: () => this.#disk.changes.length === 0,
+        fingerprint: text,
+        text,
+      },
+      known: this.#known,
+      hasMembers: false,
+      now: () => ++this.#counter,
+      randomId: () => `id-${++this.#counter}`,
+      ask: (witness, offer) => this.#ask(witness, offer),
+      within: (promise, limitMs) => Promise.race([promise, ticks(limitMs / 50)]),
+      transaction: (body) => body(),
+      recover: (copied, cause) => {
+        if (this.#fault === null && !this.met.has('rolled-back') && !this.met.has('lost')) {
+          throw new Error('A Directory that lost nothing was recovered');
+        }
+        this.met.add(cause);
+        if (copied !== null) this.#disk = { ...this.#disk, changes: JSON.parse(copied) };
+        else this.#expectPromised('The Directory overrules a witness without');
+      },
+      started: () => {},
+      unsettled: () => {
+        this.#isAlarmSet = true;
+      },
+      warn: () => {},
+    });
+  }
+
+  async #ask(witness: number, { position, text }: Offer): Promise<Testimony> {
+    const testify = (): Testimony => {
+      const isTaken =
+        position !== null && text !== null && accepts(this.#copies[witness]?.position ?? null, position);
+      if (isTaken) this.#copies[witness] = { position, text };
+      const held = this.#copies[witness];
+      return {
+        position: held?.position ?? null,
+        text: held && isAhead(held.position, position) ? held.text : null,
+      };
+    };
+    const network = this.#networks[witness];
+    await ticks(this.#random() * 8);
+    if (network === 'late') return new Promise((resolve) => this.#lateCalls.push(() => resolve(testify())));
+    const answer = network === 'down' ? null : testify();
+    if (answer === null || network === 'answer-lost') throw new Error('Network connection lost');
+    return answer;
+  }
+
+  #restart(isNewIsolate: boolean): void {
+    if (isNewIsolate) this.#known = newAcquaintance();
+    this.#link = this.#boot();
+  }
+
+  async #isReady(): Promise<boolean> {
+    try {
+      await this.#link.ready();
+      return true;
+    } catch (error) {
+      if (this.#networks.every((network) => network === 'up')) throw error;
+      this.met.add('waited');
+      return false;
+    }
+  }
+
+  async #read(): Promise<void> {
+    const isLook = this.#known.positionId === null;
+    if (!(await this.#isReady())) return;
+    const canKnow = this.#fault !== 'rolled-back' || (isLook && this.#hearsOfPromises());
+    if (canKnow) this.#expectPromised('The Directory serves without');
+  }
+
+  async #change(count: number): Promise<void> {
+    if (!(await this.#isReady())) return;
+    const one = async () => {
+      await ticks(this.#random() * 30);
+      const change = ++this.#counter;
+      this.#disk = { ...this.#disk, changes: [...this.#disk.changes, change] };
+      try {
+        await this.#link.confirm();
+      } catch (error) {
+        if (this.#fault === null && this.#networks.includes('up') && !`${error}`.includes('recovered'))
+          throw error;
+        this.met.add('unconfirmed');
+        return;
+      }
+      if (!this.#copies.some((copy) => changesOf(copy).includes(change))) {
+        throw new Error(`Change ${change} was confirmed without a witness`);
+      }
+      this.#promised = [...this.#promised, change];
+    };
+    await Promise.all(Array.from({ length: count }, one));
+  }
+
+  /** More than a position lists. */
+  async #manyChanges(): Promise<void> {
+    for (let i = 0; i < 70; i++) await this.#change(1);
+    this.met.add('outgrown');
+  }
+
+  async #alarm(): Promise<void> {
+    if (!this.#isAlarmSet || !(await this.#isReady())) return;
+    await this.#link.catchUp();
+    this.#isAlarmSet = !this.#link.isSettled();
+  }
+
+  #hearsOfPromises(): boolean {
+    const hasAll = (copy: Copy | null) => this.#promised.every((change) => changesOf(copy).includes(change));
+    return this.#copies.some((copy, witness) => this.#networks[witness] === 'up' && hasAll(copy));
+  }
+
+  /** The one excuse: only a lagging witness answers a Directory that was set back, and confirms a new change. */
+  #noteFork(): void {
+    const { changes, standing } = this.#disk;
+    if (this.#fault !== 'rolled-back' || this.#promised.every((change) => changes.includes(change))) return;
+    const confirmed = changesOf(
+      this.#copies.find((copy) => copy?.position.id === standing?.confirmed?.id) ?? null,
+    );
+    if (!confirmed.some((change) => change > this.#faultAt)) return;
+    if (this.#hearsOfPromises()) throw new Error('The history forked although a witness knew better');
+    this.met.add('forked');
+    this.#promised = this.#promised.filter((change) => confirmed.includes(change));
+  }
+
+  #damage(): void {
+    if (this.#fault !== null || this.#disk.standing === null) return;
+    const backup = this.#pick([null, this.#pick(this.#backups) ?? null]);
+    const witness = this.#pick([0, 1, null, null]);
+    this.#faultAt = this.#counter;
+    if (witness !== null) {
+      this.#copies[witness] = backup?.copies[witness] ?? null;
+      this.#fault = 'witness';
+      return;
+    }
+    this.#disk = backup?.disk ?? EMPTY;
+    this.#fault = this.#disk.standing === null ? 'lost' : 'rolled-back';
+    // In the same isolate, a rollback to the position that it knows is none.
+    this.#restart(this.#random() < 0.7);
+  }
+
+  /** Without a storage fault the alarm must do; a witness's loss is found by the next start. */
+  async #heal(): Promise<void> {
+    this.#networks.fill('up');
+    for (const call of this.#lateCalls.splice(0)) call();
+    if (this.#fault === 'witness') this.#restart(true);
+    await this.#isReady();
+    await this.#alarm();
+    this.#expectPromised('After healing the Directory lacks');
+    const { standing, changes } = this.#disk;
+    const isCopied = (copy: Copy | null) =>
+      copy?.position.id === standing?.position?.id && copy?.text === JSON.stringify(changes);
+    if (!this.#copies.every(isCopied)) throw new Error('After healing a witness differs');
+    if (this.#isAlarmSet) throw new Error('After healing the alarm recurs');
+    this.#fault = null;
+  }
+
+  #expectPromised(what: string): void {
+    const missing = this.#promised.filter((change) => !this.#disk.changes.includes(change));
+    if (missing.length > 0) throw new Error(`${what} the confirmed changes ${missing}`);
+  }
+}
+
+const changesOf = (copy: Copy | null): number[] => JSON.parse(copy?.text ?? '[]');
+
+/** Stops at the first seed that breaks a promise. */
+export async function playSeeds(seeds: number): Promise<{ failure: string | null; met: Met[] }> {
+  const met = new Set<Met>();
+  for (let seed = 1; seed <= seeds; seed++) {
+    const run = new Run(seed);
+    try {
+      await run.play();
+    } catch (error) {
+      return { failure: `seed ${seed}: ${(error as Error).message}`, met: [] };
+    }
+    for (const one of run.met) met.add(one);
+  }
+  return { failure: null, met: [...met].sort() };
+}
