@@ -227,8 +227,8 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
     return isKnown;
   }
 
-  async rebirth(shard: number, groupId: string, by: string): Promise<RebirthAnswer> {
-    const answer = await this.#witnessed(() => this.#shards.rebirth(shard, groupId));
+  async rebirth(shard: number, groupId: string, by: string, leastGeneration = 0): Promise<RebirthAnswer> {
+    const answer = await this.#witnessed(() => this.#shards.rebirth(shard, groupId, leastGeneration));
     this.#recordRebirth(shard, answer, by);
     return answer;
   }

@@ -50,6 +50,7 @@ export function handleMessage(step: Step, message: Message): void {
     if (!ANSWERS.has(body.type)) send(step, message.from, { type: 'refuse', reason: refusal });
     return;
   }
+  state.protocols.set(message.from, message.understands ?? message.protocol);
   if (body.type === 'hello' || body.type === 'helloOk') {
     // These count in any view and do nothing else: a member whose storage was set back must learn of it before it
     // votes.

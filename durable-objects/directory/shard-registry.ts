@@ -153,12 +153,12 @@ export class ShardRegistry {
   /**
    * Replaces the group by a new one with other members, in a new epoch. The old members no longer belong to the map.
    */
-  rebirth(shard: number, groupId: string): RebirthAnswer {
+  rebirth(shard: number, groupId: string, leastGeneration = 0): RebirthAnswer {
     const map = this.map();
     const before = map.groups.find((group) => group.shard === shard);
     if (before === undefined) return { type: 'unknown-shard' };
     if (before.groupId !== groupId) return { type: 'other-group', groupId: before.groupId };
-    const after = createGroup(shard, this.settings(), before.holds, before.groupId);
+    const after = createGroup(shard, this.settings(), before.holds, before.groupId, leastGeneration);
     const groups = map.groups.map((group) => (group === before ? after : group));
     const { epoch } = this.#keep({ ...map, epoch: map.epoch + 1, groups });
     return { type: 'reborn', epoch, before, after };
@@ -276,8 +276,9 @@ function createGroup(
   { regions, cache }: ShardsOfState,
   holds: EntryKind | undefined,
   replaced: string | null = null,
+  leastGeneration = 0,
 ): ShardGroup {
-  const groupId = newGroupId(randomId(), replaced);
+  const groupId = newGroupId(randomId(), replaced, leastGeneration);
   const places = holds === 'responses' && cache !== undefined ? regionsOfCache(cache, regions) : regions;
   const members = places.map((region, member) => ({
     name: `shard-${shard}/member-${member}/${region}/${groupId}`,

@@ -162,7 +162,7 @@ export interface DirectoryRpc {
    */
   keepPurges(newest: Readonly<Record<string, LoggedPurge>>): Promise<readonly string[]>;
   /** Gives the shard a new, empty group in place of the given one. */
-  rebirth(shard: number, groupId: string, by: string): Promise<RebirthAnswer>;
+  rebirth(shard: number, groupId: string, by: string, leastGeneration?: number): Promise<RebirthAnswer>;
   /**
    * Called by a HealthMonitor with its new verdicts, or with none to show that it is still probing. Ignores verdicts
    * with an older epoch, and those on backends or from a vantage that the pool no longer has.

@@ -48,7 +48,7 @@ export function describeKv<T>(
   return {
     type: 'found',
     meta: value.meta,
-    etag: etagOf(row, state.identity.groupId),
+    etag: etagOf(row, state),
     writtenAt,
     expireAt,
     t,

@@ -37,7 +37,7 @@ export type HeadRow = {
 };
 
 /** The parts of the head that are not in its row. */
-type HeadFacts = Pick<DurableHead, 'isInstalling' | 'forsaken' | 'aheadMs'>;
+type HeadFacts = Pick<DurableHead, 'isInstalling' | 'forsaken' | 'aheadMs' | 'timedFrom'>;
 
 export function headFromRow(row: HeadRow, log: LogEnds, facts: HeadFacts): DurableHead {
   const { groupId, shard, memberId, memberCount, incarnation, epoch } = row;

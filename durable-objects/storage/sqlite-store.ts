@@ -71,7 +71,8 @@ export class SqliteStore implements ReplicaStore {
     const isInstalling = this.#fact('installing') !== null;
     const forsaken = Number(this.#fact('forsaken') ?? 0);
     const aheadMs = Number(this.#fact('aheadMs') ?? 0);
-    return headFromRow(row, this.#log.ends(), { isInstalling, forsaken, aheadMs });
+    const timedFrom = Number(this.#fact('timedFrom') ?? 0);
+    return headFromRow(row, this.#log.ends(), { isInstalling, forsaken, aheadMs, timedFrom });
   }
 
   upkeep(): Upkeep | null {
@@ -350,6 +351,7 @@ export class SqliteStore implements ReplicaStore {
 
   #writeApplied(head: AppliedHead): void {
     this.#httpBytes = head.httpBytes;
+    if (head.timedFrom !== Number(this.#fact('timedFrom') ?? 0)) this.#setFact('timedFrom', head.timedFrom);
     this.#sql.exec(
       `UPDATE head SET "commit" = ?, applied = ?, appliedT = ?, fillFloorView = ?, fillFloorOp = ?,
          fillMarkView = ?, fillMarkOp = ?, fillMarkT = ?, httpBytes = ?, kvBytes = ?, kvKeptBytes = ?, entries = ?,

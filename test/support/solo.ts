@@ -37,8 +37,8 @@ export class Solo {
     } = {},
   ) {
     this.memberId = options.member ?? 0;
-    // What is applied is looked for in the store: neither it nor a fill waits for more.
-    this.limits = { overlayOpsMax: 0, gatherFillsMs: 0, ...options.limits };
+    // What is applied is looked for in the store: neither it nor a fill waits for more. No entry waits for the clock.
+    this.limits = { overlayOpsMax: 0, gatherFillsMs: 0, leadMsMax: Infinity, ...options.limits };
     this.store = new MemoryStore({
       groupId: options.groupId ?? 'g1',
       shard: 0,
@@ -184,3 +184,8 @@ export function entry(op: number, view: number, ...metas: string[]): LogEntry {
 }
 
 export const WINDOW = DEFAULT_LIMITS.windowMax;
+
+/** The etag of an item of a new group's nth entry while its clock stands still. The first entry begins with `timedEtags`. */
+export function etagAt(entry: number, item = entry === 1 ? 1 : 0): string {
+  return `0-${(999_999 + entry).toString(36)}-${item}`;
+}

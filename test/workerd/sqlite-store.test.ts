@@ -269,7 +269,12 @@ describe('rows that a fill writes on each member, as the runtime counts them', (
           throw error;
         },
       };
-      const replica = new RunningReplica(store, around, { logOps: 100, logBytes: 0, gatherFillsMs: 0 });
+      const replica = new RunningReplica(store, around, {
+        logOps: 100,
+        logBytes: 0,
+        gatherFillsMs: 0,
+        leadMsMax: Infinity,
+      });
       const asPrimary = async (n: number) => {
         passedMs = n * apartMs;
         const asked = await replica.ask({ type: 'token', key: urlOf(n % urls) });

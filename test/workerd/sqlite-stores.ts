@@ -120,6 +120,7 @@ export function writer(choose: (below: number) => number) {
       boundMaxMs: choose(99),
       changedT: choose(9_999),
       clockT: choose(9_999),
+      timedFrom: choose(3),
       incarnations: choose(2) === 0 ? [] : [1, 1 + choose(3), 2],
     }),
     () => ({ type: 'forsaken', incarnation: 1 + choose(3) }),

@@ -26,13 +26,12 @@ export function incremented(
   const existing = wholeRow(step, key, point.t);
   const failure = conditionFailure(step, command.condition, existing);
   if (failure !== null) return failure;
-  const { groupId } = step.state.identity;
   const before = existing === undefined ? 0 : integerIn(existing.value.body);
   if (existing !== undefined && before === null)
-    return { type: 'not-an-integer', etag: etagOf(existing, groupId) };
+    return { type: 'not-an-integer', etag: etagOf(existing, step.state) };
   const sum = (before ?? 0) + by;
   if (!Number.isSafeInteger(sum)) {
-    return { type: 'out-of-range', etag: existing === undefined ? null : etagOf(existing, groupId) };
+    return { type: 'out-of-range', etag: existing === undefined ? null : etagOf(existing, step.state) };
   }
   const value = { meta: existing?.value.meta ?? command.meta, body: textBody(String(sum)) };
   const address = { key, variant: '' };
@@ -63,7 +62,7 @@ export function applyIncrement(
   if (isOverFull(step, row)) return { type: 'full' };
   storeRow(step, row);
   noteChange(step, point);
-  return { type: 'incremented', value: sum, etag: etagOf(row, step.state.identity.groupId) };
+  return { type: 'incremented', value: sum, etag: etagOf(row, step.state) };
 }
 
 function wholeRow(step: Step, key: string, t: number): Row | undefined {

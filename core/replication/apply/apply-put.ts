@@ -38,7 +38,7 @@ export function applyPut(
   };
   storeRow(step, row);
   noteChange(step, point);
-  return { type: 'stored', created: existing === undefined, etag: etagOf(row, step.state.identity.groupId) };
+  return { type: 'stored', created: existing === undefined, etag: etagOf(row, step.state) };
 }
 
 /** How long the put pair lives, and whether it may be evicted before. */
@@ -79,7 +79,7 @@ export function conditionFailure(
   condition: Condition | null,
   existing: RowHead | undefined,
 ): CommandResult | null {
-  const etag = existing === undefined ? null : etagOf(existing, step.state.identity.groupId);
+  const etag = existing === undefined ? null : etagOf(existing, step.state);
   return conditionHolds(condition, etag) ? null : { type: 'condition-failed', etag };
 }
 

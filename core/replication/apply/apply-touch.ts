@@ -19,10 +19,10 @@ export function applyTouch(
   if (failure !== null) return failure;
   const row = readRows(step.state.overlay, step.store, key).find(({ variant }) => variant === '');
   if (existing === undefined || row === undefined) return { type: 'touched', etag: null };
-  if (ttlMs === 'keep') return { type: 'touched', etag: etagOf(row, step.state.identity.groupId) };
+  if (ttlMs === 'keep') return { type: 'touched', etag: etagOf(row, step.state) };
   const touched = { ...row, expireAt: ttlMs === null ? null : point.t + ttlMs };
   if (isOverFull(step, touched)) return { type: 'full' };
   storeRow(step, touched);
   noteChange(step, point);
-  return { type: 'touched', etag: etagOf(row, step.state.identity.groupId) };
+  return { type: 'touched', etag: etagOf(row, step.state) };
 }

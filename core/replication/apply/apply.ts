@@ -118,6 +118,9 @@ function applyCommand(step: Step, point: ApplyPoint, { reqId, command }: LogItem
       return applyBoundSettled(step, command);
     case 'readmit':
       return applyReadmit(step, command);
+    case 'timedEtags':
+      step.state.head.timedFrom ||= point.stamp.op;
+      return { type: 'done' };
     case 'viewStart':
       noteClock(step, point);
       return { type: 'done' };

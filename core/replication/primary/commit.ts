@@ -15,7 +15,7 @@ import type { CopyTerms } from '../state/client-requests.ts';
 import { waitsForMore } from '../state/command-queue.ts';
 import { type Command, type CommandResult, isPlainFill } from '../state/commands.ts';
 import { commandDigest } from '../state/digest.ts';
-import { groupTime } from '../state/group-time.ts';
+import { groupTime, resumeTime } from '../state/group-time.ts';
 import type { LogEntry, LogItem } from '../state/log-entry.ts';
 import { isNormal } from '../state/member-condition.ts';
 import { appendToLog, viewstampAt } from '../state/op-log.ts';
@@ -27,6 +27,7 @@ import { reply, type Step, setTimer } from '../state/step.ts';
 import { expectLeftovers } from './leftovers.ts';
 import { pumpAll } from './peers.ts';
 import { waitsForRoom } from './room.ts';
+import { settleEtags } from './timed-etags.ts';
 
 /** Logs the first op of a new primary's view. The primary is normal once it commits. */
 export function startView(step: Step, primary: PrimaryState): void {
@@ -49,6 +50,7 @@ export function appendQueued(step: Step, primary: PrimaryState): void {
   if (!isNormal(state) || primary.batchArmed) return;
   const mayStart = mayStartEntry(step, primary);
   while (mayStart && primary.queue.length > 0 && inFlight(state) < state.limits.windowMax) {
+    if (waitsForClock(step, primary) || !settleEtags(state, primary)) break;
     const taken = waitsForRoom(step, primary) ? takeOwn(state, primary) : takeBatch(state, primary);
     if (taken.length === 0) break;
     const batch = taken.filter((pending) => keepsChunks(step, primary, pending));
@@ -83,6 +85,21 @@ function mayStartEntry(step: Step, primary: PrimaryState): boolean {
   if (queue.length >= entryItemsMax || queueBytes >= entryBytesMax) return true;
   const underWay = inFlight(state) === 0 ? 0 : (pendingByOp.get(state.log.last.op)?.length ?? 0);
   return queue.length >= underWay && !waitsForMore(step, primary);
+}
+
+/**
+ * No two entries have the same logged time. So more than one in a millisecond would push it ahead of the clock, and
+ * lifetimes would end early. Beyond a small lead the queue waits instead, and its commands share the next entry.
+ */
+function waitsForClock(step: Step, primary: PrimaryState): boolean {
+  const { state, nowMs } = step;
+  const leadMs = state.log.lastT - groupTime(state, nowMs);
+  // Entries do not get that far ahead: the clock was set back.
+  if (leadMs > state.limits.leadMsMax) resumeTime(step);
+  if (leadMs !== state.limits.leadMsMax) return false;
+  primary.batchArmed = true;
+  setTimer(step, 'batch', 1);
+  return true;
 }
 
 /** If a command waited so long that its chunks were swept meanwhile, it is not logged, and its callers are told. */
@@ -255,6 +272,7 @@ function followLeases(primary: PrimaryState, command: Command, entry: LogEntry):
     case 'bound':
     case 'boundSettled':
     case 'readmit':
+    case 'timedEtags':
     case 'viewStart':
       break;
     default:

@@ -58,7 +58,7 @@ function pageOf(
   }
   const entries = live.map((row) => ({
     name: nameOf(row.key),
-    etag: etagOf(row, state.identity.groupId),
+    etag: etagOf(row, state),
     bodyBytes: row.bodyBytes,
     meta: row.meta,
     expireAt: row.expireAt,

@@ -182,8 +182,8 @@ function switchOver(step: Step, from: number, end: NonNullable<SnapshotPart['end
   const { state, store } = step;
   const { at, floor } = end;
   // Version 0.1.0 does not say what has changed, so anything may have.
-  const { appliedT, changedT = appliedT, clockT = appliedT } = end.head;
-  const head = { ...end.head, changedT, clockT };
+  const { appliedT, changedT = appliedT, clockT = appliedT, timedFrom = 0 } = end.head;
+  const head = { ...end.head, changedT, clockT, timedFrom };
   const own = viewstampAt(state, store, at.op);
   const keepsSuffix = own !== undefined && sameViewstamp(own, at);
   // The disk must not forget that an op was committed.

@@ -16,10 +16,14 @@ import { type Step, setTimer } from './step.ts';
 
 /** Queues a command of the primary itself: no caller waits for it, and no request id remembers it. */
 export function propose(primary: PrimaryState, command: Command): PendingItem {
-  const item = { reqId: '', digest: commandDigest(command), command };
-  const pending = { item, bytes: itemBytes(item), clients: [] };
+  const pending = ownItem(command);
   enqueue(primary, pending);
   return pending;
+}
+
+export function ownItem(command: Command): PendingItem {
+  const item = { reqId: '', digest: commandDigest(command), command };
+  return { item, bytes: itemBytes(item), clients: [] };
 }
 
 export function enqueue(primary: PrimaryState, pending: PendingItem): void {

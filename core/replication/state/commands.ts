@@ -124,6 +124,8 @@ export type Command =
   | { readonly type: 'boundSettled'; readonly since: number }
   /** From the primary: the member has a new storage, and counts again from here on (readmission). */
   | { readonly type: 'readmit'; readonly member: number; readonly incarnation: number }
+  /** From the primary, as the first item of an entry: from this op on, etags are made from logged time (etag). */
+  | { readonly type: 'timedEtags' }
   /** From the primary, at the start of its view, and where the time of a new life begins (copies). */
   | { readonly type: 'viewStart' };
 

@@ -157,6 +157,7 @@ export function commandDigest(command: Command): string {
     case 'readmit':
       eatText(lanes, `${command.member}:${command.incarnation}`);
       break;
+    case 'timedEtags':
     case 'viewStart':
       break;
     default:

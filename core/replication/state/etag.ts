@@ -1,18 +1,27 @@
-// The etag of a row says where it was written: view, op and place among the op's items. So no two writes of a group
-// share one. A reborn shard, or a storage that was set back, reaches the same places again. So the etag also has a
-// mark made from the group and the time of the write, and no etag is used again for another value.
+// The etag of a row says where it was written: view, logged time and place among the entry's items. So no two writes of
+// a group share one, and it gives the write's fencing token (fence). Rows from before the group's `timedEtags` command
+// keep the etag that they had, with the op in place of the time. A reborn shard, or a storage that was set back, reaches
+// the same ops again, so there is also a mark made from the group and the time of the write.
+//
+// Edges that know no timed etags take the time for an op that is too large: they give no token, not a low one.
 import { mixHash } from './digest.ts';
-import type { RowHead } from './store.ts';
+import type { AppliedHead, Identity, RowHead } from './store.ts';
 
 /** Ids of groups with marked etags begin with this. Older ids are hexadecimal, and their etags have no mark. */
 export const MARKS_ETAGS = 'm';
 
-/** The text between the quotes: `VIEW-OP-ITEM` or `VIEW-OP-ITEM-MARK` in base 36. O(1). */
+interface Group {
+  readonly identity: Pick<Identity, 'groupId'>;
+  readonly head: Pick<AppliedHead, 'timedFrom'>;
+}
+
+/** The text between the quotes: `VIEW-WHEN-ITEM` or `VIEW-WHEN-ITEM-MARK` in base 36. O(1). */
 export function etagOf(
   { viewstamp: { view, op }, item, writtenAt }: Pick<RowHead, 'viewstamp' | 'item' | 'writtenAt'>,
-  groupId: string,
+  { identity: { groupId }, head: { timedFrom } }: Group,
 ): string {
-  const place = `${view.toString(36)}-${op.toString(36)}-${item.toString(36)}`;
+  const when = timedFrom > 0 && op >= timedFrom ? writtenAt : op;
+  const place = `${view.toString(36)}-${when.toString(36)}-${item.toString(36)}`;
   if (!groupId.startsWith(MARKS_ETAGS)) return place;
   return `${place}-${mixHash(0, `${groupId} ${writtenAt}`).toString(36)}`;
 }

@@ -1,27 +1,26 @@
 // Fencing tokens. A client that holds a lock gives its token to what the lock protects, which refuses each token that
 // is lower than one it has seen. So a client that was paused, and has lost the lock without knowing, does no harm.
 //
-// The token of a write is its place in the log: the op, then the place among the op's items. A committed op is never
-// used a second time, and the writes of a key take effect in the order of the log, so for a key the tokens only grow.
-// The log of a reborn shard begins again at op 1. So the number of the shard's earlier groups stands above the op. It
-// is part of the group's id, which the Directory stores before any member of the group exists.
+// The token of a write is read from its etag: the logged time (or, in etags without it, the op), then the place among
+// the entry's items. Logged time grows with every entry, so for a key the tokens only grow. It also follows the clock,
+// so they go on growing when a copy of the storage is put back. A lost group's time may have been ahead of the clock.
+// So the next group of the shard has a higher generation, which counts as much as 8 years. It is part of the group's
+// id, which the Directory stores before any member of the group exists.
 import { MARKS_ETAGS } from './etag.ts';
 
 /** As many items as an entry may have (`entryItemsMax`). */
 const ITEMS = 2 ** 8;
-/** 8 years of a thousand entries a second. */
-const OPS = 2 ** 38;
-/** What is left of 2^53. */
-const GROUPS = 2 ** 7;
+/** What one generation adds. A token made from an op stays below it. */
+const GENERATION = 2 ** 46;
 
 /** The id of a shard's new group. `before`: that of the group which it replaces; null = it is the first. */
-export function newGroupId(random: string, before: string | null): string {
-  const earlier = before === null ? 0 : earlierGroups(before) + 1;
-  return earlier === 0 ? MARKS_ETAGS + random : `${MARKS_ETAGS}${earlier.toString(36)}-${random}`;
+export function newGroupId(random: string, before: string | null, leastGeneration = 0): string {
+  const generation = Math.max(before === null ? 0 : generationOf(before) + 1, leastGeneration);
+  return generation === 0 ? MARKS_ETAGS + random : `${MARKS_ETAGS}${generation.toString(36)}-${random}`;
 }
 
-/** Ids without a count belong to first groups, or to groups of version 0.1.0. */
-function earlierGroups(groupId: string): number {
+/** Ids without one belong to first groups, or to groups of version 0.1.0. */
+export function generationOf(groupId: string): number {
   const count = /^m([0-9a-z]+)-/.exec(groupId)?.[1];
   return count === undefined ? 0 : Number.parseInt(count, 36);
 }
@@ -31,7 +30,20 @@ function earlierGroups(groupId: string): number {
  * rebirths: no token is better than one that has not grown.
  */
 export function fenceOf(etag: string, groupId: string): number | null {
-  const [, op = Number.NaN, item = Number.NaN] = etag.split('-').map((part) => Number.parseInt(part, 36));
-  const earlier = earlierGroups(groupId);
-  return earlier < GROUPS && op < OPS && item < ITEMS ? (earlier * OPS + op) * ITEMS + item : null;
+  const [, when = Number.NaN, item = Number.NaN] = etag.split('-').map((part) => Number.parseInt(part, 36));
+  const fence = generationOf(groupId) * GENERATION + when * ITEMS + item;
+  return item < ITEMS && Number.isSafeInteger(fence) ? fence : null;
+}
+
+/** No write of the group up to logged time `t` has a higher token. */
+export function fenceCeiling(groupId: string, t: number): number {
+  return Math.min(generationOf(groupId) * GENERATION + (Math.floor(t) + 1) * ITEMS, Number.MAX_SAFE_INTEGER);
+}
+
+/**
+ * The generation of a group that takes over at `nowMs` from one whose tokens had reached `ceiling`. That one may have
+ * gone on meanwhile, so its successor is a whole generation ahead.
+ */
+export function generationAbove(ceiling: number, nowMs: number): number {
+  return Math.max(0, Math.ceil((ceiling - nowMs * ITEMS) / GENERATION)) + 1;
 }

@@ -36,7 +36,7 @@ export function leadTime(step: Step, toldMs: readonly number[]): void {
   resumeTime(step);
 }
 
-/** Call it at boot. The group's time is never before the log's last time. */
+/** Call it at boot, and when the clock was set back. The group's time is never before the log's last time. */
 export function resumeTime({ state, nowMs }: Step): void {
   const { clock, log } = state;
   if (log.lastT > 0) clock.aheadMs = Math.max(clock.aheadMs, log.lastT - nowMs);

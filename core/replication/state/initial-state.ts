@@ -62,6 +62,7 @@ export function initialState(store: ReplicaStore, limits: Partial<ReplicaLimits>
     loss: newLossState(forsaken >= identity.incarnation),
     silentSource: null,
     hashMarks: [],
+    protocols: new Map(),
     sessions: [],
     isAtRest: true,
     lonelyRests: 0,

@@ -26,6 +26,8 @@ export interface ReplicaLimits {
   readonly sweepEveryBytes: number;
   /** Most log entries that are appended and not yet committed; also most open prepares to one backup. */
   readonly windowMax: number;
+  /** How far a burst of entries may push logged time ahead of the group's time. */
+  readonly leadMsMax: number;
   /** A lease ends if its fetch is silent for this long. Then another request may fetch. */
   readonly leaseMs: number;
   readonly leasesMax: number;
@@ -110,6 +112,7 @@ export const DEFAULT_LIMITS: ReplicaLimits = {
   chunkBytesMax: MIB,
   sweepEveryBytes: 128 * MIB,
   windowMax: 4,
+  leadMsMax: 20,
   leaseMs: 4_000,
   leasesMax: 20_000,
   boundMs: BOUND_MS,

@@ -18,8 +18,10 @@ const READMISSION_PROTOCOL = 3;
 const ATOMIC_PROTOCOL = 4;
 /** For messages with a held pair: other code would evict it. */
 const HOLD_PROTOCOL = 5;
-/** For messages with a purge by `response-tag`, or its stamp. */
-const RESPONSE_TAG_PROTOCOL = 6;
+/** For messages with `timedEtags` or a purge by `response-tag`, or a state that they have changed. */
+export const TIMED_ETAGS_PROTOCOL = 6;
+const RESPONSE_TAG_PROTOCOL = TIMED_ETAGS_PROTOCOL;
+export const NEWEST_PROTOCOL = TIMED_ETAGS_PROTOCOL;
 
 export const PROTOCOLS_UNDERSTOOD: ReadonlySet<number> = new Set([
   PROTOCOL_VERSION,
@@ -39,6 +41,7 @@ export function protocolOf(body: MessageBody): number {
     case 'pulled':
       return protocolOfCommands(body.entries.flatMap(({ items }) => items.map(({ command }) => command)));
     case 'snapshotPart':
+      if ((body.end?.head.timedFrom ?? 0) > 0) return TIMED_ETAGS_PROTOCOL;
       return body.writes.reduce(
         (protocol, write) => Math.max(protocol, protocolOfWrite(write)),
         (body.end?.head.incarnations.length ?? 0) > 0 ? READMISSION_PROTOCOL : PROTOCOL_VERSION,
@@ -60,6 +63,8 @@ function protocolOfCommand(command: Command): number {
   switch (command.type) {
     case 'readmit':
       return READMISSION_PROTOCOL;
+    case 'timedEtags':
+      return TIMED_ETAGS_PROTOCOL;
     case 'touch':
       return ATOMIC_PROTOCOL;
     case 'atomic':
@@ -270,6 +275,8 @@ export type Refusal =
 
 export interface Message {
   readonly protocol: number;
+  /** The newest protocol that the sender knows. Code that knows none above 5 does not send it. */
+  readonly understands?: number;
   readonly groupId: string;
   readonly epoch: number;
   readonly from: number;

@@ -162,6 +162,8 @@ export interface PrimaryState {
   followArmed: boolean;
   /** This life has marked in the log where its time begins (copies). */
   isClockMarked: boolean;
+  /** This life has logged `timedEtags`. */
+  isTimedLogged: boolean;
   /** The shortest pause that any commit asks for which the backups do not know yet; Infinity = none. */
   followPauseMs: number;
   heartbeatArmed: boolean;
@@ -232,6 +234,7 @@ export function primaryState(memberId: number, memberCount: number, lastOp: numb
     batchArmed: false,
     followArmed: false,
     isClockMarked: false,
+    isTimedLogged: false,
     followPauseMs: Infinity,
     heartbeatArmed: false,
     resendAt: null,

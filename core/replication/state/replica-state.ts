@@ -185,6 +185,8 @@ export interface ReplicaState {
   silentSource: number | null;
   /** Oldest first. */
   readonly hashMarks: HashMark[];
+  /** The newest protocol of each other member that was heard in this life. */
+  readonly protocols: Map<number, number>;
   /** Session reads that wait for ops that are on their way here, oldest first. */
   sessions: WaitingSession[];
   /** The member rests: no timer and no message until something happens. */

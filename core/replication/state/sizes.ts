@@ -49,6 +49,7 @@ export function commandBytes(command: Command): number {
     case 'bound':
     case 'boundSettled':
     case 'readmit':
+    case 'timedEtags':
     case 'viewStart':
       return OVERHEAD_BYTES;
   }

@@ -2,7 +2,7 @@
 
 import type { ClientAnswer } from './client-requests.ts';
 import type { Effect } from './effects.ts';
-import { type Message, type MessageBody, protocolOf, type TimerName } from './messages.ts';
+import { type Message, type MessageBody, NEWEST_PROTOCOL, protocolOf, type TimerName } from './messages.ts';
 import type { ReplicaState } from './replica-state.ts';
 import type { ReplicaStore, Write } from './store.ts';
 
@@ -49,6 +49,7 @@ export function send(step: Step, to: number, body: MessageBody): void {
   const { identity, view } = step.state;
   const message: Message = {
     protocol: protocolOf(body),
+    understands: NEWEST_PROTOCOL,
     groupId: identity.groupId,
     epoch: identity.epoch,
     from: identity.memberId,

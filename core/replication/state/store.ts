@@ -139,6 +139,8 @@ export interface AppliedHead {
    */
   readonly changedT: number;
   readonly clockT: number;
+  /** Rows written from this op on have their logged time in their etag; 0 = none has. */
+  readonly timedFrom: number;
   /** The highest admitted incarnation of each member; absent = the first. */
   readonly incarnations: readonly number[];
 }

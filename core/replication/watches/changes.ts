@@ -184,7 +184,7 @@ export class ChangeLook {
       const isSmall = body.type === 'inline' && body.bytes.byteLength <= VALUE_BYTES_MAX;
       pair = {
         name,
-        etag: etagOf(row, state.identity.groupId),
+        etag: etagOf(row, state),
         bytes: bodyBytes(body),
         value: isSmall ? body.bytes : null,
         writtenAt: row.viewstamp.op,
@@ -256,6 +256,7 @@ function noteNames({ op, items }: LogEntry, keys: Map<string, number>, purges: N
       case 'bound':
       case 'boundSettled':
       case 'readmit':
+      case 'timedEtags':
       case 'viewStart':
         break;
       default:

@@ -135,6 +135,8 @@ describe('the effects of a protocol step', () => {
 
   it('are all carried out before anything that an answer causes', async () => {
     const { replica, sent, trace } = member();
+    // Otherwise the first entry has two items, and the next one waits for as many.
+    replica.state.head.timedFrom = 1;
     replica.askThen(put('a'), () => {
       trace.push('a hears');
       void replica.ask(put('next'));

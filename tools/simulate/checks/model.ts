@@ -75,7 +75,7 @@ export class Model {
         const failed = conditionFailure(command, old);
         if (failed !== null) return failed;
         const expireAt = expiryOf(ttlMs, entry.t, old);
-        const etag = etagAt(place);
+        const etag = etagAt(place, entry.t);
         this.store({
           key,
           variant: '',
@@ -99,7 +99,7 @@ export class Model {
           return { type: 'exactly', result: { type: 'not-an-integer', etag: old.etag } };
         }
         const number = (old?.number ?? 0) + by;
-        const etag = etagAt(place);
+        const etag = etagAt(place, entry.t);
         const expireAt = ttlMs === null ? null : entry.t + ttlMs;
         const made = { key, variant: '', meta, expireAt, isHeld: false, tags };
         this.store({ ...(old ?? made), number, etag, writtenAt: place, born: place });
@@ -193,7 +193,7 @@ export class Model {
         variant,
         meta: value.meta,
         number: null,
-        etag: etagAt(place),
+        etag: etagAt(place, entry.t),
         writtenAt: place,
         born,
         expireAt: entry.t + ttlMs,
@@ -277,8 +277,8 @@ function comparePlaces(a: Place, b: Place): number {
   return compareViewstamps(a, b) || a.item - b.item;
 }
 
-function etagAt({ view, op, item }: Place): string {
-  return [view, op, item].map((part) => part.toString(36)).join('-');
+function etagAt({ view, item }: Place, t: number): string {
+  return [view, t, item].map((part) => part.toString(36)).join('-');
 }
 
 function conditionFailure({ condition }: PairWrite, old: ModelRow | undefined): Expected {

@@ -24,7 +24,9 @@ export class WalkCheck {
     const expected = this.keys
       .filter((key) => after === null || compareTexts(key, after) > 0)
       .filter((key) => upTo === null || compareTexts(key, upTo) <= 0)
-      .flatMap((key) => model.live(key, t).map(({ etag }) => `${key} ${etag}`));
+      .flatMap((key) =>
+        model.live(key, t).map(({ writtenAt }) => `${key} ${writtenAt.op}.${writtenAt.item}`),
+      );
     const [seen, there] = [pairs, expected].map((list) => [...list].sort().join(', '));
     must(
       seen === there,

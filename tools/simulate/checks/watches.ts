@@ -55,7 +55,8 @@ export class WatchCheck {
       if (result?.type !== 'stored' || answeredAt === null || answeredAt < healed) continue;
       if (!('key' in command) || !this.names.includes(nameOf(command.key))) continue;
       // The bookmark may be that of a repetition.
-      const writtenAt = Number.parseInt(result.etag.split('-')[1] ?? '', 36);
+      const loggedAt = Number.parseInt(result.etag.split('-')[1] ?? '', 36);
+      const writtenAt = this.committed.findIndex(({ t }) => t === loggedAt) + 1;
       const heardAt = observed.find(({ op }) => op >= writtenAt)?.at ?? Number.POSITIVE_INFINITY;
       must(
         history.ticksAt(heardAt - HEARS_WITHIN_MS) <= answeredAt,

@@ -73,7 +73,7 @@ export interface ObservedSpan {
   /** Keys of entries, exclusive and inclusive; null = the start, and the end. */
   readonly after: string | null;
   readonly upTo: string | null;
-  /** Key and etag of each pair. */
+  /** Key of each pair, and the op and item that wrote it. */
   readonly pairs: readonly string[];
   readonly op: number;
   readonly t: number;

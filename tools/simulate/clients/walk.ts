@@ -5,7 +5,7 @@ import { brief } from '../engine/trace-step.ts';
 import type { Edge } from './edge.ts';
 import type { CallOptions } from './group-link.ts';
 import type { History } from './history.ts';
-import { NAMESPACE, tagOf } from './keys.ts';
+import { NAMESPACE } from './keys.ts';
 
 const ANY_MEMBER: CallOptions = { deadlineMs: 5_000, tryMs: 1_500, anyMember: true };
 
@@ -19,8 +19,7 @@ export function walkPairs(edge: Edge, history: History, chance: Chance, done: ()
         return;
       }
       const { rows, upTo, t, bookmark } = outcome.answer;
-      // Simulated groups have no marks in etags, which would need the time of the write.
-      const pairs = rows.map((row) => `${row.key} ${tagOf({ ...row, writtenAt: 0 })}`);
+      const pairs = rows.map(({ key, viewstamp, item }) => `${key} ${viewstamp.op}.${item}`);
       history.spans.push({ after, upTo, pairs, op: bookmark.op, t });
       edge.world.print(() => `   walks from ${after} to ${upTo}: ${brief(pairs)} at op ${bookmark.op}`);
       if (upTo === null) done();

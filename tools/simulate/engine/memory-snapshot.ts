@@ -46,6 +46,7 @@ export const NOTHING_APPLIED: AppliedHead = {
   boundMaxMs: 0,
   changedT: 0,
   clockT: 0,
+  timedFrom: 0,
   incarnations: [],
 };
 

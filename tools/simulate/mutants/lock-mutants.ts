@@ -9,8 +9,18 @@ export const LOCK_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: `${R}state/fence.ts`,
-        find: 'const earlier = before === null ? 0 : earlierGroups(before) + 1;',
-        replace: 'const earlier = before === null ? 0 : earlierGroups(before);',
+        find: 'generationOf(before) + 1,',
+        replace: 'generationOf(before),',
+      },
+    ],
+  },
+  {
+    name: 'fences count ops, which a storage that is put back counts again',
+    edits: [
+      {
+        file: `${R}primary/timed-etags.ts`,
+        find: 'if (head.timedFrom > 0 || primary.isTimedLogged) return true;',
+        replace: 'if (head.timedFrom >= 0) return true;',
       },
     ],
   },
@@ -20,7 +30,7 @@ export const LOCK_MUTANTS: readonly Mutant[] = [
       {
         file: `${R}apply/apply-touch.ts`,
         find: 'const touched = { ...row,',
-        replace: 'const touched = { ...row, viewstamp: point.stamp, item: point.item,',
+        replace: 'const touched = { ...row, viewstamp: point.stamp, item: point.item, writtenAt: point.t,',
       },
       {
         file: `${R}apply/apply-touch.ts`,

@@ -38,6 +38,8 @@ export function drawLimits(profile: ProfileName, chance: Chance, faults: Faults)
     ...(profile === 'locks' && { kvBytesMax: ROOM_BYTES }),
     // Young chunks are swept too, also while they are on their way into the log.
     ...(profile === 'core' && chance.hits(0.3) ? { sweepEveryBytes: 1 } : {}),
+    // Entries often wait for the clock.
+    ...(profile === 'locks' && { leadMsMax: 0 }),
     // With reads all the time.
     unreadFills: 1,
     // States are compared many times in a run.

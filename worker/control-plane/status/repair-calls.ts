@@ -143,7 +143,7 @@ async function statusOf(call: AnyCall, group: ShardGroup): Promise<ShardStatus> 
 }
 
 /** Names of the members that did not answer. */
-async function forgetAll(call: AnyCall, group: ShardGroup): Promise<string[]> {
+export async function forgetAll(call: AnyCall, group: ShardGroup): Promise<string[]> {
   const told = await Promise.allSettled(
     group.members.map((_, index) => call.edge.shards.forget(group, index)),
   );

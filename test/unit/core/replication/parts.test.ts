@@ -5,7 +5,7 @@ import { commandDigest, mixHash } from '../../../../core/replication/state/diges
 import { heldByQuorum, primaryOf, quorumOf } from '../../../../core/replication/state/quorum.ts';
 import { entryBytes, itemBytes } from '../../../../core/replication/state/sizes.ts';
 import { kvEntryKey } from '../../../../core/sharding/entry-key.ts';
-import { entry, fill, put, Solo, text } from '../../../support/solo.ts';
+import { entry, etagAt, fill, put, Solo, text } from '../../../support/solo.ts';
 
 describe('majorities', () => {
   it.each([
@@ -52,6 +52,7 @@ describe('a digest', () => {
     fill('k', 'a', token, { variant: 'a' }),
     { type: 'expire', address: { key: 'k', variant: '' }, viewstamp: { view: 0, op: 1 } },
     { type: 'evict', address: { key: 'k', variant: '' }, viewstamp: { view: 0, op: 1 } },
+    { type: 'timedEtags' },
     { type: 'viewStart' },
   ];
 
@@ -113,7 +114,7 @@ describe('what is applied but not persisted', () => {
     primary.ask({ type: 'command', reqId: 'r2', command: put(KEY, 'b', { condition }) });
     const id = primary.lastId;
     primary.hear(1, { type: 'prepareOk', op: 2, commit: 0 });
-    expect(primary.answerTo(id)).toMatchObject({ result: { type: 'condition-failed', etag: '0-1-0' } });
+    expect(primary.answerTo(id)).toMatchObject({ result: { type: 'condition-failed', etag: etagAt(1) } });
   });
 
   it('changes in memory are derived again from the log after a crash', () => {

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import type { CommandResult, FillToken, PairWrite } from '../../../../../core/replication/state/commands.ts';
 import { httpEntryKey, kvEntryKey } from '../../../../../core/sharding/entry-key.ts';
 import { slotOfKey } from '../../../../../core/sharding/slot-map.ts';
-import { fill, put, Solo, text } from '../../../../support/solo.ts';
+import { etagAt, fill, put, Solo, text } from '../../../../support/solo.ts';
 
 const KEY = kvEntryKey('ns', 'k');
 const URL_KEY = httpEntryKey('http://o.test/');
@@ -42,8 +42,8 @@ describe('put and delete', () => {
     const results = [100, 101].map((id) => group.answerTo(id));
     expect(group.state.log.last.op).toBe(1);
     expect(results).toMatchObject([
-      { result: { created: true, etag: '0-1-0' } },
-      { result: { created: false, etag: '0-1-1' } },
+      { result: { created: true, etag: etagAt(1) } },
+      { result: { created: false, etag: etagAt(1, 2) } },
     ]);
     expect(group.metas(KEY)).toEqual(['y']);
   });
@@ -54,15 +54,15 @@ describe('put and delete', () => {
     ['exists on an absent key', { type: 'exists' }, false, 'condition-failed'],
     ['exists on a present key', { type: 'exists' }, true, 'stored'],
     ['another etag', { type: 'etag', etags: ['0-zz-0'] }, true, 'condition-failed'],
-    ['an etag of an absent key', { type: 'etag', etags: ['0-1-0'] }, false, 'condition-failed'],
-    ['one etag of several', { type: 'etag', etags: ['0-zz-0', '0-1-0'] }, true, 'stored'],
+    ['an etag of an absent key', { type: 'etag', etags: [etagAt(1)] }, false, 'condition-failed'],
+    ['one etag of several', { type: 'etag', etags: ['0-zz-0', etagAt(1)] }, true, 'stored'],
   ] as const)('condition: %s', (_, condition, present, outcome) => {
     const group = new Solo();
     if (present) group.command(put(KEY, 'old'));
     const result = group.command(put(KEY, 'new', { condition }));
     expect(result.type).toBe(outcome);
     if (outcome === 'condition-failed')
-      expect(result).toEqual({ type: outcome, etag: present ? '0-1-0' : null });
+      expect(result).toEqual({ type: outcome, etag: present ? etagAt(1) : null });
     expect(group.metas(KEY)).toEqual(outcome === 'stored' ? ['new'] : present ? ['old'] : []);
   });
 
@@ -72,7 +72,7 @@ describe('put and delete', () => {
     const condition = { type: 'etag', etags: ['no'] } as const;
     expect(group.command({ type: 'delete', key: KEY, condition })).toEqual({
       type: 'condition-failed',
-      etag: '0-1-0',
+      etag: etagAt(1),
     });
     expect(group.metas(KEY)).toEqual(['a']);
   });

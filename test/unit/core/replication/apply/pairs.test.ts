@@ -8,7 +8,7 @@ import type { Command } from '../../../../../core/replication/state/commands.ts'
 import { kvEntryKey } from '../../../../../core/sharding/entry-key.ts';
 import { mergePages, type Page } from '../../../../../core/sharding/merge-pages.ts';
 import { compareTexts } from '../../../../../core/sharding/text-order.ts';
-import { put, Solo, text } from '../../../../support/solo.ts';
+import { etagAt, put, Solo, text } from '../../../../support/solo.ts';
 
 const KEY = kvEntryKey('ns', 'k');
 const MAX = Number.MAX_SAFE_INTEGER;
@@ -41,8 +41,8 @@ function stored(group: Solo): string | undefined {
 describe('an increment', () => {
   it('an increment adds to an existing pair, and creates a missing one', () => {
     const group = new Solo();
-    expect(group.command(increment(5))).toEqual({ type: 'incremented', value: 5, etag: '0-1-0' });
-    expect(group.command(increment(-7))).toEqual({ type: 'incremented', value: -2, etag: '0-2-0' });
+    expect(group.command(increment(5))).toEqual({ type: 'incremented', value: 5, etag: etagAt(1) });
+    expect(group.command(increment(-7))).toEqual({ type: 'incremented', value: -2, etag: etagAt(2) });
     expect(stored(group)).toBe('-2');
     expect(group.state.head.entries).toBe(1);
   });
@@ -66,7 +66,7 @@ describe('an increment', () => {
     (value) => {
       const group = new Solo();
       group.command(putText(value));
-      expect(group.command(increment(1))).toEqual({ type: 'not-an-integer', etag: '0-1-0' });
+      expect(group.command(increment(1))).toEqual({ type: 'not-an-integer', etag: etagAt(1) });
       expect(stored(group)).toBe(value);
     },
   );
@@ -85,7 +85,7 @@ describe('an increment', () => {
   it('the sum never leaves the integers that JSON keeps exactly', () => {
     const group = new Solo();
     group.command(putText(String(MAX - 1)));
-    expect(group.command(increment(2))).toEqual({ type: 'out-of-range', etag: '0-1-0' });
+    expect(group.command(increment(2))).toEqual({ type: 'out-of-range', etag: etagAt(1) });
     expect(group.command(increment(1))).toMatchObject({ value: MAX });
     expect(group.command(increment(-MAX))).toMatchObject({ value: 0 });
     expect(group.command(increment(-MAX))).toMatchObject({ value: -MAX });
@@ -193,7 +193,7 @@ describe('a page', () => {
     group.command({ type: 'purge', selector: { type: 'tag', tag: 'u' } });
     group.now += 20;
     expect(group.ask({ type: 'page', namespace: 'ns', prefix: '', after: null, limit: 9 })).toMatchObject({
-      entries: [{ name: 'c', etag: '0-7-0', bodyBytes: 123 }],
+      entries: [{ name: 'c', etag: etagAt(7), bodyBytes: 123 }],
       upTo: null,
       bookmark: { view: 0, op: 9 },
     });

@@ -3,10 +3,11 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Command, CommandResult } from '../../../../../core/replication/state/commands.ts';
+import { etagOf } from '../../../../../core/replication/state/etag.ts';
 import type { BatchOp, BatchOutcome } from '../../../../../durable-objects/interfaces/shard-replica.ts';
 import { runBatch } from '../../../../../durable-objects/shard-replica/batch.ts';
 import type { RunningReplica } from '../../../../../durable-objects/shard-replica/run-effects.ts';
-import { put, Solo } from '../../../../support/solo.ts';
+import { entry, put, Solo } from '../../../../support/solo.ts';
 
 const add = (by: number, key = 'k/n'): Extract<Command, { type: 'increment' }> => ({
   type: 'increment',
@@ -161,10 +162,16 @@ describe('an etag', () => {
   it('an etag never comes again from a reborn group, or from a storage that was set back', () => {
     const tags = [tagAfter('m1', 5), tagAfter('m2', 5), tagAfter('m1', 6)];
     expect(new Set(tags).size).toBe(3);
-    for (const tag of tags) expect(tag).toMatch(/^0-1-0-[0-9a-z]+$/);
+    for (const tag of tags) expect(tag).toMatch(/^0-[56]-1-[0-9a-z]+$/);
   });
 
-  it('etags of groups that older versions made stay the same', () => {
-    expect(tagAfter('0123456789abcdef', 5)).toBe('0-1-0');
+  it('etags that older versions made stay the same', () => {
+    const group = new Solo({ groupId: '0123456789abcdef', members: 3, member: 1 });
+    group.hear(
+      0,
+      { type: 'prepare', prev: { view: 0, op: 0 }, entries: [entry(1, 0, 'x')], commit: 1 },
+      { groupId: '0123456789abcdef' },
+    );
+    expect(group.read('k').rows.map((row) => etagOf(row, group.state))).toEqual(['0-1-0']);
   });
 });

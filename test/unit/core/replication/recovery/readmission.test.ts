@@ -377,11 +377,14 @@ describe('a storage that was set back', () => {
 describe('messages between old and new code', () => {
   it('only messages with a readmission use the later protocol', () => {
     const primary = new Solo({ members: 3 });
+    submit(primary, 'timed etags begin');
+    for (const member of [1, 2]) primary.hear(member, ok(1));
+    primary.run({ type: 'timer', name: 'batch' });
     submit(primary, 'a');
     const protocols = () =>
       primary.effects.flatMap((effect) => (effect.type === 'send' ? [effect.message.protocol] : []));
     expect(new Set(protocols())).toEqual(new Set([2]));
-    primary.hear(1, ok(1));
+    primary.hear(1, ok(2));
     primary.hear(2, ASK, SECOND);
     expect(protocols()).toContain(3);
   });

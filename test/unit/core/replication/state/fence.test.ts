@@ -1,10 +1,49 @@
-// Fencing tokens: they grow with the log, and over the rebirths of a shard.
+// Fencing tokens: they grow with the log, over the rebirths of a shard, and when a storage is put back.
 import { describe, expect, it } from 'vitest';
-import { fenceOf, newGroupId } from '../../../../../core/replication/state/fence.ts';
+import {
+  fenceCeiling,
+  fenceOf,
+  generationAbove,
+  newGroupId,
+} from '../../../../../core/replication/state/fence.ts';
 import { DEFAULT_LIMITS } from '../../../../../core/replication/state/limits.ts';
 import { put, Solo } from '../../../../support/solo.ts';
 
+const NOW = Date.UTC(2027);
+const YEAR_MS = 365 * 86_400_000;
+
+/** Of the last of so many writes in a new group. */
+function fenceAfter(writes: number, groupId: string, now: number): number {
+  const group = new Solo({ groupId });
+  group.now = now;
+  const result = Array.from({ length: writes }, () => group.command(put('k', 'x'))).at(-1);
+  return (result?.type === 'stored' && fenceOf(result.etag, groupId)) || Number.NaN;
+}
+
 describe('a fencing token', () => {
+  it('grows when the log begins again at an earlier op', () => {
+    expect(fenceAfter(1, 'm0f', NOW + 1_000)).toBeGreaterThan(fenceAfter(50, 'm0f', NOW));
+  });
+
+  it('grows with a rebirth after the clock was years ahead', () => {
+    const ahead = fenceAfter(1, 'm0f', NOW + 8 * YEAR_MS);
+    expect(fenceAfter(1, newGroupId('0f', 'm0f'), NOW)).toBeGreaterThan(ahead);
+  });
+
+  it.each([
+    ['a first group', 'm0f', 0],
+    ['a group after rebirths', 'm7-0f', 0],
+    ['a group whose clock was ahead', 'm2-0f', 30 * YEAR_MS],
+  ])('continues above those of %s that went on after its export', (_, source, aheadMs) => {
+    const ceiling = fenceCeiling(source, NOW + aheadMs);
+    expect(ceiling).toBeGreaterThan(fenceAfter(1, source, NOW + aheadMs));
+    const restoredAt = NOW + 60_000;
+    const restored = newGroupId('0f', 'm0f', generationAbove(ceiling, restoredAt));
+    const first = fenceAfter(1, restored, restoredAt);
+    expect(first).toBeGreaterThan(fenceAfter(1, source, restoredAt + aheadMs + YEAR_MS));
+    expect(fenceAfter(1, newGroupId('0f', restored), restoredAt)).toBeGreaterThan(first);
+  });
+
   it('grows with every write of a key, also of one entry and after a rebirth', () => {
     const fences: (number | null)[] = [];
     let groupId = newGroupId('0f', null);
@@ -42,7 +81,8 @@ describe('a fencing token', () => {
     const last = (2 ** 38 - 1).toString(36);
     expect(fenceOf(`0-${last}-73`, 'm3j-0f')).toBe(Number.MAX_SAFE_INTEGER);
     expect(fenceOf('0-1-0', 'm3k-0f')).toBeNull();
-    expect(fenceOf(`0-${(2 ** 38).toString(36)}-0`, 'm0f')).toBeNull();
+    expect(fenceOf(`0-${(2 ** 45).toString(36)}-0`, 'm0f')).toBeNull();
+    expect(fenceOf(`0-${Date.UTC(2100).toString(36)}-73`, newGroupId('0f', null, 100))).not.toBeNull();
     expect(DEFAULT_LIMITS.entryItemsMax).toBeLessThanOrEqual(256);
   });
 });

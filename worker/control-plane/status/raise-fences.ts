@@ -1,0 +1,35 @@
+// Lets the fencing tokens of an empty deployment continue above those of the one whose data it is about to get.
+import { generationAbove, generationOf } from '../../../core/replication/state/fence.ts';
+import { mayHold } from '../../../core/sharding/key-owners.ts';
+import { askDirectory, shardMapOf } from '../../api/call-object.ts';
+import type { Call } from '../../api/operation.ts';
+import { Problem } from '../../api/problem.ts';
+import { sleep } from '../../runtime/waiting.ts';
+import { forgetAll } from './repair-calls.ts';
+
+/** An edge's map is less than two seconds old while the Directory answers. */
+const MAP_WAIT_MS = 10_000;
+const MAP_POLL_MS = 100;
+
+/**
+ * Replaces each key-value group whose tokens would not be above `ceiling` by a new, empty one. A repeat does nothing.
+ * Resolves once this edge has the new map.
+ */
+export async function raiseFences(call: Call<unknown, unknown>, ceiling: number): Promise<void> {
+  const generation = generationAbove(ceiling, Date.now());
+  const readMap = () => askDirectory(call, 'read the shard map', (directory) => directory.shardMap());
+  const low = (await readMap()).groups.filter(
+    (group) => mayHold(group, 'pairs') && generationOf(group.groupId) < generation,
+  );
+  for (const group of low) {
+    await askDirectory(call, 'record a rebirth', (directory) =>
+      directory.rebirth(group.shard, group.groupId, call.role ?? 'admin', generation),
+    );
+  }
+  await Promise.all(low.map((group) => forgetAll(call, group)));
+  const { epoch } = await readMap();
+  for (let waitedMs = 0; (await shardMapOf(call)).epoch < epoch; waitedMs += MAP_POLL_MS) {
+    if (waitedMs >= MAP_WAIT_MS) throw new Problem('directory-unavailable', 'Cannot read the new shard map');
+    await sleep(MAP_POLL_MS);
+  }
+}
