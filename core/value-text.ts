@@ -9,16 +9,23 @@ declare const btoa: (binary: string) => string;
 export type ValueText = { readonly value: string } | { readonly valueBase64: string };
 
 const PIECE = 0x8000;
+const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
 /** O(bytes). */
 export function valueText(bytes: Uint8Array): ValueText {
   try {
-    return { value: new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes) };
+    return { value: utf8.decode(bytes) };
   } catch {
-    let binary = '';
-    for (let at = 0; at < bytes.byteLength; at += PIECE) {
-      binary += String.fromCharCode(...bytes.subarray(at, at + PIECE));
-    }
-    return { valueBase64: btoa(binary) };
+    return { valueBase64: base64Of(bytes) };
   }
+}
+
+/** workerd has `toBase64`, which is many times as fast. */
+export function base64Of(bytes: Uint8Array & { toBase64?(): string }): string {
+  if (bytes.toBase64) return bytes.toBase64();
+  let binary = '';
+  for (let at = 0; at < bytes.byteLength; at += PIECE) {
+    binary += String.fromCharCode(...bytes.subarray(at, at + PIECE));
+  }
+  return btoa(binary);
 }

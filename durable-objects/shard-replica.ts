@@ -14,6 +14,8 @@ import type {
   EdgeHeader,
   GatheredAnswer,
   GatheredRequest,
+  KvExportAnswer,
+  KvExportRequest,
   KvFoldAnswer,
   KvFoldRequest,
   KvNamesAnswer,
@@ -45,6 +47,7 @@ import { checked, checkStaged } from './shard-replica/chunk-hash.ts';
 import { countPurged, countSelected } from './shard-replica/count-purged.ts';
 import { runGathered } from './shard-replica/gathered.ts';
 import { foldKv } from './shard-replica/kv-aggregate.ts';
+import { exportKv } from './shard-replica/kv-export.ts';
 import { listNames } from './shard-replica/kv-names.ts';
 import { readKv } from './shard-replica/kv-open.ts';
 import { pageKv } from './shard-replica/kv-page.ts';
@@ -202,6 +205,10 @@ export class ShardReplica
 
   kvFold(request: KvFoldRequest): Promise<KvFoldAnswer> {
     return this.#relay.whole('kvFold', request, (replica) => foldKv(replica, this.#readChunk, request));
+  }
+
+  kvExport(request: KvExportRequest): Promise<KvExportAnswer> {
+    return this.#relay.whole('kvExport', request, (replica) => exportKv(replica, this.#store, request));
   }
 
   async stage(to: MemberAddress, header: EdgeHeader, hash: string, bytes: Uint8Array): Promise<StageAnswer> {

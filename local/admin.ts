@@ -1,5 +1,5 @@
 // The commands of `roundel` that talk to an edge, here or deployed. Each loads what it needs when it is called.
-import { Command, InvalidArgumentError } from 'commander';
+import { Command, InvalidArgumentError, Option } from 'commander';
 import type { ApiClient } from '../worker/api/client.ts';
 import type { Output } from './admin/look.ts';
 import { ROUNDEL } from './support/repository.ts';
@@ -235,6 +235,31 @@ command(
   'rollback <version>',
   'Uses the content of an earlier version again.',
   async (api, output, _, [version = '']) => (await change()).rollBack(api, output, whole(version)),
+);
+
+command<{ consistency: string }>(
+  program,
+  'export <file>',
+  'Saves all key-value data and the configuration, secrets included. A name ending in .gz is compressed.',
+  async (api, output, { consistency }, [file = '']) =>
+    (await import('./admin/export.ts')).exportTo(api, output, file, consistency),
+  (made) =>
+    made.addOption(
+      new Option('--consistency <level>', 'any: from whichever replica answers, also without a majority')
+        .choices(['linearizable', 'any'])
+        .default('linearizable'),
+    ),
+);
+command<{ config: boolean; dryRun?: boolean }>(
+  program,
+  'restore <file>',
+  'Verifies an export, then fills a deployment without key-value data from it. Run it again if it was interrupted.',
+  async (api, output, { config, dryRun = false }, [file = '']) =>
+    (await import('./admin/restore.ts')).restoreFrom(api, output, file, { config, dryRun }),
+  (made) =>
+    made
+      .option('--no-config', 'keep the configuration in use')
+      .option('--dry-run', 'only verify the file and its configuration'),
 );
 
 command(program, 'metrics', "Everything that is counted, in Prometheus's format.", async (api, output) =>

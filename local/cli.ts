@@ -18,6 +18,8 @@ Of an edge that runs here, or of another with --url and --token (ROUNDEL_URL, RO
   drain, disable, enable POOL/BACKEND
   kv             get, put, delete, list, watch, namespaces, groups: key-value data
   config         get, check, diff, put, history, rollback
+  export FILE    saves all key-value data and the configuration
+  restore FILE   fills an empty deployment from an export
   api            any call of the API
 
 roundel <command> --help tells more; --version prints the version.
@@ -30,7 +32,7 @@ const PROGRAMS: Readonly<Record<string, () => Promise<unknown>>> = {
 };
 
 const OF_AN_EDGE = new Set(
-  'status health shards stats top cache events metrics explain purge drain disable enable kv config api'.split(
+  'status health shards stats top cache events metrics explain purge drain disable enable kv config export restore api'.split(
     ' ',
   ),
 );

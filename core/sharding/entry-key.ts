@@ -22,6 +22,12 @@ export function kvRoom(namespace: string, group: string | undefined): string {
   return group === undefined ? namespace : namespace + GROUP_MARK + group;
 }
 
+/** The reverse of `kvRoom`. */
+export function splitRoom(room: string): { readonly namespace: string; readonly group?: string } {
+  const mark = room.indexOf(GROUP_MARK);
+  return mark < 0 ? { namespace: room } : { namespace: room.slice(0, mark), group: room.slice(mark + 1) };
+}
+
 /** The part of a key that decides where it lies: of a pair in a group, the group. O(length). */
 export function placingPart(entryKey: string): string {
   if (!isKvEntryKey(entryKey) || !entryKey.includes(GROUP_MARK)) return entryKey;

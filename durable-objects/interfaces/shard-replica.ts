@@ -1,5 +1,7 @@
 // The calls that a ShardReplica answers. Each member of a group is one object.
 
+import type { ExportConsistency } from '../../core/backup/export-lines.ts';
+import type { ShardLines } from '../../core/backup/shard-lines.ts';
 import type { CacheDecision } from '../../core/cache/decision.ts';
 import type { ReusePolicy } from '../../core/cache/policy.ts';
 import type { Fields } from '../../core/http/fields.ts';
@@ -7,6 +9,7 @@ import type { ByteRange } from '../../core/http/ranges.ts';
 import type { SelectingFields } from '../../core/http/vary.ts';
 import type { LoggedPurge } from '../../core/purging/only-copy.ts';
 import type { ReadNeed } from '../../core/replication/client/read-level.ts';
+import type { FeedCursor } from '../../core/replication/reads/feed.ts';
 import type { NamesPage, NamesWish } from '../../core/replication/reads/names.ts';
 import type {
   BoundNews,
@@ -141,6 +144,14 @@ export interface KvFoldRequest extends Omit<WalkWish, 'limit' | 'eagerBytes' | '
   readonly header: EdgeHeader;
   readonly need: ReadNeed;
   readonly fold: FoldWish;
+}
+
+export interface KvExportRequest {
+  readonly to: MemberAddress;
+  readonly header: EdgeHeader;
+  readonly need: { readonly level: ExportConsistency };
+  /** null: from the start. */
+  readonly from: FeedCursor | null;
 }
 
 /** Work of members that no answer has reported yet. If an answer gets lost, its work is not counted. */
@@ -336,6 +347,8 @@ export type KvFolded =
 
 export type KvFoldAnswer = Answered & (KvFolded | MemberRefusal);
 
+export type KvExportAnswer = Answered & (ShardLines | MemberRefusal);
+
 export interface MemberStatus {
   readonly member: number;
   readonly groupId: string | null;
@@ -383,6 +396,7 @@ export interface ShardReplicaRpc {
   /** A page of namespaces, or of the groups of one. */
   kvNames(request: KvNamesRequest): Promise<KvNamesAnswer>;
   kvFold(request: KvFoldRequest): Promise<KvFoldAnswer>;
+  kvExport(request: KvExportRequest): Promise<KvExportAnswer>;
   /** Stores a chunk of a large body at this member and its peers, before the command that names it. */
   stage(to: MemberAddress, header: EdgeHeader, hash: string, bytes: Uint8Array): Promise<StageAnswer>;
   /** The fetches under this lease and under `more` still run. Earlier releases ignore `more`; those leases expire. */

@@ -1,9 +1,11 @@
-// Sends commands from an object to the shards. After a failure it follows the same rules as the edges.
+// Calls the shards from an object. After a failure it follows the same rules as the edges.
+import { LINES_TRY_MS, type ShardLines } from '../../core/backup/shard-lines.ts';
 import { NO_RUNTIME_RETRIES } from '../../core/overload/backoff.ts';
 import { CALL_LIMITS, CallGate, type Patience, type Ticket } from '../../core/overload/call-gate.ts';
 import type { Random } from '../../core/random.ts';
+import type { FeedCursor } from '../../core/replication/reads/feed.ts';
 import type { CommandResult } from '../../core/replication/state/commands.ts';
-import { protocolOfCommands } from '../../core/replication/state/messages.ts';
+import { PROTOCOL_VERSION, protocolOfCommands } from '../../core/replication/state/messages.ts';
 import { primaryOf } from '../../core/replication/state/quorum.ts';
 import type { Viewstamp } from '../../core/replication/state/viewstamp.ts';
 import {
@@ -13,6 +15,7 @@ import {
   betterHint,
   type FailedTry,
   type GroupCall,
+  isFailure,
   type PrimaryHint,
   thrown,
   unanswered,
@@ -20,9 +23,9 @@ import {
 import { Relays } from '../../core/sharding/relays.ts';
 import type { ShardGroup } from '../interfaces/directory.ts';
 import type {
+  EdgeHeader,
   MemberAddress,
   ShardReplicaRpc,
-  SubmitAnswer,
   SubmitRequest,
 } from '../interfaces/shard-replica.ts';
 import { within } from './within.ts';
@@ -36,7 +39,24 @@ export type Submitted =
       readonly limitMs: number;
       readonly matched?: number | null;
     }
-  | { readonly type: 'failed'; readonly detail: string };
+  | Failed;
+
+interface Failed {
+  readonly type: 'failed';
+  readonly detail: string;
+}
+
+interface Answer {
+  readonly type: string;
+  readonly view: number;
+}
+
+type Send<A> = (stub: ShardReplicaRpc, to: MemberAddress, header: EdgeHeader) => Promise<A>;
+
+/** `wasSent`: an earlier attempt may have been carried out. */
+type Called<A> =
+  | { readonly type: 'answered'; readonly answer: Exclude<A, FailedTry>; readonly wasSent: boolean }
+  | Failed;
 
 /** A primary that takes longer for one attempt is suspected to be down. */
 const TRY_MS = 1_500;
@@ -83,26 +103,56 @@ export class ShardCaller {
     deadlineAt: number,
     counts = false,
   ): Promise<Submitted> {
+    const protocol = protocolOfCommands(requests.map(({ command }) => command));
+    const called = await this.#call(group, mapEpoch, deadlineAt, TRY_MS, (stub, to, header) =>
+      stub.submit({ requests, counts, to, header: { ...header, protocol } }),
+    );
+    if (called.type === 'failed') return called;
+    // An earlier attempt may have purged the entries already, so the number is not known.
+    return called.wasSent ? { ...called.answer, matched: null } : called.answer;
+  }
+
+  /** The next lines of an export, from the primary. */
+  async exportLines(
+    group: ShardGroup,
+    mapEpoch: number,
+    from: FeedCursor | null,
+    deadlineAt: number,
+  ): Promise<ShardLines | Failed> {
+    const called = await this.#call(group, mapEpoch, deadlineAt, LINES_TRY_MS, (stub, to, header) =>
+      stub.kvExport({ to, header, need: { level: 'linearizable' }, from }),
+    );
+    return called.type === 'failed' ? called : called.answer;
+  }
+
+  async #call<A extends Answer>(
+    group: ShardGroup,
+    mapEpoch: number,
+    deadlineAt: number,
+    tryMs: number,
+    send: Send<A>,
+  ): Promise<Called<A>> {
     // No queue here: the caller keeps what has failed, and submits it again.
     const gate =
       this.#gates.get(group.groupId) ?? new CallGate({ ...CALL_LIMITS, queueMax: 0 }, this.#random);
     this.#gates.set(group.groupId, gate);
     const ticket = gate.enter(this.#now());
     if (ticket.state !== 'admitted') return { type: 'failed', detail: 'the shard is overloaded' };
-    const submitted = await this.#untilAnswered(gate, ticket, group, deadlineAt, (call, patience) =>
-      this.#try(group, mapEpoch, call, { requests, counts }, patience),
+    const called = await this.#untilAnswered(gate, ticket, group, deadlineAt, tryMs, (call, patience) =>
+      this.#try(group, mapEpoch, call, send, patience),
     );
-    gate.leave(ticket, submitted.type === 'failed', this.#now());
-    return submitted;
+    gate.leave(ticket, called.type === 'failed', this.#now());
+    return called;
   }
 
-  async #untilAnswered(
+  async #untilAnswered<A extends Answer>(
     gate: CallGate,
     ticket: Ticket,
     group: ShardGroup,
     deadlineAt: number,
-    attempt: (call: GroupCall, patience: Patience) => Promise<SubmitAnswer | FailedTry | null>,
-  ): Promise<Submitted> {
+    tryMs: number,
+    attempt: (call: GroupCall, patience: Patience) => Promise<A | FailedTry | null>,
+  ): Promise<Called<A>> {
     const { groupId, members } = group;
     let call = beginCall(
       this.#hints.get(groupId) ?? { view: 0, primary: 0 },
@@ -112,18 +162,17 @@ export class ShardCaller {
     for (;;) {
       const startedAt = this.#now();
       const leftMs = Math.max(1, deadlineAt - startedAt);
-      const patience = gate.patience(ticket, Math.min(leftMs, TRY_MS), leftMs <= TRY_MS);
+      const patience = gate.patience(ticket, Math.min(leftMs, tryMs), leftMs <= tryMs);
       const answer = (await attempt(call, patience)) ?? unanswered(ticket);
-      if (answer.type === 'threw' && answer.overloaded) gate.overloaded(this.#now());
-      if (answer.type === 'results') {
+      if (!isFailure(answer)) {
         gate.answered(this.#now() - startedAt, this.#now());
         const { view } = answer;
         this.#hints.set(groupId, { view, primary: primaryOf(view, members.length) });
         if (asksRelay(call)) this.#relays.served(groupId, call.target, this.#now());
         else this.#relays.forget(groupId);
-        // An earlier attempt may have purged the entries already, so the number is not known.
-        return !wasSent ? answer : { ...answer, matched: null };
+        return { type: 'answered', answer: answer as Exclude<A, FailedTry>, wasSent };
       }
+      if (answer.type === 'threw' && answer.overloaded) gate.overloaded(this.#now());
       wasSent ||= MAY_HAVE_RUN.has(answer.type);
       if (answer.type === 'not-primary' || answer.type === 'deposed')
         this.#hints.set(group.groupId, betterHint(call.hint, answer));
@@ -135,20 +184,19 @@ export class ShardCaller {
     }
   }
 
-  async #try(
+  async #try<A>(
     group: ShardGroup,
     mapEpoch: number,
     call: GroupCall,
-    asked: Pick<SubmitRequest, 'requests' | 'counts'>,
+    send: Send<A>,
     patience: Patience,
-  ): Promise<SubmitAnswer | FailedTry | null> {
+  ): Promise<A | FailedTry | null> {
     const { target: member, suspects } = call;
     const { stub, to } = memberAt<ShardReplicaRpc>(this.#namespace, group, member, NO_RUNTIME_RETRIES);
-    const protocol = protocolOfCommands(asked.requests.map(({ command }) => command));
-    const known = { protocol, mapEpoch, configVersion: 0, healthEpoch: 0 };
+    const known = { protocol: PROTOCOL_VERSION, mapEpoch, configVersion: 0, healthEpoch: 0 };
     const header = { ...known, suspects, relay: asksRelay(call) };
     try {
-      const running = stub.submit({ ...asked, to, header });
+      const running = send(stub, to, header);
       for (let waitMs = patience(this.#now()); waitMs > 0; waitMs = patience(this.#now())) {
         const answer = await within(running, waitMs);
         if (answer !== null) return answer;

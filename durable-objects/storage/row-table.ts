@@ -122,6 +122,18 @@ export class RowTable {
     return pairsByKey(this.#sql, walk, (address) => this.#body(address));
   }
 
+  /** The keys of pairs begin with "k". */
+  pairRowsAfter(after: string, limit: number): Row[] {
+    return this.#sql
+      .exec<RowColumns>(
+        `SELECT ${ROW_COLUMNS} FROM rows WHERE key > ? AND key < 'l' ORDER BY key LIMIT ?`,
+        after < 'k' ? 'k' : after,
+        limit,
+      )
+      .toArray()
+      .map((columns) => rowOf(columns, (address) => this.#body(address)));
+  }
+
   after(cursor: string | null, limit: number): { rows: RowHead[]; cursor: string | null } {
     const [key, variant] = cursor === null ? ['', ''] : (JSON.parse(cursor) as [string, string]);
     const found = this.#sql

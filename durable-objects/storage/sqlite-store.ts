@@ -199,6 +199,10 @@ export class SqliteStore implements ReplicaStore {
     return this.#rows.pairsByKey(walk);
   }
 
+  pairRowsAfter(after: string, limit: number): Row[] {
+    return this.#rows.pairRowsAfter(after, limit);
+  }
+
   /** All writes of one `persist`, in order. The caller holds the transaction. */
   write(writes: readonly Write[]): void {
     const dedupeRows: DedupeRow[] = [];

@@ -80,7 +80,7 @@ export async function tryConfig(
   return trial.valid;
 }
 
-const faultLines = (errors: DryRun['errors']): string =>
+export const faultLines = (errors: DryRun['errors']): string =>
   errors.map(({ path, message }) => `\n  ${plain(path === '' ? message : `${path}: ${message}`)}`).join('');
 
 function trialText({ valid, errors, diff, preview }: DryRun, file: string, withDiff: boolean): string {

@@ -31,6 +31,7 @@ export class Solo {
       members?: number;
       member?: number;
       incarnation?: number;
+      shard?: number;
       /** Of a group whose members say nothing to one another. */
       groupId?: string;
       limits?: Partial<ReplicaLimits>;
@@ -41,7 +42,7 @@ export class Solo {
     this.limits = { overlayOpsMax: 0, gatherFillsMs: 0, leadMsMax: Infinity, ...options.limits };
     this.store = new MemoryStore({
       groupId: options.groupId ?? 'g1',
-      shard: 0,
+      shard: options.shard ?? 0,
       memberId: this.memberId,
       memberCount: options.members ?? 1,
       incarnation: options.incarnation ?? 1,

@@ -2,6 +2,7 @@
 import { resolve } from 'node:path';
 import type { Command } from 'commander';
 import { repository } from '../../local/support/repository.ts';
+import { addBackupOptions, type BackupFlags, backupTable, runBackup } from './backup/run-backup.ts';
 import { addCacheOptions, type CacheFlags, cacheInputs } from './cache/cache-options.ts';
 import { cachePlots } from './cache/cache-plots.ts';
 import { cacheTable } from './cache/cache-table.ts';
@@ -185,6 +186,17 @@ export const LABS: Readonly<Record<string, Lab>> = {
       'aggregates over all pairs beside single writes',
     ],
     run: shown(runStored, storedTable, ({ numbers }) => [goalsPlot('Stored keys', numbers)]),
+  },
+  backup: {
+    summary: 'time and memory of export and restore with a million pairs beside 100,000, on plain workerd',
+    notInQuick: 'it fills its stores first',
+    addOptions: addBackupOptions,
+    workloads: ['values of 100 bytes in one shard of three replicas', 'single writes beside the export'],
+    run: shown(
+      (flags, own: BackupFlags) => runBackup({ ...own, ...flags }),
+      backupTable,
+      ({ numbers }) => [goalsPlot('Backup', numbers)],
+    ),
   },
   startup: {
     summary: 'processor time and size of the bundle before its first request, on plain workerd',

@@ -1,5 +1,6 @@
 // The client of the admin API, for the command line, the dashboard, the tools and the tests. It runs in Node 20 and in
 // browsers, and imports only types, so that no schema is bundled with it.
+import type { RestoreBegun } from '../../core/api/backup.ts';
 import type { ProblemDocument, Session } from '../../core/api/common.ts';
 import type { ConfigChanged, ConfigHistory, ConfigVersion, DryRun } from '../../core/api/config.ts';
 import type { Explained, ExplainToken, Explanation } from '../../core/api/explain.ts';
@@ -68,6 +69,14 @@ export const kvPath = (namespace: string, key?: string): string =>
 
 /** The entity tag of a configuration version. */
 export const versionTag = (version: number): string => `"v${version}"`;
+
+/** Response headers of a part of an export. The last part has no cursor. */
+export const EXPORT_HEADERS = { cursor: 'roundel-export-cursor', pairs: 'roundel-export-pairs' } as const;
+
+interface BinaryReply extends Reply {
+  readonly headers: { get(name: string): string | null };
+  arrayBuffer(): Promise<ArrayBuffer>;
+}
 
 export type BackendAction = 'drain' | 'enable' | 'disable';
 
@@ -196,6 +205,23 @@ export class ApiClient<R extends Reply = Response> {
   ) => this.json<KeyList>(kvPath(namespace), { query });
   readonly batch = async (namespace: string, ops: readonly object[]) =>
     (await this.#post<{ results: readonly BatchResult[] }>(kvPath(namespace), { ops })).results;
+
+  /** Without a cursor, the first part. `pairs`: how many the export has so far. */
+  async exportPart(this: ApiClient<BinaryReply>, query: { cursor?: string | null; consistency?: string }) {
+    const response = await this.request('/v1/export', { query });
+    const { status, headers } = response;
+    const pairs = headers.get(EXPORT_HEADERS.pairs);
+    if (pairs === null) throw new ApiError(status, `Status ${status}, but no export: not from the admin API`);
+    const bytes = new Uint8Array(await response.arrayBuffer().catch(unanswered));
+    return { bytes, cursor: headers.get(EXPORT_HEADERS.cursor), pairs: Number(pairs) };
+  }
+  /** `id`: the last checksum of the file. */
+  readonly beginRestore = (id: string, fence: number, options: Pick<CallOptions, 'signal'> = {}) =>
+    this.json<RestoreBegun>(`/v1/restores/${id}`, { method: 'PUT', json: { fence }, ...options });
+  /** `body`: as core/backup/write-batch packs it. */
+  readonly restorePairs = (id: string, body: FetchInit['body'], options: Pick<CallOptions, 'signal'> = {}) =>
+    this.text(`/v1/restores/${id}/pairs`, { method: 'POST', body, ...options });
+  readonly finishRestore = (id: string) => this.text(`/v1/restores/${id}/finish`, { method: 'POST' });
 
   /** Without a token, renews the session of the cookie. */
   readonly openSession = (token?: string) =>

@@ -6,6 +6,8 @@ import { prefixOf } from '../isolate/control-prefix.ts';
 import { KV_CALLS } from '../kv/http/kv-calls.ts';
 import { CLOUDFLARE_PURGE_CALLS } from '../purge/cloudflare-purge.ts';
 import { PURGE_CALL } from '../purge/purge-call.ts';
+import { EXPORT_CALL } from './backup/export-call.ts';
+import { RESTORE_CALLS } from './backup/restore-calls.ts';
 import { CONFIG_CALLS } from './config/config-calls.ts';
 import { POOL_CALLS } from './config/pool-calls.ts';
 import { EXPLAIN_CALL } from './explain/explain-call.ts';
@@ -69,6 +71,8 @@ export const OPERATIONS: readonly Operation[] = [
   SHARDS_CALL,
   ...REPAIR_CALLS,
   ...KV_CALLS,
+  EXPORT_CALL,
+  ...RESTORE_CALLS,
   ...TELEMETRY_CALLS,
   HOST_EVENTS_CALL,
   CACHE_USE_CALL,

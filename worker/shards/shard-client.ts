@@ -1,6 +1,7 @@
 // The edge's access to the shards: finds the group of a key, and calls it. A write is repeated with the same id. A
 // value that is absent differs from one that could not be read.
 
+import { LINES_TRY_MS, type ShardLines } from '../../core/backup/shard-lines.ts';
 import type { ReusePolicy } from '../../core/cache/policy.ts';
 import type { Fields } from '../../core/http/fields.ts';
 import type { SelectingFields } from '../../core/http/vary.ts';
@@ -12,6 +13,7 @@ import {
   type ReadNeed,
   type ReadWish,
 } from '../../core/replication/client/read-level.ts';
+import type { FeedCursor } from '../../core/replication/reads/feed.ts';
 import type { CopyTerms, PageWish } from '../../core/replication/state/client-requests.ts';
 import type { CommandResult, FillToken } from '../../core/replication/state/commands.ts';
 import { PROTOCOL_VERSION } from '../../core/replication/state/messages.ts';
@@ -286,6 +288,21 @@ export class ShardClient {
     wish: ReadWish,
   ): Promise<KvTotals | ShardFailure | ReducerFailed> {
     return kvTotals(this.#caller, map, pairs, wish);
+  }
+
+  /** The next lines of an export. */
+  async kvExport(
+    group: ShardGroup,
+    level: 'linearizable' | 'any',
+    from: FeedCursor | null,
+  ): Promise<ShardLines | ShardFailure> {
+    const outcome = await this.#caller.call(
+      group,
+      LINES_TRY_MS + READ_DEADLINE_MS,
+      (member, to, header) => member.kvExport({ to, header, need: { level }, from }),
+      { anyMember: level === 'any', isTypical: false, tryMs: LINES_TRY_MS },
+    );
+    return outcome.type === 'failed' ? unavailable(outcome.detail) : outcome.answer;
   }
 
   /**

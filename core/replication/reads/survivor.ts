@@ -16,9 +16,14 @@ const READ_BYTES = 1024 * 1024;
  * the whole log applied, writes of unknown outcome included. O(overlay + unapplied items) then, otherwise O(members).
  */
 export function survivingState(step: Step): Step {
+  return isMajorityLost(step.state) ? withWholeLog(step) : step;
+}
+
+/** The step itself if it has applied its whole log, otherwise one with a copy of the state that has. */
+export function withWholeLog(step: Step): Step {
   const { state, store, nowMs, outputs } = step;
   const { head, log, overlay } = state;
-  if (head.applied === log.last.op || state.isInstalling || !isMajorityLost(state)) return step;
+  if (head.applied === log.last.op || state.isInstalling) return step;
   const copy = {
     ...state,
     primary: null,

@@ -248,6 +248,8 @@ export interface ReplicaStore {
   pairsByKey(walk: PairWalk): WalkedRow[];
   /** Up to `limit` key-value rows of any namespace with keys from `from` on, in the order of the keys. */
   pairsFrom(from: string, limit: number): RowHead[];
+  /** Up to `limit` key-value rows of any namespace, in the order of their keys, after the key `after`. */
+  pairRowsAfter(after: string, limit: number): Row[];
 }
 
 export interface PairWalk {

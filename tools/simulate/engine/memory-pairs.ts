@@ -1,7 +1,7 @@
 // The pairs of a namespace among all rows in memory, in the two orders that a store has.
 import { bodyBytes } from '../../../core/replication/state/sizes.ts';
 import type { PairHead, PairWalk, Row, WalkedRow } from '../../../core/replication/state/store.ts';
-import { isPairUnder, nameOf } from '../../../core/sharding/entry-key.ts';
+import { isKvEntryKey, isPairUnder, nameOf } from '../../../core/sharding/entry-key.ts';
 import { compareTexts } from '../../../core/sharding/text-order.ts';
 
 function pairsOf(rows: readonly Row[], namespace: string, prefix: string): Row[] {
@@ -31,4 +31,11 @@ export function pairsByKey(
     .sort((a, b) => compareTexts(a.key, b.key))
     .slice(0, limit)
     .map((row) => ({ ...row, bodyBytes: bodyBytes(row.value.body) }));
+}
+
+/** Of all namespaces. `after`: the key of an entry. */
+export function pairRowsAfter(rows: readonly Row[], after: string): Row[] {
+  return rows
+    .filter(({ key }) => isKvEntryKey(key) && compareTexts(key, after) > 0)
+    .sort((a, b) => compareTexts(a.key, b.key));
 }

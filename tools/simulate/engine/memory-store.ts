@@ -34,7 +34,7 @@ import { compareViewstamps, isNewer, type Viewstamp } from '../../../core/replic
 import { isKvEntryKey } from '../../../core/sharding/entry-key.ts';
 import { compareTexts } from '../../../core/sharding/text-order.ts';
 import { evictablePairs, expiredPairs, expiredResponses, nextExpiryOf } from './memory-expiry.ts';
-import { pairsByKey, pairsByName } from './memory-pairs.ts';
+import { pairRowsAfter, pairsByKey, pairsByName } from './memory-pairs.ts';
 import {
   appliedOf,
   clearRange,
@@ -276,6 +276,10 @@ export class MemoryStore implements ReplicaStore {
 
   pairsByKey(walk: PairWalk): WalkedRow[] {
     return pairsByKey(this.everyRow(), walk);
+  }
+
+  pairRowsAfter(after: string, limit: number): Row[] {
+    return pairRowsAfter(this.everyRow(), after).slice(0, limit);
   }
 
   /** All writes of one `persist`, in order. */

@@ -1,0 +1,9 @@
+// Responses of a restore.
+import * as z from 'zod';
+import type { Infer } from './common.ts';
+
+export const restoreBegunSchema = z
+  .object({ resumed: z.boolean().meta({ description: 'A restore of this file was under way already.' }) })
+  .meta({ id: 'RestoreBegun' });
+
+export type RestoreBegun = Infer<typeof restoreBegunSchema>;

@@ -1,0 +1,128 @@
+// The lines of an export file (docs/backup.md), each one JSON object, and how the items of a shard's feed become lines.
+import type { FeedItem } from '../replication/reads/feed.ts';
+import type { Row } from '../replication/state/store.ts';
+import { NAMESPACE, nameOf, roomOf, splitRoom } from '../sharding/entry-key.ts';
+import { base64Of, valueText } from '../value-text.ts';
+
+export const EXPORT_FORMAT = 1;
+
+/** A survivor of a lost majority answers only at `any`. */
+export type ExportConsistency = 'linearizable' | 'any';
+
+export interface ExportHeader {
+  readonly roundel: typeof EXPORT_FORMAT;
+  readonly startedAt: number;
+  readonly consistency: ExportConsistency;
+  readonly shards: readonly number[];
+  /** As it was written, secrets included. */
+  readonly config: object;
+}
+
+export interface ExportEnd {
+  readonly end: true;
+  readonly endedAt: number;
+  /** No fencing token given out before the end is higher. */
+  readonly fence: number;
+}
+
+export interface PairAddress {
+  readonly namespace: string;
+  readonly group?: string;
+  readonly key: string;
+}
+
+export interface PairFields extends PairAddress {
+  /** Content type, Workers KV metadata and Redis type. */
+  readonly meta: object;
+  readonly tags?: readonly string[];
+  /** By the wall clock. */
+  readonly expiresAt?: number;
+  readonly hold?: true;
+}
+
+export type GonePair = PairAddress & { readonly gone: true };
+
+export type ExportedWrite = GonePair | (PairFields & { readonly value: Uint8Array });
+
+/** `changed`: written during the export, so the key may have an earlier line. */
+export type PairLine = PairFields & { readonly changed?: true } & (
+    | { readonly value: string }
+    | { readonly valueBase64: string }
+    /** `chunk` lines follow. */
+    | { readonly bytes: number }
+  );
+
+export type ExportLine =
+  | ExportHeader
+  /** The lines of this shard follow. If it comes again, its earlier lines are void. */
+  | { readonly shard: number }
+  | PairLine
+  | { readonly chunk: string }
+  | GonePair
+  /** Voids the shard's earlier pairs under `tag:NAME` or `namespace:NAME`. */
+  | { readonly purge: string }
+  | ExportEnd;
+
+/** The last line of a part. `sha256` covers the previous part's `sha256` and this part's other lines. */
+export const checksumLine = (part: number, sha256: string): string => `${JSON.stringify({ part, sha256 })}\n`;
+
+export const lineOf = (line: ExportLine): string => `${JSON.stringify(line)}\n`;
+
+/** Pairs in rooms that no namespace can name are Roundel's own, and are not exported. */
+export const isUsersPair = (entryKey: string): boolean => NAMESPACE.test(addressOf(entryKey).namespace);
+
+/** `wallTime` converts the group's time. */
+export function feedLine(item: FeedItem, shard: number, wallTime: (t: number) => number): string {
+  switch (item.type) {
+    case 'start':
+      return lineOf({ shard });
+    case 'pair':
+      return isUsersPair(item.row.key) ? pairLine(item.row, item.isChange, wallTime) : '';
+    case 'chunk':
+      return `{"chunk":"${base64Of(item.bytes)}"}\n`;
+    case 'gone':
+      return isUsersPair(item.key) ? lineOf({ ...addressOf(item.key), gone: true }) : '';
+    case 'purge':
+      return lineOf({ purge: item.scope });
+  }
+}
+
+function pairLine(row: Row, isChange: boolean, wallTime: (t: number) => number): string {
+  const { key, tags, expireAt, isHeld, value } = row;
+  const { body } = value;
+  const fields = JSON.stringify({
+    ...addressOf(key),
+    changed: isChange || undefined,
+    tags: tags.length === 0 ? undefined : tags,
+    expiresAt: expireAt === null ? undefined : Math.ceil(wallTime(expireAt)),
+    hold: isHeld,
+    ...(body.type === 'inline' ? valueText(body.bytes) : { bytes: body.bytes }),
+  });
+  // The meta is JSON already.
+  return `${fields.slice(0, -1)},"meta":${value.meta}}\n`;
+}
+
+function addressOf(entryKey: string): PairAddress {
+  return { ...splitRoom(roomOf(entryKey)), key: nameOf(entryKey) };
+}
+
+/** What is wrong with the fields of a pair or a removal, apart from the value; null if nothing is. */
+export function pairProblem(pair: Readonly<Record<string, unknown>>): string | null {
+  const { namespace, group, key, gone, meta, tags = [], expiresAt = 0, hold = true } = pair;
+  if (typeof namespace !== 'string' || !NAMESPACE.test(namespace)) return '"namespace" is not a namespace';
+  if (group !== undefined && !isName(group)) return '"group" is not a name';
+  if (!isName(key)) return '"key" is not a name';
+  if (gone !== undefined) return gone === true ? null : '"gone" is not true';
+  if (typeof (meta as { contentType?: unknown } | null | undefined)?.contentType !== 'string') {
+    return '"meta" has no "contentType"';
+  }
+  if (!Array.isArray(tags) || !tags.every((tag) => isName(tag) && !tag.includes(','))) {
+    return '"tags" is not a list of tags';
+  }
+  if (!Number.isSafeInteger(expiresAt)) return '"expiresAt" is not a time';
+  return hold === true ? null : '"hold" is not true';
+}
+
+/** Half of a surrogate pair cannot be stored. */
+const isName = (text: unknown): text is string =>
+  typeof text === 'string' && text !== '' && !/\p{Cs}/u.test(text);

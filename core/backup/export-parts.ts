@@ -1,0 +1,164 @@
+// Puts an export together part by part: the header, then one shard after the other, then the end. A cursor is the whole
+// state between two parts, so a failed request is simply made again. The caller asks the shard and computes SHA-256.
+import { concat } from '../cache/segments.ts';
+import { hexOf } from '../hex.ts';
+import type { FeedCursor } from '../replication/reads/feed.ts';
+import { mixHash } from '../replication/state/digest.ts';
+import { type Holder, mayHold } from '../sharding/key-owners.ts';
+import { checksumLine, EXPORT_FORMAT, type ExportConsistency, lineOf } from './export-lines.ts';
+import type { ShardLines } from './shard-lines.ts';
+
+declare const TextEncoder: new () => { encode(text: string): Uint8Array };
+declare const btoa: (binary: string) => string;
+declare const atob: (base64: string) => string;
+
+export interface ExportPart {
+  readonly type: 'part';
+  readonly bytes: Uint8Array;
+  /** null: the file is complete. */
+  readonly cursor: string | null;
+  /** Scanned so far. */
+  readonly pairs: number;
+}
+
+export interface ExportFailure {
+  readonly type: 'failed';
+  /** True: this export cannot be completed. False: ask again with the same cursor. */
+  readonly isFinal: boolean;
+  readonly detail: string;
+}
+
+/** A part that lacks only its checksum. */
+export interface DraftPart {
+  readonly type: 'draft';
+  readonly hashed: Uint8Array;
+  /** Takes the SHA-256 of `hashed`. */
+  sealed(digest: ArrayBuffer): ExportPart;
+}
+
+/** The call to a shard from which the next part is made. */
+export interface NextLines<Group> {
+  readonly type: 'ask';
+  readonly group: Group;
+  readonly consistency: ExportConsistency;
+  readonly from: FeedCursor | null;
+  draft(lines: ShardLines, nowMs: number): DraftPart | ExportFailure;
+}
+
+interface ExportedGroup extends Holder {
+  readonly shard: number;
+  readonly groupId: string;
+}
+
+interface Chain {
+  /** Number and checksum of the last part. */
+  readonly part: number;
+  readonly sha256: string;
+}
+
+interface Progress {
+  readonly consistency: ExportConsistency;
+  /** Digest of the groups' ids. */
+  readonly groups: number;
+  /** Of the groups that are complete. */
+  readonly done: { readonly groups: number; readonly pairs: number; readonly fence: number };
+  /** Of the next one. `stalled`: parts since its scan last moved. */
+  readonly next: {
+    readonly feed: FeedCursor | null;
+    readonly pairs: number;
+    readonly starts: number;
+    readonly stalled: number;
+  };
+}
+
+const NOT_BEGUN: Progress['next'] = { feed: null, pairs: 0, starts: 0, stalled: 0 };
+const STARTS_MAX = 4;
+/** Room for a full shard of changes. */
+const STALLED_PARTS_MAX = 1_000;
+
+export function firstDraft(
+  all: readonly ExportedGroup[],
+  config: object,
+  consistency: ExportConsistency,
+  nowMs: number,
+): DraftPart {
+  const groups = withPairs(all);
+  const shards = groups.map(({ shard }) => shard);
+  const header = lineOf({ roundel: EXPORT_FORMAT, startedAt: nowMs, consistency, shards, config });
+  const done = { groups: 0, pairs: 0, fence: 0 };
+  const progress = { consistency, groups: digestOf(groups), done, next: NOT_BEGUN };
+  return draftOf({ part: 0, sha256: '' }, [encode(header)], progress, 0);
+}
+
+export function nextLines<Group extends ExportedGroup>(
+  all: readonly Group[],
+  cursor: string,
+): NextLines<Group> | ExportFailure {
+  const read = readCursor(cursor);
+  if (read === null) return final('the cursor is not that of an export');
+  const [chain, progress] = read;
+  const groups = withPairs(all);
+  const group = groups[progress.done.groups];
+  // Going on with a reborn group would export it as empty.
+  if (group === undefined || digestOf(groups) !== progress.groups) {
+    return final('a shard was replaced during the export');
+  }
+  const draft = (lines: ShardLines, nowMs: number): DraftPart | ExportFailure => {
+    const { done, next } = progress;
+    const pairs = lines.starts > 0 ? lines.pairs : next.pairs + lines.pairs;
+    const total = done.pairs + pairs;
+    if (lines.isCurrent) {
+      const after = { groups: done.groups + 1, pairs: total, fence: Math.max(done.fence, lines.fence) };
+      if (after.groups < groups.length) {
+        return draftOf(chain, [lines.bytes], { ...progress, done: after, next: NOT_BEGUN }, total);
+      }
+      const end = lineOf({ end: true, endedAt: nowMs, fence: after.fence });
+      return draftOf(chain, [lines.bytes, encode(end)], null, total);
+    }
+    const starts = next.starts + lines.starts;
+    const stalled = lines.cursor.scanned === next.feed?.scanned ? next.stalled + 1 : 0;
+    if (starts > STARTS_MAX || stalled > STALLED_PARTS_MAX) {
+      return final(`shard ${group.shard} changes faster than the export can follow`);
+    }
+    const further = { feed: lines.cursor, pairs, starts, stalled };
+    return draftOf(chain, [lines.bytes], { ...progress, next: further }, total);
+  };
+  return { type: 'ask', group, consistency: progress.consistency, from: progress.next.feed, draft };
+}
+
+export function withPairs<Group extends Holder>(groups: readonly Group[]): Group[] {
+  return groups.filter((group) => mayHold(group, 'pairs'));
+}
+
+function draftOf(before: Chain, lines: Uint8Array[], progress: Progress | null, pairs: number): DraftPart {
+  return {
+    type: 'draft',
+    hashed: concat([encode(before.sha256), ...lines]),
+    sealed(digest) {
+      const chain = { part: before.part + 1, sha256: hexOf(new Uint8Array(digest)) };
+      const bytes = concat([...lines, encode(checksumLine(chain.part, chain.sha256))]);
+      return { type: 'part', bytes, cursor: progress && cursorOf(chain, progress), pairs };
+    },
+  };
+}
+
+const encode = (text: string): Uint8Array => new TextEncoder().encode(text);
+const final = (detail: string): ExportFailure => ({ type: 'failed', isFinal: true, detail });
+const digestOf = (groups: readonly ExportedGroup[]): number =>
+  groups.reduce((hash, { groupId }) => mixHash(hash, groupId), 0);
+
+/** Base64url and a digest, which catches a damaged cursor. Only the admin can send one, so it needs no signature. */
+function cursorOf(chain: Chain, progress: Progress): string {
+  const ascii = JSON.stringify([chain, progress]).replace(
+    /[^ -~]/g,
+    (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`,
+  );
+  const text = btoa(ascii).replaceAll('+', '-').replaceAll('/', '_').replaceAll('=', '');
+  return `${text}.${mixHash(EXPORT_FORMAT, text)}`;
+}
+
+function readCursor(cursor: string): [Chain, Progress] | null {
+  const [text = ''] = cursor.split('.');
+  if (cursor !== `${text}.${mixHash(EXPORT_FORMAT, text)}`) return null;
+  return JSON.parse(atob(text.replaceAll('-', '+').replaceAll('_', '/')));
+}

@@ -1,0 +1,93 @@
+// A stretch of one shard's feed as lines of an export. A member collects it in short turns, so that writes hardly wait.
+import { type FeedCursor, type FeedRoom, feedPage } from '../replication/reads/feed.ts';
+import { isWithinBound } from '../replication/reads/freshness.ts';
+import { withWholeLog } from '../replication/reads/survivor.ts';
+import { fenceCeiling } from '../replication/state/fence.ts';
+import { groupTime, ownTime } from '../replication/state/group-time.ts';
+import type { ReplicaState } from '../replication/state/replica-state.ts';
+import { beginStep } from '../replication/state/step.ts';
+import type { ReplicaStore } from '../replication/state/store.ts';
+import { type ExportConsistency, feedLine } from './export-lines.ts';
+
+declare const TextEncoder: new () => { encode(text: string): Uint8Array };
+
+export interface ShardLines {
+  readonly type: 'lines';
+  readonly bytes: Uint8Array;
+  readonly cursor: FeedCursor;
+  /** The lines up to here are the shard's state at one instant. */
+  readonly isCurrent: boolean;
+  /** How often the feed started within these lines. */
+  readonly starts: number;
+  /** Found by the scan, since the last start if there was one. */
+  readonly pairs: number;
+  /** No fencing token of the group is higher. */
+  readonly fence: number;
+}
+
+export interface LinesRoom {
+  readonly turn: FeedRoom;
+  readonly turns: number;
+  /** Exceeded by one turn at most. */
+  readonly characters: number;
+}
+
+/** A turn takes less than a millisecond, and a call ends well before its caller gives up. */
+const ROOM: LinesRoom = { turn: { rows: 64, bytes: 256 * 1024 }, turns: 64, characters: 2 * 1024 * 1024 };
+
+/** How long a caller waits for one member. One with much to do takes its time between the turns. */
+export const LINES_TRY_MS = 4_000;
+
+export class ShardLinesCollector {
+  readonly #room: LinesRoom;
+  readonly #consistency: ExportConsistency;
+  #cursor: FeedCursor | null;
+  /** The last copy with the whole log applied, and of which state it is. */
+  #whole: { readonly of: string; readonly state: ReplicaState } | null = null;
+  #text = '';
+  #turns = 0;
+  #starts = 0;
+  #pairs = 0;
+
+  constructor(from: FeedCursor | null, consistency: ExportConsistency, room = ROOM) {
+    this.#consistency = consistency;
+    this.#cursor = from;
+    this.#room = room;
+  }
+
+  /** Call it between steps until it returns the lines. 'behind': another member must be asked. */
+  turn(state: ReplicaState, store: ReplicaStore, nowMs: number): ShardLines | 'more' | 'behind' {
+    const page = feedPage(this.#shown(state, store, nowMs), store, this.#cursor, this.#room.turn, nowMs);
+    if (page === null) return 'behind';
+    const { cursor, isCurrent } = page;
+    const { shard, groupId } = state.identity;
+    const wallTime = (t: number) => ownTime(state, t);
+    for (const item of page.items) {
+      const line = feedLine(item, shard, wallTime);
+      this.#text += line;
+      if (item.type === 'pair' && !item.isChange && line !== '') this.#pairs += 1;
+      if (item.type === 'start') [this.#starts, this.#pairs] = [this.#starts + 1, 0];
+    }
+    this.#cursor = cursor;
+    this.#turns += 1;
+    if (!isCurrent && this.#turns < this.#room.turns && this.#text.length < this.#room.characters)
+      return 'more';
+    const bytes = new TextEncoder().encode(this.#text);
+    const fence = fenceCeiling(groupId, Math.max(state.log.lastT, groupTime(state, nowMs)));
+    return { type: 'lines', bytes, cursor, isCurrent, starts: this.#starts, pairs: this.#pairs, fence };
+  }
+
+  /**
+   * A member that is cut off cannot learn what is committed, and the rebirth after a rescue erases it. So it shows its
+   * whole log: all acknowledged writes that it has, and some of unknown outcome.
+   */
+  #shown(state: ReplicaState, store: ReplicaStore, nowMs: number): ReplicaState {
+    if (this.#consistency !== 'any' || state.isInstalling || isWithinBound(state, nowMs)) return state;
+    const { head, log } = state;
+    if (head.applied === log.last.op) return state;
+    const of = `${head.applied} ${log.before.op} ${log.last.view} ${log.last.op}`;
+    if (this.#whole?.of !== of)
+      this.#whole = { of, state: withWholeLog(beginStep(state, store, nowMs)).state };
+    return this.#whole.state;
+  }
+}

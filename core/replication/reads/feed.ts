@@ -1,0 +1,273 @@
+// The feed: all pairs of a group, page by page, while writes go on. It scans the rows in key order and follows the log
+// for the keys that it has passed. Applied in order, its items give the group's pairs as they were at the last page.
+//
+// The log comes first in each page, so the scan only sees the state at the cursor's op. Nothing is pinned: any member
+// that is far enough can continue from a cursor, and one that no longer has the log for it starts over.
+import { isKvEntryKey } from '../../sharding/entry-key.ts';
+import { compareTexts } from '../../sharding/text-order.ts';
+import type { Command } from '../state/commands.ts';
+import { readTime } from '../state/group-time.ts';
+import type { LogEntry } from '../state/log-entry.ts';
+import { readLog, viewstampAt } from '../state/op-log.ts';
+import { readInvalidation, readRows } from '../state/overlay.ts';
+import { scopeOf } from '../state/purge-scope.ts';
+import type { ReplicaState } from '../state/replica-state.ts';
+import { visibilityOf } from '../state/row-visibility.ts';
+import type { ReplicaStore, Row } from '../state/store.ts';
+import { sameViewstamp, type Viewstamp } from '../state/viewstamp.ts';
+
+export interface FeedCursor {
+  /** The log has been followed up to this op... */
+  readonly at: Viewstamp;
+  /** ...and through this many mentions of the next one. */
+  readonly mentions: number;
+  /** Items have shown the state after this op, so a member that has applied less cannot continue. */
+  readonly shows: number;
+  /** The last key of the scan; '' = none yet, null = the scan is complete. */
+  readonly scanned: string | null;
+  /** The large value whose chunks are being sent. */
+  readonly value: SentValue | null;
+}
+
+interface SentValue {
+  readonly key: string;
+  readonly op: number;
+  readonly item: number;
+  readonly nextChunk: number;
+}
+
+export type FeedItem =
+  /** Voids all earlier items. */
+  | { readonly type: 'start' }
+  /** Inline bodies must be read in the turn of the page. `isChange`: the key may have come before. */
+  | { readonly type: 'pair'; readonly row: Row; readonly isChange: boolean }
+  /** Of the last pair. If that is replaced meanwhile, `gone` comes instead of its other chunks. */
+  | { readonly type: 'chunk'; readonly bytes: Uint8Array }
+  | { readonly type: 'gone'; readonly key: string }
+  /** Voids the earlier pairs that the scope covers. */
+  | { readonly type: 'purge'; readonly scope: string };
+
+export interface FeedPage {
+  readonly items: readonly FeedItem[];
+  readonly cursor: FeedCursor;
+  /** The items up to here are the group's present state. The feed can still be followed further. */
+  readonly isCurrent: boolean;
+}
+
+/** A page ends when it has looked at this many rows or bytes, the log's included. It always makes progress. */
+export interface FeedRoom {
+  readonly rows: number;
+  readonly bytes: number;
+}
+
+type Mention =
+  | { readonly type: 'write' | 'touch'; readonly key: string }
+  | { readonly type: 'purge'; readonly scope: string; readonly item: number };
+
+/** Call it between steps. null: this member cannot continue yet. O(room + rows in memory + one log entry). */
+export function feedPage(
+  state: ReplicaState,
+  store: ReplicaStore,
+  from: FeedCursor | null,
+  room: FeedRoom,
+  nowMs: number,
+): FeedPage | null {
+  if (state.isInstalling) return null;
+  const isBehind = from !== null && state.head.applied < from.shows;
+  // An only copy has nobody to catch up with: its storage was set back.
+  if (isBehind && state.identity.memberCount > 1) return null;
+  const known = from === null || isBehind ? undefined : viewstampAt(state, store, from.at.op);
+  const continues = from !== null && known !== undefined && sameViewstamp(known, from.at);
+  return new PageMaker(state, store, continues ? from : null, room, readTime(state, nowMs)).page();
+}
+
+class PageMaker {
+  readonly #state: ReplicaState;
+  readonly #store: ReplicaStore;
+  readonly #t: number;
+  readonly #left: { rows: number; bytes: number };
+  readonly #items: FeedItem[] = [];
+  /** Keys whose present state is in this page. */
+  readonly #told = new Set<string>();
+  #cursor: { -readonly [Field in keyof FeedCursor]: FeedCursor[Field] };
+
+  constructor(state: ReplicaState, store: ReplicaStore, from: FeedCursor | null, room: FeedRoom, t: number) {
+    this.#state = state;
+    this.#store = store;
+    this.#t = t;
+    this.#left = { ...room };
+    this.#cursor = from === null ? this.#start() : { ...from, shows: state.head.applied };
+  }
+
+  page(): FeedPage {
+    this.#sendChunks();
+    this.#followLog();
+    if (this.#isAtLogEnd) this.#scan();
+    const cursor = this.#cursor;
+    const isCurrent = this.#isAtLogEnd && cursor.scanned === null && cursor.value === null;
+    return { items: this.#items, cursor, isCurrent };
+  }
+
+  get #isAtLogEnd(): boolean {
+    return this.#cursor.at.op === this.#state.head.applied;
+  }
+
+  get #isFull(): boolean {
+    return this.#left.rows <= 0 || this.#left.bytes <= 0;
+  }
+
+  #start(): FeedCursor {
+    const { appliedView: view, head } = this.#state;
+    this.#items.push({ type: 'start' });
+    return { at: { view, op: head.applied }, mentions: 0, shows: head.applied, scanned: '', value: null };
+  }
+
+  #followLog(): void {
+    while (!this.#isAtLogEnd && !this.#isFull) {
+      const bytesMax = this.#left.bytes;
+      for (const entry of readLog(this.#state, this.#store, this.#cursor.at.op + 1, bytesMax)) {
+        if (this.#isAtLogEnd || !this.#follow(entry)) return;
+      }
+      if (!this.#isAtLogEnd) this.#left.bytes -= bytesMax;
+    }
+  }
+
+  /** False if the page ends within the entry, or the feed starts over. */
+  #follow(entry: LogEntry): boolean {
+    const cursor = this.#cursor;
+    const mentions = entry.items.flatMap(({ command }, item) => mentionsOf(command, item));
+    for (const mention of mentions.slice(cursor.mentions)) {
+      if (this.#isFull) return false;
+      cursor.mentions += 1;
+      if (mention.type !== 'purge') this.#tellChange(mention.key, mention.type === 'touch' ? null : entry.op);
+      else if (!this.#tellPurge(mention.scope, entry.op, mention.item)) return false;
+    }
+    cursor.at = { view: entry.view, op: entry.op };
+    cursor.mentions = 0;
+    return true;
+  }
+
+  /** `op`: tell a live row only if this op wrote it. Otherwise the write failed, or a later mention tells the row. */
+  #tellChange(key: string, op: number | null): void {
+    const { scanned } = this.#cursor;
+    if (this.#told.has(key) || (scanned !== null && compareTexts(key, scanned) > 0)) return;
+    this.#left.rows -= 1;
+    const [row] = readRows(this.#state.overlay, this.#store, key);
+    if (row === undefined || !this.#isLive(row)) this.#items.push({ type: 'gone', key });
+    else if (op === null || row.viewstamp.op === op) this.#tellPair(row, true);
+    else return;
+    this.#told.add(key);
+  }
+
+  /** The stamp decides: a repeated purge stands in the log without effect, and a later one covers all that this did. */
+  #tellPurge(scope: string, op: number, item: number): boolean {
+    this.#left.rows -= 1;
+    const stamp = readInvalidation(this.#state.overlay, this.#store, scope)?.hard ?? null;
+    if (stamp === null) {
+      // The stamp has been forgotten, and with it whether this purge had an effect.
+      this.#cursor = this.#start();
+      return false;
+    }
+    if (stamp.op === op && stamp.item === item) {
+      this.#items.push({ type: 'purge', scope });
+      this.#told.clear();
+    }
+    return true;
+  }
+
+  #scan(): void {
+    const cursor = this.#cursor;
+    const after = cursor.scanned;
+    if (after === null || this.#isFull) return;
+    const limit = this.#left.rows;
+    const stored = this.#store.pairRowsAfter(after, limit);
+    const upTo = stored.length < limit ? null : (stored.at(-1)?.key ?? null);
+    for (const [key, row] of this.#withOverlay(stored, after, upTo)) {
+      if (this.#isFull) return;
+      this.#left.rows -= 1;
+      cursor.scanned = key;
+      if (row !== null && this.#isLive(row)) this.#tellPair(row, false);
+    }
+    cursor.scanned = upTo;
+  }
+
+  /** The rows of a span of keys in order; null = removed. */
+  #withOverlay(stored: readonly Row[], after: string, upTo: string | null): [string, Row | null][] {
+    const rows = new Map<string, Row | null>(stored.map((row) => [row.key, row]));
+    for (const [key, variants] of this.#state.overlay.rows) {
+      const isInSpan = compareTexts(key, after) > 0 && (upTo === null || compareTexts(key, upTo) <= 0);
+      if (isInSpan && isKvEntryKey(key)) rows.set(key, variants.get('') ?? null);
+    }
+    return rows.size === stored.length ? [...rows] : [...rows].sort(([a], [b]) => compareTexts(a, b));
+  }
+
+  #tellPair(row: Row, isChange: boolean): void {
+    this.#items.push({ type: 'pair', row, isChange });
+    if (row.value.body.type === 'inline') {
+      this.#left.bytes -= row.bytes;
+      return;
+    }
+    this.#cursor.value = { key: row.key, op: row.viewstamp.op, item: row.item, nextChunk: 0 };
+    this.#sendChunks();
+  }
+
+  /** Leaves a value unfinished only if the page is full. */
+  #sendChunks(): void {
+    const cursor = this.#cursor;
+    if (cursor.value === null) return;
+    const { key, op, item, nextChunk } = cursor.value;
+    cursor.value = null;
+    const [row] = readRows(this.#state.overlay, this.#store, key);
+    if (row?.viewstamp.op !== op || row.item !== item || row.value.body.type !== 'chunks') {
+      // The log names whatever has replaced it.
+      this.#items.push({ type: 'gone', key });
+      return;
+    }
+    for (const [index, hash] of row.value.body.hashes.entries()) {
+      if (index < nextChunk) continue;
+      if (this.#isFull) {
+        cursor.value = { key, op, item, nextChunk: index };
+        return;
+      }
+      const bytes = this.#store.chunk(hash);
+      if (bytes === undefined) throw new Error(`Cannot read a value: its chunk ${hash} is gone`);
+      this.#items.push({ type: 'chunk', bytes });
+      this.#left.bytes -= bytes.byteLength;
+    }
+  }
+
+  #isLive(row: Row): boolean {
+    return visibilityOf(this.#state.overlay, this.#store, row, this.#t).type === 'live';
+  }
+}
+
+/** What a command may have done to pairs. */
+function mentionsOf(command: Command, item: number): Mention[] {
+  switch (command.type) {
+    case 'put':
+    case 'delete':
+    case 'increment':
+      return isKvEntryKey(command.key) ? [{ type: 'write', key: command.key }] : [];
+    case 'touch':
+      return command.ttlMs === 'keep' ? [] : [{ type: 'touch', key: command.key }];
+    case 'atomic':
+      return command.writes.flatMap((write) => mentionsOf(write, item));
+    case 'expire':
+    case 'evict':
+    case 'discard':
+      return isKvEntryKey(command.address.key) ? [{ type: 'write', key: command.address.key }] : [];
+    case 'purge': {
+      const { selector, soft = false } = command;
+      const coversPairs = !soft && (selector.type === 'tag' || selector.type === 'namespace');
+      return coversPairs ? [{ type: 'purge', scope: scopeOf(selector), item }] : [];
+    }
+    case 'fill':
+    case 'floor':
+    case 'bound':
+    case 'boundSettled':
+    case 'readmit':
+    case 'timedEtags':
+    case 'viewStart':
+      return [];
+  }
+}

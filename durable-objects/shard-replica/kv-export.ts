@@ -1,0 +1,26 @@
+// The next lines of an export inside the member, collected in short turns with pauses between them.
+import { type ShardLines, ShardLinesCollector } from '../../core/backup/shard-lines.ts';
+import type { ReplicaStore } from '../../core/replication/state/store.ts';
+import type { KvExportRequest, MemberRefusal } from '../interfaces/shard-replica.ts';
+import { askKvs } from './kv-read.ts';
+import { refusalOf } from './refusal.ts';
+import type { RunningReplica } from './run-effects.ts';
+
+export async function exportKv(
+  replica: RunningReplica,
+  store: ReplicaStore,
+  { need, from }: KvExportRequest,
+): Promise<ShardLines | MemberRefusal> {
+  // The read of an unused key makes sure that this member may answer.
+  const [refusal] = await askKvs(replica, [''], need, (read) =>
+    read.type === 'answered' && read.answer.type === 'rows' ? null : refusalOf(read),
+  );
+  if (refusal) return refusal;
+  const collector = new ShardLinesCollector(from, need.level);
+  for (;;) {
+    const lines = collector.turn(replica.state, store, Date.now());
+    if (lines === 'behind') return { type: 'not-ready', reason: 'behind' };
+    if (lines !== 'more') return lines;
+    await new Promise((resolve) => setTimeout(resolve, 0));
+  }
+}

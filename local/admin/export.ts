@@ -1,0 +1,64 @@
+// `roundel export`: fetches the parts one after the other, and checks each on its way into the file.
+import { resolve } from 'node:path';
+import { promisify } from 'node:util';
+import { gzip } from 'node:zlib';
+import { counted, plain } from '../../core/text/plain-text.ts';
+import type { ApiClient } from '../../worker/api/client.ts';
+import { PartChecker } from '../backup/export-file.ts';
+import { writePrivateFile } from '../backup/private-file.ts';
+import { withRetries } from '../backup/with-retries.ts';
+import { UnreadableFile } from '../support/named-file.ts';
+import { callersFolder } from '../support/repository.ts';
+import { StartError, sentenceOf } from '../support/start-error.ts';
+import { type Output, show } from './look.ts';
+import { Progress, pairsText } from './progress.ts';
+
+export async function exportTo(
+  api: ApiClient,
+  output: Output,
+  file: string,
+  consistency: string,
+): Promise<void> {
+  if (file === '-') throw new StartError('Cannot export to standard output: name a file');
+  const progress = new Progress();
+  const done = { file, pairs: 0, bytes: 0, shards: 0, consistency };
+  const megabytes = () => `${(done.bytes / 1e6).toFixed(1)} MB`;
+  async function* content(): AsyncGenerator<Uint8Array> {
+    const checker = new PartChecker();
+    // Without retries, so that a wrong address fails at once.
+    let part = await api.exportPart({ consistency });
+    for (;;) {
+      const [first = ''] = checker.add(part.bytes)[0]?.lines ?? [];
+      if (done.bytes === 0) done.shards = JSON.parse(first).shards.length;
+      // Each part is a gzip member of its own.
+      const bytes = file.endsWith('.gz') ? await promisify(gzip)(part.bytes) : part.bytes;
+      yield bytes;
+      done.pairs = part.pairs;
+      done.bytes += bytes.byteLength;
+      progress.show(`Exporting: ${pairsText(done.pairs)}, ${megabytes()}`);
+      const { cursor } = part;
+      if (cursor === null) break;
+      part = await withRetries(() => api.exportPart({ cursor }), progress.retrying);
+    }
+    checker.end();
+  }
+  try {
+    await writePrivateFile(resolve(callersFolder(), file), content());
+  } catch (error) {
+    if (error instanceof UnreadableFile)
+      throw new StartError(`Cannot save what the edge sent: ${error.message}`);
+    if (!(error instanceof Error && 'syscall' in error)) throw error;
+    throw new StartError(`Cannot write ${file}: ${sentenceOf(error)}`);
+  } finally {
+    progress.clear();
+  }
+  show(output, done, ({ pairs, shards }) => {
+    const notes = [
+      `Exported ${pairsText(pairs)} and the configuration to ${plain(file)} (${megabytes()})`,
+      shards > 1 &&
+        `It is consistent per shard: each of the ${counted(shards, 'shard')} is at an instant of its own.`,
+      consistency === 'any' && 'It was read at consistency "any", so the latest writes may be missing.',
+    ];
+    return `${notes.filter(Boolean).join('\n')}\n`;
+  });
+}

@@ -1,0 +1,29 @@
+// How far a long command is, on standard error: one line that is rewritten in a terminal, and a line now and then in a log.
+import { plain } from '../../core/text/plain-text.ts';
+
+const TERMINAL_EVERY_MS = 200;
+const LOG_EVERY_MS = 5_000;
+const CLEAR_LINE = '\r\u001b[K';
+
+export const thousands = (count: number): string => count.toLocaleString('en-US');
+export const pairsText = (count: number): string => `${thousands(count)} ${count === 1 ? 'pair' : 'pairs'}`;
+
+export class Progress {
+  #shownAt = Date.now();
+
+  show(text: string): void {
+    const { isTTY } = process.stderr;
+    if (Date.now() - this.#shownAt < (isTTY ? TERMINAL_EVERY_MS : LOG_EVERY_MS)) return;
+    this.#shownAt = Date.now();
+    process.stderr.write(isTTY ? `${CLEAR_LINE}${text}` : `${text}\n`);
+  }
+
+  readonly retrying = ({ message }: Error): void => {
+    this.clear();
+    process.stderr.write(`Retrying: ${plain(message)}\n`);
+  };
+
+  clear(): void {
+    if (process.stderr.isTTY) process.stderr.write(CLEAR_LINE);
+  }
+}

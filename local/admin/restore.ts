@@ -1,0 +1,84 @@
+// `roundel restore`: verifies the file and its configuration, then writes the pairs, and the configuration last, so that
+// neither its routes nor its scheduled backups meet half of the data.
+import { resolve } from 'node:path';
+import { plain } from '../../core/text/plain-text.ts';
+import { type ApiClient, ApiError } from '../../worker/api/client.ts';
+import { exportedWrites, type VerifiedExport, verifyExport } from '../backup/read-export.ts';
+import { sendWrites } from '../backup/send-writes.ts';
+import { withRetries } from '../backup/with-retries.ts';
+import { UnreadableFile } from '../support/named-file.ts';
+import { callersFolder } from '../support/repository.ts';
+import { StartError } from '../support/start-error.ts';
+import { faultLines } from './change.ts';
+import { type Output, show } from './look.ts';
+import { Progress, pairsText, thousands } from './progress.ts';
+
+/** For the upload of a large value, and for the look through a shard full of purged rows. */
+const CALL_TIMEOUT_MS = 300_000;
+
+export async function restoreFrom(
+  api: ApiClient,
+  output: Output,
+  file: string,
+  options: { readonly config: boolean; readonly dryRun: boolean },
+): Promise<void> {
+  const path = resolve(callersFolder(), file);
+  // A wrong address or token should not wait for the verification of a large file.
+  const current = await api.config();
+  const verified = await verifyExport(path).catch((error: unknown) => {
+    if (!(error instanceof UnreadableFile)) throw error;
+    throw new StartError(`Cannot restore ${file}, nothing was written: ${error.message}`);
+  });
+  const config = options.config ? await configOf(api, verified, current.config as object, file) : null;
+  const exportedAt = new Date(verified.end.endedAt).toISOString();
+  const { pairs } = verified;
+  if (options.dryRun) {
+    const text = `${plain(file)} is intact: ${pairsText(pairs)}, exported at ${exportedAt}\n`;
+    show(output, { file, exportedAt, pairs }, () => text);
+    return;
+  }
+  const done = { file, exportedAt, ...(await write(api, path, verified, config)) };
+  show(output, done, ({ writes, configVersion }) => {
+    const configured = configVersion === null ? '' : `; configuration ${configVersion} is in use`;
+    return `Restored the export of ${exportedAt} in ${thousands(writes)} ${writes === 1 ? 'write' : 'writes'}${configured}\n`;
+  });
+}
+
+/** The deployment keeps its own shards: they were fixed when it was created. */
+async function configOf(
+  api: ApiClient,
+  { header }: VerifiedExport,
+  current: object,
+  file: string,
+): Promise<object> {
+  const config = { ...header.config, shards: 'shards' in current ? current.shards : undefined };
+  const { valid, errors } = await api.putConfig(config, { dryRun: true });
+  if (valid) return config;
+  throw new StartError(
+    `Cannot use the configuration in ${file}, nothing was written (--no-config restores only the pairs):${faultLines(errors)}`,
+  );
+}
+
+async function write(api: ApiClient, path: string, verified: VerifiedExport, config: object | null) {
+  const { sha256: id, end, pairs } = verified;
+  const progress = new Progress();
+  const patiently = <T>(call: (options: { signal: AbortSignal }) => Promise<T>): Promise<T> =>
+    withRetries(() => call({ signal: AbortSignal.timeout(CALL_TIMEOUT_MS) }), progress.retrying);
+  const { resumed } = await patiently((options) => api.beginRestore(id, end.fence, options));
+  let writes = 0;
+  try {
+    await sendWrites(exportedWrites(path, verified), async (body, count) => {
+      await patiently((options) => api.restorePairs(id, body, options));
+      writes += count;
+      progress.show(`Restoring: ${thousands(Math.min(writes, pairs))} of ${pairsText(pairs)}`);
+    });
+    const changed = config && (await patiently(() => api.putConfig(config)));
+    await patiently(() => api.finishRestore(id));
+    return { resumed, writes, configVersion: changed?.version ?? null };
+  } catch (error) {
+    if (!(error instanceof ApiError || error instanceof UnreadableFile)) throw error;
+    throw new StartError(`The restore is incomplete; run it again to complete it: ${plain(error.message)}`);
+  } finally {
+    progress.clear();
+  }
+}

@@ -1,0 +1,183 @@
+// Reads an export twice: first to verify all of it, then as the writes that make its state. Memory does not grow with the
+// pairs: it holds one part, one value, and where the file's purges stand.
+import {
+  EXPORT_FORMAT,
+  type ExportEnd,
+  type ExportedWrite,
+  type ExportHeader,
+  type ExportLine,
+  type GonePair,
+  type PairFields,
+  type PairLine,
+  pairProblem,
+} from '../../core/backup/export-lines.ts';
+import { BATCH_BYTES_MAX } from '../../core/backup/write-batch.ts';
+import { UnreadableFile } from '../support/named-file.ts';
+import { type CheckedPart, partsOfFile } from './export-file.ts';
+
+/** A path, or a function that reads the parts from their start. */
+export type ExportSource = string | (() => AsyncIterable<CheckedPart>);
+
+export interface VerifiedExport {
+  readonly header: ExportHeader;
+  readonly end: ExportEnd;
+  /** Of the last part, and so of the whole file. */
+  readonly sha256: string;
+  /** Found by the scans, without those that were created behind them. */
+  readonly pairs: number;
+  /** By shard and scope: the last line that voids the earlier pairs in it. */
+  readonly voidedAt: ReadonlyMap<string, number>;
+}
+
+const WHOLE_SHARD = 'all';
+
+/** Throws an UnreadableFile that says what is wrong. */
+export async function verifyExport(source: ExportSource): Promise<VerifiedExport> {
+  const reader = new LineReader();
+  const voidedAt = new Map<string, number>();
+  const pairs = new Map<number, number>();
+  let sha256 = '';
+  for await (const part of partsOf(source)) {
+    for (const text of part.lines) {
+      const line = reader.read(text);
+      const { shard, number } = reader;
+      if ('shard' in line) {
+        voidedAt.set(`${shard} ${WHOLE_SHARD}`, number);
+        pairs.set(shard, 0);
+      } else if ('purge' in line) voidedAt.set(`${shard} ${line.purge}`, number);
+      else if ('meta' in line && !line.changed) pairs.set(shard, (pairs.get(shard) ?? 0) + 1);
+    }
+    sha256 = part.sha256;
+  }
+  const { header, end } = reader;
+  if (header === null) throw new UnreadableFile('it is empty');
+  if (end === null) throw new UnreadableFile('it is truncated: its end line is missing');
+  return { header, end, sha256, pairs: [...pairs.values()].reduce((sum, count) => sum + count, 0), voidedAt };
+}
+
+/** The writes of each part. A key may come several times, and the last write wins. */
+export async function* exportedWrites(
+  source: ExportSource,
+  { sha256, voidedAt }: VerifiedExport,
+  now = Date.now,
+): AsyncGenerator<readonly ExportedWrite[]> {
+  const reader = new LineReader();
+  const isVoid = ({ namespace, tags = [], expiresAt = Infinity }: PairFields): boolean =>
+    expiresAt <= now() ||
+    [WHOLE_SHARD, `namespace:${namespace}`, ...tags.map((tag) => `tag:${tag}`)].some(
+      (scope) => (voidedAt.get(`${reader.shard} ${scope}`) ?? 0) > reader.number,
+    );
+  let large: { readonly write: PairFields & { readonly value: Buffer }; filled: number } | null = null;
+  let last = '';
+  for await (const part of partsOf(source)) {
+    const writes: ExportedWrite[] = [];
+    for (const text of part.lines) {
+      const line = reader.read(text);
+      if ('chunk' in line) {
+        if (large === null) continue;
+        large.filled += large.write.value.write(line.chunk, large.filled, 'base64');
+        if (large.filled < large.write.value.length) continue;
+        writes.push(large.write);
+      }
+      large = null;
+      if ('gone' in line) writes.push(line);
+      if (!('meta' in line)) continue;
+      const { changed, value, valueBase64, bytes, ...fields } = line as PairLine & Values;
+      if (isVoid(fields)) {
+        // An earlier value of the key may have been written.
+        if (changed) writes.push(goneOf(fields));
+      } else if (bytes !== undefined) large = { write: { ...fields, value: Buffer.alloc(bytes) }, filled: 0 };
+      else
+        writes.push({
+          ...fields,
+          value: Buffer.from(value ?? valueBase64, value === undefined ? 'base64' : 'utf8'),
+        });
+    }
+    last = part.sha256;
+    yield writes;
+  }
+  if (last !== sha256) throw new UnreadableFile('it was replaced while it was being read');
+}
+
+interface Values {
+  readonly value?: string;
+  readonly valueBase64: string;
+  readonly bytes?: number;
+}
+
+const partsOf = (source: ExportSource) => (typeof source === 'string' ? partsOfFile(source) : source());
+
+const goneOf = ({ namespace, group, key }: PairFields): GonePair => ({
+  namespace,
+  ...(group !== undefined && { group }),
+  key,
+  gone: true,
+});
+
+/** Parses lines, and checks their fields and order: a checksum only shows that a file is as it was written. */
+class LineReader {
+  header: ExportHeader | null = null;
+  end: ExportEnd | null = null;
+  /** Of the last line. Checksum lines are not counted. */
+  number = 0;
+  shard = -1;
+  /** Of a large value. */
+  #missingBytes = 0;
+
+  read(text: string): ExportLine {
+    this.number += 1;
+    let line: Record<string, unknown>;
+    try {
+      line = { ...JSON.parse(text) };
+    } catch {
+      throw this.#invalid('it is not JSON');
+    }
+    const problem = this.#problemOf(line);
+    if (problem !== null) throw this.#invalid(problem);
+    return line as unknown as ExportLine;
+  }
+
+  #problemOf(line: Record<string, unknown>): string | null {
+    if (this.header === null) return this.#takeHeader(line);
+    if (this.end !== null) return 'it follows the end line';
+    if (typeof line.chunk === 'string') {
+      this.#missingBytes -= Buffer.byteLength(line.chunk, 'base64');
+      return this.#missingBytes < 0 ? 'it is a chunk of no value' : null;
+    }
+    // A value that is replaced while it is being exported breaks off with one of these.
+    if (this.#missingBytes > 0 && !('gone' in line || 'shard' in line))
+      return 'the value before it is incomplete';
+    this.#missingBytes = 0;
+    if ('shard' in line) {
+      this.shard = line.shard as number;
+      return this.header.shards.includes(this.shard) ? null : 'the header does not have this shard';
+    }
+    if ('end' in line) {
+      this.end = line as unknown as ExportEnd;
+      return isCount(line.fence) && isCount(line.endedAt) ? null : 'it lacks "fence" or "endedAt"';
+    }
+    if ('purge' in line)
+      return /^(tag|namespace):/.test(String(line.purge)) ? null : 'it is an unknown purge';
+    const problem = pairProblem(line);
+    if (problem !== null || line.gone) return problem;
+    if (!('bytes' in line))
+      return typeof (line.value ?? line.valueBase64) === 'string' ? null : 'it has no value';
+    this.#missingBytes = isCount(line.bytes) ? line.bytes : 0;
+    return this.#missingBytes > 0 && this.#missingBytes < BATCH_BYTES_MAX ? null : '"bytes" is not a length';
+  }
+
+  #takeHeader(line: Record<string, unknown>): string | null {
+    if (line.roundel !== EXPORT_FORMAT) {
+      throw new UnreadableFile(`it has format ${JSON.stringify(line.roundel)}, which needs a newer Roundel`);
+    }
+    this.header = line as unknown as ExportHeader;
+    const isWhole = Array.isArray(line.shards) && typeof line.config === 'object' && line.config !== null;
+    return isWhole ? null : 'it lacks "shards" or "config"';
+  }
+
+  #invalid(problem: string): UnreadableFile {
+    return new UnreadableFile(`record ${this.number} is not valid: ${problem}`);
+  }
+}
+
+const isCount = (value: unknown): value is number => Number.isSafeInteger(value) && (value as number) >= 0;

@@ -1,0 +1,60 @@
+// Sends writes in batches of bounded size, a few at a time. Those of one key keep their order.
+import type { ExportedWrite } from '../../core/backup/export-lines.ts';
+import { packWrites } from '../../core/backup/write-batch.ts';
+
+/** Together well within the queue of a shard's primary. */
+const WRITES_MAX = 500;
+const BYTES_MAX = 512 * 1024;
+const BATCHES_AT_ONCE = 3;
+
+interface Batch {
+  readonly writes: ExportedWrite[];
+  readonly keys: Set<string>;
+  bytes: number;
+}
+
+/** `send` gets a body and the number of its writes. After a failure, it waits for the other batches and throws. */
+export async function sendWrites(
+  writes: AsyncIterable<readonly ExportedWrite[]> | Iterable<readonly ExportedWrite[]>,
+  send: (body: Uint8Array<ArrayBuffer>, writes: number) => Promise<unknown>,
+): Promise<void> {
+  const sent: { readonly keys: Set<string>; readonly isLarge: boolean; readonly done: Promise<unknown> }[] =
+    [];
+  const start = async ({ writes, keys, bytes }: Batch): Promise<void> => {
+    const isLarge = bytes > 2 * BYTES_MAX;
+    const mustWait = () =>
+      sent.length >= BATCHES_AT_ONCE ||
+      sent.some((other) => isLarge || other.isLarge || [...keys].some((key) => other.keys.has(key)));
+    while (mustWait()) await sent.shift()?.done;
+    const done = send(packWrites(writes), writes.length);
+    // It is awaited in its turn.
+    done.catch(() => {});
+    sent.push({ keys, isLarge, done });
+  };
+  let batch = emptyBatch();
+  try {
+    for await (const some of writes) {
+      for (const write of some) {
+        const key = `${write.namespace}\0${write.group ?? ''}\0${write.key}`;
+        const bytes = key.length + ('gone' in write ? 0 : sizeOf(write));
+        if (batch.writes.length === WRITES_MAX || (batch.bytes > 0 && batch.bytes + bytes > BYTES_MAX)) {
+          await start(batch);
+          batch = emptyBatch();
+        }
+        batch.writes.push(write);
+        batch.keys.add(key);
+        batch.bytes += bytes;
+      }
+    }
+    if (batch.writes.length > 0) await start(batch);
+    for (const { done } of sent) await done;
+  } finally {
+    await Promise.allSettled(sent.map(({ done }) => done));
+  }
+}
+
+const emptyBatch = (): Batch => ({ writes: [], keys: new Set(), bytes: 0 });
+
+function sizeOf({ value, meta, tags }: Extract<ExportedWrite, { value: unknown }>): number {
+  return value.byteLength + JSON.stringify([meta, tags]).length;
+}

@@ -1,0 +1,353 @@
+// `roundel export` and `roundel restore` between real deployments. The commands go through a proxy, at which a test acts
+// between two of their requests.
+import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
+import { createHash } from 'node:crypto';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { createServer, request } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { gunzipSync } from 'node:zlib';
+import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
+import { packWrites } from '../../core/backup/write-batch.ts';
+import { repository } from '../../local/support/repository.ts';
+import { kvPath } from '../../worker/api/client.ts';
+import type { HeldState } from '../states/held-state.ts';
+import { openEvents } from '../support/event-stream.ts';
+import { type Product, type ProductOptions, startProduct } from '../support/product.ts';
+import { waitUntil } from '../support/wait-until.ts';
+
+const folder = mkdtempSync(join(tmpdir(), 'roundel-export-'));
+const products: Product[] = [];
+afterEach(() => Promise.all(products.splice(0).map((product) => product.stop())));
+afterAll(() => rmSync(folder, { recursive: true, force: true }));
+
+async function start(options: ProductOptions = {}): Promise<Product> {
+  const product = await startProduct(options);
+  products.push(product);
+  return product;
+}
+
+/** Runs before a request is passed on. 'cut': the response is lost. */
+type Between = (url: string, command: ChildProcess) => Promise<unknown> | unknown;
+
+async function roundel(product: Product, args: readonly string[], between: Between = () => {}) {
+  const proxy = createServer(async (incoming, outgoing) => {
+    const { url = '', method, headers } = incoming;
+    const order = await between(url, child);
+    const passed = request(`${product.url}${url}`, { method, headers, agent: false }, (response) => {
+      if (order === 'cut') response.resume().on('end', () => outgoing.destroy());
+      else response.pipe(outgoing.writeHead(response.statusCode ?? 502, response.headers));
+    });
+    incoming.pipe(passed.on('error', () => outgoing.destroy()));
+  });
+  await new Promise<void>((resolve) => proxy.listen(0, '127.0.0.1', resolve));
+  const url = `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`;
+  const env = { ...process.env, INIT_CWD: folder, ROUNDEL_URL: url, ROUNDEL_TOKEN: product.adminToken };
+  const child = spawn(process.execPath, [join(repository, 'local/cli.ts'), ...args], { cwd: folder, env });
+  const said = { stdout: '', stderr: '' };
+  child.stdout.on('data', (data) => (said.stdout += data));
+  child.stderr.on('data', (data) => (said.stderr += data));
+  const status = await new Promise((resolve) => child.on('close', (code, signal) => resolve(code ?? signal)));
+  proxy.close().closeAllConnections();
+  return { status, ...said };
+}
+
+async function succeeds(...call: Parameters<typeof roundel>): Promise<string> {
+  const { status, stdout, stderr } = await roundel(...call);
+  expect(status, stderr).toBe(0);
+  return stdout;
+}
+
+const put = (product: Product, path: string, body: string | Uint8Array, headers = {}) =>
+  product.api.request(`/v1/kv/${path}`, { method: 'PUT', body: body as string, headers });
+const get = async (product: Product, path: string) => {
+  const response = await product.admin(`/v1/kv/${path}`);
+  return response.ok ? response.text() : response.status;
+};
+const redis = (product: Product, json: unknown[][], namespace = 'app') =>
+  product.api.json<{ result: unknown }[]>(`/redis/${namespace}/pipeline`, { method: 'POST', json });
+const call = async (product: Product, path: string, ...args: unknown[]) =>
+  (await fetch(`${product.url}/call/${path}`, { method: 'POST', body: JSON.stringify(args) })).json();
+const fenceOf = ({ headers }: Response) => Number(headers.get('roundel-fence') ?? Number.NaN);
+
+async function fillUp(product: Product, namespace: string, count: number): Promise<void> {
+  for (let from = 0; from < count; from += 100) {
+    const ops = Array.from({ length: 100 }, (_, i) => ({
+      op: 'put',
+      key: `k${from + i}`,
+      value: `${from + i}`,
+    }));
+    await product.api.batch(namespace, ops);
+  }
+}
+
+const totals = async (product: Product, namespace: string) => {
+  const options = { method: 'POST', json: { of: ['count', 'sum'] } };
+  return (await product.api.json<{ groups: object[] }>(kvPath(namespace, 'aggregate'), options)).groups;
+};
+
+describe('a deployment with every kind of data', () => {
+  it('is the same after a restore into another number of shards', async () => {
+    const entry = 'test/support/kv-adapters-worker.ts';
+    const routes = [{ id: 'all', match: { headers: { 'x-key': 'a secret' } }, respond: { status: 204 } }];
+    const source = await start({ entry, config: { shards: { count: 2 }, routes } });
+    const binary = Uint8Array.from({ length: 300_000 }, (_, i) => i * 7);
+    const odd = 'a/\n"\u{1f600}';
+    await put(source, 'app/binary', binary, { 'content-type': 'image/png' });
+    await put(source, 'app/empty', '');
+    await put(source, `app/${encodeURIComponent(odd)}`, '\ufeffmarked');
+    await put(source, 'app/cart?group=user-7', 'in a group');
+    await put(source, 'app/lock?ttl=3600&hold=1&tags=red,blue', 'mine');
+    await call(source, 'binding/put', 'described', 'text', { metadata: { by: ['me'] } });
+    await redis(source, [
+      ['HSET', 'hash', 'a', '1'],
+      ['RPUSH', 'list', 'a', 'b'],
+      ['SADD', 'set', 'a'],
+      ['ZADD', 'sorted', 1.5, 'a'],
+      ['SETRANGE', 'largest', 25 * 2 ** 20 - 3, 'end'],
+    ]);
+    await fillUp(source, 'other', 200);
+
+    const told = await succeeds(source, ['export', 'all.jsonl.gz']);
+    expect(told).toMatch(/^Exported 211 pairs and the configuration .*\nIt is consistent per shard/);
+    const path = join(folder, 'all.jsonl.gz');
+    expect(statSync(path).mode & 0o777).toBe(0o600);
+    expect(gunzipSync(readFileSync(path)).toString('utf8', 0, 12)).toBe('{"roundel":1');
+
+    const target = await start({ entry, config: { shards: { count: 3 } } });
+    await succeeds(target, ['restore', 'all.jsonl.gz']);
+    expect((await target.api.config()).config).toEqual({ shards: { count: 3 }, routes });
+    const look = async (product: Product) => {
+      const pairs = [];
+      for (const key of ['binary', 'empty', odd, 'lock', 'described', 'largest']) {
+        const response = await product.api.request(kvPath('app', key));
+        const sha256 = createHash('sha256')
+          .update(await response.bytes())
+          .digest('hex');
+        const { meta, tags, isHeld, bodyBytes } = (await call(product, 'store/open', key, false)) as never;
+        pairs.push({ key, sha256, meta, tags, isHeld, bodyBytes });
+      }
+      const commands = ['HGETALL hash', 'LRANGE list 0 -1', 'SMEMBERS set', 'ZSCORE sorted a', 'DBSIZE'];
+      const replies = await redis(
+        product,
+        commands.map((line) => line.split(' ')),
+      );
+      return [pairs, replies, await get(product, 'app/cart?group=user-7'), await totals(product, 'other')];
+    };
+    const found = await look(target);
+    expect(found).toEqual(await look(source));
+    expect(found[0]).toMatchObject([
+      { meta: { contentType: 'image/png' } },
+      { bodyBytes: 0 },
+      {},
+      { tags: ['red', 'blue'], isHeld: true },
+      { meta: { metadata: { by: ['me'] } } },
+      { bodyBytes: 25 * 2 ** 20 },
+    ]);
+    expect(found[1]).toEqual([['a', '1'], ['a', 'b'], ['a'], '1.5', 10].map((result) => ({ result })));
+    const leftMs = Number((await redis(target, [['PTTL', 'lock']]))[0]?.result);
+    expect(leftMs).toBeGreaterThan(3_000_000);
+    expect(leftMs).toBeLessThanOrEqual(3_600_000);
+  });
+});
+
+describe('an export of several parts', () => {
+  const FILE = 'parts.jsonl';
+  const COUNT = 4_500;
+  const ALL = [{ group: '', count: COUNT, sum: (COUNT * (COUNT - 1)) / 2 }];
+  let source: Product;
+  let exported: Awaited<ReturnType<typeof roundel>>;
+  let last: Response;
+
+  beforeAll(async () => {
+    source = await startProduct({ env: { ROUNDEL_READ_TOKEN: 'the-read-token' }, config: { routes: [] } });
+    // A shard after rebirths has higher fencing tokens than a new one.
+    for (const _ of [1, 2]) {
+      const json = { losesData: true, force: true };
+      await source.api.json('/v1/shards/0/rebirth', { method: 'POST', json });
+    }
+    await source.restart();
+    await fillUp(source, 'many', COUNT);
+    for (const path of ['a/changed', 'a/deleted', 'a/purged?tags=old', 'a/extended?ttl=3600', 'b/emptied']) {
+      await put(source, path, 'before');
+    }
+    let requests = 0;
+    exported = await roundel(source, ['export', FILE], async () => {
+      // The header and the beginning of the scan have been sent.
+      if (++requests !== 3) return;
+      await put(source, 'a/changed', 'after');
+      await put(source, 'a/brief?ttlMs=1', 'after');
+      await source.admin('/v1/kv/a/deleted', { method: 'DELETE' });
+      await redis(source, [['PERSIST', 'extended']], 'a');
+      await source.api.purge({ tags: ['old'], namespaces: ['b'] });
+      last = await put(source, 'a/new?tags=old', 'after');
+      await source.restart();
+      return 'cut';
+    });
+  });
+  afterAll(() => source?.stop());
+
+  it('follows writes, and outlasts a restart and a lost response', async () => {
+    expect(exported).toMatchObject({ status: 0, stderr: expect.stringContaining('Retrying: No response') });
+    expect(readFileSync(join(folder, FILE), 'utf8')).toContain('"key":"deleted","value":"before"');
+    const target = await start();
+    await succeeds(target, ['restore', FILE]);
+    const paths = ['a/changed', 'a/new', 'a/extended', 'a/brief', 'a/deleted', 'a/purged', 'b/emptied'];
+    const values = await Promise.all(paths.map((path) => get(target, path)));
+    expect(values).toEqual(['after', 'after', 'before', 404, 404, 404, 404]);
+    expect(await redis(target, [['TTL', 'extended']], 'a')).toEqual([{ result: -1 }]);
+    expect(await totals(target, 'many')).toMatchObject([{ count: COUNT }]);
+
+    expect(fenceOf(await put(target, 'a/new', 'again'))).toBeGreaterThan(fenceOf(last));
+    const headers = { 'last-event-id': last.headers.get('roundel-bookmark') ?? '' };
+    const watch = await openEvents((signal) => target.api.request('/v1/kv/a?watch=1', { headers, signal }));
+    const first = await waitUntil(() => watch.events[0]);
+    watch.close();
+    expect(first.type).toBe('reset');
+  });
+
+  it('is refused before anything is written if it is truncated or altered, or the deployment has pairs', async () => {
+    const target = await start();
+    const before = [await target.api.config(), (await target.api.shards()).map(({ groupId }) => groupId)];
+    const whole = readFileSync(join(folder, FILE), 'utf8');
+    const damaged = {
+      'its end line is missing': whole.slice(0, whole.indexOf('\n', whole.indexOf('{"part":2')) + 1),
+      'part 3 does not match its checksum': whole.replace('"value":"after"', '"value":"later"'),
+    };
+    for (const [why, text] of Object.entries(damaged)) {
+      writeFileSync(join(folder, 'damaged'), text);
+      const { status, stderr } = await roundel(target, ['restore', 'damaged']);
+      expect([status, stderr]).toEqual([1, expect.stringMatching(`nothing was written: .*${why}\n$`)]);
+    }
+    expect(await succeeds(target, ['restore', FILE, '--dry-run'])).toContain('is intact: 4,505 pairs');
+    await put(target, 'own/key?group=g', 'kept');
+    const { status, stderr } = await roundel(target, ['restore', FILE]);
+    expect([status, stderr]).toEqual([1, expect.stringMatching(/Nothing was written: shard \d has pairs/)]);
+    expect([await get(target, 'own/key?group=g'), await get(target, 'many/k0')]).toEqual(['kept', 404]);
+    expect([await target.api.config(), (await target.api.shards()).map(({ groupId }) => groupId)]).toEqual(
+      before,
+    );
+
+    await target.api.purge({ namespaces: ['own'] });
+    await succeeds(target, ['restore', FILE, '--no-config']);
+    expect([await get(target, 'many/k0'), await target.api.config()]).toEqual(['0', before[0]]);
+  });
+
+  it('is restored to its end by a second run, which no other file can join', async () => {
+    const target = await start();
+    let batches = 0;
+    const killed = await roundel(target, ['restore', FILE], (url, command) => {
+      // At most three are on their way, so the first has been written.
+      if (url.endsWith('/pairs') && ++batches === 4) command.kill('SIGKILL');
+    });
+    expect([killed.status, await get(target, 'a/changed')]).toEqual(['SIGKILL', 'before']);
+
+    await succeeds(target, ['export', 'half.jsonl']);
+    expect(readFileSync(join(folder, 'half.jsonl'), 'utf8')).not.toContain('.restore');
+    expect((await roundel(target, ['restore', 'half.jsonl'])).stderr).toContain('another file is unfinished');
+    const foreign = target.api.restorePairs('0'.repeat(64), packWrites([]));
+    await expect(foreign).rejects.toMatchObject({ status: 409, code: 'restore-superseded' });
+
+    batches = 0;
+    const cutOnce: Between = (url) => url.endsWith('/pairs') && ++batches === 1 && 'cut';
+    expect(JSON.parse(await succeeds(target, ['restore', FILE, '--json'], cutOnce))).toMatchObject({
+      resumed: true,
+    });
+    expect([await totals(target, 'many'), await get(target, 'a/changed')]).toEqual([ALL, 'after']);
+    expect((await roundel(target, ['restore', FILE])).stderr).toContain('has pairs');
+  });
+
+  it('leaves an earlier file as it is when it fails', async () => {
+    const files = () => readdirSync(folder).filter((name) => name.startsWith('earlier'));
+    writeFileSync(join(folder, 'earlier'), 'kept');
+    let during: string[] = [];
+    const { status } = await roundel(source, ['export', 'earlier'], (url, command) => {
+      if (!url.includes('cursor=')) return;
+      during = files();
+      command.kill('SIGINT');
+    });
+    expect([status, during.length, files()]).toEqual(['SIGINT', 2, ['earlier']]);
+    expect(readFileSync(join(folder, 'earlier'), 'utf8')).toBe('kept');
+    expect((await roundel(source, ['export', '.'])).stderr).toBe(
+      'roundel: Cannot write .: it is not a regular file\n',
+    );
+  });
+
+  it('needs the admin token, and a cursor as it was given', async () => {
+    const headers = { authorization: 'Bearer the-read-token' };
+    const restore = `/v1/restores/${'0'.repeat(64)}`;
+    for (const [method, path] of [
+      ['GET', '/v1/export'],
+      ['PUT', restore],
+      ['POST', `${restore}/pairs`],
+      ['POST', `${restore}/finish`],
+    ] as const) {
+      expect((await source.admin(path, { method, headers })).status).toBe(403);
+    }
+    const { cursor } = await source.api.exportPart({});
+    const altered = source.api.exportPart({ cursor: `x${cursor}` });
+    await expect(altered).rejects.toMatchObject({ status: 409, code: 'export-broken' });
+  });
+});
+
+describe('a shard that has lost its majority', () => {
+  it('is rescued from its last replica', async () => {
+    const product = await start({ entry: 'test/support/faulty-worker.ts' });
+    await fillUp(product, 'ns', 100);
+    const pairShard = async () => (await product.api.shards()).find(({ holds }) => holds === 'pairs');
+    const shard = 0;
+    const { members } = await waitUntil(async () => {
+      const found = await pairShard();
+      return found?.members.every(({ lagOps }) => lagOps === 0) ? found : null;
+    });
+    const { cursor } = await product.api.exportPart({});
+    // The last member survives, which is the last that an edge asks.
+    for (const { id: name } of members) {
+      const fault = { type: 'unreachable' };
+      await product.faults('POST', { binding: 'SHARD_REPLICA', name, fault, methods: ['deliver'] });
+    }
+    for (const member of [0, 1]) {
+      await product.api.json(`/v1/shards/${shard}/members/${member}/lost`, {
+        method: 'POST',
+        json: { force: true },
+      });
+    }
+    await product.faults('DELETE');
+    await waitUntil(async () => (await pairShard())?.refusesWrites === 'majority-lost');
+
+    expect(await succeeds(product, ['export', 'rescued', '--consistency', 'any'])).toContain(
+      'Exported 100 pairs',
+    );
+    await product.api.rebirth(shard);
+    await expect(product.api.exportPart({ cursor })).rejects.toThrow(
+      'a shard was replaced during the export',
+    );
+    await succeeds(product, ['restore', 'rescued', '--no-config']);
+    expect(await totals(product, 'ns')).toMatchObject([{ count: 100, sum: 4_950 }]);
+  });
+});
+
+describe.each(['97c10e5', 'fda9bbf'])('the state of release %s', (release) => {
+  it('moves to a new deployment, without its cached responses', async () => {
+    const states = join(repository, 'test/states', release);
+    const held = JSON.parse(readFileSync(join(states, 'held.json'), 'utf8')) as HeldState;
+    const stateDir = mkdtempSync(join(folder, 'state-'));
+    execFileSync('tar', ['-C', stateDir, '-xzf', join(states, 'state.tar.gz')]);
+    await succeeds(await start({ stateDir }), ['export', release]);
+    const target = await start();
+    await succeeds(target, ['restore', release]);
+    for (const { key, type, base64 } of held.kv) {
+      const response = await target.admin(`/v1/kv/notes/${key}`);
+      const value = Buffer.from(await response.arrayBuffer()).toString('base64');
+      expect([key, value, response.headers.get('content-type')]).toEqual([key, base64, type]);
+    }
+    expect((await target.api.keys('notes')).keys).toHaveLength(held.kv.length + 1);
+    expect((await target.api.config()).config).toEqual({
+      ...(held.configs[0]?.config as object),
+      shards: undefined,
+    });
+    const { commands = [], replies = [] } = held.format2?.redis ?? {};
+    if (commands.length > 0) expect(await redis(target, [...commands], 'redis')).toEqual(replies);
+  });
+});

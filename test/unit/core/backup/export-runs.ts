@@ -1,0 +1,223 @@
+// Seeded exports of replicas whose logs go on meanwhile. Each part comes from either of two backups that lag by
+// different amounts, and some answers are lost. The file, read as a restore reads it, must equal what plain reads of
+// each shard gave at that shard's last part.
+import { createHash } from 'node:crypto';
+import type { ExportedWrite } from '../../../../core/backup/export-lines.ts';
+import { type DraftPart, firstDraft, nextLines } from '../../../../core/backup/export-parts.ts';
+import type { ShardLinesCollector } from '../../../../core/backup/shard-lines.ts';
+import { type Random, seededRandom } from '../../../../core/random.ts';
+import type { Body, Command, PairWrite } from '../../../../core/replication/state/commands.ts';
+import type { LogEntry, LogItem } from '../../../../core/replication/state/log-entry.ts';
+import { httpEntryKey, kvEntryKey, kvRoom } from '../../../../core/sharding/entry-key.ts';
+import { PartChecker } from '../../../../local/backup/export-file.ts';
+import { exportedWrites, verifyExport } from '../../../../local/backup/read-export.ts';
+import { fill, Solo } from '../../../support/solo.ts';
+
+export interface ExportRun {
+  readonly file: string;
+  readonly expected: Record<string, unknown>;
+  readonly restored: Record<string, unknown>;
+}
+
+const NAMES = ['a', 'b', 'c', 'dd', 'ee', '\u{1f600}', '\uff5e\uff5e', 'line\n"end'];
+const ROOMS = [kvRoom('one', undefined), kvRoom('one', 'group'), kvRoom('two', undefined)];
+/** Writes that are faster than the export end at some point. */
+const OPS_MAX = 150;
+const TAGS = ['red', 'blue'];
+const CHUNKS = ['first chunk', 'second', '\xff\xfe third'].map((text) => Buffer.from(text, 'latin1'));
+
+export const sealed = (draft: DraftPart) =>
+  draft.sealed(new Uint8Array(createHash('sha256').update(draft.hashed).digest()).buffer);
+
+export const sourceOf = (file: Uint8Array) =>
+  async function* () {
+    const checker = new PartChecker();
+    yield* checker.add(file);
+    checker.end();
+  };
+
+export async function runExport(seed: number, Collector: typeof ShardLinesCollector): Promise<ExportRun> {
+  const random = seededRandom(seed);
+  const below = (count: number) => Math.floor(random.next() * count);
+  const shards = [0, 1].map((shard) => new Shard(shard, random));
+  const goOn = (entries: number) => {
+    for (const shard of shards) shard.goOn(entries);
+  };
+  goOn(30);
+  const turn = { rows: 1 + below(8), bytes: random.next() < 0.5 ? 12 : 4_000 };
+  const room = { turn, turns: 1 + below(3), characters: 1_000 };
+  const busyRatio = turn.bytes < 100 ? 0.1 : 0.5;
+  const expected: Record<string, { readonly expiresAt?: number | undefined }> = {};
+  let part = sealed(firstDraft(shards, {}, 'any', 0));
+  const parts = [part.bytes];
+  while (part.cursor !== null) {
+    const next = nextLines(shards, part.cursor);
+    if (next.type === 'failed') throw new Error(next.detail);
+    if (random.next() < 0.01) goOn(40);
+    const member = next.group.member(below(2));
+    const collector = new Collector(next.from, 'any', room);
+    let lines: ReturnType<typeof collector.turn>;
+    do {
+      if (random.next() < busyRatio) goOn(1 + below(2));
+      lines = collector.turn(member.state, member.store, member.now);
+    } while (lines === 'more');
+    if (lines === 'behind' || random.next() < 0.1) continue;
+    if (lines.isCurrent) Object.assign(expected, next.group.pairsAt(member));
+    const draft = next.draft(lines, 0);
+    if (draft.type === 'failed') throw new Error(draft.detail);
+    part = sealed(draft);
+    parts.push(part.bytes);
+  }
+  const file = Buffer.concat(parts);
+  const now = Math.max(...shards.map(({ t }) => t));
+  const restored: Record<string, unknown> = {};
+  const source = sourceOf(file);
+  for await (const writes of exportedWrites(source, await verifyExport(source), () => now)) {
+    for (const write of writes) restore(restored, write);
+  }
+  const live = Object.entries(expected).filter(([, { expiresAt = Infinity }]) => expiresAt > now);
+  return { file: file.toString(), expected: Object.fromEntries(live), restored };
+}
+
+function restore(pairs: Record<string, unknown>, write: ExportedWrite): void {
+  const key = kvEntryKey(kvRoom(write.namespace, write.group), write.key);
+  if ('gone' in write) {
+    delete pairs[key];
+    return;
+  }
+  const { meta, tags = [], expiresAt, hold, value } = write;
+  pairs[key] = { meta, tags, expiresAt, hold, value: Buffer.from(value).toString('latin1') };
+}
+
+/** Two backups, and the log that their primary sends. */
+class Shard {
+  readonly shard: number;
+  readonly groupId = 'g1';
+  t = 1_000_000;
+  readonly #random: Random;
+  readonly #keys: readonly string[];
+  readonly #members: readonly Solo[];
+  readonly #log: LogEntry[] = [];
+  readonly #purges: LogItem[] = [];
+  #writes = 0;
+
+  constructor(shard: number, random: Random) {
+    this.shard = shard;
+    this.#random = random;
+    this.#keys = ROOMS.flatMap((room) => NAMES.map((name) => kvEntryKey(room, `${name}${shard}`)));
+    const limits = { overlayOpsMax: this.#pick([0, 5, 128]), logOps: this.#pick([30, 1_000]), logBytes: 0 };
+    this.#members = [1, 2].map((member) => new Solo({ members: 3, member, shard, limits }));
+  }
+
+  member(index: number): Solo {
+    const member = this.#members[index] as Solo;
+    if (this.#random.next() < 0.3) this.#catchUp(member);
+    return member;
+  }
+
+  goOn(entries: number): void {
+    for (let n = 0; n < entries && this.#log.length < OPS_MAX; n++) {
+      this.t += 10;
+      const items = Array.from({ length: this.#pick([1, 1, 2, 5]) }, () => this.#item());
+      // One op that writes a key before and after a purge is rare by chance.
+      const purge = items.findIndex(({ command }) => command.type === 'purge');
+      if (purge >= 0) {
+        const key = this.#pick(this.#keys);
+        for (const at of [purge + 1, purge]) items.splice(at, 0, this.#logged(this.#write(key)));
+      }
+      this.#log.push({ op: this.#log.length + 1, view: 0, t: this.t, items });
+    }
+    for (const member of this.#members) if (this.#random.next() < 0.7) this.#catchUp(member);
+  }
+
+  pairsAt(member: Solo): Record<string, object> {
+    const pairs = this.#keys.flatMap((key) =>
+      member.read(key).rows.map(({ value: { meta, body }, tags, expireAt, isHeld }) => {
+        const chunks = body.type === 'inline' ? [body.bytes] : body.hashes.map((n) => CHUNKS[+n] as Buffer);
+        const value = Buffer.concat(chunks).toString('latin1');
+        return [key, { meta: JSON.parse(meta), tags, expiresAt: expireAt ?? undefined, hold: isHeld, value }];
+      }),
+    );
+    return Object.fromEntries(pairs);
+  }
+
+  #catchUp(member: Solo): void {
+    const prev = member.state.log.last;
+    member.now = this.t;
+    for (const [hash, bytes] of CHUNKS.entries()) member.hear(0, { type: 'chunk', hash: `${hash}`, bytes });
+    member.hear(0, { type: 'prepare', prev, entries: this.#log.slice(prev.op), commit: this.#log.length });
+  }
+
+  #item(): LogItem {
+    const kind = this.#random.next();
+    // A purge that is logged again has no effect.
+    if (kind < 0.03 && this.#purges.length > 0) return this.#pick(this.#purges);
+    const item = this.#logged(kind < 0.07 ? this.#purge() : this.#command());
+    if (item.command.type === 'purge') this.#purges.push(item);
+    return item;
+  }
+
+  #logged(command: Command): LogItem {
+    const reqId = `r${++this.#writes}`;
+    return { reqId, digest: reqId, command };
+  }
+
+  #purge(): Command {
+    const selector = this.#pick([
+      ...TAGS.map((tag) => ({ type: 'tag', tag }) as const),
+      { type: 'namespace', namespace: 'two' } as const,
+      { type: 'response-tag', tag: 'red' } as const,
+    ]);
+    return { type: 'purge', selector, soft: this.#random.next() < 0.2 };
+  }
+
+  #command(): Command {
+    const key = this.#pick(this.#keys);
+    const kind = this.#random.next();
+    if (kind < 0.75) return this.#write(key);
+    if (kind < 0.85) {
+      const keys = new Set([key, this.#pick(this.#keys), this.#pick(this.#keys)]);
+      return { type: 'atomic', writes: [...keys].map((one) => this.#write(one)) };
+    }
+    if (kind < 0.9) {
+      const token = { groupId: 'g1', view: 0, op: this.#log.length, t: this.t };
+      return fill(httpEntryKey(`http://site/${this.#writes % 3}`), 'a response', token, { tags: TAGS });
+    }
+    const address = { key, variant: '' };
+    const viewstamp = this.#members[0]?.store.rowHead(address)?.viewstamp ?? { view: 0, op: 0 };
+    return { type: this.#pick(['expire', 'evict', 'discard'] as const), address, viewstamp };
+  }
+
+  #write(key: string): PairWrite {
+    const condition = this.#pick([null, null, null, { type: 'absent' }, { type: 'exists' }] as const);
+    const ttlMs = this.#pick([null, null, 'keep', 100, 1e9] as const);
+    const tags = TAGS.filter(() => this.#random.next() < 0.4);
+    const meta = JSON.stringify({ contentType: 'text/plain', metadata: this.#writes });
+    switch (this.#pick(['put', 'put', 'put', 'delete', 'touch', 'increment'] as const)) {
+      case 'put': {
+        const hold = this.#random.next() < 0.2 ? { hold: true as const } : {};
+        return { type: 'put', key, value: { meta, body: this.#body() }, condition, ttlMs, tags, ...hold };
+      }
+      case 'delete':
+        return { type: 'delete', key, condition };
+      case 'touch':
+        return { type: 'touch', key, condition, ttlMs };
+      case 'increment':
+        return { type: 'increment', key, by: 1, condition, meta, ttlMs: null, tags };
+    }
+  }
+
+  #body(): Body {
+    if (this.#random.next() < 0.25) {
+      const indexes = [0, 1, 2].map(() => this.#pick([0, 1, 2]));
+      const bytes = indexes.reduce((sum, index) => sum + (CHUNKS[index] as Buffer).length, 0);
+      return { type: 'chunks', hashes: indexes.map(String), bytes };
+    }
+    const text = this.#pick([`${this.#writes}`, '', '\xef\xbb\xbfmarked', '\xff\x00\n']);
+    return { type: 'inline', bytes: Buffer.from(text, 'latin1') };
+  }
+
+  #pick<T>(choices: readonly T[]): T {
+    return choices[Math.floor(this.#random.next() * choices.length)] as T;
+  }
+}

@@ -1,0 +1,131 @@
+// An export that is taken while the log goes on equals the state of each shard at one instant, and the same runs find
+// faults that are planted in the feed. ROUNDEL_TEST_EXPORTS sets the number of seeds.
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { basename, join, resolve } from 'node:path';
+import { afterAll, describe, expect, it } from 'vitest';
+import {
+  type DraftPart,
+  type ExportFailure,
+  firstDraft,
+  nextLines,
+} from '../../../../core/backup/export-parts.ts';
+import { ShardLinesCollector } from '../../../../core/backup/shard-lines.ts';
+import { kvEntryKey } from '../../../../core/sharding/entry-key.ts';
+import { repository } from '../../../../local/support/repository.ts';
+import { put, Solo } from '../../../support/solo.ts';
+import { runExport, sealed } from './export-runs.ts';
+
+const SEEDS = Number(process.env.ROUNDEL_TEST_EXPORTS ?? 100);
+const SEEDS_PER_FAULT_MAX = 300;
+
+const folder = mkdtempSync(join(tmpdir(), 'roundel-feed-'));
+afterAll(() => rmSync(folder, { recursive: true, force: true }));
+
+/** Loads a copy of the feed with one change, and a collector that uses it. */
+async function withFault(before: string, after: string): Promise<typeof ShardLinesCollector> {
+  const copies = mkdtempSync(join(folder, 'fault-'));
+  const feed = join(repository, 'core/replication/reads/feed.ts');
+  expect(readFileSync(feed, 'utf8').split(before)).toHaveLength(2);
+  for (const path of [feed, join(repository, 'core/backup/shard-lines.ts')]) {
+    const text = readFileSync(path, 'utf8').replace(/(?<=from ')\.[^']+/g, (specifier) => {
+      const imported = resolve(path, '..', specifier);
+      return imported === feed ? './feed.ts' : imported;
+    });
+    writeFileSync(join(copies, basename(path)), path === feed ? text.replace(before, after) : text);
+  }
+  return (await import(join(copies, 'shard-lines.ts'))).ShardLinesCollector;
+}
+
+describe('an export beside writes', () => {
+  it('equals the state of each shard at its last part', async () => {
+    const files: string[] = [];
+    for (let seed = 1; seed <= SEEDS; seed++) {
+      const { file, expected, restored } = await runExport(seed, ShardLinesCollector);
+      expect(restored, `seed ${seed}`).toEqual(expected);
+      files.push(file);
+    }
+    const reached = {
+      change: /"changed":true/,
+      purge: /\{"purge":/,
+      restart: /\{"shard":0\}.*?\{"shard":0\}/s,
+      'value that breaks off': /"bytes":.*\n(\{"part".*\n)+.*"gone":true/,
+    };
+    for (const [name, pattern] of Object.entries(reached)) {
+      expect(
+        files.some((file) => pattern.test(file)),
+        name,
+      ).toBe(true);
+    }
+  });
+
+  it.each([
+    ['starts over again and again', 1, 5],
+    ['gets no further with its scan', 0, 1_002],
+  ])('is given up if a shard %s', (_, starts, parts) => {
+    const groups = [{ shard: 0, groupId: 'g1' }];
+    const cursor = { at: { view: 0, op: 1 }, mentions: 0, shows: 1, scanned: 'k', value: null };
+    const lines = { bytes: new Uint8Array(), cursor, isCurrent: false, starts, pairs: 0, fence: 0 };
+    let draft: DraftPart | ExportFailure = firstDraft(groups, {}, 'any', 0);
+    let asked = 0;
+    for (; draft.type === 'draft' && asked <= parts; asked++) {
+      const text: string = sealed(draft).cursor ?? '';
+      const next = nextLines(groups, text);
+      draft = next.type === 'ask' ? next.draft({ type: 'lines', ...lines }, 0) : next;
+    }
+    expect([asked, draft]).toMatchObject([
+      parts,
+      { isFinal: true, detail: expect.stringContaining('faster than') },
+    ]);
+  });
+
+  it.each([
+    ['skips touches', "command.ttlMs === 'keep' ? []", 'true ? []'],
+    ['skips atomic writes', 'command.writes.flatMap(', 'command.writes.slice(0, 1).flatMap('],
+    ['skips evictions', 'return isKvEntryKey(command.address.key)', 'return false'],
+    ['skips purges', 'return coversPairs ?', 'return false ?'],
+    ['replays a repeated purge', 'stamp.op === op && stamp.item === item', 'true'],
+    ['does not tell a pair again after a purge', 'this.#told.clear();', ''],
+    [
+      'skips changes of the last scanned key',
+      'compareTexts(key, scanned) > 0',
+      'compareTexts(key, scanned) >= 0',
+    ],
+    ['overlooks rows in memory', 'isInSpan && isKvEntryKey(key)', 'false'],
+    ['exports purged rows', 'row !== null && this.#isLive(row)', 'row !== null'],
+    ['ends before the log does', 'isCurrent = this.#isAtLogEnd && ', 'isCurrent = '],
+    ['ends within a value', ' && cursor.value === null;', ';'],
+    ['joins the chunks of two values', 'row?.viewstamp.op !== op || row.item !== item', 'row === undefined'],
+    [
+      'continues at a member that is behind',
+      'state.head.applied < from.shows',
+      'state.head.applied < from.at.op',
+    ],
+  ])('fails if the feed %s', async (_, before, after) => {
+    const Collector = await withFault(before, after);
+    await expect(async () => {
+      for (let seed = 1; seed <= SEEDS_PER_FAULT_MAX; seed++) {
+        const { expected, restored } = await runExport(seed, Collector);
+        expect(restored).toEqual(expected);
+      }
+    }).rejects.toThrow(/to deeply equal|is not valid/);
+  });
+});
+
+describe('an export from a member that is cut off', () => {
+  it('has at `any` the writes that it has logged but does not know to be committed', () => {
+    const backup = new Solo({ members: 3, member: 1 });
+    const items = [{ reqId: 'r', digest: 'd', command: put(kvEntryKey('app', 'order'), '{}') }];
+    const entries = [{ op: 1, view: 0, t: backup.now, items }];
+    backup.hear(0, { type: 'prepare', prev: { view: 0, op: 0 }, entries, commit: 0 });
+    const state = backup.boot();
+    const lines = (['any', 'linearizable'] as const).map((level) =>
+      new ShardLinesCollector(null, level).turn(state, backup.store, backup.now),
+    );
+    expect(lines).toMatchObject([
+      { pairs: 1, isCurrent: true },
+      { pairs: 0, isCurrent: true },
+    ]);
+    expect(state.head.applied).toBe(0);
+  });
+});

@@ -1,0 +1,211 @@
+// The lab of backups: whether `roundel export` and `roundel restore` take ten times the time and no more memory for ten
+// times the pairs, and how much longer writes take during an export.
+import { statSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Command } from 'commander';
+import { kvPath } from '../../../worker/api/client.ts';
+import { runNode } from '../harness/child.ts';
+import type { EdgeProcess } from '../harness/edge-process.ts';
+import type { LabOptions, LabReport } from '../harness/lab.ts';
+import { residentBytes } from '../harness/process-usage.ts';
+import { removeFolder, temporaryFolder } from '../harness/temporary-folder.ts';
+import { onTestbed, type Testbed } from '../harness/testbed.ts';
+import { bytesText, type NumberRow, row } from '../report/number-row.ts';
+import { environmentText, numbersTable, tableOf } from '../report/numbers-table.ts';
+import { numberWithin } from '../support/list-options.ts';
+import { quantile } from '../support/statistics.ts';
+import { pause } from '../support/until.ts';
+
+export interface BackupFlags {
+  readonly pairs?: number;
+}
+
+interface Transfer {
+  readonly ms: number;
+  /** Peaks of resident memory; 0 if the system does not tell. workerd has the edge and all three replicas. */
+  readonly commandBytes: number;
+  readonly workerdBytes: number;
+}
+
+interface Size {
+  readonly pairs: number;
+  readonly fileBytes: number;
+  readonly export: Transfer;
+  readonly restore: Transfer;
+  readonly writeP99Ms: { readonly alone: number; readonly during: number };
+}
+
+export interface BackupReport extends LabReport<'backup'> {
+  readonly sizes: readonly Size[];
+}
+
+const PAIRS = { quick: 50_000, whole: 1_000_000 };
+const FACTOR = 10;
+/** Room for the noise of garbage collectors and of the machine. */
+const SAME_MAX = 1.25;
+const P99_RATIO_MAX = 2;
+const VALUE = 'v'.repeat(100);
+/** The most that one call may write. */
+const BATCH = 100;
+const FILLERS = 16;
+/** Between two writes: they should notice an export, not slow each other down. */
+const PAUSE_MS = 2;
+const WARM_UP_MS = 2_000;
+const LOOK_EVERY_MS = 20;
+
+export function addBackupOptions(command: Command): void {
+  command.option('--pairs <n>', 'of the larger store (default: 1,000,000; --quick: 50,000)', (text) =>
+    numberWithin(text, FACTOR * BATCH, 5_000_000, true),
+  );
+}
+
+export function runBackup(options: LabOptions & BackupFlags): Promise<BackupReport> {
+  const pairs = options.pairs ?? (options.quick ? PAIRS.quick : PAIRS.whole);
+  return onTestbed('backup', options, async (bed) => {
+    const few = await measure(bed, Math.floor(pairs / FACTOR));
+    const many = await measure(bed, pairs);
+    const { alone, during } = many.writeP99Ms;
+    const numbers = [
+      ...(['export', 'restore'] as const).flatMap((kind) => growthOf(kind, few, many)),
+      row(
+        'p99 of writes during the export, against before and after',
+        during / alone,
+        '×',
+        '≤',
+        P99_RATIO_MAX,
+      ),
+    ];
+    return { sizes: [few, many], numbers };
+  });
+}
+
+function growthOf(kind: 'export' | 'restore', few: Size, many: Size): NumberRow[] {
+  const against = `${many.pairs} pairs against ${few.pairs}`;
+  const perPair = many[kind].ms / many.pairs / (few[kind].ms / few.pairs);
+  const memory = (field: 'commandBytes' | 'workerdBytes', of: string) =>
+    few[kind][field] === 0
+      ? []
+      : [
+          row(
+            `${kind}: memory of ${of}, ${against}`,
+            many[kind][field] / few[kind][field],
+            '×',
+            '≤',
+            SAME_MAX,
+          ),
+        ];
+  return [
+    row(`${kind}: time per pair, ${against}`, perPair, '×', '≤', SAME_MAX),
+    ...memory('commandBytes', 'the command'),
+    ...memory('workerdBytes', 'workerd'),
+  ];
+}
+
+async function measure(bed: Testbed, pairs: number): Promise<Size> {
+  const [folder, stateDir] = [temporaryFolder('backup'), temporaryFolder('backup')];
+  const file = join(folder, 'export.jsonl');
+  bed.progress(`filling a product with ${pairs} pairs`);
+  const filled = await bed.edge({ stateDir });
+  await fill(filled, pairs);
+  await filled.stop();
+
+  bed.progress('exporting them beside writes');
+  // A new process, so that its memory is not that of the filling.
+  const source = await bed.edge({ stateDir });
+  await writeUntil(source, pause(WARM_UP_MS));
+  const before = await writeUntil(source, pause(WARM_UP_MS));
+  const exporting = roundel(source, ['export', file]);
+  const during = await writeUntil(source, exporting);
+  const exported = await exporting;
+  const after = await writeUntil(source, pause(Math.max(WARM_UP_MS, exported.ms / 2)));
+  await source.stop();
+  removeFolder(stateDir);
+
+  bed.progress('restoring them');
+  const target = await bed.edge();
+  const restore = await roundel(target, ['restore', file]);
+  await mustHave(target, pairs);
+  await target.stop();
+  const fileBytes = statSync(file).size;
+  removeFolder(folder);
+  const writeP99Ms = { alone: quantile([...before, ...after], 0.99), during: quantile(during, 0.99) };
+  return { pairs, fileBytes, export: exported, restore, writeP99Ms };
+}
+
+async function fill({ api }: EdgeProcess, pairs: number): Promise<void> {
+  let next = 0;
+  const filler = async () => {
+    while (next < pairs) {
+      const length = Math.min(BATCH, pairs - next);
+      const ops = Array.from({ length }, () => ({ op: 'put', key: `key-${next++}`, value: VALUE }));
+      const refused = (await api.batch('lab', ops)).find(({ status }) => status >= 300);
+      if (refused) throw new Error(`Cannot fill the store: a put was answered ${refused.status}`);
+    }
+  };
+  await Promise.all(Array.from({ length: FILLERS }, filler));
+}
+
+/** The keys come first in the scan, so the export must carry each of these writes. */
+async function writeUntil({ api }: EdgeProcess, end: Promise<unknown>): Promise<number[]> {
+  const times: number[] = [];
+  let isOver = false;
+  const stop = () => {
+    isOver = true;
+  };
+  end.then(stop, stop);
+  for (let n = 0; !isOver; n++) {
+    const startedAt = performance.now();
+    await api.text(kvPath('a', `key-${n % 100}`), { method: 'PUT', body: VALUE });
+    times.push(performance.now() - startedAt);
+    await pause(PAUSE_MS);
+  }
+  return times;
+}
+
+async function roundel({ url, token, workerdPid }: EdgeProcess, args: readonly string[]): Promise<Transfer> {
+  const startedAt = performance.now();
+  const child = runNode(['local/cli.ts', ...args], {
+    env: { ...process.env, ROUNDEL_URL: url, ROUNDEL_TOKEN: token },
+    stdio: ['ignore', 'ignore', 'inherit'],
+  });
+  const peaks = { commandBytes: 0, workerdBytes: 0 };
+  const timer = setInterval(() => {
+    peaks.commandBytes = Math.max(peaks.commandBytes, residentBytes(child.pid ?? 0) ?? 0);
+    peaks.workerdBytes = Math.max(peaks.workerdBytes, residentBytes(workerdPid ?? 0) ?? 0);
+  }, LOOK_EVERY_MS);
+  const status = await new Promise((resolve) => child.once('exit', resolve));
+  clearInterval(timer);
+  if (status !== 0) throw new Error(`roundel ${args[0]} ended with status ${status}`);
+  return { ms: performance.now() - startedAt, ...peaks };
+}
+
+async function mustHave({ api }: EdgeProcess, pairs: number): Promise<void> {
+  const { groups } = await api.json<{ groups: { count: number; bytes: number }[] }>(
+    kvPath('lab', 'aggregate'),
+    {
+      method: 'POST',
+      json: { of: ['count', 'bytes'] },
+    },
+  );
+  if (groups[0]?.count !== pairs || groups[0].bytes !== pairs * VALUE.length) {
+    throw new Error(`Restored ${JSON.stringify(groups[0])} instead of ${pairs} pairs`);
+  }
+}
+
+export function backupTable({ sizes, numbers, environment }: BackupReport): string {
+  const rows = sizes.flatMap((size) =>
+    (['export', 'restore'] as const).map((kind) => {
+      const { ms, commandBytes, workerdBytes } = size[kind];
+      const { alone, during } = size.writeP99Ms;
+      return [
+        `${kind} of ${size.pairs} pairs (${bytesText(size.fileBytes)})`,
+        `${(ms / 1_000).toFixed(1)} s`,
+        bytesText(commandBytes),
+        bytesText(workerdBytes),
+        kind === 'export' ? `${alone.toFixed(1)} → ${during.toFixed(1)} ms` : '',
+      ];
+    }),
+  );
+  const head = ['', 'time', 'memory: command', 'workerd', 'p99 of writes'];
+  return [tableOf(head, rows), numbersTable(numbers), environmentText(environment)].join('\n');
+}

@@ -1,0 +1,67 @@
+// The call that returns an export part by part. Each part takes one call to a shard, however much data there is.
+import * as z from 'zod';
+import {
+  type DraftPart,
+  type ExportFailure,
+  firstDraft,
+  nextLines,
+} from '../../../core/backup/export-parts.ts';
+import { askDirectory } from '../../api/call-object.ts';
+import { EXPORT_HEADERS } from '../../api/client.ts';
+import { type Call, type Operation, operation } from '../../api/operation.ts';
+import { Problem } from '../../api/problem.ts';
+import { failureProblem } from '../../kv/store/kv-writes.ts';
+
+const query = z.object({
+  cursor: z
+    .string()
+    .optional()
+    .meta({ description: 'From the previous part. Without it, an export begins.' }),
+  consistency: z.enum(['linearizable', 'any']).default('linearizable').meta({
+    description: 'For the first part. any: from whichever replica answers, also without a majority.',
+  }),
+});
+
+export const EXPORT_CALL: Operation = operation({
+  method: 'GET',
+  path: '/v1/export',
+  allowed: [],
+  summary:
+    'One part of an export of all key-value data and the configuration. The parts in order are the file.',
+  query,
+  answers: {
+    200: {
+      description:
+        'JSON lines. Roundel-Export-Cursor asks for the next part; the last one has none. Roundel-Export-Pairs counts the pairs so far.',
+    },
+    409: { description: 'The export cannot be completed: begin a new one.' },
+    503: { description: 'Ask again with the same cursor.' },
+  },
+  async handle(call) {
+    const draft = await draftOf(call);
+    if (draft.type === 'failed') throw new Problem('export-broken', `Begin a new export: ${draft.detail}`);
+    const { bytes, cursor, pairs } = draft.sealed(await crypto.subtle.digest('SHA-256', draft.hashed));
+    const headers = {
+      'content-type': 'application/x-ndjson',
+      'cache-control': 'no-store',
+      [EXPORT_HEADERS.pairs]: String(pairs),
+      ...(cursor !== null && { [EXPORT_HEADERS.cursor]: cursor }),
+    };
+    return new Response(bytes, { headers });
+  },
+});
+
+async function draftOf(call: Call<z.infer<typeof query>, unknown>): Promise<DraftPart | ExportFailure> {
+  const { cursor, consistency } = call.query;
+  // The parts may come from several isolates, whose own maps can differ.
+  const { groups } = await askDirectory(call, 'read the shard map', (directory) => directory.shardMap());
+  if (cursor === undefined) {
+    const { config } = await askDirectory(call, 'read the configuration', (directory) => directory.current());
+    return firstDraft(groups, config as object, consistency, call.edge.now());
+  }
+  const next = nextLines(groups, cursor);
+  if (next.type === 'failed') return next;
+  const lines = await call.edge.shards.kvExport(next.group, next.consistency, next.from);
+  if (lines.type !== 'lines') throw failureProblem(lines);
+  return next.draft(lines, call.edge.now());
+}

@@ -1,0 +1,144 @@
+// The calls that fill an empty deployment from an export, which the client has verified. While a restore is under way, a
+// marker pair holds its id: so it can be resumed although the deployment is no longer empty, and no other can mix in.
+import * as z from 'zod';
+import { type RestoreBegun, restoreBegunSchema } from '../../../core/api/backup.ts';
+import { withPairs } from '../../../core/backup/export-parts.ts';
+import { LINEARIZABLE } from '../../../core/replication/client/read-level.ts';
+import type { FeedCursor } from '../../../core/replication/reads/feed.ts';
+import { kvEntryKey } from '../../../core/sharding/entry-key.ts';
+import type { ShardGroup, ShardMap } from '../../../durable-objects/interfaces/directory.ts';
+import { askDirectory } from '../../api/call-object.ts';
+import { type Call, json, type Operation, operation } from '../../api/operation.ts';
+import { invalid, Problem } from '../../api/problem.ts';
+import { commandOf, failureProblem, type Write } from '../../kv/store/kv-writes.ts';
+import { loadPairs } from '../../kv/store/load-pairs.ts';
+import { raiseFences } from '../status/raise-fences.ts';
+
+type AnyCall = Call<unknown, unknown>;
+
+/** No namespace has a dot, so users cannot reach the marker, and exports leave it out. */
+const MARKER_ROOM = '.restore';
+const MARKER_KEY = 'id';
+const MARKER = kvEntryKey(MARKER_ROOM, MARKER_KEY);
+
+const beginSchema = z
+  .strictObject({
+    fence: z.int().min(0).meta({ description: 'From the end line. Later fencing tokens are higher.' }),
+  })
+  .meta({ id: 'BeginRestore' });
+
+const NOT_UNDER_WAY = { description: 'This restore is not under way.' };
+
+export const RESTORE_CALLS: readonly Operation[] = [
+  operation({
+    method: 'PUT',
+    path: '/v1/restores/{id}',
+    allowed: [],
+    summary: 'Begins or resumes the restore of an export. The id is the last checksum of the file.',
+    body: { type: 'json', schema: beginSchema },
+    answers: {
+      200: { description: 'The pairs can be sent.', schema: restoreBegunSchema },
+      409: { description: 'The deployment has pairs.' },
+    },
+    async handle(call) {
+      const id = idOf(call);
+      const before = await mapOf(call);
+      const other = await markerOf(call, before);
+      if (other?.id === id) return json<RestoreBegun>({ resumed: true });
+      for (const group of withPairs(before.groups)) {
+        if (await hasPairs(call, group)) throw notEmpty(group, other !== null);
+      }
+      await raiseFences(call, call.body.fence);
+      const map = await mapOf(call);
+      const left = other && (await markerOf(call, map));
+      const condition = left
+        ? ({ type: 'etag', etags: [left.etag] } as const)
+        : ({ type: 'absent' } as const);
+      await writeMarker(call, map, { op: 'put', key: MARKER_KEY, value: id, condition });
+      await mustBeUnderWay(call, map);
+      return json<RestoreBegun>({ resumed: false });
+    },
+  }),
+  operation({
+    method: 'POST',
+    path: '/v1/restores/{id}/pairs',
+    allowed: [],
+    summary:
+      'Writes pairs of a restore. The body is one line with a JSON list of up to 1,000 pairs as in an export, each with ' +
+      '`bytes` instead of its value, and then the values.',
+    body: { type: 'bytes' },
+    answers: { 204: { description: 'All are written.' }, 409: NOT_UNDER_WAY },
+    async handle(call) {
+      const map = await mapOf(call);
+      await mustBeUnderWay(call, map);
+      await loadPairs(call, map);
+      return new Response(null, { status: 204 });
+    },
+  }),
+  operation({
+    method: 'POST',
+    path: '/v1/restores/{id}/finish',
+    allowed: [],
+    summary: 'Ends a restore. It cannot be resumed afterwards.',
+    answers: { 204: { description: 'No restore is under way.' }, 409: NOT_UNDER_WAY },
+    async handle(call) {
+      const id = idOf(call);
+      const map = await mapOf(call);
+      const marker = await markerOf(call, map);
+      if (marker !== null) {
+        if (marker.id !== id) throw notUnderWay();
+        const condition = { type: 'etag', etags: [marker.etag] } as const;
+        await writeMarker(call, map, { op: 'delete', key: MARKER_KEY, condition });
+      }
+      return new Response(null, { status: 204 });
+    },
+  }),
+];
+
+function idOf({ path: { id = '' } }: AnyCall): string {
+  if (/^[0-9a-f]{64}$/.test(id)) return id;
+  throw invalid([{ path: 'id', message: 'must be a SHA-256 in lowercase hexadecimal' }]);
+}
+
+/** A restore begins with new groups, which this isolate's own map may not have yet. */
+function mapOf(call: AnyCall): Promise<ShardMap> {
+  return askDirectory(call, 'read the shard map', (directory) => directory.shardMap());
+}
+
+async function markerOf({ edge }: AnyCall, map: ShardMap): Promise<{ id: string; etag: string } | null> {
+  const read = await edge.shards.kvRead(map, MARKER, LINEARIZABLE, true);
+  if (read.type === 'absent') return null;
+  if (read.type !== 'found') throw failureProblem(read);
+  return { id: await new Response(read.body).text(), etag: read.etag };
+}
+
+async function writeMarker({ edge }: AnyCall, map: ShardMap, write: Write): Promise<void> {
+  const outcome = await edge.shards.write(map, MARKER, edge.newRequestId(), commandOf(MARKER_ROOM, write));
+  if (outcome.type !== 'result') throw failureProblem(outcome);
+}
+
+async function mustBeUnderWay(call: AnyCall, map: ShardMap): Promise<void> {
+  const id = idOf(call);
+  if ((await markerOf(call, map))?.id !== id) throw notUnderWay();
+}
+
+/** Expired and purged rows may still be stored, so the count of rows does not tell. */
+async function hasPairs({ edge }: AnyCall, group: ShardGroup): Promise<boolean> {
+  for (let from: FeedCursor | null = null; ; ) {
+    const lines = await edge.shards.kvExport(group, 'linearizable', from);
+    if (lines.type !== 'lines') throw failureProblem(lines);
+    if (lines.pairs > 0 || lines.isCurrent) return lines.pairs > 0;
+    from = lines.cursor;
+  }
+}
+
+function notEmpty({ shard }: ShardGroup, isHalfRestored: boolean): Problem {
+  const found = isHalfRestored
+    ? 'the restore of another file is unfinished. Run that one again'
+    : `shard ${shard} has pairs. Restore into a new deployment`;
+  return new Problem('not-empty', `Nothing was written: ${found}, or purge every namespace first`);
+}
+
+function notUnderWay(): Problem {
+  return new Problem('restore-superseded', 'It was not begun, or another restore has taken its place');
+}

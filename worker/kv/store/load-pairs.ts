@@ -1,0 +1,49 @@
+// Writes a request's batch of pairs (core/backup/write-batch) to their shards, whatever their namespaces. It is not
+// atomic, and a repeat gives the same result.
+import type { ExportedWrite } from '../../../core/backup/export-lines.ts';
+import { BATCH_BYTES_MAX, unpackWrites } from '../../../core/backup/write-batch.ts';
+import { LINEARIZABLE } from '../../../core/replication/client/read-level.ts';
+import { kvRoom } from '../../../core/sharding/entry-key.ts';
+import type { ShardMap } from '../../../durable-objects/interfaces/directory.ts';
+import { invalid } from '../../api/problem.ts';
+import { readBytes } from '../../api/read-body.ts';
+import type { Edge } from '../../isolate/edge.ts';
+import { commandOf, failureProblem, outcomeOf, type Write } from './kv-writes.ts';
+import { withValueMemory } from './value-memory.ts';
+
+/** Throws the problem of the first write that fails. */
+export function loadPairs({ request, edge }: { request: Request; edge: Edge }, map: ShardMap): Promise<void> {
+  return withValueMemory(edge, async (memory) => {
+    const body = await readBytes(request, BATCH_BYTES_MAX, (bytes) => memory.hold('request', bytes));
+    const writes = unpackWrites(body);
+    if (typeof writes === 'string') throw invalid([{ path: 'body', message: writes }]);
+    const nowMs = edge.now();
+    const lastOfKeys = new Map(
+      writes.map((write) => {
+        const command = commandOf(kvRoom(write.namespace, write.group), writeOf(write, nowMs));
+        return [command.key, { type: 'write', reqId: edge.newRequestId(), command, key: write.key } as const];
+      }),
+    );
+    const ops = [...lastOfKeys.values()];
+    const { outcomes } = await edge.shards.kvBatch(
+      map,
+      ops.map(({ key: _, ...op }) => op),
+      LINEARIZABLE,
+    );
+    for (const [index, outcome] of outcomes.entries()) {
+      if (outcome.type === 'unavailable' || outcome.type === 'outcome-unknown') throw failureProblem(outcome);
+      if (outcome.type !== 'result' || outcome.result.type === 'stored') continue;
+      const written = outcomeOf(outcome.result, ops[index]?.key ?? '', '');
+      if (written.type === 'failed') throw written.problem;
+    }
+  });
+}
+
+function writeOf(write: ExportedWrite, nowMs: number): Write {
+  const { key } = write;
+  if ('gone' in write) return { op: 'delete', key };
+  const { value, meta, tags, hold, expiresAt } = write;
+  const ttlMs = expiresAt === undefined ? null : Math.ceil(expiresAt - nowMs);
+  if (ttlMs !== null && ttlMs <= 0) return { op: 'delete', key };
+  return { op: 'put', key, value, meta, tags, hold, ttlMs };
+}
