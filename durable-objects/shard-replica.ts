@@ -345,6 +345,9 @@ export class ShardReplica
       await this.forget(to);
       return { type: 'not-ready', reason: 'majority-lost' };
     }
+    if (ready.type === 'ready' && header.cacheBytesMax !== undefined) {
+      ready.replica.hearCacheSize(header.cacheBytesMax, header.configVersion);
+    }
     if (ready.type === 'ready' && typeof header.suspects === 'number') {
       ready.replica.suspect(header.suspects);
     }

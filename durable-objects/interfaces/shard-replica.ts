@@ -439,6 +439,8 @@ export interface EdgeHeader {
   readonly newestAgoMs?: number;
   /** The configured staleness bound, if the caller knows one that was ever changed. */
   readonly staleness?: BoundNews;
+  /** `cache.shardBytesMax` of that configuration. Only edges send it. */
+  readonly cacheBytesMax?: number | undefined;
   /** The caller got no answer from the primary of this view. */
   readonly suspects?: number | null;
   /** The caller cannot reach the primary. If this member refuses the request, it should pass it on. */

@@ -86,6 +86,8 @@ export class RunningReplica {
   readonly #timers = new Map<TimerName, ReturnType<typeof setTimeout>>();
   #isRunning = false;
   #lastId = 0;
+  /** Of the configuration that gave the cache's size. */
+  #sizeVersion = 0;
   #expiryTimer: ReturnType<typeof setTimeout> | null = null;
   /** Set while a delivered message is an event: its sender, and the answer for the same call. */
   #answering: { readonly to: number; answer: Message | null } | null = null;
@@ -97,13 +99,28 @@ export class RunningReplica {
   constructor(store: WritableStore, around: ReplicaSurroundings, limits: Partial<ReplicaLimits> = {}) {
     this.#store = store;
     this.#around = around;
-    this.state = createReplica(store, { windowMax: WINDOW_MAX, freshMsOf, ...limits });
+    this.state = createReplica(store, {
+      windowMax: WINDOW_MAX,
+      freshMsOf,
+      httpBytesMax: Infinity,
+      ...limits,
+    });
     this.#dispatch({ type: 'boot', nonce: around.nonce, isWatched: around.isWatched === true });
   }
 
   /** Limits from here on for what waits in memory to be written. They concern only this member. */
   boundOverlay(overlayBytesMax: number): void {
     this.state.limits = { ...this.state.limits, overlayBytesMax };
+  }
+
+  /**
+   * The cache's size in a caller's configuration; the newest counts. Until this life has heard one it evicts no
+   * response, since the default may be too small. Callers that store responses always tell it.
+   */
+  hearCacheSize(httpBytesMax: number, configVersion: number): void {
+    if (configVersion <= this.#sizeVersion) return;
+    this.#sizeVersion = configVersion;
+    this.state.limits = { ...this.state.limits, httpBytesMax };
   }
 
   /** A message from another member. The answer, if there is one, is ready when this returns. */

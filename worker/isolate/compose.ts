@@ -135,6 +135,8 @@ function createEdge(env: Env): Edge {
           mapEpoch: snapshot?.shardMap.epoch ?? 0,
           configVersion: snapshot?.version ?? 0,
           healthEpoch: snapshot?.healthEpoch ?? 0,
+          // During an upgrade the Directory may run code that has no such field.
+          cacheBytesMax: snapshot?.config.cache?.shardBytesMax,
           ...(since > 0 ? { staleness: { boundMs, since } } : {}),
         };
       },

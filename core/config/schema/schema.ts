@@ -201,6 +201,21 @@ export const stalenessSchema = z.strictObject({
     ),
 });
 
+/**
+ * An object may store 10 GB. That must also hold SQLite's overhead, the log, unused chunks and, in states of version
+ * 0.1.0, key-value data.
+ */
+const cacheSizeSchema = z.strictObject({
+  shardBytesMax: z
+    .int()
+    .min(1_048_576)
+    .max(4_294_967_296)
+    .default(2_147_483_648)
+    .describe(
+      'Bytes of cached responses that each shard stores, in each of its replicas. Beyond it responses are evicted. A change takes effect with the next request to the shard.',
+    ),
+});
+
 /** An isolate has 128 MiB in all. */
 export const l1Schema = z.strictObject({
   bytesMax: z
@@ -222,6 +237,7 @@ export const configSchema = z.strictObject({
     .describe('The first route that matches a request is used.'),
   shards: shardsSchema.prefault({}),
   staleness: stalenessSchema.prefault({}),
+  cache: cacheSizeSchema.prefault({}),
   l1: l1Schema.prefault({}),
   accessLog: accessLogSchema.prefault({}),
   alerts: alertsSchema.default([]),

@@ -7,7 +7,7 @@ export interface ReplicaLimits {
    * exceed it, the primary evicts some with a ttl.
    */
   readonly kvBytesMax: number;
-  /** If HTTP rows exceed this, the primary evicts some. */
+  /** If HTTP rows exceed this, the primary evicts some. Evictions are logged, so members may know different values. */
   readonly httpBytesMax: number;
   /** Replicated. Most rows of one key. A fill beyond it removes the variant written longest ago. */
   readonly variantsMax: number;
@@ -101,7 +101,8 @@ export const BOUND_MS = 5_000;
 
 export const DEFAULT_LIMITS: ReplicaLimits = {
   kvBytesMax: 1024 * MIB,
-  httpBytesMax: 2048 * MIB,
+  // The configuration gives it.
+  httpBytesMax: Infinity,
   variantsMax: 16,
   invalidationsMax: 50_000,
   queueMax: 4096,

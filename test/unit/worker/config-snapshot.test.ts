@@ -84,6 +84,7 @@ function answerTo(question: SnapshotQuestion, version: number, healthEpoch: numb
     routes: [],
     shards,
     staleness: { boundMs: 5_000 },
+    cache: { shardBytesMax: 1_048_576 },
     l1: { bytesMax: 0 },
     accessLog: { sampleRatio: 0, query: [], headers: [] },
     alerts: [],

@@ -9,6 +9,7 @@ import { openStateFolder } from '../../../local/workerd/state-folder.ts';
 import type { Account, Answers, Run } from '../meter/protocol.ts';
 
 export interface Stand {
+  readonly stateDir: string;
   /** Lets time pass at an edge, with these requests. */
   run(run: Run, edge?: number): Promise<Answers>;
   /** What was counted since the last call. */
@@ -49,6 +50,7 @@ export async function startStand(config: ConfigDocument, edges = 1): Promise<Sta
     throw error;
   }
   return {
+    stateDir: folder,
     run: (run, number = 0) => tell('run', run, number),
     take: () => tell('take', {}, 0),
     stop,
