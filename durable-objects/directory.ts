@@ -99,7 +99,7 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
   #retryMs = RETRY_MS_MIN;
 
   constructor(ctx: DurableObjectState, env: DirectoryEnv) {
-    super(ctx, env);
+    super(ctx, env, 'Directory');
     const { sql } = ctx.storage;
     this.#meta = new MetaStore(sql);
     this.#deployment = this.#meta.deployment();

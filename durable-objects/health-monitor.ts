@@ -80,7 +80,7 @@ export class HealthMonitor extends ResumableObject<HealthMonitorEnv> implements 
   readonly #rounds = new SuspicionGate();
 
   constructor(ctx: DurableObjectState, env: HealthMonitorEnv) {
-    super(ctx, env);
+    super(ctx, env, 'HealthMonitor');
     this.#random = seededRandom(crypto.getRandomValues(new Uint32Array(1))[0] ?? 0);
     this.#store = new MonitorStore(ctx.storage.sql);
     this.#state = this.#store.readState();

@@ -58,7 +58,7 @@ export class PurgeCoordinator extends ResumableObject<PurgeCoordinatorEnv> imple
   #retryMs = RETRY_MS_MIN;
 
   constructor(ctx: DurableObjectState, env: PurgeCoordinatorEnv) {
-    super(ctx, env);
+    super(ctx, env, 'PurgeCoordinator');
     this.#book = new PurgeBook(new SqlIntentStore(ctx.storage));
     this.#shards = new ShardCaller(env.SHARD_REPLICA, () => Date.now(), { next: Math.random });
   }

@@ -113,7 +113,7 @@ export class ShardReplica
   #running: (Ready & { readonly peers: PeerCalls }) | null = null;
 
   constructor(ctx: DurableObjectState, env: ShardReplicaEnv) {
-    super(ctx, env);
+    super(ctx, env, 'ShardReplica');
     try {
       this.#open();
     } catch {

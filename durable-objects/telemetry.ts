@@ -44,7 +44,7 @@ export class Telemetry extends ResumableObject<TelemetryEnv> implements Telemetr
   private readonly inFlight = new InFlightBook();
 
   constructor(ctx: DurableObjectState, env: TelemetryEnv) {
-    super(ctx, env);
+    super(ctx, env, 'Telemetry');
     this.counters = new CounterStore(ctx.storage.sql, Date.now());
     this.ring = ctx.storage.transactionSync(() => new SecondRing(ctx.storage.sql));
     this.eventStore = new EventStore(ctx.storage.sql);

@@ -354,6 +354,32 @@ export const CATALOGUE = {
     message: (event: With<'path'>) => `${diskOf(event)} has free space again`,
     isFromHost: true,
   },
+  'file-replaced': {
+    severity: 'warning',
+    when: 'a [damaged database file](operations.md#damaged-files) was set aside, and its object is rebuilt',
+    message: ({ subject, reason, path }: With<'reason' | 'path'>) =>
+      `the file of ${plain(subject)} was damaged and is replaced: ${plain(reason)} (${plain(path)})`,
+    isFromHost: true,
+    incident: {
+      subject: 'files',
+      todo: () =>
+        'Check the disk. Once the status shows no other problem, you may delete `damaged` in the state folder',
+    },
+  },
+  'file-damaged': {
+    severity: 'error',
+    when: 'a [damaged database file](operations.md#damaged-files) stays in use, since too few intact copies are left',
+    message: ({ subject, reason, path }: With<'reason' | 'path'>) =>
+      `the file of ${plain(subject)} is damaged and stays in use, since too few intact copies are left to rebuild it: ${plain(reason)} (${plain(path)})`,
+    repeats: 'by-subject',
+    isFromHost: true,
+    incident: {
+      subject: 'files',
+      todo: () =>
+        'Wait if another member is being readmitted. Otherwise restore a backup, or save what `?consistency=any` ' +
+        'still shows and give the shard a rebirth with `force`',
+    },
+  },
   'reload-failed': {
     severity: 'warning',
     when: 'the configuration file was refused',

@@ -2,6 +2,8 @@
 // sure that the member may answer.
 import { promiseOf } from '../../core/replication/client/read-level.ts';
 import { type NamesPage, namesPage } from '../../core/replication/reads/names.ts';
+import { survivingState } from '../../core/replication/reads/survivor.ts';
+import { beginStep } from '../../core/replication/state/step.ts';
 import type { ReplicaStore } from '../../core/replication/state/store.ts';
 import type { KvNamesRequest, MemberRefusal } from '../interfaces/shard-replica.ts';
 import { refusalOf } from './refusal.ts';
@@ -15,5 +17,6 @@ export async function listNames(
   const read = await replica.ask({ type: 'read', key: '', lease: 'none', ...promiseOf(request.need) });
   if (read.type !== 'answered' || read.answer.type !== 'rows') return refusalOf(read);
   if (replica.state.isInstalling) return { type: 'not-ready', reason: 'installing' };
-  return { type: 'names', ...namesPage(replica.state, store, request, Date.now()) };
+  const { state, nowMs } = survivingState(beginStep(replica.state, store, Date.now()));
+  return { type: 'names', ...namesPage(state, store, request, nowMs) };
 }

@@ -2,10 +2,18 @@
 // an early call and sets the next alarm itself.
 import { DurableObject } from 'cloudflare:workers';
 import type { ResumableRpc } from '../interfaces/resumable.ts';
+import { reportCorruption } from './report-corruption.ts';
 
 const FAR_AHEAD_MS = 60_000;
 
 export class ResumableObject<Env> extends DurableObject<Env> implements ResumableRpc {
+  /** `className`: as in wrangler.toml. */
+  constructor(ctx: DurableObjectState, env: Env, className: string) {
+    super(ctx, env);
+    const key = (env as { readonly ROUNDEL_CORRUPTION_KEY?: string }).ROUNDEL_CORRUPTION_KEY;
+    if (key) reportCorruption(ctx, className, key);
+  }
+
   /**
    * workerd retries a failed alarm with a backoff of many minutes, and a new alarm waits behind that retry. Only a
    * deletion cancels it, and the scheduler hears of a deletion only if a committed alarm existed.

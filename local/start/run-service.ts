@@ -130,6 +130,7 @@ async function start(options: StartOptions): Promise<void> {
       ...settings,
       ROUNDEL_ADMIN_TOKEN: adminToken,
       ROUNDEL_HEARTBEAT_KEY: randomUUID(),
+      ROUNDEL_CORRUPTION_KEY: randomUUID(),
       ...(accessLog ? { ROUNDEL_ACCESS_LOG: 'all' } : {}),
     },
     onLine: (line: string) => {

@@ -4,6 +4,7 @@ import { activityOf } from '../workerd/process-table.ts';
 import type { RunningWorkerd } from '../workerd/run-workerd.ts';
 import type { ServedEdge, ServedProcess } from '../workerd/serve-edge.ts';
 import type { EventPoster } from './event-poster.ts';
+import { keepFiles } from './file-keeper.ts';
 import { CHECK_INTERVAL_MS, HangDetector } from './hang-detector.ts';
 import { Heartbeat } from './heartbeat.ts';
 import { keepRunning } from './keep-running.ts';
@@ -28,6 +29,7 @@ export class Supervisor {
   readonly #watched = new Map<number, Watched>();
   readonly #clock = new ClockWatch(Date.now, () => performance.now());
   #isOver = false;
+  #isKeepingFiles = false;
 
   constructor(options: SupervisorOptions) {
     this.#options = options;
@@ -37,6 +39,7 @@ export class Supervisor {
     setInterval(() => this.#check(), CHECK_INTERVAL_MS).unref();
     await Promise.all(this.#options.edge.processes.map((served, number) => this.#supervise(served, number)));
     this.#wakeObjects();
+    void this.#keepFiles();
   }
 
   /**
@@ -94,6 +97,7 @@ export class Supervisor {
   #check(): void {
     if (this.#isOver) return;
     const { edge, events, say } = this.#options;
+    void this.#keepFiles();
     const backMs = this.#clock.setBackMs();
     if (backMs > 0) {
       say(
@@ -117,6 +121,21 @@ export class Supervisor {
       events.post('process-hung', name, { reason });
       void workerd.kill9();
     }
+  }
+
+  async #keepFiles(): Promise<void> {
+    const { edge, events, say } = this.#options;
+    const objects = this.#watched.get(0);
+    if (this.#isKeepingFiles || objects === undefined) return;
+    this.#isKeepingFiles = true;
+    await keepFiles(edge, events, say, async () => {
+      if (this.#isOver || this.#watched.get(0) !== objects) return;
+      this.#watched.delete(0);
+      say(`SQLite reports a damaged file: restarting ${objects.name} to check the files`);
+      objects.heartbeat.announceDrain();
+      await objects.workerd.stop();
+    });
+    this.#isKeepingFiles = false;
   }
 
   /**

@@ -4,6 +4,7 @@ import { existsSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import type { Readable } from 'node:stream';
 import { isAccessLine } from '../../core/access-log/access-line.ts';
+import { isCorruptionLine } from '../../core/events/corruption-line.ts';
 import { programFile } from '../support/repository.ts';
 import type { SharedSocket } from './shared-port.ts';
 import { CANARY_SOCKET, REDIS_SOCKET, socketName } from './workerd-config.ts';
@@ -38,7 +39,7 @@ export interface RunOptions {
 }
 
 // The package (CommonJS, untyped) finds the binary of this machine.
-const { default: workerdPath } = createRequire(import.meta.url)('workerd') as { default: string };
+export const { default: workerdPath } = createRequire(import.meta.url)('workerd') as { default: string };
 
 /**
  * Signals to the process group are meant for the starter, and these would kill workerd. Node cannot start a child that
@@ -84,7 +85,8 @@ export async function runWorkerd({
   let said: string[] = [];
   const listen = (stream: Readable | null) =>
     eachLine(stream, (line) => {
-      if (!isAccessLine(line) && said.push(line) >= 2 * SAID_LINES_MAX) said = said.slice(-SAID_LINES_MAX);
+      const explains = !isAccessLine(line) && !isCorruptionLine(line);
+      if (explains && said.push(line) >= 2 * SAID_LINES_MAX) said = said.slice(-SAID_LINES_MAX);
       onLine(line);
     });
   listen(child.stdout);

@@ -7,6 +7,7 @@ import { findBundle } from '../bundle/find-bundle.ts';
 import { readWranglerConfig } from '../bundle/wrangler-config.ts';
 import { StartError, sentenceOf } from '../support/start-error.ts';
 import { bracketed, type Control, callEdge, type EdgeAnswer, reachable } from './call-edge.ts';
+import { DamagedFiles } from './damaged-files.ts';
 import { EdgeProcesses, type ProcessRole } from './edge-processes.ts';
 import type { RunningWorkerd } from './run-workerd.ts';
 import type { StateFolder } from './state-folder.ts';
@@ -49,6 +50,7 @@ export interface ServedEdge {
   };
   readonly processes: readonly ServedProcess[];
   readonly control: Control;
+  readonly files: DamagedFiles;
 }
 
 export interface ServedProcess {
@@ -63,6 +65,9 @@ export interface ServedProcess {
 
 const READY_TIMEOUT_MS = 30_000;
 const READY_POLL_MS = 25;
+/** A start that has met a damaged file and is not ready after this long is given up for a check of the files. */
+const SUSPECT_PATIENCE_MS = 2_000;
+const CHECKS_MAX = 3;
 const PRIVATE_HOST = '127.0.0.1';
 
 /**
@@ -70,35 +75,65 @@ const PRIVATE_HOST = '127.0.0.1';
  * first request can arrive: "ready" on the real port already means "with this configuration".
  */
 export async function serveEdge(options: ServeOptions): Promise<ServedEdge> {
-  const { entry, onBuild, prepare } = options;
+  const { entry, onBuild, prepare, onLine = () => {} } = options;
   const bundle = await findBundle({
     spareFolder: options.state.path,
     ...(entry ? { entry } : {}),
     ...(onBuild ? { onBuild } : {}),
   });
-  if (prepare) {
-    const hidden = await bringUp(bundle, {
+  const files = new DamagedFiles(options.state, options.variables.ROUNDEL_CORRUPTION_KEY, (line) =>
+    onLine(`roundel: ${line}`),
+  );
+  for (let checks = 0; ; checks++) {
+    const isLast = checks === CHECKS_MAX;
+    try {
+      if (prepare) await runPrepare(bundle, options, files, isLast, prepare);
+      return await bringUp(bundle, options, files, isLast);
+    } catch (error) {
+      if (isLast || !files.hasSuspects) throw error;
+    }
+  }
+}
+
+async function runPrepare(
+  bundle: Bundle,
+  options: ServeOptions,
+  files: DamagedFiles,
+  isPatient: boolean,
+  prepare: (control: Control) => Promise<void>,
+): Promise<void> {
+  const hidden = await bringUp(
+    bundle,
+    {
       ...options,
       host: PRIVATE_HOST,
       ports: [0],
       redisPort: undefined,
       roles: ['both'],
-    });
-    try {
-      await prepare(hidden.control);
-    } finally {
-      await hidden.workerd.stop();
-    }
+    },
+    files,
+    isPatient,
+  );
+  try {
+    await prepare(hidden.control);
+  } finally {
+    await hidden.workerd.stop();
   }
-  return bringUp(bundle, options);
 }
 
-async function bringUp(bundle: Bundle, options: ServeOptions): Promise<ServedEdge> {
+/** `isPatient`: it waits for readiness although a file is suspected. */
+async function bringUp(
+  bundle: Bundle,
+  options: ServeOptions,
+  files: DamagedFiles,
+  isPatient: boolean,
+): Promise<ServedEdge> {
   const { state, host, roles = ['both'], onLine = () => {} } = options;
   const variables: ServeOptions['variables'] = {
     ...options.variables,
     ...(hasMembers(state.objectsFolder) ? { ROUNDEL_HAS_MEMBERS: 'yes' } : {}),
   };
+  await files.check();
   const wrangler = readWranglerConfig();
   const compatibilityFlags = [...wrangler.compatibilityFlags, ...(options.compatibilityFlags ?? [])];
   const processes = await EdgeProcesses.create({
@@ -115,7 +150,9 @@ async function bringUp(bundle: Bundle, options: ServeOptions): Promise<ServedEdg
       variables: Object.keys(variables),
       network: options.network,
     },
-    onLine,
+    onLine: (line) => {
+      if (!files.hear(line)) onLine(line);
+    },
   });
   const prefix = variables.ROUNDEL_PREFIX || '/_roundel';
   const adminHost = variables.ROUNDEL_ADMIN_HOST;
@@ -143,7 +180,9 @@ async function bringUp(bundle: Bundle, options: ServeOptions): Promise<ServedEdg
     const socketPath = processes.ownSocket(number);
     const ways = socketPath === null ? running.ports.map((port) => ({ port })) : [{ socketPath }];
     try {
-      await Promise.all(ways.map((way) => untilReady(running, state, () => control('/ready', way))));
+      await Promise.all(
+        ways.map((way) => untilReady(running, state, isPatient ? null : files, () => control('/ready', way))),
+      );
     } catch (error) {
       await running.kill9();
       throw error;
@@ -163,9 +202,13 @@ async function bringUp(bundle: Bundle, options: ServeOptions): Promise<ServedEdg
         first: running,
         ownSocket: processes.ownSocket(number),
         heartbeat: heartbeatTo(processes.ownSocket(number)),
-        startAgain: () => start(number),
+        startAgain: async () => {
+          if (number === 0) await files.check();
+          return start(number);
+        },
       })),
       control,
+      files,
     };
   } catch (error) {
     await processes.kill9();
@@ -176,6 +219,7 @@ async function bringUp(bundle: Bundle, options: ServeOptions): Promise<ServedEdg
 async function untilReady(
   workerd: RunningWorkerd,
   state: StateFolder,
+  files: DamagedFiles | null,
   ask: () => Promise<EdgeAnswer>,
 ): Promise<void> {
   const deadlineAt = Date.now() + READY_TIMEOUT_MS;
@@ -185,6 +229,7 @@ async function untilReady(
   // Only looked at while waiting.
   ended.catch(() => {});
   let last = 'no answer';
+  let suspectedAt = Number.POSITIVE_INFINITY;
   while (Date.now() < deadlineAt) {
     const answer = await Promise.race([ask().catch(sentenceOf), ended]);
     if (typeof answer !== 'string' && answer.status === 200) return;
@@ -195,6 +240,8 @@ async function untilReady(
           `or move ${membersFolder(state.objectsFolder)} away to start without that data`,
       );
     }
+    if (files?.hasSuspects) suspectedAt = Math.min(suspectedAt, Date.now());
+    if (Date.now() - suspectedAt > SUSPECT_PATIENCE_MS) throw new StartError('SQLite reports a damaged file');
     await Promise.race([new Promise((resolve) => setTimeout(resolve, READY_POLL_MS)), ended]);
   }
   throw new StartError(`The edge is not ready after ${READY_TIMEOUT_MS / 1_000} s: ${last.slice(0, 300)}`);

@@ -137,6 +137,7 @@ describe.concurrent('the operator learns of', () => {
     try {
       await appears(service, 'disk-full', 'disk', 'disk_full');
       await waitUntil(async () => (await admin('kv/n/other', 'PUT', 'x')).status >= 500);
+      expect([200, 503]).toContain((await admin('kv/n/key?consistency=any')).status);
       expect((await reports.status()).summary).toMatch(/^The disk that holds .*disk\/state is full/);
       expect((await service.call('/')).body).toBe('origin');
     } finally {

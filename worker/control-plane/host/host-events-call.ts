@@ -65,7 +65,7 @@ async function record(call: Call<unknown, unknown>, events: readonly HostEvent[]
   if (!isDiskFull) alerts.handOver();
   const hasRecovered = recent.some(
     ({ event, receivedAt }) =>
-      event.type === 'disk-recovered' &&
+      (event.type === 'disk-recovered' || event.type === 'file-replaced') &&
       edge.now() - receivedAt < RESUME_FOR_MS &&
       events.some(({ at }) => at === event.at),
   );

@@ -1,4 +1,5 @@
-// Restarts the alarms of all objects after a full disk: health probes, alerts, pending purges and the shards' upkeep.
+// Restarts the alarms of all objects after a full disk, or the loss of the file that holds them: health probes, alerts,
+// pending purges and the shards' upkeep.
 import { vantagesOf } from '../../../core/config/schema/health-checks.ts';
 import type { ResumableRpc } from '../../../durable-objects/interfaces/resumable.ts';
 import type { Edge } from '../../isolate/edge.ts';

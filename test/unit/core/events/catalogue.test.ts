@@ -32,7 +32,7 @@ it('docs/api.md has the current table: run `npm run docs`', () => {
 
 it('docs/status.md has the subject and the severities of every incident', () => {
   const incidents = EVENT_TYPES.filter((type) => definitionOf(type).incident);
-  expect(incidents).toHaveLength(6);
+  expect(incidents).toHaveLength(8);
   for (const type of incidents) {
     const { severity, incident } = definitionOf(type);
     const inStatus = `\`${incident?.subject ?? 'process-N'}\`, ${incident?.severity ?? severity}`;
@@ -53,6 +53,8 @@ it('the supervisor may report these types and no others', () => {
   expect(EVENT_TYPES.filter(isHostEventType).sort()).toEqual([
     'disk-full',
     'disk-recovered',
+    'file-damaged',
+    'file-replaced',
     'process-crashed',
     'process-hung',
     'reload-failed',

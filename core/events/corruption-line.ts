@@ -1,0 +1,19 @@
+// The line of output by which an object tells the starter that its database is corrupt. It cannot be an event: the object
+// that stores those may be the damaged one. The key keeps users' text in other output from passing for a report.
+
+export interface Corruption {
+  readonly className: string;
+  readonly id: string;
+}
+
+export const corruptionLine = ({ className, id }: Corruption, key: string): string =>
+  `corrupt ${key} ${className} ${id}`;
+
+/** Whatever its key. */
+export const isCorruptionLine = (line: string): boolean => line.startsWith('corrupt ');
+
+export function readCorruptionLine(line: string, key: string): Corruption | null {
+  if (!line.startsWith(`corrupt ${key} `)) return null;
+  const [, , className = '', id = ''] = line.split(' ');
+  return { className, id };
+}

@@ -1,0 +1,35 @@
+// Acts on damaged database files while the edge serves: has the objects restarted where a check may help, and records
+// what was found.
+import { VANTAGE_DEFAULT } from '../../core/config/schema/health-checks.ts';
+import { REGIONS } from '../../core/config/schema/regions.ts';
+import { clientOf } from '../workerd/call-edge.ts';
+import { ownerOf } from '../workerd/object-files.ts';
+import type { ServedEdge } from '../workerd/serve-edge.ts';
+import type { EventPoster } from './event-poster.ts';
+
+/** `stopObjects`: ends the process with the objects, whose next start checks the files. Never rejects. */
+export async function keepFiles(
+  { files, control }: Pick<ServedEdge, 'files' | 'control'>,
+  events: Pick<EventPoster, 'post'>,
+  say: (line: string) => void,
+  stopObjects: () => Promise<void>,
+): Promise<void> {
+  const found = files.takeFindings();
+  if (found.length === 0 && !files.hasSuspects) return;
+  const api = clientOf(control);
+  const [shards, version] = await Promise.all([
+    api.shards().catch(() => null),
+    api.config().catch(() => null),
+  ]);
+  const mustStop = files.hasSuspects && files.isWorthStopping(shards);
+  const monitors = Object.keys(version?.config.pools ?? {}).flatMap((pool) =>
+    [VANTAGE_DEFAULT, ...REGIONS].map((vantage) => `${pool}/${vantage}`),
+  );
+  for (const { file, reason, isReplaced, path } of [...found, ...files.takeFindings()]) {
+    const owner = ownerOf(file, shards ?? [], monitors);
+    // The line that told of the move could name only its kind.
+    if (isReplaced && owner !== ownerOf(file)) say(`${path} was the file of ${owner}`);
+    events.post(isReplaced ? 'file-replaced' : 'file-damaged', owner, { reason, path });
+  }
+  if (mustStop) await stopObjects();
+}

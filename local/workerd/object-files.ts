@@ -1,0 +1,75 @@
+// The database files in a state folder: whose they are, and from which others each can be rebuilt. A file is named
+// relative to the folder of the objects.
+import { readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Shard } from '../../core/api/status.ts';
+import { WITNESS_NAMES } from '../../core/directory/witnesses.ts';
+import { quorumOf } from '../../core/replication/state/quorum.ts';
+import { objectId, uniqueKeyOf } from './stored-objects.ts';
+
+/** In which workerd keeps the alarms of all objects of a class. */
+const ALARMS = 'metadata.sqlite';
+const FILE = /^([0-9a-f]{64}\.sqlite|metadata\.sqlite)(-wal)?$/;
+
+export const fileOfId = (className: string, id: string): string => `${uniqueKeyOf(className)}/${id}.sqlite`;
+export const fileOf = (className: string, name: string): string =>
+  fileOfId(className, objectId(className, name));
+const classOf = (file: string): string => file.slice(uniqueKeyOf('').length, file.indexOf('/'));
+const memberFile = (name: string): string => fileOf('ShardReplica', name);
+export const holdsAlarms = (file: string): boolean => file.endsWith(`/${ALARMS}`);
+
+const RECORD_FILES = [fileOf('Directory', 'directory'), ...WITNESS_NAMES.map(memberFile)];
+
+/** Those that exist or have left a WAL, and the file of the alarms wherever an object has a file. */
+export function objectFiles(objectsFolder: string): string[] {
+  const folders = readdirSync(objectsFolder, { withFileTypes: true }).filter(
+    (entry) => entry.name.startsWith(uniqueKeyOf('')) && !entry.isFile(),
+  );
+  return folders.flatMap(({ name: folder }) => {
+    const names = readdirSync(join(objectsFolder, folder)).flatMap((name) => FILE.exec(name)?.[1] ?? []);
+    return names.length === 0 ? [] : [...new Set([...names, ALARMS])].map((name) => `${folder}/${name}`);
+  });
+}
+
+export interface Sources {
+  /** Other files that are believed to hold the same. */
+  readonly files: readonly string[];
+  /** How many of them a rebuild needs. */
+  readonly needed: number;
+}
+
+/** Null if only the shards could tell, and they are unknown. */
+export function sourcesOf(file: string, shards: readonly Shard[] | null): Sources | null {
+  if (RECORD_FILES.includes(file)) return { files: RECORD_FILES.filter((one) => one !== file), needed: 1 };
+  if (classOf(file) !== 'ShardReplica' || holdsAlarms(file)) return { files: [], needed: 0 };
+  if (shards === null) return null;
+  const shard = shards.find(({ members }) => members.some(({ id }) => memberFile(id) === file));
+  // A former member, or a cache that starts again by itself.
+  if (!shard || (shard.holds === 'responses' && shard.members.length === 1)) return { files: [], needed: 0 };
+  const files = shard.members
+    .filter(({ state }) => state === 'normal' || state === 'recovering' || state === 'changing-view')
+    .map(({ id }) => memberFile(id));
+  return { files: files.filter((one) => one !== file), needed: quorumOf(shard.members.length) };
+}
+
+/** For people. Without the shards, or the names of the monitors ("POOL/VANTAGE"), it tells only the kind of these. */
+export function ownerOf(
+  file: string,
+  shards: readonly Shard[] = [],
+  monitors: readonly string[] = [],
+): string {
+  const className = classOf(file);
+  if (holdsAlarms(file)) return `the alarms of ${className}`;
+  if (className === 'HealthMonitor') {
+    const name = monitors.find((one) => fileOf(className, one) === file);
+    return name === undefined ? 'a HealthMonitor' : `HealthMonitor ${name}`;
+  }
+  if (className !== 'ShardReplica') return `the ${className}`;
+  const witness = WITNESS_NAMES.find((name) => memberFile(name) === file);
+  if (witness !== undefined) return `the Directory's ${witness}`;
+  for (const { id: shard, members } of shards) {
+    const member = members.findIndex(({ id }) => memberFile(id) === file);
+    if (member >= 0) return `member ${member} of shard ${shard}`;
+  }
+  return 'a member of a shard';
+}

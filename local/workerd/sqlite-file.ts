@@ -1,0 +1,70 @@
+// Judges an SQLite file that no process has open by its header and length, without reading its pages
+// (https://www.sqlite.org/fileformat2.html).
+import { closeSync, existsSync, openSync, readSync, statSync } from 'node:fs';
+
+export type FileVerdict =
+  | { readonly type: 'plausible' }
+  | { readonly type: 'damaged'; readonly reason: string }
+  /** The WAL may make up for it, as after a checkpoint that was cut short: only SQLite can tell. */
+  | { readonly type: 'doubtful'; readonly reason: string }
+  /** SQLite would overwrite the WAL without a word. The database may be sound, but older. */
+  | { readonly type: 'bad-wal'; readonly reason: string };
+
+const HEADER_BYTES = 100;
+const WAL_HEADER_BYTES = 32;
+const FRAME_HEADER_BYTES = 24;
+const WAL_MAGICS = [0x377f0682, 0x377f0683];
+const PLAUSIBLE: FileVerdict = { type: 'plausible' };
+
+export function judgeFile(path: string): FileVerdict {
+  const wal = `${path}-wal`;
+  const bytes = sizeOf(path);
+  const hasFrames = (sizeOf(wal) ?? 0) > WAL_HEADER_BYTES;
+  // The first transaction, which switches to WAL mode, was cut short. SQLite rolls it back.
+  if (existsSync(`${path}-journal`) && !hasFrames) return PLAUSIBLE;
+  if (bytes === null) return hasFrames ? { type: 'damaged', reason: 'only its WAL is left' } : PLAUSIBLE;
+  if (bytes === 0) return { type: 'damaged', reason: 'it is empty' };
+  const hasWal = hasFrames && WAL_MAGICS.includes(read(wal, 0, 4).readUInt32BE());
+  const flawed = (reason: string): FileVerdict => ({ type: hasWal ? 'doubtful' : 'damaged', reason });
+
+  const header = read(path, 0, HEADER_BYTES);
+  const pageBytes = header.readUInt16BE(16) === 1 ? 65_536 : header.readUInt16BE(16);
+  const isDatabase =
+    header.toString('latin1', 0, 16) === 'SQLite format 3\0' &&
+    pageBytes >= 512 &&
+    Number.isInteger(Math.log2(pageBytes));
+  if (!isDatabase) return flawed('it has no SQLite header');
+  const isCountValid = header.readUInt32BE(24) === header.readUInt32BE(92);
+  const dueBytes = pageBytes * Math.max(1, isCountValid ? header.readUInt32BE(28) : 0);
+  if (bytes < dueBytes) {
+    const reason = `it is truncated to ${bytes} of ${dueBytes} bytes`;
+    // SQLite fills a part of a page up with zeros, and cannot tell them from a value's bytes.
+    const isPageCut = bytes % pageBytes > 0 && !(hasWal && holdsPage(wal, Math.ceil(bytes / pageBytes)));
+    return isPageCut ? { type: 'damaged', reason } : flawed(reason);
+  }
+  if (hasFrames && !hasWal) return { type: 'bad-wal', reason: 'its WAL has no valid header' };
+  return PLAUSIBLE;
+}
+
+function holdsPage(wal: string, page: number): boolean {
+  const frameBytes = FRAME_HEADER_BYTES + read(wal, 8, 4).readUInt32BE();
+  const end = sizeOf(wal) ?? 0;
+  for (let at = WAL_HEADER_BYTES; at + frameBytes <= end; at += frameBytes) {
+    if (read(wal, at, 4).readUInt32BE() === page) return true;
+  }
+  return false;
+}
+
+const sizeOf = (path: string): number | null => statSync(path, { throwIfNoEntry: false })?.size ?? null;
+
+/** Zeros stand for what lies beyond the end. */
+function read(path: string, at: number, bytes: number): Buffer {
+  const buffer = Buffer.alloc(bytes);
+  const fd = openSync(path, 'r');
+  try {
+    readSync(fd, buffer, 0, bytes, at);
+  } finally {
+    closeSync(fd);
+  }
+  return buffer;
+}

@@ -1,0 +1,106 @@
+// The checks of database files, against files that SQLite itself has written.
+import { cpSync, mkdtempSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { DatabaseSync } from 'node:sqlite';
+import { afterAll, expect, it } from 'vitest';
+import { corruptionLine } from '../../../core/events/corruption-line.ts';
+import { DamagedFiles } from '../../../local/workerd/damaged-files.ts';
+import { checkIntegrity } from '../../../local/workerd/integrity-check.ts';
+import { judgeFile } from '../../../local/workerd/sqlite-file.ts';
+
+const PAGE = 4_096;
+const folder = mkdtempSync(join(tmpdir(), 'roundel-sqlite-'));
+const state = { path: folder, objectsFolder: folder, lockFd: null };
+afterAll(() => rmSync(folder, { recursive: true, force: true }));
+
+// "crashed": a checkpointed half, and a WAL that doubles it. "closed": the same after the last checkpoint.
+const live = join(folder, 'closed');
+const database = new DatabaseSync(live);
+const fill = (table: string) =>
+  database.exec(`CREATE TABLE ${table} (x);
+    WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 50) INSERT INTO ${table} SELECT zeroblob(500) FROM n`);
+database.exec('PRAGMA journal_mode = WAL');
+fill('a');
+database.exec('PRAGMA wal_checkpoint(TRUNCATE)');
+fill('b');
+for (const end of ['', '-wal']) cpSync(live + end, join(folder, `crashed${end}`));
+database.close();
+const sizeOf = (name: string) => statSync(join(folder, name)).size;
+
+let copies = 0;
+function copyOf(
+  main: 'crashed' | 'closed',
+  hasWal: boolean,
+  harm: (path: string) => void = () => {},
+): string {
+  const path = join(folder, `copy-${++copies}`);
+  cpSync(join(folder, main), path);
+  if (hasWal) cpSync(join(folder, 'crashed-wal'), `${path}-wal`);
+  harm(path);
+  return path;
+}
+const cutTo = (bytes: number) => (path: string) => truncateSync(path, bytes);
+const overwrite =
+  (at: number, end = '') =>
+  (path: string) =>
+    writeFileSync(path + end, readFileSync(path + end).fill(0x55, at, at + 100));
+const check = (paths: string[], isDeep = true) => checkIntegrity(paths, isDeep, state);
+
+it('what a crash leaves is never damaged, wherever it cut a checkpoint or the WAL short', async () => {
+  const cuts = (from: number, to: number) =>
+    Array.from({ length: Math.ceil((to - from) / 3_072) }, (_, i) => from + 3_072 * i);
+  const paths = [
+    ...cuts(sizeOf('crashed'), sizeOf('closed')).map((bytes) => copyOf('closed', true, cutTo(bytes))),
+    ...cuts(0, sizeOf('crashed-wal')).map((bytes) =>
+      copyOf('crashed', true, (path) => cutTo(bytes)(`${path}-wal`)),
+    ),
+    copyOf('closed', false),
+  ];
+  expect(new Set(paths.map((path) => judgeFile(path).type))).toEqual(new Set(['doubtful', 'plausible']));
+  expect(new Set(await check(paths))).toEqual(new Set(['intact']));
+});
+
+it('a file without a WAL is damaged if it is truncated to any length, or has no header', () => {
+  const lengths = [
+    0,
+    1,
+    17,
+    99,
+    100,
+    PAGE - 1,
+    PAGE,
+    3 * PAGE,
+    sizeOf('closed') - PAGE,
+    sizeOf('closed') - 1,
+  ];
+  for (const harm of [...lengths.map(cutTo), overwrite(0), overwrite(16)]) {
+    expect(judgeFile(copyOf('closed', false, harm)).type).toBe('damaged');
+  }
+});
+
+it('a WAL does not make up for pages that it lacks', async () => {
+  const short = copyOf('crashed', true, cutTo(3 * PAGE));
+  expect([judgeFile(short).type, await check([short])]).toEqual(['doubtful', ['corrupt']]);
+  for (const harm of [cutTo(sizeOf('crashed') - 1), cutTo(0), (path: string) => rmSync(path)]) {
+    expect(judgeFile(copyOf('crashed', true, harm)).type).toBe('damaged');
+  }
+  expect(judgeFile(copyOf('crashed', true, overwrite(0, '-wal'))).type).toBe('bad-wal');
+});
+
+it('workerd tells corrupt pages from a file that it cannot open, and changes neither', async () => {
+  const paths = [overwrite(3 * PAGE), overwrite(100), () => {}].map((harm) => copyOf('closed', false, harm));
+  const before = paths.map((path) => readFileSync(path, 'hex'));
+  expect(await check(paths)).toEqual(['corrupt', 'unreadable', 'intact']);
+  expect(await check(paths, false)).toEqual(['intact', 'unreadable', 'intact']);
+  expect(paths.map((path) => readFileSync(path, 'hex'))).toEqual(before);
+});
+
+it('output that only quotes an error or a report makes no file suspect', () => {
+  const files = new DamagedFiles(state, 'key', () => {});
+  const report = { className: 'Telemetry', id: '0'.repeat(64) };
+  files.hear(corruptionLine(report, 'guessed'));
+  files.hear('Cannot complete purge "workerd/util/sqlite.c++:1: failed: SQLITE_CORRUPT"');
+  expect(files.hasSuspects).toBe(false);
+  expect([files.hear(corruptionLine(report, 'key')), files.hasSuspects]).toEqual([true, true]);
+});
