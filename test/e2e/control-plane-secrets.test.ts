@@ -82,12 +82,12 @@ it('no GET call shows a secret to the read role', async () => {
     if (!('get' in methods) || template.startsWith('/v1/kv/')) continue;
     const path = template.replace(/\{(\w+)\}/g, (_, name: string) => values[name] ?? 'a');
     const response = await product.admin(path, READER);
-    expect(response.status, path).toBe(200);
+    expect(response.status, path).toBe(/^\/v1\/(export|namespaces)/.test(path) ? 403 : 200);
     expect(await response.text(), path).not.toContain(SECRET);
     if ((await textOf(path)).includes(SECRET)) withSecrets.push(template.slice('/v1/'.length));
   }
   expect(withSecrets.sort().join(' ')).toBe(
-    'cache config config/versions/{version} events explain explain/{id} health pools pools/{pool} status',
+    'cache config config/versions/{version} events explain explain/{id} export health pools pools/{pool} status',
   );
   expect(await textOf('/v1/health', READER)).toContain('): status 500 instead of 2xx');
   expect(await textOf('/v1/events', READER)).toContain('sends [redacted-by-roundel] literally');

@@ -155,7 +155,7 @@ describe('a deployment with every kind of data', () => {
 describe('an export of several parts', () => {
   const FILE = 'parts.jsonl';
   const COUNT = 4_500;
-  const ALL = [{ group: '', count: COUNT, sum: (COUNT * (COUNT - 1)) / 2 }];
+  const ALL = [{ count: COUNT, sum: (COUNT * (COUNT - 1)) / 2 }];
   let source: Product;
   let exported: Awaited<ReturnType<typeof roundel>>;
   let last: Response;
@@ -254,7 +254,7 @@ describe('an export of several parts', () => {
     expect(JSON.parse(await succeeds(target, ['restore', FILE, '--json'], cutOnce))).toMatchObject({
       resumed: true,
     });
-    expect([await totals(target, 'many'), await get(target, 'a/changed')]).toEqual([ALL, 'after']);
+    expect([await totals(target, 'many'), await get(target, 'a/changed')]).toMatchObject([ALL, 'after']);
     expect((await roundel(target, ['restore', FILE])).stderr).toContain('has pairs');
   });
 

@@ -43,7 +43,6 @@ export const EXPORT_CALL: Operation = operation({
     const { bytes, cursor, pairs } = draft.sealed(await crypto.subtle.digest('SHA-256', draft.hashed));
     const headers = {
       'content-type': 'application/x-ndjson',
-      'cache-control': 'no-store',
       [EXPORT_HEADERS.pairs]: String(pairs),
       ...(cursor !== null && { [EXPORT_HEADERS.cursor]: cursor }),
     };
