@@ -8,6 +8,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Stats } from '../../core/api/telemetry.ts';
 import { repository } from '../../local/support/repository.ts';
 import type { HeldState } from '../states/held-state.ts';
+import { killDuringMigration } from '../states/killed-migration.ts';
 import { adminCalls } from '../support/admin-calls.ts';
 import { fromClient, type Product, startProduct } from '../support/product.ts';
 import { askEdge } from './ask-edge.ts';
@@ -16,15 +17,25 @@ const STATES = join(repository, 'test/states');
 const releases = readdirSync(STATES, { withFileTypes: true }).filter((entry) => entry.isDirectory());
 
 // The order matters: the later tests change what the earlier ones read.
-describe.each(releases.map(({ name }) => name))('the state of release %s', (release) => {
+describe.each(
+  releases.flatMap(
+    ({ name }) =>
+      [
+        [name, 'upgraded'],
+        [name, 'killed during its migration'],
+      ] as const,
+  ),
+)('the state of release %s, %s', (release, upgrade) => {
   const held = JSON.parse(readFileSync(join(STATES, release, 'held.json'), 'utf8')) as HeldState;
   let stateDir = '';
   let product: Product;
+  let writtenMeanwhile: string[] = [];
   const { ask, read, currentVersion } = adminCalls(() => product);
 
   beforeAll(async () => {
     stateDir = mkdtempSync(join(tmpdir(), 'roundel-released-'));
     execFileSync('tar', ['-C', stateDir, '-xzf', join(STATES, release, 'state.tar.gz')]);
+    if (upgrade !== 'upgraded') writtenMeanwhile = await killDuringMigration(stateDir);
     product = await startProduct({ stateDir });
   });
   afterAll(async () => {
@@ -34,6 +45,13 @@ describe.each(releases.map(({ name }) => name))('the state of release %s', (rele
 
   const cacheStatus = async (path: string, headers: Readonly<Record<string, string>> = {}) =>
     `${(await askEdge(product.url, held.host, { path, headers })).headers['cache-status']}`;
+
+  if (upgrade !== 'upgraded') {
+    it('contains what was written between the crashes', async () => {
+      expect(writtenMeanwhile.length).toBeGreaterThan(0);
+      for (const path of writtenMeanwhile) expect((await ask(path)).body).toBe(path.repeat(50));
+    });
+  }
 
   it('contains every version of the configuration', async () => {
     expect(await read('/v1/config')).toEqual(held.configs[0]);
