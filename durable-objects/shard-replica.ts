@@ -6,6 +6,7 @@ import type { Offer, Testimony } from '../core/directory/witnesses.ts';
 import { OnlyCopy } from '../core/purging/only-copy.ts';
 import type { FillToken, PurgeSelector } from '../core/replication/state/commands.ts';
 import { PROTOCOLS_UNDERSTOOD } from '../core/replication/state/messages.ts';
+import type { Identity } from '../core/replication/state/store.ts';
 import { replicaStatus } from '../core/replication/status.ts';
 import type {
   BatchAnswer,
@@ -87,6 +88,8 @@ interface ShardReplicaEnv {
 
 /** How long a call waits for the object's birth. */
 const BIRTH_WAIT_MS = 1_000;
+/** How long a failed member waits for its event to be recorded. */
+const REPORT_WAIT_MS = 1_000;
 /** Pause after an alarm that failed. */
 const ALARM_RETRY_MS = 30_000;
 
@@ -110,6 +113,7 @@ export class ShardReplica
     ready: (to, header) => this.#ready(to, header),
     answer: (answer) => this.#answer(answer),
   });
+  #isForgotten = false;
   #running: (Ready & { readonly peers: PeerCalls }) | null = null;
 
   constructor(ctx: DurableObjectState, env: ShardReplicaEnv) {
@@ -290,6 +294,7 @@ export class ShardReplica
     if (!this.env.SHARD_REPLICA.idFromName(name).equals(this.ctx.id)) {
       throw new Error(`Cannot forget as "${name}": that is another object's name`);
     }
+    this.#isForgotten = true;
     await this.ctx.storage.deleteAll();
     // An abort loses what is not durable yet.
     await this.ctx.storage.sync();
@@ -373,7 +378,7 @@ export class ShardReplica
       deliver: async (message) => checked(await peers.deliver(message)),
       tell: this.#tell,
       lose: () => this.#lose(),
-      fail: (error) => this.ctx.abort(`A replica must start again: ${String(error)}`),
+      fail: (error) => this.#fail(head.identity, String(error)),
     });
     this.#running = { type: 'ready', replica, peers };
     this.#memory.holds(replica);
@@ -403,6 +408,23 @@ export class ShardReplica
     const abort = (): void =>
       this.ctx.abort('This storage is not the one that its member votes with: it must be readmitted');
     this.ctx.storage.sync().then(abort, abort);
+  }
+
+  /** The abort would end the report, so it comes after it. No other event reaches the object meanwhile. */
+  #fail({ shard, memberId: member }: Identity, cause: string): void {
+    if (this.#isForgotten) return;
+    console.error(`Member ${member} of shard ${shard} failed, and starts again: ${cause}`);
+    const subject = `shard-${shard}/member-${member}`;
+    const event = {
+      at: Date.now(),
+      type: 'member-failed',
+      subject,
+      detail: { shard, member, cause },
+    } as const;
+    void this.ctx.blockConcurrencyWhile(async () => {
+      await within(recordEvents(this.env, [event]), REPORT_WAIT_MS);
+      this.ctx.abort(`A replica must start again: ${cause}`);
+    });
   }
 
   #answer<A extends object>(answer: A): Told<A> {

@@ -260,6 +260,13 @@ export const CATALOGUE = {
     when: "a replica's storage was rolled back",
     message: (event: OfMember) => ofMember(event, 'had old data, and is copying it again from the others'),
   },
+  'member-failed': {
+    severity: 'error',
+    when: 'a replica could not apply or store a write (`detail.cause`), and restarts',
+    message: (event: With<'shard' | 'member' | 'cause'>) =>
+      ofMember(event, `failed, and starts again: ${plain(event.cause)}`),
+    repeats: 'by-subject',
+  },
   'member-declared-lost': {
     severity: 'warning',
     when: "an operator declared a replica's storage lost",

@@ -51,7 +51,7 @@ export class SqlIntentStore implements IntentStore {
   }
 
   #insert({ purgeId, digest, by, createdAt, doneAt, targets }: Intent, selection: PurgeSelection): void {
-    const text = JSON.stringify(selection);
+    const [first, ...rest] = partsOf(JSON.stringify(selection));
     this.#sql.exec(
       `INSERT INTO purges (purgeId, digest, "by", createdAt, triedAt, doneAt, targets, selection)
        VALUES (?, ?, ?, ?, ?, ?, ?, ?)`,
@@ -62,15 +62,10 @@ export class SqlIntentStore implements IntentStore {
       createdAt,
       doneAt,
       JSON.stringify(targets),
-      text.slice(0, PART_LENGTH),
+      first,
     );
-    for (let at = PART_LENGTH; at < text.length; at += PART_LENGTH) {
-      this.#sql.exec(
-        'INSERT INTO purgeParts (purgeId, at, text) VALUES (?, ?, ?)',
-        purgeId,
-        at,
-        text.slice(at, at + PART_LENGTH),
-      );
+    for (const [at, text] of rest.entries()) {
+      this.#sql.exec('INSERT INTO purgeParts (purgeId, at, text) VALUES (?, ?, ?)', purgeId, at, text);
     }
   }
 
@@ -139,6 +134,17 @@ export class SqlIntentStore implements IntentStore {
     }
     return old.filter(({ doneAt }) => doneAt === null);
   }
+}
+
+/** No part ends within a surrogate pair: half of one cannot be stored as UTF-8. */
+function partsOf(text: string): string[] {
+  const parts: string[] = [];
+  for (let at = 0, end = 0; at < text.length; at = end) {
+    end = at + PART_LENGTH;
+    if ((text.codePointAt(end - 1) ?? 0) > 0xffff) end += 1;
+    parts.push(text.slice(at, end));
+  }
+  return parts;
 }
 
 function intentOf({ targets, ...row }: IntentRow): Intent {

@@ -85,6 +85,7 @@ export class RunningReplica {
   readonly #waiting = new Map<number, Waiting>();
   readonly #timers = new Map<TimerName, ReturnType<typeof setTimeout>>();
   #isRunning = false;
+  #hasFailed = false;
   #lastId = 0;
   /** Of the configuration that gave the cache's size. */
   #sizeVersion = 0;
@@ -204,6 +205,7 @@ export class RunningReplica {
 
   /** Steps never nest: if a reply's receiver asks something, that is the next event in the same turn. */
   #dispatch(event: ReplicaEvent): void {
+    if (this.#hasFailed) throw new Error('This replica has failed, and is about to start again');
     this.#events.push(event);
     if (this.#isRunning) return;
     this.#isRunning = true;
@@ -214,6 +216,7 @@ export class RunningReplica {
       }
       this.#around.stepped?.(this.state);
     } catch (error) {
+      this.#hasFailed = true;
       this.#around.fail(error);
       throw error;
     } finally {

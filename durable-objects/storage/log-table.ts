@@ -99,7 +99,10 @@ export class LogTable {
       total += bytes;
       const items = encodeItems(entry.items);
       const hashes = chunkHashesOf(entry.items);
-      const parts = Math.ceil(items.byteLength / ITEMS_PART_BYTES);
+      const hashesText = hashes === null ? null : JSON.stringify(hashes);
+      // The hashes share the row with the first part.
+      const firstBytes = Math.max(0, ITEMS_PART_BYTES - (hashesText?.length ?? 0));
+      const parts = 1 + Math.max(0, Math.ceil((items.byteLength - firstBytes) / ITEMS_PART_BYTES));
       this.#sql.exec(
         this.#takesCutRow() ? OVER_THE_FIRST : AS_A_NEW_ROW,
         entry.op,
@@ -108,11 +111,11 @@ export class LogTable {
         bytes,
         total,
         parts,
-        hashes === null ? null : JSON.stringify(hashes),
-        parts === 1 ? items : items.slice(0, ITEMS_PART_BYTES),
+        hashesText,
+        parts === 1 ? items : items.slice(0, firstBytes),
       );
       for (let part = 1; part < parts; part++) {
-        const start = part * ITEMS_PART_BYTES;
+        const start = firstBytes + (part - 1) * ITEMS_PART_BYTES;
         this.#sql.exec(
           'INSERT INTO logParts (op, part, items) VALUES (?, ?, ?)',
           entry.op,

@@ -1,8 +1,9 @@
 // Recently read rows by key, in the object's memory, so that a popular key is looked up without SQL. Its bytes are
 // limited, and the key that was read in longest ago goes first. Code that writes a key must forget it here.
+import { tagsBytes } from '../../core/replication/state/sizes.ts';
 import type { Row } from '../../core/replication/state/store.ts';
 
-/** What a row takes besides its key, meta and body. */
+/** What a row takes besides its key, meta, tags and body. */
 const OVERHEAD_BYTES = 512;
 
 interface Remembered {
@@ -32,7 +33,7 @@ export class RowMemory {
   set(key: string, rows: readonly Row[]): void {
     this.forget(key);
     const bytes = rows.reduce(
-      (sum, row) => sum + row.bytes + OVERHEAD_BYTES,
+      (sum, row) => sum + row.bytes + tagsBytes(row.tags) + OVERHEAD_BYTES,
       OVERHEAD_BYTES + 2 * key.length,
     );
     if (bytes > this.#bytesMax / 16) return;

@@ -16,7 +16,8 @@ const FIRST_ROWS = 'FROM oldRows ORDER BY key, variant LIMIT ?';
 export function moveOldRows(sql: SqlStorage): boolean {
   const sizes = sql
     .exec<{ bytes: number }>(
-      `SELECT CASE WHEN hashes IS NULL THEN bytes ELSE bytes - bodyBytes END AS bytes ${FIRST_ROWS}`,
+      `SELECT bytes + coalesce(length(tags), 0) - CASE WHEN hashes IS NULL THEN 0 ELSE bodyBytes END AS bytes
+       ${FIRST_ROWS}`,
       STEP_ROWS_MAX,
     )
     .toArray();

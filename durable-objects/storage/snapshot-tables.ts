@@ -22,7 +22,9 @@ interface SnapshotTable {
   clear(sql: SqlStorage, after: Key | null, to: Key | null): void;
 }
 
-const PAGE = 64;
+/** Pages grow from the first size to the second, since a few large rows fill a part. */
+const PAGE_MIN = 4;
+const PAGE_MAX = 64;
 /** What a row of the small tables counts for. */
 const SMALL_BYTES = 256;
 /** No key is empty, so all come after it. With an "or" instead, every part would search the whole table. */
@@ -43,7 +45,8 @@ export const SNAPSHOT_TABLES: readonly SnapshotTable[] = [
         .toArray()
         .map((columns) => {
           const row: Row = rowOf(columns, () => new ArrayBuffer(0));
-          return { key: [row.key, row.variant], bytes: row.bytes, write: { type: 'putRow', row } };
+          const bytes = row.bytes + (columns.tags?.length ?? 0);
+          return { key: [row.key, row.variant], bytes, write: { type: 'putRow', row } };
         }),
     clear(sql, after, to) {
       const from = [after?.[0] ?? NO_TEXT, after?.[1] ?? NO_TEXT];
@@ -77,7 +80,11 @@ export const SNAPSHOT_TABLES: readonly SnapshotTable[] = [
       .toArray()
       .map(({ scope, content }): Item => {
         const row: Invalidation = { scope, ...JSON.parse(content) };
-        return { key: [scope], bytes: SMALL_BYTES + content.length, write: { type: 'invalidation', row } };
+        return {
+          key: [scope],
+          bytes: SMALL_BYTES + scope.length + content.length,
+          write: { type: 'invalidation', row },
+        };
       }),
   ),
   {
@@ -102,7 +109,7 @@ function readRequestIds(sql: SqlStorage, after: Key | null, limit: number): Item
     if (columns.run !== run) ({ run, count } = { run: columns.run, count: 0 });
     for (const row of rowsOfRun(columns.content).slice(count)) {
       count += 1;
-      const bytes = SMALL_BYTES + JSON.stringify(row.result).length;
+      const bytes = SMALL_BYTES + row.reqId.length + JSON.stringify(row.result).length;
       items.push({ key: [run, count], bytes, write: { type: 'dedupe', row } });
       if (items.length === limit) return items;
     }
@@ -151,8 +158,8 @@ export function readSnapshotPart(
   let { table, key } = placeOf(cursor);
   for (; table < SNAPSHOT_TABLES.length; table++, key = null) {
     const { name, read } = SNAPSHOT_TABLES[table] as SnapshotTable;
-    for (;;) {
-      const page = read(sql, key, PAGE);
+    for (let limit = PAGE_MIN; ; limit = Math.min(2 * limit, PAGE_MAX)) {
+      const page = read(sql, key, limit);
       for (const item of page) {
         bytes += item.bytes;
         if (writes.length > 0 && bytes > bytesMax) return { writes, to };
@@ -160,7 +167,7 @@ export function readSnapshotPart(
         key = item.key;
         to = JSON.stringify([name, ...item.key]);
       }
-      if (page.length < PAGE) break;
+      if (page.length < limit) break;
     }
   }
   return { writes, to: null };

@@ -4,7 +4,7 @@
 import product from '../../worker/index.ts';
 import type { Env } from '../../worker/types/env.ts';
 
-export { Directory, HealthMonitor, PurgeCoordinator, ShardReplica, Telemetry } from '../../worker/index.ts';
+export { Directory, HealthMonitor, PurgeCoordinator, ShardReplica, Telemetry } from './limited-worker.ts';
 
 interface DistantEnv extends Env {
   readonly DISTANCE_MS?: string;

@@ -9,6 +9,8 @@ const EXPECTED: readonly string[] = [
   // `abortAllDurableObjects` of a test, and `abort` of a member that has to be readmitted.
   'failed: jsg.Error: Application called abortAllDurableObjects().',
   'broken.outputGateBroken; jsg.Error: This storage is not the one that its member votes with: it must be readmitted',
+  // The same of a member whose write a test has made fail.
+  'Error: Planted: no room: SQLITE_CONSTRAINT',
   // A test runs an alarm before its time.
   'SQLite alarm handler canceled with requestScheduledAlarm.',
   // A stream whose object was aborted, or whose reader has left.

@@ -13,12 +13,13 @@ import product, {
 import type { Env } from '../../worker/types/env.ts';
 import { clearFault, clearFaults, type Fault, setFault } from './faults/fault-table.ts';
 import { faulty } from './faults/faulty.ts';
+import { limited } from './sql-limits.ts';
 
-export class Directory extends faulty(ProductDirectory) {}
-export class HealthMonitor extends faulty(ProductHealthMonitor) {}
-export class PurgeCoordinator extends faulty(ProductPurgeCoordinator) {}
-export class ShardReplica extends faulty(ProductShardReplica) {}
-export class Telemetry extends faulty(ProductTelemetry) {}
+export class Directory extends limited(faulty(ProductDirectory)) {}
+export class HealthMonitor extends limited(faulty(ProductHealthMonitor)) {}
+export class PurgeCoordinator extends limited(faulty(ProductPurgeCoordinator)) {}
+export class ShardReplica extends limited(faulty(ProductShardReplica)) {}
+export class Telemetry extends limited(faulty(ProductTelemetry)) {}
 
 const CONTROL_PATH = '/__test/faults';
 

@@ -99,7 +99,8 @@ export const TEST_ADMIN_TOKEN = 'test-admin-token';
 
 export async function startProduct(options: ProductOptions = {}): Promise<Product> {
   const { edges = 1, world = defaultWorld, distancesMs, env = {} } = options;
-  const entry = options.entry ?? (distancesMs ? 'test/support/distant-worker.ts' : undefined);
+  const ofWorld = world === 'cloudflare' ? 'test/support/limited-worker.ts' : undefined;
+  const entry = options.entry ?? (distancesMs ? 'test/support/distant-worker.ts' : ofWorld);
   const origins = await startOrigins(options.mocks ?? 0);
   const network = world === 'cloudflare' ? await startNetwork(edges, options.network) : null;
   const stateDir = options.stateDir ?? mkdtempSync(join(tmpdir(), 'roundel-test-'));

@@ -5,6 +5,7 @@
 import { isKvEntryKey } from '../../sharding/entry-key.ts';
 import type { RowAddress } from './commands.ts';
 import { dueToGoAt, newestStamp } from './purge-scope.ts';
+import { tagsBytes } from './sizes.ts';
 import type {
   DedupeRow,
   Invalidation,
@@ -65,7 +66,7 @@ export function coverRow(overlay: Overlay, address: RowAddress, row: Row | null)
   variants.set(address.variant, row);
   if (row === null) overlay.isOverdue = true;
   overlay.changes += 1;
-  overlay.bytes += row?.bytes ?? 0;
+  if (row !== null) overlay.bytes += row.bytes + tagsBytes(row.tags);
 }
 
 export function coverTombstone(overlay: Overlay, tombstone: Tombstone): void {

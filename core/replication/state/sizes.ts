@@ -1,6 +1,7 @@
 // How many bytes things count for in limits and totals: close to what they take, the same on every member, and cheap
-// to compute. A character counts as one byte.
-import type { Body, Command, PurgeSelector, RowAddress, Value } from './commands.ts';
+// to compute. A character counts as one byte, and takes up to three in a row and six in a log entry. So whatever a
+// client can make long must count here, or no limit keeps it within Cloudflare's 2 MB a row and 32 MiB a message.
+import type { Body, Command, Condition, PurgeSelector, RowAddress, Value } from './commands.ts';
 import type { LogEntry, LogItem } from './log-entry.ts';
 
 /** What a row, an item or an entry takes besides its texts and bodies. */
@@ -18,25 +19,36 @@ export function rowBytes(address: RowAddress, value: Value): number {
   );
 }
 
-/** What a command takes in a message. Chunks count only by their hashes. O(tags). */
+/** What the tags of a row take besides `rowBytes`. O(tags). */
+export function tagsBytes(tags: readonly string[]): number {
+  let bytes = 0;
+  for (const tag of tags) bytes += tag.length;
+  return bytes;
+}
+
+/** One etag of a stored row is part of the overhead. */
+function conditionBytes(condition: Condition | null): number {
+  if (condition?.type !== 'etag') return 0;
+  return Math.max(0, tagsBytes(condition.etags) + condition.etags.length - OVERHEAD_BYTES);
+}
+
+/** What a command takes in a message. Chunks count only by their hashes. O(tags + etags). */
 export function commandBytes(command: Command): number {
   switch (command.type) {
     case 'put':
     case 'fill': {
-      const { value } = command;
+      const { key, value, tags } = command;
       const held = value.body.type === 'inline' ? value.body.bytes.byteLength : 64 * value.body.hashes.length;
-      let tags = 0;
-      for (const tag of command.tags) tags += tag.length;
-      return OVERHEAD_BYTES + command.key.length + value.meta.length + held + tags;
+      const own = command.type === 'put' ? conditionBytes(command.condition) : command.variant.length;
+      return OVERHEAD_BYTES + key.length + value.meta.length + held + tagsBytes(tags) + own;
     }
     case 'increment': {
-      let tags = 0;
-      for (const tag of command.tags) tags += tag.length;
-      return OVERHEAD_BYTES + command.key.length + command.meta.length + tags;
+      const { key, meta, tags, condition } = command;
+      return OVERHEAD_BYTES + key.length + meta.length + tagsBytes(tags) + conditionBytes(condition);
     }
     case 'delete':
     case 'touch':
-      return OVERHEAD_BYTES + command.key.length;
+      return OVERHEAD_BYTES + command.key.length + conditionBytes(command.condition);
     case 'atomic':
       return command.writes.reduce((bytes, write) => bytes + commandBytes(write), OVERHEAD_BYTES);
     case 'purge':

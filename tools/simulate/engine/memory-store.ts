@@ -45,6 +45,7 @@ import {
   type StoredChunk,
   snapshotPartOf,
 } from './memory-snapshot.ts';
+import { checkRowBytes, columnsOf } from './row-limit.ts';
 
 export class MemoryStore implements ReplicaStore {
   readonly identity: Identity;
@@ -284,6 +285,7 @@ export class MemoryStore implements ReplicaStore {
 
   /** All writes of one `persist`, in order. */
   write(writes: readonly Write[]): void {
+    for (const write of writes) checkRowBytes(columnsOf(write));
     for (const write of writes) this.writeOne(write);
   }
 
