@@ -184,6 +184,7 @@ export const LABS: Readonly<Record<string, Lab>> = {
     workloads: [
       'cached responses, key-value reads and writes: all keys in turn, 32 connections in a closed loop',
       'aggregates over all pairs beside single writes',
+      'bytes read for hits of 50 KB, and space for values of 1.2 KB',
     ],
     run: shown(runStored, storedTable, ({ numbers }) => [goalsPlot('Stored keys', numbers)]),
   },

@@ -44,6 +44,15 @@ export function residentBytes(pid: number): number | null {
   }
 }
 
+/** What the process has read from files with system calls, cached or not; null if the system does not tell. */
+export function bytesRead(pid: number | null): number | null {
+  try {
+    return Number(/^rchar: (\d+)$/m.exec(readFileSync(`/proc/${pid}/io`, 'utf8'))?.[1]);
+  } catch {
+    return null;
+  }
+}
+
 export interface MemoryWatch {
   /** The highest increase since the start; null if the system does not tell. */
   stop(): number | null;

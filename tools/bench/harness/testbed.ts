@@ -33,9 +33,12 @@ export class Testbed {
   }
 
   /** The cheapest origin. Cacheable responses stay fresh for longer than any lab runs. */
-  plainOrigin(responses: 'cacheable' | 'uncacheable'): Promise<Origin> {
+  plainOrigin(responses: 'cacheable' | 'uncacheable', bodyBytes?: number): Promise<Origin> {
     const cacheControl = responses === 'cacheable' ? 'max-age=86400' : 'no-store';
-    return this.origin('tools/bench/harness/plain-origin.ts', [cacheControl]);
+    return this.origin(
+      'tools/bench/harness/plain-origin.ts',
+      bodyBytes === undefined ? [cacheControl] : [cacheControl, `${bodyBytes}`],
+    );
   }
 
   /** `file` is a program that sends its port over IPC, and then its request count in reply to each message. */

@@ -1,5 +1,5 @@
 // The lab of stored keys: whether the product stays as fast when it holds a hundred times as much, and what an
-// aggregate over all of it costs. Requests go to all keys in turn, and the shards answer every one.
+// aggregate over all of it and the disk cost. Requests go to all keys in turn, and the shards answer every one.
 import { compare } from '../harness/compare.ts';
 import type { EdgeProcess } from '../harness/edge-process.ts';
 import type { LabOptions, LabReport } from '../harness/lab.ts';
@@ -10,6 +10,8 @@ import type { Asked } from '../load/asked.ts';
 import { row } from '../report/number-row.ts';
 import { median } from '../support/statistics.ts';
 import { type AggregateRound, aggregateCpuMs, aggregateRound, delayOf } from './aggregates.ts';
+import { fillCache, fillPairs } from './fill.ts';
+import { readPerHit, spacePerValue } from './footprint.ts';
 
 export interface StoredReport extends LabReport<'stored'> {
   readonly keys: { readonly few: number; readonly many: number };
@@ -26,9 +28,6 @@ const PLAN = {
 const RATIO_MIN = 0.9;
 const AGGREGATE_MS_MAX = 2_000;
 const DELAY_MS_MAX = 20;
-/** The most that one call may write. */
-const BATCH = 100;
-const FILLERS = 16;
 
 const SCENARIOS: Readonly<Record<string, (edge: EdgeProcess, keys: number) => Asked>> = {
   'cached responses': hits,
@@ -40,11 +39,14 @@ const SCENARIOS: Readonly<Record<string, (edge: EdgeProcess, keys: number) => As
 export function runStored(options: LabOptions): Promise<StoredReport> {
   const { few, many, ...plan } = options.quick ? PLAN.quick : PLAN.whole;
   return onTestbed('stored', options, async (bed) => {
+    bed.progress('bytes read and space taken');
+    const numbers = [...(await readPerHit(bed)), ...(await spacePerValue(bed, many))];
     const config = { ...sampleSite((await bed.plainOrigin('cacheable')).url), ...NO_MEMORY_TIER };
     const start = async (keys: number) => {
       bed.progress(`filling a product with ${keys} pairs and as many responses`);
       const edge = await bed.edge({ config });
-      await fill(edge, keys);
+      await fillPairs(edge, keys, (n) => String(n % 1_000));
+      await fillCache(edge, keys);
       return { keys, edge };
     };
     const stores = [await start(few), await start(many)] as const;
@@ -54,7 +56,6 @@ export function runStored(options: LabOptions): Promise<StoredReport> {
       aggregates.push(await aggregateRound(stores[1].edge, many, plan.roundMs));
     const cpuMs = await aggregateCpuMs(stores[1].edge, many);
     const kinds = [];
-    const numbers = [];
     for (const [name, askedOf] of Object.entries(SCENARIOS)) {
       bed.progress(name);
       const contenders = stores.map(({ edge, keys }) => ({
@@ -81,31 +82,3 @@ export const storedTable = (report: StoredReport): string =>
   comparisonText(report, `${report.keys.few} keys`, [
     { name: 'stored keys', summaries: report.kinds.flat() },
   ]);
-
-/** Stores `count` pairs whose values are small integers, and as many responses. */
-async function fill(edge: EdgeProcess, count: number): Promise<void> {
-  await together(Math.ceil(count / BATCH), async (batch) => {
-    const from = batch * BATCH;
-    const ops = Array.from({ length: Math.min(BATCH, count - from) }, (_, i) => ({
-      op: 'put',
-      key: `key-${from + i}`,
-      value: String((from + i) % 1_000),
-    }));
-    const refused = (await edge.api.batch('lab', ops)).find(({ status }) => status >= 300);
-    if (refused !== undefined) throw new Error(`Cannot fill the store: a put was answered ${refused.status}`);
-  });
-  await together(count, async (n) => {
-    const response = await fetch(`${hits(edge, count).url}${n}`);
-    await response.arrayBuffer();
-    if (!response.ok)
-      throw new Error(`Cannot fill the cache: ${response.url} was answered ${response.status}`);
-  });
-}
-
-async function together(count: number, work: (n: number) => Promise<void>): Promise<void> {
-  let next = 0;
-  const filler = async () => {
-    while (next < count) await work(next++);
-  };
-  await Promise.all(Array.from({ length: FILLERS }, filler));
-}

@@ -1,0 +1,42 @@
+// Fills a product's key-value store and its cache.
+import type { EdgeProcess } from '../harness/edge-process.ts';
+import { hits } from '../harness/sample-site.ts';
+
+/** The most that one call may write. */
+const BATCH = 100;
+const FILLERS = 16;
+
+export async function fillPairs(
+  edge: EdgeProcess,
+  count: number,
+  valueFor: (n: number) => string,
+): Promise<void> {
+  await together(Math.ceil(count / BATCH), async (batch) => {
+    const from = batch * BATCH;
+    const ops = Array.from({ length: Math.min(BATCH, count - from) }, (_, i) => ({
+      op: 'put',
+      key: `key-${from + i}`,
+      value: valueFor(from + i),
+    }));
+    const refused = (await edge.api.batch('lab', ops)).find(({ status }) => status >= 300);
+    if (refused !== undefined) throw new Error(`Cannot fill the store: a put was answered ${refused.status}`);
+  });
+}
+
+/** Requests `count` URLs. */
+export async function fillCache(edge: EdgeProcess, count: number): Promise<void> {
+  await together(count, async (n) => {
+    const response = await fetch(`${hits(edge, count).url}${n}`);
+    await response.arrayBuffer();
+    if (!response.ok)
+      throw new Error(`Cannot fill the cache: ${response.url} was answered ${response.status}`);
+  });
+}
+
+async function together(count: number, work: (n: number) => Promise<void>): Promise<void> {
+  let next = 0;
+  const filler = async () => {
+    while (next < count) await work(next++);
+  };
+  await Promise.all(Array.from({ length: FILLERS }, filler));
+}
