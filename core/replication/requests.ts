@@ -13,6 +13,7 @@ import { handleWalk } from './reads/walk.ts';
 import { chunksOf, holdsChunk, storeChunk } from './state/body-chunks.ts';
 import type { BoundNews, ClientRequest, Lease, NotReady } from './state/client-requests.ts';
 import { enqueue } from './state/command-queue.ts';
+import { storesTaggedPair } from './state/commands.ts';
 import { commandDigest } from './state/digest.ts';
 import { readTime } from './state/group-time.ts';
 import { isAdmitted } from './state/incarnations.ts';
@@ -158,6 +159,10 @@ function handleCommand(
   }
   if (onItsWay?.item.digest === digest) {
     onItsWay.clients.push(id);
+    return;
+  }
+  if (storesTaggedPair(command) && step.store.usedBytes() >= limits.storageBytesMax) {
+    reply(step, id, { type: 'not-ready', reason: 'storage-full' });
     return;
   }
   if (!chunksOf(command).every((hash) => holdsChunk(step, hash))) {

@@ -157,7 +157,7 @@ function isFinal(failure: FailedTry): boolean {
       return failure.overloaded;
     case 'not-ready':
       // Only an operator can end this.
-      return failure.reason === 'majority-lost';
+      return failure.reason === 'majority-lost' || failure.reason === 'storage-full';
     case 'not-primary':
     case 'deposed':
     case 'timed-out':
@@ -167,6 +167,7 @@ function isFinal(failure: FailedTry): boolean {
 
 /** Advice for failures that do not end by themselves. */
 const NEXT_STEP: Readonly<Record<string, string>> = {
+  'storage-full': ': the shard has no room for more pairs with tags; delete or purge some',
   'majority-lost':
     ': most members have lost their storage; wait for those that are only unreachable, or save what "?consistency=any" ' +
     'still shows and give the shard a rebirth',

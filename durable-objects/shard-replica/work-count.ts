@@ -32,7 +32,7 @@ export class WorkCount {
   }
 }
 
-/** Wraps `sql` to count the rows that it writes. Only `exec` is there, since no other method is used. */
+/** Wraps `sql` to count the rows that it writes. It has only the members that are used. */
 export function countedSql(sql: SqlStorage, work: WorkCount): SqlStorage {
   const exec = <T extends Record<string, SqlStorageValue>>(query: string, ...bindings: unknown[]) => {
     const cursor = sql.exec<T>(query, ...bindings);
@@ -40,5 +40,10 @@ export function countedSql(sql: SqlStorage, work: WorkCount): SqlStorage {
     if (!query.startsWith('SELECT')) work.wrote(cursor.rowsWritten);
     return cursor;
   };
-  return { exec } as unknown as SqlStorage;
+  return {
+    exec,
+    get databaseSize() {
+      return sql.databaseSize;
+    },
+  } as unknown as SqlStorage;
 }

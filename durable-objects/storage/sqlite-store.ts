@@ -44,6 +44,8 @@ export class SqliteStore implements ReplicaStore {
   readonly #missed = new MissedKeys();
   /** Of all HTTP rows, as in the head; null = not looked up yet. */
   #httpBytes: number | null = null;
+  /** null = not looked up since the last write. */
+  #usedBytes: number | null = null;
   /** This member's part of the isolate's memory. */
   #part = 1;
 
@@ -138,6 +140,11 @@ export class SqliteStore implements ReplicaStore {
     return this.#log.places(fromOp, limit);
   }
 
+  usedBytes(): number {
+    this.#usedBytes ??= this.#sql.databaseSize;
+    return this.#usedBytes;
+  }
+
   hasChunk(hash: string): boolean {
     return this.#chunks.has(hash);
   }
@@ -205,6 +212,7 @@ export class SqliteStore implements ReplicaStore {
 
   /** All writes of one `persist`, in order. The caller holds the transaction. */
   write(writes: readonly Write[]): void {
+    this.#usedBytes = null;
     const dedupeRows: DedupeRow[] = [];
     for (const write of writes) {
       // These are written together: one row for each command would make them the most frequent write.

@@ -12,6 +12,7 @@ import { httpEntryKey, kvEntryKey } from '../../core/sharding/entry-key.ts';
 import type { TelemetryRpc } from '../../durable-objects/interfaces/telemetry.ts';
 import { SqlIntentStore } from '../../durable-objects/purge-coordinator/intent-store.ts';
 import { RunningReplica } from '../../durable-objects/shard-replica/run-effects.ts';
+import { countedSql, WorkCount } from '../../durable-objects/shard-replica/work-count.ts';
 import { encodeItems } from '../../durable-objects/storage/item-codec.ts';
 import { SqliteStore } from '../../durable-objects/storage/sqlite-store.ts';
 import { MemoryStore } from '../../tools/simulate/engine/memory-store.ts';
@@ -44,16 +45,20 @@ function rowOf(name: string, meta: string, tags: readonly string[] = []): Row {
 }
 
 /** Boots a group of one on this storage. */
-function boot(storage: DurableObjectStorage): RunningReplica {
-  return new RunningReplica(new SqliteStore(storage.sql), {
-    now: () => Date.now(),
-    nonce: crypto.randomUUID(),
-    tell: () => {},
-    storage,
-    deliver: () => Promise.resolve(null),
-    lose: () => {},
-    fail: () => {},
-  });
+function boot(storage: DurableObjectStorage, limits = {}): RunningReplica {
+  return new RunningReplica(
+    new SqliteStore(countedSql(storage.sql, new WorkCount())),
+    {
+      now: () => Date.now(),
+      nonce: crypto.randomUUID(),
+      tell: () => {},
+      storage,
+      deliver: () => Promise.resolve(null),
+      lose: () => {},
+      fail: () => {},
+    },
+    limits,
+  );
 }
 
 const alone = (name: string, body: (storage: DurableObjectStorage) => Promise<void>) =>
@@ -228,6 +233,24 @@ it('a shard that committed transactions had stopped serves again', () =>
     );
     const results = storage.sql.exec('SELECT sum(length(content)) AS bytes FROM dedupeRuns').one().bytes;
     expect(results).toBeGreaterThan(8_000_000);
+  }));
+
+it('tags cannot fill a storage: pairs with tags are refused until others are deleted', () =>
+  alone('filled by tags', async (storage) => {
+    const replica = boot(storage, { storageBytesMax: 1_000_000, overlayOpsMax: 0, logOps: 1, logBytes: 0 });
+    const tags = Array.from({ length: 64 }, (_, n) => `${n}`.padEnd(256, 't'));
+    const answers: string[] = [];
+    for (let n = 0; n < 80; n++) answers.push(await answerOf(replica, putOf(`${n}`, { tags })));
+    expect([...new Set(answers)]).toEqual(['stored', 'not-ready']);
+    expect(storage.sql.databaseSize).toBeLessThan(1_100_000);
+    const atomic: Command = { type: 'atomic', writes: [putOf('a'), putOf('b', { tags })] };
+    expect([await answerOf(replica, atomic), await answerOf(replica, putOf('a'))]).toEqual([
+      'not-ready',
+      'stored',
+    ]);
+    for (let n = 0; n < 20; n++)
+      await answerOf(replica, { type: 'delete', key: kvEntryKey('n', `${n}`), condition: null });
+    expect(await answerOf(replica, atomic)).toBe('all-done');
   }));
 
 it('a purge is stored whole wherever its parts end', () =>

@@ -183,6 +183,8 @@ export type NotReady =
    * So many members lost their storage that the others are no majority. Nothing can be committed before a rebirth.
    */
   | 'majority-lost'
+  /** For pairs with tags (`storageBytesMax`). */
+  | 'storage-full'
   | 'chunks-missing';
 
 export type RefusedAnswer = Extract<

@@ -134,6 +134,11 @@ export function isPlainFill(command: Command): boolean {
   return command.type === 'fill' && command.purges !== true;
 }
 
+export function storesTaggedPair(command: Command): boolean {
+  if (command.type === 'atomic') return command.writes.some(storesTaggedPair);
+  return (command.type === 'put' || command.type === 'increment') && command.tags.length > 0;
+}
+
 export type FillRefusal =
   | 'purged-since-token'
   | 'written-since-token'

@@ -9,6 +9,11 @@ export interface ReplicaLimits {
   readonly kvBytesMax: number;
   /** If HTTP rows exceed this, the primary evicts some. Evictions are logged, so members may know different values. */
   readonly httpBytesMax: number;
+  /**
+   * Tags do not count towards `kvBytesMax`. So pairs with tags are refused while the storage takes this much: at
+   * Cloudflare's 10 GB not even a delete could be logged.
+   */
+  readonly storageBytesMax: number;
   /** Replicated. Most rows of one key. A fill beyond it removes the variant written longest ago. */
   readonly variantsMax: number;
   /** Most stamps of purges. A purge beyond it must be tried again later. */
@@ -103,6 +108,7 @@ export const DEFAULT_LIMITS: ReplicaLimits = {
   kvBytesMax: 1024 * MIB,
   // The configuration gives it.
   httpBytesMax: Infinity,
+  storageBytesMax: 8_000_000_000,
   variantsMax: 16,
   invalidationsMax: 50_000,
   queueMax: 4096,

@@ -203,6 +203,8 @@ export interface ReplicaStore {
   viewAt(op: number): number | undefined;
   /** Up to `limit` places of the log from `fromOp` on, in op order. */
   logPlaces(fromOp: number, limit: number): LogPlace[];
+  /** What the storage takes, without free pages. */
+  usedBytes(): number;
   hasChunk(hash: string): boolean;
   chunk(hash: string): Uint8Array | undefined;
   /** When the newest chunk was staged, epoch ms; null if there is none. */

@@ -182,6 +182,10 @@ export class MemoryStore implements ReplicaStore {
     return found.map((entry) => ({ op: entry.op, view: entry.view, t: entry.t, bytes: entryBytes(entry) }));
   }
 
+  usedBytes(): number {
+    return this.appliedHead.httpBytes + this.appliedHead.kvBytes + this.logBytes;
+  }
+
   hasChunk(hash: string): boolean {
     return this.chunks.has(hash);
   }
