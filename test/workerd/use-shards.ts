@@ -12,6 +12,8 @@ import type { ReadLevel } from '../../core/replication/state/client-requests.ts'
 import type { CommandResult, FillToken } from '../../core/replication/state/commands.ts';
 import { PROTOCOL_VERSION } from '../../core/replication/state/messages.ts';
 import { httpEntryKey, kvEntryKey } from '../../core/sharding/entry-key.ts';
+// The Directory imports this while it blocks its calls, which ends after 30 s: too soon to compile it on a busy machine.
+import '../../durable-objects/directory/config-rules.ts';
 import type { DirectoryRpc, ShardGroup, ShardMap } from '../../durable-objects/interfaces/directory.ts';
 import type { PurgeAnswer, PurgeCoordinatorRpc } from '../../durable-objects/interfaces/purge-coordinator.ts';
 import type { MemberStatus, ShardReplicaRpc } from '../../durable-objects/interfaces/shard-replica.ts';
