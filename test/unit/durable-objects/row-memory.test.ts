@@ -6,7 +6,7 @@ import type { Row } from '../../../core/replication/state/store.ts';
 import { RowMemory } from '../../../durable-objects/storage/row-memory.ts';
 import { hitHeaders } from '../../../worker/data-plane/cache/hit-headers.ts';
 
-const row = (key: string, bytes: number): Row => ({ key, bytes }) as Row;
+const row = (key: string, bytes: number): Row => ({ key, bytes, tags: [] }) as unknown as Row;
 
 describe('RowMemory', () => {
   it('tells "no rows stored" from "not read yet", and forgets a key that is written', () => {

@@ -130,9 +130,12 @@ describe('the values that a batch reads', () => {
   it.each([[[4 * MIB, 1]], [[1, 4 * MIB]], [[2 * MIB, 3 * MIB, 2 * MIB, 7]]])(
     'with values of %j bytes, the largest are refused first',
     async (sizes) => {
-      const group = new Solo({ limits: { itemBytesMax: 8 * MIB } });
+      const group = new Solo();
       const keys = sizes.map((bytes, i) => {
-        const body = { type: 'inline', bytes: new Uint8Array(bytes) } as const;
+        const hashes = Array.from({ length: Math.ceil(bytes / MIB) }, (_, n) => `${i}-${n}`);
+        for (const hash of hashes)
+          group.ask({ type: 'stage', hash, bytes: new Uint8Array(Math.min(bytes, MIB)) });
+        const body = { type: 'chunks', hashes, bytes } as const;
         group.command(put(`k/${i}`, 'x', { value: { meta: 'x', body } }));
         return `k/${i}`;
       });
