@@ -25,16 +25,22 @@ const LINE_END = 0x0a;
 
 /** Never throws. The mark is not part of the text. O(length). */
 export function decodeText(bytes: Uint8Array): DecodedText {
-  const encoding = MARKS.find(([mark]) => mark.every((byte, i) => bytes[i] === byte))?.[1] ?? 'utf-8';
-  if (encoding === 'UTF-32') return { ok: false, why: 'is in UTF-32: save it as UTF-8' };
+  const encoding = encodingOf(bytes);
+  if (typeof encoding !== 'string') return { ok: false, ...encoding };
   const text = decoded(bytes, encoding);
-  if (encoding !== 'utf-8') {
-    return text === null ? { ok: false, why: 'is damaged UTF-16: save it as UTF-8' } : { ok: true, text };
-  }
-  if (isUnmarkedUtf16(bytes)) {
-    return { ok: false, why: 'is in UTF-16 without a byte-order mark: save it as UTF-8' };
-  }
-  return text === null ? { ok: false, ...whyNotUtf8(bytes) } : { ok: true, text };
+  if (text !== null) return { ok: true, text };
+  return {
+    ok: false,
+    ...(encoding === 'utf-8' ? whyNotUtf8(bytes) : { why: 'is damaged UTF-16: save it as UTF-8' }),
+  };
+}
+
+/** The label for a TextDecoder, by the first four bytes; or why there is none. */
+export function encodingOf(bytes: Uint8Array): string | { readonly why: string } {
+  const encoding = MARKS.find(([mark]) => mark.every((byte, i) => bytes[i] === byte))?.[1] ?? 'utf-8';
+  if (encoding === 'UTF-32') return { why: 'is in UTF-32: save it as UTF-8' };
+  if (encoding !== 'utf-8' || !isUnmarkedUtf16(bytes)) return encoding;
+  return { why: 'is in UTF-16 without a byte-order mark: save it as UTF-8' };
 }
 
 /** Two ASCII characters, each with a zero byte: all files that we read start with ASCII. */

@@ -186,6 +186,13 @@ command<{ prefix: string }>(
     (await pairs()).listPairs(api, output, namespace, prefix),
   prefixOption,
 );
+command(
+  kv,
+  'import <namespace> <file>',
+  'Stores the pairs of a file for `wrangler kv bulk put`, or from `wrangler kv bulk get`. Safe to run again.',
+  async (api, output, _, [namespace = '', file = '']) =>
+    (await import('./admin/import.ts')).importPairs(api, output, namespace, file),
+);
 command(kv, 'namespaces', 'All namespaces that have pairs, in order.', async (api, output) =>
   (await pairs()).listNames(api, output, null),
 );

@@ -16,7 +16,7 @@ Of an edge that runs here, or of another with --url and --token (ROUNDEL_URL, RO
   explain URL    what would happen to a request
   purge URL      removes cached responses; also --tag, --prefix, --all
   drain, disable, enable POOL/BACKEND
-  kv             get, put, delete, list, watch, namespaces, groups: key-value data
+  kv             get, put, delete, list, watch, namespaces, groups, import: key-value data
   config         get, check, diff, put, history, rollback
   export FILE    saves all key-value data and the configuration
   restore FILE   fills an empty deployment from an export

@@ -1,12 +1,7 @@
 // Reads the parts of an export file, each only after its checksum has been found right. Memory: one part.
 import { createHash } from 'node:crypto';
-import { createReadStream } from 'node:fs';
-import { stat } from 'node:fs/promises';
-import { pipeline, type Readable } from 'node:stream';
-import { buffer } from 'node:stream/consumers';
-import { createGunzip } from 'node:zlib';
 import { checksumLine } from '../../core/backup/export-lines.ts';
-import { causeOf, UnreadableFile } from '../support/named-file.ts';
+import { streamNamedFile, UnreadableFile } from '../support/named-file.ts';
 
 export interface CheckedPart {
   readonly lines: readonly string[];
@@ -21,28 +16,9 @@ const NEWLINE = 0x0a;
 
 /** Throws an UnreadableFile. */
 export async function* partsOfFile(path: string): AsyncGenerator<CheckedPart> {
-  try {
-    const checker = new PartChecker();
-    for await (const piece of await contentOf(path)) yield* checker.add(piece);
-    checker.end();
-  } catch (error) {
-    const { code } = error as NodeJS.ErrnoException;
-    if (code === undefined) throw error;
-    throw new UnreadableFile(
-      code.startsWith('Z_') ? `its gzip is truncated or damaged (${causeOf(error)})` : causeOf(error),
-    );
-  }
-}
-
-async function contentOf(path: string): Promise<Readable> {
-  const stats = await stat(path);
-  if (!stats.isFile() && !stats.isDirectory()) {
-    throw new UnreadableFile('it is read twice, so it must be a regular file');
-  }
-  const beginning = await buffer(createReadStream(path, { end: 1 }));
-  const stream = createReadStream(path);
-  // Errors reach the reader through the last stream.
-  return beginning.toString('hex') === '1f8b' ? pipeline(stream, createGunzip(), () => {}) : stream;
+  const checker = new PartChecker();
+  for await (const piece of streamNamedFile(path)) yield* checker.add(piece);
+  checker.end();
 }
 
 /** Cuts the content of a file into its parts. Throws an UnreadableFile. */

@@ -1,6 +1,9 @@
 // A file that the user names on the command line: its bytes, unpacked where it is gzip, or one sentence on why not.
-import { readFileSync } from 'node:fs';
-import { gunzipSync } from 'node:zlib';
+import { createReadStream, readFileSync } from 'node:fs';
+import { stat } from 'node:fs/promises';
+import { pipeline } from 'node:stream';
+import { buffer } from 'node:stream/consumers';
+import { createGunzip, gunzipSync } from 'node:zlib';
 
 /** Its message goes on from "Cannot read FILE: ". */
 export class UnreadableFile extends Error {
@@ -23,6 +26,7 @@ const OTHER_FORMATS: readonly (readonly [start: RegExp, advice: string])[] = [
   [/^504b0304/, 'it is a ZIP archive or a spreadsheet: unpack it first, or save it as text'],
 ];
 const GZIP = /^1f8b/;
+const START_BYTES = 10;
 
 /** @param path resolved */
 export function readNamedFile(path: string): Uint8Array {
@@ -32,15 +36,39 @@ export function readNamedFile(path: string): Uint8Array {
   } catch (error) {
     throw new UnreadableFile(causeOf(error));
   }
-  const start = bytes.toString('hex', 0, 10);
-  const other = OTHER_FORMATS.find(([mark]) => mark.test(start));
-  if (other) throw new UnreadableFile(other[1]);
-  if (!GZIP.test(start)) return bytes;
+  if (!isGzip(bytes)) return bytes;
   try {
     return gunzipSync(bytes);
   } catch (error) {
     throw new UnreadableFile(`its gzip is damaged (${causeOf(error)})`);
   }
+}
+
+/** The same piece by piece, for a large file that is checked first and then read again. */
+export async function* streamNamedFile(path: string): AsyncGenerator<Buffer> {
+  try {
+    const stats = await stat(path);
+    if (!stats.isFile() && !stats.isDirectory()) {
+      throw new UnreadableFile('it is read twice, so it must be a regular file');
+    }
+    const isPacked = isGzip(await buffer(createReadStream(path, { end: START_BYTES - 1 })));
+    const stream = createReadStream(path);
+    // Errors reach the reader through the last stream.
+    yield* isPacked ? pipeline(stream, createGunzip(), () => {}) : stream;
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException;
+    if (code === undefined) throw error;
+    const cause = causeOf(error);
+    throw new UnreadableFile(code.startsWith('Z_') ? `its gzip is truncated or damaged (${cause})` : cause);
+  }
+}
+
+/** Throws for other packed formats. */
+function isGzip(bytes: Buffer): boolean {
+  const start = bytes.toString('hex', 0, START_BYTES);
+  const other = OTHER_FORMATS.find(([mark]) => mark.test(start));
+  if (other) throw new UnreadableFile(other[1]);
+  return GZIP.test(start);
 }
 
 export function causeOf(error: unknown): string {

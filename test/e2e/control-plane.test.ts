@@ -895,6 +895,7 @@ describe('openapi.json', () => {
         'POST /v1/kv/{namespace}/{key}/touch',
         ...['GET', 'POST'].map((method) => `${method} /v1/kv/{namespace}`),
         'POST /v1/kv/{namespace}/aggregate',
+        'POST /v1/kv/{namespace}/import',
         'GET /v1/namespaces',
         'GET /v1/namespaces/{namespace}/groups',
         'GET /v1/export',

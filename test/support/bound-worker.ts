@@ -12,6 +12,8 @@ import { waitUntil } from './wait-until.ts';
 export interface BoundWorker {
   /** Asks the Worker itself; it answers in JSON. */
   ask(message: unknown): Promise<unknown>;
+  /** Of Roundel itself. */
+  readonly edge: { readonly url: string; readonly adminToken: string };
   stop(): Promise<void>;
 }
 
@@ -51,6 +53,7 @@ export async function startBoundWorker(options: BoundWorkerOptions): Promise<Bou
         },
         {
           name: 'roundel',
+          unsafeDirectSockets: [{ host: '127.0.0.1', port: 0 }],
           compatibilityDate,
           modules: modules.map((path) => ({
             type: 'ESModule',
@@ -76,6 +79,7 @@ export async function startBoundWorker(options: BoundWorkerOptions): Promise<Bou
     return put.status === 200;
   });
   return {
+    edge: { url: (await runtime.unsafeGetDirectURL('roundel')).origin, adminToken: TOKEN },
     async ask(message) {
       const answer = await runtime.dispatchFetch('http://application/', {
         method: 'POST',

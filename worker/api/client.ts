@@ -199,6 +199,12 @@ export class ApiClient<R extends Reply = Response> {
     this.json<NamespaceList>('/v1/namespaces', { query });
   readonly groups = (namespace: string, query: { limit?: number; cursor?: string | null } = {}) =>
     this.json<GroupList>(`/v1/namespaces/${segment(namespace)}/groups`, { query });
+  /** `body`: as core/backup/write-batch packs it. */
+  readonly importPairs = (
+    namespace: string,
+    body: FetchInit['body'],
+    options: Pick<CallOptions, 'signal'> = {},
+  ) => this.text(`${kvPath(namespace)}/import`, { method: 'POST', body, ...options });
   readonly keys = (
     namespace: string,
     query: { prefix?: string; limit?: number; cursor?: string | null } = {},

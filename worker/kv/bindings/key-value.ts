@@ -1,15 +1,16 @@
 // Key-value data for Workers that use this one as a library, without HTTP and tokens. Methods and answers are those
 // of a Workers KV namespace, so that code written for one keeps working. Conditions, tags and sums are additions.
 import { waitUntil } from 'cloudflare:workers';
+import { BYTES, keyBytesProblem, TEXT } from '../../../core/pair-rules.ts';
 import type { Condition } from '../../../core/replication/state/commands.ts';
 import { invalid } from '../../api/problem.ts';
 import { edgeOf } from '../../isolate/compose.ts';
 import type { Env } from '../../types/env.ts';
 import type { ValueType } from '../../types/kv-namespace-options.ts';
-import { checkPair, keyBytesProblem, kvAddress, kvNamespace, VALUE_MAX_BYTES } from '../store/kv-address.ts';
+import { checkPair, kvAddress, kvNamespace, VALUE_MAX_BYTES } from '../store/kv-address.ts';
 import { KvStore } from '../store/kv-store.ts';
 import { bytesIn, valueAs } from '../store/kv-value.ts';
-import { BYTES, TEXT, type Write } from '../store/kv-writes.ts';
+import type { Write } from '../store/kv-writes.ts';
 
 /** Reads see every write that was confirmed before them. Failures are thrown, with a `code` as in docs/api.md. */
 export interface KeyValue {

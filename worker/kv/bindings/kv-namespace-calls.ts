@@ -1,12 +1,12 @@
 // What the methods of a bound namespace do (kv-namespace.ts): the interface of Workers KV over the key-value store.
 // https://developers.cloudflare.com/kv/api/
 
+import { BYTES, TEXT } from '../../../core/pair-rules.ts';
 import { edgeOf } from '../../isolate/compose.ts';
 import type { Env } from '../../types/env.ts';
 import type { GetOptions, KvPutOptions, ValueType } from '../../types/kv-namespace-options.ts';
 import { KvStore, type StoreOptions } from '../store/kv-store.ts';
 import { metaOf, type Reading, type Streamable, valueAs } from '../store/kv-value.ts';
-import { BYTES, TEXT } from '../store/kv-writes.ts';
 import { withValueMemory } from '../store/value-memory.ts';
 import {
   checkedGet,

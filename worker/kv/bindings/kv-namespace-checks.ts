@@ -1,13 +1,12 @@
 // Refuses what Workers KV refuses, with its status and nearly its words, since code may look for them:
 // https://developers.cloudflare.com/kv/platform/limits/
 
+import { LARGE_VALUE_MAX_BYTES, METADATA_MAX_BYTES } from '../../../core/pair-rules.ts';
 import { API_IDLE_MS, readStream, StreamTooLong } from '../../runtime/read-stream.ts';
 import type { GetOptions, KvPutOptions, ValueType } from '../../types/kv-namespace-options.ts';
 import { bytesIn } from '../store/kv-value.ts';
 import type { ValueMemory } from '../store/value-memory.ts';
 
-const VALUE_BYTES_MAX = 26_214_400;
-const METADATA_BYTES_MAX = 1_024;
 const KEY_BYTES_MAX = 512;
 const KEYS_MAX = 100;
 const CACHE_TTL_MIN_SECONDS = 30;
@@ -73,15 +72,15 @@ export function checkedTtlMs({ expiration, expirationTtl }: KvPutOptions, nowMs:
 
 export function checkMetadata(metadata: unknown): void {
   const bytes = byteLength(JSON.stringify(metadata) ?? '');
-  if (bytes <= METADATA_BYTES_MAX) return;
-  throw new Error(`KV PUT failed: 413 Metadata length of ${bytes} exceeds limit of ${METADATA_BYTES_MAX}.`);
+  if (bytes <= METADATA_MAX_BYTES) return;
+  throw new Error(`KV PUT failed: 413 Metadata length of ${bytes} exceeds limit of ${METADATA_MAX_BYTES}.`);
 }
 
 export async function checkedValue(value: unknown, memory: ValueMemory): Promise<Uint8Array> {
   if (value instanceof ReadableStream) {
     return readStream(value, {
       idleMs: API_IDLE_MS,
-      maxBytes: VALUE_BYTES_MAX,
+      maxBytes: LARGE_VALUE_MAX_BYTES,
       reserve: (bytes) => memory.hold('request', bytes),
     }).catch((error) => {
       throw error instanceof StreamTooLong ? tooLong(error.bytes) : error;
@@ -94,13 +93,13 @@ export async function checkedValue(value: unknown, memory: ValueMemory): Promise
       'KV put() accepts only strings, ArrayBuffers, ArrayBufferViews, and ReadableStreams as values.',
     );
   }
-  if (body.byteLength > VALUE_BYTES_MAX) throw tooLong(body.byteLength);
+  if (body.byteLength > LARGE_VALUE_MAX_BYTES) throw tooLong(body.byteLength);
   await memory.hold('request', body.byteLength);
   return body;
 }
 
 const tooLong = (bytes: number) =>
-  new Error(`KV PUT failed: 413 Value length of ${bytes} exceeds limit of ${VALUE_BYTES_MAX}.`);
+  new Error(`KV PUT failed: 413 Value length of ${bytes} exceeds limit of ${LARGE_VALUE_MAX_BYTES}.`);
 
 /** 0 stands for the default. */
 export function checkedLimit(limit: number): number {

@@ -1,6 +1,7 @@
 // Calls for single keys of key-value data: GET, HEAD, PUT, DELETE and increment. The shards check lifetimes,
 // conditions and levels of consistency.
 import * as z from 'zod';
+import { BYTES } from '../../../core/pair-rules.ts';
 import { matchesStrongly, matchesWeakly, tagCondition } from '../../api/entity-tags.ts';
 import { json, type Operation, operation } from '../../api/operation.ts';
 import { readBytes } from '../../api/read-body.ts';
@@ -9,9 +10,10 @@ import { API_IDLE_MS, streamChunks } from '../../runtime/read-stream.ts';
 import { writeStream } from '../../runtime/write-stream.ts';
 import { VALUE_MAX_BYTES } from '../store/kv-address.ts';
 import type { KvStore } from '../store/kv-store.ts';
-import { BYTES, type Done, type Write } from '../store/kv-writes.ts';
+import type { Done, Write } from '../store/kv-writes.ts';
 import { KV_AGGREGATE_CALL } from './kv-aggregate.ts';
 import { KV_BATCH_CALL } from './kv-batch.ts';
+import { KV_IMPORT_CALL } from './kv-import-call.ts';
 import { atMostOneLifetime, lifetime, newLifetime, oneLifetime, ttlMsOf } from './kv-lifetime.ts';
 import { KV_LIST_CALL } from './kv-list.ts';
 import { KV_NAMES_CALLS } from './kv-names.ts';
@@ -144,6 +146,7 @@ export const KV_CALLS: readonly Operation[] = [
   KV_LIST_CALL,
   KV_BATCH_CALL,
   KV_AGGREGATE_CALL,
+  KV_IMPORT_CALL,
   ...KV_NAMES_CALLS,
 ];
 

@@ -1,6 +1,7 @@
 // How long a pair lives, as clients write it: `ttl` in whole seconds, or `ttlMs`.
 import * as z from 'zod';
-import { TTL_MAX_SECONDS, TTL_MESSAGE } from '../store/kv-address.ts';
+import { TTL_MAX_SECONDS } from '../../../core/pair-rules.ts';
+import { TTL_MESSAGE } from '../store/kv-address.ts';
 
 const TTL_MAX_MS = 1_000 * TTL_MAX_SECONDS;
 const TTL_MS_MESSAGE = `must be whole milliseconds from 1 to ${TTL_MAX_MS}`;

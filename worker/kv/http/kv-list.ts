@@ -2,12 +2,12 @@
 // is no snapshot: changes made meanwhile may or may not appear.
 import * as z from 'zod';
 import { type KeyList, listSchema } from '../../../core/api/kv.ts';
+import { keyBytesProblem } from '../../../core/pair-rules.ts';
 import { type Bookmark, decodeBookmark } from '../../../core/replication/client/bookmark.ts';
 import { sessionCheck } from '../../api/browser-session.ts';
 import { type Call, json, type Operation, operation } from '../../api/operation.ts';
 import { invalid } from '../../api/problem.ts';
 import { isOnCloudflare } from '../../runtime/on-cloudflare.ts';
-import { keyBytesProblem } from '../store/kv-address.ts';
 import type { KvStore } from '../store/kv-store.ts';
 import { badHeader, consistency, kvGroupQuery, listHeaders } from './kv-request.ts';
 import { withStore } from './with-store.ts';

@@ -1,5 +1,6 @@
 // Reads the parameters and headers of key-value calls.
 import * as z from 'zod';
+import { keyProblem } from '../../../core/pair-rules.ts';
 import { CONSISTENCY_LEVELS } from '../../../core/replication/client/read-level.ts';
 import type { Condition } from '../../../core/replication/state/commands.ts';
 import { type TagCondition, tagCondition } from '../../api/entity-tags.ts';
@@ -8,7 +9,6 @@ import { flag } from '../../api/validate.ts';
 import {
   GROUP,
   GROUP_MESSAGE,
-  keyProblem,
   TAG,
   TAG_MESSAGE,
   TAG_TWICE,

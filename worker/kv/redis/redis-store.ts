@@ -1,6 +1,8 @@
 // Redis commands over the key-value store. A command reads its keys, computes, and writes them together if they are still
 // as it read them; otherwise it begins again. So each command and each transaction is atomic, as long as its keys lie in
 // one shard.
+
+import { keyBytesProblem } from '../../../core/pair-rules.ts';
 import {
   type Change,
   type Entry,
@@ -14,7 +16,6 @@ import type { Condition } from '../../../core/replication/state/commands.ts';
 import { Problem } from '../../api/problem.ts';
 import { discard } from '../../runtime/discard.ts';
 import { sleep } from '../../runtime/waiting.ts';
-import { keyBytesProblem } from '../store/kv-address.ts';
 import { type Caller, KvStore } from '../store/kv-store.ts';
 import { type Reading, valueStream } from '../store/kv-value.ts';
 import { ATOMIC_BYTES_MAX, ATOMIC_VALUE_BYTES_MAX, type Outcome, type Write } from '../store/kv-writes.ts';

@@ -1,10 +1,12 @@
 // How Redis values are kept as key-value pairs: strings as they are, so that the key-value API reads and writes the same
 // data, and everything else as JSON with its kind beside the content type.
+
+import { TEXT } from '../../../core/pair-rules.ts';
 import type { Kind, StoredValue } from '../../../core/redis/commands/keyspace.ts';
 import { RedisError } from '../../../core/redis/commands/reply.ts';
 import { VALUE_BYTES_MAX } from '../../../core/redis/commands/strings.ts';
 import type { Pair } from '../store/kv-value.ts';
-import { TEXT, type Ttl, type ValueMeta, type Write } from '../store/kv-writes.ts';
+import type { Ttl, ValueMeta, Write } from '../store/kv-writes.ts';
 import { binaryOf, binaryOfText, bytesOf, textOf } from './binary-text.ts';
 
 /** Stands before members that are not UTF-8, which JSON cannot hold. */

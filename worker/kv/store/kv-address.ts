@@ -1,15 +1,13 @@
 // Checks the address, TTL and tags of a key-value pair.
 import type { FieldError } from '../../../core/config/schema/field-error.ts';
+import { keyProblem, TTL_MAX_SECONDS } from '../../../core/pair-rules.ts';
 import { NAMESPACE, NAMESPACE_MESSAGE } from '../../../core/sharding/entry-key.ts';
 import { invalid } from '../../api/problem.ts';
 
 export const VALUE_MAX_BYTES = 1024 * 1024;
-const KEY_MAX_BYTES = 512;
-export const TTL_MAX_SECONDS = 3_153_600_000; // A century: an instant that every clock can still hold.
 export const TAGS_MAX = 64;
 export const TAGS_MESSAGE = `must be at most ${TAGS_MAX} tags`;
 export const TAG_TWICE = 'must not name a tag twice';
-const encoder = new TextEncoder();
 export const TTL_MESSAGE = `must be whole seconds from 1 to ${TTL_MAX_SECONDS}`;
 export const TAG_MESSAGE = 'must be 1–256 visible ASCII characters without commas';
 export const TAG = /^[\x21-\x2b\x2d-\x7e]{1,256}$/;
@@ -37,24 +35,6 @@ export function kvAddress(path: Readonly<Record<string, string>>): KvAddress {
 export function kvNamespace(namespace = ''): string {
   if (!NAMESPACE.test(namespace)) throw invalid([{ path: 'namespace', message: NAMESPACE_MESSAGE }]);
   return namespace;
-}
-
-/** Why a text cannot be a key; null if it can. */
-export function keyProblem(key: string): string | null {
-  if (key === '.' || key === '..')
-    return 'must not be "." or "..": clients and proxies remove such segments from paths';
-  return keyBytesProblem(key);
-}
-
-export function keyBytesProblem(text: string): string | null {
-  // Half of a surrogate pair cannot be written in UTF-8.
-  if (!text.isWellFormed()) return 'must be well-formed Unicode';
-  // A UTF-16 unit takes at most three bytes.
-  if (text.length > 0 && text.length <= KEY_MAX_BYTES / 3) return null;
-  const bytes = encoder.encode(text).byteLength;
-  return bytes < 1 || bytes > KEY_MAX_BYTES
-    ? `must have 1–${KEY_MAX_BYTES} bytes of UTF-8, not ${bytes}`
-    : null;
 }
 
 /** Throws 422 if the lifetime or the tags are not valid. */

@@ -1,5 +1,6 @@
 // Counts and sums key-value pairs: checks what is wanted, and describes the totals of the shards.
 import type { FieldError } from '../../../core/config/schema/field-error.ts';
+import { keyBytesProblem } from '../../../core/pair-rules.ts';
 import type { ReadWish } from '../../../core/replication/client/read-level.ts';
 import type { Viewstamp } from '../../../core/replication/state/viewstamp.ts';
 import type { FoldWish, Grouping, GroupTotals } from '../../../core/sharding/fold-pairs.ts';
@@ -7,7 +8,6 @@ import { REDUCERS } from '../../../core/sharding/reducers.ts';
 import type { ShardMap } from '../../../durable-objects/interfaces/directory.ts';
 import { invalid, Problem } from '../../api/problem.ts';
 import type { ShardClient } from '../../shards/shard-client.ts';
-import { keyBytesProblem } from './kv-address.ts';
 import { encodeCursor, nameIn } from './kv-cursor.ts';
 import { failureProblem } from './kv-writes.ts';
 

@@ -1,6 +1,7 @@
 // Key-value writes as the adapters state them, the commands of the log that they become, and what their results mean.
 import type { FieldError } from '../../../core/config/schema/field-error.ts';
 import { hexOf } from '../../../core/hex.ts';
+import { BYTES, TEXT } from '../../../core/pair-rules.ts';
 import type { Kind } from '../../../core/redis/commands/keyspace.ts';
 import type { CommandResult, Condition, PairWrite } from '../../../core/replication/state/commands.ts';
 import { fenceOf } from '../../../core/replication/state/fence.ts';
@@ -11,9 +12,6 @@ import type { ShardFailure } from '../../shards/shard-call.ts';
 import { ATOMIC_BYTES_MAX, INLINE_BODY_BYTES, type UnstagedCommand } from '../../shards/staging.ts';
 
 export { ATOMIC_BYTES_MAX, INLINE_BODY_BYTES as ATOMIC_VALUE_BYTES_MAX };
-
-export const TEXT = 'text/plain; charset=utf-8';
-export const BYTES = 'application/octet-stream';
 
 /** Stored as JSON beside a value's bytes. */
 export interface ValueMeta {

@@ -11,12 +11,20 @@ import type { Edge } from '../../isolate/edge.ts';
 import { commandOf, failureProblem, outcomeOf, type Write } from './kv-writes.ts';
 import { withValueMemory } from './value-memory.ts';
 
-/** Throws the problem of the first write that fails. */
-export function loadPairs({ request, edge }: { request: Request; edge: Edge }, map: ShardMap): Promise<void> {
+/** Throws the problem of the first write that fails. If `problemOf` objects to one, none is made. */
+export function loadPairs(
+  { request, edge }: { request: Request; edge: Edge },
+  map: ShardMap,
+  problemOf: (write: ExportedWrite) => string | null = () => null,
+): Promise<void> {
   return withValueMemory(edge, async (memory) => {
     const body = await readBytes(request, BATCH_BYTES_MAX, (bytes) => memory.hold('request', bytes));
     const writes = unpackWrites(body);
     if (typeof writes === 'string') throw invalid([{ path: 'body', message: writes }]);
+    for (const [index, write] of writes.entries()) {
+      const problem = problemOf(write);
+      if (problem !== null) throw invalid([{ path: 'body', message: `write ${index}: ${problem}` }]);
+    }
     const nowMs = edge.now();
     const lastOfKeys = new Map(
       writes.map((write) => {

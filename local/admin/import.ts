@@ -1,0 +1,97 @@
+// `roundel kv import`: checks all of a wrangler bulk file, then reads it again and writes its pairs. They are plain puts, so
+// running it again is safe.
+import { resolve } from 'node:path';
+import type { ExportedWrite } from '../../core/backup/export-lines.ts';
+import { packWrites } from '../../core/backup/write-batch.ts';
+import { plain } from '../../core/text/plain-text.ts';
+import { type ApiClient, ApiError } from '../../worker/api/client.ts';
+import { sendWrites } from '../backup/send-writes.ts';
+import { withRetries } from '../backup/with-retries.ts';
+import { bulkEntries } from '../backup/wrangler-bulk.ts';
+import { UnreadableFile } from '../support/named-file.ts';
+import { callersFolder } from '../support/repository.ts';
+import { StartError } from '../support/start-error.ts';
+import { type Output, show } from './look.ts';
+import { Progress, pairsText, thousands } from './progress.ts';
+
+/** For the upload of a large value. */
+const CALL_TIMEOUT_MS = 300_000;
+const SHOWN_MAX = 10;
+
+export async function importPairs(
+  api: ApiClient,
+  output: Output,
+  namespace: string,
+  file: string,
+): Promise<void> {
+  const path = resolve(callersFolder(), file);
+  // A wrong address, token or namespace should not wait for the check of a large file.
+  await api.importPairs(namespace, packWrites([]));
+  const progress = new Progress();
+  const done = { imported: 0, expired: 0, absent: 0 };
+  try {
+    const pairs = await check(path, namespace, progress).catch((error: unknown) => {
+      if (!(error instanceof UnreadableFile)) throw error;
+      throw new StartError(`Cannot import ${file}, nothing was written: ${error.message}`);
+    });
+    await sendWrites(writesOf(path, namespace, done), async (body, count) => {
+      const send = () => api.importPairs(namespace, body, { signal: AbortSignal.timeout(CALL_TIMEOUT_MS) });
+      await withRetries(send, progress.retrying);
+      done.imported += count;
+      progress.show(`Importing: ${thousands(done.imported)} of ${pairsText(pairs)}`);
+    });
+  } catch (error) {
+    if (!(error instanceof ApiError || error instanceof UnreadableFile)) throw error;
+    throw new StartError(`The import is incomplete; run it again to complete it: ${plain(error.message)}`);
+  } finally {
+    progress.clear();
+  }
+  show(output, { namespace, ...done }, ({ imported, expired, absent }) => {
+    const skipped = [
+      ...(expired > 0 ? [`${thousands(expired)} expired`] : []),
+      ...(absent > 0 ? [`${thousands(absent)} without a value`] : []),
+    ];
+    const skips = skipped.length > 0 ? `; skipped ${skipped.join(' and ')}` : '';
+    return `Imported ${pairsText(imported)} into ${namespace}${skips}\n`;
+  });
+}
+
+/** Returns the number of pairs, and warns of unknown fields, as wrangler does. Throws an UnreadableFile. */
+async function check(path: string, namespace: string, progress: Progress): Promise<number> {
+  const problems: string[] = [];
+  const unknown = new Set<string>();
+  let [pairs, bad] = [0, 0];
+  for await (const entries of bulkEntries(path, namespace, Date.now)) {
+    for (const entry of entries) {
+      if (entry.type === 'bad' && bad++ < SHOWN_MAX) problems.push(entry.problem);
+      if (entry.type !== 'pair') continue;
+      pairs += 1;
+      for (const field of entry.unknownFields) if (unknown.size < SHOWN_MAX) unknown.add(field);
+    }
+    progress.show(`Checking: ${pairsText(pairs)}`);
+  }
+  if (bad > SHOWN_MAX) problems.push(`and ${thousands(bad - SHOWN_MAX)} more`);
+  if (bad > 0)
+    throw new UnreadableFile(
+      bad === 1 ? `${problems[0]}` : `${bad} entries are not valid\n  ${problems.join('\n  ')}`,
+    );
+  progress.clear();
+  for (const field of unknown)
+    process.stderr.write(`warning: the field ${plain(JSON.stringify(field))} is ignored\n`);
+  return pairs;
+}
+
+async function* writesOf(
+  path: string,
+  namespace: string,
+  skipped: { expired: number; absent: number },
+): AsyncGenerator<ExportedWrite[]> {
+  for await (const entries of bulkEntries(path, namespace, Date.now)) {
+    yield entries.flatMap((entry) => {
+      if (entry.type === 'pair') return entry.write;
+      if (entry.type === 'bad') throw new UnreadableFile(`the file was changed meanwhile: ${entry.problem}`);
+      skipped[entry.type] += 1;
+      return [];
+    });
+  }
+}

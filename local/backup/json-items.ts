@@ -1,0 +1,109 @@
+// Streams the elements of a file's outermost JSON array, or the members of its outermost object. The file may be gzip, and
+// UTF-8 or UTF-16 as editors and shells save it. Memory: one item.
+import { getManyValues, isMany, none } from 'stream-chain/defs.js';
+import { Assembler } from 'stream-json/core/assembler.js';
+import { jsonParser } from 'stream-json/core/parser.js';
+import { jsonVerifier, type VerifierError } from 'stream-json/core/utils/verifier.js';
+import { encodingOf } from '../../core/decode-text.ts';
+import { streamNamedFile, UnreadableFile } from '../support/named-file.ts';
+
+export interface JsonItem {
+  /** From 1. */
+  readonly position: number;
+  /** Null in an array. */
+  readonly name: string | null;
+  readonly value: unknown;
+}
+
+/** Characters of one string: room for 25 MiB in base64. */
+const STRING_LENGTH_MAX = 48 * 1024 * 1024;
+
+/** Throws an UnreadableFile. */
+export async function* jsonItems(path: string): AsyncGenerator<JsonItem[]> {
+  const parse = jsonParser({ streamValues: false, maxPackedLength: STRING_LENGTH_MAX });
+  const item = new Assembler();
+  let [position, isOpen] = [0, false];
+  let name: string | null = null;
+  for await (const text of textOf(path)) {
+    let tokens: ReturnType<typeof parse>;
+    try {
+      tokens = parse(text as string);
+    } catch (error) {
+      if (!(error instanceof RangeError)) throw await syntaxError(path, text === none);
+      throw new UnreadableFile(`entry ${position + 1} is too large, or nested too deeply`);
+    }
+    const items: JsonItem[] = [];
+    for (const token of isMany(tokens) ? getManyValues(tokens) : []) {
+      if (!isOpen) {
+        isOpen = token.name === 'startArray' || token.name === 'startObject';
+        if (!isOpen) throw new UnreadableFile('it is neither a JSON array nor an object');
+      } else if (item.depth === 0 && token.name === 'keyValue') {
+        name = token.value;
+      } else if (item.depth > 0 || (token.name !== 'endArray' && token.name !== 'endObject')) {
+        if (item.consume(token).done) items.push({ position: ++position, name, value: item.current });
+      }
+    }
+    if (items.length > 0) yield items;
+  }
+}
+
+/** Ends with `none`, which flushes a parser. */
+async function* textOf(path: string): AsyncGenerator<string | typeof none> {
+  let decoder: InstanceType<typeof TextDecoder> | null = null;
+  let line = 1;
+  const decode = (bytes?: Uint8Array): string => {
+    try {
+      const text = decoder?.decode(bytes, { stream: bytes !== undefined }) ?? '';
+      line += lineEndsIn(text);
+      return text;
+    } catch {
+      if (decoder?.encoding !== 'utf-8') throw new UnreadableFile('it is damaged UTF-16: save it as UTF-8');
+      // The piece may begin with the rest of a character.
+      const [before = ''] = new TextDecoder()
+        .decode(bytes)
+        .replace(/^\ufffd{1,3}/, '')
+        .split('\ufffd', 1);
+      throw new UnreadableFile(
+        `line ${line + lineEndsIn(before)} is not UTF-8, perhaps in a legacy code page such as Windows-1252: save it as UTF-8`,
+      );
+    }
+  };
+  for await (const bytes of streamNamedFile(path)) {
+    if (decoder === null) {
+      const encoding = encodingOf(bytes);
+      if (typeof encoding !== 'string') throw new UnreadableFile(`it ${encoding.why}`);
+      decoder = new TextDecoder(encoding, { fatal: true });
+    }
+    yield decode(bytes);
+  }
+  if (decoder === null) throw new UnreadableFile('it is empty');
+  yield decode();
+  yield none;
+}
+
+function lineEndsIn(text: string): number {
+  let count = 0;
+  for (let at = text.indexOf('\n'); at >= 0; at = text.indexOf('\n', at + 1)) count += 1;
+  return count;
+}
+
+/** The parser does not count lines, so the file is read again by the verifier, which does. */
+async function syntaxError(path: string, isAtEnd: boolean): Promise<UnreadableFile> {
+  const verify = jsonVerifier();
+  let isFirst = true;
+  try {
+    for await (const text of textOf(path)) {
+      if (isFirst && /^\{"roundel":\d/.test(String(text))) {
+        return new UnreadableFile('it is an export: use `roundel restore`');
+      }
+      isFirst = false;
+      verify(text as string);
+    }
+    return new UnreadableFile('it is not valid JSON');
+  } catch (error) {
+    const { line, pos, message } = error as VerifierError;
+    const why = message.replace(/^.*?\): Verifier (cannot parse input: |has )?/, '');
+    const hint = isAtEnd ? '; is it truncated?' : '';
+    return new UnreadableFile(`it is not valid JSON at line ${line}, column ${pos}: ${why}${hint}`);
+  }
+}

@@ -1,0 +1,30 @@
+// The call behind `roundel kv import`: a batch of pairs with the metadata and the large values of Workers KV.
+
+import * as z from 'zod';
+import { importProblem } from '../../../core/backup/import-rules.ts';
+import { shardMapOf } from '../../api/call-object.ts';
+import { type Operation, operation } from '../../api/operation.ts';
+import { kvNamespace } from '../store/kv-address.ts';
+import { loadPairs } from '../store/load-pairs.ts';
+
+export const KV_IMPORT_CALL: Operation = operation({
+  method: 'POST',
+  path: '/v1/kv/{namespace}/import',
+  allowed: ['kv'],
+  summary:
+    'Stores up to 1,000 pairs, not atomically. The body is one line with a JSON list of `namespace`, `key`, `meta`, `bytes` ' +
+    'and `expiresAt`, and then the values.',
+  query: z.strictObject({}),
+  body: { type: 'bytes' },
+  answers: {
+    204: { description: 'All are stored.' },
+    507: { description: 'A shard is full. Some may be stored.' },
+  },
+  async handle(call) {
+    const namespace = kvNamespace(call.path.namespace);
+    await loadPairs(call, await shardMapOf(call), (write) =>
+      importProblem(write, namespace, call.edge.now()),
+    );
+    return new Response(null, { status: 204 });
+  },
+});
