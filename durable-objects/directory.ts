@@ -25,6 +25,7 @@ import { previewPool } from '../core/load-balancing/selection/preview-shares.ts'
 import type { LoggedPurge } from '../core/purging/only-copy.ts';
 import type { BoundNews } from '../core/replication/state/client-requests.ts';
 import { BOUND_MS } from '../core/replication/state/limits.ts';
+import { type ReminderEnv, remindOfBackups } from './directory/backup-reminder.ts';
 import { CurrentConfig } from './directory/current-config.ts';
 import { EndedSessions } from './directory/ended-sessions.ts';
 import { MetaStore, randomId } from './directory/meta-store.ts';
@@ -54,7 +55,7 @@ import { within } from './shared/within.ts';
 
 type ConfigRules = typeof import('./directory/config-rules.ts');
 
-interface DirectoryEnv {
+interface DirectoryEnv extends ReminderEnv {
   readonly DIRECTORY: DurableObjectNamespace;
   readonly SHARD_REPLICA: DurableObjectNamespace;
   readonly HEALTH_MONITOR: DurableObjectNamespace;
@@ -332,7 +333,7 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
   /** Witnesses keep no verdicts, so they cannot tell whether these were set back. */
   #askForVerdicts(): void {
     this.#outbox.addAll(this.#config.orEmpty(), this.#versions.current().version);
-    if (!this.#outbox.isEmpty()) this.#deliverSoon();
+    if (!this.#outbox.isEmpty() || this.#config.orEmpty().backup) this.#deliverSoon();
   }
 
   async #changeAndTell(request: ChangeRequest, fileDigest: string | null): Promise<ChangeAnswer> {
@@ -470,9 +471,10 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
 
   async #deliver(): Promise<void> {
     await this.#outbox.deliver(() => this.#config.get());
+    const remindAt = await remindOfBackups(this.env, this.#config.orEmpty());
     if (this.#isAllTold()) {
       this.#retryMs = RETRY_MS_MIN;
-      await this.ctx.storage.deleteAlarm();
+      await (remindAt === null ? this.ctx.storage.deleteAlarm() : this.ctx.storage.setAlarm(remindAt));
     } else {
       await this.ctx.storage.setAlarm(Date.now() + this.#retryMs);
     }

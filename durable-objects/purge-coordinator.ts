@@ -1,7 +1,11 @@
 // Carries out all purges. It stores what was asked for, has every shard concerned commit it, and reports "done" only
 // when all have. Its alarm continues with whatever a deadline or a restart left open. A purge that is sent again
 // joins the running one or gets its report; it is never carried out twice.
+//
+// A second object of this class, "backup-driver", gets no purges and drives the scheduled backups instead.
 
+import type { BackupStatus } from '../core/api/status.ts';
+import type { SingleObject } from '../core/config/named-objects.ts';
 import type { NewEvent } from '../core/events/event.ts';
 import { hexOf } from '../core/hex.ts';
 import type { Intent } from '../core/purging/intent.ts';
@@ -16,6 +20,8 @@ import {
   type ShardCommitted,
 } from '../core/purging/purge-book.ts';
 import { inOrder, type PurgeSelection, selectionText } from '../core/purging/purge-selection.ts';
+import { BackupDriver, type BackupEnv } from './backups/backup-driver.ts';
+import type { BackupDriverRpc } from './interfaces/backup-driver.ts';
 import type { ShardGroup } from './interfaces/directory.ts';
 import type {
   PurgeAnswer,
@@ -30,7 +36,8 @@ import { ResumableObject } from './shared/resumable-object.ts';
 import { ShardCaller } from './shared/shard-caller.ts';
 import { sleep, within } from './shared/within.ts';
 
-interface PurgeCoordinatorEnv {
+interface PurgeCoordinatorEnv extends BackupEnv {
+  readonly PURGE_COORDINATOR: DurableObjectNamespace;
   readonly DIRECTORY: DurableObjectNamespace;
   readonly SHARD_REPLICA: DurableObjectNamespace;
   readonly TELEMETRY: DurableObjectNamespace;
@@ -50,17 +57,23 @@ interface CommittedAt extends ShardCommitted {
   readonly purge: LoggedPurge;
 }
 
-export class PurgeCoordinator extends ResumableObject<PurgeCoordinatorEnv> implements PurgeCoordinatorRpc {
+export class PurgeCoordinator
+  extends ResumableObject<PurgeCoordinatorEnv>
+  implements PurgeCoordinatorRpc, BackupDriverRpc
+{
   readonly #book: PurgeBook;
   readonly #shards: ShardCaller;
   /** Rounds in progress, by purge id. */
   readonly #rounds = new Map<string, Promise<void>>();
+  readonly #backups: BackupDriver | null;
   #retryMs = RETRY_MS_MIN;
 
   constructor(ctx: DurableObjectState, env: PurgeCoordinatorEnv) {
     super(ctx, env, 'PurgeCoordinator');
     this.#book = new PurgeBook(new SqlIntentStore(ctx.storage));
     this.#shards = new ShardCaller(env.SHARD_REPLICA, () => Date.now(), { next: Math.random });
+    const isDriver = env.PURGE_COORDINATOR.idFromName('backup-driver' satisfies SingleObject).equals(ctx.id);
+    this.#backups = isDriver ? new BackupDriver(ctx.storage, env, this.#shards) : null;
   }
 
   async purge({ purgeId, by, guarantee, counts = false, ...selected }: PurgeRequest): Promise<PurgeAnswer> {
@@ -92,8 +105,18 @@ export class PurgeCoordinator extends ResumableObject<PurgeCoordinatorEnv> imple
     return this.#book.waiting(limit);
   }
 
+  async remindOfBackups(): Promise<void> {
+    await this.#backups?.remind();
+  }
+
+  async backupStatus(everyHours: number, version: number): Promise<BackupStatus> {
+    if (this.#backups === null) throw new Error('Cannot tell of backups: this object is not their driver');
+    return this.#backups.status(everyHours, version);
+  }
+
   /** Continues open purges, forgets old ones, and sets the next alarm if one is needed. */
   override async alarm(): Promise<void> {
+    if (this.#backups !== null) return this.#backups.alarm();
     try {
       const open = this.#book.nextOpen(ROUNDS_AT_ONCE, Date.now());
       await Promise.all(open.map((purgeId) => this.#round(purgeId)));

@@ -4,10 +4,10 @@ import type { ConfigDocument } from '../config/schema/schema.ts';
 import {
   definitionOf,
   detailOf,
+  endersOf,
   isHostEventType,
   isTrouble,
   messageOf,
-  resolves,
   type StoredEvent,
 } from '../events/event.ts';
 
@@ -125,17 +125,16 @@ export class AlertBook {
       return true;
     }
     if (state.receivers.length === 0 && !state.isOutdated) return false;
-    const resolved = resolves(event.type);
-    const type = resolved ?? event.type;
+    const { type } = event;
     const subject = subjectOf(event);
     const known = state.open.find((one) => one.type === type && one.subject === subject);
-    if (resolved !== undefined) {
-      if (known) known.overAt = event.at + QUIET_MS;
-      return known !== undefined;
-    }
+    const ended = state.open.filter((one) => one.subject === subject && endersOf(one.type).includes(type));
+    // Not later each time: frequent backups would keep an alert open for ever.
+    for (const one of ended) one.overAt ??= event.at + QUIET_MS;
+    if (ended.length > 0) return true;
     const words = isTrouble(event.type) ? messageOf(event) : null;
     if (words === null) return false;
-    const overAt = definitionOf(type).resolvedBy ? null : event.at + QUIET_MS;
+    const overAt = endersOf(type).length > 0 ? null : event.at + QUIET_MS;
     if (known) {
       known.times++;
       // What goes on every second need not be written down every second.

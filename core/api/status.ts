@@ -5,6 +5,20 @@ import { versionSummarySchema } from './config.ts';
 
 const ratio = z.number().nullable();
 
+const backupStatusSchema = z
+  .object({
+    destination: z.enum(['r2', 'folder']).nullable(),
+    last: z
+      .object({ file: z.string(), startedAt: z.int(), completedAt: z.int(), bytes: z.int(), pairs: z.int() })
+      .nullable()
+      .meta({ description: 'The newest complete backup. Times are epoch ms.' }),
+    dueAt: z.int().meta({ description: 'Of the next one, epoch ms.' }),
+    isRunning: z.boolean(),
+    isOverdue: z.boolean(),
+    failure: z.object({ since: z.int(), reason: z.string() }).nullable(),
+  })
+  .meta({ description: 'Absent unless `backup` is configured.' });
+
 export const statusSchema = z
   .object({
     ok: z.boolean().describe('True if no problem is an error.'),
@@ -43,6 +57,7 @@ export const statusSchema = z
       .nullable(),
     shards: z.object({ total: z.int(), working: z.int().describe('Those that take writes.') }).nullable(),
     config: z.union([versionSummarySchema, z.null()]),
+    backup: backupStatusSchema.nullable().optional(),
   })
   .meta({ id: 'Status' });
 
@@ -153,6 +168,7 @@ export const shardSchema = z
   .meta({ id: 'Shard' });
 
 export type Status = Infer<typeof statusSchema>;
+export type BackupStatus = Infer<typeof backupStatusSchema>;
 export type StatusProblem = Status['problems'][number];
 export type Health = Infer<typeof healthSchema>;
 export type BackendHealth = Health['pools'][string]['backends'][string];

@@ -5,6 +5,8 @@ import {
   backendEjected,
   backendFails,
   backendUnhealthy,
+  backupFailed,
+  backupOverdue,
   lasting,
   majorityLost,
   memberLost,
@@ -28,6 +30,7 @@ export const DETAIL_DEFAULTS = {
   reason: NO_REASON,
   to: NO_REASON,
   count: 0,
+  dueAt: 0,
   eligible: 0,
   healthy: 0,
   member: 0,
@@ -54,6 +57,8 @@ export interface EventDefinition<Type extends string = string> {
   readonly message?: (event: With<DetailField>) => string | null;
   /** Without it, the problem is over when the event has not repeated for a minute. */
   readonly resolvedBy?: Type;
+  /** In its place, for a problem that is no incident: any of these ends its alert, and they may end others too. */
+  readonly endedBy?: readonly Type[];
   /** Sent only to webhooks that list it. */
   readonly isOptIn?: true;
   /** Not shown on the terminal while its backend is known to be unhealthy. */
@@ -322,6 +327,26 @@ export const CATALOGUE = {
         'Watch the load on your origins. Caching resumes when the shards answer and the memory budget has room',
     },
   },
+
+  'backup-completed': {
+    severity: 'info',
+    when: 'a [scheduled backup](backup.md#scheduled-backups) is complete',
+    message: ({ path }: With<'path'>) => `the backup ${plain(path)} is complete`,
+  },
+  'backup-failed': {
+    severity: 'warning',
+    when: 'a scheduled backup failed, or has no destination; it is tried again',
+    message: ({ reason }: With<'reason'>) => backupFailed(reason),
+    endedBy: ['backup-completed', 'backup-stopped'],
+    repeats: 'by-type',
+  },
+  'backup-overdue': {
+    severity: 'error',
+    when: 'a scheduled backup is not complete an hour after it was due',
+    message: ({ at, dueAt }: With<'dueAt'>) => backupOverdue(at - dueAt),
+    endedBy: ['backup-completed', 'backup-stopped'],
+  },
+  'backup-stopped': { severity: 'info', when: '`backup` was removed from the configuration' },
 
   'process-crashed': {
     severity: 'error',

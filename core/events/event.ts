@@ -57,6 +57,12 @@ export const isTrouble = (type: string): boolean => definitionOf(type).severity 
 export const resolves = (type: string): EventType | undefined =>
   EVENT_TYPES.find((problem) => definitionOf(problem).resolvedBy === type);
 
+/** The types of the events that end this problem's alert. Without any, it ends when its event stops repeating. */
+export function endersOf(problem: string): readonly string[] {
+  const { resolvedBy, endedBy = [] } = definitionOf(problem);
+  return resolvedBy === undefined ? endedBy : [resolvedBy];
+}
+
 export function detailOf({ detail }: EventRecord): typeof DETAIL_DEFAULTS {
   const valid = Object.entries(DETAIL_DEFAULTS).map(([name, fallback]) => [
     name,

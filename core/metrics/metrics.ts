@@ -1,4 +1,5 @@
 // What the product tells Prometheus: names, labels and meaning of every metric.
+import type { BackupStatus } from '../api/status.ts';
 import type { Config } from '../config/schema/schema.ts';
 import type { EventType } from '../events/event.ts';
 import type { Incidents } from '../status/known.ts';
@@ -12,6 +13,8 @@ export interface MetricsSeen {
   isEjected(pool: string, backend: string): boolean;
   readonly shards: readonly ShardSeen[];
   readonly isDiskFull: boolean;
+  /** Absent unless `backup` is configured; null if its driver does not answer. */
+  readonly backup?: BackupStatus | null | undefined;
 }
 
 /** Since the state was created. */
@@ -64,6 +67,7 @@ export function metricsText(seen: MetricsSeen): string {
   addBackends(text, seen);
   addShards(text, seen.shards);
   addIncidents(text, seen);
+  addBackup(text, seen.backup);
   if (seen.counted) addCounted(text, seen.counted);
   return text.text();
 }
@@ -105,6 +109,24 @@ function addIncidents(
   for (const [type, name, help] of INCIDENT_COUNTERS) {
     text.add(name, 'counter', help, [[{}, counted.incidents.totals[type] ?? 0]]);
   }
+}
+
+function addBackup(text: Exposition, backup: MetricsSeen['backup']): void {
+  const gauge = (name: string, help: string, value: number | undefined) =>
+    text.add(`roundel_backup_${name}`, 'gauge', help, value === undefined ? [] : [[{}, value]]);
+  const { last, isOverdue = false, failure = null } = backup ?? {};
+  gauge(
+    'failing',
+    '1: the last attempt failed, there is no destination, or the backup driver does not answer.',
+    Number(backup === null || failure !== null),
+  );
+  gauge('overdue', '1: a scheduled backup is overdue.', backup === null ? undefined : Number(isOverdue));
+  gauge(
+    'last_success_timestamp_seconds',
+    'When the newest backup was completed.',
+    last ? last.completedAt / 1_000 : undefined,
+  );
+  gauge('last_size_bytes', 'Size of the newest backup.', last?.bytes);
 }
 
 function addCounted(text: Exposition, { requests, measures, shardWork }: CountedSeen): void {

@@ -3,6 +3,7 @@
 import type { Status } from '../api/status.ts';
 import { counted, plain } from '../text/plain-text.ts';
 import { Commands } from './commands.ts';
+import { judgeBackup } from './judge-backup.ts';
 import { judgeConfig } from './judge-config.ts';
 import { judgeHost, judgeOverload } from './judge-incidents.ts';
 import { judgePools } from './judge-pools.ts';
@@ -29,6 +30,7 @@ export function judge(known: Known, control: string): Judgement {
     ...ofPools,
     ...ofShards,
     ...judgePurges(known, commands),
+    ...judgeBackup(known),
     ...judgeOverload(known, commands),
     ...ofTraffic,
   ];
@@ -42,6 +44,7 @@ export function judge(known: Known, control: string): Judgement {
     pools,
     shards,
     config: known.version.type === 'known' ? known.version.value : null,
+    ...(known.backup && { backup: known.backup.type === 'known' ? known.backup.value : null }),
   };
 }
 
@@ -62,6 +65,7 @@ const OBJECTS = {
   pools: ['directory', 'error', 'the configuration and the state of the backends are not known'],
   shards: ['shards', 'error', 'it is not known whether they take writes'],
   purges: ['purge coordinator', 'error', 'purges fail'],
+  backup: ['backup driver', 'warning', 'it is not known whether backups are made'],
   stats: ['telemetry', 'warning', 'requests and failures of the last minutes are not known'],
   events: ['telemetry', 'warning', 'requests and failures of the last minutes are not known'],
 } as const;
@@ -71,7 +75,7 @@ function judgeSilence(known: Known): Problem[] {
   const silent = new Map<string, Problem>();
   for (const [part, [subject, severity, effect]] of Object.entries(OBJECTS)) {
     const answer = known[part as keyof typeof OBJECTS];
-    if (answer.type === 'known' || silent.has(subject)) continue;
+    if (answer?.type !== 'silent' || silent.has(subject)) continue;
     silent.set(subject, {
       severity,
       subject,

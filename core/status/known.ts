@@ -2,7 +2,7 @@
 // missing.
 
 import type { VersionSummary } from '../api/config.ts';
-import type { BackendHealth, Member, Shard, StatusProblem } from '../api/status.ts';
+import type { BackendHealth, BackupStatus, Member, Shard, StatusProblem } from '../api/status.ts';
 import type { DurationQuantiles, StatsSecond } from '../api/telemetry.ts';
 import type { Config } from '../config/schema/schema.ts';
 import type { EventType, StoredEvent } from '../events/event.ts';
@@ -68,6 +68,8 @@ export interface Known {
   readonly incidents: readonly Incident[];
   /** The oldest purges that are not complete, and the number of all. */
   readonly purges: Answer<{ readonly oldest: readonly PurgeSeen[]; readonly total: number }>;
+  /** Absent unless `backup` is configured. */
+  readonly backup?: Answer<BackupStatus> | undefined;
 }
 
 export type Problem = Omit<StatusProblem, 'sinceTime'>;

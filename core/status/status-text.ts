@@ -19,10 +19,10 @@ export function statusText(status: Judgement, nowMs: number, caller: Caller): st
     const age = since === null ? '' : ` (for ${lasting(nowMs - since)})`;
     return `\n${severity === 'error' ? 'ERROR  ' : 'warning'}  ${plain(what)}${age}\n  to do  ${byRoundel(todo, caller)}`;
   });
-  return [verdict, ...told, '', figures(status), ''].join('\n');
+  return [verdict, ...told, '', figures(status, nowMs), ''].join('\n');
 }
 
-function figures({ traffic, pools, shards, config }: Judgement): string {
+function figures({ traffic, pools, shards, config, backup }: Judgement, nowMs: number): string {
   const usable = Object.entries(pools ?? {}).map(
     ([name, pool]) => `${plain(name)} ${pool.usable} of ${counted(pool.backends, 'backend')}`,
   );
@@ -33,6 +33,10 @@ function figures({ traffic, pools, shards, config }: Judgement): string {
     usable.length > 0 && usable.join(', '),
     shards && `${shards.working} of ${shards.total} shards take writes`,
     config && `configuration ${config.version} by ${plain(config.createdBy)}`,
+    backup &&
+      (backup.last === null
+        ? 'no backup yet'
+        : `last backup ${lasting(nowMs - backup.last.completedAt)} ago: ${plain(backup.last.file)}, ${counted(backup.last.pairs, 'pair')}`),
   ]
     .filter((line) => line)
     .join('\n');

@@ -33,6 +33,10 @@ export function purgeWaits(purgeId: string, missing: readonly number[], ageMs: n
   return `purge ${plain(purgeId)} is not complete after ${lasting(ageMs)}: ${why}`;
 }
 
+export const backupFailed = (reason: string): string => `the scheduled backup failed: ${plain(reason)}`;
+
+export const backupOverdue = (lateMs: number): string => `a backup is overdue by ${lasting(lateMs)}`;
+
 /** "shard 1", "shards 1 and 3". */
 export const shards = (ids: readonly number[]): string =>
   `${ids.length === 1 ? 'shard' : 'shards'} ${listed(ids.map(String))}`;

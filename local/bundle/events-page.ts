@@ -1,5 +1,5 @@
 // The table of events in docs/api.md, made from the catalogue.
-import { definitionOf, EVENT_TYPES } from '../../core/events/event.ts';
+import { definitionOf, EVENT_TYPES, endersOf } from '../../core/events/event.ts';
 
 const MARK = '<!-- From here on `npm run docs` writes this page, from core/events/catalogue.ts. -->';
 
@@ -7,12 +7,14 @@ export function withEventTable(page: string): string {
   const at = page.indexOf(MARK);
   if (at < 0) throw new Error(`Cannot find the line "${MARK}" in the page`);
   const rows = EVENT_TYPES.map((type) => {
-    const { severity, isOptIn, isFromHost, when, resolvedBy } = definitionOf(type);
+    const { severity, isOptIn, isFromHost, when } = definitionOf(type);
     const cells = [
       `\`${type}\``,
       isOptIn ? `${severity}*` : severity,
       isFromHost ? `self-hosted: ${when}` : when,
-      resolvedBy ? `\`${resolvedBy}\`` : '',
+      endersOf(type)
+        .map((ender) => `\`${ender}\``)
+        .join(', '),
     ];
     return `| ${cells.join(' | ')} |\n`;
   });

@@ -5,6 +5,7 @@ import { join, resolve } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { isAccessLine } from '../../core/access-log/access-line.ts';
 import { ADDRESS_FILE } from '../admin/connection.ts';
+import { serveBackupFolder } from '../backup/backup-folder.ts';
 import { monitorDisk } from '../supervision/disk-monitor.ts';
 import { EventPoster } from '../supervision/event-poster.ts';
 import { Supervisor } from '../supervision/supervisor.ts';
@@ -106,6 +107,9 @@ async function start(options: StartOptions): Promise<void> {
     })),
   ]);
   checkDescriptorLimit(say);
+  const backups =
+    options.backups === null ? null : await serveBackupFolder(resolve(folder, options.backups), state.path);
+  undo.push(() => backups?.close());
 
   let config: InitialConfig | null = file;
   if (options.mocks) {
@@ -138,6 +142,7 @@ async function start(options: StartOptions): Promise<void> {
       else log(line);
     },
     roles: rolesOf(processes),
+    backupsSocket: backups?.socket,
     ports: [options.port],
     redisPort: options.redisPort ?? undefined,
     prepare: config && adoptionOf(config, state.path, say),
@@ -175,6 +180,11 @@ async function start(options: StartOptions): Promise<void> {
         'bring your own with --config, or start without --no-mocks',
     );
   }
+  if (backups && (await lacksBackup(edge))) {
+    say(
+      '--backups stays empty until the configuration asks for backups: add "backup": {"everyHours": 24, "keep": 7}',
+    );
+  }
   const url = publicUrl(edge, options.host);
   // For the command line.
   writeFileSync(join(state.path, ADDRESS_FILE), `${url}${edge.prefix}\n`);
@@ -202,6 +212,14 @@ async function servesDemo({ control }: ServedEdge): Promise<boolean> {
       () => false,
     );
 }
+
+const lacksBackup = ({ control }: ServedEdge): Promise<boolean> =>
+  clientOf(control)
+    .config()
+    .then(
+      ({ config }) => config.backup === undefined,
+      () => false,
+    );
 
 async function main(): Promise<void> {
   const options = parseStartOptions(process.argv.slice(2));

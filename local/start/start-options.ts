@@ -11,6 +11,7 @@ export interface StartOptions {
   readonly config: string | null;
   readonly state: string | null;
   readonly accessLog: string | null;
+  readonly backups: string | null;
   readonly redisPort: number | null;
   /** null: as many as suit this machine. */
   readonly processes: number | null;
@@ -70,6 +71,11 @@ export function parseStartOptions(args: readonly string[]): StartOptions | { rea
       'workerd processes that share the work (default: one for each core, at most 8)',
       processCount,
     )
+    .option(
+      '--backups <folder>',
+      'receives the backups that `backup` in the configuration asks for',
+      notEmpty,
+    )
     .option('--access-log <file>', 'a JSON line for each request; - for stdout', notEmpty)
     .option(
       '--drain-seconds <n>',
@@ -111,9 +117,10 @@ export function parseStartOptions(args: readonly string[]): StartOptions | { rea
     config = null,
     state = null,
     accessLog = null,
+    backups = null,
     redisPort = null,
     processes = null,
     ...rest
   } = command.opts();
-  return { config, state, accessLog, redisPort, processes, ...rest } as StartOptions;
+  return { config, state, accessLog, backups, redisPort, processes, ...rest } as StartOptions;
 }

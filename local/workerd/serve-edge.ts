@@ -32,6 +32,7 @@ export interface ServeOptions {
   /** Runs against a private edge on the same state, before anybody can reach the real one. */
   readonly prepare?: ((control: Control) => Promise<void>) | null;
   readonly network?: WorkerdConfigInput['network'];
+  readonly backupsSocket?: WorkerdConfigInput['backupsSocket'];
   readonly onBuild?: () => void;
   readonly onLine?: (line: string) => void;
 }
@@ -149,6 +150,7 @@ async function bringUp(
       objectsFolder: state.objectsFolder,
       variables: Object.keys(variables),
       network: options.network,
+      backupsSocket: options.backupsSocket,
     },
     onLine: (line) => {
       if (!files.hear(line)) onLine(line);

@@ -32,6 +32,8 @@ export interface WorkerdConfigInput {
   readonly configFolder: string;
   /** Names of environment variables that become bindings of the same name. */
   readonly variables: readonly string[];
+  /** Unix socket of `--backups` (local/backup/backup-folder.ts). */
+  readonly backupsSocket?: string | undefined;
   /** For one of several processes. */
   readonly amongOthers?: AmongOthers | undefined;
   /** What lies between each edge and the world. Default: the network of this machine. */
@@ -63,7 +65,7 @@ export const socketName = (edge: number, address = 0): string =>
 
 /** Cap'n Proto text. The unique keys must never change: storage is found by them. */
 export function workerdConfig(input: WorkerdConfigInput): string {
-  const { wrangler, bundle, amongOthers, network = (): EdgeNetwork => ({}) } = input;
+  const { wrangler, bundle, amongOthers, backupsSocket, network = (): EdgeNetwork => ({}) } = input;
   const hasObjects = amongOthers?.hasObjects ?? true;
   const modules = bundle.modules.map((name) => {
     const file = text(relative(input.configFolder, `${bundle.folder}/${name}`).replaceAll('\\', '/'));
@@ -83,6 +85,7 @@ export function workerdConfig(input: WorkerdConfigInput): string {
     ...(isPlain(edge)
       ? ['(name = "BYTE_ECHO", service = "byte-echo")', '(name = "ROUNDEL_SOCKETS_TELL", text = "yes")']
       : []),
+    ...(backupsSocket ? ['(name = "BACKUP_FOLDER", service = "backups")'] : []),
     ...(network(edge).bindings ?? []),
     ...(amongOthers && amongOthers.otherSockets.length > 0 ? [othersBinding(amongOthers)] : []),
   ];
@@ -133,6 +136,9 @@ export function workerdConfig(input: WorkerdConfigInput): string {
   sockets.push(`(name = ${text(CANARY_SOCKET)}, address = "127.0.0.1:0", http = (), service = "nothing")`);
   const beside = [
     echo,
+    ...(backupsSocket
+      ? [`(name = "backups", external = (address = ${text(`unix:${backupsSocket}`)}, http = ()))`]
+      : []),
     ...(amongOthers ? [doorService(amongOthers, wrangler), ...otherServices(amongOthers)] : []),
   ];
   const disk = `(name = "objects", disk = (path = ${text(input.objectsFolder)}, writable = true))`;

@@ -8,6 +8,7 @@ import { readWranglerConfig } from '../../local/bundle/wrangler-config.ts';
 export interface OnMiniflare {
   /** Without a slash at the end. */
   readonly url: string;
+  readonly runtime: Miniflare;
   stop(): Promise<void>;
 }
 
@@ -16,10 +17,17 @@ export interface MiniflareWorker {
   /** Its wrangler.toml, relative to the repository. */
   readonly config: string;
   readonly variables: Readonly<Record<string, string>>;
+  /** Names of R2 bindings. */
+  readonly buckets?: readonly string[];
 }
 
-export async function onMiniflare({ entry, config, variables }: MiniflareWorker): Promise<OnMiniflare> {
-  return bundleOnMiniflare(await buildBundle({ entry, config }), config, variables);
+export async function onMiniflare({
+  entry,
+  config,
+  variables,
+  buckets,
+}: MiniflareWorker): Promise<OnMiniflare> {
+  return bundleOnMiniflare(await buildBundle({ entry, config }), config, variables, buckets);
 }
 
 /** Of a bundle that was made elsewhere, with the bindings of a wrangler.toml of this repository. */
@@ -27,6 +35,7 @@ export async function bundleOnMiniflare(
   { folder, modules }: Pick<Bundle, 'folder' | 'modules'>,
   config: string,
   variables: Readonly<Record<string, string>>,
+  buckets: readonly string[] = [],
 ): Promise<OnMiniflare> {
   const wrangler = readWranglerConfig(config);
   const runtime = new Miniflare(
@@ -39,11 +48,12 @@ export async function bundleOnMiniflare(
         contents: readFileSync(join(folder, path), 'utf8'),
       })),
       bindings: { ...variables },
+      r2Buckets: [...buckets],
       durableObjects: Object.fromEntries(
         wrangler.durableObjects.map(({ name, className }) => [name, { className, useSQLite: true }]),
       ),
     }),
   );
   const url = await runtime.ready;
-  return { url: url.origin, stop: () => runtime.dispose() };
+  return { url: url.origin, runtime, stop: () => runtime.dispose() };
 }

@@ -4,6 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { ConfigDocument } from '../../core/config/schema/schema.ts';
+import { serveBackupFolder } from '../../local/backup/backup-folder.ts';
 import { adoptConfig } from '../../local/start/adopt-config.ts';
 import { callEdge } from '../../local/workerd/call-edge.ts';
 import { type ServedEdge, serveEdge } from '../../local/workerd/serve-edge.ts';
@@ -52,6 +53,8 @@ export interface ProductOptions {
   readonly entry?: string;
   /** Default: a temporary one, removed by `stop`. */
   readonly stateDir?: string;
+  /** As `--backups`. */
+  readonly backupsFolder?: string;
   /** More ROUNDEL_… bindings. An empty ROUNDEL_ADMIN_TOKEN leaves the edge without one. */
   readonly env?: Readonly<Record<string, string>>;
 }
@@ -105,6 +108,7 @@ export async function startProduct(options: ProductOptions = {}): Promise<Produc
   const network = world === 'cloudflare' ? await startNetwork(edges, options.network) : null;
   const stateDir = options.stateDir ?? mkdtempSync(join(tmpdir(), 'roundel-test-'));
   const config = typeof options.config === 'function' ? options.config(origins) : options.config;
+  const backups = options.backupsFolder ? await serveBackupFolder(options.backupsFolder, stateDir) : null;
   const log: string[] = [];
   const given = { ROUNDEL_ADMIN_TOKEN: TEST_ADMIN_TOKEN, ...env };
   const variables = Object.fromEntries(Object.entries(given).filter(([, value]) => value !== ''));
@@ -122,6 +126,7 @@ export async function startProduct(options: ProductOptions = {}): Promise<Produc
       ports,
       redisPort: options.redis ? 0 : undefined,
       variables,
+      backupsSocket: backups?.socket,
       roles: PROCESSES > 1 ? ['objects', 'edge'] : ['both'],
       ...(entry ? { entry } : {}),
       network: (number) => ({
@@ -141,6 +146,7 @@ export async function startProduct(options: ProductOptions = {}): Promise<Produc
     endWatch();
     await edge?.workerd.stop();
     state?.release();
+    await backups?.close();
     await network?.stop();
     await Promise.all(origins.map((origin) => origin.stop()));
     if (options.stateDir === undefined) rmSync(stateDir, { recursive: true, force: true });

@@ -16,6 +16,8 @@ const RULES = [
   ['ProcessHung', 'process_hangs_total', ONE_MORE],
   ['ReloadFailed', 'reload_failures_total', ONE_MORE],
   ['DiskFull', 'disk_full', '0 0 0 1 1 0x10'],
+  ['BackupFailing', 'backup_failing', '0 0 0 1 1 0x10'],
+  ['BackupOverdue', 'backup_overdue', '0 0 0 1 1 0x10'],
   ['CountersMissing', 'telemetry_up', '1 1 1 0 0 1x10'],
 ];
 

@@ -11,6 +11,7 @@ import { MemoryBudget } from '../../core/memory-budget.ts';
 import { PendingInvalidations } from '../../core/purging/pending-invalidations.ts';
 import { seededRandom } from '../../core/random.ts';
 import { GroupFreshness } from '../../core/replication/client/group-freshness.ts';
+import type { BackupDriverRpc } from '../../durable-objects/interfaces/backup-driver.ts';
 import type { DirectoryRpc } from '../../durable-objects/interfaces/directory.ts';
 import type { HealthMonitorRpc } from '../../durable-objects/interfaces/health-monitor.ts';
 import type { PurgeCoordinatorRpc } from '../../durable-objects/interfaces/purge-coordinator.ts';
@@ -151,6 +152,7 @@ function createEdge(env: Env): Edge {
     directory,
     healthMonitor: (pool, vantage) => healthMonitor<HealthMonitorRpc>(env.HEALTH_MONITOR, pool, vantage),
     purgeCoordinator: () => single<PurgeCoordinatorRpc>(env.PURGE_COORDINATOR, 'purge-coordinator'),
+    backupDriver: () => single<BackupDriverRpc>(env.PURGE_COORDINATOR, 'backup-driver'),
     telemetryObject,
   };
 }

@@ -9,6 +9,7 @@ import type { MemoryBudget } from '../../core/memory-budget.ts';
 import type { PendingInvalidations } from '../../core/purging/pending-invalidations.ts';
 import type { Random } from '../../core/random.ts';
 import type { GroupFreshness } from '../../core/replication/client/group-freshness.ts';
+import type { BackupDriverRpc } from '../../durable-objects/interfaces/backup-driver.ts';
 import type { DirectoryRpc } from '../../durable-objects/interfaces/directory.ts';
 import type { HealthMonitorRpc } from '../../durable-objects/interfaces/health-monitor.ts';
 import type { PurgeCoordinatorRpc } from '../../durable-objects/interfaces/purge-coordinator.ts';
@@ -66,5 +67,6 @@ export interface Edge {
   readonly directory: () => DirectoryRpc;
   readonly healthMonitor: (pool: string, vantage: string) => HealthMonitorRpc;
   readonly purgeCoordinator: () => PurgeCoordinatorRpc;
+  readonly backupDriver: () => BackupDriverRpc;
   readonly telemetryObject: () => TelemetryRpc;
 }

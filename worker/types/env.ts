@@ -6,6 +6,8 @@ export interface Env {
   HEALTH_MONITOR: DurableObjectNamespace;
   PURGE_COORDINATOR: DurableObjectNamespace;
   TELEMETRY: DurableObjectNamespace;
+  /** Receives the backups that `backup` in the configuration asks for. */
+  ROUNDEL_BACKUPS?: R2Bucket;
 
   /** Without it the control plane is closed. */
   ROUNDEL_ADMIN_TOKEN?: string;

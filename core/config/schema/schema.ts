@@ -10,6 +10,7 @@ import {
   retrySchema,
   timeoutsSchema,
 } from './attempts-schema.ts';
+import { backupSchema } from './backup-schema.ts';
 import { checkedString } from './checked-string.ts';
 import * as rules from './field-rules.ts';
 import { healthSchema } from './health-schema.ts';
@@ -241,6 +242,7 @@ export const configSchema = z.strictObject({
   l1: l1Schema.prefault({}),
   accessLog: accessLogSchema.prefault({}),
   alerts: alertsSchema.default([]),
+  backup: backupSchema.optional(),
 });
 
 /** The document as the user wrote it, without defaults. */

@@ -78,6 +78,21 @@ groups:
           summary: "The configuration file was not reloaded"
           description: "The previous configuration stays in use. `roundel events` shows the reason."
 
+      - alert: RoundelBackupFailing
+        expr: roundel_backup_failing == 1
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "Scheduled backups fail"
+          description: "`roundel status` says why."
+
+      - alert: RoundelBackupOverdue
+        expr: roundel_backup_overdue == 1
+        labels: { severity: critical }
+        annotations:
+          summary: "A backup is overdue"
+          description: "`roundel status` says why, and names the newest backup."
+
       - alert: RoundelCountersMissing
         expr: roundel_telemetry_up == 0
         for: 1m

@@ -15,6 +15,7 @@ export async function resumeObjects(edge: Edge): Promise<void> {
     edge.directory(),
     edge.telemetryObject(),
     edge.purgeCoordinator(),
+    ...(config.backup ? [edge.backupDriver()] : []),
     ...Object.entries(config.pools).flatMap(([pool, { health }]) =>
       (health ? vantagesOf(health) : []).map((vantage) => edge.healthMonitor(pool, vantage)),
     ),

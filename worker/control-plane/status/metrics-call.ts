@@ -3,7 +3,7 @@
 import { fullDiskMetricsText, metricsText } from '../../../core/metrics/metrics.ts';
 import { isFullDisk } from '../../../core/status/incidents.ts';
 import { VERSION } from '../../../core/version.ts';
-import { askTelemetry, snapshotOf } from '../../api/call-object.ts';
+import { askTelemetry, callObject, snapshotOf } from '../../api/call-object.ts';
 import { type Call, type Operation, operation } from '../../api/operation.ts';
 import { Problem } from '../../api/problem.ts';
 import { ejectedUntil, verdictOf } from '../../isolate/backend-condition.ts';
@@ -12,6 +12,7 @@ import { hostStateOf } from '../host/host-state.ts';
 import { shardsOf } from './shards-call.ts';
 
 const SHARDS_EVERY_MS = 60_000;
+const BACKUP_ANSWER_MS = 4_000;
 const HEADERS = { 'content-type': 'text/plain; version=0.0.4; charset=utf-8' };
 
 type Shards = Awaited<ReturnType<typeof shardsOf>>;
@@ -32,12 +33,17 @@ export const METRICS_CALL: Operation = operation({
       return new Response(fullDiskMetricsText(), { headers: HEADERS });
     }
     const snapshot = await snapshotOf(call);
-    const [counted, shards] = await Promise.all([
+    const { backup: settings } = snapshot.config;
+    const [counted, shards, backup] = await Promise.all([
       askTelemetry(call, 'read the counters', async (telemetry) => {
         await edge.telemetry.handOver();
         return telemetry.counted();
       }).catch(nothing(null)),
       recentShards(call).catch(nothing([])),
+      settings &&
+        callObject('internal', 'ask for backups', BACKUP_ANSWER_MS, () =>
+          edge.backupDriver().backupStatus(settings.everyHours, snapshot.version),
+        ).catch(nothing(null)),
     ]);
     const nowMs = edge.now();
     const { active } = held.mergeWith(counted?.incidents ?? null, nowMs);
@@ -52,6 +58,7 @@ export const METRICS_CALL: Operation = operation({
         return used !== null && (ejectedUntil(snapshot, used, backend, nowMs) ?? 0) > nowMs;
       },
       shards,
+      backup,
     });
     return new Response(text, { headers: HEADERS });
   },

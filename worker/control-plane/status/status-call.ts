@@ -2,6 +2,7 @@
 // answers into sentences.
 
 import { type Status, statusSchema } from '../../../core/api/status.ts';
+import { backupSchema } from '../../../core/config/schema/backup-schema.ts';
 import { judge } from '../../../core/status/judge.ts';
 import type { Answer, Known } from '../../../core/status/known.ts';
 import { callObject } from '../../api/call-object.ts';
@@ -43,11 +44,8 @@ export const STATUS_CALL: Operation = operation({
 
 async function gather(call: Call<unknown, unknown>): Promise<Known> {
   const { edge } = call;
-  const [version, pools, shards, purges, [stats, events, incidents]] = await Promise.all([
-    answer('read the configuration', async () => {
-      const { version, createdAt, createdBy } = await edge.directory().current();
-      return { version, createdAt, createdBy };
-    }),
+  const [{ version, backup }, pools, shards, purges, [stats, events, incidents]] = await Promise.all([
+    configAndBackup(call),
     answer('read the health', () => healthOf(call)),
     answer('ask the shards', () => shardsOf(call)),
     answer('ask for purges', () => edge.purgeCoordinator().waiting(PURGES)),
@@ -59,9 +57,23 @@ async function gather(call: Call<unknown, unknown>): Promise<Known> {
     pools,
     shards,
     purges,
+    backup,
     stats,
     events,
     incidents,
+  };
+}
+
+async function configAndBackup({ edge }: Call<unknown, unknown>): Promise<Pick<Known, 'version' | 'backup'>> {
+  const current = await answer('read the configuration', () => edge.directory().current());
+  if (current.type === 'silent') return { version: current };
+  const { version, createdAt, createdBy, config } = current.value;
+  const settings = config.backup && backupSchema.parse(config.backup);
+  return {
+    version: { type: 'known', value: { version, createdAt, createdBy } },
+    backup:
+      settings &&
+      (await answer('ask for backups', () => edge.backupDriver().backupStatus(settings.everyHours, version))),
   };
 }
 

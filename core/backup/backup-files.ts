@@ -1,0 +1,39 @@
+// The names of scheduled backups, and which files may be deleted. A name contains the deployment's id, so deployments can
+// share a destination, and an empty one that was set up for a restore never deletes the backups of its predecessor.
+
+/** Of a file in a folder that is still being written. */
+export const PARTIAL = '.partial';
+
+export const BACKUP_FILE = /^roundel-[0-9a-f]+-\d{8}T\d{9}Z\.jsonl\.gz$/;
+
+export const backupPrefix = (deployment: string): string => `roundel-${deployment}-`;
+
+/** Names sort by time: "roundel-3f9c…-20261225T031500000Z.jsonl.gz". */
+export const backupFile = (deployment: string, startedAt: number): string =>
+  `${backupPrefix(deployment)}${new Date(startedAt).toISOString().replace(/[-:.]/g, '')}.jsonl.gz`;
+
+export const withoutPartial = (name: string): string =>
+  name.endsWith(PARTIAL) ? name.slice(0, -PARTIAL.length) : name;
+
+/**
+ * This deployment's backups beyond `keep`, and what abandoned ones have left. None unless `newest`, the backup that was just
+ * completed, is there; it stays even if a clock was set back.
+ */
+export function obsoleteFiles(
+  names: readonly string[],
+  deployment: string,
+  newest: string,
+  keep: number,
+): string[] {
+  if (!names.includes(newest)) return [];
+  const own = names.filter(
+    (name) =>
+      name !== newest && name.startsWith(backupPrefix(deployment)) && BACKUP_FILE.test(withoutPartial(name)),
+  );
+  const kept = own
+    .filter((name) => !name.endsWith(PARTIAL))
+    .sort()
+    .reverse()
+    .slice(0, keep - 1);
+  return own.filter((name) => !kept.includes(name));
+}

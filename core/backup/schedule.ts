@@ -1,0 +1,212 @@
+// Decides what the driver of scheduled backups does next, and what follows from the result. The state is plain data that
+// is stored after every step, so a backup continues wherever hibernation or a restart has left it.
+import type { BackupStatus } from '../api/status.ts';
+import type { NewEvent } from '../events/event.ts';
+
+export interface Schedule {
+  /** Null while `backup` is not configured. */
+  readonly everyMs: number | null;
+  /** When that interval was set. No backup is due earlier. */
+  readonly since: number;
+  readonly last: BackupStatus['last'];
+  readonly run: Run | null;
+  /** Old backups are still to be deleted. */
+  readonly mustPrune: boolean;
+  readonly failure: Failure | null;
+  /** Of the next step. */
+  readonly tries: number;
+  readonly notBefore: number;
+  readonly isOverdueTold: boolean;
+}
+
+/** A backup that is being written. */
+export interface Run {
+  readonly file: string;
+  readonly startedAt: number;
+  readonly destination: BackupStatus['destination'];
+  /** The destination's id for the unfinished file. */
+  readonly upload: string;
+  /** Of the export; null once all of it is read. */
+  readonly cursor: string | null;
+  readonly pairs: number;
+  /** Compressed bytes: all so far, and those that the destination has. */
+  readonly bytes: number;
+  readonly writtenBytes: number;
+}
+
+interface Failure {
+  readonly since: number;
+  readonly reason: string;
+  /** Attempts in a row. */
+  readonly count: number;
+  readonly setup: string;
+}
+
+export interface Circumstances {
+  readonly everyHours: number;
+  readonly destination: BackupStatus['destination'];
+  /** Of the configuration. */
+  readonly version: number;
+  readonly nowMs: number;
+}
+
+export type Step =
+  | { readonly type: 'begin' }
+  | { readonly type: 'read'; readonly run: Run; readonly cursor: string }
+  | { readonly type: 'write' | 'complete'; readonly run: Run }
+  | { readonly type: 'prune'; readonly newest: string }
+  | { readonly type: 'wait'; readonly until: number };
+
+export interface Outcome {
+  readonly schedule: Schedule;
+  readonly events?: readonly NewEvent[];
+}
+
+export const NO_SCHEDULE: Schedule = {
+  everyMs: null,
+  since: 0,
+  last: null,
+  run: null,
+  mustPrune: false,
+  failure: null,
+  tries: 0,
+  notBefore: 0,
+  isOverdueTold: false,
+};
+
+/** R2 needs equal pieces of at least 5 MiB, but for the last, and takes 10,000. */
+export const PIECE_BYTES = 8 * 1024 * 1024;
+export const NO_DESTINATION =
+  'there is no destination: neither the R2 binding ROUNDEL_BACKUPS nor --backups FOLDER';
+
+const HOUR_MS = 3_600_000;
+const SUBJECT = 'backup';
+/** A step is repeated after these pauses, which outlast a failover or a deployment. Then the attempt has failed. */
+const STEP_PAUSES_MS = [500, 1_000, 2_000, 4_000, 8_000];
+const ATTEMPT_PAUSE_MS_MIN = 60_000;
+
+/** Takes in the configuration and the time. Call it before each step. */
+export function observe(before: Schedule, circumstances: Circumstances): Outcome {
+  const { nowMs } = circumstances;
+  const everyMs = Math.round(circumstances.everyHours * HOUR_MS);
+  let schedule = before.everyMs === everyMs ? before : { ...before, everyMs, since: nowMs };
+  if (schedule.run !== null && schedule.run.destination !== circumstances.destination) {
+    schedule = { ...schedule, run: null, tries: 0 };
+  }
+  // After a clock was set back, the next backup would be that much late.
+  if (Math.max(schedule.since, schedule.last?.startedAt ?? 0) > nowMs + everyMs) {
+    schedule = { ...schedule, since: nowMs, last: null, notBefore: 0 };
+  }
+  // The operator may have removed the cause.
+  const setup = setupOf(circumstances);
+  if (schedule.failure !== null && schedule.failure.setup !== setup) {
+    schedule = { ...schedule, notBefore: 0, failure: { ...schedule.failure, setup } };
+  }
+  if (schedule.isOverdueTold || nowMs < overdueAt(schedule)) return { schedule };
+  const detail = { dueAt: dueAt(schedule) };
+  return {
+    schedule: { ...schedule, isOverdueTold: true },
+    events: [{ at: nowMs, type: 'backup-overdue', subject: SUBJECT, detail }],
+  };
+}
+
+export function nextStep(schedule: Schedule, nowMs: number): Step {
+  const { run, last, notBefore } = schedule;
+  const wait = (until: number): Step => {
+    const tellAt = schedule.isOverdueTold ? until : overdueAt(schedule);
+    // Hourly, to notice that `backup` was removed.
+    return { type: 'wait', until: Math.min(until, tellAt, nowMs + HOUR_MS) };
+  };
+  if (nowMs < notBefore) return wait(notBefore);
+  if (run === null) {
+    // A destination that refuses deletions must not prevent new backups.
+    if (nowMs >= dueAt(schedule) && (!schedule.mustPrune || schedule.failure !== null))
+      return { type: 'begin' };
+    return schedule.mustPrune && last !== null ? { type: 'prune', newest: last.file } : wait(dueAt(schedule));
+  }
+  const unwritten = run.bytes - run.writtenBytes;
+  if (unwritten >= PIECE_BYTES) return { type: 'write', run };
+  if (run.cursor !== null) return { type: 'read', run, cursor: run.cursor };
+  return { type: unwritten > 0 ? 'write' : 'complete', run };
+}
+
+export const advanced = (schedule: Schedule, run: Run): Outcome => ({
+  schedule: { ...schedule, run, tries: 0 },
+});
+
+export function completed(
+  schedule: Schedule,
+  { file, startedAt, bytes, pairs }: Run,
+  nowMs: number,
+): Outcome {
+  const last = { file, startedAt, completedAt: nowMs, bytes, pairs };
+  return {
+    schedule: {
+      ...schedule,
+      last,
+      run: null,
+      mustPrune: true,
+      failure: null,
+      tries: 0,
+      isOverdueTold: false,
+    },
+    events: [{ at: nowMs, type: 'backup-completed', subject: SUBJECT, detail: { path: file, bytes, pairs } }],
+  };
+}
+
+export const pruned = (schedule: Schedule): Outcome => ({
+  schedule: { ...schedule, mustPrune: false, failure: null, tries: 0 },
+});
+
+/** `isFinal`: repeating the step cannot help. An attempt that has failed is abandoned, and a later one starts over. */
+export function failed(
+  schedule: Schedule,
+  circumstances: Circumstances,
+  reason: string,
+  isFinal: boolean,
+): Outcome {
+  const { nowMs } = circumstances;
+  const pauseMs = isFinal ? undefined : STEP_PAUSES_MS[schedule.tries];
+  if (pauseMs !== undefined) {
+    return { schedule: { ...schedule, tries: schedule.tries + 1, notBefore: nowMs + pauseMs } };
+  }
+  const { since = nowMs, count = 0 } = schedule.failure ?? {};
+  const failure = { since, reason, count: count + 1, setup: setupOf(circumstances) };
+  const notBefore = nowMs + Math.min(ATTEMPT_PAUSE_MS_MIN * 2 ** count, schedule.everyMs ?? 0, HOUR_MS);
+  return {
+    schedule: { ...schedule, run: null, tries: 0, failure, notBefore },
+    events: [{ at: nowMs, type: 'backup-failed', subject: SUBJECT, detail: { reason } }],
+  };
+}
+
+/** `backup` is not in the configuration. The files stay. */
+export function stopped({ everyMs, last }: Schedule, nowMs: number): Outcome {
+  return {
+    schedule: { ...NO_SCHEDULE, last },
+    events: everyMs === null ? [] : [{ at: nowMs, type: 'backup-stopped', subject: SUBJECT, detail: {} }],
+  };
+}
+
+export function statusOf(stored: Schedule, circumstances: Circumstances): BackupStatus {
+  const { schedule } = observe(stored, circumstances);
+  const { destination, nowMs } = circumstances;
+  const { last, run, failure } = schedule;
+  const problem =
+    destination === null ? { since: schedule.since, ...failure, reason: NO_DESTINATION } : failure;
+  return {
+    destination,
+    last,
+    dueAt: dueAt(schedule),
+    isRunning: run !== null,
+    isOverdue: nowMs >= overdueAt(schedule),
+    failure: problem && { since: problem.since, reason: problem.reason },
+  };
+}
+
+const dueAt = ({ since, last, everyMs }: Schedule): number =>
+  last === null ? since : Math.max(since, last.startedAt + (everyMs ?? 0));
+
+/** A backup has an hour to complete, or its interval if that is shorter. */
+const overdueAt = (schedule: Schedule): number => dueAt(schedule) + Math.min(schedule.everyMs ?? 0, HOUR_MS);
+
+const setupOf = ({ version, destination }: Circumstances): string => `${version} ${destination}`;

@@ -1,0 +1,22 @@
+// Scheduled backups: how often, and how many are kept.
+import * as z from 'zod';
+
+export const backupSchema = z
+  .strictObject({
+    everyHours: z
+      .number()
+      .min(0.001)
+      .max(8_760)
+      .default(24)
+      .meta({ description: 'Hours from the start of one backup to the start of the next.' }),
+    keep: z
+      .int()
+      .min(1)
+      .max(1_000)
+      .default(7)
+      .meta({ description: 'How many backups are kept. Older ones are deleted once a new one is complete.' }),
+  })
+  .meta({
+    description:
+      'Exports all key-value data and the configuration on a schedule: to the R2 binding `ROUNDEL_BACKUPS`, or locally to `--backups FOLDER`. Without it there are no scheduled backups.',
+  });

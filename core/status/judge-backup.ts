@@ -1,0 +1,34 @@
+// Reports a scheduled backup that fails, is overdue or has no destination.
+
+import { plain } from '../text/plain-text.ts';
+import { backupFailed, backupOverdue, sentence } from '../text/sentences.ts';
+import { type Known, newestEvent, type Problem } from './known.ts';
+
+export function judgeBackup({ backup, events, nowMs }: Known): Problem[] {
+  if (backup?.type !== 'known') return [];
+  const { destination, last, dueAt, isOverdue, isRunning, failure } = backup.value;
+  if (!isOverdue && failure === null) return [];
+  const whats = [
+    ...(isOverdue ? [backupOverdue(nowMs - dueAt)] : []),
+    ...(failure === null ? [] : [backupFailed(failure.reason)]),
+  ];
+  const newest = last === null ? 'There is no backup yet' : `The newest backup is ${plain(last.file)}`;
+  const todo =
+    destination === null
+      ? 'Bind an R2 bucket as ROUNDEL_BACKUPS in wrangler.toml and deploy, or start with `--backups FOLDER`'
+      : failure !== null
+        ? 'Remove the cause. It is tried again within an hour, and at once when the configuration changes'
+        : isRunning
+          ? 'It is being written. If backups often take this long, raise `backup.everyHours`'
+          : 'It should begin within seconds. If not, read the log';
+  return [
+    {
+      severity: isOverdue ? 'error' : 'warning',
+      subject: 'backup',
+      since: isOverdue ? dueAt : (failure?.since ?? null),
+      what: sentence(whats.join(', and ')),
+      todo: `${todo}. ${newest}`,
+      event: newestEvent(events, ['backup-failed', 'backup-overdue'], () => true)?.id ?? null,
+    },
+  ];
+}

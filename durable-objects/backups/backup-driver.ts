@@ -1,0 +1,201 @@
+// Writes scheduled backups: each alarm takes a limited number of the steps that core/backup/schedule.ts decides. The file is
+// an export with each part compressed by itself, which gzip reads as one stream.
+import type { BackupStatus } from '../../core/api/status.ts';
+import { backupFile, backupPrefix, obsoleteFiles } from '../../core/backup/backup-files.ts';
+import {
+  advanced,
+  type Circumstances,
+  completed,
+  failed,
+  NO_DESTINATION,
+  nextStep,
+  type Outcome,
+  observe,
+  pruned,
+  type Schedule,
+  type Step,
+  statusOf,
+  stopped,
+} from '../../core/backup/schedule.ts';
+import type { ShardMap } from '../interfaces/directory.ts';
+import { firstExportPart, nextExportPart } from '../shared/export-part.ts';
+import { directoryOf, recordEvents } from '../shared/other-objects.ts';
+import type { ShardCaller } from '../shared/shard-caller.ts';
+import { within } from '../shared/within.ts';
+import { BackupStore, type Gained } from './backup-store.ts';
+import { type Destination, type DestinationEnv, destinationOf } from './destination.ts';
+
+export interface BackupEnv extends DestinationEnv {
+  readonly DIRECTORY: DurableObjectNamespace;
+  readonly TELEMETRY: DurableObjectNamespace;
+}
+
+/** What one alarm works by. */
+interface Setup {
+  readonly everyHours: number;
+  readonly keep: number;
+  readonly version: number;
+  readonly map: ShardMap;
+  readonly deployment: string;
+}
+
+type Done = Outcome & Gained;
+
+/** Far below the platform's limits on the processor time and the calls of one alarm. */
+const STEPS_PER_ALARM = 32;
+const STEP_TIMEOUT_MS = 120_000;
+const DIRECTORY_TIMEOUT_MS = 10_000;
+const ALARM_RETRY_MS = 10_000;
+const REMOVALS_PER_STEP = 100;
+
+export class BackupDriver {
+  readonly #storage: DurableObjectStorage;
+  readonly #env: BackupEnv;
+  readonly #shards: ShardCaller;
+  readonly #store: BackupStore;
+  readonly #destination: Destination | null;
+  #isReminded = false;
+
+  constructor(storage: DurableObjectStorage, env: BackupEnv, shards: ShardCaller) {
+    this.#storage = storage;
+    this.#env = env;
+    this.#shards = shards;
+    this.#store = new BackupStore(storage);
+    this.#destination = destinationOf(env);
+  }
+
+  async remind(): Promise<void> {
+    this.#isReminded = true;
+    await this.#storage.setAlarm(Date.now());
+  }
+
+  async status(everyHours: number, version: number): Promise<BackupStatus> {
+    const schedule = this.#store.schedule();
+    // The storage may have been lost, and the alarm with it.
+    if (schedule.everyMs === null) await this.remind();
+    return statusOf(schedule, this.#circumstances({ everyHours, version }));
+  }
+
+  async alarm(): Promise<void> {
+    this.#isReminded = false;
+    const atMs = await this.#work().catch((error: unknown) => {
+      console.error(`Cannot go on with the backups: ${String(error)}`);
+      return Date.now() + ALARM_RETRY_MS;
+    });
+    // A reminder that came meanwhile may be about a newer configuration.
+    if (this.#isReminded) await this.#storage.setAlarm(Date.now());
+    else if (atMs !== null) await this.#storage.setAlarm(atMs);
+  }
+
+  /** Returns the time of the next alarm. */
+  async #work(): Promise<number | null> {
+    const setup = await this.#setup();
+    if (setup === null) {
+      await this.#apply(stopped(this.#store.schedule(), Date.now()));
+      return null;
+    }
+    for (let steps = 0; steps < STEPS_PER_ALARM; steps++) {
+      const schedule = await this.#apply(observe(this.#store.schedule(), this.#circumstances(setup)));
+      const step = nextStep(schedule, Date.now());
+      if (step.type === 'wait') return step.until;
+      const failure = (reason: string) =>
+        failed(schedule, this.#circumstances(setup), `cannot ${ACTIONS[step.type]}: ${reason}`, false);
+      const done = await within(this.#take(step, schedule, setup), STEP_TIMEOUT_MS).catch((error: unknown) =>
+        failure(error instanceof Error ? error.message : String(error)),
+      );
+      await this.#apply(done ?? failure('timeout'));
+    }
+    return Date.now();
+  }
+
+  /** Null if `backup` is not configured. */
+  async #setup(): Promise<Setup | null> {
+    const asking = directoryOf(this.#env).snapshot({ version: 0, healthEpoch: -1, mapEpoch: -1 });
+    const { config, shardMap: map, version, deployment } = (await within(asking, DIRECTORY_TIMEOUT_MS)) ?? {};
+    if (!config || !map || !version || !deployment) throw new Error('the directory did not answer');
+    return config.backup === undefined ? null : { ...config.backup, version, map, deployment };
+  }
+
+  /** Stores nothing, so a step that ends after its timeout has no effect here. */
+  async #take(step: Exclude<Step, { type: 'wait' }>, schedule: Schedule, setup: Setup): Promise<Done> {
+    const destination = this.#destination;
+    if (destination === null) return failed(schedule, this.#circumstances(setup), NO_DESTINATION, true);
+    switch (step.type) {
+      case 'begin': {
+        const startedAt = Date.now();
+        const { config } = await directoryOf(this.#env).current();
+        const { cursor, pairs, bytes: plain } = await firstExportPart(setup.map, config, startedAt);
+        const bytes = await gzip(plain);
+        const file = backupFile(setup.deployment, startedAt);
+        const begun = {
+          file,
+          startedAt,
+          destination: destination.kind,
+          upload: await destination.begin(file),
+        };
+        return {
+          ...advanced(schedule, { ...begun, cursor, pairs, bytes: bytes.length, writtenBytes: 0 }),
+          bytes,
+        };
+      }
+      case 'read': {
+        const part = await nextExportPart(this.#shards, setup.map, step.cursor, Date.now());
+        if (part.type === 'failed')
+          return failed(schedule, this.#circumstances(setup), part.detail, part.isFinal);
+        const { cursor, pairs } = part;
+        const bytes = await gzip(part.bytes);
+        return {
+          ...advanced(schedule, { ...step.run, cursor, pairs, bytes: step.run.bytes + bytes.length }),
+          bytes,
+        };
+      }
+      case 'write': {
+        const piece = this.#store.nextPiece(step.run);
+        const writtenBytes = step.run.writtenBytes + piece.byteLength;
+        const receipt = await destination.write(step.run, piece);
+        return { ...advanced(schedule, { ...step.run, writtenBytes }), receipt };
+      }
+      case 'complete':
+        await destination.complete(step.run, this.#store.receipts());
+        return completed(schedule, step.run, Date.now());
+      case 'prune': {
+        const names = await destination.list(backupPrefix(setup.deployment));
+        const obsolete = obsoleteFiles(names, setup.deployment, step.newest, setup.keep);
+        for (const file of obsolete.slice(0, REMOVALS_PER_STEP)) await destination.remove(file);
+        return obsolete.length > REMOVALS_PER_STEP ? { schedule } : pruned(schedule);
+      }
+    }
+  }
+
+  async #apply({ schedule, events = [], ...gained }: Done): Promise<Schedule> {
+    const before = this.#store.schedule();
+    if (JSON.stringify(schedule) !== JSON.stringify(before)) this.#store.save(schedule, gained);
+    await within(recordEvents(this.#env, events), DIRECTORY_TIMEOUT_MS);
+    const { run } = before;
+    const isAbandoned = run !== null && schedule.run === null && schedule.last?.file !== run.file;
+    if (isAbandoned && run.destination === this.#destination?.kind) {
+      // What is left goes with the next complete backup, or in R2 after a week.
+      await within(this.#destination.abandon(run), STEP_TIMEOUT_MS).catch((error: unknown) =>
+        console.warn(`Cannot remove the incomplete backup ${run.file}: ${String(error)}`),
+      );
+    }
+    return schedule;
+  }
+
+  #circumstances({ everyHours, version }: Pick<Setup, 'everyHours' | 'version'>): Circumstances {
+    return { everyHours, version, destination: this.#destination?.kind ?? null, nowMs: Date.now() };
+  }
+}
+
+const ACTIONS = {
+  begin: 'create the file',
+  read: 'read the data',
+  write: 'write the file',
+  complete: 'complete the file',
+  prune: 'delete old backups',
+} as const;
+
+async function gzip(bytes: Uint8Array): Promise<Uint8Array> {
+  const compressed = new Blob([bytes]).stream().pipeThrough(new CompressionStream('gzip'));
+  return new Uint8Array(await new Response(compressed).arrayBuffer());
+}
