@@ -247,7 +247,9 @@ export const LABS: Readonly<Record<string, Lab>> = {
     notInQuick: 'it waits for workerd to start again and again',
     workloads: [
       'ten clients of the key-value store, four of them with locks, and a watch of all pairs',
-      '100 kills (--quick: 10) at random moments',
+      'three Redis clients: collections, counters, and values of up to 3 MB',
+      '100 kills (--quick: 10) at random moments; after every tenth, quiet until the replicas hibernate',
+      'at the end export, restore into a fresh deployment, and comparison',
     ],
     run: shown(runTorture, tortureTable, torturePlots),
   },

@@ -17,6 +17,7 @@ export interface EdgeProcess {
   readonly workerdPid: number | null;
   /** Without a slash at the end. */
   readonly url: string;
+  readonly redisPort: number | null;
   /** For the load generator, which writes its own requests. */
   readonly token: string;
   readonly api: ApiClient;
@@ -34,6 +35,8 @@ export interface EdgeProcessOptions {
   readonly stateDir?: string;
   /** Workerd processes that share the port. Default: one, so that figures of all machines compare the same. */
   readonly processes?: number;
+  /** Listens for Redis clients too. */
+  readonly redis?: boolean;
   /** The folder of another checkout to start, with its dependencies installed. */
   readonly checkout?: string;
 }
@@ -45,6 +48,7 @@ export async function startEdgeProcess(options: EdgeProcessOptions = {}): Promis
   // Without this, the product would believe that npm had started it, and would wait for the end of the lab's npm.
   const { npm_lifecycle_event: _, ...env } = process.env;
   const own = ['--port', '0', '--state', stateDir, '--config', configFile];
+  if (options.redis) own.push('--redis-port', '0');
   const args = ['local/start.ts', '--no-mocks', '--processes', String(options.processes ?? 1), ...own];
   const child = runNode(args, {
     cwd: options.checkout ?? repository,
@@ -72,6 +76,7 @@ export async function startEdgeProcess(options: EdgeProcessOptions = {}): Promis
     pid: child.pid ?? 0,
     workerdPid: childrenRunning(child.pid ?? 0, 'workerd\0serve')[0] ?? null,
     url,
+    redisPort: Number(/redis-cli -p (\d+)/.exec(out)?.[1]) || null,
     token,
     api,
     async configure(config) {

@@ -5,7 +5,7 @@ import { type ClientParts, call } from './kv-client.ts';
 import type { LockRecord } from './lock-record.ts';
 
 const LOCKS = 3;
-const TTL_MS = 1_000;
+export const LOCK_TTL_MS = 1_000;
 const OVERSLEEPS = 0.1;
 
 type LockParts = Pick<ClientParts, 'random' | 'target' | 'isOver'> & {
@@ -25,7 +25,7 @@ export async function runLockClient(name: string, parts: LockParts): Promise<voi
     const askedAt = performance.now();
     const taken = await ask(lock, {
       method: 'PUT',
-      query: { ttlMs: TTL_MS, hold: 1 },
+      query: { ttlMs: LOCK_TTL_MS, hold: 1 },
       headers: { 'If-None-Match': '*' },
       body: name,
     });
@@ -36,7 +36,7 @@ export async function runLockClient(name: string, parts: LockParts): Promise<voi
     const fence = Number(taken.headers.get('roundel-fence') ?? Number.NaN);
     record.granted({ lock, fence, askedAt, answeredAt: performance.now() });
     record.use(lock, fence);
-    await pause(random() < OVERSLEEPS ? 2 * TTL_MS : 5 * random());
+    await pause(random() < OVERSLEEPS ? 2 * LOCK_TTL_MS : 5 * random());
     record.use(lock, fence);
     await ask(lock, { method: 'DELETE', headers: { 'If-Match': taken.headers.get('etag') ?? '' } });
   }

@@ -21,14 +21,15 @@ export function torturePlots({ kills, events, acknowledged, lostCount, verdict }
   ];
 }
 
-export function tortureTable({ environment, numbers, verdict, lost }: TortureReport): string {
+export function tortureTable({ environment, numbers, verdict, lost, wrong }: TortureReport): string {
   return [
-    'Torture: workerd killed and started again on the same disk, under writes, reads and locks of ten clients.',
+    'Torture: workerd killed and started again on the same disk, under writes, reads and locks of HTTP and Redis clients.',
     environmentText(environment),
     '',
     numbersTable(numbers),
     '',
     `The history of the shared keys is ${verdict}.`,
     ...lost.map((key) => `lost: ${key}`),
+    ...wrong.map((key) => `wrong: ${key}`),
   ].join('\n');
 }

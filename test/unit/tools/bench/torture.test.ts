@@ -2,6 +2,8 @@
 import { expect, it } from 'vitest';
 import { type Grant, LockRecord } from '../../../../tools/bench/torture/lock-record.ts';
 import { RecordedHistory } from '../../../../tools/bench/torture/recorded-history.ts';
+import { KeyRecord, largeValue } from '../../../../tools/bench/torture/redis-record.ts';
+import { differing } from '../../../../tools/bench/torture/round-trip.ts';
 import { judge } from '../../../../tools/linearize/judge.ts';
 import { readHistory } from '../../../../tools/linearize/read-history.ts';
 
@@ -48,4 +50,36 @@ it('what a lock protects refuses clients that were overtaken', () => {
   for (const fence of [1, 2, 1, 2]) record.use('a', fence);
   record.use('b', 1);
   expect(record.refused).toBe(1);
+});
+
+it('notices a Redis write that is lost, doubled, invented or damaged, but allows for unknown outcomes', () => {
+  const record = new KeyRecord();
+  record.acknowledged.push(1, 3);
+  record.unknown.push(2);
+  const collections = ['1 3', '1 2 3', '1', '1 3 3', '1 3 4'].map((members) => members.split(' '));
+  expect(collections.map((members) => record.isCollection(members))).toEqual([
+    true,
+    true,
+    false,
+    false,
+    false,
+  ]);
+  expect([1, 2, 3, 4].map((count) => record.isCount(count))).toEqual([false, true, true, false]);
+  const values = [3, 2, 1].map((number) => largeValue('k', number));
+  const damaged = [largeValue('k', 3).subarray(0, -1), largeValue('other', 3), null];
+  const verdicts = [...values, ...damaged].map((value) => record.isLargeValue('k', value));
+  expect(verdicts).toEqual([true, true, false, false, false, false]);
+});
+
+it('notices a pair that a restore has lost, added, changed or left without its expiry', () => {
+  const pair = { content: 'a', expiresAt: 100_000 };
+  const before = { same: pair, lost: pair, changed: pair, eternal: pair };
+  const after = {
+    same: { ...pair, expiresAt: 100_500 },
+    changed: { ...pair, content: 'b' },
+    eternal: { ...pair, expiresAt: null },
+    added: pair,
+  };
+  const found = differing(new Map(Object.entries(before)), new Map(Object.entries(after)));
+  expect(found).toEqual(['lost', 'changed', 'eternal', 'added']);
 });

@@ -1,0 +1,66 @@
+// The end of the torture lab: `roundel export`, `roundel restore` into another deployment, and a comparison of the two by
+// listings and plain reads, which share no code with the export.
+import { execFile } from 'node:child_process';
+import { createHash } from 'node:crypto';
+import { promisify } from 'node:util';
+import type { KeyList } from '../../../core/api/kv.ts';
+import { repository } from '../../../local/support/repository.ts';
+import { type ApiClient, kvPath } from '../../../worker/api/client.ts';
+import type { EdgeProcess } from '../harness/edge-process.ts';
+
+export interface StoredPair {
+  /** Content type and digest of the value. */
+  readonly content: string;
+  readonly expiresAt: number | null;
+}
+
+const READS_AT_ONCE = 8;
+/** An expiry is known only as the time left when the pair was read. */
+const SAME_EXPIRY_MS = 10_000;
+
+export async function copyByExport(from: EdgeProcess, to: EdgeProcess, file: string): Promise<void> {
+  for (const [command, { url, token }] of [
+    ['export', from],
+    ['restore', to],
+  ] as const) {
+    const env = { ...process.env, ROUNDEL_URL: url, ROUNDEL_TOKEN: token };
+    await promisify(execFile)(process.execPath, ['local/cli.ts', command, file], { cwd: repository, env });
+  }
+}
+
+/** All pairs without a group, by "NAMESPACE/KEY". The lab has only a few namespaces. */
+export async function pairsOf(api: ApiClient): Promise<Map<string, StoredPair>> {
+  const pairs = new Map<string, StoredPair>();
+  const read = async (namespace: string, key: string) => {
+    const response = await api.request(kvPath(namespace, key));
+    const leftSeconds = response.headers.get('roundel-expires-in');
+    const expiresAt = leftSeconds === null ? null : Date.now() + 1_000 * Number(leftSeconds);
+    const digest = createHash('sha256')
+      .update(new Uint8Array(await response.arrayBuffer()))
+      .digest('hex');
+    pairs.set(`${namespace}/${key}`, {
+      content: `${response.headers.get('content-type')} ${digest}`,
+      expiresAt,
+    });
+  };
+  for (const namespace of (await api.namespaces()).namespaces) {
+    let cursor: string | null = null;
+    do {
+      const page: KeyList = await api.keys(namespace, { limit: 1_000, cursor });
+      const keys = page.keys.map(({ key }) => key);
+      while (keys.length > 0)
+        await Promise.all(keys.splice(0, READS_AT_ONCE).map((key) => read(namespace, key)));
+      ({ cursor } = page);
+    } while (cursor !== null);
+  }
+  return pairs;
+}
+
+/** Pairs that only one side has, or that differ. */
+export function differing(a: ReadonlyMap<string, StoredPair>, b: ReadonlyMap<string, StoredPair>): string[] {
+  return [...new Set([...a.keys(), ...b.keys()])].filter((key) => {
+    const [one, other] = [a.get(key), b.get(key)];
+    if (one === undefined || other === undefined || one.content !== other.content) return true;
+    return Math.abs((one.expiresAt ?? 0) - (other.expiresAt ?? 0)) > SAME_EXPIRY_MS;
+  });
+}
