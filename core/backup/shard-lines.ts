@@ -32,11 +32,13 @@ export interface LinesRoom {
   readonly characters: number;
 }
 
-/** A turn takes less than a millisecond, and a call ends well before its caller gives up. */
+/** A turn takes about a millisecond. */
 const ROOM: LinesRoom = { turn: { rows: 64, bytes: 256 * 1024 }, turns: 64, characters: 2 * 1024 * 1024 };
 
-/** How long a caller waits for one member. One with much to do takes its time between the turns. */
+/** How long a caller waits for one member. */
 export const LINES_TRY_MS = 4_000;
+/** A busy member takes its time between turns. It answers with fewer lines then, or every try would time out. */
+const COLLECT_MS_MAX = 500;
 
 export class ShardLinesCollector {
   readonly #room: LinesRoom;
@@ -46,6 +48,7 @@ export class ShardLinesCollector {
   #whole: { readonly of: string; readonly state: ReplicaState } | null = null;
   #text = '';
   #turns = 0;
+  #startedAt: number | null = null;
   #starts = 0;
   #pairs = 0;
 
@@ -70,8 +73,9 @@ export class ShardLinesCollector {
     }
     this.#cursor = cursor;
     this.#turns += 1;
-    if (!isCurrent && this.#turns < this.#room.turns && this.#text.length < this.#room.characters)
-      return 'more';
+    this.#startedAt ??= nowMs;
+    const hasRoom = this.#turns < this.#room.turns && this.#text.length < this.#room.characters;
+    if (!isCurrent && hasRoom && nowMs - this.#startedAt < COLLECT_MS_MAX) return 'more';
     const bytes = new TextEncoder().encode(this.#text);
     const fence = fenceCeiling(groupId, Math.max(state.log.lastT, groupTime(state, nowMs)));
     return { type: 'lines', bytes, cursor, isCurrent, starts: this.#starts, pairs: this.#pairs, fence };

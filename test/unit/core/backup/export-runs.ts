@@ -111,7 +111,8 @@ class Shard {
 
   member(index: number): Solo {
     const member = this.#members[index] as Solo;
-    if (this.#random.next() < 0.3) this.#catchUp(member);
+    // An empty member refuses the read that comes before the feed.
+    if (this.#random.next() < 0.3 || member.state.log.last.op === 0) this.#catchUp(member);
     return member;
   }
 

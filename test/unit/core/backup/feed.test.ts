@@ -129,3 +129,19 @@ describe('an export from a member that is cut off', () => {
     expect(state.head.applied).toBe(0);
   });
 });
+
+describe('a member that collects lines', () => {
+  it.each([
+    [1, 5],
+    [300, 3],
+  ])('with %i ms between its turns answers after %i of them', (pauseMs, turns) => {
+    const solo = new Solo();
+    for (const name of 'abcdefgh') solo.command(put(kvEntryKey('app', name), '{}'));
+    const room = { turn: { rows: 1, bytes: 1_000 }, turns: 5, characters: 1_000 };
+    const collector = new ShardLinesCollector(null, 'linearizable', room);
+    const turn = () => collector.turn(solo.state, solo.store, solo.now);
+    let lines = turn();
+    for (; lines === 'more'; lines = turn()) solo.now += pauseMs;
+    expect(lines).toMatchObject({ pairs: turns, isCurrent: false });
+  });
+});
