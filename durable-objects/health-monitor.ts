@@ -2,6 +2,7 @@
 // between probes the object may sleep, and a restart loses nothing.
 import { checksOf, vantagesOf } from '../core/config/schema/health-checks.ts';
 import type { HealthCheck } from '../core/config/schema/health-schema.ts';
+import { jsonEquals } from '../core/config/schema/json.ts';
 import type { Pool } from '../core/config/schema/schema.ts';
 import type { SuspicionAnswer } from '../core/load-balancing/health/suspicion-pacer.ts';
 import { aliveEveryMs } from '../core/load-balancing/health/vantage-majority.ts';
@@ -16,10 +17,10 @@ import {
   earliestProbeAt,
   type MonitorState,
   markReported,
-  markUnreported,
   probedBackend,
   probeStates,
   redefine,
+  repeatVerdicts,
   takeProbe,
   unreportedVerdicts,
 } from './health-monitor/probed-backends.ts';
@@ -99,10 +100,12 @@ export class HealthMonitor extends ResumableObject<HealthMonitorEnv> implements 
 
   async configure(pool: string, vantage: string, version: number, definition: Pool | null): Promise<void> {
     if (this.#assignment !== null && version < this.#assignment.version) return;
+    // The Directory repeats a definition when it starts.
+    const isRepeated = jsonEquals(definition, this.#assignment?.definition ?? null);
     this.#assignment = { pool, vantage, version, definition };
     this.#ways.clear();
     this.#probesMax = Number.POSITIVE_INFINITY;
-    this.#state = markUnreported(redefine(this.#state, definition, Date.now()));
+    this.#state = repeatVerdicts(redefine(this.#state, definition, Date.now()), Date.now(), isRepeated);
     this.#store.writeAssignment(this.#assignment);
     this.#store.writeState(this.#state);
     this.ctx.waitUntil(this.#report());

@@ -172,13 +172,20 @@ export function markReported(state: MonitorState, verdicts: Record<string, Healt
   return { epoch: state.epoch, backends: Object.fromEntries(backends) };
 }
 
-/** For a Directory that may have lost them. It ignores those that it has. */
-export function markUnreported(state: MonitorState): MonitorState {
+/**
+ * Makes all verdicts due for another report, since the Directory may have lost them. If this monitor's storage was
+ * lost or set back, the Directory has higher numbers and would ignore it. So new verdicts count on from the time in
+ * ms, and with `renumbers` the present ones too.
+ */
+export function repeatVerdicts(state: MonitorState, nowMs: number, renumbers: boolean): MonitorState {
+  const epoch = Math.max(state.epoch + 1, nowMs);
   const backends = Object.entries(state.backends).map(([id, backend]): [string, ProbedBackend] => [
     id,
-    { ...backend, unreported: backend.epoch > 0 },
+    backend.epoch === 0
+      ? backend
+      : { ...backend, epoch: renumbers ? epoch : backend.epoch, unreported: true },
   ]);
-  return { epoch: state.epoch, backends: Object.fromEntries(backends) };
+  return { epoch, backends: Object.fromEntries(backends) };
 }
 
 export function probeStates(state: MonitorState): Record<string, BackendProbeState> {

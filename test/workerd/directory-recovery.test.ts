@@ -16,6 +16,8 @@ import {
   eventsOf,
   freshDirectory,
   KNOWS_NOTHING,
+  monitorOf,
+  monitorStub,
   replace,
   stubOf,
   versionAfter,
@@ -318,4 +320,38 @@ describe('the witnesses', () => {
     await rest();
     for (const number of [0, 1]) expect(await heldBy(number)).toContain('nonce');
   });
+});
+
+it('the Directory believes a monitor that has lost its storage, or was set back', async () => {
+  const script = { 'a.example': up };
+  scriptOrigins(script);
+  const directory = directoryOf('directory');
+  const expectState = (state: string) =>
+    eventually(async () =>
+      expect((await directory.snapshot(KNOWS_NOTHING)).health?.lost?.a?.state).toBe(state),
+    );
+  const probeUntil = async (state: string, path: string) => {
+    const pool = { backends: [{ id: 'a', url: 'http://a.example' }], health: { ...HEALTH, path } };
+    await replace(directory, { pools: { lost: pool } });
+    await expectState(state);
+  };
+  await probeUntil('healthy', '/1');
+  script['a.example'] = down;
+  await probeUntil('unhealthy', '/2');
+  await setBack(monitorStub('lost'));
+  script['a.example'] = up;
+  await probeUntil('healthy', '/3');
+
+  // Set back to a verdict that is true again, so that no probe makes a new one.
+  const healthy = await copyOf(monitorStub('lost'));
+  script['a.example'] = down;
+  await monitorOf('lost').verify('lost', 'a', 'status 503');
+  await expectState('unhealthy');
+  script['a.example'] = up;
+  await setBack(monitorStub('lost'), healthy);
+  // A rollback of the Directory makes it tell its monitors again, as a start does.
+  const older = await copyOf(directoryStub('directory'));
+  await directory.endSession('id', Date.now() + 3_600_000);
+  await setBack(directoryStub('directory'), older);
+  await expectState('healthy');
 });
