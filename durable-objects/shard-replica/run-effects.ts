@@ -100,12 +100,7 @@ export class RunningReplica {
   constructor(store: WritableStore, around: ReplicaSurroundings, limits: Partial<ReplicaLimits> = {}) {
     this.#store = store;
     this.#around = around;
-    this.state = createReplica(store, {
-      windowMax: WINDOW_MAX,
-      freshMsOf,
-      httpBytesMax: Infinity,
-      ...limits,
-    });
+    this.state = createReplica(store, { windowMax: WINDOW_MAX, freshMsOf, ...limits });
     this.#dispatch({ type: 'boot', nonce: around.nonce, isWatched: around.isWatched === true });
   }
 

@@ -8,6 +8,8 @@ import { must } from '../engine/violation.ts';
 import type { Model } from './model.ts';
 
 const HEARS_WITHIN_MS = 10_000;
+/** A clock that was set back makes lifetimes longer. But without watchers a group at rest waits ten minutes. */
+const HEARS_OF_EXPIRY_WITHIN_MS = 300_000;
 
 export class WatchCheck {
   private readonly watcher: Watcher;
@@ -63,7 +65,22 @@ export class WatchCheck {
         'I15',
         () => `a watcher of "${prefix}" heard of ${reqId} too late, though all was well`,
       );
+      if (command.type !== 'put' || typeof command.ttlMs !== 'number') continue;
+      const expiredAt = this.expiryOf(command.key, writtenAt);
+      const goneAt = observed.find(({ op }) => op >= expiredAt)?.at ?? heardAt;
+      must(
+        goneAt - heardAt <= command.ttlMs + HEARS_OF_EXPIRY_WITHIN_MS,
+        'I15',
+        () => `a watcher of "${prefix}" heard too late that ${reqId} expired`,
+      );
     }
+  }
+
+  /** The op that removed the pair of this op as expired; Infinity if none did. */
+  private expiryOf(key: string, writtenAt: number): number {
+    const removes = ({ command }: LogEntry['items'][number]): boolean =>
+      command.type === 'expire' && command.address.key === key && command.viewstamp.op === writtenAt;
+    return this.committed.find(({ items }) => items.some(removes))?.op ?? Infinity;
   }
 
   private add({ isReset, op, pairs, isWhole }: ObservedChanges, model: Model): void {
