@@ -10,7 +10,7 @@ import { tellReadmitted } from '../apply/apply-readmission.ts';
 import { noteFreshAsOf } from '../reads/freshness.ts';
 import { releaseLease, revokeLease, revokeOlderLeases } from '../reads/leases.ts';
 import { assert } from '../state/assert.ts';
-import { chunksOf, holdsChunk } from '../state/body-chunks.ts';
+import { chunksOf, ENTRY_CHUNKS_MAX, holdsChunk } from '../state/body-chunks.ts';
 import type { CopyTerms } from '../state/client-requests.ts';
 import { waitsForMore } from '../state/command-queue.ts';
 import { type Command, type CommandResult, isPlainFill } from '../state/commands.ts';
@@ -129,8 +129,11 @@ function takeBatch(state: ReplicaState, primary: PrimaryState, countMax = Infini
   const entryItemsMax = Math.min(state.limits.entryItemsMax, countMax);
   let bytes = 0;
   let count = 0;
-  for (const { bytes: more } of primary.queue) {
-    if (count === entryItemsMax || (count > 0 && bytes + more > entryBytesMax)) break;
+  let chunks = 0;
+  for (const { item, bytes: more } of primary.queue) {
+    chunks += chunksOf(item.command).length;
+    const isTooMuch = bytes + more > entryBytesMax || chunks > ENTRY_CHUNKS_MAX;
+    if (count === entryItemsMax || (count > 0 && isTooMuch)) break;
     bytes += more;
     count += 1;
   }

@@ -279,4 +279,23 @@ describe('a large value that is replaced fast', () => {
     expect(['v0', 'v1', 'v99'].map((hash) => durable.hasChunk(hash))).toEqual([true, false, true]);
     expect(group.write(large('uploading'))).toEqual(['stored']);
   });
+
+  it('reaches a backup that missed the uploads, even if they are more than a sweep spares', () => {
+    const group = new Group(3, { sweepEveryBytes: 100 * 8, logBytesMax: Infinity });
+    const { cluster } = group;
+    cluster.crash(cluster.member(2), 4 * MINUTE);
+    const bodies = range(44).map((i) => range(25).map((part) => `v${i}.${part}`));
+    const primary = cluster.awake(cluster.member(0));
+    if (primary === null) throw new Error('The primary is down');
+    // On the primary they are safe, as those of queued commands are.
+    primary.state.limits = { ...primary.state.limits, sweepEveryBytes: Infinity };
+    for (const hash of bodies.flat()) group.stage(hash);
+    const writes = bodies.map((hashes, i) =>
+      pair(i, { value: { meta: '', body: { type: 'chunks', hashes, bytes: MIB } } }),
+    );
+    expect(new Set(group.write(...writes))).toEqual(new Set(['stored']));
+    group.pass(9 * MINUTE);
+    expect(group.stored((store) => store.chunkCount())).toBe(1_100);
+    expect(group.entries).toBe(44);
+  });
 });
