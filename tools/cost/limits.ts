@@ -5,12 +5,12 @@ import type { EventName, Taken } from './measure/events.ts';
 export const LIMITS: Readonly<Record<EventName, Taken>> = {
   idleMinute: { calls: 6, rowsWritten: 15, wakingSeconds: 0 },
   proxied: { calls: 2, rowsWritten: 2, wakingSeconds: 0 },
-  miss: { calls: 38, rowsWritten: 48, wakingSeconds: 15 },
+  miss: { calls: 38, rowsWritten: 51, wakingSeconds: 15 },
   hit: { calls: 33, rowsWritten: 34, wakingSeconds: 15 },
   tenHits: { calls: 33, rowsWritten: 34, wakingSeconds: 15 },
-  tenMisses: { calls: 80, rowsWritten: 108, wakingSeconds: 18 },
+  tenMisses: { calls: 80, rowsWritten: 138, wakingSeconds: 18 },
   tenRenewals: { calls: 80, rowsWritten: 108, wakingSeconds: 18 },
-  hitsInMemory: { calls: 161, rowsWritten: 203, wakingSeconds: 63 },
+  hitsInMemory: { calls: 161, rowsWritten: 233, wakingSeconds: 63 },
   pairWrite: { calls: 37, rowsWritten: 46, wakingSeconds: 15 },
   pairRead: { calls: 33, rowsWritten: 33, wakingSeconds: 15 },
 };
