@@ -86,6 +86,20 @@ describe('the tables of rows', () => {
       expect([small(), countIn(sql, 'largeRows')]).toEqual([[{ key: kvEntryKey('n', 'small') }], 3]);
     }));
 
+  it('free their pages for other rows, since the runtime lets no file shrink', () =>
+    inFreshStorage((sql) => {
+      newStore(
+        sql,
+        pairs(1_000, () => 1_200),
+      );
+      const full = sql.databaseSize;
+      sql.exec('DELETE FROM largeRows');
+      expect(sql.databaseSize).toBeLessThan(full / 5);
+      for (const statement of ['VACUUM', 'PRAGMA auto_vacuum = FULL', 'PRAGMA incremental_vacuum']) {
+        expect(() => sql.exec(statement), statement).toThrow(/SQLITE_(AUTH|ERROR)/);
+      }
+    }));
+
   it('bill one row for a write, and one more for a large row that is new', () =>
     inFreshStorage((sql) => {
       const work = new WorkCount();
