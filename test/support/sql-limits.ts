@@ -12,10 +12,10 @@ export function limited<C extends ObjectClass>(Base: C): C {
     // biome-ignore lint/suspicious/noExplicitAny: as above
     constructor(...args: any[]) {
       const { sql } = (args[0] as DurableObjectState).storage;
-      const exec = sql.exec.bind(sql);
       sql.exec = (query, ...bindings) => {
         checkRowBytes(bindings);
-        return exec(query, ...bindings);
+        // Looked up at each call, since tests count rows by replacing it.
+        return (Object.getPrototypeOf(sql) as SqlStorage).exec.call(sql, query, ...bindings) as never;
       };
       super(...args);
     }
