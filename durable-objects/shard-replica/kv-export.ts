@@ -1,5 +1,7 @@
 // The next lines of an export inside the member, collected in short turns with pauses between them.
 import { type ShardLines, ShardLinesCollector } from '../../core/backup/shard-lines.ts';
+import { survivingState } from '../../core/replication/reads/survivor.ts';
+import { beginStep } from '../../core/replication/state/step.ts';
 import type { ReplicaStore } from '../../core/replication/state/store.ts';
 import type { KvExportRequest, MemberRefusal } from '../interfaces/shard-replica.ts';
 import { askKvs } from './kv-read.ts';
@@ -17,8 +19,9 @@ export async function exportKv(
   );
   if (refusal) return refusal;
   const collector = new ShardLinesCollector(from, need.level);
+  const { state } = survivingState(beginStep(replica.state, store, Date.now()));
   for (;;) {
-    const lines = collector.turn(replica.state, store, Date.now());
+    const lines = collector.turn(state, store, Date.now());
     if (lines === 'behind') return { type: 'not-ready', reason: 'behind' };
     if (lines !== 'more') return lines;
     await new Promise((resolve) => setTimeout(resolve, 0));

@@ -15,7 +15,7 @@ afterAll(endAllStarts);
 
 /** More than a member keeps in memory. */
 const KEYS = Array.from({ length: 2_500 }, (_, i) => `k${1_000 + i}`);
-const [FIRST, MIDDLE, LAST] = ['k1000', 'k2000', 'k3499'];
+const [FIRST, MIDDLE, LAST] = ['k1000', 'k2000', 'k3500'];
 
 /** A state with pairs, as a crash leaves it. */
 async function crashedState({ onTestFinished }: TestContext, config: ConfigDocument = {}) {
@@ -32,12 +32,16 @@ async function crashedState({ onTestFinished }: TestContext, config: ConfigDocum
     }
     const members = await waitUntil(async () => {
       const { members = [] } = (await product.api.shards())[0] ?? {};
-      return members.every(({ lagOps }) => lagOps === 0) ? members : null;
+      return members.every(({ lagOps }) => lagOps === 0) && members.some(({ role }) => role === 'primary')
+        ? members
+        : null;
     });
+    // The primary stores this write, but not that it is committed.
+    await product.api.batch('app', [{ op: 'put', key: LAST, value: LAST }]);
     await product.kill9();
     const pathOf = (file: string) => join(stateDir, 'objects', file);
     const member = (number: number) => pathOf(fileOf('ShardReplica', members[number]?.id ?? ''));
-    return { stateDir, pathOf, member };
+    return { stateDir, pathOf, member, primary: members.findIndex(({ role }) => role === 'primary') };
   } finally {
     await product.stop();
   }
@@ -165,13 +169,18 @@ describe.concurrent('the start command', () => {
   });
 
   it('shows all that the survivor of a crash has logged, if two members are unreadable', async (test) => {
-    const { stateDir, member } = await crashedState(test);
-    truncate(member(0), 0);
-    truncate(member(1), 4_096);
+    const { stateDir, member, primary } = await crashedState(test);
+    truncate(member((primary + 1) % 3), 0);
+    truncate(member((primary + 2) % 3), 4_096);
     const { api, read } = await serve(test, stateDir);
     await waitUntil(async () => (await api.shards())[0]?.refusesWrites === 'majority-lost');
     expect(await read(LAST, '?consistency=any')).toBe(LAST);
-    const query = { consistency: 'any', prefix: 'k34', limit: 1_000 };
-    expect((await api.keys('app', query)).keys).toHaveLength(100);
+    const query = { consistency: 'any', prefix: LAST };
+    expect((await api.keys('app', query)).keys).toHaveLength(1);
+    const file = join(stateDir, 'rescued.jsonl');
+    const args = ['export', file, '--consistency', 'any', '--state', stateDir];
+    const exporting = runStart({ command: [process.execPath, 'local/cli.ts'], args });
+    expect(await exporting.ended).toBe(0);
+    expect(readFileSync(file, 'utf8').match(/"key":"k\d+"/g)).toHaveLength(KEYS.length + 1);
   });
 });
