@@ -284,7 +284,7 @@ describe('a large value that is replaced fast', () => {
     const group = new Group(3, { sweepEveryBytes: 100 * 8, logBytesMax: Infinity });
     const { cluster } = group;
     cluster.crash(cluster.member(2), 4 * MINUTE);
-    const bodies = range(44).map((i) => range(25).map((part) => `v${i}.${part}`));
+    const bodies = range(48).map((i) => range(25).map((part) => `v${i}.${part}`));
     const primary = cluster.awake(cluster.member(0));
     if (primary === null) throw new Error('The primary is down');
     // On the primary they are safe, as those of queued commands are.
@@ -295,7 +295,7 @@ describe('a large value that is replaced fast', () => {
     );
     expect(new Set(group.write(...writes))).toEqual(new Set(['stored']));
     group.pass(9 * MINUTE);
-    expect(group.stored((store) => store.chunkCount())).toBe(1_100);
-    expect(group.entries).toBe(44);
+    expect(group.stored((store) => store.chunkCount())).toBe(1_200);
+    expect(group.entries).toBe(48);
   });
 });
