@@ -23,9 +23,8 @@ import { CATALOGUE } from '../core/events/catalogue.ts';
 import type { NewEvent } from '../core/events/event.ts';
 import { previewPool } from '../core/load-balancing/selection/preview-shares.ts';
 import type { LoggedPurge } from '../core/purging/only-copy.ts';
-import type { BoundNews } from '../core/replication/state/client-requests.ts';
-import { BOUND_MS } from '../core/replication/state/limits.ts';
 import { type ReminderEnv, remindOfBackups } from './directory/backup-reminder.ts';
+import { BoundBook } from './directory/bound-book.ts';
 import { CurrentConfig } from './directory/current-config.ts';
 import { EndedSessions } from './directory/ended-sessions.ts';
 import { MetaStore, randomId } from './directory/meta-store.ts';
@@ -86,6 +85,7 @@ type ShardsAnswer =
 export class Directory extends ResumableObject<DirectoryEnv> implements DirectoryRpc {
   readonly #meta: MetaStore;
   readonly #versions: VersionStore;
+  readonly #bounds: BoundBook;
   readonly #shards: ShardRegistry;
   readonly #verdicts: VerdictStore;
   readonly #outbox: MonitorOutbox;
@@ -106,8 +106,12 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
     this.#deployment = this.#meta.deployment();
     this.#endedSessions = new EndedSessions(this.#meta);
     this.#versions = new VersionStore(sql, Date.now());
-    this.#shards = new ShardRegistry(sql, this.#meta, () =>
-      shardsOfNewState(this.#rules.defaultConfig().shards),
+    this.#bounds = new BoundBook(this.#meta);
+    this.#shards = new ShardRegistry(
+      sql,
+      this.#meta,
+      () => shardsOfNewState(this.#rules.defaultConfig().shards),
+      () => this.#bounds.largestInUse(Date.now()),
     );
     this.#config = new CurrentConfig({
       sql,
@@ -159,7 +163,7 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
     return {
       version,
       healthEpoch,
-      boundSince: this.#bound().since,
+      boundSince: this.#bounds.current().since,
       config: question.version === version ? null : this.#config.get().config,
       health: question.healthEpoch === healthEpoch ? null : this.#verdicts.all(),
       shardMap: question.mapEpoch === shardMap.epoch ? null : shardMap,
@@ -386,8 +390,7 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
       if (unchanged) return;
       const { version } = this.#versions.append(parsed.document, request.by, Date.now());
       if (shards.type === 'chosen') this.#shards.recreateWith(shards.settings);
-      const { boundMs } = after.staleness;
-      if (boundMs !== this.#bound().boundMs) this.#meta.write('staleness', { boundMs, since: version });
+      this.#bounds.keep(after.staleness.boundMs, version, Date.now());
       this.#verdicts.keepOnly(after, Date.now());
       this.#outbox.add(before, after, version);
       this.#config.keep(version, after);
@@ -429,11 +432,6 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
     const isDefault = jsonEquals(state, shardsOfNewState(this.#rules.defaultConfig().shards));
     const type = isDefault && areDefaultsOfOld(shards) ? 'ignored' : 'refused';
     return { type, error: fixedShards(settings, state) };
-  }
-
-  /** The staleness bound, and the version that set it, by which shards recognize the newer one. */
-  #bound(): BoundNews {
-    return (this.#meta.read('staleness') as BoundNews | undefined) ?? { boundMs: BOUND_MS, since: 0 };
   }
 
   /** Reports each wrong value once. Everything still works, but the objects may be created far from their users. */

@@ -204,7 +204,7 @@ export class PurgeCoordinator
         return null;
       }
       mustBePurged(group.shard, submitted.results);
-      bookmark = { ...submitted.bookmark, t: submitted.t ?? null };
+      bookmark = { view: submitted.bookmark.view, op: submitted.bookmark.op, t: submitted.t ?? null };
       limitMs = Math.max(limitMs, submitted.limitMs);
       matched = matched === null || submitted.matched == null ? null : matched + submitted.matched;
     }

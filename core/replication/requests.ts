@@ -18,6 +18,7 @@ import { commandDigest } from './state/digest.ts';
 import { readTime } from './state/group-time.ts';
 import { isAdmitted } from './state/incarnations.ts';
 import { isDeaf, isMajorityLost, isNormal } from './state/member-condition.ts';
+import { appliedPlace } from './state/place.ts';
 import type { PrimaryState } from './state/primary-state.ts';
 import { primaryOf } from './state/quorum.ts';
 import type { ReplicaState } from './state/replica-state.ts';
@@ -93,7 +94,7 @@ function handleClient(
         request.type === 'token'
           ? { type: 'granted', token: tokenOf(state, nowMs) }
           : grantLease(state, primary, request.key, nowMs, request.asker);
-      const bookmark = { view: state.appliedView, op: state.head.applied };
+      const bookmark = appliedPlace(state);
       reply(step, id, { type: 'lease', lease, bookmark, t: readTime(state, nowMs) });
       break;
     }
@@ -147,7 +148,7 @@ function handleCommand(
     reply(step, id, {
       type: 'result',
       result: done.digest === digest ? done.result : { type: 'request-mismatch' },
-      bookmark: { view: state.appliedView, op: state.head.applied },
+      bookmark: appliedPlace(state),
       limitMs: boundMaxMsOf(state),
       isRepeat: true,
     });

@@ -36,11 +36,16 @@ export class ShardRegistry {
   readonly #sql: SqlStorage;
   readonly #meta: MetaStore;
   readonly #defaults: () => ShardsOfState;
+  readonly #boundMs: () => number;
   #settings: ShardsOfState | null;
   #map: ShardMap | null;
 
-  /** `defaults`: the shards of a state for which none were chosen. Available from the first call on. */
-  constructor(sql: SqlStorage, meta: MetaStore, defaults: () => ShardsOfState) {
+  /**
+   * `defaults`: the shards of a state for which none were chosen. Available from the first call on.
+   * `boundMs`: the largest staleness bound in use.
+   */
+  constructor(sql: SqlStorage, meta: MetaStore, defaults: () => ShardsOfState, boundMs: () => number) {
+    this.#boundMs = boundMs;
     this.#sql = sql;
     this.#meta = meta;
     this.#defaults = defaults;
@@ -109,12 +114,19 @@ export class ShardRegistry {
     if (group === undefined || found === undefined || (name !== undefined && name !== found.name)) {
       return { type: 'unknown-member' };
     }
-    const { groupId, members } = group;
+    const { groupId, members, firstBoundMs } = group;
     if (this.#sql.exec('SELECT 1 FROM formerBirths WHERE nonce = ?', nonce).toArray().length > 0) {
       return { type: 'superseded' };
     }
     const incarnation = this.#incarnationOf(groupId, member, nonce, nowMs);
-    return { type: 'born', groupId, incarnation, epoch: map.epoch, members };
+    return {
+      type: 'born',
+      groupId,
+      incarnation,
+      epoch: map.epoch,
+      members,
+      ...(firstBoundMs && { firstBoundMs }),
+    };
   }
 
   #incarnationOf(groupId: string, member: number, nonce: string, nowMs: number): number {
@@ -158,7 +170,10 @@ export class ShardRegistry {
     const before = map.groups.find((group) => group.shard === shard);
     if (before === undefined) return { type: 'unknown-shard' };
     if (before.groupId !== groupId) return { type: 'other-group', groupId: before.groupId };
-    const after = createGroup(shard, this.settings(), before.holds, before.groupId, leastGeneration);
+    const after = {
+      ...createGroup(shard, this.settings(), before.holds, before.groupId, leastGeneration),
+      firstBoundMs: this.#boundMs(),
+    };
     const groups = map.groups.map((group) => (group === before ? after : group));
     const { epoch } = this.#keep({ ...map, epoch: map.epoch + 1, groups });
     return { type: 'reborn', epoch, before, after };

@@ -25,6 +25,11 @@ export interface ShardGroup extends Holder {
    * The newest confirmed purge. Only for a group that has the only copy of its responses (core/purging/only-copy).
    */
   readonly newestPurge?: LoggedPurge;
+  /**
+   * Only for a reborn group: the staleness bound with which all its members begin. Edges may hold copies from the group
+   * before for that long, and a strict purge must wait for them.
+   */
+  readonly firstBoundMs?: number;
 }
 
 /** Every one of the 1,024 slots has a shard. */
@@ -103,6 +108,7 @@ export type BirthAnswer =
       readonly incarnation: number;
       readonly epoch: number;
       readonly members: readonly ShardMember[];
+      readonly firstBoundMs?: number;
     }
   /** The nonce belongs to a storage that has been replaced and cannot be used again. */
   | { readonly type: 'superseded' }

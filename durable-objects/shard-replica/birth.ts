@@ -57,12 +57,16 @@ export class Birth {
     const nonce = this.#record.nonce();
     const answer = await this.#ask(shard, member, nonce, name);
     if (answer?.type === 'born') {
-      const { groupId, incarnation, epoch, members } = answer;
+      const { groupId, incarnation, epoch, members, firstBoundMs } = answer;
       const memberCount = members.length;
       const identity = { groupId, shard, memberId: member, memberCount, incarnation, epoch };
       this.#around.transaction(() => {
         this.#record.keep(members);
         this.#store.write([{ type: 'identity', identity }]);
+        const head = this.#store.head();
+        if (firstBoundMs !== undefined && head?.applied === 0) {
+          this.#store.write([{ type: 'applied', ...head, boundMs: firstBoundMs, boundMaxMs: firstBoundMs }]);
+        }
       });
       return { type: 'born', incarnation };
     }

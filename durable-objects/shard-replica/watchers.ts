@@ -60,6 +60,11 @@ export class Watchers {
       this.#lookedAt = state.head.applied;
       return;
     }
+    this.#answerSoon(state);
+  }
+
+  #answerSoon(state: ReplicaState): void {
+    if (this.#isDue) return;
     this.#isDue = true;
     setTimeout(() => {
       this.#isDue = false;
@@ -89,7 +94,10 @@ export class Watchers {
     for (const [socket, open] of asked) {
       const question = JSON.stringify(open.question);
       const answer = answers.get(question) ?? textOf(look.answer(open));
-      if (answer === null) continue;
+      if (answer === null) {
+        if (open.scan !== undefined) this.#answerSoon(state);
+        continue;
+      }
       answers.set(question, answer);
       this.forget(socket);
       try {

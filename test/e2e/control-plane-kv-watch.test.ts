@@ -2,6 +2,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { ProblemDocument } from '../../core/api/common.ts';
+import type { KeyList } from '../../core/api/kv.ts';
 import { adminCalls, badFields } from '../support/admin-calls.ts';
 import { type EventReader, openEvents } from '../support/event-stream.ts';
 import { type AdminInit, type Product, startProduct } from '../support/product.ts';
@@ -22,9 +23,14 @@ const write = (key: string, init: AdminInit, query = '') =>
   ask(`/v1/kv/watched/${encodeURIComponent(key)}${query}`, init);
 const put = (key: string, body: string, query = '') => write(key, { method: 'PUT', body }, query);
 
-async function watch(query = '', lastEventId?: string, edge = 0): Promise<EventReader> {
+async function watch(
+  query = '',
+  lastEventId?: string,
+  edge = 0,
+  namespace = 'watched',
+): Promise<EventReader> {
   const reader = await openEvents((signal) =>
-    fetch(`${product.urls[edge]}/_roundel/v1/kv/watched?watch=1${query}`, {
+    fetch(`${product.urls[edge]}/_roundel/v1/kv/${namespace}?watch=1${query}`, {
       signal,
       headers: {
         Authorization: `Bearer ${product.adminToken}`,
@@ -180,5 +186,66 @@ describe('a watch', () => {
       ['put', expect.objectContaining({ key: 'k2' })],
       ['put', expect.objectContaining({ key: 'k3' })],
     ]);
+  });
+});
+
+describe('a watch of more pairs than a shard looks at in one turn', () => {
+  const MANY = '&group=all';
+  const putMany = (key: string, query = '') =>
+    ask(`/v1/kv/many/${key}?group=all${query}`, { method: 'PUT', body: 'x' });
+  const purge = async (json: object) =>
+    expect((await ask('/v1/purge', { method: 'POST', json })).status).toBe(200);
+
+  beforeAll(async () => {
+    for (let part = 0; part < 45; part++) {
+      const ops = Array.from({ length: 100 }, (_, i) => ({ op: 'put', key: `old-${part}-${i}`, value: 'x' }));
+      expect((await ask('/v1/kv/many?group=all', { method: 'POST', json: { ops } })).status).toBe(200);
+    }
+  }, 120_000);
+
+  it('goes on through purges of other things, and tells the pair that a purge removes', async () => {
+    await putMany('the-last-of-them-all', '&tags=mine');
+    const reader = await watch(MANY, undefined, 0, 'many');
+    for (const json of [{ tags: ['other'] }, { namespaces: ['other'] }, { all: true }, { tags: ['mine'] }]) {
+      await purge(json);
+    }
+    await untilTold(reader, 1);
+    expect(told(reader)).toEqual([['gone', { key: 'the-last-of-them-all' }]]);
+    reader.close();
+  });
+
+  it('leaves no gap after a listing that has to pass over purged pairs while others write', async () => {
+    await purge({ namespaces: ['many'] });
+    const written: string[] = [];
+    const listings: { keys: string[]; bookmark: string | undefined }[] = [];
+    const writers = [0, 1, 2, 3].map(async (writer) => {
+      for (let i = 0; listings.length < 5; i++) {
+        await putMany(`new-${writer}-${i}`);
+        written.push(`new-${writer}-${i}`);
+      }
+    });
+    while (listings.length < 5) {
+      const listing: (typeof listings)[number] = { keys: [], bookmark: undefined };
+      for (let cursor: string | null = ''; cursor !== null; ) {
+        const page: Awaited<ReturnType<typeof ask<KeyList>>> = await ask<KeyList>(
+          `/v1/kv/many?group=all&limit=1000${cursor && `&cursor=${cursor}`}`,
+        );
+        listing.bookmark ??= page.headers.get('roundel-bookmark') ?? '';
+        listing.keys.push(...page.body.keys.map(({ key }) => key));
+        cursor = page.body.cursor;
+      }
+      listings.push(listing);
+    }
+    await Promise.all(writers);
+    await putMany('end');
+    for (const { keys, bookmark } of listings) {
+      const reader = await watch(MANY, bookmark, 0, 'many');
+      const heard = () =>
+        reader.events.flatMap(({ type, data }) => (type === 'put' ? [(data as { key: string }).key] : []));
+      await waitUntil(() => heard().includes('end'), { what: 'the last write' });
+      const known = new Set([...keys, ...heard()]);
+      expect(written.filter((key) => !known.has(key))).toEqual([]);
+      reader.close();
+    }
   });
 });

@@ -133,6 +133,9 @@ describe.each(
       const take = () =>
         ask('/v1/kv/jobs/report?ttl=60&hold=1', { method: 'PUT', headers: { 'If-None-Match': '*' } });
       expect((await take()).status).toBe(412);
+      await ask('/v1/kv/jobs/other', { method: 'PUT', body: 'the first write of the new code' });
+      const renewal = await ask('/v1/kv/jobs/report/touch', { method: 'POST', json: { ttl: 600 } });
+      expect(Number(renewal.headers.get('roundel-fence'))).toBe(lock.fence);
       await ask('/v1/kv/jobs/report', { method: 'DELETE', headers: { 'If-Match': lock.etag } });
       expect(Number((await take()).headers.get('roundel-fence'))).toBeGreaterThan(lock.fence);
     });

@@ -18,6 +18,11 @@ export interface Session {
   knows(map: { readonly groups: readonly { readonly groupId: string }[] }): void;
   /** The request has read the group at this place of its log. */
   saw(groupId: string, viewstamp: Viewstamp): void;
+  /**
+   * For a read that is at least as new as the client's bookmark. If that names later places, they are from before a
+   * storage was put back.
+   */
+  forget(groupIds: readonly string[]): void;
   /** The answer is the first outcome of an Idempotency-Key that was used before. */
   isReplay(): void;
 }
@@ -42,6 +47,11 @@ export async function inSession(
       },
       saw(groupId, viewstamp) {
         bookmark = mergeBookmarks(bookmark, Object.fromEntries([[groupId, viewstamp]]));
+      },
+      forget(groupIds) {
+        bookmark = Object.fromEntries(
+          Object.entries(bookmark).filter(([groupId]) => !groupIds.includes(groupId)),
+        );
       },
       isReplay() {
         isReplay = request.headers.has('idempotency-key');

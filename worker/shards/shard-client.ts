@@ -47,7 +47,7 @@ import {
   type ShardFailure,
 } from './shard-call.ts';
 import type { GateParts } from './shard-gates.ts';
-import { type KvBatch, type KvOp, type KvPage, kvBatch, kvPage } from './shard-kv-calls.ts';
+import { type KvBatch, type KvOp, type KvPage, kvBatch, kvPage, newestPlaces } from './shard-kv-calls.ts';
 import { type KvNames, kvNames, type NamesWanted } from './shard-kv-names.ts';
 import { orChunksMissing, sendStaged, stageable, type UnstagedCommand, writeDeadlineMs } from './staging.ts';
 import { watchSocket } from './watch-socket.ts';
@@ -274,6 +274,10 @@ export class ShardClient {
   /** Names in order, from every shard that may hold pairs. Complete up to `upTo`; null = to the end. */
   kvPage(map: ShardMap, page: PageWish, wish: ReadWish): Promise<KvPage | ShardFailure> {
     return kvPage(this.#caller, map, page, wish);
+  }
+
+  newestPlaces(groups: readonly ShardGroup[]): ReturnType<typeof newestPlaces> {
+    return newestPlaces(this.#caller, groups);
   }
 
   /** Namespaces or groups in order, from every shard that may hold pairs. */

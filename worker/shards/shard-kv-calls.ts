@@ -1,7 +1,8 @@
 // Calls for several keys of key-value data: batches, with one call for each shard, and pages of a namespace, merged from all
 // shards that may hold pairs.
 
-import { needOf, type ReadWish } from '../../core/replication/client/read-level.ts';
+import type { Bookmark } from '../../core/replication/client/bookmark.ts';
+import { atLeast, needOf, type ReadWish } from '../../core/replication/client/read-level.ts';
 import type { PageEntry, PageWish } from '../../core/replication/state/client-requests.ts';
 import type { PairWrite } from '../../core/replication/state/commands.ts';
 import { protocolOfCommands } from '../../core/replication/state/messages.ts';
@@ -15,6 +16,7 @@ import type {
   BatchOp,
   BatchOutcome,
   KvPageAnswer,
+  KvReadAnswer,
 } from '../../durable-objects/interfaces/shard-replica.ts';
 import { groupOfKey } from './group-of-key.ts';
 import type { CallOutcome, ShardCaller, ShardFailure } from './shard-call.ts';
@@ -133,6 +135,31 @@ export function holdersOf(map: ShardMap, room: string): readonly ShardGroup[] {
   return map.groups.filter((group) => mayHold(group, 'pairs') && (only === null || group.shard === only));
 }
 
+/** Where each group's log is, with every write that was confirmed before. It reads a key that no pair has. */
+export async function newestPlaces(
+  caller: ShardCaller,
+  groups: readonly ShardGroup[],
+): Promise<{ readonly type: 'places'; readonly bookmarks: Bookmark } | ShardFailure> {
+  const read = { key: '', need: { level: 'linearizable' }, withBody: false } as const;
+  const reads = await Promise.all(
+    groups.map((group) =>
+      caller.call(
+        group,
+        READ_DEADLINE_MS,
+        (member, to, header): Promise<KvReadAnswer> => member.kvRead({ to, header, ...read }),
+        { anyMember: false, isTypical: false },
+      ),
+    ),
+  );
+  const failed = reads.find((outcome) => outcome.type === 'failed');
+  if (failed !== undefined) return { type: 'unavailable', detail: failed.detail };
+  const answers = reads.flatMap((outcome) => (outcome.type === 'answered' ? [outcome.answer] : []));
+  return {
+    type: 'places',
+    bookmarks: Object.fromEntries(answers.map(({ groupId, bookmark }) => [groupId, bookmark])),
+  };
+}
+
 export async function kvPage(
   caller: ShardCaller,
   map: ShardMap,
@@ -141,7 +168,8 @@ export async function kvPage(
 ): Promise<KvPage | ShardFailure> {
   const pages = await Promise.all(
     holdersOf(map, page.namespace).map((group) => {
-      const need = needOf(wish, group.groupId);
+      // A watch may begin at the page's bookmark, or at that of an earlier page.
+      const need = atLeast(needOf(wish, group.groupId), wish.bookmark[group.groupId] ?? null);
       return caller.call(
         group,
         READ_DEADLINE_MS,

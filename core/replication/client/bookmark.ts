@@ -1,34 +1,40 @@
 // A bookmark names what a session has seen: the last op of each group it used. Clients send back the last one they
 // got, without reading it, and each answer adds to it. Its text is `b1.` and then `GROUP~VIEW~OP`, joined by `.`,
-// with group ids percent-encoded and numbers in base 36, so it can stand in a header field.
-import { isNewer, type Viewstamp } from '../state/viewstamp.ts';
+// with group ids percent-encoded and numbers in base 36, so it can stand in a header field. The marks of all
+// places follow as `!MARKS~0~0`, which code that knows no marks takes for a group that is gone.
+import { MARK_DIGITS, type Place } from '../state/place.ts';
 
-export type Bookmark = Readonly<Record<string, Viewstamp>>;
+export type Bookmark = Readonly<Record<string, Place>>;
 
 export type BookmarkReading =
   | { readonly type: 'bookmark'; readonly bookmark: Bookmark }
   | { readonly type: 'refused'; readonly reason: 'too-long' | 'unknown-version' | 'malformed' };
 
-/** In characters: enough for some 150 groups. */
-export const BOOKMARK_LENGTH_MAX = 4096;
+/** In characters: enough for 256 groups of pairs and as many of responses. */
+export const BOOKMARK_LENGTH_MAX = 20_480;
 
 const VERSION = 'b1';
 const GROUP = /^[A-Za-z0-9_%!'()*-]+$/;
 const PLAIN_GROUP = /^[A-Za-z0-9_-]+$/;
+const MARKS = /^!([0-9a-z-]+)~0~0$/;
+const NO_MARK = '-'.repeat(MARK_DIGITS);
 const NUMBER = /^(0|[1-9a-z][0-9a-z]{0,9})$/;
 
 /** Groups are in code-unit order, so equal bookmarks give equal texts. O(groups log groups). */
 export function encodeBookmark(bookmark: Bookmark): string {
-  const parts = Object.entries(bookmark)
-    .sort(([a], [b]) => (a < b ? -1 : 1))
-    .map(([group, { view, op }]) => `${nameOf(group)}~${view.toString(36)}~${op.toString(36)}`);
+  const groups = Object.entries(bookmark).sort(([a], [b]) => (a < b ? -1 : 1));
+  const parts = groups.map(
+    ([group, { view, op }]) => `${nameOf(group)}~${view.toString(36)}~${op.toString(36)}`,
+  );
+  const marks = groups.map(([, { mark }]) => mark?.toString(36).padStart(MARK_DIGITS, '0') ?? NO_MARK);
+  if (marks.some((mark) => mark !== NO_MARK)) parts.push(`!${marks.join('')}~0~0`);
   return [VERSION, ...parts].join('.');
 }
 
 function nameOf(group: string): string {
   // The ids that this product makes need no encoding.
   if (PLAIN_GROUP.test(group)) return group;
-  return encodeURIComponent(group).replaceAll('.', '%2E').replaceAll('~', '%7E');
+  return encodeURIComponent(group).replaceAll('.', '%2E').replaceAll('~', '%7E').replaceAll('!', '%21');
 }
 
 /** Reads a client's text, which is never trusted. O(length). */
@@ -38,26 +44,38 @@ export function decodeBookmark(text: string): BookmarkReading {
   if (version !== VERSION) {
     return { type: 'refused', reason: /^b\d+$/.test(version ?? '') ? 'unknown-version' : 'malformed' };
   }
-  const groups = new Map<string, Viewstamp>();
-  for (const part of parts) {
+  const groups = new Map<string, Place>();
+  // Older code may have moved the marks, or added groups that have none.
+  const named = parts.filter((part) => !MARKS.test(part));
+  const marks = MARKS.exec(parts.at(-1) ?? '')?.[1] ?? '';
+  for (const [i, part] of named.entries()) {
     const read = readGroup(part);
     if (read === null || groups.has(read.group)) return { type: 'refused', reason: 'malformed' };
-    groups.set(read.group, read.stamp);
+    const mark = marks.slice(i * MARK_DIGITS, (i + 1) * MARK_DIGITS);
+    const isMarked = marks.length === named.length * MARK_DIGITS && !mark.includes('-');
+    groups.set(read.group, isMarked ? { ...read.stamp, mark: Number.parseInt(mark, 36) } : read.stamp);
   }
   return { type: 'bookmark', bookmark: Object.fromEntries(groups) };
 }
 
-/** The newer viewstamp of each group. Neither argument changes. O(groups). */
+/**
+ * The later place of each group. Session reads wait for an op, so the op decides: a place from before a storage was put
+ * back may have a higher view than all that follow. Neither argument changes. O(groups).
+ */
 export function mergeBookmarks(a: Bookmark, b: Bookmark): Bookmark {
   const merged = new Map(Object.entries(a));
   for (const [group, stamp] of Object.entries(b)) {
     const known = merged.get(group);
-    if (known === undefined || isNewer(stamp, known)) merged.set(group, stamp);
+    if (known === undefined || isLater(stamp, known)) merged.set(group, stamp);
   }
   return Object.fromEntries(merged);
 }
 
-function readGroup(part: string): { group: string; stamp: Viewstamp } | null {
+function isLater(a: Place, b: Place): boolean {
+  return (a.op - b.op || a.view - b.view || (a.mark ?? -1) - (b.mark ?? -1)) > 0;
+}
+
+function readGroup(part: string): { group: string; stamp: Place } | null {
   const [name, view, op, ...more] = part.split('~');
   if (name === undefined || view === undefined || op === undefined || more.length > 0) return null;
   if (!GROUP.test(name) || !NUMBER.test(view) || !NUMBER.test(op)) return null;

@@ -2,7 +2,7 @@
 // A group knows only itself, so it gets the part of the client's bookmark that names it.
 
 import type { ReadLevel } from '../state/client-requests.ts';
-import { isNewer, type Viewstamp } from '../state/viewstamp.ts';
+import type { Viewstamp } from '../state/viewstamp.ts';
 import type { Bookmark } from './bookmark.ts';
 
 export const CONSISTENCY_LEVELS = ['linearizable', 'session', 'bounded', 'any'] as const;
@@ -31,7 +31,7 @@ export function promiseOf(need: ReadNeed): { level: ReadLevel; bookmark: Viewsta
 /** A read must also show what the asker itself knows to be committed, if its level has a bound. O(1). */
 export function atLeast(need: ReadNeed, seen: Viewstamp | null): ReadNeed {
   if (seen === null || need.level === 'linearizable' || need.level === 'any') return need;
-  return need.level === 'session' && isNewer(need.seen, seen) ? need : { level: 'session', seen };
+  return need.level === 'session' && need.seen.op > seen.op ? need : { level: 'session', seen };
 }
 
 /** If the session never read from this group, only a linearizable read is sure not to go back in time. O(1). */

@@ -20,6 +20,7 @@ import type { LogEntry, LogItem } from '../state/log-entry.ts';
 import { isNormal } from '../state/member-condition.ts';
 import { appendToLog, viewstampAt } from '../state/op-log.ts';
 import { readDedupe, readRowHead } from '../state/overlay.ts';
+import { placeOf } from '../state/place.ts';
 import { expectDiscards, type PendingItem, type PrimaryState } from '../state/primary-state.ts';
 import { heldByQuorum } from '../state/quorum.ts';
 import type { ReplicaState } from '../state/replica-state.ts';
@@ -200,13 +201,13 @@ function answerApplied(
   entry: LogEntry,
   results: readonly CommandResult[],
 ): void {
-  const bookmark = { view: entry.view, op: entry.op };
+  const bookmark = placeOf(entry);
   let fills = 0;
   for (const { command } of entry.items) {
     if (command.type === 'fill') fills += 1;
     followLeases(primary, command, entry);
     if (command.type === 'readmit') tellReadmitted(step, command);
-    if (leavesStamp(command)) expectDiscards(primary, bookmark, entry.t);
+    if (leavesStamp(command)) expectDiscards(primary, { view: entry.view, op: entry.op }, entry.t);
   }
   expectLeftovers(step.state, primary, entry.op);
   primary.filledSinceLook += Math.max(1, fills);

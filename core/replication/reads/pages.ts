@@ -6,6 +6,7 @@ import { compareTexts } from '../../sharding/text-order.ts';
 import type { PageEntry, PageWish } from '../state/client-requests.ts';
 import { etagOf } from '../state/etag.ts';
 import { readTime } from '../state/group-time.ts';
+import { appliedPlace } from '../state/place.ts';
 import { visibilityOf } from '../state/row-visibility.ts';
 import { bodyBytes } from '../state/sizes.ts';
 import { reply, type Step } from '../state/step.ts';
@@ -24,9 +25,8 @@ export function handlePage(step: Step, id: number, wish: PageWish): void {
     reply(step, id, { type: 'not-ready', reason: 'installing' });
     return;
   }
-  const { head } = state;
   const t = readTime(state, nowMs);
-  const bookmark = { view: state.appliedView, op: head.applied };
+  const bookmark = appliedPlace(state);
   reply(step, id, { type: 'page', ...pageOf(step, wish, t), bookmark });
 }
 

@@ -10,6 +10,7 @@ import { hurries } from '../state/command-queue.ts';
 import { readTime } from '../state/group-time.ts';
 import { isInDoubt, isMajorityLost, isNormal, nextRound } from '../state/member-condition.ts';
 import { readRows } from '../state/overlay.ts';
+import { appliedPlace } from '../state/place.ts';
 import type { PrimaryState, WaitingRead } from '../state/primary-state.ts';
 import { primaryOf } from '../state/quorum.ts';
 import { visibilityOf } from '../state/row-visibility.ts';
@@ -115,7 +116,7 @@ function answerRows(
   for (const { value } of rows) if (value.body.type === 'chunks') useChunks(step, value.body.hashes);
   const wanted = primary !== null && wantsLease(wish, rows);
   const lease = wanted ? grantLease(state, primary, key, nowMs, asker) : null;
-  const bookmark = { view: state.appliedView, op: state.head.applied };
+  const bookmark = appliedPlace(state);
   const ageMs = ageMsOf(state, nowMs);
   const t = readTime(state, nowMs);
   const { appliedT, changedT } = state.head;

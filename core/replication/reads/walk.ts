@@ -5,6 +5,7 @@ import { isPairUnder } from '../../sharding/entry-key.ts';
 import { compareTexts } from '../../sharding/text-order.ts';
 import type { WalkWish } from '../state/client-requests.ts';
 import { readTime } from '../state/group-time.ts';
+import { appliedPlace } from '../state/place.ts';
 import { visibilityOf } from '../state/row-visibility.ts';
 import { bodyBytes } from '../state/sizes.ts';
 import { reply, type Step } from '../state/step.ts';
@@ -18,7 +19,7 @@ export function handleWalk(step: Step, id: number, wish: WalkWish): void {
     return;
   }
   const t = readTime(state, nowMs);
-  const bookmark = { view: state.appliedView, op: state.head.applied };
+  const bookmark = appliedPlace(state);
   reply(step, id, { type: 'pairs', ...spanOf(step, wish, t), t, bookmark });
 }
 

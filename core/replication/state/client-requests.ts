@@ -1,5 +1,7 @@
 // What clients can ask of one member, and what it answers.
+
 import type { Command, CommandResult, FillToken } from './commands.ts';
+import type { Place } from './place.ts';
 import type { PairWalk, Row, WalkedRow } from './store.ts';
 import type { Viewstamp } from './viewstamp.ts';
 
@@ -117,7 +119,7 @@ export type ClientAnswer =
   | {
       readonly type: 'result';
       readonly result: CommandResult;
-      readonly bookmark: Viewstamp;
+      readonly bookmark: Place;
       /** The largest staleness bound of any answer that may not show this result yet. */
       readonly limitMs: number;
       /** The request id was known, and this is its first result. */
@@ -129,7 +131,7 @@ export type ClientAnswer =
       readonly type: 'rows';
       readonly rows: readonly LiveRow[];
       readonly lease: Lease | null;
-      readonly bookmark: Viewstamp;
+      readonly bookmark: Place;
       /** The group's time now (`readTime`). */
       readonly t: number;
       /** The rows show everything committed longer ago than this; null = unknown. */
@@ -138,13 +140,13 @@ export type ClientAnswer =
       readonly latestT: number | null;
     } & CopyTerms)
   /** Answers `lease` and `token` requests. A `token` is always granted. */
-  | { readonly type: 'lease'; readonly lease: Lease; readonly bookmark: Viewstamp; readonly t: number }
+  | { readonly type: 'lease'; readonly lease: Lease; readonly bookmark: Place; readonly t: number }
   | {
       readonly type: 'page';
       readonly entries: readonly PageEntry[];
       /** The page is complete up to this name; null = there are no more names. */
       readonly upTo: string | null;
-      readonly bookmark: Viewstamp;
+      readonly bookmark: Place;
     }
   | {
       readonly type: 'pairs';
@@ -154,7 +156,7 @@ export type ClientAnswer =
       readonly upTo: string | null;
       /** The group's time now (`readTime`). */
       readonly t: number;
-      readonly bookmark: Viewstamp;
+      readonly bookmark: Place;
     }
   | { readonly type: 'renewed'; readonly renewed: boolean }
   | { readonly type: 'released'; readonly released: boolean }

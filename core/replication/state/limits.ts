@@ -83,6 +83,8 @@ export interface ReplicaLimits {
   readonly backoffMaxMs: number;
   /** Most pairs that watchers are told at a time, but for those of the last op. */
   readonly watchedPairsMax: number;
+  /** Most stored pairs to look at in one turn, for a watcher after a purge. */
+  readonly watchScanRows: number;
   /** State hashes are compared at every op that is a multiple of this. */
   readonly hashEveryOps: number;
   /** Ops whose rows may wait in memory before they are persisted. After a boot they are applied again. */
@@ -143,6 +145,7 @@ export const DEFAULT_LIMITS: ReplicaLimits = {
   backoffMinMs: 100,
   backoffMaxMs: 5_000,
   watchedPairsMax: 1_000,
+  watchScanRows: 4_096,
   hashEveryOps: 1_000,
   overlayRowsMax: 2048,
   overlayOpsMax: 128,

@@ -1,26 +1,26 @@
 // What a member tells those who watch key-value pairs: the pairs that the log names since the place that the watcher
 // knows, as they are after the last applied op. Every member applies the same ops in the same order, so any of them can
-// answer, and one that lags only answers later. If the log no longer reaches back far enough, the watcher must read
-// everything again (`isReset`).
-import { isKvEntryKey, isPairUnder, kvEntryKey, nameOf, namespaceOf } from '../../sharding/entry-key.ts';
+// answer, and one that lags only answers later. If the log no longer reaches back far enough, or is another log than
+// the watcher knows, it must read everything again (`isReset`).
+import { isKvEntryKey, isPairUnder, nameOf } from '../../sharding/entry-key.ts';
 import type { Command } from '../state/commands.ts';
 import { etagOf } from '../state/etag.ts';
 import { isAdmitted } from '../state/incarnations.ts';
 import type { LogEntry } from '../state/log-entry.ts';
-import { readLog, viewstampAt } from '../state/op-log.ts';
-import { readRowHead, readRows } from '../state/overlay.ts';
+import { readLog, timeAt, viewstampAt } from '../state/op-log.ts';
+import { readRows } from '../state/overlay.ts';
+import { appliedPlace, markOf, type Place, placeOf } from '../state/place.ts';
 import type { ReplicaState } from '../state/replica-state.ts';
 import { visibilityOf } from '../state/row-visibility.ts';
 import { bodyBytes } from '../state/sizes.ts';
 import type { ReplicaStore } from '../state/store.ts';
-import { sameViewstamp, type Viewstamp } from '../state/viewstamp.ts';
+import { mayCover, type ScannedPart, scanPart } from './purged-pairs.ts';
 
 /** Most bytes of the log to read for one answer, but for its last part. */
 const LOG_BYTES_MAX = 4 * 1024 * 1024;
 const LOG_PART_BYTES = 512 * 1024;
-/** Most pairs to look at after a purge by tag or namespace. */
-const PURGED_LOOKED_AT_MAX = 4_096;
-const PURGED_PART = 512;
+/** If purges have removed more of the watched pairs, the watcher reads the rest again instead. */
+const PURGED_TOLD_MAX = 4_096;
 /** Larger values are not told with their pair. */
 const VALUE_BYTES_MAX = 16 * 1024;
 /** The watcher hears after so many ops where the log is, even if nothing concerns it. The log keeps many more. */
@@ -32,7 +32,7 @@ export interface WatchQuestion {
   readonly room: string;
   readonly prefix: string;
   /** The watcher knows the state up to here; null = it knows no place in this log. */
-  readonly since: Viewstamp | null;
+  readonly since: Place | null;
   /** The watcher has seen pairs as they were after this op, so an older state would be no answer. */
   readonly atLeast: number;
 }
@@ -41,7 +41,15 @@ export interface WatchQuestion {
 export interface OpenQuestion {
   readonly question: WatchQuestion;
   /** Nothing that the log names up to here concerns the watcher. `ChangeLook` moves it on. At first: `since`. */
-  lookedUpTo: Viewstamp | null;
+  lookedUpTo: Place | null;
+  /** Set while the pairs that purges have removed are looked for. Then the member must look again by itself. */
+  scan?: Scan | undefined;
+}
+
+interface Scan {
+  readonly named: Named;
+  readonly purged: Set<string>;
+  after: string | null;
 }
 
 type PairNow =
@@ -60,9 +68,9 @@ export type WatchedPair = PairNow & { readonly changedAt: number };
 
 export interface Changes {
   /** As in the question. */
-  readonly since: Viewstamp | null;
+  readonly since: Place | null;
   /** All that the log names up to here is told. */
-  readonly at: Viewstamp;
+  readonly at: Place;
   /** The pairs are told as they were after this op. */
   readonly shows: number;
   readonly isReset: boolean;
@@ -85,7 +93,7 @@ interface Named {
   /** With the last op that names each. */
   readonly keys: ReadonlyMap<string, number>;
   readonly purges: Extract<Command, { type: 'purge' }>['selector'][];
-  readonly upTo: Viewstamp;
+  readonly upTo: Place;
 }
 
 /**
@@ -96,6 +104,7 @@ export class ChangeLook {
   readonly #store: ReplicaStore;
   readonly #named = new Map<number, Named>();
   readonly #pairs = new Map<string, PairNow & { readonly writtenAt: number }>();
+  readonly #parts = new Map<string, ScannedPart>();
 
   constructor(state: ReplicaState, store: ReplicaStore) {
     this.#state = state;
@@ -105,28 +114,32 @@ export class ChangeLook {
   /** null: the question stays open. O(ops since, and pairs told). */
   answer(open: OpenQuestion): Changes | null {
     const { room, prefix, since, atLeast } = open.question;
-    const from = open.lookedUpTo;
-    const { head, isInstalling, identity, appliedView } = this.#state;
+    const { lookedUpTo: from, scan: begun } = open;
+    open.scan = undefined;
+    const { head, isInstalling } = this.#state;
     if (!isAdmitted(this.#state) || isInstalling || head.applied < atLeast) return null;
     const reset: Changes = {
       since,
-      at: { view: appliedView, op: head.applied },
+      at: appliedPlace(this.#state),
       shows: head.applied,
       isReset: true,
       pairs: [],
     };
     if (since === null || from === null) return reset;
-    // Only a storage without copies can have been set back to before what it has told.
-    if (head.applied < since.op) return identity.memberCount === 1 ? reset : null;
-    const known = viewstampAt(this.#state, this.#store, from.op);
-    if (known === undefined || !sameViewstamp(known, from)) return reset;
-    if (head.applied === from.op) return null;
-    const { keys, purges, upTo } = this.#namedSince(from);
+    if (!this.#isInLog(from)) return reset;
+    if (head.applied <= from.op) return null;
+    const named = begun?.named ?? this.#namedSince(from);
+    const { keys, purges, upTo } = named;
     const concerned = new Map([...keys].filter(([key]) => isPairUnder(key, room, prefix)));
     if (purges.some((selector) => mayCover(selector, room))) {
-      const purged = this.#purgedPairs(room, prefix);
-      if (purged === null) return reset;
-      for (const key of purged) concerned.set(key, upTo.op);
+      const scan = begun ?? { named, purged: new Set(), after: null };
+      this.#scanOn(scan, open.question, from);
+      if (scan.purged.size > PURGED_TOLD_MAX) return reset;
+      if (scan.after !== null) {
+        open.scan = scan;
+        return null;
+      }
+      for (const key of scan.purged) concerned.set(key, upTo.op);
     }
     const pairs = [...concerned].flatMap(([key, op]): WatchedPair[] => {
       const { writtenAt, ...pair } = this.#pair(key);
@@ -145,7 +158,28 @@ export class ChangeLook {
     };
   }
 
-  #namedSince(since: Viewstamp): Named {
+  /** Whether this log has the place, and not merely another entry of the same view and op. */
+  #isInLog({ view, op, mark }: Place): boolean {
+    const { head } = this.#state;
+    if (viewstampAt(this.#state, this.#store, op)?.view !== view) return false;
+    // Code that makes no marks has seen no op since `timedFrom`, unless it was one of another log.
+    if (mark === undefined) return head.timedFrom === 0 || op < head.timedFrom;
+    const t = op === head.applied ? head.appliedT : timeAt(this.#state, this.#store, op);
+    return op === 0 || (t !== undefined && markOf(t) === mark);
+  }
+
+  #scanOn(scan: Scan, { room, prefix }: WatchQuestion, from: Place): void {
+    const { named, after } = scan;
+    const id = JSON.stringify([room, prefix, from.op, named.upTo.op, after]);
+    const part =
+      this.#parts.get(id) ??
+      scanPart(this.#state, this.#store, { room, prefix, purges: named.purges, after });
+    this.#parts.set(id, part);
+    for (const key of part.purged) scan.purged.add(key);
+    scan.after = part.after;
+  }
+
+  #namedSince(since: Place): Named {
     const seen = this.#named.get(since.op);
     if (seen !== undefined) return seen;
     const state = this.#state;
@@ -159,7 +193,7 @@ export class ChangeLook {
       for (const entry of readLog(state, store, upTo.op + 1, LOG_PART_BYTES)) {
         if (entry.op > applied || keys.size >= watchedPairsMax) break;
         noteNames(entry, keys, purges);
-        upTo = { view: entry.view, op: entry.op };
+        upTo = placeOf(entry);
       }
       bytes += LOG_PART_BYTES;
     }
@@ -193,40 +227,6 @@ export class ChangeLook {
     this.#pairs.set(key, pair);
     return pair;
   }
-
-  /**
-   * Pairs that a purge has made useless. They are stored until the primary removes them, which the log names. null: there
-   * are too many pairs to look at.
-   */
-  #purgedPairs(room: string, prefix: string): string[] | null {
-    const state = this.#state;
-    const store = this.#store;
-    const { overlay, head } = state;
-    // One that has expired may be purged as well.
-    const isUseless = (key: string): boolean => {
-      const row = readRowHead(overlay, store, { key, variant: '' });
-      return row !== undefined && visibilityOf(overlay, store, row, head.appliedT).type !== 'live';
-    };
-    const keys = new Set<string>();
-    for (const key of overlay.rows.keys()) {
-      if (isPairUnder(key, room, prefix)) keys.add(key);
-    }
-    for (let after: string | null = null, looked = 0; ; ) {
-      const stored = store.pairsAfter(room, prefix, after, PURGED_PART);
-      for (const { key } of stored) keys.add(key);
-      const last = stored.at(-1);
-      looked += stored.length;
-      if (last === undefined || stored.length < PURGED_PART) break;
-      if (looked >= PURGED_LOOKED_AT_MAX) return null;
-      after = nameOf(last.key);
-    }
-    return [...keys].filter(isUseless);
-  }
-}
-
-function mayCover(selector: Named['purges'][number], room: string): boolean {
-  if (selector.type === 'tag') return true;
-  return selector.type === 'namespace' && selector.namespace === namespaceOf(kvEntryKey(room, ''));
 }
 
 function noteNames({ op, items }: LogEntry, keys: Map<string, number>, purges: Named['purges']): void {

@@ -3,20 +3,20 @@
 // knows a whole state only where everything that the log names up to that op has been told too. Only such places become
 // bookmarks.
 import type { Bookmark } from '../client/bookmark.ts';
-import { sameViewstamp, type Viewstamp } from '../state/viewstamp.ts';
+import { type Place, samePlace } from '../state/place.ts';
 import type { Changes, WatchedPair, WatchQuestion } from './changes.ts';
 
 type Answer<Pair> = Omit<Changes, 'pairs'> & { readonly pairs: readonly Pair[] };
 
-interface Place {
+interface Progress {
   /** All that the log names up to here was told; null = no place is known. */
-  reached: Viewstamp | null;
+  reached: Place | null;
   /** The newest op whose state was shown. */
   shown: number;
 }
 
 export class WatchProgress {
-  readonly #places: ReadonlyMap<string, Place>;
+  readonly #places: ReadonlyMap<string, Progress>;
 
   /** `known` may lack groups, or name others. */
   constructor(groupIds: readonly string[], known: Bookmark) {
@@ -42,7 +42,7 @@ export class WatchProgress {
     const place = this.#placeOf(groupId);
     const { reached, shown } = place;
     if (isReset) {
-      const isAsked = reached === null || since === null ? reached === since : sameViewstamp(reached, since);
+      const isAsked = reached === null || since === null ? reached === since : samePlace(reached, since);
       if (!isAsked) return null;
     } else if (reached === null || since === null || since.op > reached.op || at.op <= reached.op) {
       return null;
@@ -56,7 +56,7 @@ export class WatchProgress {
 
   /** null: some group has told only a part of what it shows. O(groups). */
   bookmark(): Bookmark | null {
-    const stamps: [string, Viewstamp][] = [];
+    const stamps: [string, Place][] = [];
     for (const [groupId, { reached, shown }] of this.#places) {
       if (reached === null || reached.op < shown) return null;
       stamps.push([groupId, reached]);
@@ -64,7 +64,7 @@ export class WatchProgress {
     return Object.fromEntries(stamps);
   }
 
-  #placeOf(groupId: string): Place {
+  #placeOf(groupId: string): Progress {
     const place = this.#places.get(groupId);
     if (place === undefined) throw new Error(`The watch does not cover the group ${groupId}`);
     return place;

@@ -67,6 +67,7 @@ export class WatchSocket {
   look(instance: Instance, look: ChangeLook): void {
     if (this.open === null || this.isBroken) return;
     const changes = look.answer(this.open);
+    if (this.open.scan !== undefined) instance.tellWatchersSoon(this.cluster.scheduler);
     if (changes === null) return;
     this.open = null;
     this.print(`is told up to op ${changes.at.op} by`);
@@ -78,7 +79,8 @@ export class WatchSocket {
 
   /** What an object keeps in memory about its questions is lost when it sleeps. */
   sleep(): void {
-    if (this.open !== null) this.open.lookedUpTo = this.open.question.since;
+    if (this.open !== null)
+      this.open = { question: this.open.question, lookedUpTo: this.open.question.since };
   }
 
   break(): void {

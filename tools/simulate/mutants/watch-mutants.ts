@@ -2,6 +2,7 @@
 import type { Mutant } from './mutant.ts';
 
 const CHANGES = 'core/replication/watches/changes.ts';
+const PURGED = 'core/replication/watches/purged-pairs.ts';
 const PROGRESS = 'core/replication/watches/watch-progress.ts';
 
 export const WATCH_MUTANTS: readonly Mutant[] = [
@@ -10,7 +11,7 @@ export const WATCH_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: CHANGES,
-        find: 'if (known === undefined || !sameViewstamp(known, from)) return reset;',
+        find: 'if (!this.#isInLog(from)) return reset;',
         replace: '',
       },
     ],
@@ -47,7 +48,11 @@ export const WATCH_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'watchers do not hear of purges by tag',
-    edits: [{ file: CHANGES, find: "if (selector.type === 'tag') return true;", replace: '' }],
+    edits: [{ file: PURGED, find: "if (selector.type === 'tag') return true;", replace: '' }],
+  },
+  {
+    name: 'the scan for purged pairs ends after its first part',
+    edits: [{ file: CHANGES, find: 'scan.after = part.after;', replace: '' }],
   },
   {
     name: 'a slower member sets its watchers back',
@@ -73,7 +78,7 @@ export const WATCH_MUTANTS: readonly Mutant[] = [
     name: 'a watcher takes an older state than it has seen in part',
     edits: [
       { file: PROGRESS, find: 'shows < shown', replace: 'shows < 0' },
-      { file: CHANGES, find: ' || head.applied < atLeast', replace: '' },
+      { file: CHANGES, find: 'head.applied < atLeast', replace: 'head.applied < (since?.op ?? 0 * atLeast)' },
     ],
   },
 ];

@@ -34,7 +34,9 @@ export function drawLimits(profile: ProfileName, chance: Chance, faults: Faults)
     // Some of several commands in one call are refused. Those of one purge fit into an empty queue.
     ...(chance.hits(0.15) ? { queueBytesMax: profile === 'invalidation' ? 1_200 : 400 } : {}),
     // Watchers are told in pieces what has changed.
-    ...(profile === 'core' && chance.hits(0.5) ? { watchedPairsMax: 1 + chance.below(3) } : {}),
+    ...(profile === 'core' && chance.hits(0.5)
+      ? { watchedPairsMax: 1 + chance.below(3), watchScanRows: 2 }
+      : {}),
     ...(profile === 'locks' && { kvBytesMax: ROOM_BYTES }),
     // Young chunks are swept too, also while they are on their way into the log.
     ...(profile === 'core' && chance.hits(0.3) ? { sweepEveryBytes: 1 } : {}),

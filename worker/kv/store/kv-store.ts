@@ -1,15 +1,11 @@
 // One namespace of the key-value store, or one group in it: the only way from HTTP, Redis, Workers KV and the library to
 // the shards. Adapters check keys and sizes by their own limits. Failures are thrown as problems. It does without zod, so
 // that Workers that use the library do not load it.
-import type { Bookmark } from '../../../core/replication/client/bookmark.ts';
-import {
-  type Consistency,
-  LINEARIZABLE,
-  type ReadWish,
-} from '../../../core/replication/client/read-level.ts';
+import { type Bookmark, encodeBookmark } from '../../../core/replication/client/bookmark.ts';
+import type { Consistency, ReadWish } from '../../../core/replication/client/read-level.ts';
 import type { PageEntry } from '../../../core/replication/state/client-requests.ts';
 import { kvEntryKey, kvRoom } from '../../../core/sharding/entry-key.ts';
-import type { ShardMap } from '../../../durable-objects/interfaces/directory.ts';
+import type { ShardGroup, ShardMap } from '../../../durable-objects/interfaces/directory.ts';
 import { shardMapOf } from '../../api/call-object.ts';
 import { Problem } from '../../api/problem.ts';
 import type { Session } from '../../api/session.ts';
@@ -190,7 +186,10 @@ export class KvStore {
     return new Set(keys.map((key) => this.#shardOf(map, key))).size === 1;
   }
 
-  /** Names after `after` in the order of their UTF-8 bytes, merged from all shards, each at its own moment. */
+  /**
+   * Names after `after` in the order of their UTF-8 bytes, merged from all shards, each at its own moment. In a session
+   * that moment is the answer's bookmark, from which a watch tells all that the page lacks.
+   */
   async page(prefix: string, after: string | null, limit: number): Promise<Page> {
     const map = await this.#map();
     const entries: PageEntry[] = [];
@@ -200,6 +199,10 @@ export class KvStore {
       const wanted = { namespace: this.#room, prefix, after: upTo, limit: limit - entries.length };
       const page = await this.#shards.kvPage(map, wanted, this.#wish);
       if (page.type !== 'page') throw failureProblem(page);
+      const [first] = seen;
+      // No one bookmark would be true of both rounds, so the page ends early.
+      if (this.#session && first && encodeBookmark(first) !== encodeBookmark(page.bookmarks)) break;
+      if (this.#wish.level !== 'any') this.#session?.forget(Object.keys(page.bookmarks));
       this.#saw(page.bookmarks);
       seen.push(page.bookmarks);
       entries.push(...page.entries);
@@ -239,16 +242,16 @@ export class KvStore {
     client: Pick<PairWatchParts, 'probesClient' | 'isAuthorized'>,
   ): Promise<PairWatch> {
     const [shards, room, map] = [this.#shards, this.#room, await this.#map()];
-    const newestPlace = async (): Promise<Bookmark> => {
-      const page = await shards.kvPage(map, { namespace: room, prefix, after: null, limit: 1 }, LINEARIZABLE);
-      if (page.type !== 'page') throw failureProblem(page);
-      return page.bookmarks;
+    const newestPlace = async (asked: readonly ShardGroup[]): Promise<Bookmark> => {
+      const places = await shards.newestPlaces(asked);
+      if (places.type !== 'places') throw failureProblem(places);
+      return places.bookmarks;
     };
     const groups = holdersOf(map, room);
-    const since = known ?? (await newestPlace());
+    const since = known ?? (await newestPlace(groups));
     for (const { groupId } of groups) if (since[groupId]) this.#session?.saw(groupId, since[groupId]);
     const parts = { shards, groups, room, prefix, since, newestPlace, map: () => shardMapOf(this.#caller) };
-    const watch = new PairWatch({ ...parts, ...client });
+    const watch = new PairWatch({ ...parts, ...client, isResumed: known !== null });
     signal.addEventListener('abort', () => watch.end());
     await watch.connect().catch((error) => {
       watch.end();

@@ -29,8 +29,10 @@ export interface PairWatchParts {
   readonly room: string;
   readonly prefix: string;
   readonly since: Bookmark;
-  /** The newest place of all groups, which shows every write that was confirmed before. */
-  newestPlace(): Promise<Bookmark>;
+  /** `since` is the client's. */
+  readonly isResumed?: boolean;
+  /** The newest place of the groups, which shows every write that was confirmed before. */
+  newestPlace(groups: readonly ShardGroup[]): Promise<Bookmark>;
   /** The newest map that this isolate knows. */
   map(): Promise<ShardMap>;
   /** The runtime does not report every disconnect, and a closed watch must not count against the shard's limit. */
@@ -48,8 +50,12 @@ interface Told {
 export class PairWatch {
   readonly #parts: PairWatchParts;
   #progress: WatchProgress;
-  readonly #sockets = new Set<WebSocket>();
-  /** At most one for each socket: it is asked again only after its answer was passed on. */
+  readonly #sockets = new Map<WebSocket, ShardGroup>();
+  /** Groups whose newest place is being read. */
+  readonly #verifying = new Set<ShardGroup>();
+  /** Progress that turned out to be beyond the end of a log. */
+  #refuted: WatchProgress | null = null;
+  /** A socket is asked again only after its answer was passed on, or after a reset. */
   readonly #told: Told[] = [];
   #wake = () => {};
   readonly #unsubscribe = onDrain(() => this.end());
@@ -68,6 +74,7 @@ export class PairWatch {
         Promise.any(group.members.map((_, member) => this.#follow(group, member))),
       ),
     );
+    if (this.#parts.isResumed) for (const group of this.#parts.groups) void this.#verify(group);
   }
 
   /** Writes events until the watch or the client ends. */
@@ -79,6 +86,10 @@ export class PairWatch {
     try {
       await write(`retry: ${RETRY_MS}\n${this.#place()}\n`);
       while (!this.#isOver) {
+        if (this.#refuted === this.#progress) {
+          await write(await this.#reset());
+          continue;
+        }
         const told = this.#told.shift();
         if (told === undefined) {
           const news = new Promise<true>((resolve) => {
@@ -91,7 +102,7 @@ export class PairWatch {
         const news = this.#progress.take(group.groupId, answer);
         if (news !== null && isAuthorized && !(await isAuthorized())) break;
         if (news !== null) await write(answer.isReset ? await this.#reset() : this.#events(news));
-        this.#ask(group, socket);
+        if (news === null || !answer.isReset) this.#ask(group, socket);
       }
       await writer.close();
     } catch {
@@ -105,7 +116,7 @@ export class PairWatch {
     this.#isOver = true;
     this.#unsubscribe();
     this.#wake();
-    for (const socket of this.#sockets) socket.close();
+    for (const socket of this.#sockets.keys()) socket.close();
     this.#sockets.clear();
   }
 
@@ -132,7 +143,7 @@ export class PairWatch {
       socket.close();
       return;
     }
-    this.#sockets.add(socket);
+    this.#sockets.set(socket, group);
     socket.addEventListener('message', ({ data }) => {
       this.#told.push({ group, socket, answer: JSON.parse(String(data)) });
       this.#wake();
@@ -151,11 +162,37 @@ export class PairWatch {
     try {
       const { groups } = await this.#parts.map();
       const isSame = groups.some(({ groupId }) => groupId === group.groupId);
-      if (isSame && this.#connects < CONNECTS_MAX) await this.#connectTo(group, member);
-      else this.end();
+      if (isSame && this.#connects < CONNECTS_MAX) {
+        await this.#connectTo(group, member);
+        void this.#verify(group);
+      } else this.end();
     } catch {
       await this.#again(group, member, Math.min(2 * pauseMs, RECONNECT_MS_MAX));
     }
+  }
+
+  /**
+   * A member cannot tell a place beyond its log from one that it has yet to reach, and stays silent. If the whole group
+   * has not reached it, its storage was put back.
+   */
+  async #verify(group: ShardGroup): Promise<void> {
+    if (this.#verifying.has(group)) return;
+    this.#verifying.add(group);
+    while (!this.#isOver) {
+      const progress = this.#progress;
+      const { atLeast } = progress.question(group.groupId);
+      this.#connects += 1;
+      const newest = await this.#parts.newestPlace([group]).catch(() => null);
+      if (newest !== null) {
+        if ((newest[group.groupId]?.op ?? 0) < atLeast && progress === this.#progress)
+          this.#refuted = progress;
+        this.#wake();
+        break;
+      }
+      if (this.#connects < CONNECTS_MAX) await sleep(RECONNECT_MS_MAX);
+      else this.end();
+    }
+    this.#verifying.delete(group);
   }
 
   #ask({ groupId }: ShardGroup, socket: WebSocket): void {
@@ -179,7 +216,9 @@ export class PairWatch {
   async #reset(): Promise<string> {
     for (;;) {
       try {
-        this.#progress = this.#from(await this.#parts.newestPlace());
+        this.#progress = this.#from(await this.#parts.newestPlace(this.#parts.groups));
+        // Open questions may name places that their members will never reach.
+        for (const [socket, group] of this.#sockets) this.#ask(group, socket);
         return `${event('reset', {}) + this.#place()}\n`;
       } catch {
         if (this.#isOver) return '';

@@ -157,6 +157,20 @@ describe('a watch', () => {
     watch.end();
   });
 
+  it('begins anew if a member comes back and the whole group is behind what was told', async () => {
+    const { watch, member, tell, read } = start();
+    await watch.connect();
+    tell();
+    await read();
+    member(0).tell(80);
+    await read();
+    member(1).break();
+    await vi.advanceTimersByTimeAsync(100);
+    expect(await read()).toBe('event: reset\ndata: {}\nid: b1.g~0~1y\n\n');
+    for (const index of [0, 1, 2]) expect(member(index).questions.at(-1)).toMatchObject({ atLeast: 70 });
+    watch.end();
+  });
+
   it('ends when another group has taken the place of its own', async () => {
     const { watch, member, tell, read, remap } = start();
     await watch.connect();

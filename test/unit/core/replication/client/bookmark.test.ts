@@ -8,9 +8,11 @@ import {
   encodeBookmark,
   mergeBookmarks,
 } from '../../../../../core/replication/client/bookmark.ts';
-import { compareViewstamps } from '../../../../../core/replication/state/viewstamp.ts';
 
-const stamp = fc.record({ view: fc.nat(), op: fc.nat({ max: 2 ** 50 }) });
+const stamp = fc.record(
+  { view: fc.nat(), op: fc.nat({ max: 2 ** 50 }), mark: fc.nat({ max: 36 ** 4 - 1 }) },
+  { requiredKeys: ['view', 'op'] },
+);
 const bookmark = fc.dictionary(fc.string({ minLength: 1, maxLength: 20, unit: 'binary' }), stamp, {
   maxKeys: 8,
 });
@@ -37,16 +39,34 @@ describe('a bookmark', () => {
         for (const [group, at] of Object.entries(merged)) {
           for (const known of [a, b]) {
             const own = Object.hasOwn(known, group) ? known[group] : undefined;
-            if (own !== undefined) expect(compareViewstamps(at, own)).toBeGreaterThanOrEqual(0);
+            if (own !== undefined) expect(at.op).toBeGreaterThanOrEqual(own.op);
           }
         }
       }),
     );
   });
 
-  it('a newer view wins over a higher op', () => {
+  it('a view from before a restore does not keep the session at a lower op', () => {
     const merged = mergeBookmarks({ g: { view: 1, op: 5 } }, { g: { view: 0, op: 900 } });
-    expect(merged).toEqual({ g: { view: 1, op: 5 } });
+    expect(merged).toEqual({ g: { view: 0, op: 900 } });
+  });
+
+  it('a bookmark of as many groups as there may be is accepted', () => {
+    const place = { view: 1_000, op: 2_000_000_000, mark: 7 };
+    const given = Object.fromEntries(
+      Array.from({ length: 512 }, (_, i) => [`m2-${`${i}`.padStart(16, 'f')}`, place]),
+    );
+    expect(decodeBookmark(encodeBookmark(given))).toEqual({ type: 'bookmark', bookmark: given });
+  });
+
+  it('marks look like a group to older code, and count no more once that has rewritten the bookmark', () => {
+    expect(encodeBookmark({ g: { view: 0, op: 5, mark: 37 }, h: { view: 0, op: 1 } })).toBe(
+      'b1.g~0~5.h~0~1.!0011----~0~0',
+    );
+    expect(decodeBookmark('b1.!0011~0~0.g~0~6')).toEqual({
+      type: 'bookmark',
+      bookmark: { g: { view: 0, op: 6 } },
+    });
   });
 
   it('a bookmark may be empty', () => {

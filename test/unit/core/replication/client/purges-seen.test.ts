@@ -5,7 +5,9 @@ import { atLeast, type ReadNeed } from '../../../../../core/replication/client/r
 import type { Viewstamp } from '../../../../../core/replication/state/viewstamp.ts';
 
 const early = { view: 1, op: 9 };
-const late = { view: 2, op: 3 };
+const late = { view: 2, op: 13 };
+/** From before a storage was put back. */
+const foreign = { view: 7, op: 3 };
 
 describe('atLeast', () => {
   it.each<[ReadNeed, Viewstamp | null, ReadNeed]>([
@@ -16,6 +18,7 @@ describe('atLeast', () => {
     [{ level: 'session', seen: early }, null, { level: 'session', seen: early }],
     [{ level: 'session', seen: early }, late, { level: 'session', seen: late }],
     [{ level: 'session', seen: late }, early, { level: 'session', seen: late }],
+    [{ level: 'session', seen: foreign }, late, { level: 'session', seen: late }],
   ])('of %j after a purge at %j is %j', (need, purge, expected) => {
     expect(atLeast(need, purge)).toEqual(expected);
   });

@@ -1,6 +1,8 @@
 // What a member tells watchers, and how they add it up.
+
 import { describe, expect, it } from 'vitest';
 import type { Command } from '../../../../../core/replication/state/commands.ts';
+import { appliedPlace } from '../../../../../core/replication/state/place.ts';
 import type { Viewstamp } from '../../../../../core/replication/state/viewstamp.ts';
 import {
   ChangeLook,
@@ -13,7 +15,7 @@ import { httpEntryKey, kvEntryKey, kvRoom } from '../../../../../core/sharding/e
 import { put, Solo } from '../../../../support/solo.ts';
 
 const key = (name: string) => kvEntryKey('ns', name);
-const placeOf = ({ state }: Solo): Viewstamp => ({ view: state.appliedView, op: state.head.applied });
+const placeOf = ({ state }: Solo): Viewstamp => appliedPlace(state);
 const questionOf = (since: Viewstamp | null, more: Partial<WatchQuestion> = {}): OpenQuestion => ({
   question: { room: 'ns', prefix: '', since, atLeast: 0, ...more },
   lookedUpTo: since,
@@ -105,8 +107,30 @@ describe('what a member tells a watcher', () => {
     expect(answer(solo, questionOf(since))).toMatchObject(reset);
     expect(answer(solo, questionOf(null))).toMatchObject(reset);
     expect(answer(solo, questionOf({ ...placeOf(solo), view: 7 }))).toMatchObject(reset);
-    // Only a storage without copies can have forgotten what it told.
-    expect(answer(solo, questionOf({ view: 0, op: 1_000 }))).toMatchObject(reset);
+  });
+
+  it('to begin anew if its storage was put back and has reached the same op again', () => {
+    const lost = written();
+    const restored = new Solo();
+    restored.now += 5_000;
+    for (const name of ['x', 'y']) restored.command(put(key(name), name));
+    expect(answer(restored, questionOf(lost.since))).toMatchObject({ isReset: true });
+    // So does a bookmark without a mark, unless its op is older than the code that makes them.
+    expect(answer(restored, questionOf({ view: 0, op: 1 }))).toMatchObject({ isReset: true });
+    expect(namesOf(answer(restored, questionOf({ view: 0, op: 0 })))).toEqual(['x', 'y']);
+  });
+
+  it('exactly what a purge removed of more pairs than it looks at in one turn', () => {
+    const solo = new Solo({ limits: { watchScanRows: 3 } });
+    for (const name of 'abcdefgh') solo.command(put(key(name), name, { tags: name === 'h' ? ['t'] : ['u'] }));
+    const open = questionOf(placeOf(solo));
+    const purgeAndLook = (tag: string) => {
+      solo.command({ type: 'purge', selector: { type: 'tag', tag } });
+      return [1, 2, 3].map(() => [namesOf(answer(solo, open)), open.scan !== undefined]);
+    };
+    const scanning = [undefined, true];
+    expect(purgeAndLook('other')).toEqual([scanning, scanning, [undefined, false]]);
+    expect(purgeAndLook('t')).toEqual([scanning, scanning, [['-h'], false]]);
   });
 
   it('nothing older than what the watcher has seen of any member', () => {

@@ -1,0 +1,55 @@
+// Finds the watched pairs that purges have removed. A purge names no pair and there is no index by tag, so all watched
+// pairs are looked at, a limited number at a time. One that is discarded before the scan reaches it is not missed: the
+// log names it then.
+import { isPairUnder, kvEntryKey, namespaceOf } from '../../sharding/entry-key.ts';
+import type { PurgeSelector } from '../state/commands.ts';
+import { readRowHead } from '../state/overlay.ts';
+import type { ReplicaState } from '../state/replica-state.ts';
+import { visibilityOf } from '../state/row-visibility.ts';
+import type { ReplicaStore } from '../state/store.ts';
+
+export interface PurgeScan {
+  readonly room: string;
+  readonly prefix: string;
+  readonly purges: readonly PurgeSelector[];
+  /** The key of the last stored row that was looked at; null = none yet. */
+  readonly after: string | null;
+}
+
+export interface ScannedPart {
+  readonly purged: readonly string[];
+  /** Where the next part begins; null = there is none. */
+  readonly after: string | null;
+}
+
+export function mayCover(selector: PurgeSelector, room: string): boolean {
+  if (selector.type === 'tag') return true;
+  return selector.type === 'namespace' && selector.namespace === namespaceOf(kvEntryKey(room, ''));
+}
+
+/** O(`watchScanRows`), and for the first part O(rows in memory). */
+export function scanPart(
+  { overlay, head, limits }: ReplicaState,
+  store: ReplicaStore,
+  { room, prefix, purges, after }: PurgeScan,
+): ScannedPart {
+  const tags = new Set(purges.flatMap((selector) => (selector.type === 'tag' ? [selector.tag] : [])));
+  const coversAll = purges.some((selector) => selector.type === 'namespace' && mayCover(selector, room));
+  const isCovered = (row: { readonly tags: readonly string[] }): boolean =>
+    coversAll || row.tags.some((tag) => tags.has(tag));
+  // One that has expired may be purged as well.
+  const isPurged = (key: string): boolean => {
+    const row = readRowHead(overlay, store, { key, variant: '' });
+    if (row === undefined || !isCovered(row)) return false;
+    return visibilityOf(overlay, store, row, head.appliedT).type !== 'live';
+  };
+  const limit = limits.watchScanRows;
+  const stored = store.pairsByKey({ namespace: room, prefix, after, limit, eagerBytes: 0 });
+  // Rows in memory come first, since they may be stored behind the scan later.
+  const inMemory =
+    after === null ? [...overlay.rows.keys()].filter((key) => isPairUnder(key, room, prefix)) : [];
+  return {
+    purged: [...inMemory, ...stored.filter(isCovered).map(({ key }) => key)].filter(isPurged),
+    after: stored.length < limit ? null : (stored.at(-1)?.key ?? null),
+  };
+}
