@@ -27,13 +27,22 @@ export interface ShardLines {
 
 export interface LinesRoom {
   readonly turn: FeedRoom;
+  /** After a turn that did not reach the end of the log: more than a busy group writes between two turns. */
+  readonly catchUp: FeedRoom;
   readonly turns: number;
   /** Exceeded by one turn at most. */
   readonly characters: number;
 }
 
 /** A turn takes about a millisecond. */
-const ROOM: LinesRoom = { turn: { rows: 64, bytes: 256 * 1024 }, turns: 64, characters: 2 * 1024 * 1024 };
+const ROOM: LinesRoom = {
+  turn: { rows: 32, bytes: 256 * 1024 },
+  catchUp: { rows: 512, bytes: 1024 * 1024 },
+  turns: 128,
+  characters: 2 * 1024 * 1024,
+};
+/** A write takes several turns of the event loop. With this pause, it waits for few turns of the export. */
+const PAUSE_BESIDE_WRITES_MS = 3;
 
 /** How long a caller waits for one member. */
 export const LINES_TRY_MS = 4_000;
@@ -47,6 +56,8 @@ export class ShardLinesCollector {
   /** The last copy with the whole log applied, and of which state it is. */
   #whole: { readonly of: string; readonly state: ReplicaState } | null = null;
   #text = '';
+  #lags = false;
+  #sawWrites = false;
   #turns = 0;
   #startedAt: number | null = null;
   #starts = 0;
@@ -58,9 +69,15 @@ export class ShardLinesCollector {
     this.#room = room;
   }
 
+  /** Before the next turn. */
+  get pauseMs(): number {
+    return this.#sawWrites && !this.#lags ? PAUSE_BESIDE_WRITES_MS : 0;
+  }
+
   /** Call it between steps until it returns the lines. 'behind': another member must be asked. */
   turn(state: ReplicaState, store: ReplicaStore, nowMs: number): ShardLines | 'more' | 'behind' {
-    const page = feedPage(this.#shown(state, store, nowMs), store, this.#cursor, this.#room.turn, nowMs);
+    const shown = this.#shown(state, store, nowMs);
+    const page = feedPage(shown, store, this.#cursor, this.#room[this.#lags ? 'catchUp' : 'turn'], nowMs);
     if (page === null) return 'behind';
     const { cursor, isCurrent } = page;
     const { shard, groupId } = state.identity;
@@ -71,6 +88,8 @@ export class ShardLinesCollector {
       if (item.type === 'pair' && !item.isChange && line !== '') this.#pairs += 1;
       if (item.type === 'start') [this.#starts, this.#pairs] = [this.#starts + 1, 0];
     }
+    this.#lags = cursor.at.op < cursor.shows;
+    this.#sawWrites ||= this.#cursor !== null && this.#cursor.shows < cursor.shows;
     this.#cursor = cursor;
     this.#turns += 1;
     this.#startedAt ??= nowMs;

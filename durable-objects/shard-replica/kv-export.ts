@@ -24,6 +24,6 @@ export async function exportKv(
     const lines = collector.turn(state, store, Date.now());
     if (lines === 'behind') return { type: 'not-ready', reason: 'behind' };
     if (lines !== 'more') return lines;
-    await new Promise((resolve) => setTimeout(resolve, 0));
+    await new Promise((resolve) => setTimeout(resolve, collector.pauseMs));
   }
 }

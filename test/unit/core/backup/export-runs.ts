@@ -45,7 +45,7 @@ export async function runExport(seed: number, Collector: typeof ShardLinesCollec
   };
   goOn(30);
   const turn = { rows: 1 + below(8), bytes: random.next() < 0.5 ? 12 : 4_000 };
-  const room = { turn, turns: 1 + below(3), characters: 1_000 };
+  const room = { turn, catchUp: turn, turns: 1 + below(3), characters: 1_000 };
   const busyRatio = turn.bytes < 100 ? 0.1 : 0.5;
   const expected: Record<string, { readonly expiresAt?: number | undefined }> = {};
   let part = sealed(firstDraft(shards, {}, 'any', 0));

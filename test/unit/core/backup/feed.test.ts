@@ -11,6 +11,7 @@ import {
   nextLines,
 } from '../../../../core/backup/export-parts.ts';
 import { ShardLinesCollector } from '../../../../core/backup/shard-lines.ts';
+import { feedPage } from '../../../../core/replication/reads/feed.ts';
 import { kvEntryKey } from '../../../../core/sharding/entry-key.ts';
 import { repository } from '../../../../local/support/repository.ts';
 import { put, Solo } from '../../../support/solo.ts';
@@ -131,17 +132,48 @@ describe('an export from a member that is cut off', () => {
 });
 
 describe('a member that collects lines', () => {
+  const room = {
+    turn: { rows: 1, bytes: 9_000 },
+    catchUp: { rows: 4, bytes: 9_000 },
+    turns: 5,
+    characters: 9_000,
+  };
+
+  it('pauses beside writes, but not while it is behind them', () => {
+    const solo = new Solo();
+    for (const name of 'abcdefgh') solo.command(put(kvEntryKey('app', name), '{}'));
+    const collector = new ShardLinesCollector(null, 'linearizable', room);
+    const pausesAfter = (writes: number) => {
+      for (let n = 0; n < writes; n++) solo.command(put(kvEntryKey('a', `${n}`), '{}'));
+      collector.turn(solo.state, solo.store, solo.now);
+      return collector.pauseMs > 0;
+    };
+    expect([0, 0, 4, 0].map(pausesAfter)).toEqual([false, false, false, true]);
+  });
+
   it.each([
     [1, 5],
     [300, 3],
   ])('with %i ms between its turns answers after %i of them', (pauseMs, turns) => {
     const solo = new Solo();
     for (const name of 'abcdefgh') solo.command(put(kvEntryKey('app', name), '{}'));
-    const room = { turn: { rows: 1, bytes: 1_000 }, turns: 5, characters: 1_000 };
     const collector = new ShardLinesCollector(null, 'linearizable', room);
     const turn = () => collector.turn(solo.state, solo.store, solo.now);
     let lines = turn();
     for (; lines === 'more'; lines = turn()) solo.now += pauseMs;
     expect(lines).toMatchObject({ pairs: turns, isCurrent: false });
+  });
+});
+
+describe('the feed', () => {
+  it('starts over at a purge whose stamp has been forgotten', () => {
+    const solo = new Solo();
+    const room = { rows: 10, bytes: 1_000 };
+    const { cursor = null } = feedPage(solo.state, solo.store, null, room, solo.now) ?? {};
+    solo.command({ type: 'purge', selector: { type: 'tag', tag: 'old' } });
+    const next = () => feedPage(solo.state, solo.store, cursor, room, solo.now)?.items;
+    expect(next()).toEqual([{ type: 'purge', scope: 'tag:old' }]);
+    solo.store.write([{ type: 'forgetInvalidations', upTo: solo.state.log.last, beforeT: Infinity }]);
+    expect(next()).toEqual([{ type: 'start' }]);
   });
 });
