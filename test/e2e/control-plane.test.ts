@@ -847,6 +847,7 @@ describe('openapi.json', () => {
     expect(Object.keys(described.components.schemas.Config?.properties ?? {}).sort()).toEqual([
       'accessLog',
       'alerts',
+      'backup',
       'cache',
       'l1',
       'pools',
