@@ -1,8 +1,8 @@
 // A bookmark names what a session has seen: the last op of each group it used. Clients send back the last one they
 // got, without reading it, and each answer adds to it. Its text is `b1.` and then `GROUP~VIEW~OP`, joined by `.`,
-// with group ids percent-encoded and numbers in base 36, so it can stand in a header field. The marks of all
-// places follow as `!MARKS~0~0`, which code that knows no marks takes for a group that is gone.
-import { MARK_DIGITS, type Place } from '../state/place.ts';
+// with group ids percent-encoded and numbers in base 36, so it can stand in a header field. A place's mark
+// follows its group as `!MARK`. Code that knows no marks takes that for a group that is gone, which is safe.
+import type { Place } from '../state/place.ts';
 
 export type Bookmark = Readonly<Record<string, Place>>;
 
@@ -16,18 +16,17 @@ export const BOOKMARK_LENGTH_MAX = 20_480;
 const VERSION = 'b1';
 const GROUP = /^[A-Za-z0-9_%!'()*-]+$/;
 const PLAIN_GROUP = /^[A-Za-z0-9_-]+$/;
-const MARKS = /^!([0-9a-z-]+)~0~0$/;
-const NO_MARK = '-'.repeat(MARK_DIGITS);
+const MARKED = /^(.+)!([0-9a-z]{1,10})$/;
 const NUMBER = /^(0|[1-9a-z][0-9a-z]{0,9})$/;
 
 /** Groups are in code-unit order, so equal bookmarks give equal texts. O(groups log groups). */
 export function encodeBookmark(bookmark: Bookmark): string {
-  const groups = Object.entries(bookmark).sort(([a], [b]) => (a < b ? -1 : 1));
-  const parts = groups.map(
-    ([group, { view, op }]) => `${nameOf(group)}~${view.toString(36)}~${op.toString(36)}`,
-  );
-  const marks = groups.map(([, { mark }]) => mark?.toString(36).padStart(MARK_DIGITS, '0') ?? NO_MARK);
-  if (marks.some((mark) => mark !== NO_MARK)) parts.push(`!${marks.join('')}~0~0`);
+  const parts = Object.entries(bookmark)
+    .sort(([a], [b]) => (a < b ? -1 : 1))
+    .map(([group, { view, op, mark }]) => {
+      const marked = mark === undefined ? '' : `!${mark.toString(36)}`;
+      return `${nameOf(group)}${marked}~${view.toString(36)}~${op.toString(36)}`;
+    });
   return [VERSION, ...parts].join('.');
 }
 
@@ -45,15 +44,14 @@ export function decodeBookmark(text: string): BookmarkReading {
     return { type: 'refused', reason: /^b\d+$/.test(version ?? '') ? 'unknown-version' : 'malformed' };
   }
   const groups = new Map<string, Place>();
-  // Older code may have moved the marks, or added groups that have none.
-  const named = parts.filter((part) => !MARKS.test(part));
-  const marks = MARKS.exec(parts.at(-1) ?? '')?.[1] ?? '';
-  for (const [i, part] of named.entries()) {
+  for (const part of parts) {
     const read = readGroup(part);
-    if (read === null || groups.has(read.group)) return { type: 'refused', reason: 'malformed' };
-    const mark = marks.slice(i * MARK_DIGITS, (i + 1) * MARK_DIGITS);
-    const isMarked = marks.length === named.length * MARK_DIGITS && !mark.includes('-');
-    groups.set(read.group, isMarked ? { ...read.stamp, mark: Number.parseInt(mark, 36) } : read.stamp);
+    if (read === null) return { type: 'refused', reason: 'malformed' };
+    const known = groups.get(read.group);
+    // Code that knows no marks may have added the group a second time.
+    const isRepeated = known !== undefined && known.mark === undefined && read.stamp.mark === undefined;
+    if (isRepeated) return { type: 'refused', reason: 'malformed' };
+    if (known === undefined || isLater(read.stamp, known)) groups.set(read.group, read.stamp);
   }
   return { type: 'bookmark', bookmark: Object.fromEntries(groups) };
 }
@@ -81,8 +79,10 @@ function readGroup(part: string): { group: string; stamp: Place } | null {
   if (!GROUP.test(name) || !NUMBER.test(view) || !NUMBER.test(op)) return null;
   const stamp = { view: Number.parseInt(view, 36), op: Number.parseInt(op, 36) };
   if (!Number.isSafeInteger(stamp.view) || !Number.isSafeInteger(stamp.op)) return null;
+  const [, group = name, mark] = MARKED.exec(name) ?? [];
   try {
-    return { group: decodeURIComponent(name), stamp };
+    const marked = mark === undefined ? stamp : { ...stamp, mark: Number.parseInt(mark, 36) };
+    return { group: decodeURIComponent(group), stamp: marked };
   } catch {
     return null;
   }

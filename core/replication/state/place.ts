@@ -9,7 +9,7 @@ export interface Place extends Viewstamp {
 }
 
 /** A mark has so many digits in base 36. A bookmark has one for each group, and must fit a header. */
-export const MARK_DIGITS = 4;
+const MARK_DIGITS = 4;
 
 export function markOf(t: number): number {
   return t % 36 ** MARK_DIGITS;

@@ -59,11 +59,11 @@ describe('a bookmark', () => {
     expect(decodeBookmark(encodeBookmark(given))).toEqual({ type: 'bookmark', bookmark: given });
   });
 
-  it('marks look like a group to older code, and count no more once that has rewritten the bookmark', () => {
+  it('a mark is part of the name to older code, which may add the group again', () => {
     expect(encodeBookmark({ g: { view: 0, op: 5, mark: 37 }, h: { view: 0, op: 1 } })).toBe(
-      'b1.g~0~5.h~0~1.!0011----~0~0',
+      'b1.g!11~0~5.h~0~1',
     );
-    expect(decodeBookmark('b1.!0011~0~0.g~0~6')).toEqual({
+    expect(decodeBookmark('b1.g~0~6.g!11~0~5')).toEqual({
       type: 'bookmark',
       bookmark: { g: { view: 0, op: 6 } },
     });
