@@ -94,7 +94,9 @@ function pairLine(row: Row, isChange: boolean, wallTime: (t: number) => number):
     ...addressOf(key),
     changed: isChange || undefined,
     tags: tags.length === 0 ? undefined : tags,
-    expiresAt: expireAt === null ? undefined : Math.ceil(wallTime(expireAt)),
+    // Redis clients write the largest safe integer for "never", and the clock's lead comes on top.
+    expiresAt:
+      expireAt === null ? undefined : Math.min(Math.ceil(wallTime(expireAt)), Number.MAX_SAFE_INTEGER),
     hold: isHeld,
     ...(body.type === 'inline' ? valueText(body.bytes) : { bytes: body.bytes }),
   });

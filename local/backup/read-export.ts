@@ -133,7 +133,8 @@ class LineReader {
       throw this.#invalid('it is not JSON');
     }
     const problem = this.#problemOf(line);
-    if (problem !== null) throw this.#invalid(problem);
+    if (problem !== null)
+      throw this.#invalid('key' in line ? `${problem} (key ${JSON.stringify(line.key)})` : problem);
     return line as unknown as ExportLine;
   }
 

@@ -102,6 +102,7 @@ describe('a deployment with every kind of data', () => {
     await call(source, 'binding/put', 'described', 'text', { metadata: { by: ['me'] } });
     await redis(source, [
       ['HSET', 'hash', 'a', '1'],
+      ['PEXPIREAT', 'hash', Number.MAX_SAFE_INTEGER],
       ['RPUSH', 'list', 'a', 'b'],
       ['SADD', 'set', 'a'],
       ['ZADD', 'sorted', 1.5, 'a'],
