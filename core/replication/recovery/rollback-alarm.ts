@@ -81,11 +81,14 @@ export function noticeRollback(step: Step, answer: MessageBody): boolean {
   const { state, store } = step;
   const { view, log } = state;
   const end = 'end' in answer && answer.type !== 'snapshotPart' ? answer.end : undefined;
-  const isRolledBack =
+  const commit = answer.type === 'prepareOk' || answer.type === 'learnt' ? answer.commit : 0;
+  const op = Math.max(log.last.op, commit, end?.op ?? 0);
+  const isForked =
     end === undefined
       ? answer.type === 'refuse' && answer.reason === 'rolled-back'
-      : end.op > log.last.op || (timeAt(state, store, end.op) ?? end.t) !== end.t;
-  if (isRolledBack) forsake(step, { view, op: end?.op ?? log.last.op });
+      : (timeAt(state, store, end.op) ?? end.t) !== end.t;
+  const isRolledBack = isForked || op > log.last.op;
+  if (isRolledBack) forsake(step, { view, op });
   return isRolledBack;
 }
 

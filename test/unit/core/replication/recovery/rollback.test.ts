@@ -1,6 +1,7 @@
 // A primary whose disk was set back while the whole group was down, so that no member remembers how far it had come.
 import { describe, expect, it } from 'vitest';
 import { ScriptedGroup } from '../../../../support/scripted-group.ts';
+import { Solo } from '../../../../support/solo.ts';
 
 const ALL = ['A', 'B', 'C'] as const;
 
@@ -42,6 +43,17 @@ describe.each([1, 3])('a primary that was set back by %i entries', (lost) => {
     group.run(ALL);
     expect(ALL.map((name) => group.read(name, 'any')())).toEqual(['new', 'new', 'new']);
   });
+});
+
+it.each([
+  [1, false],
+  [2, true],
+])('a primary with one entry hears of a commit of %i, and gives up: %s', (commit, isForsaken) => {
+  const primary = new Solo({ members: 3 });
+  primary.ask({ type: 'command', reqId: 'r', command: { type: 'purge', selector: { type: 'all' } } });
+  expect(primary.state.log.last.op).toBe(1);
+  primary.hear(1, { type: 'prepareOk', op: 1, commit });
+  expect(primary.state.loss.isForsaken).toBe(isForsaken);
 });
 
 it('a primary that has only restarted goes on', () => {
