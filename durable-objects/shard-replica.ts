@@ -4,8 +4,10 @@
 import { free } from '../core/cache/segments.ts';
 import type { Offer, Testimony } from '../core/directory/witnesses.ts';
 import { OnlyCopy } from '../core/purging/only-copy.ts';
+import { heldTotals } from '../core/replication/reads/survivor.ts';
 import type { FillToken, PurgeSelector } from '../core/replication/state/commands.ts';
 import { PROTOCOLS_UNDERSTOOD } from '../core/replication/state/messages.ts';
+import { beginStep } from '../core/replication/state/step.ts';
 import type { Identity } from '../core/replication/state/store.ts';
 import { replicaStatus } from '../core/replication/status.ts';
 import type {
@@ -270,10 +272,11 @@ export class ShardReplica
       const empty = { view: 0, op: 0, commit: 0, applied: 0, entries: 0, bytes: 0 };
       return { member, groupId: null, role: 'backup', state: 'unborn', ...empty };
     }
-    const { groupId, view, role, state, op, commit, applied, entries, bytes, isMajorityLost } = replicaStatus(
+    const { groupId, view, role, state, op, commit, applied, isMajorityLost } = replicaStatus(
       ready.replica.state,
     );
-    return { member, groupId, view, role, state, op, commit, applied, entries, bytes, isMajorityLost };
+    const totals = heldTotals(beginStep(ready.replica.state, this.#store, Date.now()));
+    return { member, groupId, view, role, state, op, commit, applied, ...totals, isMajorityLost };
   }
 
   async covered(to: MemberAddress, selectors: readonly PurgeSelector[]): Promise<number | null> {

@@ -408,8 +408,8 @@ export const CATALOGUE = {
     incident: {
       subject: 'files',
       todo: () =>
-        'Wait if another member is being readmitted. Otherwise restore a backup, or save what `?consistency=any` ' +
-        'still shows and give the shard a rebirth with `force`',
+        'Wait if another member is being readmitted. Otherwise restore a backup, or save what `roundel export FILE --consistency any` ' +
+        'still finds and give the shard a rebirth with `force`',
     },
   },
   'reload-failed': {

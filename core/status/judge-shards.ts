@@ -90,11 +90,14 @@ function refusing(
   const all = members.length;
   const who = all === 1 ? 'its only member lost its storage' : `${lost} of ${all} members lost their storage`;
   const reborn = commands.post(['shards', id, 'rebirth'], { losesData: true });
+  const rescue =
+    lost < all
+      ? 'First save what must be kept: `roundel export rescued.jsonl --consistency any`. Then give the shard new, empty members'
+      : 'No member has its pairs. Give the shard new, empty members before you restore a backup';
   const todo =
     holds === 'responses'
       ? `Give it new, empty members; what was cached there comes from the origins again: ${reborn}`
-      : `First save what must be kept: the members that are left show it with \`?consistency=any\`. Then give the shard new, ` +
-        `empty members: ${reborn}. ${MANUAL}, has every step`;
+      : `${rescue}: ${reborn}. ${MANUAL}, has every step`;
   return {
     severity: 'error',
     since: told?.at ?? null,

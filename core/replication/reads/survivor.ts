@@ -7,6 +7,7 @@ import type { Command } from '../state/commands.ts';
 import { isMajorityLost, isNormal } from '../state/member-condition.ts';
 import { readLog } from '../state/op-log.ts';
 import { beginStep, type Step } from '../state/step.ts';
+import type { ReplicaStatus } from '../status.ts';
 import { isWithinBound } from './freshness.ts';
 
 const READ_BYTES = 1024 * 1024;
@@ -42,6 +43,13 @@ export function withWholeLog(step: Step): Step {
   const whole = beginStep(copy, store, nowMs);
   applyCommitted(whole, () => {});
   return { ...whole, outputs };
+}
+
+/** What a rescue would find: an operator must not take a survivor for empty because it has not applied its log. */
+export function heldTotals(step: Step): Pick<ReplicaStatus, 'entries' | 'bytes'> {
+  const isCurrent = isNormal(step.state) || isWithinBound(step.state, step.nowMs);
+  const { entries, httpBytes, kvBytes } = (isCurrent ? step : withWholeLog(step)).state.head;
+  return { entries, bytes: httpBytes + kvBytes };
 }
 
 /**

@@ -186,10 +186,12 @@ describe('a newcomer reads what is wrong and what to do when', () => {
     expect(summary).toBe('Shard 1 refuses writes: 2 of 3 members lost their storage');
     expect(problems).toMatchObject([{ severity: 'error', subject: 'shard-1', event: 5 }]);
     expect(problems[0]?.todo).toMatch(
-      /^First save what must be kept: .* Then give the shard new, empty members: /,
+      /^First save what must be kept: `roundel export .* Then give the shard new, empty members: /,
     );
     expect(callsIn(problems[0]?.todo ?? '')).toEqual(['POST /v1/shards/1/rebirth']);
     expect(shards).toEqual({ total: 1, working: 0 });
+    const none = status({ shards: known([shard(['lost', 'lost', 'lost'], { ...change, holds: 'pairs' })]) });
+    expect(none.problems[0]?.todo).toMatch(/^No member has its pairs/);
     // Cached responses are nothing to save.
     expect(lost('responses').problems[0]?.todo).toMatch(/^Give it new, empty members; what was cached/);
   });

@@ -1,5 +1,7 @@
 // Reads of level `any` at members that have logged more than they know to be committed, or nothing at all.
 import { expect, it } from 'vitest';
+import { heldTotals } from '../../../../../core/replication/reads/survivor.ts';
+import { beginStep } from '../../../../../core/replication/state/step.ts';
 import { kvEntryKey } from '../../../../../core/sharding/entry-key.ts';
 import { ScriptedGroup } from '../../../../support/scripted-group.ts';
 import { put, Solo } from '../../../../support/solo.ts';
@@ -31,6 +33,14 @@ it('nor does a primary that has restarted before it stored the commit', () => {
   primary.boot();
   expect(primary.ask({ type: 'read', key: KEY, lease: 'none', level: 'any' })).toBeUndefined();
   expect(primary.metas(OTHER)).toEqual([]);
+});
+
+it('a member counts in its totals what it has logged but cannot commit', () => {
+  const primary = new Solo({ members: 3 });
+  primary.ask({ type: 'command', reqId: 'r', command: put(KEY, 'paid') });
+  primary.boot();
+  expect(heldTotals(beginStep(primary.state, primary.store, primary.now)).entries).toBe(1);
+  expect(primary.state.head.entries).toBe(0);
 });
 
 it('an empty member answers neither reads nor the read before a listing', () => {
