@@ -28,7 +28,7 @@ class Member implements Sharer {
     for (let i = 0; i < 2 * ROWS; i++) {
       const key = `h${i}`;
       this.ranks.put({ key, variant: '', bytes: 1_000 });
-      this.read.set(key, [{ key, bytes: 1_000 } as Row]);
+      this.read.set(key, [{ key, bytes: 1_000, tags: [] } as unknown as Row]);
       this.heads.set(key, i);
     }
   }

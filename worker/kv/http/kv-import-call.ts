@@ -1,11 +1,9 @@
 // The call behind `roundel kv import`: a batch of pairs with the metadata and the large values of Workers KV.
 
 import * as z from 'zod';
-import { importProblem } from '../../../core/backup/import-rules.ts';
-import { shardMapOf } from '../../api/call-object.ts';
 import { type Operation, operation } from '../../api/operation.ts';
 import { kvNamespace } from '../store/kv-address.ts';
-import { loadPairs } from '../store/load-pairs.ts';
+import { importPairs } from '../store/load-pairs.ts';
 
 export const KV_IMPORT_CALL: Operation = operation({
   method: 'POST',
@@ -21,10 +19,7 @@ export const KV_IMPORT_CALL: Operation = operation({
     507: { description: 'A shard is full. Some may be stored.' },
   },
   async handle(call) {
-    const namespace = kvNamespace(call.path.namespace);
-    await loadPairs(call, await shardMapOf(call), (write) =>
-      importProblem(write, namespace, call.edge.now()),
-    );
+    await importPairs(call, kvNamespace(call.path.namespace));
     return new Response(null, { status: 204 });
   },
 });

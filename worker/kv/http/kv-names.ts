@@ -6,12 +6,9 @@ import {
   type NamespaceList,
   namespaceListSchema,
 } from '../../../core/api/kv.ts';
-import { kvRoom } from '../../../core/sharding/entry-key.ts';
-import { shardMapOf } from '../../api/call-object.ts';
-import { type Call, json, type Operation, operation } from '../../api/operation.ts';
+import { json, type Operation, operation } from '../../api/operation.ts';
 import { kvNamespace } from '../store/kv-address.ts';
-import { encodeCursor, nameIn } from '../store/kv-cursor.ts';
-import { failureProblem } from '../store/kv-writes.ts';
+import { pageOfNames } from '../store/kv-names.ts';
 import { pageParameters } from './kv-list.ts';
 
 const query = z.strictObject(pageParameters);
@@ -43,19 +40,3 @@ export const KV_NAMES_CALLS: readonly Operation[] = [
     },
   }),
 ];
-
-async function pageOfNames(
-  call: Call<z.infer<typeof query>, unknown>,
-  groupsOf: string | null,
-): Promise<{ readonly names: string[]; readonly cursor: string | null }> {
-  const { limit, cursor } = call.query;
-  // No listing of keys has an empty group, so their cursors are refused here.
-  const listing = kvRoom(groupsOf ?? '', '');
-  const after = cursor === undefined ? null : nameIn(cursor, listing, '');
-  const page = await call.edge.shards.kvNames(await shardMapOf(call), { groupsOf, after, limit });
-  if (page.type !== 'names') throw failureProblem(page);
-  return {
-    names: page.entries.map(({ name }) => name),
-    cursor: page.upTo === null ? null : encodeCursor(listing, '', page.upTo),
-  };
-}

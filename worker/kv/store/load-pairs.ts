@@ -1,10 +1,13 @@
 // Writes a request's batch of pairs (core/backup/write-batch) to their shards, whatever their namespaces. It is not
 // atomic, and a repeat gives the same result.
 import type { ExportedWrite } from '../../../core/backup/export-lines.ts';
+import { importProblem } from '../../../core/backup/import-rules.ts';
 import { BATCH_BYTES_MAX, unpackWrites } from '../../../core/backup/write-batch.ts';
 import { LINEARIZABLE } from '../../../core/replication/client/read-level.ts';
 import { kvRoom } from '../../../core/sharding/entry-key.ts';
 import type { ShardMap } from '../../../durable-objects/interfaces/directory.ts';
+import { shardMapOf } from '../../api/call-object.ts';
+import type { Call } from '../../api/operation.ts';
 import { invalid } from '../../api/problem.ts';
 import { readBytes } from '../../api/read-body.ts';
 import type { Edge } from '../../isolate/edge.ts';
@@ -45,6 +48,11 @@ export function loadPairs(
       if (written.type === 'failed') throw written.problem;
     }
   });
+}
+
+/** Only what Workers KV would take, into one namespace. */
+export async function importPairs(call: Call<unknown, unknown>, namespace: string): Promise<void> {
+  await loadPairs(call, await shardMapOf(call), (write) => importProblem(write, namespace, call.edge.now()));
 }
 
 function writeOf(write: ExportedWrite, nowMs: number): Write {

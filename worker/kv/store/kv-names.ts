@@ -1,0 +1,23 @@
+// Pages of the namespaces that have a live pair, or of the groups in one.
+import { kvRoom } from '../../../core/sharding/entry-key.ts';
+import { shardMapOf } from '../../api/call-object.ts';
+import type { Call } from '../../api/operation.ts';
+import { encodeCursor, nameIn } from './kv-cursor.ts';
+import { failureProblem } from './kv-writes.ts';
+
+/** `groupsOf`: a namespace; null lists the namespaces. */
+export async function pageOfNames(
+  call: Call<{ readonly limit: number; readonly cursor?: string | undefined }, unknown>,
+  groupsOf: string | null,
+): Promise<{ readonly names: string[]; readonly cursor: string | null }> {
+  const { limit, cursor } = call.query;
+  // No listing of keys has an empty group, so their cursors are refused here.
+  const listing = kvRoom(groupsOf ?? '', '');
+  const after = cursor === undefined ? null : nameIn(cursor, listing, '');
+  const page = await call.edge.shards.kvNames(await shardMapOf(call), { groupsOf, after, limit });
+  if (page.type !== 'names') throw failureProblem(page);
+  return {
+    names: page.entries.map(({ name }) => name),
+    cursor: page.upTo === null ? null : encodeCursor(listing, '', page.upTo),
+  };
+}
