@@ -1,13 +1,25 @@
 // The checks of database files, against files that SQLite itself has written.
-import { cpSync, mkdtempSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { afterAll, expect, it } from 'vitest';
+import { WITNESS_NAMES } from '../../../core/directory/witnesses.ts';
 import { corruptionLine } from '../../../core/events/corruption-line.ts';
 import { DamagedFiles } from '../../../local/workerd/damaged-files.ts';
 import { checkIntegrity } from '../../../local/workerd/integrity-check.ts';
+import { fileOfId } from '../../../local/workerd/object-files.ts';
 import { judgeFile } from '../../../local/workerd/sqlite-file.ts';
+import { objectId } from '../../../local/workerd/stored-objects.ts';
 
 const PAGE = 4_096;
 const folder = mkdtempSync(join(tmpdir(), 'roundel-sqlite-'));
@@ -103,4 +115,20 @@ it('output that only quotes an error or a report makes no file suspect', () => {
   files.hear('Cannot complete purge "workerd/util/sqlite.c++:1: failed: SQLITE_CORRUPT"');
   expect(files.hasSuspects).toBe(false);
   expect([files.hear(corruptionLine(report, 'key')), files.hasSuspects]).toEqual([true, true]);
+});
+
+it('a corrupt file stays in use if all that it could be rebuilt from are corrupt too', () => {
+  const files = new DamagedFiles(state, 'key', () => {});
+  const reports = [
+    { className: 'Directory', id: objectId('Directory', 'directory') },
+    ...WITNESS_NAMES.map((name) => ({ className: 'ShardReplica', id: objectId('ShardReplica', name) })),
+  ];
+  for (const report of reports) {
+    const path = join(folder, fileOfId(report.className, report.id));
+    mkdirSync(dirname(path), { recursive: true });
+    cpSync(copyOf('closed', false, overwrite(3 * PAGE)), path);
+    files.hear(corruptionLine(report, 'key'));
+  }
+  expect(files.isWorthStopping([])).toBe(false);
+  expect(files.takeFindings().map(({ isReplaced }) => isReplaced)).toEqual([false, false, false]);
 });

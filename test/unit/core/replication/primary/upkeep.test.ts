@@ -9,7 +9,7 @@ import { Chance } from '../../../../../tools/simulate/engine/chance.ts';
 import { Cluster } from '../../../../../tools/simulate/engine/cluster.ts';
 import { hibernate } from '../../../../../tools/simulate/engine/hibernation.ts';
 import type { MemoryStore } from '../../../../../tools/simulate/engine/memory-store.ts';
-import { fill, put, text } from '../../../../support/solo.ts';
+import { fill, put, Solo, text, WINDOW } from '../../../../support/solo.ts';
 
 const MINUTE = 60_000;
 const MIB = 1_048_576;
@@ -226,6 +226,13 @@ describe.each([1, 3])('a full group of %i', (members) => {
     expect(group.write({ type: 'atomic', writes })).toEqual(['all-done']);
   });
 
+  it('counts writes in flight when it decides whether the next one needs the room of purged pairs', () => {
+    const group = new Group(members, { kvBytesMax: 2_500, entryItemsMax: 2 });
+    group.write(pair('old', { value }), FLUSH);
+    const writes = [pair('a', { value }), pair('small'), pair('b', { value })];
+    expect(group.write(...writes)).toEqual(['stored', 'stored', 'stored']);
+  });
+
   it('takes a write as soon as held pairs have expired', () => {
     const group = filled({ ttlMs: MINUTE, hold: true });
     group.pass(MINUTE - 100);
@@ -278,6 +285,19 @@ describe('a large value that is replaced fast', () => {
     const { durable } = group.cluster.member(0).disk;
     expect(['v0', 'v1', 'v99'].map((hash) => durable.hasChunk(hash))).toEqual([true, false, true]);
     expect(group.write(large('uploading'))).toEqual(['stored']);
+  });
+
+  it('keeps the chunks of a queued command, however many others are uploaded meanwhile', () => {
+    const others = 2_000;
+    const primary = new Solo({ members: 3, limits: { sweepEveryBytes: others * 8 } });
+    const stage = (hash: string) => primary.ask({ type: 'stage', hash, bytes: new Uint8Array(8) });
+    // No backup answers, so these fill the window.
+    for (const i of range(WINDOW + 1)) primary.ask({ type: 'command', reqId: `r${i}`, command: pair(i) });
+    for (const hash of ['queued', 'abandoned']) stage(hash);
+    primary.ask({ type: 'command', reqId: 'large', command: large('queued') });
+    expect(primary.state.primary?.queue.at(-1)?.item.reqId).toBe('large');
+    for (const i of range(others)) stage(`other-${i}`);
+    expect(['queued', 'abandoned'].map((hash) => primary.store.hasChunk(hash))).toEqual([true, false]);
   });
 
   it('reaches a backup that missed the uploads, even if they are more than a sweep spares', () => {

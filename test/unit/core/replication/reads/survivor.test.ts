@@ -4,7 +4,7 @@ import { heldTotals } from '../../../../../core/replication/reads/survivor.ts';
 import { beginStep } from '../../../../../core/replication/state/step.ts';
 import { kvEntryKey } from '../../../../../core/sharding/entry-key.ts';
 import { ScriptedGroup } from '../../../../support/scripted-group.ts';
-import { put, Solo } from '../../../../support/solo.ts';
+import { put, Solo, text } from '../../../../support/solo.ts';
 
 const KEY = kvEntryKey('app', 'order');
 const OTHER = kvEntryKey('app', 'other');
@@ -41,6 +41,22 @@ it('a member counts in its totals what it has logged but cannot commit', () => {
   primary.boot();
   expect(heldTotals(beginStep(primary.state, primary.store, primary.now)).entries).toBe(1);
   expect(primary.state.head.entries).toBe(0);
+});
+
+it('nor one whose write is part of an atomic batch', () => {
+  const primary = new Solo({ members: 3 });
+  const write = {
+    type: 'put',
+    key: KEY,
+    value: text('paid'),
+    condition: null,
+    ttlMs: null,
+    tags: [],
+  } as const;
+  primary.ask({ type: 'command', reqId: 'r', command: { type: 'atomic', writes: [write] } });
+  primary.boot();
+  expect(primary.ask({ type: 'read', key: KEY, lease: 'none', level: 'any' })).toBeUndefined();
+  expect(primary.metas(OTHER)).toEqual([]);
 });
 
 it('an empty member answers neither reads nor the read before a listing', () => {
