@@ -133,6 +133,20 @@ describe('what a member tells a watcher', () => {
     expect(purgeAndLook('t')).toEqual([scanning, scanning, [['-h'], false]]);
   });
 
+  it('each of several watchers what a purge removed of its own pairs', () => {
+    const solo = new Solo();
+    const group = kvRoom('ns', 'g');
+    for (const entry of [key('a1'), key('b1'), kvEntryKey(group, 'a2')]) {
+      solo.command(put(entry, 'x', { tags: ['t'] }));
+    }
+    const since = placeOf(solo);
+    solo.command({ type: 'purge', selector: { type: 'tag', tag: 't' } });
+    const look = new ChangeLook(solo.state, solo.store);
+    const watched = [{ prefix: 'a' }, { prefix: 'b' }, { room: group, prefix: 'a' }];
+    const told = watched.map((more) => namesOf(look.answer(questionOf(since, more))));
+    expect(told).toEqual([['-a1'], ['-b1'], ['-a2']]);
+  });
+
   it('nothing older than what the watcher has seen of any member', () => {
     const { solo, since } = written();
     solo.command(put(key('b'), 'b'));

@@ -1,0 +1,51 @@
+// The calls of a restore against scripted shards: what they must not take for empty, or for written.
+import { describe, expect, it, vi } from 'vitest';
+import { packWrites } from '../../../../core/backup/write-batch.ts';
+import { RESTORE_CALLS } from '../../../../worker/control-plane/backup/restore-calls.ts';
+
+const ID = '0'.repeat(64);
+const MAP = { epoch: 1, groups: [{ shard: 0, groupId: 'm1', holds: 'pairs' }] };
+
+function handle(path: string, shards: object, more: object, rebirth = vi.fn()) {
+  const edge = {
+    shards,
+    budget: {},
+    now: () => 0,
+    newRequestId: () => 'request',
+    directory: () => ({ shardMap: async () => MAP, rebirth }),
+  };
+  const operation = RESTORE_CALLS.find((call) => call.path === `/v1/restores/{id}${path}`);
+  return operation?.handle({ edge, path: { id: ID }, ...more } as never);
+}
+
+describe('a restore', () => {
+  it('erases no shard whose first pair lies behind many purged rows', async () => {
+    const stretches = [0, 0, 1];
+    const shards = {
+      kvRead: async () => ({ type: 'absent' }),
+      kvExport: async (_group: unknown, _level: unknown, from: number | null) => {
+        const at = from ?? 0;
+        return { type: 'lines', pairs: stretches[at], isCurrent: at === 2, cursor: at + 1 };
+      },
+    };
+    const rebirth = vi.fn().mockRejectedValue(new Error('The shard would be erased'));
+    await expect(handle('', shards, { body: { fence: 0 } }, rebirth)).rejects.toThrow('shard 0 has pairs');
+    expect(rebirth).not.toHaveBeenCalled();
+  });
+
+  it.each([
+    ['Cannot store "b": its shard is full', { type: 'result', result: { type: 'full' } }],
+    ['may or may not have happened', { type: 'outcome-unknown', detail: 'no answer' }],
+  ])('fails if one write of a batch does: %s', async (why, outcome) => {
+    const shards = {
+      kvRead: async () => ({ type: 'found', body: ID, etag: 'e' }),
+      kvBatch: async () => ({ outcomes: [{ type: 'result', result: { type: 'stored' } }, outcome] }),
+    };
+    const meta = { contentType: 'text/plain' };
+    const body = packWrites(
+      ['a', 'b'].map((key) => ({ namespace: 'ns', key, meta, value: new Uint8Array(1) })),
+    );
+    const request = new Request('http://edge/', { method: 'POST', body });
+    await expect(handle('/pairs', shards, { request })).rejects.toThrow(why);
+  });
+});
