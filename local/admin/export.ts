@@ -3,7 +3,7 @@ import { resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { gzip } from 'node:zlib';
 import { counted, plain } from '../../core/text/plain-text.ts';
-import type { ApiClient } from '../../worker/api/client.ts';
+import { type ApiClient, ApiError } from '../../worker/api/client.ts';
 import { PartChecker } from '../backup/export-file.ts';
 import { writePrivateFile } from '../backup/private-file.ts';
 import { withRetries } from '../backup/with-retries.ts';
@@ -25,8 +25,12 @@ export async function exportTo(
   const megabytes = () => `${(done.bytes / 1e6).toFixed(1)} MB`;
   async function* content(): AsyncGenerator<Uint8Array> {
     const checker = new PartChecker();
-    // Without retries, so that a wrong address fails at once.
-    let part = await api.exportPart({ consistency });
+    const begin = () => api.exportPart({ consistency });
+    let part = await begin().catch((error: unknown) => {
+      // A wrong address fails at once. An edge whose objects are restarting answers 503.
+      if (error instanceof ApiError && error.status === 503) return withRetries(begin, progress.retrying);
+      throw error;
+    });
     for (;;) {
       const [first = ''] = checker.add(part.bytes)[0]?.lines ?? [];
       if (done.bytes === 0) done.shards = JSON.parse(first).shards.length;
@@ -47,6 +51,13 @@ export async function exportTo(
   } catch (error) {
     if (error instanceof UnreadableFile)
       throw new StartError(`Cannot save what the edge sent: ${error.message}`);
+    if (error instanceof ApiError && error.message.includes('SQLITE_CORRUPT')) {
+      const advice =
+        consistency === 'any'
+          ? 'No replica can read this part of the data: restore a backup'
+          : 'Use --consistency any, which also asks the other replicas';
+      throw new StartError(`Cannot export from a damaged database file: ${plain(error.message)}. ${advice}`);
+    }
     if (!(error instanceof Error && 'syscall' in error)) throw error;
     throw new StartError(`Cannot write ${file}: ${sentenceOf(error)}`);
   } finally {

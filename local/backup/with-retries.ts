@@ -1,17 +1,23 @@
 // Repeats a call of a long transfer while the edge or a shard is briefly unavailable.
 import { ApiError } from '../../worker/api/client.ts';
 
-/** Half a minute in all: time for a failover, or for the restart of a local edge. */
-const PAUSES_MS = [200, 500, 1_000, 2_000, 4_000, 4_000, 4_000, 4_000, 5_000, 5_000];
+/** Time for a failover, or for the restart of a local edge. */
+const RETRY_MS = 30_000;
+const PAUSE_MS_MIN = 250;
+const PAUSE_MS_MAX = 4_000;
 
-/** `call` must be safe to repeat. */
+/** `call` must be safe to repeat. The time that the repeats take counts too: a shard may need seconds to fail. */
 export async function withRetries<T>(call: () => Promise<T>, onRetry: (error: ApiError) => void): Promise<T> {
-  for (let attempt = 0; ; attempt++) {
+  let until = Infinity;
+  for (let pauseMs = PAUSE_MS_MIN; ; pauseMs = Math.min(2 * pauseMs, PAUSE_MS_MAX)) {
+    const startedAt = performance.now();
     try {
       return await call();
     } catch (error) {
-      const pauseMs = PAUSES_MS[attempt];
-      if (!(error instanceof ApiError) || !mayPass(error) || pauseMs === undefined) throw error;
+      const now = performance.now();
+      const nextEndsAt = now + pauseMs + (now - startedAt);
+      if (!(error instanceof ApiError) || !mayPass(error) || nextEndsAt > until) throw error;
+      until = Math.min(until, now + RETRY_MS);
       onRetry(error);
       await new Promise((resolve) => setTimeout(resolve, pauseMs));
     }
