@@ -234,14 +234,15 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
 
   async rebirth(shard: number, groupId: string, by: string, leastGeneration = 0): Promise<RebirthAnswer> {
     const answer = await this.#witnessed(() => this.#shards.rebirth(shard, groupId, leastGeneration));
-    this.#recordRebirth(shard, answer, by);
+    // Only a restore asks for a generation.
+    this.#recordRebirth(shard, answer, by, leastGeneration > 0);
     return answer;
   }
 
-  #recordRebirth(shard: number, answer: RebirthAnswer, by: string): void {
+  #recordRebirth(shard: number, answer: RebirthAnswer, by: string, isForRestore = false): void {
     if (answer.type !== 'reborn') return;
     const { before, after, epoch } = answer;
-    const detail = { shard, before: before.groupId, after: after.groupId, epoch, by };
+    const detail = { shard, before: before.groupId, after: after.groupId, epoch, by, isForRestore };
     this.#record([{ at: Date.now(), type: 'shard-reborn', subject: `shard-${shard}`, detail }]);
   }
 

@@ -1,6 +1,7 @@
 // One member of a shard's group: the replication core in a Durable Object. This class keeps the order of things
 // (birth before identity, boot before anything else, one event at a time) and turns calls into events.
 // core/replication decides about the protocol, core/cache about stored responses.
+import { unfinishedRestore } from '../core/backup/restore-marker.ts';
 import { free } from '../core/cache/segments.ts';
 import type { Offer, Testimony } from '../core/directory/witnesses.ts';
 import { OnlyCopy } from '../core/purging/only-copy.ts';
@@ -276,7 +277,10 @@ export class ShardReplica
       ready.replica.state,
     );
     const totals = heldTotals(beginStep(ready.replica.state, this.#store, Date.now()));
-    return { member, groupId, view, role, state, op, commit, applied, ...totals, isMajorityLost };
+    const status = { member, groupId, view, role, state, op, commit, applied, ...totals, isMajorityLost };
+    const restore =
+      role === 'primary' && state === 'normal' && unfinishedRestore(ready.replica.state, this.#store);
+    return restore ? { ...status, restore } : status;
   }
 
   async covered(to: MemberAddress, selectors: readonly PurgeSelector[]): Promise<number | null> {

@@ -1,5 +1,6 @@
 // A stretch of one shard's feed as lines of an export. A member collects it in short turns, so that writes hardly wait.
-import { type FeedCursor, type FeedRoom, feedPage } from '../replication/reads/feed.ts';
+
+import { type FeedCursor, type FeedPage, type FeedRoom, feedPage } from '../replication/reads/feed.ts';
 import { isWithinBound } from '../replication/reads/freshness.ts';
 import { withWholeLog } from '../replication/reads/survivor.ts';
 import { fenceCeiling } from '../replication/state/fence.ts';
@@ -8,6 +9,7 @@ import type { ReplicaState } from '../replication/state/replica-state.ts';
 import { beginStep } from '../replication/state/step.ts';
 import type { ReplicaStore } from '../replication/state/store.ts';
 import { type ExportConsistency, feedLine } from './export-lines.ts';
+import { MARKER } from './restore-marker.ts';
 
 declare const TextEncoder: new () => { encode(text: string): Uint8Array };
 
@@ -23,6 +25,8 @@ export interface ShardLines {
   readonly pairs: number;
   /** No fencing token of the group is higher. */
   readonly fence: number;
+  /** The feed has passed the marker of an unfinished restore. */
+  readonly isRestoring?: boolean;
 }
 
 export interface LinesRoom {
@@ -44,6 +48,9 @@ const ROOM: LinesRoom = {
 /** A write takes several turns of the event loop. With this pause, it waits for few turns of the export. */
 const PAUSE_BESIDE_WRITES_MS = 3;
 
+/** Reads up to the very edge of a corrupt page. */
+const ONE_ROW: FeedRoom = { rows: 1, bytes: 1 };
+
 /** How long a caller waits for one member. */
 export const LINES_TRY_MS = 4_000;
 /** A busy member takes its time between turns. It answers with fewer lines then, or every try would time out. */
@@ -58,6 +65,8 @@ export class ShardLinesCollector {
   #text = '';
   #lags = false;
   #sawWrites = false;
+  #hasFailed = false;
+  #isRestoring = false;
   #turns = 0;
   #startedAt: number | null = null;
   #starts = 0;
@@ -74,30 +83,60 @@ export class ShardLinesCollector {
     return this.#sawWrites && !this.#lags ? PAUSE_BESIDE_WRITES_MS : 0;
   }
 
-  /** Call it between steps until it returns the lines. 'behind': another member must be asked. */
+  /**
+   * Call it between steps until it returns the lines. 'behind': another member must be asked. The lines end where the
+   * storage cannot be read, and it throws only if that is at their beginning: so members with different corrupt pages
+   * complete an export between them.
+   */
   turn(state: ReplicaState, store: ReplicaStore, nowMs: number): ShardLines | 'more' | 'behind' {
-    const shown = this.#shown(state, store, nowMs);
-    const page = feedPage(shown, store, this.#cursor, this.#room[this.#lags ? 'catchUp' : 'turn'], nowMs);
-    if (page === null) return 'behind';
-    const { cursor, isCurrent } = page;
-    const { shard, groupId } = state.identity;
-    const wallTime = (t: number) => ownTime(state, t);
-    for (const item of page.items) {
-      const line = feedLine(item, shard, wallTime);
-      this.#text += line;
-      if (item.type === 'pair' && !item.isChange && line !== '') this.#pairs += 1;
+    let isCurrent = false;
+    try {
+      const page = this.#addPage(state, store, nowMs);
+      if (page === null) return 'behind';
+      isCurrent = page.isCurrent;
+      this.#startedAt ??= nowMs;
+      const hasRoom = this.#turns < this.#room.turns && this.#text.length < this.#room.characters;
+      if (!isCurrent && hasRoom && nowMs - this.#startedAt < COLLECT_MS_MAX) return 'more';
+    } catch (error) {
+      if (!this.#hasFailed) {
+        this.#hasFailed = true;
+        return 'more';
+      }
+      if (this.#turns === 0) throw error;
+    }
+    const cursor = this.#cursor as FeedCursor;
+    const bytes = new TextEncoder().encode(this.#text);
+    const fence = fenceCeiling(state.identity.groupId, Math.max(state.log.lastT, groupTime(state, nowMs)));
+    return {
+      type: 'lines',
+      bytes,
+      cursor,
+      isCurrent,
+      starts: this.#starts,
+      pairs: this.#pairs,
+      fence,
+      isRestoring: this.#isRestoring,
+    };
+  }
+
+  /** Adds nothing if it throws. */
+  #addPage(state: ReplicaState, store: ReplicaStore, nowMs: number): FeedPage | null {
+    const room = this.#hasFailed ? ONE_ROW : this.#room[this.#lags ? 'catchUp' : 'turn'];
+    const page = feedPage(this.#shown(state, store, nowMs), store, this.#cursor, room, nowMs);
+    if (page === null) return null;
+    const { cursor, items } = page;
+    const lines = items.map((item) => feedLine(item, state.identity.shard, (t) => ownTime(state, t)));
+    this.#text += lines.join('');
+    for (const [i, item] of items.entries()) {
+      if (item.type === 'pair' && !item.isChange && lines[i] !== '') this.#pairs += 1;
+      if (item.type === 'pair' && item.row.key === MARKER) this.#isRestoring = true;
       if (item.type === 'start') [this.#starts, this.#pairs] = [this.#starts + 1, 0];
     }
     this.#lags = cursor.at.op < cursor.shows;
     this.#sawWrites ||= this.#cursor !== null && this.#cursor.shows < cursor.shows;
     this.#cursor = cursor;
     this.#turns += 1;
-    this.#startedAt ??= nowMs;
-    const hasRoom = this.#turns < this.#room.turns && this.#text.length < this.#room.characters;
-    if (!isCurrent && hasRoom && nowMs - this.#startedAt < COLLECT_MS_MAX) return 'more';
-    const bytes = new TextEncoder().encode(this.#text);
-    const fence = fenceCeiling(groupId, Math.max(state.log.lastT, groupTime(state, nowMs)));
-    return { type: 'lines', bytes, cursor, isCurrent, starts: this.#starts, pairs: this.#pairs, fence };
+    return page;
   }
 
   /**

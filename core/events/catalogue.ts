@@ -37,6 +37,7 @@ export const DETAIL_DEFAULTS = {
   shard: 0,
   until: 0,
   version: 0,
+  isForRestore: false,
   isGivenUp: false,
 };
 
@@ -292,8 +293,9 @@ export const CATALOGUE = {
   },
   'shard-reborn': {
     severity: 'info',
-    when: 'a shard was reset (`rebirth`)',
-    message: ({ shard }: With<'shard'>) => `shard ${shard} starts again, empty`,
+    when: 'a shard was reset (`rebirth`), or an empty one was prepared for a restore (`isForRestore`)',
+    message: ({ shard, isForRestore }: With<'shard' | 'isForRestore'>) =>
+      `shard ${shard} ${isForRestore ? 'had no pairs, and is prepared for a restore' : 'starts again, empty'}`,
   },
   'directory-recovered': {
     severity: 'warning',

@@ -1,8 +1,26 @@
-// Reports a scheduled backup that fails, is overdue or has no destination.
+// Reports an unfinished restore, and a scheduled backup that fails, is overdue or has no destination.
 
+import { RESTORE_UNFINISHED } from '../backup/restore-marker.ts';
 import { plain } from '../text/plain-text.ts';
 import { backupFailed, backupOverdue, sentence } from '../text/sentences.ts';
+import type { Commands } from './commands.ts';
 import { type Known, newestEvent, type Problem } from './known.ts';
+
+export function judgeRestore({ restore }: Known, commands: Commands): Problem[] {
+  if (restore === undefined) return [];
+  return [
+    {
+      severity: 'error',
+      subject: 'restore',
+      since: null,
+      what: sentence(RESTORE_UNFINISHED),
+      todo:
+        'Unless `roundel restore` is still running, run it again with the same file. Exports and backups fail until ' +
+        `then. To keep the pairs as they are instead: ${commands.post(['restores', restore, 'finish'])}`,
+      event: null,
+    },
+  ];
+}
 
 export function judgeBackup({ backup, events, nowMs }: Known): Problem[] {
   if (backup?.type !== 'known') return [];
@@ -20,7 +38,7 @@ export function judgeBackup({ backup, events, nowMs }: Known): Problem[] {
         ? 'Remove the cause. It is tried again within an hour, and at once when the configuration changes'
         : isRunning
           ? 'It is being written. If backups often take this long, raise `backup.everyHours`'
-          : 'It should begin within seconds. If not, read the log';
+          : 'It should begin within seconds. If it cannot, the status names the cause within a minute';
   return [
     {
       severity: isOverdue ? 'error' : 'warning',

@@ -3,7 +3,7 @@
 import type { Status } from '../api/status.ts';
 import { counted, plain } from '../text/plain-text.ts';
 import { Commands } from './commands.ts';
-import { judgeBackup } from './judge-backup.ts';
+import { judgeBackup, judgeRestore } from './judge-backup.ts';
 import { judgeConfig } from './judge-config.ts';
 import { judgeHost, judgeOverload } from './judge-incidents.ts';
 import { judgePools } from './judge-pools.ts';
@@ -30,6 +30,7 @@ export function judge(known: Known, control: string): Judgement {
     ...ofPools,
     ...ofShards,
     ...judgePurges(known, commands),
+    ...judgeRestore(known, commands),
     ...judgeBackup(known),
     ...judgeOverload(known, commands),
     ...ofTraffic,

@@ -362,6 +362,8 @@ export interface MemberStatus {
   readonly bytes: number;
   /** As far as this member knows. */
   readonly isMajorityLost?: boolean;
+  /** Id of the unfinished restore. Only the primary of the marker's shard has it. */
+  readonly restore?: string;
 }
 
 /** Requests of a rate limit that all edges share. */

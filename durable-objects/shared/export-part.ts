@@ -1,4 +1,5 @@
 // The parts of an export, for an object that writes one.
+
 import {
   type DraftPart,
   type ExportFailure,
@@ -6,6 +7,7 @@ import {
   firstDraft,
   nextLines,
 } from '../../core/backup/export-parts.ts';
+import { inExportOrder, RESTORE_UNFINISHED } from '../../core/backup/restore-marker.ts';
 import type { ShardMap } from '../interfaces/directory.ts';
 import type { ShardCaller } from './shard-caller.ts';
 
@@ -14,7 +16,7 @@ const DEADLINE_MS = 9_000;
 
 /** `config`: the document as it was written. */
 export function firstExportPart(map: ShardMap, config: object, nowMs: number): Promise<ExportPart> {
-  return sealed(firstDraft(map.groups, config, 'linearizable', nowMs));
+  return sealed(firstDraft(inExportOrder(map), config, 'linearizable', nowMs));
 }
 
 export async function nextExportPart(
@@ -23,12 +25,14 @@ export async function nextExportPart(
   cursor: string,
   nowMs: number,
 ): Promise<ExportPart | ExportFailure> {
-  const next = nextLines(map.groups, cursor);
+  const next = nextLines(inExportOrder(map), cursor);
   if (next.type === 'failed') return next;
   const lines = await caller.exportLines(next.group, map.epoch, next.from, nowMs + DEADLINE_MS);
   if (lines.type === 'failed') {
     return { type: 'failed', isFinal: false, detail: `shard ${next.group.shard}: ${lines.detail}` };
   }
+  // Not final: a restore that brings `backup` with its configuration ends a moment later.
+  if (lines.isRestoring) return { type: 'failed', isFinal: false, detail: RESTORE_UNFINISHED };
   const draft = next.draft(lines, nowMs);
   return draft.type === 'failed' ? draft : sealed(draft);
 }

@@ -1,7 +1,7 @@
 // `--backups FOLDER`: writes the backup driver's files, which it sends over a private Unix socket
 // (durable-objects/backups/destination.ts). workerd's own disk service cannot append, sync or keep a file private.
 import { once } from 'node:events';
-import { constants } from 'node:fs';
+import { constants, existsSync } from 'node:fs';
 import { access, mkdir, open, readdir, rename, rm, stat } from 'node:fs/promises';
 import { createServer, type IncomingMessage } from 'node:http';
 import { join } from 'node:path';
@@ -20,10 +20,12 @@ export interface BackupFolder {
 /** Throws a StartError if the folder cannot be created or written. Backups contain secrets, so only the owner can read them. */
 export async function serveBackupFolder(folder: string, statePath: string): Promise<BackupFolder> {
   const socket = join(await socketFolder(statePath, SOCKET), SOCKET);
+  // It is not created again: with its disk unmounted, backups would go to the wrong one.
+  const missing = `the folder ${folder} is missing: create it, or mount its disk`;
   const server = createServer({ keepAliveTimeout: 0 }, (request, response) => {
     answer(folder, request).then(
       (text) => response.end(text),
-      (error: unknown) => response.writeHead(500).end(sentenceOf(error)),
+      (error: unknown) => response.writeHead(500).end(existsSync(folder) ? sentenceOf(error) : missing),
     );
   });
   try {

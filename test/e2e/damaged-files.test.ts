@@ -79,19 +79,20 @@ async function serve({ onTestFinished }: TestContext, stateDir: string) {
   };
 }
 
-/** Checkpoints the file, and returns the offset of the table's first leaf. */
-function firstLeaf(path: string, table = 'sqlite_schema'): number {
+/** Checkpoints the file, and returns the offset of the table's first leaf, after skipping some. */
+function firstLeaf(path: string, table = 'sqlite_schema', skip = 0): number {
   using database = new DatabaseSync(path);
   database.exec('PRAGMA wal_checkpoint(TRUNCATE)');
-  const query = "SELECT pgoffset FROM dbstat WHERE name = ? AND pagetype = 'leaf' ORDER BY path LIMIT 1";
-  return Number(database.prepare(query).get(table)?.pgoffset);
+  const query =
+    "SELECT pgoffset FROM dbstat WHERE name = ? AND pagetype = 'leaf' ORDER BY path LIMIT 1 OFFSET ?";
+  return Number(database.prepare(query).get(table, skip)?.pgoffset);
 }
 
 function overwrite(path: string, at: number, byte = 0x55): void {
   writeFileSync(path, readFileSync(path).fill(byte, at, at + 100));
 }
 
-const corrupt = (path: string, table: string) => overwrite(path, firstLeaf(path, table));
+const corrupt = (path: string, table: string, skip = 0) => overwrite(path, firstLeaf(path, table, skip));
 
 function truncate(path: string, bytes: number): void {
   firstLeaf(path);
@@ -166,6 +167,19 @@ describe.concurrent('the start command', () => {
     expect(await waitUntil(() => read(MIDDLE, '?consistency=any'))).toBe(MIDDLE);
     expect((await waitUntil(() => api.status())).ok).toBe(false);
     expect(await waitUntil(() => events('file-replaced'))).toEqual([]);
+  });
+
+  it('exports all pairs although every member has a corrupt page', async (test) => {
+    const { stateDir, member } = await crashedState(test);
+    for (const number of [0, 1, 2]) corrupt(member(number), 'smallRows', 2 + 2 * number);
+    const { told } = await serve(test, stateDir);
+    const file = join(stateDir, 'rescued.jsonl');
+    const args = ['export', file, '--consistency', 'any', '--state', stateDir];
+    const exporting = runStart({ command: [process.execPath, 'local/cli.ts'], args });
+    expect(await exporting.ended, exporting.stderr()).toBe(0);
+    const keys = readFileSync(file, 'utf8').match(/(?<="key":")k\d+/g);
+    expect(keys?.filter((key) => key !== LAST)).toEqual(KEYS);
+    await told('file-damaged', 'member 0 of shard 0');
   });
 
   it('shows all that the survivor of a crash has logged, if two members are unreadable', async (test) => {

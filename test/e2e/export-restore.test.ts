@@ -1,5 +1,6 @@
 // `roundel export` and `roundel restore` between real deployments. The commands go through a proxy, at which a test acts
 // between two of their requests.
+
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
@@ -10,6 +11,7 @@ import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { packWrites } from '../../core/backup/write-batch.ts';
+import { messageOf } from '../../core/events/event.ts';
 import { repository } from '../../local/support/repository.ts';
 import { kvPath } from '../../worker/api/client.ts';
 import type { HeldState } from '../states/held-state.ts';
@@ -237,6 +239,7 @@ describe('an export of several parts', () => {
 
   it('is restored to its end by a second run, which no other file can join', async () => {
     const target = await start();
+    await succeeds(target, ['export', 'other.jsonl']);
     let batches = 0;
     const killed = await roundel(target, ['restore', FILE], (url, command) => {
       // At most three are on their way, so the first has been written.
@@ -244,9 +247,20 @@ describe('an export of several parts', () => {
     });
     expect([killed.status, await get(target, 'a/changed')]).toEqual(['SIGKILL', 'before']);
 
-    await succeeds(target, ['export', 'half.jsonl']);
-    expect(readFileSync(join(folder, 'half.jsonl'), 'utf8')).not.toContain('.restore');
-    expect((await roundel(target, ['restore', 'half.jsonl'])).stderr).toContain('another file is unfinished');
+    const problems = async () =>
+      (await target.api.status()).problems.filter(({ subject }) => subject === 'restore');
+    const id = /([0-9a-f]{64})"}\n$/.exec(readFileSync(join(folder, FILE), 'utf8'))?.[1];
+    expect(await waitUntil(async () => (await problems())[0])).toMatchObject({
+      severity: 'error',
+      todo: expect.stringMatching(`run it again.*/restores/${id}/finish`),
+    });
+    expect(await roundel(target, ['export', 'half.jsonl'])).toMatchObject({
+      status: 1,
+      stderr: expect.stringContaining('a restore is unfinished'),
+    });
+    expect((await roundel(target, ['restore', 'other.jsonl'])).stderr).toContain(
+      'another file is unfinished',
+    );
     const foreign = target.api.restorePairs('0'.repeat(64), packWrites([]));
     await expect(foreign).rejects.toMatchObject({ status: 409, code: 'restore-superseded' });
 
@@ -257,6 +271,12 @@ describe('an export of several parts', () => {
     });
     expect([await totals(target, 'many'), await get(target, 'a/changed')]).toMatchObject([ALL, 'after']);
     expect((await roundel(target, ['restore', FILE])).stderr).toContain('has pairs');
+    expect(await problems()).toEqual([]);
+    const reborn = async () =>
+      (await target.api.events({ limit: 200 })).events.find(({ type }) => type === 'shard-reborn');
+    expect(messageOf(await waitUntil(reborn))).toMatch(
+      /^shard \d had no pairs, and is prepared for a restore$/,
+    );
   });
 
   it('leaves an earlier file as it is when it fails', async () => {

@@ -136,6 +136,25 @@ describe('to a folder', () => {
     expect(complete()[0]).toBe(file);
   });
 
+  it('completes none and deletes none while a restore is unfinished', async (context) => {
+    const { expect } = context;
+    const folder = temporary(context);
+    const { api } = await started(context, {
+      backupsFolder: folder,
+      config: { ...SMALL, backup: { keep: 1 } },
+    });
+    const first = await lastBackup(api);
+    const id = 'a'.repeat(64);
+    await api.beginRestore(id, 0);
+    await api.patchConfig({ backup: { everyHours: OFTEN } });
+    const { reason } = await waitUntil(async () => (await api.status()).backup?.failure, PATIENT);
+    expect(reason).toContain('a restore is unfinished');
+    expect(readdirSync(folder).filter((name) => BACKUP_FILE.test(name))).toEqual([first.file]);
+
+    await api.finishRestore(id);
+    await waitUntil(() => !existsSync(join(folder, first.file)), PATIENT);
+  });
+
   it('keeps the newest, leaves other files alone, and loses none while it fails', async (context) => {
     const { expect } = context;
     const root = temporary(context);
@@ -158,7 +177,9 @@ describe('to a folder', () => {
       expect.objectContaining({
         subject: 'backup',
         severity: 'error',
-        what: expect.stringMatching(/^A backup is overdue by .*failed: cannot .*ENOENT/),
+        what: expect.stringMatching(
+          `^A backup is overdue by .*failed: cannot .*the folder ${folder} is missing`,
+        ),
         todo: expect.stringContaining(first.file),
       }),
     );

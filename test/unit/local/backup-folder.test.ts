@@ -1,6 +1,7 @@
 // The folder of `--backups`: a file gets its name only when it is whole, and every call can be repeated.
 import { once } from 'node:events';
 import {
+  mkdirSync,
   mkdtempSync,
   readdirSync,
   readFileSync,
@@ -63,6 +64,16 @@ it('deletes nothing but backups', async (context) => {
   expect(await call('DELETE', 'notes.txt')).toBe('500 "notes.txt" is not the name of a backup');
   expect(await call('DELETE', FILE)).toBe('200');
   expect(readdirSync(folder)).toEqual(['notes.txt']);
+});
+
+it('names a folder that has gone, and goes on when it is back', async (context) => {
+  const { folder, call } = await served(context);
+  rmSync(folder, { recursive: true });
+  expect(await call('PUT', `${FILE}?at=0`)).toBe(
+    `500 the folder ${folder} is missing: create it, or mount its disk`,
+  );
+  mkdirSync(folder);
+  expect(await call('PUT', `${FILE}?at=0`)).toBe('200');
 });
 
 it('refuses a file in place of the folder', async (context) => {

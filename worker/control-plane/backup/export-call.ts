@@ -1,4 +1,5 @@
 // The call that returns an export part by part. Each part takes one call to a shard, however much data there is.
+
 import * as z from 'zod';
 import {
   type DraftPart,
@@ -6,6 +7,7 @@ import {
   firstDraft,
   nextLines,
 } from '../../../core/backup/export-parts.ts';
+import { inExportOrder, RESTORE_UNFINISHED } from '../../../core/backup/restore-marker.ts';
 import { askDirectory } from '../../api/call-object.ts';
 import { EXPORT_HEADERS } from '../../api/client.ts';
 import { type Call, type Operation, operation } from '../../api/operation.ts';
@@ -53,7 +55,9 @@ export const EXPORT_CALL: Operation = operation({
 async function draftOf(call: Call<z.infer<typeof query>, unknown>): Promise<DraftPart | ExportFailure> {
   const { cursor, consistency } = call.query;
   // The parts may come from several isolates, whose own maps can differ.
-  const { groups } = await askDirectory(call, 'read the shard map', (directory) => directory.shardMap());
+  const groups = inExportOrder(
+    await askDirectory(call, 'read the shard map', (directory) => directory.shardMap()),
+  );
   if (cursor === undefined) {
     const { config } = await askDirectory(call, 'read the configuration', (directory) => directory.current());
     return firstDraft(groups, config as object, consistency, call.edge.now());
@@ -62,5 +66,8 @@ async function draftOf(call: Call<z.infer<typeof query>, unknown>): Promise<Draf
   if (next.type === 'failed') return next;
   const lines = await call.edge.shards.kvExport(next.group, next.consistency, next.from);
   if (lines.type !== 'lines') throw failureProblem(lines);
+  if (lines.isRestoring) {
+    throw new Problem('export-broken', `Cannot export: ${RESTORE_UNFINISHED}. Let it end, or run it again`);
+  }
   return next.draft(lines, call.edge.now());
 }

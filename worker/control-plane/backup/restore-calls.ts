@@ -1,11 +1,10 @@
-// The calls that fill an empty deployment from an export, which the client has verified. While a restore is under way, a
-// marker pair holds its id: so it can be resumed although the deployment is no longer empty, and no other can mix in.
+// The calls that fill an empty deployment from an export, which the client has verified.
 import * as z from 'zod';
 import { type RestoreBegun, restoreBegunSchema } from '../../../core/api/backup.ts';
 import { withPairs } from '../../../core/backup/export-parts.ts';
+import { MARKER, MARKER_KEY, MARKER_ROOM } from '../../../core/backup/restore-marker.ts';
 import { LINEARIZABLE } from '../../../core/replication/client/read-level.ts';
 import type { FeedCursor } from '../../../core/replication/reads/feed.ts';
-import { kvEntryKey } from '../../../core/sharding/entry-key.ts';
 import type { ShardGroup, ShardMap } from '../../../durable-objects/interfaces/directory.ts';
 import { askDirectory } from '../../api/call-object.ts';
 import { type Call, json, type Operation, operation } from '../../api/operation.ts';
@@ -15,11 +14,6 @@ import { loadPairs } from '../../kv/store/load-pairs.ts';
 import { raiseFences } from '../status/raise-fences.ts';
 
 type AnyCall = Call<unknown, unknown>;
-
-/** No namespace has a dot, so users cannot reach the marker, and exports leave it out. */
-const MARKER_ROOM = '.restore';
-const MARKER_KEY = 'id';
-const MARKER = kvEntryKey(MARKER_ROOM, MARKER_KEY);
 
 const beginSchema = z
   .strictObject({

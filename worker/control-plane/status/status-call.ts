@@ -12,8 +12,9 @@ import { Problem } from '../../api/problem.ts';
 import { visibleEvents } from '../../api/redaction.ts';
 import { prefixOf } from '../../isolate/control-prefix.ts';
 import { hostStateOf } from '../host/host-state.ts';
+import { describeShard } from './describe-shard.ts';
 import { healthOf } from './health-call.ts';
-import { shardsOf } from './shards-call.ts';
+import { shardStatusesOf } from './shards-call.ts';
 
 /** A person waits for the answer. An object that takes longer is itself a problem. */
 const ANSWER_MS = 4_000;
@@ -44,23 +45,35 @@ export const STATUS_CALL: Operation = operation({
 
 async function gather(call: Call<unknown, unknown>): Promise<Known> {
   const { edge } = call;
-  const [{ version, backup }, pools, shards, purges, [stats, events, incidents]] = await Promise.all([
-    configAndBackup(call),
-    answer('read the health', () => healthOf(call)),
-    answer('ask the shards', () => shardsOf(call)),
-    answer('ask for purges', () => edge.purgeCoordinator().waiting(PURGES)),
-    telemetryOf(call),
-  ]);
+  const [{ version, backup }, pools, { shards, restore }, purges, [stats, events, incidents]] =
+    await Promise.all([
+      configAndBackup(call),
+      answer('read the health', () => healthOf(call)),
+      shardsAndRestore(call),
+      answer('ask for purges', () => edge.purgeCoordinator().waiting(PURGES)),
+      telemetryOf(call),
+    ]);
   return {
     nowMs: edge.now(),
     version,
     pools,
     shards,
+    restore,
     purges,
     backup,
     stats,
     events,
     incidents,
+  };
+}
+
+async function shardsAndRestore(call: Call<unknown, unknown>): Promise<Pick<Known, 'shards' | 'restore'>> {
+  const asked = await answer('ask the shards', () => shardStatusesOf(call));
+  if (asked.type === 'silent') return { shards: asked };
+  const members = asked.value.flatMap((shard) => shard.members);
+  return {
+    shards: { type: 'known', value: asked.value.map(describeShard) },
+    restore: members.find(({ status }) => status?.restore)?.status?.restore,
   };
 }
 

@@ -1,0 +1,33 @@
+// While a restore is unfinished, a marker pair holds its id. So it can be resumed although the deployment has pairs, no
+// other can mix in, and neither the status nor an export takes half of the data for all.
+import { readRows } from '../replication/state/overlay.ts';
+import type { ReplicaState } from '../replication/state/replica-state.ts';
+import type { ReplicaStore } from '../replication/state/store.ts';
+import { kvEntryKey } from '../sharding/entry-key.ts';
+import { type SlotOwners, shardOfKey } from '../sharding/key-owners.ts';
+
+/** No namespace has a dot, so users cannot reach the marker. */
+export const MARKER_ROOM = '.restore';
+export const MARKER_KEY = 'id';
+export const MARKER = kvEntryKey(MARKER_ROOM, MARKER_KEY);
+
+export const RESTORE_UNFINISHED = 'a restore is unfinished, so pairs may be missing';
+
+/** The marker's shard first: a restore could end between the export of another shard and that one. */
+export function inExportOrder<Group extends { readonly shard: number }>(
+  map: SlotOwners & { readonly groups: readonly Group[] },
+): Group[] {
+  const first = shardOfKey(map, MARKER);
+  return map.groups.toSorted((a, b) => Number(b.shard === first) - Number(a.shard === first));
+}
+
+/** The id of the restore that this member knows to be unfinished. Reads one row at most, and never throws. */
+export function unfinishedRestore(state: ReplicaState, store: ReplicaStore): string | undefined {
+  try {
+    const body = readRows(state.overlay, store, MARKER)[0]?.value.body;
+    return body?.type === 'inline' ? String.fromCharCode(...body.bytes) : undefined;
+  } catch {
+    // A member with a corrupt page must still tell its status.
+    return undefined;
+  }
+}
