@@ -245,7 +245,9 @@ describe('an export of several parts', () => {
       // At most three are on their way, so the first has been written.
       if (url.endsWith('/pairs') && ++batches === 4) command.kill('SIGKILL');
     });
-    expect([killed.status, await get(target, 'a/changed')]).toEqual(['SIGKILL', 'before']);
+    expect(killed.status).toBe('SIGKILL');
+    // How early in the file the change stands depends on how much the first part took.
+    expect(['before', 'after']).toContain(await get(target, 'a/changed'));
 
     const problems = async () =>
       (await target.api.status()).problems.filter(({ subject }) => subject === 'restore');

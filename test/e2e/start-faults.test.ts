@@ -34,8 +34,12 @@ describe.concurrent('the service', () => {
     process.kill(workerd(0), 'SIGTERM');
     await waitUntil(() => restarts() === 2);
     process.kill(workerd(2), 'SIGKILL');
-    await waitUntil(async () => restarts() === 3 && (await events('process-')).length >= 3);
-    const reported = await events('process-');
+    await waitUntil(() => restarts() === 3);
+    // Processes hear of an event one by one, so a second call could get fewer.
+    const reported = await waitUntil(async () => {
+      const known = await events('process-');
+      return known.length >= 3 ? known : null;
+    });
     // After SIGTERM it exits or is killed, depending on whether another process is connected to it.
     expect(reported).toHaveLength(3);
     expect(reported).toEqual(expect.arrayContaining(['process-crashed process-2', 'process-hung process-0']));
