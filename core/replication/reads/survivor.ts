@@ -7,7 +7,6 @@ import type { Command } from '../state/commands.ts';
 import { isMajorityLost, isNormal } from '../state/member-condition.ts';
 import { readLog } from '../state/op-log.ts';
 import { beginStep, type Step } from '../state/step.ts';
-import type { ReplicaStatus } from '../status.ts';
 import { isWithinBound } from './freshness.ts';
 
 const READ_BYTES = 1024 * 1024;
@@ -46,7 +45,7 @@ export function withWholeLog(step: Step): Step {
 }
 
 /** What a rescue would find: an operator must not take a survivor for empty because it has not applied its log. */
-export function heldTotals(step: Step): Pick<ReplicaStatus, 'entries' | 'bytes'> {
+export function heldTotals(step: Step): { readonly entries: number; readonly bytes: number } {
   const isCurrent = isNormal(step.state) || isWithinBound(step.state, step.nowMs);
   const { entries, httpBytes, kvBytes } = (isCurrent ? step : withWholeLog(step)).state.head;
   return { entries, bytes: httpBytes + kvBytes };
