@@ -3,7 +3,8 @@
 // one URL removes its few rows at once instead, and leaves a tombstone.
 //
 // Exactly once: the stamp's row also remembers the request ids of its purges. So a purge costs one row, without
-// another one (two, with the index) in the table of request ids. They are kept at least as long as other ids.
+// another one (two, with the index) in the table of request ids. They go with the stamp, after ten minutes at the
+// earliest. A purge that is still being repeated then has not been confirmed, and also covers what was stored since.
 //
 // The end of a stamp: in the background, the primary looks through the rows and proposes a `discard` for each useless
 // one (softly purged rows: a day later). When none is left, `floor` lets the stamps go. A fill whose fetch began

@@ -193,7 +193,7 @@ function run(seed: number, options: RunOptions, clusters: Cluster[], groupId = '
       walks.look(op, model);
       for (const watch of watches) watch.look(op, model);
     };
-    const end = checkReplay(seen, checker.entries, { shard, variantsMax, look });
+    const end = checkReplay(seen, checker.entries, { shard, variantsMax, look, stamped: checker.stamped });
     checkLeftovers(cluster, end);
     for (const watch of watches) watch.finish(history, end, healedAt);
     lasting.check();

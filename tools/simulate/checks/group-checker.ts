@@ -42,6 +42,8 @@ interface Snapshot {
 export class GroupChecker implements Observer {
   /** Index: op - 1. */
   readonly committed: Committed[] = [];
+  /** `OP.ITEM` of each purge whose stamp a member has stored. */
+  readonly stamped = new Set<string>();
   private readonly cluster: Cluster;
   private readonly bounds: Bounds;
   private readonly leases: Leases;
@@ -172,6 +174,9 @@ export class GroupChecker implements Observer {
           () => `member ${member.id} persists late, or nothing`,
         );
         for (const write of effect.writes) {
+          for (const stamp of write.type === 'invalidation' ? [write.row.hard, write.row.soft] : []) {
+            if (stamp !== null) this.stamped.add(`${stamp.op}.${stamp.item}`);
+          }
           if (write.type !== 'append') continue;
           this.checkChunks(member, write.entries);
           for (const { op, view } of write.entries) {

@@ -4,6 +4,7 @@
 
 import type { LiveRow } from '../../../core/replication/state/client-requests.ts';
 import type { CommandResult } from '../../../core/replication/state/commands.ts';
+import { DEDUPE_LIFE_MS } from '../../../core/replication/state/limits.ts';
 import type { LogEntry } from '../../../core/replication/state/log-entry.ts';
 import type { ObservedRead, ObservedWrite, Seen } from '../clients/history.ts';
 import { COUNTER } from '../clients/keys.ts';
@@ -12,6 +13,7 @@ import { type Expected, type LiveModelRow, Model } from './model.ts';
 
 interface Happened {
   readonly op: number;
+  readonly t: number;
   readonly expected: Expected;
 }
 
@@ -23,11 +25,14 @@ export function checkReplay(
     shard,
     variantsMax,
     look = () => {},
+    stamped = new Set(),
   }: {
     readonly shard: number;
     readonly variantsMax: number;
     /** Gets the state after each op, and at 0 the state before any. */
     readonly look?: (op: number, model: Model) => void;
+    /** `OP.ITEM` of the purges that left a stamp. */
+    readonly stamped?: ReadonlySet<string>;
   },
 ): Model {
   const happened = new Map<string, Happened>();
@@ -52,9 +57,12 @@ export function checkReplay(
   for (const entry of committed) {
     for (let item = 0; item < entry.items.length; item++) {
       const { reqId, command } = entry.items[item] as LogEntry['items'][number];
-      if (reqId !== '' && happened.has(reqId)) continue;
+      const first = happened.get(reqId);
+      // A purge's id goes with its stamp, so a late repetition may purge again.
+      const purgesAgain = first && entry.t - first.t >= DEDUPE_LIFE_MS && stamped.has(`${entry.op}.${item}`);
+      if (first && !purgesAgain) continue;
       const expected = model.apply(entry, item, command, told.get(reqId) ?? null);
-      if (reqId !== '') happened.set(reqId, { op: entry.op, expected });
+      if (reqId !== '' && !first) happened.set(reqId, { op: entry.op, t: entry.t, expected });
     }
     judge(entry.op);
   }
