@@ -1,6 +1,9 @@
 // The line of output by which an object tells the starter that its database is corrupt. It cannot be an event: the object
 // that stores those may be the damaged one. The key keeps users' text in other output from passing for a report.
 
+/** In the errors by which SQLite reports a damaged file. */
+export const CORRUPTION = /\bSQLITE_(CORRUPT|NOTADB)/;
+
 export interface Corruption {
   readonly className: string;
   readonly id: string;

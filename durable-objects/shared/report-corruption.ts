@@ -1,6 +1,6 @@
 // On one machine, tells the starter when SQLite finds an object's database corrupt. workerd only throws the error, and
 // callers catch it as they do any other.
-import { corruptionLine } from '../../core/events/corruption-line.ts';
+import { CORRUPTION, corruptionLine } from '../../core/events/corruption-line.ts';
 
 const REPEAT_MS = 1_000;
 
@@ -16,7 +16,7 @@ export function reportCorruption(ctx: DurableObjectState, className: string, key
     try {
       return read();
     } catch (error) {
-      if (/\bSQLITE_(CORRUPT|NOTADB)/.test(String(error)) && Date.now() - reportedAt >= REPEAT_MS) {
+      if (CORRUPTION.test(String(error)) && Date.now() - reportedAt >= REPEAT_MS) {
         reportedAt = Date.now();
         console.error(corruptionLine({ className, id: ctx.id.toString() }, key));
       }

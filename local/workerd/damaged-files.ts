@@ -3,9 +3,9 @@
 import { existsSync, mkdirSync, renameSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { Shard } from '../../core/api/status.ts';
-import { readCorruptionLine } from '../../core/events/corruption-line.ts';
+import { CORRUPTION, readCorruptionLine } from '../../core/events/corruption-line.ts';
 import { sentenceOf } from '../support/start-error.ts';
-import { CORRUPTION, checkIntegrity, type Integrity } from './integrity-check.ts';
+import { checkIntegrity, type Integrity } from './integrity-check.ts';
 import { fileOfId, holdsAlarms, objectFiles, ownerOf, sourcesOf } from './object-files.ts';
 import { judgeFile } from './sqlite-file.ts';
 import type { StateFolder } from './state-folder.ts';

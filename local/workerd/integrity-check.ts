@@ -3,6 +3,7 @@
 import { spawn } from 'node:child_process';
 import { copyFileSync, existsSync, linkSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { CORRUPTION } from '../../core/events/corruption-line.ts';
 import { text } from './capnp-text.ts';
 import { workerdPath } from './run-workerd.ts';
 import type { StateFolder } from './state-folder.ts';
@@ -10,8 +11,6 @@ import { objectId, uniqueKeyOf } from './stored-objects.ts';
 
 /** `unreadable`: workerd cannot even open it. */
 export type Integrity = 'intact' | 'corrupt' | 'unreadable';
-
-export const CORRUPTION = /\bSQLITE_(CORRUPT|NOTADB)/;
 
 const CLASS = 'Check';
 const DONE = /^checked (\d+): (.*)$/m;

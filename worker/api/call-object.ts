@@ -61,6 +61,11 @@ export async function shardMapOf(call: Caller): Promise<ShardMap> {
   return (await snapshotOf(call)).shardMap;
 }
 
+/** The Directory's map: this isolate's own may lack a recent rebirth. */
+export function latestShardMap(call: Pick<Caller, 'edge'>): Promise<ShardMap> {
+  return askDirectory(call, 'read the shard map', (directory) => directory.shardMap());
+}
+
 export const TELEMETRY_TIMEOUT_MS = 5_000;
 
 /** `action` completes "Cannot …", such as "read the events". */

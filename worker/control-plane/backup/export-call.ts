@@ -8,7 +8,7 @@ import {
   nextLines,
 } from '../../../core/backup/export-parts.ts';
 import { inExportOrder, RESTORE_UNFINISHED } from '../../../core/backup/restore-marker.ts';
-import { askDirectory } from '../../api/call-object.ts';
+import { askDirectory, latestShardMap } from '../../api/call-object.ts';
 import { EXPORT_HEADERS } from '../../api/client.ts';
 import { type Call, type Operation, operation } from '../../api/operation.ts';
 import { Problem } from '../../api/problem.ts';
@@ -55,9 +55,7 @@ export const EXPORT_CALL: Operation = operation({
 async function draftOf(call: Call<z.infer<typeof query>, unknown>): Promise<DraftPart | ExportFailure> {
   const { cursor, consistency } = call.query;
   // The parts may come from several isolates, whose own maps can differ.
-  const groups = inExportOrder(
-    await askDirectory(call, 'read the shard map', (directory) => directory.shardMap()),
-  );
+  const groups = inExportOrder(await latestShardMap(call));
   if (cursor === undefined) {
     const { config } = await askDirectory(call, 'read the configuration', (directory) => directory.current());
     return firstDraft(groups, config as object, consistency, call.edge.now());

@@ -6,7 +6,7 @@ import { MARKER, MARKER_KEY, MARKER_ROOM } from '../../../core/backup/restore-ma
 import { LINEARIZABLE } from '../../../core/replication/client/read-level.ts';
 import type { FeedCursor } from '../../../core/replication/reads/feed.ts';
 import type { ShardGroup, ShardMap } from '../../../durable-objects/interfaces/directory.ts';
-import { askDirectory } from '../../api/call-object.ts';
+import { latestShardMap } from '../../api/call-object.ts';
 import { type Call, json, type Operation, operation } from '../../api/operation.ts';
 import { invalid, Problem } from '../../api/problem.ts';
 import { commandOf, failureProblem, type Write } from '../../kv/store/kv-writes.ts';
@@ -36,14 +36,14 @@ export const RESTORE_CALLS: readonly Operation[] = [
     },
     async handle(call) {
       const id = idOf(call);
-      const before = await mapOf(call);
+      const before = await latestShardMap(call);
       const other = await markerOf(call, before);
       if (other?.id === id) return json<RestoreBegun>({ resumed: true });
       for (const group of withPairs(before.groups)) {
         if (await hasPairs(call, group)) throw notEmpty(group, other !== null);
       }
       await raiseFences(call, call.body.fence);
-      const map = await mapOf(call);
+      const map = await latestShardMap(call);
       const left = other && (await markerOf(call, map));
       const condition = left
         ? ({ type: 'etag', etags: [left.etag] } as const)
@@ -63,7 +63,7 @@ export const RESTORE_CALLS: readonly Operation[] = [
     body: { type: 'bytes' },
     answers: { 204: { description: 'All are written.' }, 409: NOT_UNDER_WAY },
     async handle(call) {
-      const map = await mapOf(call);
+      const map = await latestShardMap(call);
       await mustBeUnderWay(call, map);
       await loadPairs(call, map);
       return new Response(null, { status: 204 });
@@ -77,7 +77,7 @@ export const RESTORE_CALLS: readonly Operation[] = [
     answers: { 204: { description: 'No restore is under way.' }, 409: NOT_UNDER_WAY },
     async handle(call) {
       const id = idOf(call);
-      const map = await mapOf(call);
+      const map = await latestShardMap(call);
       const marker = await markerOf(call, map);
       if (marker !== null) {
         if (marker.id !== id) throw notUnderWay();
@@ -92,11 +92,6 @@ export const RESTORE_CALLS: readonly Operation[] = [
 function idOf({ path: { id = '' } }: AnyCall): string {
   if (/^[0-9a-f]{64}$/.test(id)) return id;
   throw invalid([{ path: 'id', message: 'must be a SHA-256 in lowercase hexadecimal' }]);
-}
-
-/** A restore begins with new groups, which this isolate's own map may not have yet. */
-function mapOf(call: AnyCall): Promise<ShardMap> {
-  return askDirectory(call, 'read the shard map', (directory) => directory.shardMap());
 }
 
 async function markerOf({ edge }: AnyCall, map: ShardMap): Promise<{ id: string; etag: string } | null> {

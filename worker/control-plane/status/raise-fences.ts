@@ -1,7 +1,7 @@
 // Lets the fencing tokens of an empty deployment continue above those of the one whose data it is about to get.
 import { generationAbove, generationOf } from '../../../core/replication/state/fence.ts';
 import { mayHold } from '../../../core/sharding/key-owners.ts';
-import { askDirectory, shardMapOf } from '../../api/call-object.ts';
+import { askDirectory, latestShardMap, shardMapOf } from '../../api/call-object.ts';
 import type { Call } from '../../api/operation.ts';
 import { Problem } from '../../api/problem.ts';
 import { sleep } from '../../runtime/waiting.ts';
@@ -17,8 +17,7 @@ const MAP_POLL_MS = 100;
  */
 export async function raiseFences(call: Call<unknown, unknown>, ceiling: number): Promise<void> {
   const generation = generationAbove(ceiling, Date.now());
-  const readMap = () => askDirectory(call, 'read the shard map', (directory) => directory.shardMap());
-  const low = (await readMap()).groups.filter(
+  const low = (await latestShardMap(call)).groups.filter(
     (group) => mayHold(group, 'pairs') && generationOf(group.groupId) < generation,
   );
   for (const group of low) {
@@ -27,7 +26,7 @@ export async function raiseFences(call: Call<unknown, unknown>, ceiling: number)
     );
   }
   await Promise.all(low.map((group) => forgetAll(call, group)));
-  const { epoch } = await readMap();
+  const { epoch } = await latestShardMap(call);
   for (let waitedMs = 0; (await shardMapOf(call)).epoch < epoch; waitedMs += MAP_POLL_MS) {
     if (waitedMs >= MAP_WAIT_MS) throw new Problem('directory-unavailable', 'Cannot read the new shard map');
     await sleep(MAP_POLL_MS);

@@ -2,7 +2,7 @@
 // first.
 import * as z from 'zod';
 import type { ShardGroup } from '../../../durable-objects/interfaces/directory.ts';
-import { askDirectory, callObject } from '../../api/call-object.ts';
+import { askDirectory, callObject, latestShardMap } from '../../api/call-object.ts';
 import { type Call, json, type Operation, operation } from '../../api/operation.ts';
 import { Problem } from '../../api/problem.ts';
 import type { ShardStatus } from '../../shards/shard-client.ts';
@@ -116,9 +116,8 @@ export const REPAIR_CALLS: readonly Operation[] = [
 
 type AnyCall = Call<unknown, unknown>;
 
-/** Asks the Directory, since this edge's own map may be out of date. */
 async function groupOf(call: AnyCall): Promise<ShardGroup> {
-  const map = await askDirectory(call, 'read the shard map', (directory) => directory.shardMap());
+  const map = await latestShardMap(call);
   const group = map.groups.find(({ shard }) => shard === numberIn(call.path.shard));
   if (group === undefined) throw unknown(`shard ${call.path.shard}`);
   return group;
