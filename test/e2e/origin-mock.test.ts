@@ -96,11 +96,17 @@ describe.each(runtimes)('a scripted origin %s', (_, start) => {
 
   it('streams Server-Sent Events one by one', async () => {
     const response = await fetch(`${origin.url}/sse?events=3&intervalMs=30`);
-    const chunks: string[] = [];
-    for await (const chunk of response.body ?? []) chunks.push(Buffer.from(chunk).toString());
     expect(response.headers.get('content-type')).toBe('text/event-stream');
-    expect(chunks.join('')).toBe('id: 1\ndata: event 1\n\nid: 2\ndata: event 2\n\nid: 3\ndata: event 3\n\n');
-    expect(chunks.length).toBeGreaterThan(1);
+    expect(await response.text()).toBe(
+      'id: 1\ndata: event 1\n\nid: 2\ndata: event 2\n\nid: 3\ndata: event 3\n\n',
+    );
+
+    // A busy client gets events that are close together in one read, so these are a minute apart.
+    const slow = await fetch(`${origin.url}/sse?events=3&intervalMs=60000`);
+    const reader = slow.body?.getReader();
+    const first = await reader?.read();
+    await reader?.cancel();
+    expect(Buffer.from(first?.value ?? []).toString()).toBe('id: 1\ndata: event 1\n\n');
   });
 
   it('echoes text and binary WebSocket messages', async () => {
