@@ -3,6 +3,7 @@
 // the others. The test "knows of every table whether it is part of a snapshot" reminds of it.
 import type { Invalidation, Row, Tombstone, Write } from '../../core/replication/state/store.ts';
 import { rowsOfRun } from './dedupe-table.ts';
+import { type RecordColumns, recordOf } from './record-table.ts';
 import { HEAD_COLUMNS, type RowColumns, rowOf } from './row-codec.ts';
 import { rowTablesOf } from './row-layout.ts';
 
@@ -86,6 +87,22 @@ export const SNAPSHOT_TABLES: readonly SnapshotTable[] = [
           write: { type: 'invalidation', row },
         };
       }),
+  ),
+  keyedByText('records', 'name', (sql, after, limit) =>
+    sql
+      .exec<RecordColumns>(
+        'SELECT name, content FROM records WHERE name > ? ORDER BY name LIMIT ?',
+        after,
+        limit,
+      )
+      .toArray()
+      .map(
+        (columns): Item => ({
+          key: [columns.name],
+          bytes: SMALL_BYTES + columns.content.length,
+          write: { type: 'record', record: recordOf(columns) },
+        }),
+      ),
   ),
   {
     // In the order of their ops, which is also that of their runs. The receiver makes runs of its own.

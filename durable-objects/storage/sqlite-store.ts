@@ -30,6 +30,7 @@ import { InvalidationTable } from './invalidation-table.ts';
 import { LogTable } from './log-table.ts';
 import { MissedKeys } from './missed-keys.ts';
 import { pairsAfter, pairsFrom } from './pairs-after.ts';
+import { RecordTable } from './record-table.ts';
 import { RowTable } from './row-table.ts';
 import { clearSnapshotRange, readSnapshotPart } from './snapshot-tables.ts';
 
@@ -40,6 +41,7 @@ export class SqliteStore implements ReplicaStore {
   #rows: RowTable;
   #dedupe: DedupeTable;
   #invalidations: InvalidationTable;
+  #records: RecordTable;
   #ranks: EvictionRanks;
   readonly #missed = new MissedKeys();
   /** Of all HTTP rows, as in the head; null = not looked up yet. */
@@ -57,6 +59,7 @@ export class SqliteStore implements ReplicaStore {
     this.#chunks = new ChunkTable(sql);
     this.#dedupe = new DedupeTable(sql);
     this.#invalidations = new InvalidationTable(sql);
+    this.#records = new RecordTable(sql);
     this.#ranks = this.#newRanks();
   }
 
@@ -118,6 +121,10 @@ export class SqliteStore implements ReplicaStore {
 
   invalidationSpan(): InvalidationSpan | null {
     return this.#invalidations.span();
+  }
+
+  records(kind: string): ReadonlyMap<string, object> {
+    return this.#records.ofKind(kind);
   }
 
   dedupe(reqId: string): DedupeRow | undefined {
@@ -255,6 +262,9 @@ export class SqliteStore implements ReplicaStore {
       case 'forgetInvalidations':
         this.#invalidations.forget(write);
         break;
+      case 'record':
+        this.#records.put(write.record);
+        break;
       case 'view':
         this.#sql.exec('UPDATE head SET view = ?', write.view);
         break;
@@ -323,6 +333,7 @@ export class SqliteStore implements ReplicaStore {
     this.#rows = new RowTable(this.#sql);
     this.#dedupe = new DedupeTable(this.#sql);
     this.#invalidations = new InvalidationTable(this.#sql);
+    this.#records = new RecordTable(this.#sql);
     this.#ranks = this.#newRanks();
     this.#httpBytes = null;
     this.resize(this.#part);

@@ -40,6 +40,8 @@ const SCOPES = ['all:', 'tag:a', 'tag:"', 'prefix:http://a/', 'url:http://a/', '
 
 const HASHES = ['aa', 'bb', 'cc'];
 
+const RECORD_KINDS = ['seal', 'sealed'];
+
 const SIZES = [0, 1, 1_000, 40_000];
 
 /** Turns free choices into writes that a core could ask for. */
@@ -144,6 +146,10 @@ export function writer(choose: (below: number) => number) {
     () => ({ type: 'floor', floor: stamp() }),
     () => ({ type: 'view', view: choose(9) }),
     () => {
+      const content = choose(3) === 0 ? null : { n: choose(9) };
+      return { type: 'record', record: { kind: pick(RECORD_KINDS), id: pick(['', 'a b']), content } };
+    },
+    () => {
       const dedupe = {
         reqId: `r${choose(6)}.0`,
         digest: 'd',
@@ -189,6 +195,7 @@ export function everythingOf(store: ReplicaStore, ops: number): unknown {
     invalidations: SCOPES.map((scope) => store.invalidation(scope)),
     invalidationCounts: store.invalidationCounts(),
     invalidationSpan: store.invalidationSpan(),
+    records: RECORD_KINDS.map((kind) => Object.fromEntries(store.records(kind))),
     looked: lookThrough(store),
     evictablePairs: [2, 99].map((limit) => store.evictablePairs(limit).map(({ expireAt }) => expireAt)),
     pairs: ['n', 'x'].flatMap((namespace) =>

@@ -200,7 +200,9 @@ export type NotReady =
   | 'majority-lost'
   /** For pairs with tags (`storageBytesMax`). */
   | 'storage-full'
-  | 'chunks-missing';
+  | 'chunks-missing'
+  /** The group has given the key up, or is about to. Nothing was done: the caller needs a newer shard map. */
+  | 'moved';
 
 export type RefusedAnswer = Extract<
   ClientAnswer,

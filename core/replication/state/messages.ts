@@ -21,7 +21,9 @@ const HOLD_PROTOCOL = 5;
 /** For messages with `timedEtags` or a purge by `response-tag`, or a state that they have changed. */
 export const TIMED_ETAGS_PROTOCOL = 6;
 const RESPONSE_TAG_PROTOCOL = TIMED_ETAGS_PROTOCOL;
-export const NEWEST_PROTOCOL = TIMED_ETAGS_PROTOCOL;
+/** For messages with a command of resharding or of a transaction across shards, or a state that one has changed. */
+export const RESHARDING_PROTOCOL = 7;
+export const NEWEST_PROTOCOL = RESHARDING_PROTOCOL;
 
 export const PROTOCOLS_UNDERSTOOD: ReadonlySet<number> = new Set([
   PROTOCOL_VERSION,
@@ -29,6 +31,7 @@ export const PROTOCOLS_UNDERSTOOD: ReadonlySet<number> = new Set([
   ATOMIC_PROTOCOL,
   HOLD_PROTOCOL,
   RESPONSE_TAG_PROTOCOL,
+  RESHARDING_PROTOCOL,
 ]);
 
 /** O(items of the message). */
@@ -41,10 +44,9 @@ export function protocolOf(body: MessageBody): number {
     case 'pulled':
       return protocolOfCommands(body.entries.flatMap(({ items }) => items.map(({ command }) => command)));
     case 'snapshotPart':
-      if ((body.end?.head.timedFrom ?? 0) > 0) return TIMED_ETAGS_PROTOCOL;
       return body.writes.reduce(
         (protocol, write) => Math.max(protocol, protocolOfWrite(write)),
-        (body.end?.head.incarnations.length ?? 0) > 0 ? READMISSION_PROTOCOL : PROTOCOL_VERSION,
+        protocolOfHead(body.end?.head),
       );
     default:
       return PROTOCOL_VERSION;
@@ -79,7 +81,14 @@ function protocolOfCommand(command: Command): number {
   }
 }
 
+function protocolOfHead(head: AppliedHead | undefined): number {
+  if (head === undefined) return PROTOCOL_VERSION;
+  if (head.timedFrom > 0) return TIMED_ETAGS_PROTOCOL;
+  return head.incarnations.length > 0 ? READMISSION_PROTOCOL : PROTOCOL_VERSION;
+}
+
 function protocolOfWrite(write: Write): number {
+  if (write.type === 'record') return RESHARDING_PROTOCOL;
   if (write.type === 'putRow' && write.row.isHeld) return HOLD_PROTOCOL;
   const isResponseTag = write.type === 'invalidation' && write.row.scope.startsWith('response-tag:');
   return isResponseTag ? RESPONSE_TAG_PROTOCOL : PROTOCOL_VERSION;

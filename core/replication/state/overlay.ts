@@ -30,6 +30,8 @@ export interface Overlay {
   readonly dedupe: Map<string, DedupeRow>;
   /** By scope. */
   readonly invalidations: Map<string, Invalidation>;
+  /** By kind, then id; null = removed. */
+  readonly records: Map<string, Map<string, object | null>>;
   /** Stored invalidations that are gone. */
   forgotten: ForgottenInvalidations | null;
   floor: Viewstamp | null;
@@ -49,6 +51,7 @@ export function emptyOverlay(): Overlay {
     tombstones: new Map(),
     dedupe: new Map(),
     invalidations: new Map(),
+    records: new Map(),
     forgotten: null,
     floor: null,
     ops: 0,
@@ -181,6 +184,10 @@ export function takeWrites(overlay: Overlay): Write[] {
   if (overlay.forgotten !== null) writes.push({ type: 'forgetInvalidations', ...overlay.forgotten });
   for (const row of overlay.invalidations.values()) writes.push({ type: 'invalidation', row });
   if (overlay.floor !== null) writes.push({ type: 'floor', floor: overlay.floor });
+  for (const [kind, covers] of overlay.records) {
+    for (const [id, content] of covers) writes.push({ type: 'record', record: { kind, id, content } });
+  }
+  overlay.records.clear();
   overlay.forgotten = null;
   overlay.floor = null;
   overlay.invalidations.clear();

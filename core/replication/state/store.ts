@@ -99,6 +99,13 @@ export interface DedupeRow {
   readonly slot?: number;
 }
 
+/** Replicated state that is not a row (records). `content` null: it is removed. */
+export interface GroupRecord {
+  readonly kind: string;
+  readonly id: string;
+  readonly content: object | null;
+}
+
 export interface Identity {
   readonly groupId: string;
   readonly shard: number;
@@ -194,6 +201,8 @@ export interface ReplicaStore {
   invalidationCounts(): Readonly<Record<ScopeKind, number>>;
   /** null if there is none. O(invalidations). */
   invalidationSpan(): InvalidationSpan | null;
+  /** The contents by id. O(1). */
+  records(kind: string): ReadonlyMap<string, object>;
   dedupe(reqId: string): DedupeRow | undefined;
   /** The first `forgetDedupe` to remove anything needs a `beforeOp` above this; null if there is no row. O(1). */
   oldestDedupeOp(): number | null;
@@ -287,6 +296,7 @@ export type Write =
   /** Removes invalidations without a stamp newer than `upTo` that are due to go before `beforeT`. */
   | { readonly type: 'forgetInvalidations'; readonly upTo: Viewstamp; readonly beforeT: number }
   | { readonly type: 'floor'; readonly floor: Viewstamp }
+  | { readonly type: 'record'; readonly record: GroupRecord }
   | { readonly type: 'dedupe'; readonly row: DedupeRow }
   /**
    * Removes rows with `t < beforeT` and `op < beforeOp`, oldest first, about `limit` of them at most. Rows that are

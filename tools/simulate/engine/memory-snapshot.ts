@@ -20,6 +20,8 @@ export interface ReplicatedMaps {
   readonly tombstones: Map<string, Tombstone>;
   readonly invalidations: Map<string, Invalidation>;
   readonly dedupeRows: Map<string, DedupeRow>;
+  /** By kind, then id. */
+  readonly recordsByKind: ReadonlyMap<string, Map<string, object>>;
 }
 
 export interface StoredChunk {
@@ -78,6 +80,12 @@ function itemsOf(maps: ReplicatedMaps, deleteRow: (row: Row) => void): Item[] {
   for (const [reqId, row] of maps.dedupeRows) {
     const remove = () => maps.dedupeRows.delete(reqId);
     items.push({ place: `3 ${reqId}`, write: { type: 'dedupe', row }, remove });
+  }
+  for (const [kind, records] of maps.recordsByKind) {
+    for (const [id, content] of records) {
+      const write: Write = { type: 'record', record: { kind, id, content } };
+      items.push({ place: `4 ${kind} ${id}`, write, remove: () => records.delete(id) });
+    }
   }
   return items.sort((a, b) => (a.place < b.place ? -1 : 1));
 }

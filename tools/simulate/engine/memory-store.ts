@@ -47,6 +47,8 @@ import {
 } from './memory-snapshot.ts';
 import { checkRowBytes, columnsOf } from './row-limit.ts';
 
+const NO_RECORDS: ReadonlyMap<string, object> = new Map();
+
 export class MemoryStore implements ReplicaStore {
   readonly identity: Identity;
   view = 0;
@@ -66,6 +68,7 @@ export class MemoryStore implements ReplicaStore {
   private dedupeRows = new Map<string, DedupeRow>();
   private chunks = new Map<string, StoredChunk>();
   private invalidations = new Map<string, Invalidation>();
+  private recordsByKind = new Map<string, Map<string, object>>();
 
   constructor(identity: Identity) {
     this.identity = identity;
@@ -151,6 +154,10 @@ export class MemoryStore implements ReplicaStore {
     return { newest: { view: newest.view, op: newest.op }, firstGoesAt: Math.min(...all.map(dueToGoAt)) };
   }
 
+  records(kind: string): ReadonlyMap<string, object> {
+    return this.recordsByKind.get(kind) ?? NO_RECORDS;
+  }
+
   dedupe(reqId: string): DedupeRow | undefined {
     return this.dedupeRows.get(reqId);
   }
@@ -226,8 +233,8 @@ export class MemoryStore implements ReplicaStore {
   }
 
   private get maps(): ReplicatedMaps {
-    const { rowsByKey, tombstones, invalidations, dedupeRows } = this;
-    return { rowsByKey, tombstones, invalidations, dedupeRows };
+    const { rowsByKey, tombstones, invalidations, dedupeRows, recordsByKind } = this;
+    return { rowsByKey, tombstones, invalidations, dedupeRows, recordsByKind };
   }
 
   evictable(bytes: number, limit: number): RowHead[] {
@@ -261,6 +268,7 @@ export class MemoryStore implements ReplicaStore {
     copy.dedupeRows = new Map(this.dedupeRows);
     copy.chunks = new Map(this.chunks);
     copy.invalidations = new Map(this.invalidations);
+    for (const [kind, records] of this.recordsByKind) copy.recordsByKind.set(kind, new Map(records));
     return copy;
   }
 
@@ -305,6 +313,9 @@ export class MemoryStore implements ReplicaStore {
       tombstones: byKey(this.tombstones).filter(([, { stamp }]) => isNewer(stamp, applied.fillFloor)),
       floor: this.floor,
       invalidations: byKey(this.invalidations),
+      records: byKey(this.recordsByKind).flatMap(([kind, records]) =>
+        byKey(records).map((one) => [kind, one]),
+      ),
       dedupe: byKey(this.dedupeRows).filter(([, row]) =>
         stillRemembers(row, applied.applied, applied.appliedT),
       ),
@@ -400,6 +411,14 @@ export class MemoryStore implements ReplicaStore {
           if (isForgotten(row, write)) this.invalidations.delete(scope);
         }
         break;
+      case 'record': {
+        const { kind, id, content } = write.record;
+        const records = this.recordsByKind.get(kind) ?? new Map<string, object>();
+        if (content === null) records.delete(id);
+        else records.set(id, JSON.parse(JSON.stringify(content)));
+        this.recordsByKind.set(kind, records);
+        break;
+      }
       case 'floor':
         this.floor = write.floor;
         break;

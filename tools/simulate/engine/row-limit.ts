@@ -33,6 +33,8 @@ export function columnsOf(write: Write): unknown[] {
     case 'invalidation':
     case 'dedupe':
       return [JSON.stringify(write.row)];
+    case 'record':
+      return [write.record.kind, write.record.id, JSON.stringify(write.record.content)];
     case 'chunk':
       return [write.hash, write.bytes];
     default:
