@@ -1,9 +1,10 @@
 // The Redis wire protocol (RESP 2 and 3) over binary strings: https://redis.io/docs/latest/develop/reference/protocol-spec/
 import { floatText } from './commands/numbers.ts';
-import { plainReply, type Reply } from './commands/reply.ts';
+import type { Reply } from './commands/reply.ts';
+import { inlineArguments } from './inline-command.ts';
 import type { Request } from './run.ts';
 
-const ARGUMENTS_MAX = 10_000;
+const ARGUMENTS_MAX = 100_000;
 /** More than a value may have, so that a client hears what the limit is. */
 const ARGUMENT_BYTES_MAX = 32 * 1024 * 1024;
 /** Of requests that have begun and not ended. */
@@ -17,64 +18,76 @@ export class ProtocolError extends Error {}
 
 /** Takes requests out of what comes, in whatever pieces. */
 export class RespReader {
+  /** What is not parsed yet. */
   #pieces: string[] = [];
   #length = 0;
-  /** Less than this cannot hold the next request. */
+  /** Less than this cannot hold the next line or argument. */
   #neededLength = 0;
+  /** Of the incomplete request: its arguments so far, how many it lacks, and the bytes that are parsed. */
+  #args: string[] = [];
+  #argumentsLeft = 0;
+  #parsedBytes = 0;
 
   /** Length of the incomplete request, as far as it is announced; 0 between requests. */
   get pendingBytes(): number {
-    return this.#length === 0 ? 0 : this.#neededLength;
+    return this.#parsedBytes + (this.#length === 0 ? 0 : this.#neededLength);
   }
 
   /**
-   * O(bytes), also where a long argument comes in many pieces. Before AUTH it returns one request at a time, since that
+   * O(bytes), also where a long request comes in many pieces. Before AUTH it returns one request at a time, since that
    * one may lift the limits for the next: call again with '' until there is none.
    */
   read(bytes: string, isAuthenticated = true): Request[] {
     this.#pieces.push(bytes);
     this.#length += bytes.length;
-    if (this.#length > PENDING_BYTES_MAX) throw new ProtocolError('Protocol error: too big request');
+    if (this.#parsedBytes + this.#length > PENDING_BYTES_MAX) {
+      throw new ProtocolError('Protocol error: too big request');
+    }
     if (this.#length < this.#neededLength) return [];
     const text = this.#pieces.join('');
     const requests: Request[] = [];
     for (let at = 0; ; ) {
-      const next = isAuthenticated || requests.length === 0 ? requestAt(text, at, isAuthenticated) : at;
+      const next = isAuthenticated || requests.length === 0 ? this.#partAt(text, at, isAuthenticated) : at;
       if (typeof next === 'number') {
         const rest = text.slice(at);
         [this.#pieces, this.#length, this.#neededLength] = [[rest], rest.length, next - at];
         return requests;
       }
-      if (next.found.length > 0) requests.push(next.found);
+      this.#parsedBytes += next.end - at;
       at = next.end;
+      if (this.#argumentsLeft > 0) continue;
+      if (this.#args.length > 0) requests.push(this.#args);
+      [this.#args, this.#parsedBytes] = [[], 0];
     }
   }
-}
 
-/** A number: the request is not whole before the text has this length. */
-type Reading<T> = { readonly found: T; readonly end: number } | number;
-
-function requestAt(text: string, start: number, isAuthenticated: boolean): Reading<Request> {
-  const line = lineAt(text, start);
-  if (typeof line === 'number') return line;
-  // People type commands without the protocol, and so do health checks.
-  if (!line.found.startsWith('*')) return { found: line.found.split(' ').filter(Boolean), end: line.end };
-  const count = lengthOf(line.found, ARGUMENTS_MAX, 'multibulk', isAuthenticated);
-  const args: string[] = [];
-  let at = line.end;
-  for (let i = 0; i < count; i++) {
-    const head = lineAt(text, at);
-    if (typeof head === 'number') return head;
-    if (!head.found.startsWith('$')) {
-      throw new ProtocolError(`Protocol error: expected '$', got '${head.found.slice(0, 1)}'`);
+  /** Takes the first line of a request, or its next argument. */
+  #partAt(text: string, start: number, isAuthenticated: boolean): Reading<unknown> {
+    const line = lineAt(text, start);
+    if (typeof line === 'number') return line;
+    if (this.#argumentsLeft === 0) {
+      if (line.found.startsWith('*')) {
+        this.#argumentsLeft = lengthOf(line.found, ARGUMENTS_MAX, 'multibulk', isAuthenticated);
+        return line;
+      }
+      const args = inlineArguments(line.found);
+      if (args === null) throw new ProtocolError('Protocol error: unbalanced quotes in request');
+      this.#args = args;
+      return line;
     }
-    const end = head.end + lengthOf(head.found, ARGUMENT_BYTES_MAX, 'bulk', isAuthenticated);
+    if (!line.found.startsWith('$')) {
+      throw new ProtocolError(`Protocol error: expected '$', got '${line.found.slice(0, 1)}'`);
+    }
+    const end = line.end + lengthOf(line.found, ARGUMENT_BYTES_MAX, 'bulk', isAuthenticated);
     if (text.length < end + 2) return end + 2;
-    args.push(text.slice(head.end, end));
-    at = end + 2;
+    this.#args.push(text.slice(line.end, end));
+    this.#argumentsLeft--;
+    return { found: null, end: end + 2 };
   }
-  return { found: args, end: at };
 }
+
+/** A number: the part is not whole before the text has this length. */
+type Reading<T> = { readonly found: T; readonly end: number } | number;
 
 function lineAt(text: string, start: number): Reading<string> {
   const end = text.indexOf('\n', start);
@@ -91,6 +104,9 @@ function lengthOf(line: string, max: number, what: 'multibulk' | 'bulk', isAuthe
   if (!isAuthenticated && length > UNAUTHENTICATED_MAX[what]) {
     throw new ProtocolError(`Protocol error: unauthenticated ${what} length`);
   }
+  if (what === 'multibulk' && length > max) {
+    throw new ProtocolError(`Protocol error: invalid multibulk length: the limit is ${max} arguments`);
+  }
   if (!(length <= max)) throw new ProtocolError(`Protocol error: invalid ${what} length`);
   return Math.max(0, length);
 }
@@ -102,22 +118,23 @@ export function encodeReply(reply: Reply, protocol: 2 | 3): string {
 
 /** The same in pieces, which share the memory of the reply's strings. */
 export function replyPieces(reply: Reply, protocol: 2 | 3): Iterable<string> {
-  return protocol === 3 ? piecesOf(reply, '_\r\n') : piecesOf(plainReply(reply), '$-1\r\n');
-}
-
-function piecesOf(reply: Reply, nil: string): Iterable<string> {
-  if (reply === null) return [nil];
+  const isOld = protocol === 2;
+  if (reply === null) return [isOld ? '$-1\r\n' : '_\r\n'];
   if (typeof reply === 'number') return [`:${reply}\r\n`];
   if (typeof reply === 'string') return [`$${reply.length}\r\n`, reply, '\r\n'];
   if ('status' in reply) return [`+${reply.status}\r\n`];
   if ('error' in reply) return [`-${reply.error.replace(/[\r\n]+/g, ' ')}\r\n`];
-  if ('score' in reply) return [`,${floatText(reply.score)}\r\n`];
-  if ('pairs' in reply) return list('%', reply.pairs, nil);
-  if ('members' in reply) return list('~', reply.members, nil);
-  return list('*', 'tuples' in reply ? reply.tuples : reply, nil);
+  if ('absent' in reply) return [isOld ? '*-1\r\n' : '_\r\n'];
+  if ('score' in reply) {
+    return isOld ? replyPieces(floatText(reply.score), 2) : [`,${floatText(reply.score)}\r\n`];
+  }
+  if ('pairs' in reply) return list(isOld ? '*' : '%', reply.pairs, protocol);
+  if ('members' in reply) return list(isOld ? '*' : '~', reply.members, protocol);
+  if ('tuples' in reply) return list('*', isOld ? reply.tuples.flat() : reply.tuples, protocol);
+  return list('*', reply, protocol);
 }
 
-function* list(type: '*' | '%' | '~', parts: readonly Reply[], nil: string): Generator<string> {
+function* list(type: '*' | '%' | '~', parts: readonly Reply[], protocol: 2 | 3): Generator<string> {
   yield `${type}${type === '%' ? parts.length / 2 : parts.length}\r\n`;
-  for (const part of parts) yield* piecesOf(part, nil);
+  for (const part of parts) yield* replyPieces(part, protocol);
 }

@@ -32,8 +32,9 @@ export class CommandsInMemory {
       for (const key of space.changes.keys()) {
         const entry = space.entry(key);
         const expireAt = entry?.leftMs == null ? null : nowMs + entry.leftMs;
-        if (entry === null) this.#entries.delete(key);
-        else this.#entries.set(key, { ...entry, expireAt });
+        const stored = space.value(key);
+        if (entry === null || stored === null) this.#entries.delete(key);
+        else this.#entries.set(key, { ...entry, stored, expireAt });
       }
       return reply;
     } catch (error) {

@@ -2,11 +2,16 @@
 import type { Keyspace } from './keyspace.ts';
 import { integerOf, RedisError, type Reply } from './reply.ts';
 
+/** What a command must know of its keys. 'nothing': it replaces them, whatever they hold. */
+export type Need = 'nothing' | 'head' | 'value';
+
 export interface Command {
   /** Without the name. */
   readonly argumentsMin: number;
   readonly argumentsMax: number;
   keysOf(args: readonly string[]): readonly string[];
+  /** Default: 'value'. */
+  need?(args: readonly string[]): Need;
   run(space: Keyspace, args: readonly string[]): Reply;
 }
 
@@ -16,6 +21,8 @@ type Run = Command['run'];
 export type Script = (space: Keyspace, keys: readonly string[], args: readonly string[]) => Reply;
 
 export const MANY = Number.POSITIVE_INFINITY;
+
+export const needing = (need: Need, command: Command): Command => ({ ...command, need: () => need });
 
 const first = (args: readonly string[]) => args.slice(0, 1);
 

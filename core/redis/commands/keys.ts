@@ -1,5 +1,6 @@
 // Commands on keys of any kind: whether they are there, and how long.
-import { type Command, type Commands, MANY, onKey, onKeys, onTwoKeys } from './command.ts';
+import { type Command, type Commands, MANY, needing, onKey, onKeys, onTwoKeys } from './command.ts';
+import type { Head, Keyspace } from './keyspace.ts';
 import { integerOf, OK, RedisError, syntaxError } from './reply.ts';
 
 const CONDITIONS = ['NX', 'XX', 'GT', 'LT'];
@@ -25,32 +26,46 @@ const expire = (name: string, unit: number, isInstant: boolean): Command =>
     1,
     (space, [key = '', given, ...words]) => {
       const conditions = conditionsOf(words);
-      const ttlMs = integerOf(given) * unit - (isInstant ? space.nowMs : 0);
+      const givenMs = integerOf(given) * unit;
+      const ttlMs = givenMs - (isInstant ? space.nowMs : 0);
       if (!Number.isSafeInteger(ttlMs)) throw new RedisError(`ERR invalid expire time in '${name}' command`);
       const entry = space.entry(key);
       if (entry === null) return 0;
-      const left = entry.leftMs ?? Number.POSITIVE_INFINITY;
+      const left = lifetimeOf(space, entry, isInstant) ?? Number.POSITIVE_INFINITY;
       const isRefused =
         (conditions.has('NX') && entry.leftMs !== null) ||
         (conditions.has('XX') && entry.leftMs === null) ||
-        (conditions.has('GT') && ttlMs <= left) ||
-        (conditions.has('LT') && ttlMs >= left);
-      return !isRefused && space.expire(key, ttlMs) ? 1 : 0;
+        (conditions.has('GT') && givenMs <= left) ||
+        (conditions.has('LT') && givenMs >= left);
+      return !isRefused && space.expire(key, ttlMs, isInstant ? givenMs : undefined) ? 1 : 0;
     },
     MANY,
   );
 
 /** `isInstant`: when the lifetime ends, else how much of it is left. */
-const left = (unit: number, isInstant: boolean): Command =>
-  onKey(0, (space, [key = '']) => {
-    const entry = space.entry(key);
-    if (entry === null) return -2;
-    if (entry.leftMs === null) return -1;
-    return Math.round((Math.max(0, entry.leftMs) + (isInstant ? space.nowMs : 0)) / unit);
-  });
+function lifetimeOf({ nowMs }: Keyspace, { leftMs, endsAt }: Head, isInstant: boolean): number | null {
+  return leftMs !== null && isInstant ? (endsAt ?? nowMs + leftMs) : leftMs;
+}
 
-const remove = onKeys((space, keys) => keys.filter((key) => space.remove(key)).length);
-const count = onKeys((space, keys) => keys.filter((key) => space.entry(key) !== null).length);
+const left = (unit: number, isInstant: boolean): Command =>
+  needing(
+    'head',
+    onKey(0, (space, [key = '']) => {
+      const entry = space.entry(key);
+      if (entry === null) return -2;
+      const ms = lifetimeOf(space, entry, isInstant);
+      return ms === null ? -1 : Math.round(ms / unit);
+    }),
+  );
+
+const counting = (counts: (space: Keyspace, key: string) => boolean): Command =>
+  needing(
+    'head',
+    onKeys((space, keys) => keys.filter((key) => counts(space, key)).length),
+  );
+
+const remove = counting((space, key) => space.remove(key));
+const count = counting((space, key) => space.entry(key) !== null);
 
 const rename = (mayReplace: boolean): Command =>
   onTwoKeys(0, (space, [from = '', to = '']) => {
@@ -68,7 +83,10 @@ export const KEY_COMMANDS: Commands = {
   UNLINK: remove,
   EXISTS: count,
   TOUCH: count,
-  TYPE: onKey(0, (space, [key = '']) => ({ status: space.entry(key)?.stored.kind ?? 'none' })),
+  TYPE: needing(
+    'head',
+    onKey(0, (space, [key = '']) => ({ status: space.entry(key)?.stored.kind ?? 'none' })),
+  ),
   EXPIRE: expire('expire', 1_000, false),
   PEXPIRE: expire('pexpire', 1, false),
   EXPIREAT: expire('expireat', 1_000, true),

@@ -1,7 +1,7 @@
 // Commands on lists.
 import { type Command, type Commands, MANY, onKey, onTwoKeys } from './command.ts';
 import type { Keyspace } from './keyspace.ts';
-import { integerOf, notPositive, OK, RedisError, type Reply, syntaxError } from './reply.ts';
+import { integerOf, NULL_ARRAY, notPositive, OK, RedisError, type Reply, syntaxError } from './reply.ts';
 import { rangeOf } from './strings.ts';
 
 const listAt = (space: Keyspace, key: string) => [...(space.read('list', key) ?? [])];
@@ -28,7 +28,7 @@ const pop = (atStart: boolean): Command =>
       const wanted = count === undefined ? 1 : integerOf(count);
       if (wanted < 0) throw notPositive();
       const list = listAt(space, key);
-      if (list.length === 0) return null;
+      if (list.length === 0) return count === undefined ? null : NULL_ARRAY;
       const taken = atStart
         ? list.splice(0, wanted)
         : list.splice(Math.max(0, list.length - wanted)).reverse();

@@ -19,6 +19,8 @@ export type PlainReply =
 export type Reply =
   | Exclude<PlainReply, readonly PlainReply[]>
   | { readonly score: number }
+  /** Null in place of a list, for which RESP 2 has a form of its own. */
+  | { readonly absent: 'list' }
   /** Names and values in turn. */
   | { readonly pairs: readonly Reply[] }
   /** Without an order. */
@@ -30,6 +32,7 @@ export type Reply =
 /** What clients of version 2 get: everything else is a list or a text there. */
 export function plainReply(reply: Reply): PlainReply {
   if (reply === null || typeof reply !== 'object') return reply;
+  if ('absent' in reply) return null;
   if ('score' in reply) return floatText(reply.score);
   if ('pairs' in reply) return reply.pairs.map(plainReply);
   if ('members' in reply) return reply.members;
@@ -38,6 +41,7 @@ export function plainReply(reply: Reply): PlainReply {
 }
 
 export const OK: Reply = { status: 'OK' };
+export const NULL_ARRAY: Reply = { absent: 'list' };
 
 export const syntaxError = () => new RedisError('ERR syntax error');
 export const notAnInteger = () => new RedisError('ERR value is not an integer or out of range');

@@ -45,8 +45,8 @@ function wishOf(space: Keyspace, args: readonly string[], how: How, name: string
 }
 
 function scoresIn(space: Keyspace, key: string): Scores {
-  const stored = space.entry(key)?.stored;
-  if (stored === undefined) return new Map();
+  const stored = space.value(key);
+  if (stored === null) return new Map();
   if (stored.kind === 'zset') return stored.value;
   if (stored.kind !== 'set') throw wrongType();
   return new Map([...stored.value].map((member) => [member, 1]));

@@ -2,7 +2,7 @@
 import { type Command, type Commands, MANY, onKey } from './command.ts';
 import type { Keyspace } from './keyspace.ts';
 import { floatText } from './numbers.ts';
-import { floatOf, integerOf, notPositive, RedisError, type Reply, syntaxError } from './reply.ts';
+import { floatOf, integerOf, NULL_ARRAY, notPositive, RedisError, type Reply, syntaxError } from './reply.ts';
 import { scanMembers } from './scan.ts';
 
 export type Scored = readonly [member: string, score: number];
@@ -71,7 +71,7 @@ const rank = (isReversed: boolean): Command =>
       const ordered = inOrder(scoresAt(space, key));
       const place = ordered.findIndex(([one]) => one === member);
       const score = ordered[place]?.[1];
-      if (score === undefined) return null;
+      if (score === undefined) return withScore === undefined ? null : NULL_ARRAY;
       const shown = isReversed ? ordered.length - 1 - place : place;
       return withScore === undefined ? shown : [shown, { score }];
     },

@@ -1,5 +1,5 @@
 // Commands on strings and counters.
-import { type Commands, MANY, onKey, onKeys } from './command.ts';
+import { type Commands, MANY, type Need, needing, onKey, onKeys } from './command.ts';
 import type { Keyspace } from './keyspace.ts';
 import { decimalSum } from './numbers.ts';
 import { floatOf, integerOf, OK, RedisError, type Reply, syntaxError, wrongArguments } from './reply.ts';
@@ -37,9 +37,14 @@ function setOptions(words: readonly string[], known: readonly string[]): SetOpti
   return { flags, lifetime };
 }
 
-/** From the moment of the command; 0 or less for an instant that is over. */
-function ttlIn([word, given]: readonly [string, string], space: Keyspace, name: string): number {
-  return ttlOf(given, LIFETIMES[word] ?? 1, name) - (word.endsWith('AT') ? space.nowMs : 0);
+/** The TTL is 0 or less for an instant that is over. */
+function lifetimeIn(
+  [word, given]: readonly [string, string],
+  space: Keyspace,
+  name: string,
+): readonly [ttlMs: number, endsAt?: number] {
+  const ms = ttlOf(given, LIFETIMES[word] ?? 1, name);
+  return word.endsWith('AT') ? [ms - space.nowMs, ms] : [ms];
 }
 
 function ttlOf(given: string | undefined, unit: number, name: string): number {
@@ -50,16 +55,22 @@ function ttlOf(given: string | undefined, unit: number, name: string): number {
 
 function set(space: Keyspace, [key = '', value = '', ...words]: readonly string[]): Reply {
   const { flags, lifetime } = setOptions(words, ['NX', 'XX', 'GET', 'KEEPTTL']);
-  const ttlMs = lifetime && ttlIn(lifetime, space, 'set');
+  const [ttlMs, endsAt] = lifetime ? lifetimeIn(lifetime, space, 'set') : [null];
   const old = flags.has('GET') ? space.read('string', key) : null;
-  const isThere = space.entry(key) !== null;
-  const holds = flags.has('NX') ? !isThere : flags.has('XX') ? isThere : true;
+  const isThere = () => space.entry(key) !== null;
+  const holds = flags.has('NX') ? !isThere() : !flags.has('XX') || isThere();
   if (holds) {
-    space.replace(key, text(value), flags.has('KEEPTTL') ? 'keep' : ttlMs);
+    space.replace(key, text(value), flags.has('KEEPTTL') ? 'keep' : ttlMs, endsAt);
     if (ttlMs !== null && ttlMs <= 0) space.remove(key);
   }
   if (flags.has('GET')) return old;
   return holds ? OK : null;
+}
+
+function needOfSet([, , ...options]: readonly string[]): Need {
+  const words = options.map((word) => word.toUpperCase());
+  if (words.includes('GET')) return 'value';
+  return ['NX', 'XX', 'KEEPTTL'].some((word) => words.includes(word)) ? 'head' : 'nothing';
 }
 
 function getex(space: Keyspace, [key = '', ...words]: readonly string[]): Reply {
@@ -67,7 +78,7 @@ function getex(space: Keyspace, [key = '', ...words]: readonly string[]): Reply 
   const value = space.read('string', key);
   if (value === null) return null;
   if (flags.has('PERSIST')) space.expire(key, null);
-  else if (lifetime !== null) space.expire(key, ttlIn(lifetime, space, 'getex'));
+  else if (lifetime !== null) space.expire(key, ...lifetimeIn(lifetime, space, 'getex'));
   return value;
 }
 
@@ -86,10 +97,11 @@ const withLifetime = (unit: number, name: string) =>
     return OK;
   });
 
-const setMany = (name: string, run: (space: Keyspace, args: readonly string[]) => Reply) => ({
+const setMany = (name: string, need: Need, run: (space: Keyspace, args: readonly string[]) => Reply) => ({
   argumentsMin: 2,
   argumentsMax: MANY,
   keysOf: (args: readonly string[]) => args.filter((_, i) => i % 2 === 0),
+  need: () => need,
   run(space: Keyspace, args: readonly string[]) {
     if (args.length % 2 !== 0) throw wrongArguments(name);
     return run(space, args);
@@ -114,10 +126,13 @@ function addFloat(space: Keyspace, [key = '', by = '']: readonly string[]): Repl
 
 export const STRING_COMMANDS: Commands = {
   GET: onKey(0, (space, [key = '']) => space.read('string', key)),
-  SET: onKey(1, set, MANY),
-  SETNX: onKey(1, (space, [key = '', value = '']) => (set(space, [key, value, 'NX']) === null ? 0 : 1)),
-  SETEX: withLifetime(1_000, 'setex'),
-  PSETEX: withLifetime(1, 'psetex'),
+  SET: { ...onKey(1, set, MANY), need: needOfSet },
+  SETNX: needing(
+    'head',
+    onKey(1, (space, [key = '', value = '']) => (set(space, [key, value, 'NX']) === null ? 0 : 1)),
+  ),
+  SETEX: needing('nothing', withLifetime(1_000, 'setex')),
+  PSETEX: needing('nothing', withLifetime(1, 'psetex')),
   GETSET: onKey(1, (space, [key = '', value = '']) => set(space, [key, value, 'GET'])),
   GETDEL: onKey(0, (space, [key = '']) => {
     const value = space.read('string', key);
@@ -128,8 +143,8 @@ export const STRING_COMMANDS: Commands = {
   MGET: onKeys((space, keys) =>
     keys.map((key) => (space.entry(key)?.stored.kind === 'string' ? space.read('string', key) : null)),
   ),
-  MSET: setMany('mset', mset),
-  MSETNX: setMany('msetnx', (space, args) => {
+  MSET: setMany('mset', 'nothing', mset),
+  MSETNX: setMany('msetnx', 'head', (space, args) => {
     if (args.some((key, i) => i % 2 === 0 && space.entry(key) !== null)) return 0;
     mset(space, args);
     return 1;

@@ -9,12 +9,27 @@ import type { Pair } from '../store/kv-value.ts';
 import type { Ttl, ValueMeta, Write } from '../store/kv-writes.ts';
 import { binaryOf, binaryOfText, bytesOf, textOf } from './binary-text.ts';
 
-/** Stands before members that are not UTF-8, which JSON cannot hold. */
+/** Stands before members that are not UTF-8, which JSON cannot hold, and before those that begin with it. */
 const BASE64 = '\0base64:';
+const NOT_ASCII = /[\u0080-\uffff]/;
 
-const memberText = (binary: string): string => textOf(binary) ?? BASE64 + btoa(binary);
-const memberBinary = (text: string): string =>
-  text.startsWith(BASE64) ? atob(text.slice(BASE64.length)) : binaryOfText(text);
+/** Null if it needs base64. */
+function plainText(binary: string): string | null {
+  if (binary.startsWith(BASE64)) return null;
+  return NOT_ASCII.test(binary) ? textOf(binary) : binary;
+}
+
+const memberText = (binary: string): string => plainText(binary) ?? BASE64 + btoa(binary);
+
+/** Earlier releases stored text that begins with the marker as it is. Base64 is only what `memberText` would write. */
+function memberBinary(text: string): string {
+  if (text.startsWith(BASE64)) {
+    const encoded = text.slice(BASE64.length);
+    const decoded = encoded.length % 4 === 0 && /^[A-Za-z\d+/]*={0,2}$/.test(encoded) ? atob(encoded) : '';
+    if (memberText(decoded) === text) return decoded;
+  }
+  return NOT_ASCII.test(text) ? binaryOfText(text) : text;
+}
 
 export const kindOf = (meta: ValueMeta): Kind => meta.redis ?? 'string';
 
@@ -32,11 +47,12 @@ export function modificationOf(key: string, of: Pair<unknown>, stored: StoredVal
 }
 
 function encodeValue(stored: StoredValue): Uint8Array {
-  const binary = stored.kind === 'string' ? stored.value : binaryOfText(JSON.stringify(plain(stored)));
-  if (binary.length <= VALUE_BYTES_MAX) return bytesOf(binary);
-  throw new RedisError(
-    `ERR the value would have ${binary.length} bytes, and the limit is ${VALUE_BYTES_MAX}`,
-  );
+  const bytes =
+    stored.kind === 'string'
+      ? bytesOf(stored.value)
+      : new TextEncoder().encode(JSON.stringify(plain(stored)));
+  if (bytes.length <= VALUE_BYTES_MAX) return bytes;
+  throw new RedisError(`ERR the value would have ${bytes.length} bytes, and the limit is ${VALUE_BYTES_MAX}`);
 }
 
 function plain(stored: Exclude<StoredValue, { kind: 'string' }>): unknown {
