@@ -23,10 +23,16 @@ import { CATALOGUE } from '../core/events/catalogue.ts';
 import type { NewEvent } from '../core/events/event.ts';
 import { previewPool } from '../core/load-balancing/selection/preview-shares.ts';
 import type { LoggedPurge } from '../core/purging/only-copy.ts';
+import type { Progress } from '../core/resharding/job/calls.ts';
+import type { JobRequest, JobView } from '../core/resharding/job/job.ts';
+import { eventsOfJob } from '../core/resharding/job/job-events.ts';
+import { hasPoolInTrouble } from '../core/resharding/job/origin-trouble.ts';
 import { type ReminderEnv, remindOfBackups } from './directory/backup-reminder.ts';
 import { BoundBook } from './directory/bound-book.ts';
 import { CurrentConfig } from './directory/current-config.ts';
+import { remindOfShards } from './directory/driver-reminder.ts';
 import { EndedSessions } from './directory/ended-sessions.ts';
+import { JobDesk } from './directory/job-desk.ts';
 import { MetaStore, randomId } from './directory/meta-store.ts';
 import { MonitorOutbox } from './directory/monitor-outbox.ts';
 import { ProofBook } from './directory/proof-book.ts';
@@ -44,6 +50,7 @@ import type {
   HealthVerdict,
   NewestThereIs,
   RebirthAnswer,
+  ShardJob,
   ShardMap,
   SnapshotAnswer,
   SnapshotQuestion,
@@ -64,6 +71,8 @@ interface DirectoryEnv extends ReminderEnv {
   readonly ROUNDEL_HOME?: string;
   /** Set by the local start if it has found files of members. */
   readonly ROUNDEL_HAS_MEMBERS?: string;
+  /** Set by the local start, whose processes all run the same release. */
+  readonly ROUNDEL_ONE_RELEASE?: string;
 }
 
 /** Limit for a document as JSON text. It must fit into a row (2 MB). */
@@ -93,6 +102,7 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
   readonly #proofs = new ProofBook();
   readonly #questions = new QuestionRate();
   readonly #stored: RecordStore;
+  readonly #desk: JobDesk;
   readonly #witnesses: WitnessLink;
   #deployment: string;
   /** Loaded before the first call. */
@@ -131,6 +141,7 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
       verdicts: this.#verdicts,
       endedSessions: this.#endedSessions,
     });
+    this.#desk = new JobDesk(this.#meta, this.#stored.isEmpty(), Date.now());
     const known = acquaintances.get(`${ctx.id}`) ?? newAcquaintance();
     acquaintances.set(`${ctx.id}`, known);
     this.#witnesses = new WitnessLink({
@@ -143,7 +154,7 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
       within,
       transaction: (body) => this.#transaction(body),
       recover: (text, cause) => this.#recover(text, cause, []),
-      started: () => this.#askForVerdicts(),
+      started: () => this.#resumeWork(),
       unsettled: () => this.#retryLater(),
       warn: (line) => console.warn(line),
     });
@@ -216,7 +227,7 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
       reborn: this.#shards.replaceLostCache(birth),
       answer: this.#shards.registerBirth(birth, Date.now()),
     }));
-    if (reborn !== null) this.#recordRebirth(shard, reborn, 'system');
+    if (reborn !== null) this.#recordRebirth(reborn, 'system');
     return answer;
   }
 
@@ -237,13 +248,14 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
   async rebirth(shard: number, groupId: string, by: string, leastGeneration = 0): Promise<RebirthAnswer> {
     const answer = await this.#witnessed(() => this.#shards.rebirth(shard, groupId, leastGeneration));
     // Only a restore asks for a generation.
-    this.#recordRebirth(shard, answer, by, leastGeneration > 0);
+    this.#recordRebirth(answer, by, leastGeneration > 0);
     return answer;
   }
 
-  #recordRebirth(shard: number, answer: RebirthAnswer, by: string, isForRestore = false): void {
+  #recordRebirth(answer: RebirthAnswer, by: string, isForRestore = false): void {
     if (answer.type !== 'reborn') return;
     const { before, after, epoch } = answer;
+    const { shard } = before;
     const detail = { shard, before: before.groupId, after: after.groupId, epoch, by, isForRestore };
     this.#record([{ at: Date.now(), type: 'shard-reborn', subject: `shard-${shard}`, detail }]);
   }
@@ -251,6 +263,41 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
   async shardMap(): Promise<ShardMap> {
     await this.#witnesses.ready();
     return this.#map();
+  }
+
+  async job(request: JobRequest, progress?: Progress): Promise<JobView> {
+    // Also a read waits for a witness: the driver acts on it, and a recovery must not take that back.
+    const { state, isAccepted } = await this.#witnessed(() => ({
+      isAccepted: this.#decide(request, progress),
+      state: this.#shards.state(),
+    }));
+    const config = this.#config.orEmpty();
+    return {
+      ...state,
+      isAccepted,
+      nowMs: Date.now(),
+      settledAt: this.env.ROUNDEL_ONE_RELEASE ? 0 : this.#desk.settledAt(),
+      warmSeconds: this.#versions.current().config.shards?.cache?.warmSeconds ?? null,
+      isOriginInTrouble:
+        state.job?.cache?.phase === 'moving' && hasPoolInTrouble(config, this.#verdicts.all()),
+    };
+  }
+
+  async shardJob(): Promise<ShardJob> {
+    await this.#witnesses.ready();
+    const { job } = this.#shards.book();
+    return { job, progress: this.#desk.progress(job) };
+  }
+
+  /** Call within a transaction. */
+  #decide(request: JobRequest, progress?: Progress): boolean {
+    const before = this.#shards.book().job;
+    const isAccepted = this.#shards.decide(request);
+    const { job } = this.#shards.book();
+    if (progress !== undefined || job !== before) this.#desk.report(job, progress ?? {});
+    this.#record(eventsOfJob(before, job, Date.now()));
+    if (isAccepted && (request.type === 'begin' || request.type === 'cancel')) this.#deliverSoon();
+    return isAccepted;
   }
 
   async endSession(id: string, until: number): Promise<void> {
@@ -330,7 +377,8 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
       this.ctx.waitUntil(retire(this.env.SHARD_REPLICA, group));
     this.#verdicts.keepOnly(after, at);
     this.#outbox.add(before, after, this.#versions.current().version);
-    this.#askForVerdicts();
+    this.#desk.recovered(at);
+    this.#resumeWork();
     const event = { at, type: 'directory-recovered', subject: 'directory' } as const;
     // The terminal shows no events from before the start was complete.
     console.warn(CATALOGUE[event.type].message({ ...event, ...detail }));
@@ -338,9 +386,11 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
   }
 
   /** Witnesses keep no verdicts, so they cannot tell whether these were set back. */
-  #askForVerdicts(): void {
+  #resumeWork(): void {
     this.#outbox.addAll(this.#config.orEmpty(), this.#versions.current().version);
-    if (!this.#outbox.isEmpty() || this.#config.orEmpty().backup) this.#deliverSoon();
+    const { job, retired } = this.#shards.book();
+    const hasDrivers = this.#config.orEmpty().backup || job !== null || retired.length > 0;
+    if (!this.#outbox.isEmpty() || hasDrivers) this.#deliverSoon();
   }
 
   async #changeAndTell(request: ChangeRequest, fileDigest: string | null): Promise<ChangeAnswer> {
@@ -476,12 +526,16 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
 
   async #deliver(): Promise<void> {
     await this.#outbox.deliver(() => this.#config.get());
-    const remindAt = await remindOfBackups(this.env, this.#config.orEmpty());
+    const backupsAt = await remindOfBackups(this.env, this.#config.orEmpty());
+    const shardsAt = await remindOfShards(this.env, () => this.#shards.book());
+    const remindAt = Math.min(backupsAt ?? Number.POSITIVE_INFINITY, shardsAt ?? Number.POSITIVE_INFINITY);
     if (this.#isAllTold()) {
       this.#retryMs = RETRY_MS_MIN;
-      await (remindAt === null ? this.ctx.storage.deleteAlarm() : this.ctx.storage.setAlarm(remindAt));
+      await (Number.isFinite(remindAt)
+        ? this.ctx.storage.setAlarm(remindAt)
+        : this.ctx.storage.deleteAlarm());
     } else {
-      await this.ctx.storage.setAlarm(Date.now() + this.#retryMs);
+      await this.ctx.storage.setAlarm(Math.min(remindAt, Date.now() + this.#retryMs));
     }
   }
 

@@ -2,7 +2,8 @@
 // when all have. Its alarm continues with whatever a deadline or a restart left open. A purge that is sent again
 // joins the running one or gets its report; it is never carried out twice.
 //
-// A second object of this class, "backup-driver", gets no purges and drives the scheduled backups instead.
+// Two more objects of this class get no purges: "backup-driver" drives the scheduled backups, and "shard-driver" the
+// changes of the shards.
 
 import type { BackupStatus } from '../core/api/status.ts';
 import type { SingleObject } from '../core/config/named-objects.ts';
@@ -29,8 +30,10 @@ import type {
   PurgeRequest,
   WaitingPurges,
 } from './interfaces/purge-coordinator.ts';
+import type { ShardDriverRpc } from './interfaces/shard-driver.ts';
 import { countCovered } from './purge-coordinator/count-covered.ts';
 import { SqlIntentStore } from './purge-coordinator/intent-store.ts';
+import { DriverAlarm } from './resharding/driver-alarm.ts';
 import { directoryOf, recordEvents } from './shared/other-objects.ts';
 import { ResumableObject } from './shared/resumable-object.ts';
 import { ShardCaller } from './shared/shard-caller.ts';
@@ -59,21 +62,23 @@ interface CommittedAt extends ShardCommitted {
 
 export class PurgeCoordinator
   extends ResumableObject<PurgeCoordinatorEnv>
-  implements PurgeCoordinatorRpc, BackupDriverRpc
+  implements PurgeCoordinatorRpc, BackupDriverRpc, ShardDriverRpc
 {
   readonly #book: PurgeBook;
   readonly #shards: ShardCaller;
   /** Rounds in progress, by purge id. */
   readonly #rounds = new Map<string, Promise<void>>();
   readonly #backups: BackupDriver | null;
+  readonly #resharding: DriverAlarm | null;
   #retryMs = RETRY_MS_MIN;
 
   constructor(ctx: DurableObjectState, env: PurgeCoordinatorEnv) {
     super(ctx, env, 'PurgeCoordinator');
     this.#book = new PurgeBook(new SqlIntentStore(ctx.storage));
     this.#shards = new ShardCaller(env.SHARD_REPLICA, () => Date.now(), { next: Math.random });
-    const isDriver = env.PURGE_COORDINATOR.idFromName('backup-driver' satisfies SingleObject).equals(ctx.id);
-    this.#backups = isDriver ? new BackupDriver(ctx.storage, env, this.#shards) : null;
+    const isNamed = (name: SingleObject): boolean => env.PURGE_COORDINATOR.idFromName(name).equals(ctx.id);
+    this.#backups = isNamed('backup-driver') ? new BackupDriver(ctx.storage, env, this.#shards) : null;
+    this.#resharding = isNamed('shard-driver') ? new DriverAlarm(ctx.storage, env) : null;
   }
 
   async purge({ purgeId, by, guarantee, counts = false, ...selected }: PurgeRequest): Promise<PurgeAnswer> {
@@ -109,6 +114,10 @@ export class PurgeCoordinator
     await this.#backups?.remind();
   }
 
+  async remindOfShards(): Promise<void> {
+    await this.#resharding?.remind();
+  }
+
   async backupStatus(everyHours: number, version: number): Promise<BackupStatus> {
     if (this.#backups === null) throw new Error('Cannot tell of backups: this object is not their driver');
     return this.#backups.status(everyHours, version);
@@ -117,6 +126,7 @@ export class PurgeCoordinator
   /** Continues open purges, forgets old ones, and sets the next alarm if one is needed. */
   override async alarm(): Promise<void> {
     if (this.#backups !== null) return this.#backups.alarm();
+    if (this.#resharding !== null) return this.#resharding.ring();
     try {
       const open = this.#book.nextOpen(ROUNDS_AT_ONCE, Date.now());
       await Promise.all(open.map((purgeId) => this.#round(purgeId)));

@@ -7,7 +7,7 @@ import type { Offer, Testimony } from '../core/directory/witnesses.ts';
 import { OnlyCopy } from '../core/purging/only-copy.ts';
 import { heldTotals } from '../core/replication/reads/survivor.ts';
 import type { FillToken, PurgeSelector } from '../core/replication/state/commands.ts';
-import { PROTOCOLS_UNDERSTOOD } from '../core/replication/state/messages.ts';
+import { NEWEST_PROTOCOL, PROTOCOLS_UNDERSTOOD } from '../core/replication/state/messages.ts';
 import { beginStep } from '../core/replication/state/step.ts';
 import type { Identity } from '../core/replication/state/store.ts';
 import { replicaStatus } from '../core/replication/status.ts';
@@ -292,15 +292,28 @@ export class ShardReplica
   async status(to: MemberAddress): Promise<MemberStatus> {
     const ready = this.#booted() ?? (await this.#bear(to));
     const { member } = to;
+    const protocol = NEWEST_PROTOCOL;
     if (ready.type !== 'ready') {
       const empty = { view: 0, op: 0, commit: 0, applied: 0, entries: 0, bytes: 0 };
-      return { member, groupId: null, role: 'backup', state: 'unborn', ...empty };
+      return { member, groupId: null, role: 'backup', state: 'unborn', ...empty, protocol };
     }
     const { groupId, view, role, state, op, commit, applied, isMajorityLost } = replicaStatus(
       ready.replica.state,
     );
     const totals = heldTotals(beginStep(ready.replica.state, this.#store, Date.now()));
-    const status = { member, groupId, view, role, state, op, commit, applied, ...totals, isMajorityLost };
+    const status = {
+      member,
+      groupId,
+      view,
+      role,
+      state,
+      op,
+      commit,
+      applied,
+      ...totals,
+      isMajorityLost,
+      protocol,
+    };
     const restore =
       role === 'primary' && state === 'normal' && unfinishedRestore(ready.replica.state, this.#store);
     return restore ? { ...status, restore } : status;

@@ -11,7 +11,7 @@ interface Namespace {
 }
 
 /** There is one object of each name. */
-export type SingleObject = 'backup-driver' | 'directory' | 'purge-coordinator' | 'telemetry';
+export type SingleObject = 'backup-driver' | 'directory' | 'purge-coordinator' | 'shard-driver' | 'telemetry';
 
 /**
  * The runtime's type of a stub does not include the methods of its class, which are in durable-objects/interfaces.

@@ -297,6 +297,21 @@ export const CATALOGUE = {
     message: ({ shard, isForRestore }: With<'shard' | 'isForRestore'>) =>
       `shard ${shard} ${isForRestore ? 'had no pairs, and is prepared for a restore' : 'starts again, empty'}`,
   },
+  'shards-changing': {
+    severity: 'info',
+    when: 'a [job](resharding.md) that replaces shards has begun; `detail.kind` tells which',
+    message: ({ to }: With<'to'>) => `the shards are being replaced by ${plain(to)}`,
+  },
+  'shards-changed': {
+    severity: 'info',
+    when: 'that job is done',
+    message: ({ to }: With<'to'>) => `the shards are replaced: ${plain(to)}`,
+  },
+  'shards-change-cancelled': {
+    severity: 'info',
+    when: 'that job was cancelled',
+    message: () => 'the change of the shards is cancelled',
+  },
   'directory-recovered': {
     severity: 'warning',
     when: "the Directory's storage was lost or rolled back, and it [recovered](operations.md#the-directory)",

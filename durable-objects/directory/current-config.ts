@@ -17,7 +17,7 @@ export interface CurrentConfigParts {
   readonly versions: VersionStore;
   /** Available from the first call on. */
   rules(): ConfigRules;
-  /** The shards of the state. What a document says about shards counts only when the state is created. */
+  /** The shards as they are, which may not be what the document says. */
   shards(): ShardsOfState;
 }
 
@@ -34,7 +34,12 @@ export class CurrentConfig {
   /** Throws if another release stored the configuration and this one cannot use it. */
   get(): Current {
     const { version, config: document } = this.#parts.versions.current();
-    if (this.#known?.version === version) return this.#known;
+    if (this.#known?.version === version) {
+      const shards = this.#parts.shards();
+      if (this.#known.config.shards !== shards)
+        this.#known = { version, config: { ...this.#known.config, shards } };
+      return this.#known;
+    }
     const kept = this.#kept.read(version);
     if (kept !== null) return this.#remember(version, kept);
     const parsed = this.#parts.rules().parseConfig(document);

@@ -19,7 +19,7 @@ interface DirectoryRecord extends Births {
 }
 
 /** Rows of `meta` that are not copied. */
-const LOCAL_NAMES = ['standing', 'healthEpoch', 'uselessHome'];
+const LOCAL_NAMES = ['standing', 'healthEpoch', 'uselessHome', 'settledAt', 'jobProgress'];
 
 export interface RecordStoreParts {
   readonly meta: MetaStore;

@@ -1,16 +1,12 @@
-// The shard map: which shard owns which slot, who its members are, and which of them have been born. The hash ring
-// chooses the owners once; after that the stored map decides.
-import {
-  type CacheShards,
-  regionsOfCache,
-  type ShardsOfState,
-} from '../../core/config/validate/shards-of-state.ts';
+// The shard map: which shard owns which slot, who its members are, and which of them have been born; and the job that
+// changes it. core/resharding/job decides.
+import type { CacheShards, ShardsOfState } from '../../core/config/validate/shards-of-state.ts';
 import { RECOVERY_LEAP } from '../../core/directory/witnesses.ts';
 import { isOnlyCopyOfResponses, type LoggedPurge } from '../../core/purging/only-copy.ts';
-import { newGroupId } from '../../core/replication/state/fence.ts';
 import { isNewer } from '../../core/replication/state/viewstamp.ts';
-import type { EntryKind } from '../../core/sharding/key-owners.ts';
-import { targetSlotMap } from '../../core/sharding/slot-map.ts';
+import { type Circumstances, firstMap, groupsOf } from '../../core/resharding/job/groups.ts';
+import { EMPTY_BOOK, type JobBook, type JobRequest, type JobState } from '../../core/resharding/job/job.ts';
+import { decide, rebirth } from '../../core/resharding/job/transitions.ts';
 import type { BirthAnswer, RebirthAnswer, ShardGroup, ShardMap } from '../interfaces/directory.ts';
 import { type MetaStore, randomId } from './meta-store.ts';
 
@@ -39,6 +35,7 @@ export class ShardRegistry {
   readonly #boundMs: () => number;
   #settings: ShardsOfState | null;
   #map: ShardMap | null;
+  #book: JobBook;
 
   /**
    * `defaults`: the shards of a state for which none were chosen. Available from the first call on.
@@ -51,6 +48,7 @@ export class ShardRegistry {
     this.#defaults = defaults;
     this.#settings = readSettings(meta);
     this.#map = (meta.read('shardMap') as ShardMap | undefined) ?? null;
+    this.#book = readBook(meta);
     sql.exec(`CREATE TABLE IF NOT EXISTS births (
       groupId TEXT NOT NULL, member INTEGER NOT NULL, nonce TEXT NOT NULL, bornAt INTEGER NOT NULL,
       incarnation INTEGER NOT NULL DEFAULT 1, PRIMARY KEY (groupId, member)
@@ -58,7 +56,7 @@ export class ShardRegistry {
     sql.exec('CREATE TABLE IF NOT EXISTS formerBirths (nonce TEXT PRIMARY KEY)');
   }
 
-  /** The shards with which the state was created, or will be. */
+  /** The shards as they are, or will be when the map is created. */
   settings(): ShardsOfState {
     this.#settings ??= this.#defaults();
     return this.#settings;
@@ -69,7 +67,7 @@ export class ShardRegistry {
     return this.#map !== null;
   }
 
-  /** True if a member was born, after which the groups cannot change. */
+  /** True if a member was born, after which only a job can change the groups. */
   hasBirths(): boolean {
     return this.#sql.exec('SELECT 1 FROM births LIMIT 1').toArray().length > 0;
   }
@@ -79,7 +77,7 @@ export class ShardRegistry {
     if (this.hasBirths()) throw new Error('Cannot change the shards: members of them live already');
     this.#settings = settings;
     this.#writeSettings(settings);
-    if (this.#map !== null) this.#keep(createShardMap(settings, this.#map.epoch + 1));
+    if (this.#map !== null) this.#keep(firstMap(settings, this.#map.epoch + 1, randomId));
   }
 
   /** Created at the first call. */
@@ -87,7 +85,39 @@ export class ShardRegistry {
     if (this.#map !== null) return this.#map;
     const settings = this.settings();
     this.#writeSettings(settings);
-    return this.#keep(createShardMap(settings, 1));
+    return this.#keep(firstMap(settings, 1, randomId));
+  }
+
+  book(): JobBook {
+    return this.#book;
+  }
+
+  state(): JobState {
+    return { ...this.#book, map: this.map(), layout: this.settings() };
+  }
+
+  /** Call within a transaction. False if the request is refused. */
+  decide(request: JobRequest): boolean {
+    const state = decide(this.state(), request, this.#circumstances());
+    if (state !== null) this.#keepState(state);
+    return state !== null;
+  }
+
+  #circumstances(): Circumstances {
+    return { nowMs: Date.now(), boundMs: this.#boundMs(), randomId };
+  }
+
+  #keepState({ map, layout, ...book }: JobState): void {
+    if (map !== this.#map) this.#keep(map);
+    if (layout !== this.#settings) this.#writeSettings(layout);
+    this.#settings = layout;
+    const known = this.#book;
+    if (book.job === known.job && book.attempts === known.attempts && book.retired === known.retired) return;
+    this.#meta.write('jobBook', book);
+    this.#book = book;
+    for (const { group } of known.retired.filter((one) => !book.retired.includes(one))) {
+      this.#sql.exec('DELETE FROM births WHERE groupId = ?', group.groupId);
+    }
   }
 
   /** Stores `cache` under a separate name, because version 0.1.0 refuses documents that differ from `shards`. */
@@ -104,16 +134,13 @@ export class ShardRegistry {
 
   /**
    * The same nonce always gets the same answer. A new nonce means that the member's storage was lost, so it replaces
-   * the old one with the next incarnation. `name` is the object's own name, by which members of a replaced map are
-   * recognized.
+   * the old one with the next incarnation.
    */
-  registerBirth({ shard, member, nonce, name }: BirthCall, nowMs: number): BirthAnswer {
+  registerBirth(birth: BirthCall, nowMs: number): BirthAnswer {
+    const { member, nonce } = birth;
     const map = this.map();
-    const group = map.groups.find((candidate) => candidate.shard === shard);
-    const found = group?.members[member];
-    if (group === undefined || found === undefined || (name !== undefined && name !== found.name)) {
-      return { type: 'unknown-member' };
-    }
+    const group = this.#groupOf(birth);
+    if (group === undefined) return { type: 'unknown-member' };
     const { groupId, members, firstBoundMs } = group;
     if (this.#sql.exec('SELECT 1 FROM formerBirths WHERE nonce = ?', nonce).toArray().length > 0) {
       return { type: 'superseded' };
@@ -127,6 +154,14 @@ export class ShardRegistry {
       members,
       ...(firstBoundMs && { firstBoundMs }),
     };
+  }
+
+  /** By the member's name, since its group may have another number by now, or none yet. Version 0.1.0 may send none. */
+  #groupOf({ shard, member, name }: BirthCall): ShardGroup | undefined {
+    const wanted = name ?? this.map().groups[shard]?.members[member]?.name;
+    return wanted === undefined
+      ? undefined
+      : groupsOf(this.state()).find(({ members }) => members[member]?.name === wanted);
   }
 
   #incarnationOf(groupId: string, member: number, nonce: string, nowMs: number): number {
@@ -170,26 +205,22 @@ export class ShardRegistry {
     const before = map.groups.find((group) => group.shard === shard);
     if (before === undefined) return { type: 'unknown-shard' };
     if (before.groupId !== groupId) return { type: 'other-group', groupId: before.groupId };
-    const after = {
-      ...createGroup(shard, this.settings(), before.holds, before.groupId, leastGeneration),
-      firstBoundMs: this.#boundMs(),
-    };
-    const groups = map.groups.map((group) => (group === before ? after : group));
-    const { epoch } = this.#keep({ ...map, epoch: map.epoch + 1, groups });
-    return { type: 'reborn', epoch, before, after };
+    this.#keepState(rebirth(this.state(), before, leastGeneration, this.#circumstances()));
+    const { epoch, groups } = this.map();
+    return { type: 'reborn', epoch, before, after: groups[shard] as ShardGroup };
   }
 
   /**
    * Call before a birth. If a group with the only copy of its responses comes with a new storage, it is replaced by a
    * new, empty group.
    */
-  replaceLostCache({ shard, member, nonce, name }: BirthCall): RebirthAnswer | null {
-    const group = this.map().groups.find((candidate) => candidate.shard === shard);
-    if (group === undefined || !isOnlyCopyOfResponses(group) || group.members[member]?.name !== name)
-      return null;
+  replaceLostCache(birth: BirthCall): RebirthAnswer | null {
+    const { member, nonce, name } = birth;
+    const group = this.#groupOf(birth);
+    if (group === undefined || name === undefined || !isOnlyCopyOfResponses(group)) return null;
     const recorded = this.#birth(group.groupId, member);
     const isSame = recorded === undefined || recorded.nonce === nonce;
-    return isSame ? null : this.rebirth(shard, group.groupId);
+    return isSame ? null : this.rebirth(group.shard, group.groupId);
   }
 
   /** Returns the given groups that still exist. */
@@ -209,9 +240,9 @@ export class ShardRegistry {
     return map.groups.flatMap(({ groupId }) => (Object.hasOwn(newest, groupId) ? [groupId] : []));
   }
 
-  /** Of the groups in the map. */
+  /** Of the groups in the map, and those that a job fills. */
   births(): Births {
-    const groupIds = new Set(this.#map?.groups.map(({ groupId }) => groupId));
+    const groupIds = new Set(this.#map && groupsOf(this.state()).map(({ groupId }) => groupId));
     const births = this.#sql.exec<BirthRow>('SELECT * FROM births ORDER BY groupId, member').toArray();
     const former = this.#sql
       .exec<{ nonce: string }>('SELECT nonce FROM formerBirths ORDER BY nonce')
@@ -236,6 +267,7 @@ export class ShardRegistry {
     }
     for (const nonce of formerBirths) this.#sql.exec('INSERT OR IGNORE INTO formerBirths VALUES (?)', nonce);
     this.#settings = readSettings(this.#meta);
+    this.#book = readBook(this.#meta);
     this.#map = (this.#meta.read('shardMap') as ShardMap | undefined) ?? null;
     if (this.#map !== null) this.#keep({ ...this.#map, epoch });
   }
@@ -263,41 +295,13 @@ export class ShardRegistry {
   }
 }
 
+function readBook(meta: MetaStore): JobBook {
+  return (meta.read('jobBook') as JobBook | undefined) ?? EMPTY_BOOK;
+}
+
 function readSettings(meta: MetaStore): ShardsOfState | null {
   const shards = meta.read('shards') as ShardsOfState | undefined;
   if (shards === undefined) return null;
   const cache = meta.read('cacheShards') as CacheShards | undefined;
   return cache !== undefined ? { ...shards, cache } : shards;
-}
-
-/** The groups for responses come after those for key-value data. */
-function createShardMap(settings: ShardsOfState, epoch: number): ShardMap {
-  const { count, cache } = settings;
-  const slots = targetSlotMap(count);
-  const createGroups = (first: number, many: number, holds?: EntryKind): ShardGroup[] =>
-    Array.from({ length: many }, (_, index) => createGroup(first + index, settings, holds));
-  if (cache === undefined) return { epoch, slots, groups: createGroups(0, count) };
-  return {
-    epoch,
-    slots,
-    responseSlots: targetSlotMap(cache.count).map((index) => count + index),
-    groups: [...createGroups(0, count, 'pairs'), ...createGroups(count, cache.count, 'responses')],
-  };
-}
-
-/** The group's random id is part of its members' names, so that new groups never find old storage. */
-function createGroup(
-  shard: number,
-  { regions, cache }: ShardsOfState,
-  holds: EntryKind | undefined,
-  replaced: string | null = null,
-  leastGeneration = 0,
-): ShardGroup {
-  const groupId = newGroupId(randomId(), replaced, leastGeneration);
-  const places = holds === 'responses' && cache !== undefined ? regionsOfCache(cache, regions) : regions;
-  const members = places.map((region, member) => ({
-    name: `shard-${shard}/member-${member}/${region}/${groupId}`,
-    region,
-  }));
-  return { shard, groupId, members, ...(holds === undefined ? {} : { holds }) };
 }

@@ -9,34 +9,11 @@ import type { Config } from '../../core/config/schema/schema.ts';
 import type { HealthState } from '../../core/load-balancing/health/health.ts';
 import type { Proof } from '../../core/load-balancing/health/proof-log.ts';
 import type { LoggedPurge } from '../../core/purging/only-copy.ts';
-import type { Holder, SlotOwners } from '../../core/sharding/key-owners.ts';
+import type { Progress } from '../../core/resharding/job/calls.ts';
+import type { Job, JobRequest, JobView } from '../../core/resharding/job/job.ts';
+import type { ShardGroup, ShardMap, ShardMember } from '../../core/resharding/job/shard-map.ts';
 
-export interface ShardMember {
-  /** Name of the ShardReplica object. */
-  readonly name: string;
-  readonly region: string;
-}
-
-export interface ShardGroup extends Holder {
-  readonly shard: number;
-  readonly groupId: string;
-  readonly members: readonly ShardMember[];
-  /**
-   * The newest confirmed purge. Only for a group that has the only copy of its responses (core/purging/only-copy).
-   */
-  readonly newestPurge?: LoggedPurge;
-  /**
-   * Only for a reborn group: the staleness bound with which all its members begin. Edges may hold copies from the group
-   * before for that long, and a strict purge must wait for them.
-   */
-  readonly firstBoundMs?: number;
-}
-
-/** Every one of the 1,024 slots has a shard. */
-export interface ShardMap extends SlotOwners {
-  readonly epoch: number;
-  readonly groups: readonly ShardGroup[];
-}
+export type { ShardGroup, ShardMap, ShardMember };
 
 /** Verdicts by pool and backend id. A backend without a verdict has the state in its pool's `health.initial`. */
 export type HealthVerdicts = Record<string, Record<string, HealthVerdict>>;
@@ -134,6 +111,11 @@ export interface NewestThereIs {
   readonly healthEpoch: number;
 }
 
+export interface ShardJob {
+  readonly job: Job | null;
+  readonly progress: Progress;
+}
+
 export interface DirectoryRpc {
   snapshot(question: SnapshotQuestion): Promise<SnapshotAnswer>;
   /** The numbers of the newest configuration, verdicts and shard map. */
@@ -149,7 +131,7 @@ export interface DirectoryRpc {
    */
   adoptFile(document: unknown, digest: string): Promise<ChangeAnswer>;
   /**
-   * `name`: the object's own name, by which members of a replaced map are recognized. `isReadmittable` is always true: a
+   * `name`: the object's own name, which decides, since the numbers of groups change. `isReadmittable` is always true: a
    * Directory of version 0.1.0 needs it during a deployment.
    */
   registerBirth(
@@ -179,6 +161,10 @@ export interface DirectoryRpc {
   /** For a HealthMonitor: the pool's backends that answered clients well, and how many ms ago. */
   proofsOf(pool: string): Promise<(readonly [backend: string, ageMs: number])[]>;
   shardMap(): Promise<ShardMap>;
+  /** Reads or moves on a change of the shards. Answers once a witness has the state. Earlier releases lack this call. */
+  job(request: JobRequest, progress?: Progress): Promise<JobView>;
+  /** For display: it does not wait for a witness. Earlier releases lack this call. */
+  shardJob(): Promise<ShardJob>;
   /** Of a browser. `until`: when it would have ended by itself, epoch ms. */
   endSession(id: string, until: number): Promise<void>;
   isSessionEnded(id: string): Promise<boolean>;

@@ -407,6 +407,8 @@ export interface MemberStatus {
   readonly isMajorityLost?: boolean;
   /** Id of the unfinished restore. Only the primary of the marker's shard has it. */
   readonly restore?: string;
+  /** The newest one that its code understands. Earlier releases do not tell it. */
+  readonly protocol?: number;
 }
 
 /** Requests of a rate limit that all edges share. */

@@ -30,12 +30,12 @@ export function witnessOf(
   return env.SHARD_REPLICA.get(id, { locationHint }) as unknown as WitnessRpc;
 }
 
-/** Empties the members of a group that has left the map. Never rejects: at worst their storage stays in use. */
+/** Empties the members of a group that has left the map. Never rejects; false if a storage may still be in use. */
 export async function retire(
   namespace: DurableObjectNamespace,
   { shard, members }: ShardGroup,
-): Promise<void> {
-  await Promise.allSettled(
+): Promise<boolean> {
+  const told = await Promise.allSettled(
     members.map(({ name, region }, member) => {
       const stub = namespace.get(namespace.idFromName(name), {
         locationHint: region as DurableObjectLocationHint,
@@ -43,6 +43,7 @@ export async function retire(
       return (stub as unknown as ShardReplicaRpc).forget({ shard, member, name });
     }),
   );
+  return told.every(({ status }) => status === 'fulfilled');
 }
 
 export function healthMonitorOf(

@@ -25,6 +25,7 @@ import type { ShardGroup } from '../interfaces/directory.ts';
 import type {
   EdgeHeader,
   MemberAddress,
+  MemberStatus,
   ShardReplicaRpc,
   SubmitRequest,
 } from '../interfaces/shard-replica.ts';
@@ -60,6 +61,7 @@ type Called<A> =
 
 /** A primary that takes longer for one attempt is suspected to be down. */
 const TRY_MS = 1_500;
+const STATUS_MS = 3_000;
 
 const MAY_HAVE_RUN: ReadonlySet<string> = new Set(['timed-out', 'threw', 'deposed']);
 
@@ -76,6 +78,19 @@ export function memberAt<Rpc>(
   const locationHint = region as DurableObjectLocationHint;
   const stub = namespace.get(namespace.idFromName(name), { locationHint, ...options }) as unknown as Rpc;
   return { stub, to: { shard, member, name, newestPurge } };
+}
+
+/** Null for each member that does not answer. */
+export function statusOfMembers(
+  namespace: DurableObjectNamespace,
+  group: ShardGroup,
+): Promise<(MemberStatus | null)[]> {
+  return Promise.all(
+    group.members.map((_, member) => {
+      const { stub, to } = memberAt<ShardReplicaRpc>(namespace, group, member);
+      return within(stub.status(to), STATUS_MS).catch(() => null);
+    }),
+  );
 }
 
 export class ShardCaller {

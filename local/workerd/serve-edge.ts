@@ -134,6 +134,7 @@ async function bringUp(
   const { state, host, roles = ['both'], onLine = () => {} } = options;
   const variables: ServeOptions['variables'] = {
     ...options.variables,
+    ROUNDEL_ONE_RELEASE: 'yes',
     ...(hasMembers(state.objectsFolder) ? { ROUNDEL_HAS_MEMBERS: 'yes' } : {}),
   };
   await files.check();

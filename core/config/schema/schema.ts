@@ -171,6 +171,15 @@ export const cacheShardsSchema = z.strictObject({
       'Region of the first replica, best near the origin. Default: the first of `shards.regions`. Further replicas are ' +
         'in the other regions of that list.',
     ),
+  warmSeconds: z
+    .int()
+    .min(0)
+    .max(86_400)
+    .optional()
+    .describe(
+      'When these groups change, responses move to the new, empty ones in 16 steps over this time, which spreads the load ' +
+        'on the origin. Default: a second for every ten stored responses, at most 900.',
+    ),
 });
 
 export const shardsSchema = z

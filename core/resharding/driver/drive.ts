@@ -1,0 +1,87 @@
+// One turn of the driver: it reads the Directory's state, and does the next piece of work that this calls for.
+import { RESHARDING_PROTOCOL } from '../../replication/state/messages.ts';
+import { all, askDirectory, empty, membersOf, type Pause, type Steps } from '../job/calls.ts';
+import { type CachePart, cacheSources, type Job, type JobView, partInTurn } from '../job/job.ts';
+
+/** The calls that the parts of a job add to those of the frame. */
+export type OwnCall = never;
+
+const RETRY_MS = 1_000;
+const WAIT_MS = 5_000;
+const EMPTY_AGAIN_MS = 3_600_000;
+const GO_ON: Pause = { pauseMs: 0 };
+
+/** Returns the pause before the next turn; null if there is no work until the Directory calls. */
+export function* drive(): Steps<number | null, OwnCall> {
+  const view = yield* askDirectory({ type: 'read' });
+  if (view === null) return RETRY_MS;
+  // A member that does not answer must not hold up a job, least of all one whose groups are sealed.
+  if (view.job === null) return yield* emptyRetired(view);
+  const { pauseMs, waitsFor = null } = yield* work(view, view.job);
+  if (pauseMs > 0) yield* askDirectory({ type: 'read' }, { waitsFor });
+  return pauseMs;
+}
+
+function* work(view: JobView, job: Job): Steps<Pause, OwnCall> {
+  const { id: jobId, pairs, cache } = job;
+  const turn = partInTurn(job);
+  const isOver = job.isCancelled ? (pairs?.attempt ?? 0) === 0 : turn === null;
+  if (isOver) return goOnAfter(yield* askDirectory({ type: 'end', jobId }));
+  if (!job.isCleared) return yield* clear(view, job);
+  if (pairs !== null && (job.isCancelled || turn === 'pairs')) {
+    throw new Error('Cannot hand over key-value groups'); // handOver(view, job, pairs)
+  }
+  if (cache === null) throw new Error(`Cannot drive job "${jobId}": it has no parts`);
+  if (cache.phase === 'pending') return yield* beginCache(view, job, cache);
+  throw new Error('Cannot move cache groups'); // moveCache(view, job, cache)
+}
+
+function goOnAfter(view: JobView | null): Pause {
+  return view === null ? { pauseMs: RETRY_MS } : GO_ON;
+}
+
+/**
+ * A member of an earlier release refuses the job's commands, and an edge of one does not follow a move. A member that
+ * is silent can do no harm, and may be the very reason for the job.
+ */
+function* clear({ map, nowMs, settledAt }: JobView, { id: jobId }: Job): Steps<Pause> {
+  if (nowMs < settledAt) {
+    const waitsFor = 'isolates of the previous release to end, ten minutes after the upgrade';
+    return { pauseMs: Math.min(settledAt - nowMs, WAIT_MS), waitsFor };
+  }
+  const groups = yield* all(map.groups.map(membersOf));
+  const old = groups.findIndex((members) =>
+    members.some((member) => member !== null && (member.protocol ?? 0) < RESHARDING_PROTOCOL),
+  );
+  if (old >= 0) return { pauseMs: WAIT_MS, waitsFor: `shard ${old}, where a member runs an earlier release` };
+  return goOnAfter(yield* askDirectory({ type: 'clear', jobId }));
+}
+
+/** There is no way back from here, so every old group must be able to take part. */
+function* beginCache({ map }: JobView, { id: jobId }: Job, cache: CachePart): Steps<Pause> {
+  const sources = cacheSources(map, cache);
+  const groups = yield* all(sources.map(membersOf));
+  const silent = sources.find((_, index) => {
+    const members = groups[index] ?? [];
+    return (
+      2 * members.filter((member) => member !== null && member.state !== 'lost').length <= members.length
+    );
+  });
+  if (silent) return { pauseMs: WAIT_MS, waitsFor: `shard ${silent.shard}, which has no majority` };
+  const responses = groups.reduce(
+    (sum, members) => sum + Math.max(...members.map((one) => one?.entries ?? 0)),
+    0,
+  );
+  return goOnAfter(yield* askDirectory({ type: 'begin-cache', jobId, responses }));
+}
+
+function* emptyRetired({ retired, nowMs }: JobView): Steps<number | null> {
+  const due = retired.filter(({ emptyAt }) => emptyAt <= nowMs).map(({ group }) => group);
+  const isEmptied = yield* all(due.map(empty));
+  const groupIds = due.filter((_, index) => isEmptied[index]).map(({ groupId }) => groupId);
+  if (groupIds.length > 0 && (yield* askDirectory({ type: 'emptied', groupIds })) === null) return RETRY_MS;
+  const pauses = retired
+    .filter(({ group }) => !groupIds.includes(group.groupId))
+    .map(({ emptyAt }) => (emptyAt > nowMs ? emptyAt - nowMs : EMPTY_AGAIN_MS));
+  return pauses.length === 0 ? null : Math.min(...pauses);
+}

@@ -1,0 +1,98 @@
+// The calls that a driver yields. Whoever runs it (an object, or the simulator) performs each and passes the answer back.
+// A driver may be dropped at any yield, or run beside its successor, so it keeps nothing that it cannot find again.
+import type { Command, CommandResult } from '../../replication/state/commands.ts';
+import type { JobRequest, JobView } from './job.ts';
+import type { ShardGroup } from './shard-map.ts';
+
+/** For the operator only: it is not witnessed, and decides nothing. */
+export interface Progress {
+  readonly copiedBytes?: number;
+  readonly totalBytes?: number;
+  readonly waitsFor?: string | null;
+}
+
+export interface Failed {
+  readonly type: 'failed';
+  readonly detail: string;
+}
+
+export interface NamedCommand {
+  readonly reqId: string;
+  readonly command: Command;
+}
+
+/** A failed call may have been carried out. */
+export type Submitted = { readonly type: 'results'; readonly results: readonly CommandResult[] } | Failed;
+
+export interface MemberSeen {
+  readonly role: 'primary' | 'backup';
+  readonly state: string;
+  readonly entries: number;
+  readonly bytes: number;
+  /** The newest one that its code understands. Earlier releases do not tell it. */
+  readonly protocol?: number;
+}
+
+/** `Own`: the calls that a part of the job adds. */
+export type FrameCall<Own = never> =
+  | { readonly type: 'directory'; readonly request: JobRequest; readonly progress?: Progress }
+  | {
+      readonly type: 'submit';
+      readonly group: ShardGroup;
+      readonly requests: readonly NamedCommand[];
+      readonly withinMs: number;
+    }
+  | { readonly type: 'members'; readonly group: ShardGroup }
+  | { readonly type: 'empty'; readonly group: ShardGroup }
+  | { readonly type: 'now' }
+  | { readonly type: 'sleep'; readonly ms: number }
+  | { readonly type: 'all'; readonly branches: readonly Steps<unknown, Own>[] };
+
+export interface Steps<Result, Own = never> extends Generator<FrameCall<Own> | Own, Result, unknown> {
+  [Symbol.iterator](): Steps<Result, Own>;
+}
+
+/** How a part ends its turn: the frame reads the job again after the pause. */
+export interface Pause {
+  readonly pauseMs: number;
+  /** For the operator, to follow "waits for": "shard 2, which does not answer". */
+  readonly waitsFor?: string;
+}
+
+/** Null if the Directory or its witnesses did not answer. The request may have been accepted all the same. */
+export function* askDirectory(request: JobRequest, progress?: Progress): Steps<JobView | null> {
+  return (yield { type: 'directory', request, ...(progress && { progress }) }) as JobView | null;
+}
+
+/** Goes to the primary, and is repeated with the same request ids until `withinMs` have passed. */
+export function* submit(
+  group: ShardGroup,
+  requests: readonly NamedCommand[],
+  withinMs: number,
+): Steps<Submitted> {
+  return (yield { type: 'submit', group, requests, withinMs }) as Submitted;
+}
+
+/** Null for each member that does not answer. */
+export function* membersOf(group: ShardGroup): Steps<readonly (MemberSeen | null)[]> {
+  return (yield { type: 'members', group }) as readonly (MemberSeen | null)[];
+}
+
+/** Deletes the members' storage. True if all of them confirmed it. */
+export function* empty(group: ShardGroup): Steps<boolean> {
+  return (yield { type: 'empty', group }) as boolean;
+}
+
+/** The driver's own clock. */
+export function* now(): Steps<number> {
+  return (yield { type: 'now' }) as number;
+}
+
+export function* sleep(ms: number): Steps<void> {
+  yield { type: 'sleep', ms };
+}
+
+/** Runs the branches at the same time. */
+export function* all<Result, Own = never>(branches: readonly Steps<Result, Own>[]): Steps<Result[], Own> {
+  return (yield { type: 'all', branches }) as Result[];
+}

@@ -1,0 +1,91 @@
+// Makes groups and maps: the first of a deployment, and those of a job.
+import type { Region } from '../../config/schema/regions.ts';
+import { regionsOfCache, type ShardsOfState } from '../../config/validate/shards-of-state.ts';
+import { newGroupId } from '../../replication/state/fence.ts';
+import type { EntryKind } from '../../sharding/key-owners.ts';
+import { SLOT_COUNT, targetSlotMap } from '../../sharding/slot-map.ts';
+import type { JobBook } from './job.ts';
+import type { ShardGroup, ShardMap } from './shard-map.ts';
+
+/** What the Directory adds to a decision. */
+export interface Circumstances {
+  readonly nowMs: number;
+  /** The largest staleness bound in use. */
+  readonly boundMs: number;
+  randomId(): string;
+}
+
+/** The group's random id is part of its members' names, so that new groups never find old storage. */
+export function createGroup(
+  shard: number,
+  groupId: string,
+  regions: readonly string[],
+  holds: EntryKind | undefined,
+): ShardGroup {
+  const members = regions.map((region, member) => ({
+    name: `shard-${shard}/member-${member}/${region}/${groupId}`,
+    region,
+  }));
+  return { shard, groupId, members, ...(holds === undefined ? {} : { holds }) };
+}
+
+/** One for each member of a cache group; none if the layout has no such groups. */
+export function cacheRegions({ cache, regions }: ShardsOfState): readonly Region[] {
+  return cache === undefined ? [] : regionsOfCache(cache, regions);
+}
+
+/** The map of a deployment that has stored nothing. The groups for responses come after those for key-value data. */
+export function firstMap(layout: ShardsOfState, epoch: number, randomId: () => string): ShardMap {
+  const { count, regions, cache } = layout;
+  const groups = (first: number, many: number, places: readonly string[], holds?: EntryKind): ShardGroup[] =>
+    Array.from({ length: many }, (_, index) =>
+      createGroup(first + index, newGroupId(randomId(), null), places, holds),
+    );
+  const slots = targetSlotMap(count);
+  if (cache === undefined) return { epoch, slots, groups: groups(0, count, regions) };
+  return {
+    epoch,
+    slots,
+    responseSlots: targetSlotMap(cache.count).map((index) => count + index),
+    groups: [
+      ...groups(0, count, regions, 'pairs'),
+      ...groups(count, cache.count, cacheRegions(layout), 'responses'),
+    ],
+  };
+}
+
+/** The shard of each slot if `count` shards own equal ranges. */
+export function equalRanges(count: number): number[] {
+  return Array.from({ length: SLOT_COUNT }, (_, slot) => Math.floor((slot * count) / SLOT_COUNT));
+}
+
+/**
+ * The next map, with these groups in this order. `slots` has their new numbers, `responseOwners` the id of each response
+ * slot's group, or is undefined if responses lie with the pairs.
+ */
+export function nextMap(
+  { epoch }: ShardMap,
+  ordered: readonly ShardGroup[],
+  slots: readonly number[],
+  responseOwners: readonly string[] | undefined,
+): ShardMap {
+  const groups = ordered.map((group, shard) => ({ ...group, shard }));
+  if (responseOwners === undefined) return { epoch: epoch + 1, ownersSince: epoch + 1, slots, groups };
+  const numbers = new Map(groups.map(({ groupId, shard }) => [groupId, shard]));
+  const responseSlots = responseOwners.map((groupId) => {
+    const shard = numbers.get(groupId);
+    if (shard === undefined) throw new Error(`Cannot make a shard map: group "${groupId}" is not in it`);
+    return shard;
+  });
+  return { epoch: epoch + 1, ownersSince: epoch + 1, slots, responseSlots, groups };
+}
+
+export function idsOfOwners({ groups }: ShardMap, slots: readonly number[]): string[] {
+  return slots.map((shard) => groups[shard]?.groupId ?? '');
+}
+
+/** The groups whose members may be born. */
+export function groupsOf({ map, job }: Pick<JobBook, 'job'> & { readonly map: ShardMap }): ShardGroup[] {
+  const isOutside = job?.pairs?.phase === 'copying' || job?.pairs?.phase === 'sealing';
+  return [...map.groups, ...(isOutside ? job.pairs.targets : [])];
+}

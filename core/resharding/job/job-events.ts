@@ -1,0 +1,14 @@
+// The events that a change of the Directory's job stands for.
+import type { NewEvent } from '../../events/event.ts';
+import type { Job } from './job.ts';
+import { layoutText } from './layout-text.ts';
+
+export function eventsOfJob(before: Job | null, after: Job | null, at: number): NewEvent[] {
+  const job = after ?? before;
+  if (job === null || before?.id === after?.id) return [];
+  const { id, kind, by, layout, startedAt } = job;
+  const detail = { job: id, kind, by, to: layoutText(layout) };
+  if (before === null) return [{ at, type: 'shards-changing', subject: 'shards', detail }];
+  const type = job.isCancelled ? 'shards-change-cancelled' : 'shards-changed';
+  return [{ at, type, subject: 'shards', detail: { ...detail, tookMs: at - startedAt } }];
+}

@@ -1,0 +1,142 @@
+// What the Directory records about a change of the shards, and the requests that move it on. It holds decisions only:
+// how far the copy has come is in the logs of the new groups.
+import type { ShardsOfState } from '../../config/validate/shards-of-state.ts';
+import { mayHold } from '../../sharding/key-owners.ts';
+import { SLOT_COUNT } from '../../sharding/slot-map.ts';
+import type { ShardGroup, ShardMap } from './shard-map.ts';
+
+export type JobKind = 'resize' | 'restore' | 'rebirth';
+
+/** The key-value groups `sources` are replaced together by `targets`. */
+export interface PairsPart {
+  /** `sealing`: `attempt` stands. `copying`: it and all earlier ones are cancelled. `done`: the targets are open. */
+  readonly phase: 'copying' | 'sealing' | 'published' | 'done';
+  readonly sources: readonly ShardGroup[];
+  /** With the numbers that they will have in the map. Until then only the driver knows their names. */
+  readonly targets: readonly ShardGroup[];
+  /** The map's `slots` once the targets are in it. */
+  readonly slots: readonly number[];
+  /** The newest attempt of this job; 0 = none yet. Numbers grow across jobs, since an unsealed group refuses old ones. */
+  readonly attempt: number;
+  /** When it began, by the Directory's clock. */
+  readonly attemptAt: number;
+  readonly failedAttempts: number;
+}
+
+/** The response slots go to new, empty groups in steps. */
+export interface CachePart {
+  readonly phase: 'pending' | 'moving' | 'done';
+  /** Ids of the new groups. They are in the map from `moving` on, at first without slots. */
+  readonly targets: readonly string[];
+  /** Steps that are published: the new groups own the slots below `slotsMovedBy(step)`. */
+  readonly step: number;
+  /** When the last one was, by the Directory's clock. */
+  readonly stepAt: number;
+  /** Responses in the old groups when the first step began. */
+  readonly responses: number;
+}
+
+export interface Job {
+  readonly id: string;
+  readonly kind: JobKind;
+  readonly by: string;
+  readonly startedAt: number;
+  /** The shards when it has ended. */
+  readonly layout: ShardsOfState;
+  /** False until all members are known to understand its commands. */
+  readonly isCleared: boolean;
+  /** All that is left is to lift the seals. */
+  readonly isCancelled: boolean;
+  readonly pairs: PairsPart | null;
+  readonly cache: CachePart | null;
+}
+
+export interface RetiredGroup {
+  readonly group: ShardGroup;
+  readonly emptyAt: number;
+}
+
+/** What the Directory keeps besides its map. */
+export interface JobBook {
+  readonly job: Job | null;
+  /** The number of the newest attempt of any job. */
+  readonly attempts: number;
+  /** Groups that have left the map, or never entered it, and still have storage. */
+  readonly retired: readonly RetiredGroup[];
+}
+
+export const EMPTY_BOOK: JobBook = { job: null, attempts: 0, retired: [] };
+
+export interface JobState extends JobBook {
+  readonly map: ShardMap;
+  readonly layout: ShardsOfState;
+}
+
+export interface BeginRequest {
+  readonly type: 'begin';
+  readonly kind: JobKind;
+  readonly by: string;
+  /** Default: as it is. Only a resize can have another. */
+  readonly layout?: ShardsOfState;
+  /** For a rebirth: the id of the one group to replace. */
+  readonly replaces?: string;
+  /** The new key-value groups have the highest generation of those that they replace, or this one if it is higher. */
+  readonly leastGeneration?: number;
+}
+
+/** What the driver asks of the job `jobId`. `target`: the id of `pairs.targets[0]`, as the driver knows it. */
+export type JobStep =
+  | { readonly type: 'clear' }
+  | { readonly type: 'begin-attempt'; readonly target: string }
+  | { readonly type: 'cancel-attempt'; readonly attempt: number }
+  /** The commit point of a handover. */
+  | { readonly type: 'publish'; readonly attempt: number }
+  | { readonly type: 'opened' }
+  | { readonly type: 'start-over'; readonly target: string }
+  | { readonly type: 'begin-cache'; readonly responses: number }
+  /** `ceded`: ids of the groups that have committed `cede` for this step. */
+  | { readonly type: 'cache-step'; readonly step: number; readonly ceded: readonly string[] }
+  | { readonly type: 'cancel' }
+  | { readonly type: 'end' };
+
+export type JobRequest =
+  | { readonly type: 'read' }
+  | BeginRequest
+  | { readonly type: 'emptied'; readonly groupIds: readonly string[] }
+  | (JobStep & { readonly jobId: string });
+
+/** The Directory's answer to every request. It is given only once a witness has this state. */
+export interface JobView extends JobState {
+  /** False: the request did not fit the state, which is unchanged. A repeat of an accepted one may be refused. */
+  readonly isAccepted: boolean;
+  /** The Directory's clock. */
+  readonly nowMs: number;
+  /** Before then, isolates of an earlier release may still run. */
+  readonly settledAt: number;
+  /** `shards.cache.warmSeconds` of the current configuration; null = not set. */
+  readonly warmSeconds: number | null;
+  /** Some pool has too few healthy backends to take more load. */
+  readonly isOriginInTrouble: boolean;
+}
+
+export const CACHE_STEPS = 16;
+
+export const slotsMovedBy = (step: number): number => (step * SLOT_COUNT) / CACHE_STEPS;
+
+/** The groups of the map that give up their responses. */
+export function cacheSources(map: ShardMap, { targets }: CachePart): ShardGroup[] {
+  return map.groups.filter((group) => mayHold(group, 'responses') && !targets.includes(group.groupId));
+}
+
+/** Pairs go first, since a full shard cannot wait. Groups that hold both kinds must be rid of their responses before. */
+export function partInTurn({ pairs, cache }: Job): 'pairs' | 'cache' | null {
+  const hasPairs = pairs !== null && pairs.phase !== 'done';
+  if (cache === null || cache.phase === 'done') return hasPairs ? 'pairs' : null;
+  return hasPairs && pairs.sources.every(({ holds }) => holds === 'pairs') ? 'pairs' : 'cache';
+}
+
+/** False once the new groups have been given pairs or slots that the old ones cannot take back. */
+export function canCancel({ pairs, cache }: Job): boolean {
+  if (cache?.phase === 'moving') return false;
+  return pairs === null ? cache?.phase === 'pending' : pairs.phase === 'copying' || pairs.phase === 'sealing';
+}

@@ -1,0 +1,33 @@
+// The Directory's map: which groups there are, who their members are, and which slots they own.
+import type { LoggedPurge } from '../../purging/only-copy.ts';
+import type { Holder, SlotOwners } from '../../sharding/key-owners.ts';
+
+export interface ShardMember {
+  /** Name of the ShardReplica object. */
+  readonly name: string;
+  readonly region: string;
+}
+
+export interface ShardGroup extends Holder {
+  /** Its place in the map. That of a cache group changes with the number of groups before it; `groupId` never does. */
+  readonly shard: number;
+  readonly groupId: string;
+  readonly members: readonly ShardMember[];
+  /**
+   * The newest confirmed purge. Only for a group that has the only copy of its responses (core/purging/only-copy).
+   */
+  readonly newestPurge?: LoggedPurge;
+  /**
+   * Only for a group that replaces others: the staleness bound with which all its members begin. Edges may hold copies
+   * from the groups before for that long, and a strict purge must wait for them.
+   */
+  readonly firstBoundMs?: number;
+}
+
+/** Every one of the 1,024 slots has a shard. `groups[n].shard === n`, and key-value groups come first. */
+export interface ShardMap extends SlotOwners {
+  readonly epoch: number;
+  /** The epoch in which a job last gave slots to other groups; absent if none has. */
+  readonly ownersSince?: number;
+  readonly groups: readonly ShardGroup[];
+}

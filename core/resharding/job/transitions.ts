@@ -1,0 +1,273 @@
+// How the Directory's state changes with each request about a job. The Directory stores each result in one transaction, so
+// of two drivers, or of a driver and an operator who cancels, exactly one wins.
+import { jsonEquals } from '../../config/schema/json.ts';
+import type { ShardsOfState } from '../../config/validate/shards-of-state.ts';
+import { generationOf, newGroupId } from '../../replication/state/fence.ts';
+import { mayHold } from '../../sharding/key-owners.ts';
+import {
+  type Circumstances,
+  cacheRegions,
+  createGroup,
+  equalRanges,
+  idsOfOwners,
+  nextMap,
+} from './groups.ts';
+import {
+  type BeginRequest,
+  CACHE_STEPS,
+  type CachePart,
+  cacheSources,
+  canCancel,
+  type Job,
+  type JobRequest,
+  type JobState,
+  type JobStep,
+  type PairsPart,
+  partInTurn,
+  type RetiredGroup,
+  slotsMovedBy,
+} from './job.ts';
+import type { ShardGroup } from './shard-map.ts';
+
+/** Time for an operator to notice a mistake. */
+export const KEEPS_PAIRS_MS = 24 * 3_600_000;
+/** Time for downloads to end. */
+export const KEEPS_RESPONSES_MS = 3_600_000;
+
+/** Null: the request does not fit the state. */
+export function decide(state: JobState, request: JobRequest, around: Circumstances): JobState | null {
+  switch (request.type) {
+    case 'read':
+      return state;
+    case 'begin':
+      return begin(state, request, around);
+    case 'emptied':
+      return {
+        ...state,
+        retired: state.retired.filter(({ group }) => !request.groupIds.includes(group.groupId)),
+      };
+    default:
+      return state.job?.id === request.jobId ? step(state, state.job, request, around) : null;
+  }
+}
+
+/** Which kinds of groups must be replaced to get from one layout to the other. */
+export function partsBetween(from: ShardsOfState, to: ShardsOfState): { pairs: boolean; cache: boolean } {
+  return {
+    pairs: from.count !== to.count || !jsonEquals(from.regions, to.regions),
+    cache: from.cache?.count !== to.cache?.count || !jsonEquals(cacheRegions(from), cacheRegions(to)),
+  };
+}
+
+function begin(state: JobState, request: BeginRequest, around: Circumstances): JobState | null {
+  const { kind, by, layout = state.layout } = request;
+  const parts = kind === 'resize' ? partsBetween(state.layout, layout) : { pairs: true, cache: false };
+  if (state.job !== null || !(parts.pairs || parts.cache)) return null;
+  // Responses cannot be handed over with the pairs.
+  if (kind === 'resize' && layout.cache === undefined) return null;
+  const pairs = parts.pairs ? pairsPart(state, layout, request, around) : null;
+  if (pairs?.sources.length === 0) return null;
+  const cache: CachePart | null = parts.cache
+    ? { phase: 'pending', targets: [], step: 0, stepAt: 0, responses: 0 }
+    : null;
+  const [id, startedAt] = [around.randomId(), around.nowMs];
+  return {
+    ...state,
+    job: { id, kind, by, startedAt, layout, isCleared: false, isCancelled: false, pairs, cache },
+  };
+}
+
+function pairsPart(
+  { map }: JobState,
+  layout: ShardsOfState,
+  { kind, replaces, leastGeneration = 0 }: BeginRequest,
+  around: Circumstances,
+): PairsPart {
+  const sources = map.groups.filter(
+    (group) => mayHold(group, 'pairs') && (kind !== 'rebirth' || group.groupId === replaces),
+  );
+  const isResize = kind === 'resize';
+  const shards = isResize
+    ? Array.from({ length: layout.count }, (_, n) => n)
+    : sources.map(({ shard }) => shard);
+  const generation = Math.max(leastGeneration, highestGeneration(sources));
+  const holds = layout.cache === undefined ? undefined : 'pairs';
+  const targets = shards.map((shard) => newTarget(shard, generation, layout.regions, holds, around));
+  const slots = isResize ? equalRanges(layout.count) : map.slots;
+  return { phase: 'copying', sources, targets, slots, attempt: 0, attemptAt: 0, failedAttempts: 0 };
+}
+
+/** A fence has room for only about a hundred generations, so a resize spends none: its logged time carries on instead. */
+function highestGeneration(groups: readonly ShardGroup[]): number {
+  return Math.max(0, ...groups.map(({ groupId }) => generationOf(groupId)));
+}
+
+function newTarget(
+  shard: number,
+  generation: number,
+  regions: readonly string[],
+  holds: ShardGroup['holds'],
+  { randomId, boundMs }: Circumstances,
+): ShardGroup {
+  // The id of a group that takes over pairs tells its members to serve nobody until they are opened.
+  const groupId = newGroupId(randomId() + (holds === 'responses' ? '' : 'h'), null, generation);
+  return {
+    ...createGroup(shard, groupId, regions, holds),
+    firstBoundMs: boundMs,
+  };
+}
+
+function step(state: JobState, job: Job, request: JobStep, around: Circumstances): JobState | null {
+  const { pairs, cache } = job;
+  switch (request.type) {
+    case 'clear':
+      return { ...state, job: { ...job, isCleared: true } };
+    case 'cancel':
+      if (!canCancel(job)) return null;
+      return { ...state, job: { ...job, isCancelled: true, pairs: pairs && { ...pairs, phase: 'copying' } } };
+    case 'end':
+      if (!job.isCancelled)
+        return partInTurn(job) === null ? { ...state, layout: job.layout, job: null } : null;
+      return { ...state, job: null, retired: retire(state, pairs?.targets ?? [], around.nowMs) };
+  }
+  if (job.isCancelled || !job.isCleared) return null;
+  const turn = partInTurn(job);
+  if (request.type === 'begin-cache' || request.type === 'cache-step') {
+    if (turn !== 'cache' || cache === null) return null;
+    if (request.type === 'cache-step') return cacheStep(state, job, cache, request, around);
+    return cache.phase === 'pending' ? beginCache(state, job, cache, request.responses, around) : null;
+  }
+  if (turn !== 'pairs' || pairs === null) return null;
+  const withPairs = (changes: Partial<PairsPart>): JobState => ({
+    ...state,
+    job: { ...job, pairs: { ...pairs, ...changes } },
+  });
+  const stands = 'attempt' in request && pairs.phase === 'sealing' && pairs.attempt === request.attempt;
+  const knowsTargets = 'target' in request && pairs.targets[0]?.groupId === request.target;
+  switch (request.type) {
+    case 'begin-attempt': {
+      if (pairs.phase !== 'copying' || !knowsTargets) return null;
+      const attempt = state.attempts + 1;
+      return { ...withPairs({ phase: 'sealing', attempt, attemptAt: around.nowMs }), attempts: attempt };
+    }
+    case 'cancel-attempt':
+      return stands ? withPairs({ phase: 'copying', failedAttempts: pairs.failedAttempts + 1 }) : null;
+    case 'publish':
+      return stands ? publish(state, job, pairs, around) : null;
+    case 'opened':
+      return pairs.phase === 'published' ? withPairs({ phase: 'done' }) : null;
+    case 'start-over':
+      return pairs.phase !== 'published' && knowsTargets ? startOver(state, job, pairs, around) : null;
+  }
+}
+
+function retire({ retired }: JobState, groups: readonly ShardGroup[], emptyAt: number): RetiredGroup[] {
+  return [...retired, ...groups.map((group) => ({ group, emptyAt }))];
+}
+
+function startOver(state: JobState, job: Job, pairs: PairsPart, around: Circumstances): JobState {
+  const generation = highestGeneration([...pairs.sources, ...pairs.targets]);
+  const targets = pairs.targets.map(({ shard, holds }) =>
+    newTarget(shard, generation, job.layout.regions, holds, around),
+  );
+  return {
+    ...state,
+    job: { ...job, pairs: { ...pairs, phase: 'copying', targets } },
+    retired: retire(state, pairs.targets, around.nowMs),
+  };
+}
+
+function publish(state: JobState, job: Job, pairs: PairsPart, { nowMs }: Circumstances): JobState {
+  const { map } = state;
+  const others = map.groups.filter(({ groupId }) => !pairs.sources.some((one) => one.groupId === groupId));
+  const ofPairs = [...others.filter((group) => mayHold(group, 'pairs')), ...pairs.targets];
+  const groups = [
+    ...ofPairs.sort((a, b) => a.shard - b.shard),
+    ...others.filter(({ holds }) => holds === 'responses'),
+  ];
+  return {
+    ...state,
+    job: { ...job, pairs: { ...pairs, phase: 'published' } },
+    map: nextMap(map, groups, pairs.slots, map.responseSlots && idsOfOwners(map, map.responseSlots)),
+    retired: retire(state, pairs.sources, nowMs + KEEPS_PAIRS_MS),
+  };
+}
+
+function beginCache(
+  state: JobState,
+  job: Job,
+  cache: CachePart,
+  responses: number,
+  around: Circumstances,
+): JobState {
+  const { map } = state;
+  const { layout } = job;
+  const added = Array.from({ length: layout.cache?.count ?? 0 }, (_, index) =>
+    // Members are named after the number that their group has when the job is done.
+    newTarget(layout.count + index, 0, cacheRegions(layout), 'responses', around),
+  );
+  const targets = added.map(({ groupId }) => groupId);
+  return {
+    ...state,
+    job: { ...job, cache: { ...cache, phase: 'moving', targets, stepAt: around.nowMs, responses } },
+    map: nextMap(map, [...map.groups, ...added], map.slots, idsOfOwners(map, map.responseSlots ?? map.slots)),
+  };
+}
+
+function cacheStep(
+  state: JobState,
+  job: Job,
+  cache: CachePart,
+  { step, ceded }: Extract<JobStep, { type: 'cache-step' }>,
+  { nowMs }: Circumstances,
+): JobState | null {
+  const { map } = state;
+  const sources = cacheSources(map, cache);
+  if (cache.phase !== 'moving' || step <= cache.step || step > CACHE_STEPS) return null;
+  if (!sources.every(({ groupId }) => ceded.includes(groupId))) return null;
+  const owners = idsOfOwners(map, map.responseSlots ?? map.slots).map((owner, slot) =>
+    slot < slotsMovedBy(step) ? (cache.targets[slot % cache.targets.length] ?? owner) : owner,
+  );
+  const moved: CachePart = { ...cache, step, stepAt: nowMs };
+  if (step < CACHE_STEPS) {
+    return { ...state, job: { ...job, cache: moved }, map: nextMap(map, map.groups, map.slots, owners) };
+  }
+  const left = sources.filter(({ holds }) => holds === 'responses');
+  const ofPairsOnly = (group: ShardGroup): ShardGroup => ({ ...group, holds: group.holds ?? 'pairs' });
+  const groups = map.groups.filter((group) => !left.includes(group)).map(ofPairsOnly);
+  const pairs = job.pairs && { ...job.pairs, sources: job.pairs.sources.map(ofPairsOnly) };
+  return {
+    ...state,
+    job: { ...job, pairs, cache: { ...moved, phase: 'done' } },
+    map: nextMap(map, groups, map.slots, owners),
+    // The handover that follows for groups of both kinds may yet be cancelled.
+    layout: { ...state.layout, ...(job.layout.cache && { cache: job.layout.cache }) },
+    retired: retire(state, left, nowMs + KEEPS_RESPONSES_MS),
+  };
+}
+
+/** Gives a shard a new, empty group in the same regions. What a job has copied from the old one is dropped. */
+export function rebirth(
+  state: JobState,
+  before: ShardGroup,
+  leastGeneration: number,
+  around: Circumstances,
+): JobState {
+  const groupId = newGroupId(around.randomId(), before.groupId, leastGeneration);
+  const regions = before.members.map(({ region }) => region);
+  const after = {
+    ...createGroup(before.shard, groupId, regions, before.holds),
+    firstBoundMs: around.boundMs,
+  };
+  const replace = (groups: readonly ShardGroup[]) =>
+    groups.map((group) => (group.groupId === before.groupId ? after : group));
+  const map = { ...state.map, epoch: state.map.epoch + 1, groups: replace(state.map.groups) };
+  if (state.job === null) return { ...state, map };
+  const { pairs, cache } = state.job;
+  const job: Job = {
+    ...state.job,
+    cache: cache && { ...cache, targets: cache.targets.map((id) => (id === before.groupId ? groupId : id)) },
+  };
+  if (!pairs?.sources.some((source) => source.groupId === before.groupId)) return { ...state, map, job };
+  return startOver({ ...state, map }, job, { ...pairs, sources: replace(pairs.sources) }, around);
+}

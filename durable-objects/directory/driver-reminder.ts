@@ -1,0 +1,37 @@
+// Reminds the shard driver for as long as it has work, so that a job goes on even if the driver has lost its storage and
+// its alarm. Without work, nothing is called and no alarm is set.
+import { homeOf, singleObject } from '../../core/config/named-objects.ts';
+import type { JobBook } from '../../core/resharding/job/job.ts';
+import type { ShardDriverRpc } from '../interfaces/shard-driver.ts';
+import { within } from '../shared/within.ts';
+import type { ReminderEnv } from './backup-reminder.ts';
+
+/** Also how long writes may stay paused if the driver is lost while the groups are sealed. */
+const DURING_JOB_MS = 5_000;
+const FOR_RETIRED_MS = 3_600_000;
+const TIMEOUT_MS = 3_000;
+
+/** Returns the time of the next reminder, if one is needed. Never rejects. */
+export async function remindOfShards(env: ReminderEnv, book: () => JobBook): Promise<number | null> {
+  const dueAt = (): number | null => {
+    const { job, retired } = book();
+    if (job !== null) return Date.now();
+    return retired.length === 0 ? null : Math.min(...retired.map(({ emptyAt }) => emptyAt));
+  };
+  if ((dueAt() ?? Number.POSITIVE_INFINITY) <= Date.now()) {
+    try {
+      const driver = singleObject<ShardDriverRpc>(
+        env.PURGE_COORDINATOR,
+        'shard-driver',
+        homeOf(env.ROUNDEL_HOME),
+      );
+      await within(driver.remindOfShards(), TIMEOUT_MS);
+    } catch (error) {
+      console.warn(`Cannot remind the shard driver: ${String(error)}`);
+    }
+  }
+  // The book is read again, since a job may have begun during the call.
+  if (book().job !== null) return Date.now() + DURING_JOB_MS;
+  const atMs = dueAt();
+  return atMs === null || atMs > Date.now() ? atMs : Date.now() + FOR_RETIRED_MS;
+}

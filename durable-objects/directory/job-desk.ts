@@ -1,0 +1,41 @@
+// What the Directory tells about a job besides its record: the driver's progress, and since when this release runs. Neither
+// is copied to the witnesses.
+import type { Progress } from '../../core/resharding/job/calls.ts';
+import type { Job } from '../../core/resharding/job/job.ts';
+import type { MetaStore } from './meta-store.ts';
+
+/** For how long after a deployment isolates of the release before may run. */
+const OLD_ISOLATES_MS = 10 * 60_000;
+
+export class JobDesk {
+  readonly #meta: MetaStore;
+
+  /** `isNew`: no earlier release has used this state. */
+  constructor(meta: MetaStore, isNew: boolean, nowMs: number) {
+    this.#meta = meta;
+    if (meta.read('settledAt') === undefined) meta.write('settledAt', isNew ? 0 : nowMs + OLD_ISOLATES_MS);
+  }
+
+  settledAt(): number {
+    return this.#meta.read('settledAt') as number;
+  }
+
+  /** A Directory that had lost its storage took itself for new, and cannot tell which release made the record. */
+  recovered(nowMs: number): void {
+    this.#meta.write('settledAt', nowMs + OLD_ISOLATES_MS);
+  }
+
+  progress(job: Job | null): Progress {
+    const kept = this.#meta.read('jobProgress') as { jobId: string; progress: Progress } | undefined;
+    return job !== null && kept?.jobId === job.id ? kept.progress : {};
+  }
+
+  /** Whatever moves on no longer waits. */
+  report(job: Job | null, news: Progress): void {
+    if (job === null) return;
+    const known = this.progress(job);
+    const progress = { ...known, waitsFor: null, ...news };
+    if (JSON.stringify(progress) !== JSON.stringify(known))
+      this.#meta.write('jobProgress', { jobId: job.id, progress });
+  }
+}

@@ -1,0 +1,35 @@
+// The alarm of the shard driver. The driver's code is loaded when it first rings, since most deployments never need it.
+import type { DriverEnv } from './perform.ts';
+
+export class DriverAlarm {
+  readonly #storage: DurableObjectStorage;
+  readonly #env: DriverEnv;
+  #isRunning = false;
+  #isReminded = false;
+
+  constructor(storage: DurableObjectStorage, env: DriverEnv) {
+    this.#storage = storage;
+    this.#env = env;
+  }
+
+  async remind(): Promise<void> {
+    this.#isReminded = true;
+    if (!this.#isRunning) await this.#storage.setAlarm(Date.now());
+  }
+
+  async ring(): Promise<void> {
+    if (this.#isRunning) return;
+    this.#isRunning = true;
+    this.#isReminded = false;
+    let atMs: number | null;
+    try {
+      const { driveShards } = await import('./shard-driver.ts');
+      atMs = await driveShards(this.#env);
+    } finally {
+      this.#isRunning = false;
+    }
+    // A reminder that came meanwhile may be about a newer state.
+    if (this.#isReminded) await this.#storage.setAlarm(Date.now());
+    else if (atMs !== null) await this.#storage.setAlarm(atMs);
+  }
+}

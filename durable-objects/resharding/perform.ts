@@ -1,0 +1,62 @@
+// Performs the calls that a driver yields (core/resharding/job/calls.ts). A call that fails has an answer too.
+import type { OwnCall } from '../../core/resharding/driver/drive.ts';
+import type { FrameCall, Steps } from '../../core/resharding/job/calls.ts';
+import { directoryOf, retire } from '../shared/other-objects.ts';
+import { ShardCaller, statusOfMembers } from '../shared/shard-caller.ts';
+import { sleep, within } from '../shared/within.ts';
+
+export interface DriverEnv {
+  readonly PURGE_COORDINATOR: DurableObjectNamespace;
+  readonly DIRECTORY: DurableObjectNamespace;
+  readonly SHARD_REPLICA: DurableObjectNamespace;
+  readonly ROUNDEL_HOME?: string;
+}
+
+const DIRECTORY_TIMEOUT_MS = 5_000;
+const EMPTY_TIMEOUT_MS = 15_000;
+
+export class Performer {
+  readonly #env: DriverEnv;
+  readonly #shards: ShardCaller;
+  /** Of the newest map that the Directory has shown. */
+  #mapEpoch = 0;
+  calls = 0;
+
+  constructor(env: DriverEnv) {
+    this.#env = env;
+    this.#shards = new ShardCaller(env.SHARD_REPLICA, () => Date.now(), { next: Math.random });
+  }
+
+  async run<Result>(steps: Steps<Result, OwnCall>): Promise<Result> {
+    let turn = steps.next();
+    while (!turn.done) turn = steps.next(await this.#perform(turn.value));
+    return turn.value;
+  }
+
+  async #perform(call: FrameCall<OwnCall> | OwnCall): Promise<unknown> {
+    const env = this.#env;
+    if (call.type === 'now') return Date.now();
+    this.calls += 1;
+    switch (call.type) {
+      case 'directory':
+        try {
+          const view = await within(directoryOf(env).job(call.request, call.progress), DIRECTORY_TIMEOUT_MS);
+          this.#mapEpoch = view?.map.epoch ?? this.#mapEpoch;
+          return view;
+        } catch (error) {
+          console.warn(`Cannot ask the directory about the change of the shards: ${String(error)}`);
+          return null;
+        }
+      case 'submit':
+        return this.#shards.submit(call.group, this.#mapEpoch, call.requests, Date.now() + call.withinMs);
+      case 'members':
+        return statusOfMembers(env.SHARD_REPLICA, call.group);
+      case 'empty':
+        return (await within(retire(env.SHARD_REPLICA, call.group), EMPTY_TIMEOUT_MS)) ?? false;
+      case 'sleep':
+        return sleep(call.ms);
+      case 'all':
+        return Promise.all(call.branches.map((branch) => this.run(branch)));
+    }
+  }
+}

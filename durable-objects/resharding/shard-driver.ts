@@ -1,0 +1,26 @@
+// Runs the turns of core/resharding/driver by alarm. It stores nothing but that alarm, which the Directory renews for as
+// long as there is work, so the loss of this object's storage costs some seconds.
+import { drive } from '../../core/resharding/driver/drive.ts';
+import { type DriverEnv, Performer } from './perform.ts';
+
+/** Far below the platform's limits on the time and the calls of one alarm. */
+const ALARM_MS_MAX = 30_000;
+const ALARM_CALLS_MAX = 300;
+const RETRY_MS = 1_000;
+
+/** Returns the time of the next alarm; null if none is needed. */
+export async function driveShards(env: DriverEnv): Promise<number | null> {
+  const performer = new Performer(env);
+  const startedAt = Date.now();
+  try {
+    for (;;) {
+      const pauseMs = await performer.run(drive());
+      if (pauseMs === null) return null;
+      const isSpent = performer.calls > ALARM_CALLS_MAX || Date.now() - startedAt > ALARM_MS_MAX;
+      if (pauseMs > 0 || isSpent) return Date.now() + pauseMs;
+    }
+  } catch (error) {
+    console.error(`Cannot go on with the change of the shards: ${String(error)}`);
+    return Date.now() + RETRY_MS;
+  }
+}

@@ -1,0 +1,196 @@
+// The Directory's decisions about a change of the shards.
+import { expect, it } from 'vitest';
+import type { ShardsOfState } from '../../../../core/config/validate/shards-of-state.ts';
+import { generationOf } from '../../../../core/replication/state/fence.ts';
+import { firstMap, groupsOf } from '../../../../core/resharding/job/groups.ts';
+import {
+  type CachePart,
+  cacheSources,
+  EMPTY_BOOK,
+  type JobRequest,
+  type JobState,
+  type JobStep,
+  type PairsPart,
+  partInTurn,
+} from '../../../../core/resharding/job/job.ts';
+import type { ShardGroup } from '../../../../core/resharding/job/shard-map.ts';
+import { decide, KEEPS_PAIRS_MS, rebirth } from '../../../../core/resharding/job/transitions.ts';
+
+const MIXED: ShardsOfState = { count: 2, replicas: 3, regions: ['enam', 'wnam', 'weur'] };
+const TWO: ShardsOfState = { ...MIXED, cache: { count: 2, replicas: 1, region: 'enam' } };
+const THREE_CACHES: ShardsOfState = { ...TWO, cache: { count: 3, replicas: 1, region: 'oc' } };
+
+class Directory {
+  #ids = 0;
+  readonly around = { nowMs: 1_000, boundMs: 9_000, randomId: () => `r${this.#ids++}` };
+  state: JobState;
+
+  constructor(layout: ShardsOfState) {
+    this.state = { ...EMPTY_BOOK, layout, map: firstMap(layout, 1, this.around.randomId) };
+  }
+
+  ask(request: JobRequest): boolean {
+    const state = decide(this.state, request, this.around);
+    this.state = state ?? this.state;
+    const { groups, slots, responseSlots = slots } = this.state.map;
+    expect(groups.map(({ shard }) => shard)).toEqual(groups.map((_, index) => index));
+    expect(slots.every((shard) => (groups[shard]?.holds ?? 'pairs') === 'pairs' && groups[shard])).toBe(true);
+    expect(responseSlots.every((shard) => groups[shard] && groups[shard].holds !== 'pairs')).toBe(true);
+    return state !== null;
+  }
+
+  step(step: JobStep): boolean {
+    return this.ask({ ...step, jobId: this.state.job?.id ?? '' });
+  }
+
+  begin(layout: ShardsOfState): this {
+    expect(this.ask({ type: 'begin', kind: 'resize', by: 'admin', layout })).toBe(true);
+    this.step({ type: 'clear' });
+    return this;
+  }
+
+  get pairs(): PairsPart {
+    return this.state.job?.pairs as PairsPart;
+  }
+
+  attempt(): number {
+    expect(this.step({ type: 'begin-attempt', target: this.pairs.targets[0]?.groupId ?? '' })).toBe(true);
+    return this.pairs.attempt;
+  }
+
+  handOver(): void {
+    expect(this.step({ type: 'publish', attempt: this.attempt() })).toBe(true);
+    expect(this.step({ type: 'opened' })).toBe(true);
+  }
+
+  ceded(): string[] {
+    return cacheSources(this.state.map, this.state.job?.cache as CachePart).map(({ groupId }) => groupId);
+  }
+
+  responseOwners(): (string | undefined)[] {
+    const { groups, slots, responseSlots = slots } = this.state.map;
+    return responseSlots.map((shard) => groups[shard]?.groupId);
+  }
+
+  rebirth(shard: number): void {
+    this.state = rebirth(this.state, this.state.map.groups[shard] as ShardGroup, 0, this.around);
+  }
+}
+
+it('swaps the key-value groups at once, and renumbers the cache groups without moving a response', () => {
+  const directory = new Directory(TWO);
+  const [before, owners] = [directory.state.map, directory.responseOwners()];
+  directory.begin({ ...TWO, count: 4 });
+  expect(directory.state.map).toBe(before);
+  expect(groupsOf(directory.state)).toHaveLength(8);
+  expect(directory.step({ type: 'end' })).toBe(false);
+  directory.handOver();
+  expect(directory.step({ type: 'end' })).toBe(true);
+  const { map, layout, retired, job } = directory.state;
+  expect([map.epoch, layout.count, job]).toEqual([2, 4, null]);
+  expect(map.groups.map(({ firstBoundMs }) => firstBoundMs)).toEqual([
+    9000,
+    9000,
+    9000,
+    9000,
+    undefined,
+    undefined,
+  ]);
+  expect([0, 1, 2, 3].map((shard) => map.slots.filter((one) => one === shard).length)).toEqual([
+    256, 256, 256, 256,
+  ]);
+  expect(directory.responseOwners()).toEqual(owners);
+  expect(retired).toEqual(
+    before.groups.slice(0, 2).map((group) => ({ group, emptyAt: 1_000 + KEEPS_PAIRS_MS })),
+  );
+});
+
+it('publishes only the attempt that stands, and never reuses a number', () => {
+  const directory = new Directory(TWO).begin({ ...TWO, count: 1 });
+  const first = directory.attempt();
+  expect(directory.step({ type: 'begin-attempt', target: directory.pairs.targets[0]?.groupId ?? '' })).toBe(
+    false,
+  );
+  expect(directory.step({ type: 'cancel-attempt', attempt: first })).toBe(true);
+  expect(directory.step({ type: 'publish', attempt: first })).toBe(false);
+  const second = directory.attempt();
+  expect(directory.step({ type: 'publish', attempt: first })).toBe(false);
+  expect(directory.step({ type: 'cancel' })).toBe(true);
+  expect(directory.step({ type: 'publish', attempt: second })).toBe(false);
+  const { targets } = directory.pairs;
+  directory.step({ type: 'end' });
+  expect(directory.state).toMatchObject({ layout: TWO, retired: [{ group: targets[0], emptyAt: 1_000 }] });
+  const third = directory.begin({ ...TWO, count: 1 }).attempt();
+  expect([first, second, third]).toEqual([1, 2, 3]);
+  expect(directory.step({ type: 'publish', attempt: third })).toBe(true);
+  expect(directory.step({ type: 'cancel-attempt', attempt: third })).toBe(false);
+  expect(directory.step({ type: 'cancel' })).toBe(false);
+});
+
+it('runs one job at a time, and none before it is cleared', () => {
+  const directory = new Directory(TWO);
+  const begin = (count: number) =>
+    directory.ask({ type: 'begin', kind: 'resize', by: 'admin', layout: { ...TWO, count } });
+  expect([begin(2), begin(3), begin(4)]).toEqual([false, true, false]);
+  expect(directory.step({ type: 'begin-attempt', target: directory.pairs.targets[0]?.groupId ?? '' })).toBe(
+    false,
+  );
+  expect(directory.ask({ type: 'cancel', jobId: 'another' })).toBe(false);
+});
+
+it('starts over when a source is reborn, in its generation', () => {
+  const directory = new Directory(TWO).begin({ ...TWO, count: 3 });
+  const attempt = directory.attempt();
+  const target = directory.pairs.targets[0]?.groupId ?? '';
+  directory.rebirth(1);
+  expect(directory.step({ type: 'publish', attempt })).toBe(false);
+  expect(directory.step({ type: 'begin-attempt', target })).toBe(false);
+  expect(directory.pairs.sources).toEqual(directory.state.map.groups.slice(0, 2));
+  expect(directory.pairs.targets.map(({ groupId }) => generationOf(groupId))).toEqual([1, 1, 1]);
+});
+
+it('spends no generation of the fences on a resize', () => {
+  const directory = new Directory(TWO);
+  directory.rebirth(0);
+  for (const count of [3, 1, 4]) {
+    directory.begin({ ...TWO, count }).handOver();
+    directory.step({ type: 'end' });
+  }
+  expect(directory.state.map.groups.slice(0, 4).map(({ groupId }) => generationOf(groupId))).toEqual([
+    1, 1, 1, 1,
+  ]);
+});
+
+it('moves response slots in steps, each only after all old groups have ceded it', () => {
+  const directory = new Directory(TWO).begin(THREE_CACHES);
+  const owners = directory.responseOwners();
+  directory.step({ type: 'begin-cache', responses: 7 });
+  expect(directory.responseOwners()).toEqual(owners);
+  expect(directory.step({ type: 'cancel' })).toBe(false);
+  const ceded = directory.ceded();
+  expect(directory.step({ type: 'cache-step', step: 1, ceded })).toBe(true);
+  expect(directory.responseOwners().findLastIndex((owner, slot) => owner !== owners[slot])).toBe(63);
+  directory.rebirth(2);
+  directory.rebirth(4);
+  expect(directory.step({ type: 'cache-step', step: 2, ceded })).toBe(false);
+  expect(directory.step({ type: 'cache-step', step: 16, ceded: directory.ceded() })).toBe(true);
+  expect(directory.step({ type: 'end' })).toBe(true);
+  const { map, retired } = directory.state;
+  expect(map.groups.map(({ members }) => members[0]?.region)).toEqual(['enam', 'enam', 'oc', 'oc', 'oc']);
+  expect([new Set(map.responseSlots), retired.length]).toEqual([new Set([2, 3, 4]), 2]);
+});
+
+it('rids groups of both kinds of their responses before their pairs move', () => {
+  const directory = new Directory(MIXED).begin({ ...THREE_CACHES, count: 1 });
+  expect(directory.state.job && partInTurn(directory.state.job)).toBe('cache');
+  directory.step({ type: 'begin-cache', responses: 0 });
+  directory.step({ type: 'cache-step', step: 16, ceded: directory.ceded() });
+  expect(directory.state).toMatchObject({ layout: THREE_CACHES, retired: [] });
+  directory.handOver();
+  expect(directory.state.map.groups.map(({ holds }) => holds)).toEqual([
+    'pairs',
+    'responses',
+    'responses',
+    'responses',
+  ]);
+});
