@@ -106,7 +106,8 @@ export class ShardLinesCollector {
     }
     const cursor = this.#cursor as FeedCursor;
     const bytes = new TextEncoder().encode(this.#text);
-    const fence = fenceCeiling(state.identity.groupId, Math.max(state.log.lastT, groupTime(state, nowMs)));
+    const t = Math.max(state.log.lastT, groupTime(state, nowMs));
+    const fence = fenceCeiling(state.identity.groupId, t + (state.head.etagLeadMs ?? 0));
     return {
       type: 'lines',
       bytes,

@@ -1,7 +1,9 @@
 // Requests of clients. Only the primary answers commands; other members say which one that is.
 
 import { boundMaxMsOf } from './apply/apply-bound.ts';
+import { isForClients } from './apply/apply-handover.ts';
 import { leavesStamp } from './apply/apply-purge.ts';
+import { answerHandover } from './handover/requests.ts';
 import { noteActivity, wake } from './primary/idle-group.ts';
 import { knownWrite } from './primary/known-writes.ts';
 import { hearBound } from './primary/staleness-bound.ts';
@@ -15,6 +17,7 @@ import type { BoundNews, ClientRequest, Lease, NotReady } from './state/client-r
 import { enqueue } from './state/command-queue.ts';
 import { storesTaggedPair } from './state/commands.ts';
 import { commandDigest } from './state/digest.ts';
+import { hasMoved } from './state/gate.ts';
 import { readTime } from './state/group-time.ts';
 import { isAdmitted } from './state/incarnations.ts';
 import { isDeaf, isMajorityLost, isNormal } from './state/member-condition.ts';
@@ -109,6 +112,11 @@ function handleClient(
     case 'stage':
       handleStage(step, primary, id, request);
       break;
+    case 'feed':
+    case 'chunk':
+    case 'intakes':
+      reply(step, id, answerHandover(step, primary, request));
+      break;
     default:
       request satisfies never;
   }
@@ -136,7 +144,8 @@ function handleCommand(
   const { reqId, done, onItsWay } = knownWrite(step, primary, givenId, digest, place);
   const item = { reqId, digest, command };
   const bytes = itemBytes(item);
-  if (bytes > limits.itemBytesMax) {
+  // A page is limited where it is made, and must have room for the largest pair.
+  if (bytes > limits.itemBytesMax && command.type !== 'take') {
     reply(step, id, { type: 'too-large', bytes, bytesMax: limits.itemBytesMax });
     return;
   }
@@ -160,6 +169,11 @@ function handleCommand(
   }
   if (onItsWay?.item.digest === digest) {
     onItsWay.clients.push(id);
+    return;
+  }
+  // Spares the log what would be refused when it is applied.
+  if (isForClients(command) && hasMoved(step) && isNormal(state) && !isDeaf(state, primary, step.nowMs)) {
+    reply(step, id, { type: 'not-ready', reason: 'moved' });
     return;
   }
   if (storesTaggedPair(command) && step.store.usedBytes() >= limits.storageBytesMax) {

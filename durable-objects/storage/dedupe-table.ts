@@ -49,6 +49,46 @@ export class DedupeTable {
     return forgottenUpTo === 0 ? undefined : this.#findUpTo(forgottenUpTo, hash, reqId);
   }
 
+  /** As `dedupeFrom` of `ReplicaStore`. O(rows + log runs). */
+  from(fromOp: number, limit: number): DedupeRow[] {
+    const rows: DedupeRow[] = [];
+    let later = 0;
+    for (let run = this.#runReaching(fromOp); ; run++) {
+      const [found] = this.#sql
+        .exec<{ run: number; content: string }>(
+          'SELECT run, content FROM dedupeRuns WHERE run >= ? ORDER BY run LIMIT 1',
+          run,
+        )
+        .toArray();
+      if (found === undefined) return rows;
+      run = found.run;
+      for (const row of rowsOfRun(found.content)) {
+        if (later >= limit && row.op !== rows.at(-1)?.op) return rows;
+        if (row.op >= fromOp) rows.push(row);
+        if (row.op > fromOp) later += 1;
+      }
+    }
+  }
+
+  /** No earlier run has a row of this op or a later one. A binary search, since an index would cost a row for each run. */
+  #runReaching(op: number): number {
+    const ends = this.#sql
+      .exec<{ low: number | null; high: number | null }>(
+        'SELECT (SELECT min(run) FROM dedupeRuns) AS low, (SELECT max(run) FROM dedupeRuns) AS high',
+      )
+      .one();
+    let [low, high] = [ends.low ?? 0, ends.high ?? 0];
+    while (low < high) {
+      const middle = Math.floor((low + high) / 2);
+      const { lastOp } = this.#sql
+        .exec<{ lastOp: number }>('SELECT lastOp FROM dedupeRuns WHERE run >= ? ORDER BY run LIMIT 1', middle)
+        .one();
+      if (lastOp < op) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  }
+
   /** The last op of the oldest run, which goes as a whole. */
   oldestOp(): number | null {
     const found = this.#sql.exec<{ lastOp: number }>('SELECT lastOp FROM dedupeRuns ORDER BY run LIMIT 1');

@@ -3,6 +3,7 @@
 // without a new format.
 //
 // Layout: 1 byte format version, 4 bytes length of the JSON (unsigned, little endian), JSON in UTF-8, bodies.
+import { chunksOf } from '../../core/replication/state/body-chunks.ts';
 import type { Body, Command } from '../../core/replication/state/commands.ts';
 import type { LogItem } from '../../core/replication/state/log-entry.ts';
 
@@ -48,6 +49,10 @@ function encode(items: readonly LogItem[]): Uint8Array {
       const writes = command.writes.map((write) => withBody(write, null));
       return [reqId, digest, { ...command, writes }, lengths];
     }
+    if (command.type === 'take') {
+      const lengths = command.page.pairs.flatMap(({ value }) => take(value.body) ?? []);
+      return [reqId, digest, withInlineBodies(command, () => null), lengths];
+    }
     const length = take(bodyOf(command));
     return length === null ? [reqId, digest, command] : [reqId, digest, withBody(command, null), length];
   });
@@ -83,6 +88,10 @@ export function decodeItems(bytes: Uint8Array): LogItem[] {
     const command = flatCommand as Command;
     if (bodyBytes === undefined) return { reqId, digest, command };
     if (typeof bodyBytes === 'number') return { reqId, digest, command: withBody(command, next(bodyBytes)) };
+    if (command.type === 'take') {
+      const lengths = bodyBytes.values();
+      return { reqId, digest, command: withInlineBodies(command, () => next(lengths.next().value ?? 0)) };
+    }
     if (command.type !== 'atomic')
       throw new Error(`Cannot read log items: "${command.type}" has several bodies`);
     const lengths = bodyBytes.values();
@@ -102,10 +111,7 @@ export function decodeItems(bytes: Uint8Array): LogItem[] {
 /** The hashes that the items name, each once; null if there are none. */
 export function chunkHashesOf(items: readonly LogItem[]): string[] | null {
   const hashes = new Set<string>();
-  for (const { command } of items) {
-    const body = bodyOf(command);
-    if (body?.type === 'chunks') for (const hash of body.hashes) hashes.add(hash);
-  }
+  for (const { command } of items) for (const hash of chunksOf(command)) hashes.add(hash);
   return hashes.size === 0 ? null : [...hashes];
 }
 
@@ -116,4 +122,13 @@ function bodyOf(command: Command): Body | null {
 function withBody<C extends Command>(command: C, body: Body | null): C {
   if (command.type !== 'put' && command.type !== 'fill') return command;
   return { ...command, value: { ...command.value, body: body as Body } };
+}
+
+/** Replaces the bodies of a page that are inline, or null in the JSON. */
+function withInlineBodies(command: Extract<Command, { type: 'take' }>, next: () => Body | null): Command {
+  const pairs = command.page.pairs.map((pair) => {
+    const { meta, body } = pair.value;
+    return body?.type === 'chunks' ? pair : { ...pair, value: { meta, body: next() as Body } };
+  });
+  return { ...command, page: { ...command.page, pairs } };
 }

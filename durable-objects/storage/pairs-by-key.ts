@@ -59,6 +59,7 @@ class StoredPair implements WalkedRow {
   readonly item: number;
   readonly expireAt: number | null;
   readonly tags: readonly string[];
+  readonly carried: WalkedRow['carried'];
   readonly bodyBytes: number;
   readonly #hashes: string | null;
   readonly #body: ArrayBuffer | null;
@@ -69,7 +70,9 @@ class StoredPair implements WalkedRow {
     this.viewstamp = { view, op };
     this.item = item;
     this.expireAt = expireAt;
-    this.tags = tagsIn(tags).tags;
+    const marked = tagsIn(tags);
+    this.tags = marked.tags;
+    this.carried = marked.carried;
     this.bodyBytes = bodyBytes;
     this.#hashes = hashes;
     this.#body = body;

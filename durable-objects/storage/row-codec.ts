@@ -46,16 +46,30 @@ const HELD = ',held';
 /** SQL that is true for a held pair. */
 export const IS_HELD = `coalesce(tags LIKE '%"${HELD}"]', 0)`;
 
-/** For the column `tags`. */
-export function tagsText({ tags, isHeld }: Pick<RowHead, 'tags' | 'isHeld'>): string | null {
+type Marked = Pick<RowHead, 'tags' | 'isHeld' | 'carried'>;
+
+/** For the column `tags`. What a carried pair keeps stands behind its own tags, in the same way. */
+export function tagsText({ tags: own, isHeld, carried }: Marked): string | null {
+  const tags =
+    carried === undefined ? own : [...own, `,${carried.source},${carried.generation},${carried.etag}`];
   if (isHeld) return JSON.stringify([...tags, HELD]);
   return tags.length === 0 ? null : JSON.stringify(tags);
 }
 
-export function tagsIn(text: string | null): Pick<RowHead, 'tags' | 'isHeld'> {
+export function tagsIn(text: string | null): Marked {
   if (text === null) return { tags: NO_TAGS };
   const tags: readonly string[] = JSON.parse(text);
-  return tags.at(-1) === HELD ? { tags: tags.slice(0, -1), isHeld: true } : { tags };
+  return tags.at(-1) === HELD ? { ...carriedIn(tags.slice(0, -1)), isHeld: true } : carriedIn(tags);
+}
+
+function carriedIn(tags: readonly string[]): Marked {
+  const last = tags.at(-1);
+  if (!last?.startsWith(',')) return { tags };
+  const [, source, generation, etag = ''] = last.split(',');
+  return {
+    tags: tags.slice(0, -1),
+    carried: { etag, generation: Number(generation), source: Number(source) },
+  };
 }
 
 export function headOf(columns: HeadColumns): RowHead {

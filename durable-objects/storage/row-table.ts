@@ -1,6 +1,6 @@
 // The applied rows in SQL: what a key holds, what has expired, what should go when space runs out.
 import type { RowAddress } from '../../core/replication/state/commands.ts';
-import type { PairWalk, Row, RowHead, WalkedRow } from '../../core/replication/state/store.ts';
+import type { ExpiryPlace, PairWalk, Row, RowHead, WalkedRow } from '../../core/replication/state/store.ts';
 import { isKvEntryKey } from '../../core/sharding/entry-key.ts';
 import { pairsByKey } from './pairs-by-key.ts';
 import { RecentMap } from './recent-map.ts';
@@ -76,6 +76,19 @@ export class RowTable {
       )
       .toArray()
       .map(headOf);
+  }
+
+  expiredAfter({ expireAt, key }: ExpiryPlace, t: number, limit: number): ExpiryPlace[] {
+    return this.#sql
+      .exec<{ expireAt: number; key: string }>(
+        `SELECT expireAt, key FROM rows WHERE expireAt BETWEEN ?1 AND ?3 AND id < 0 AND (expireAt > ?1 OR key > ?2)
+         ORDER BY expireAt, key LIMIT ?4`,
+        expireAt,
+        key,
+        t,
+        limit,
+      )
+      .toArray();
   }
 
   nextExpiry(afterT: number): number | null {

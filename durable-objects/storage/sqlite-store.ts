@@ -7,6 +7,7 @@ import type {
   AppliedHead,
   DedupeRow,
   DurableHead,
+  ExpiryPlace,
   Invalidation,
   InvalidationSpan,
   LogPlace,
@@ -77,7 +78,9 @@ export class SqliteStore implements ReplicaStore {
     const forsaken = Number(this.#fact('forsaken') ?? 0);
     const aheadMs = Number(this.#fact('aheadMs') ?? 0);
     const timedFrom = Number(this.#fact('timedFrom') ?? 0);
-    return headFromRow(row, this.#log.ends(), { isInstalling, forsaken, aheadMs, timedFrom });
+    const etagLeadMs = Number(this.#fact('etagLeadMs') ?? 0);
+    const head = headFromRow(row, this.#log.ends(), { isInstalling, forsaken, aheadMs, timedFrom });
+    return etagLeadMs > 0 ? { ...head, etagLeadMs } : head;
   }
 
   upkeep(): Upkeep | null {
@@ -131,6 +134,10 @@ export class SqliteStore implements ReplicaStore {
     return this.#dedupe.find(reqId);
   }
 
+  dedupeFrom(fromOp: number, limit: number): DedupeRow[] {
+    return this.#dedupe.from(fromOp, limit);
+  }
+
   oldestDedupeOp(): number | null {
     return this.#dedupe.oldestOp();
   }
@@ -166,6 +173,10 @@ export class SqliteStore implements ReplicaStore {
 
   expired(t: number, limit: number): RowHead[] {
     return this.#rows.expired(t, limit);
+  }
+
+  expiredAfter(after: ExpiryPlace, t: number, limit: number): ExpiryPlace[] {
+    return this.#rows.expiredAfter(after, t, limit);
   }
 
   expiredResponses(t: number, looked: number, limit: number): RowHead[] {
@@ -375,6 +386,9 @@ export class SqliteStore implements ReplicaStore {
   #writeApplied(head: AppliedHead): void {
     this.#httpBytes = head.httpBytes;
     if (head.timedFrom !== Number(this.#fact('timedFrom') ?? 0)) this.#setFact('timedFrom', head.timedFrom);
+    const { etagLeadMs } = head;
+    if (etagLeadMs && etagLeadMs !== Number(this.#fact('etagLeadMs')))
+      this.#setFact('etagLeadMs', etagLeadMs);
     this.#sql.exec(
       `UPDATE head SET "commit" = ?, applied = ?, appliedT = ?, fillFloorView = ?, fillFloorOp = ?,
          fillMarkView = ?, fillMarkOp = ?, fillMarkT = ?, httpBytes = ?, kvBytes = ?, kvKeptBytes = ?, entries = ?,

@@ -33,6 +33,8 @@ const REQUEST_IDS_MAX = 32;
  * Whether the purge writes a stamp. Its repetition is then recognised by the stamp's row, without a row of its own.
  */
 export function leavesStamp(command: Command): boolean {
+  if (command.type === 'take')
+    return command.page.purged.length > 0 || (command.page.isFirst && command.after > 0);
   return command.type === 'purge' && (command.selector.type !== 'url' || command.soft === true);
 }
 

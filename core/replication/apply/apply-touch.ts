@@ -20,10 +20,11 @@ export function applyTouch(
   if (failure !== null) return failure;
   const row = readRows(step.state.overlay, step.store, key).find(({ variant }) => variant === '');
   if (existing === undefined || row === undefined) return { type: 'touched', etag: null };
-  if (ttlMs === 'keep') return { type: 'touched', etag: etagOf(row, step.state) };
+  const writer = row.carried && { generation: row.carried.generation };
+  if (ttlMs === 'keep') return { type: 'touched', etag: etagOf(row, step.state), ...writer };
   const touched = { ...row, expireAt: ttlMs === null ? null : point.t + ttlMs };
   if (isOverFull(step, touched)) return { type: 'full' };
   storeRow(step, touched);
   noteChange(step, point, marksOfKey(row.key));
-  return { type: 'touched', etag: etagOf(row, step.state) };
+  return { type: 'touched', etag: etagOf(row, step.state), ...writer };
 }

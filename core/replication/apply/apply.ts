@@ -7,6 +7,7 @@ import { assert } from '../state/assert.ts';
 import type { Command, CommandResult } from '../state/commands.ts';
 import { noteClock } from '../state/copies.ts';
 import { mixHash } from '../state/digest.ts';
+import { hasMoved } from '../state/gate.ts';
 import { TOMBSTONE_LIFE_MS } from '../state/limits.ts';
 import type { ApplyPoint, LogEntry, LogItem } from '../state/log-entry.ts';
 import { readLog } from '../state/op-log.ts';
@@ -17,6 +18,7 @@ import type { Viewstamp } from '../state/viewstamp.ts';
 import { applyAtomic } from './apply-atomic.ts';
 import { applyBound, applyBoundSettled } from './apply-bound.ts';
 import { applyFill } from './apply-fill.ts';
+import { applyHandover, isForClients } from './apply-handover.ts';
 import { applyIncrement } from './apply-increment.ts';
 import { applyFloor, applyPurge, leavesStamp } from './apply-purge.ts';
 import { applyPut } from './apply-put.ts';
@@ -73,7 +75,9 @@ function applyItem(step: Step, point: ApplyPoint, item: LogItem): CommandResult 
   if (first !== undefined && stillRemembers(first, point.stamp.op, point.t)) {
     return first.digest === digest ? first.result : { type: 'request-mismatch' };
   }
+  if (isForClients(item.command) && hasMoved(step)) return { type: 'moved' };
   const result = applyCommand(step, point, item);
+  if (result.type === 'moved') return result;
   if (needsRow) {
     coverDedupe(overlay, { reqId, digest, result, op: point.stamp.op, t: point.t, ...slotOf(item.command) });
   }
@@ -118,6 +122,12 @@ function applyCommand(step: Step, point: ApplyPoint, { reqId, command }: LogItem
       return applyBoundSettled(step, command);
     case 'readmit':
       return applyReadmit(step, command);
+    case 'take':
+    case 'seal':
+    case 'unseal':
+    case 'open':
+    case 'retire':
+      return applyHandover(step, point, command);
     case 'timedEtags':
       step.state.head.timedFrom ||= point.stamp.op;
       return { type: 'done' };

@@ -1,6 +1,8 @@
 // When the object's one alarm goes off. Every due time follows from what is stored, so a member that has hibernated
 // finds the same ones. A member with nothing to free sets no alarm.
+
 import { sweepDueAt } from '../apply/sweep-chunks.ts';
+import { isRetired } from '../state/gate.ts';
 import { ownTime } from '../state/group-time.ts';
 import type { ReplicaState } from '../state/replica-state.ts';
 import type { Step } from '../state/step.ts';
@@ -14,9 +16,16 @@ export const ALARM_GRAIN_MS = 1_000;
 const EXPIRY_AT_REST_MS = 600_000;
 
 /** Call it at the end of every step. Reads nothing from the store. An alarm that finds nothing to do does no harm. */
-export function armAlarm({ state, nowMs, outputs }: Step): void {
+export function armAlarm(step: Step): void {
+  const { state, nowMs, outputs } = step;
   // The alarm that an earlier life has set may be for a member that did not agree to rest.
   if (!state.hasWoken) return;
+  // Its whole storage will be deleted.
+  if (isRetired(step)) {
+    if (state.alarmAt !== null) outputs.push({ type: 'setAlarm', atMs: null });
+    state.alarmAt = null;
+    return;
+  }
   const soonestAt = nowMs + ALARM_GRAIN_MS;
   const dueAt = Math.max(state.isAtRest ? dueAtRest(state) : dueAwake(state), soonestAt);
   const setAt = state.alarmAt ?? Infinity;

@@ -26,6 +26,7 @@ import { heldByQuorum } from '../state/quorum.ts';
 import type { ReplicaState } from '../state/replica-state.ts';
 import { reply, type Step, setTimer } from '../state/step.ts';
 import { expectLeftovers } from './leftovers.ts';
+import { waitsForPace } from './pace.ts';
 import { pumpAll } from './peers.ts';
 import { waitsForRoom } from './room.ts';
 import { settleEtags } from './timed-etags.ts';
@@ -51,6 +52,7 @@ export function appendQueued(step: Step, primary: PrimaryState): void {
   if (!isNormal(state) || primary.batchArmed) return;
   const mayStart = mayStartEntry(step, primary);
   while (mayStart && primary.queue.length > 0 && inFlight(state) < state.limits.windowMax) {
+    if (waitsForPace(step, primary)) break;
     if (waitsForClock(step, primary) || !settleEtags(state, primary)) break;
     const taken = waitsForRoom(step, primary) ? takeOwn(state, primary) : takeBatch(state, primary);
     if (taken.length === 0) break;
@@ -223,6 +225,10 @@ function answerApplied(
     if (primary.pendingByReqId.get(reqId) === waiting) primary.pendingByReqId.delete(reqId);
     if (command.type === 'evict') primary.evicting -= 1;
     if (primary.awaited === waiting) primary.awaited = null;
+    if (result.type === 'moved') {
+      for (const id of waiting.clients) reply(step, id, { type: 'not-ready', reason: 'moved' });
+      return;
+    }
     const limitMs = boundMaxMsOf(step.state);
     const copy = copyTerms(step, command, index);
     const isKnown = wasKnown(step, waiting.item, entry.op);
@@ -276,6 +282,11 @@ function followLeases(primary: PrimaryState, command: Command, entry: LogEntry):
     case 'bound':
     case 'boundSettled':
     case 'readmit':
+    case 'take':
+    case 'seal':
+    case 'unseal':
+    case 'open':
+    case 'retire':
     case 'timedEtags':
     case 'viewStart':
       break;

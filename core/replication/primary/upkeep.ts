@@ -3,6 +3,7 @@
 
 import { sweepOldChunks } from '../apply/sweep-chunks.ts';
 import { armBatch, propose } from '../state/command-queue.ts';
+import { isClosed } from '../state/gate.ts';
 import { groupTime } from '../state/group-time.ts';
 import { isNormal } from '../state/member-condition.ts';
 import { readNextExpiry } from '../state/overlay.ts';
@@ -139,6 +140,8 @@ function proposeEvictions(step: Step, primary: PrimaryState): void {
   const httpExcess = head.httpBytes - slack * limits.httpBytesMax;
   const kvExcess = head.kvBytes - slack * limits.kvBytesMax;
   if ((httpExcess <= 0 && kvExcess <= 0) || primary.evicting > 0 || !isNormal(state)) return;
+  // Purged pairs of its sources still count, and a pair that it evicted would not come again.
+  if (isClosed(step)) return;
   if (httpExcess > 0) evict(primary, unchanged(state, store.evictable(httpExcess, REMOVALS_MAX)), httpExcess);
   if (kvExcess > 0) evict(primary, unchanged(state, store.evictablePairs(REMOVALS_MAX)), kvExcess);
   // A cache that was made smaller has many rounds to go.

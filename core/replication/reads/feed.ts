@@ -3,6 +3,7 @@
 //
 // The log comes first in each page, so the scan only sees the state at the cursor's op. Nothing is pinned: any member
 // that is far enough can continue from a cursor, and one that no longer has the log for it starts over.
+
 import { isKvEntryKey } from '../../sharding/entry-key.ts';
 import { compareTexts } from '../../sharding/text-order.ts';
 import type { Command } from '../state/commands.ts';
@@ -13,6 +14,7 @@ import { readInvalidation, readRows } from '../state/overlay.ts';
 import { scopeOf } from '../state/purge-scope.ts';
 import type { ReplicaState } from '../state/replica-state.ts';
 import { visibilityOf } from '../state/row-visibility.ts';
+import { tagsBytes } from '../state/sizes.ts';
 import type { ReplicaStore, Row } from '../state/store.ts';
 import { sameViewstamp, type Viewstamp } from '../state/viewstamp.ts';
 
@@ -58,6 +60,10 @@ export interface FeedPage {
 export interface FeedRoom {
   readonly rows: number;
   readonly bytes: number;
+  /** Most rows of the scan among them. */
+  readonly scanRows?: number;
+  /** Large values come as the hashes of their chunks, without `chunk` items. */
+  readonly namesChunks?: boolean;
 }
 
 type Mention =
@@ -85,7 +91,7 @@ class PageMaker {
   readonly #state: ReplicaState;
   readonly #store: ReplicaStore;
   readonly #t: number;
-  readonly #left: { rows: number; bytes: number };
+  readonly #left: { -readonly [Field in keyof FeedRoom]: FeedRoom[Field] };
   readonly #items: FeedItem[] = [];
   /** Keys whose present state is in this page. */
   readonly #told = new Set<string>();
@@ -164,6 +170,8 @@ class PageMaker {
     this.#left.rows -= 1;
     const stamp = readInvalidation(this.#state.overlay, this.#store, scope)?.hard ?? null;
     if (stamp === null) {
+      // A sealed group has refused it.
+      if (op > this.#state.floor.op) return true;
       // The stamp has been forgotten, and with it whether this purge had an effect.
       this.#cursor = this.#start();
       return false;
@@ -179,7 +187,7 @@ class PageMaker {
     const cursor = this.#cursor;
     const after = cursor.scanned;
     if (after === null || this.#isFull) return;
-    const limit = this.#left.rows;
+    const limit = Math.min(this.#left.rows, this.#left.scanRows ?? Infinity);
     const stored = this.#store.pairRowsAfter(after, limit);
     const upTo = stored.length < limit ? null : (stored.at(-1)?.key ?? null);
     for (const [key, row] of this.#withOverlay(stored, after, upTo)) {
@@ -203,8 +211,8 @@ class PageMaker {
 
   #tellPair(row: Row, isChange: boolean): void {
     this.#items.push({ type: 'pair', row, isChange });
-    if (row.value.body.type === 'inline') {
-      this.#left.bytes -= row.bytes;
+    if (row.value.body.type === 'inline' || this.#left.namesChunks) {
+      this.#left.bytes -= row.bytes + tagsBytes(row.tags);
       return;
     }
     this.#cursor.value = { key: row.key, op: row.viewstamp.op, item: row.item, nextChunk: 0 };
@@ -266,6 +274,11 @@ function mentionsOf(command: Command, item: number): Mention[] {
     case 'bound':
     case 'boundSettled':
     case 'readmit':
+    case 'take':
+    case 'seal':
+    case 'unseal':
+    case 'open':
+    case 'retire':
     case 'timedEtags':
     case 'viewStart':
       return [];

@@ -11,6 +11,7 @@ import { visibilityOf } from '../state/row-visibility.ts';
 import { bodyBytes } from '../state/sizes.ts';
 import { reply, type Step } from '../state/step.ts';
 import type { PairHead } from '../state/store.ts';
+import { movedRefusal } from './moved.ts';
 
 /** Most stored rows to look at for one page, useless ones included. */
 const LOOKED_AT_MAX = 4_096;
@@ -27,7 +28,7 @@ export function handlePage(step: Step, id: number, wish: PageWish): void {
   }
   const t = readTime(state, nowMs);
   const bookmark = appliedPlace(state);
-  reply(step, id, { type: 'page', ...pageOf(step, wish, t), bookmark });
+  reply(step, id, movedRefusal(step) ?? { type: 'page', ...pageOf(step, wish, t), bookmark });
 }
 
 /** O(limit + rows looked at + rows in memory). */

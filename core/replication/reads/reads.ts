@@ -18,6 +18,7 @@ import { visibilityOf } from '../state/row-visibility.ts';
 import { reply, type Step } from '../state/step.ts';
 import { ageMsOf, isWithinBound, latestTime } from './freshness.ts';
 import { grantLease } from './leases.ts';
+import { movedRefusal } from './moved.ts';
 import { awaitSession, takeReadySessions } from './session-wait.ts';
 import { mayLackPair } from './survivor.ts';
 
@@ -113,6 +114,11 @@ function answerRows(
 ): void {
   const { state, nowMs } = step;
   const { primary } = state;
+  const moved = movedRefusal(step);
+  if (moved !== null) {
+    reply(step, id, moved);
+    return;
+  }
   if (primary !== null && rows.length > 0) primary.gathering.unread = 0;
   for (const { value } of rows) if (value.body.type === 'chunks') useChunks(step, value.body.hashes);
   const wanted = primary !== null && wantsLease(wish, rows);

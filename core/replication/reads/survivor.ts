@@ -38,6 +38,7 @@ export function withWholeLog(step: Step): Step {
       tombstones: new Map(overlay.tombstones),
       dedupe: new Map(overlay.dedupe),
       invalidations: new Map(overlay.invalidations),
+      records: new Map([...overlay.records].map(([kind, covers]) => [kind, new Map(covers)])),
     },
   };
   const whole = beginStep(copy, store, nowMs);

@@ -10,6 +10,7 @@ import { visibilityOf } from '../state/row-visibility.ts';
 import { bodyBytes } from '../state/sizes.ts';
 import { reply, type Step } from '../state/step.ts';
 import type { WalkedRow } from '../state/store.ts';
+import { movedRefusal } from './moved.ts';
 
 /** Any member answers from what it has applied. The read before the first step made sure that this is fresh enough. */
 export function handleWalk(step: Step, id: number, wish: WalkWish): void {
@@ -20,7 +21,7 @@ export function handleWalk(step: Step, id: number, wish: WalkWish): void {
   }
   const t = readTime(state, nowMs);
   const bookmark = appliedPlace(state);
-  reply(step, id, { type: 'pairs', ...spanOf(step, wish, t), t, bookmark });
+  reply(step, id, movedRefusal(step) ?? { type: 'pairs', ...spanOf(step, wish, t), t, bookmark });
 }
 
 /** O(limit + rows in memory). */

@@ -43,6 +43,9 @@ export function expectUnusedChunks({ state, nowMs }: Step): void {
 
 /** The chunks of a command's body. */
 export function chunksOf(command: Command): readonly string[] {
+  if (command.type === 'take') {
+    return command.page.pairs.flatMap(({ value: { body } }) => (body.type === 'chunks' ? body.hashes : []));
+  }
   const body: Body | null = command.type === 'put' || command.type === 'fill' ? command.value.body : null;
   return body?.type === 'chunks' ? body.hashes : [];
 }

@@ -1,6 +1,6 @@
 // What clients can ask of one member, and what it answers.
 
-import type { Command, CommandResult, FillToken } from './commands.ts';
+import type { Command, CommandResult, FillToken, HandoverPage, Intake } from './commands.ts';
 import type { Place } from './place.ts';
 import type { PairWalk, Row, WalkedRow } from './store.ts';
 import type { Viewstamp } from './viewstamp.ts';
@@ -44,10 +44,36 @@ export type ClientRequest =
   | { readonly type: 'release'; readonly key: string; readonly token: FillToken }
   /** A chunk of a large body. It comes before the command that names it, and the caller has checked the hash. */
   | { readonly type: 'stage'; readonly hash: string; readonly bytes: Uint8Array }
+  | HandoverRequest
   /** The staleness bound in the caller's configuration. */
   | ({ readonly type: 'bound' } & BoundNews)
   /** The caller got no answer from the primary of this view. */
   | { readonly type: 'suspect'; readonly view: number };
+
+/** From the driver of a handover (handover/requests). */
+export type HandoverRequest =
+  /** `cursor` null: from the start. `paceMs`: for a while, the primary leaves so much time between its entries. */
+  | { readonly type: 'feed'; readonly cursor: string | null; readonly paceMs: number }
+  | { readonly type: 'chunk'; readonly hash: string }
+  | { readonly type: 'intakes' };
+
+export interface FeedAnswer {
+  readonly type: 'feed';
+  readonly page: HandoverPage;
+  /** The pages up to this one are the group's present state. */
+  readonly isCurrent: boolean;
+  /** Clients write, and the feed keeps up with them: it can afford to leave them the thread. */
+  readonly isBesideWrites: boolean;
+  readonly copiedBytes: number;
+  readonly totalBytes: number;
+}
+
+export type HandoverAnswer =
+  | FeedAnswer
+  /** null: it has been swept. */
+  | { readonly type: 'chunk'; readonly bytes: Uint8Array | null }
+  /** By the source's shard. */
+  | { readonly type: 'intakes'; readonly intakes: Readonly<Record<number, Intake>> };
 
 /**
  * What a read promises (reads). `session`: at least what the bookmark has seen, and bounded. `bounded`: the state of
@@ -174,6 +200,7 @@ export type ClientAnswer =
   | { readonly type: 'renewed'; readonly renewed: boolean }
   | { readonly type: 'released'; readonly released: boolean }
   | { readonly type: 'staged' }
+  | HandoverAnswer
   | { readonly type: 'not-primary'; readonly view: number; readonly primary: number }
   /** This member is no longer the primary. The command may or may not take effect. */
   | { readonly type: 'deposed'; readonly view: number; readonly primary: number }
@@ -226,6 +253,9 @@ export function isRefusal(answer: ClientAnswer): answer is RefusedAnswer {
     case 'renewed':
     case 'released':
     case 'staged':
+    case 'feed':
+    case 'chunk':
+    case 'intakes':
     case 'heard':
     case 'suspected':
       return false;

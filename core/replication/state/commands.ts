@@ -85,6 +85,7 @@ export type PairWrite =
 
 export type Command =
   | PairWrite
+  | HandoverCommand
   /** All writes or none. Each has its own key, and conditions are judged by the state before. Bodies are inline. */
   | { readonly type: 'atomic'; readonly writes: readonly PairWrite[] }
   | {
@@ -147,13 +148,18 @@ export type FillRefusal =
   | 'time-went-back'
   | 'foreign-group';
 
+interface Written {
+  /** With the etag it makes the fencing token (fence). Absent: that of the group which answers. */
+  readonly generation?: number;
+}
+
 /** The result of applying a command. It is stored, and answers every repetition of the request id. */
 export type CommandResult =
-  | { readonly type: 'stored'; readonly created: boolean; readonly etag: string }
+  | ({ readonly type: 'stored'; readonly created: boolean; readonly etag: string } & Written)
   | { readonly type: 'deleted'; readonly existed: boolean }
   /** null: there was no such pair. */
-  | { readonly type: 'touched'; readonly etag: string | null }
-  | { readonly type: 'incremented'; readonly value: number; readonly etag: string }
+  | ({ readonly type: 'touched'; readonly etag: string | null } & Written)
+  | ({ readonly type: 'incremented'; readonly value: number; readonly etag: string } & Written)
   /** Nothing changed: the stored value is not a decimal integer, or the sum would not be a safe integer. */
   | { readonly type: 'not-an-integer'; readonly etag: string }
   | { readonly type: 'out-of-range'; readonly etag: string | null }
@@ -167,6 +173,9 @@ export type CommandResult =
   | { readonly type: 'fill-refused'; readonly reason: FillRefusal }
   | { readonly type: 'purged' }
   | { readonly type: 'done' }
+  | { readonly type: 'taken'; readonly intake: Intake }
+  /** The group does not serve the key. No request id remembers this, and callers get it as the refusal `moved`. */
+  | { readonly type: 'moved' }
   /** The request id was seen before with another command. */
   | { readonly type: 'request-mismatch' };
 
@@ -176,3 +185,56 @@ export type ScopeKind = PurgeSelector['type'];
 export function fetchIdOf({ groupId, view, op, t }: FillToken): string {
   return `${groupId}.${view}.${op}.${t}`;
 }
+
+/** A pair on its way to another group. */
+export interface CarriedPair {
+  readonly key: string;
+  readonly value: Value;
+  readonly tags: readonly string[];
+  /** What is left of its lifetime, since the times of two groups may be hours apart; null = it has none. */
+  readonly leftMs: number | null;
+  readonly isHeld?: true;
+  readonly writtenAt: number;
+  readonly etag: string;
+  readonly generation: number;
+}
+
+export interface CarriedRequest {
+  readonly reqId: string;
+  readonly digest: string;
+  readonly result: CommandResult;
+  readonly slot?: number;
+}
+
+/** A page of a group's feed (handover/feed-page). It shows one state of the group, so its parts have no order. */
+export interface HandoverPage {
+  /** The feed has started, perhaps again: all pairs of earlier pages are void. */
+  readonly isFirst: boolean;
+  /** Scopes of purges. They void the pairs of earlier pages that they cover. */
+  readonly purged: readonly string[];
+  readonly pairs: readonly CarriedPair[];
+  readonly gone: readonly string[];
+  readonly requests: readonly CarriedRequest[];
+  /** Where the next page begins. Only the source reads it. */
+  readonly cursor: string;
+  /** The attempt whose seal holds, if nothing is left to send; otherwise 0. */
+  readonly final: number;
+  /** The source knows that attempts up to this one are cancelled. */
+  readonly lifted: number;
+  /** The source's generation, and a fencing token that none of its own exceeds. */
+  readonly generation: number;
+  readonly fence: number;
+}
+
+/** How far a closed group has come with one source. */
+export interface Intake extends Pick<HandoverPage, 'final' | 'fence'> {
+  readonly pages: number;
+  readonly cursor: string | null;
+}
+
+/** From the driver of a handover (apply/apply-handover). They need no request id: a repetition has no effect. */
+export type HandoverCommand =
+  /** `source`: its shard. Void unless the group has taken exactly `after` pages of it. */
+  | { readonly type: 'take'; readonly source: number; readonly after: number; readonly page: HandoverPage }
+  | { readonly type: 'seal' | 'unseal'; readonly attempt: number }
+  | { readonly type: 'open' | 'retire' };

@@ -157,6 +157,15 @@ export function commandDigest(command: Command): string {
     case 'readmit':
       eatText(lanes, `${command.member}:${command.incarnation}`);
       break;
+    case 'take':
+      eatText(lanes, `${command.source}:${command.after}:${command.page.cursor}`);
+      break;
+    case 'seal':
+    case 'unseal':
+      eatText(lanes, String(command.attempt));
+      break;
+    case 'open':
+    case 'retire':
     case 'timedEtags':
     case 'viewStart':
       break;

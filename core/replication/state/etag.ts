@@ -1,7 +1,8 @@
 // The etag of a row says where it was written: view, logged time and place among the entry's items. So no two writes of
 // a group share one, and it gives the write's fencing token (fence). Rows from before the group's `timedEtags` command
 // keep the etag that they had, with the op in place of the time. A reborn shard, or a storage that was set back, reaches
-// the same ops again, so there is also a mark made from the group and the time of the write.
+// the same ops again, so there is also a mark made from the group and the time of the write. A pair that was
+// handed over keeps the etag that it had.
 //
 // Edges that know no timed etags take the time for an op that is too large: they give no token, not a low one.
 import { mixHash } from './digest.ts';
@@ -12,15 +13,21 @@ export const MARKS_ETAGS = 'm';
 
 interface Group {
   readonly identity: Pick<Identity, 'groupId'>;
-  readonly head: Pick<AppliedHead, 'timedFrom'>;
+  readonly head: Pick<AppliedHead, 'timedFrom' | 'etagLeadMs'>;
 }
 
 /** The text between the quotes: `VIEW-WHEN-ITEM` or `VIEW-WHEN-ITEM-MARK` in base 36. O(1). */
 export function etagOf(
-  { viewstamp: { view, op }, item, writtenAt }: Pick<RowHead, 'viewstamp' | 'item' | 'writtenAt'>,
-  { identity: { groupId }, head: { timedFrom } }: Group,
+  {
+    viewstamp: { view, op },
+    item,
+    writtenAt,
+    carried,
+  }: Pick<RowHead, 'viewstamp' | 'item' | 'writtenAt' | 'carried'>,
+  { identity: { groupId }, head: { timedFrom, etagLeadMs = 0 } }: Group,
 ): string {
-  const when = timedFrom > 0 && op >= timedFrom ? writtenAt : op;
+  if (carried !== undefined) return carried.etag;
+  const when = timedFrom > 0 && op >= timedFrom ? writtenAt + etagLeadMs : op;
   const place = `${view.toString(36)}-${when.toString(36)}-${item.toString(36)}`;
   if (!groupId.startsWith(MARKS_ETAGS)) return place;
   return `${place}-${mixHash(0, `${groupId} ${writtenAt}`).toString(36)}`;

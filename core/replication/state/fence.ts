@@ -6,6 +6,9 @@
 // so they go on growing when a copy of the storage is put back. A lost group's time may have been ahead of the clock.
 // So the next group of the shard has a higher generation, which counts as much as 8 years. It is part of the group's
 // id, which the Directory stores before any member of the group exists.
+//
+// A group that takes pairs over uses up no generation. It has the highest one of its sources, and adds to the time in
+// its etags what that may lack. Carried pairs and results name the generation of the group that wrote them.
 import { MARKS_ETAGS } from './etag.ts';
 
 /** As many items as an entry may have (`entryItemsMax`). */
@@ -19,6 +22,17 @@ export function newGroupId(random: string, before: string | null, leastGeneratio
   return generation === 0 ? MARKS_ETAGS + random : `${MARKS_ETAGS}${generation.toString(36)}-${random}`;
 }
 
+/** Ends the id of a group that takes pairs over. The random part is hexadecimal. */
+const HEIR = 'h';
+
+export function heirGroupId(random: string, generation: number): string {
+  return newGroupId(random + HEIR, null, generation);
+}
+
+export function isHeir(groupId: string): boolean {
+  return groupId.endsWith(HEIR);
+}
+
 /** Ids without one belong to first groups, or to groups of version 0.1.0. */
 export function generationOf(groupId: string): number {
   const count = /^m([0-9a-z]+)-/.exec(groupId)?.[1];
@@ -29,15 +43,20 @@ export function generationOf(groupId: string): number {
  * The token of the write that gave a pair this etag. null if it would not be a safe integer, after more than a hundred
  * rebirths: no token is better than one that has not grown.
  */
-export function fenceOf(etag: string, groupId: string): number | null {
+export function fenceOf(etag: string, groupId: string, generation = generationOf(groupId)): number | null {
   const [, when = Number.NaN, item = Number.NaN] = etag.split('-').map((part) => Number.parseInt(part, 36));
-  const fence = generationOf(groupId) * GENERATION + when * ITEMS + item;
+  const fence = generation * GENERATION + when * ITEMS + item;
   return item < ITEMS && Number.isSafeInteger(fence) ? fence : null;
 }
 
-/** No write of the group up to logged time `t` has a higher token. */
+/** No write of the group up to time `t`, as its etags count, has a higher token. */
 export function fenceCeiling(groupId: string, t: number): number {
   return Math.min(generationOf(groupId) * GENERATION + (Math.floor(t) + 1) * ITEMS, Number.MAX_SAFE_INTEGER);
+}
+
+/** What a group must add to logged times from `t` on, so that its tokens reach `ceiling`. */
+export function leadToReach(ceiling: number, groupId: string, t: number): number {
+  return Math.max(0, Math.ceil((ceiling - generationOf(groupId) * GENERATION) / ITEMS) - t);
 }
 
 /**

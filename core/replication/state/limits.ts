@@ -88,6 +88,10 @@ export interface ReplicaLimits {
   readonly watchedPairsMax: number;
   /** Most stored pairs to look at in one turn, for a watcher after a purge. */
   readonly watchScanRows: number;
+  /** Most pairs that one page of a handover scans. It may tell eight times as many changes and request ids. */
+  readonly feedRows: number;
+  /** A page ends after this many bytes of pairs, and as many of request ids. */
+  readonly feedBytes: number;
   /** State hashes are compared at every op that is a multiple of this. */
   readonly hashEveryOps: number;
   /** Ops whose rows may wait in memory before they are persisted. After a boot they are applied again. */
@@ -153,6 +157,8 @@ export const DEFAULT_LIMITS: ReplicaLimits = {
   backoffMaxMs: 5_000,
   watchedPairsMax: 1_000,
   watchScanRows: 4_096,
+  feedRows: 256,
+  feedBytes: 384 * KIB,
   hashEveryOps: 1_000,
   overlayRowsMax: 2048,
   overlayOpsMax: 128,

@@ -63,6 +63,12 @@ export function protocolOfCommands(commands: readonly Command[]): number {
 
 function protocolOfCommand(command: Command): number {
   switch (command.type) {
+    case 'take':
+    case 'seal':
+    case 'unseal':
+    case 'open':
+    case 'retire':
+      return RESHARDING_PROTOCOL;
     case 'readmit':
       return READMISSION_PROTOCOL;
     case 'timedEtags':
@@ -89,6 +95,7 @@ function protocolOfHead(head: AppliedHead | undefined): number {
 
 function protocolOfWrite(write: Write): number {
   if (write.type === 'record') return RESHARDING_PROTOCOL;
+  if (write.type === 'putRow' && write.row.carried !== undefined) return RESHARDING_PROTOCOL;
   if (write.type === 'putRow' && write.row.isHeld) return HOLD_PROTOCOL;
   const isResponseTag = write.type === 'invalidation' && write.row.scope.startsWith('response-tag:');
   return isResponseTag ? RESPONSE_TAG_PROTOCOL : PROTOCOL_VERSION;

@@ -183,6 +183,8 @@ export interface PrimaryState {
   roomWantedAt: number | null;
   /** Tombstones or request ids may be stored that only a further op lets the members forget (leftovers). */
   mayHaveLeftovers: boolean;
+  /** Entries are `everyMs` apart until this time, so that a handover catches up (pace). */
+  pace: { readonly everyMs: number; readonly until: number } | null;
   readonly discards: DiscardState;
   readonly gathering: GatherState;
 }
@@ -246,6 +248,7 @@ export function primaryState(memberId: number, memberCount: number, lastOp: numb
     awaited: null,
     roomWantedAt: null,
     mayHaveLeftovers: false,
+    pace: null,
     discards: { span: null, pass: null, isAtEnd: false },
     gathering: newGatherState(),
   };

@@ -45,16 +45,26 @@ export function kindOfScope(scope: string): ScopeKind {
   return scope.slice(0, scope.indexOf(':')) as ScopeKind;
 }
 
+/** Only as a carried scope. */
+export const EVERY_PAIR = 'namespace:';
+
+/** Covers only pairs that were taken from this source. No tag or namespace has a comma. */
+export function carriedScope(scope: string, source: number): string {
+  return `${scope},${source}`;
+}
+
 /** The scopes of the requested kinds that cover a row. O(tags + segments). */
 export function scopesOver(
-  { key, tags }: Pick<RowHead, 'key' | 'tags'>,
+  { key, tags, carried }: Pick<RowHead, 'key' | 'tags' | 'carried'>,
   mayHave: (kind: ScopeKind) => boolean,
 ): string[] {
   const scopes: string[] = [];
   if (mayHave('tag')) for (const tag of tags) scopes.push(`tag:${tag}`);
   if (isKvEntryKey(key)) {
     if (mayHave('namespace')) scopes.push(`namespace:${namespaceOf(key)}`);
-    return scopes;
+    if (carried === undefined) return scopes;
+    const ofSource = mayHave('namespace') ? [...scopes, EVERY_PAIR] : scopes;
+    return [...scopes, ...ofSource.map((scope) => carriedScope(scope, carried.source))];
   }
   if (mayHave('response-tag')) for (const tag of tags) scopes.push(`response-tag:${tag}`);
   if (mayHave('all')) scopes.push('all:');

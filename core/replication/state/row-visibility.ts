@@ -55,7 +55,7 @@ const NONE: readonly Invalidation[] = [];
 function invalidationsOver(
   overlay: Overlay,
   store: ReplicaStore,
-  row: Pick<RowHead, 'key' | 'tags'>,
+  row: Pick<RowHead, 'key' | 'tags' | 'carried'>,
 ): readonly Invalidation[] {
   const counts = store.invalidationCounts();
   const someCover = overlay.invalidations.size > 0;

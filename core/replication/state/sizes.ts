@@ -1,7 +1,16 @@
 // How many bytes things count for in limits and totals: close to what they take, the same on every member, and cheap
 // to compute. A character counts as one byte, and takes up to three in a row and six in a log entry. So whatever a
 // client can make long must count here, or no limit keeps it within Cloudflare's 2 MB a row and 32 MiB a message.
-import type { Body, Command, Condition, PurgeSelector, RowAddress, Value } from './commands.ts';
+import type {
+  Body,
+  CarriedRequest,
+  Command,
+  Condition,
+  HandoverPage,
+  PurgeSelector,
+  RowAddress,
+  Value,
+} from './commands.ts';
 import type { LogEntry, LogItem } from './log-entry.ts';
 
 /** What a row, an item or an entry takes besides its texts and bodies. */
@@ -57,6 +66,12 @@ export function commandBytes(command: Command): number {
     case 'evict':
     case 'discard':
       return OVERHEAD_BYTES + command.address.key.length + command.address.variant.length;
+    case 'take':
+      return pageBytes(command.page);
+    case 'seal':
+    case 'unseal':
+    case 'open':
+    case 'retire':
     case 'floor':
     case 'bound':
     case 'boundSettled':
@@ -65,6 +80,21 @@ export function commandBytes(command: Command): number {
     case 'viewStart':
       return OVERHEAD_BYTES;
   }
+}
+
+function pageBytes({ purged, pairs, gone, requests, cursor }: HandoverPage): number {
+  let bytes = OVERHEAD_BYTES + cursor.length + tagsBytes(purged) + tagsBytes(gone);
+  for (const { key, value, tags } of pairs) {
+    const held = value.body.type === 'inline' ? value.body.bytes.byteLength : 64 * value.body.hashes.length;
+    bytes += 2 * OVERHEAD_BYTES + key.length + value.meta.length + held + tagsBytes(tags);
+  }
+  for (const request of requests) bytes += requestBytes(request);
+  return bytes;
+}
+
+/** O(1). */
+export function requestBytes({ reqId, result }: CarriedRequest): number {
+  return OVERHEAD_BYTES * (2 + (result.type === 'all-done' ? result.results.length : 0)) + reqId.length;
 }
 
 function selectorLength(selector: PurgeSelector): number {
@@ -98,6 +128,8 @@ export function entryBytes(entry: LogEntry): number {
     const { command } = item;
     if ((command.type === 'put' || command.type === 'fill') && command.value.body.type === 'chunks') {
       bytes += command.value.body.bytes;
+    } else if (command.type === 'take') {
+      for (const { value } of command.page.pairs) if (value.body.type === 'chunks') bytes += value.body.bytes;
     }
   }
   return bytes;

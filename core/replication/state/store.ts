@@ -27,10 +27,20 @@ export interface RowHead extends RowAddress {
   readonly bytes: number;
   /** A pair that is not evicted before it expires. Absent in most rows, and in all of version 0.1.0. */
   readonly isHeld?: true;
+  /** Only for a pair that another group wrote. */
+  readonly carried?: Carried | undefined;
+}
+
+export interface Carried {
+  readonly etag: string;
+  /** Of the group that wrote it (fence). */
+  readonly generation: number;
+  /** The shard from which this group took it. Purges that came with that shard's pages cover only its pairs. */
+  readonly source: number;
 }
 
 /** What decides whether a row may be used (row-visibility). */
-export type DatedRow = Pick<RowHead, 'key' | 'viewstamp' | 'item' | 'born' | 'expireAt' | 'tags'>;
+export type DatedRow = Pick<RowHead, 'key' | 'viewstamp' | 'item' | 'born' | 'expireAt' | 'tags' | 'carried'>;
 
 /** A key-value row for a walk through many. */
 export interface WalkedRow extends DatedRow {
@@ -148,6 +158,8 @@ export interface AppliedHead {
   readonly clockT: number;
   /** Rows written from this op on have their logged time in their etag; 0 = none has. */
   readonly timedFrom: number;
+  /** Added to that time, so that fencing tokens exceed those of the groups before this one. Absent = 0. */
+  readonly etagLeadMs?: number;
   /** The highest admitted incarnation of each member; absent = the first. */
   readonly incarnations: readonly number[];
 }
@@ -204,6 +216,8 @@ export interface ReplicaStore {
   /** The contents by id. O(1). */
   records(kind: string): ReadonlyMap<string, object>;
   dedupe(reqId: string): DedupeRow | undefined;
+  /** Those from op `fromOp` on, in op order: whole ops, and at least `limit` rows of later ones if there are as many. */
+  dedupeFrom(fromOp: number, limit: number): DedupeRow[];
   /** The first `forgetDedupe` to remove anything needs a `beforeOp` above this; null if there is no row. O(1). */
   oldestDedupeOp(): number | null;
   /** Entries from `fromOp` on in op order: at least one if there is one, then as many as fit in `bytesMax`. */
@@ -220,6 +234,8 @@ export interface ReplicaStore {
   newestChunkAt(): number | null;
   /** Key-value rows with `expireAt <= t`, soonest first. */
   expired(t: number, limit: number): RowHead[];
+  /** The same after a place in the order of expiry, then key. */
+  expiredAfter(after: ExpiryPlace, t: number, limit: number): ExpiryPlace[];
   /** The least `expireAt > afterT` of any key-value row, or null. */
   nextExpiry(afterT: number): number | null;
   /**
@@ -261,6 +277,11 @@ export interface ReplicaStore {
   pairsFrom(from: string, limit: number): RowHead[];
   /** Up to `limit` key-value rows of any namespace, in the order of their keys, after the key `after`. */
   pairRowsAfter(after: string, limit: number): Row[];
+}
+
+export interface ExpiryPlace {
+  readonly expireAt: number;
+  readonly key: string;
 }
 
 export interface PairWalk {

@@ -2,9 +2,11 @@
 // knows, as they are after the last applied op. Every member applies the same ops in the same order, so any of them can
 // answer, and one that lags only answers later. If the log no longer reaches back far enough, or is another log than
 // the watcher knows, it must read everything again (`isReset`).
+
 import { isKvEntryKey, isPairUnder, nameOf } from '../../sharding/entry-key.ts';
 import type { Command } from '../state/commands.ts';
 import { etagOf } from '../state/etag.ts';
+import { isClosed } from '../state/gate.ts';
 import { isAdmitted } from '../state/incarnations.ts';
 import type { LogEntry } from '../state/log-entry.ts';
 import { readLog, timeAt, viewstampAt } from '../state/op-log.ts';
@@ -118,6 +120,7 @@ export class ChangeLook {
     open.scan = undefined;
     const { head, isInstalling } = this.#state;
     if (!isAdmitted(this.#state) || isInstalling || head.applied < atLeast) return null;
+    if (isClosed({ state: this.#state, store: this.#store })) return null;
     const reset: Changes = {
       since,
       at: appliedPlace(this.#state),
@@ -256,6 +259,11 @@ function noteNames({ op, items }: LogEntry, keys: Map<string, number>, purges: N
       case 'bound':
       case 'boundSettled':
       case 'readmit':
+      case 'take':
+      case 'seal':
+      case 'unseal':
+      case 'open':
+      case 'retire':
       case 'timedEtags':
       case 'viewStart':
         break;

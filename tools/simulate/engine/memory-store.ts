@@ -16,6 +16,7 @@ import type {
   AppliedHead,
   DedupeRow,
   DurableHead,
+  ExpiryPlace,
   Identity,
   Invalidation,
   InvalidationSpan,
@@ -162,6 +163,12 @@ export class MemoryStore implements ReplicaStore {
     return this.dedupeRows.get(reqId);
   }
 
+  dedupeFrom(fromOp: number, limit: number): DedupeRow[] {
+    const rows = [...this.dedupeRows.values()].filter(({ op }) => op >= fromOp).sort((a, b) => a.op - b.op);
+    const lastOp = rows.filter(({ op }) => op > fromOp)[limit - 1]?.op ?? Infinity;
+    return rows.filter(({ op }) => op <= lastOp);
+  }
+
   oldestDedupeOp(): number | null {
     const oldest = [...this.dedupeRows.values()].reduce((least, { op }) => Math.min(least, op), Infinity);
     return oldest === Infinity ? null : oldest;
@@ -208,6 +215,15 @@ export class MemoryStore implements ReplicaStore {
 
   expired(t: number, limit: number): RowHead[] {
     return expiredPairs(this.everyRow(), t, limit);
+  }
+
+  expiredAfter(after: ExpiryPlace, t: number, limit: number): ExpiryPlace[] {
+    const inOrder = (a: ExpiryPlace, b: ExpiryPlace) => a.expireAt - b.expireAt || compareTexts(a.key, b.key);
+    const places = this.expired(t, Infinity).map(({ key, expireAt }) => ({ expireAt: expireAt ?? 0, key }));
+    return places
+      .filter((place) => inOrder(place, after) > 0)
+      .sort(inOrder)
+      .slice(0, limit);
   }
 
   nextExpiry(afterT: number): number | null {

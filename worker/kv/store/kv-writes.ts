@@ -160,7 +160,14 @@ export async function repeatableId(
 
 export function outcomeOf(result: CommandResult, key: string, groupId: string): Outcome {
   const done = (etag: string | null, created = false, sum: number | null = null): Done => {
-    return { type: 'done', etag, fence: etag === null ? null : fenceOf(etag, groupId), created, sum };
+    const generation = 'generation' in result ? result.generation : undefined;
+    return {
+      type: 'done',
+      etag,
+      fence: etag === null ? null : fenceOf(etag, groupId, generation),
+      created,
+      sum,
+    };
   };
   switch (result.type) {
     case 'stored':

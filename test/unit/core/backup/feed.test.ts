@@ -173,6 +173,7 @@ describe('the feed', () => {
     solo.command({ type: 'purge', selector: { type: 'tag', tag: 'old' } });
     const next = () => feedPage(solo.state, solo.store, cursor, room, solo.now)?.items;
     expect(next()).toEqual([{ type: 'purge', scope: 'tag:old' }]);
+    solo.state.floor = solo.state.log.last;
     solo.store.write([{ type: 'forgetInvalidations', upTo: solo.state.log.last, beforeT: Infinity }]);
     expect(next()).toEqual([{ type: 'start' }]);
   });

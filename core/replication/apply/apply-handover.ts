@@ -1,0 +1,146 @@
+// The commands of a handover: a closed group takes the pages of its sources and opens; the sources are sealed meanwhile.
+// A driver may repeat any of them, or send it long after another driver has taken its place.
+import type { CarriedPair, Command, CommandResult, HandoverCommand, Intake } from '../state/commands.ts';
+import { mixHash } from '../state/digest.ts';
+import { generationOf, leadToReach } from '../state/fence.ts';
+import { isClosed, OPEN, SEAL, type Seal, sealOf } from '../state/gate.ts';
+import type { ApplyPoint } from '../state/log-entry.ts';
+import { coverDedupe, coverInvalidation, readRowHead } from '../state/overlay.ts';
+import { carriedScope, EVERY_PAIR } from '../state/purge-scope.ts';
+import { coverRecord, type RecordKind, readRecord, readRecords } from '../state/records.ts';
+import { rowBytes } from '../state/sizes.ts';
+import type { Step } from '../state/step.ts';
+import { changeUpkeep } from '../state/upkeep-record.ts';
+import { removeRow, storeRow } from './rows.ts';
+
+/** By the source's shard. */
+export const INTAKE: RecordKind<Intake> = 'intake';
+
+export const NO_INTAKE: Intake = { pages: 0, cursor: null, final: 0, fence: 0 };
+
+const DONE: CommandResult = { type: 'done' };
+
+/** Whether a group that is sealed or closed refuses the command. */
+export function isForClients({ type }: Command): boolean {
+  switch (type) {
+    case 'put':
+    case 'delete':
+    case 'touch':
+    case 'increment':
+    case 'atomic':
+    case 'fill':
+    case 'purge':
+      return true;
+    default:
+      return false;
+  }
+}
+
+export function applyHandover(step: Step, point: ApplyPoint, command: HandoverCommand): CommandResult {
+  // Small writes keep the thread free, and a member that boots must know at once whether it serves.
+  step.flush = true;
+  const seal = sealOf(step);
+  switch (command.type) {
+    case 'take':
+      return { type: 'taken', intake: applyTake(step, point, command) };
+    case 'seal': {
+      const { attempt } = command;
+      if (attempt <= seal.lifted || attempt <= seal.attempt) return DONE;
+      // An attempt begins only when all earlier ones are cancelled.
+      return setSeal(step, { attempt, lifted: attempt - 1 });
+    }
+    case 'unseal': {
+      const lifted = Math.max(seal.lifted, command.attempt);
+      return seal.attempt > lifted ? DONE : setSeal(step, { attempt: 0, lifted });
+    }
+    case 'open':
+      return applyOpen(step, point);
+    case 'retire':
+      return seal.attempt > 0 ? setSeal(step, { ...seal, isRetired: true }) : DONE;
+  }
+}
+
+function setSeal(step: Step, seal: Seal): CommandResult {
+  coverRecord(step, SEAL, '', seal);
+  return DONE;
+}
+
+function applyOpen(step: Step, point: ApplyPoint): CommandResult {
+  if (!isClosed(step)) return DONE;
+  const { head, identity } = step.state;
+  const ceiling = Math.max(0, ...[...readRecords(step, INTAKE).values()].map(({ fence }) => fence));
+  const leadMs = leadToReach(ceiling, identity.groupId, point.t);
+  if (leadMs > 0) head.etagLeadMs = leadMs;
+  head.timedFrom ||= point.stamp.op;
+  head.stateHash = mixHash(head.stateHash, `open ${leadMs}`);
+  coverRecord(step, OPEN, '', {});
+  return DONE;
+}
+
+function applyTake(
+  step: Step,
+  point: ApplyPoint,
+  { source, after, page }: Extract<Command, { type: 'take' }>,
+): Intake {
+  const { overlay, identity } = step.state;
+  const before = readRecord(step, INTAKE, String(source)) ?? NO_INTAKE;
+  if (!isClosed(step) || after !== before.pages) return before;
+  // The attempt may be published already, so nothing changes until the source knows that it is cancelled.
+  if (page.lifted < before.final) return before;
+  for (const scope of page.isFirst && after > 0 ? [EVERY_PAIR] : page.purged) {
+    voidPairs(step, point, carriedScope(scope, source));
+  }
+  for (const key of page.gone) {
+    const row = readRowHead(overlay, step.store, { key, variant: '' });
+    if (row !== undefined) removeRow(step, row);
+  }
+  for (const pair of page.pairs) storePair(step, point, source, pair);
+  const isSameGeneration = page.generation === generationOf(identity.groupId);
+  for (const request of page.requests) {
+    const result = isSameGeneration ? request.result : writtenIn(page.generation, request.result);
+    coverDedupe(overlay, { ...request, result, op: point.stamp.op, t: point.t });
+  }
+  const { cursor, final, fence } = page;
+  const intake = { pages: after + 1, cursor, final, fence: Math.max(fence, before.fence) };
+  coverRecord(step, INTAKE, String(source), intake);
+  return intake;
+}
+
+/** The stamp is as old as this page's own pairs, so it does not cover them. */
+function voidPairs({ state }: Step, { stamp, item, t }: ApplyPoint, scope: string): void {
+  if (state.upkeep.purgedT === null) changeUpkeep(state, { purgedT: t });
+  coverInvalidation(state.overlay, { scope, hard: { ...stamp, item, t }, soft: null, reqIds: [] });
+  state.head.stateHash = mixHash(state.head.stateHash, `hard ${scope} ${stamp.op}.${item}`);
+}
+
+function storePair(step: Step, point: ApplyPoint, source: number, pair: CarriedPair): void {
+  const { key, value, tags, leftMs, isHeld, etag, generation } = pair;
+  const address = { key, variant: '' };
+  storeRow(step, {
+    ...address,
+    viewstamp: point.stamp,
+    item: point.item,
+    born: point.stamp,
+    writtenAt: Math.min(pair.writtenAt, point.t),
+    expireAt: leftMs === null ? null : point.t + leftMs,
+    tags,
+    bytes: rowBytes(address, value),
+    value,
+    ...(isHeld && { isHeld }),
+    carried: { etag, generation, source },
+  });
+}
+
+/** The result, with the generation that its fencing tokens had where it was first given. */
+export function writtenIn(generation: number, result: CommandResult): CommandResult {
+  switch (result.type) {
+    case 'stored':
+    case 'incremented':
+    case 'touched':
+      return { generation, ...result };
+    case 'all-done':
+      return { ...result, results: result.results.map((one) => writtenIn(generation, one)) };
+    default:
+      return result;
+  }
+}

@@ -1,0 +1,169 @@
+// The feed as a handover needs it: pairs with what they must keep, purges, request ids, and the word that nothing is left.
+import { isKvEntryKey } from '../../sharding/entry-key.ts';
+import { stillRemembers } from '../apply/forget.ts';
+import { type FeedCursor, feedPage } from '../reads/feed.ts';
+import type { FeedAnswer } from '../state/client-requests.ts';
+import type { CarriedPair, CarriedRequest, CommandResult } from '../state/commands.ts';
+import { etagOf } from '../state/etag.ts';
+import { fenceCeiling, generationOf } from '../state/fence.ts';
+import { sealOf } from '../state/gate.ts';
+import { readTime } from '../state/group-time.ts';
+import { requestBytes } from '../state/sizes.ts';
+import type { Step } from '../state/step.ts';
+import type { DedupeRow, ExpiryPlace, Row } from '../state/store.ts';
+
+/** What a page may tell besides the scan, in multiples of `feedRows`. It must be more than clients write meanwhile. */
+const CHANGES_PER_ROW = 8;
+/** After this many pages that got no nearer to the log's end, each further one slows the writers down a little more. */
+const STRAIN_FREE = 8;
+const STRAIN_MAX = 58;
+const PACE_MS_PER_STRAIN = 10;
+
+type RequestPlace = Pick<DedupeRow, 'op' | 'reqId'>;
+
+interface Cursor {
+  readonly feed: FeedCursor;
+  /** The last request id that was looked at. */
+  readonly request: RequestPlace;
+  /** Pairs that have expired up to here were told as gone. */
+  readonly expired: ExpiryPlace;
+  readonly copiedBytes: number;
+  readonly strain: number;
+}
+
+/** `paceMs`: how far apart the group's entries should be, so that the feed keeps up. */
+export type FedPage = FeedAnswer & { readonly paceMs: number };
+
+/** From the applied state. null: this member cannot continue yet. O(page + rows in memory). */
+export function handoverPage(step: Step, cursorText: string | null): FedPage | null {
+  const { state, store, nowMs } = step;
+  const { identity, head, limits } = state;
+  const from: Cursor | null = cursorText === null ? null : JSON.parse(cursorText);
+  const { feedRows: scanRows, feedBytes: bytes } = limits;
+  const room = { rows: CHANGES_PER_ROW * scanRows, scanRows, bytes, namesChunks: true };
+  const fed = feedPage(state, store, from?.feed ?? null, room, nowMs);
+  if (fed === null) return null;
+  const t = readTime(state, nowMs);
+  const startsAt = fed.items.findLastIndex(({ type }) => type === 'start');
+  const before = startsAt < 0 ? from : null;
+  const [pairs, gone, purged]: [CarriedPair[], string[], string[]] = [[], [], []];
+  let copiedBytes = before?.copiedBytes ?? 0;
+  for (const item of fed.items.slice(startsAt + 1)) {
+    if (item.type === 'pair') pairs.push(carried(step, item.row, t));
+    if (item.type === 'pair' && !item.isChange) copiedBytes += item.row.bytes;
+    if (item.type === 'gone') gone.push(item.key);
+    if (item.type === 'purge') purged.push(item.scope);
+  }
+  const requests = requestsAfter(step, before?.request ?? { op: 0, reqId: '' }, t);
+  const expired = expiredSince(step, before?.expired ?? null, t);
+  const isCurrent = fed.isCurrent && requests.isAtEnd && expired.isAtEnd;
+  const strain = strainAfter(from, fed.cursor);
+  const cursor: Cursor = {
+    feed: fed.cursor,
+    request: requests.upTo,
+    expired: expired.upTo,
+    copiedBytes,
+    strain,
+  };
+  const { attempt, lifted } = sealOf(step);
+  return {
+    type: 'feed',
+    page: {
+      isFirst: before === null,
+      purged,
+      pairs,
+      gone: [...gone, ...expired.keys],
+      requests: requests.carried,
+      cursor: JSON.stringify(cursor),
+      final: isCurrent && !holdsTransactions(step) ? attempt : 0,
+      lifted,
+      generation: generationOf(identity.groupId),
+      fence: fenceCeiling(identity.groupId, head.appliedT + (head.etagLeadMs ?? 0)),
+    },
+    isCurrent,
+    isBesideWrites: from !== null && from.feed.shows < head.applied && lagOf(fed.cursor) === 0,
+    copiedBytes: fed.cursor.scanned === null ? head.kvBytes : Math.min(copiedBytes, head.kvBytes),
+    totalBytes: head.kvBytes,
+    paceMs: Math.max(0, strain - STRAIN_FREE) * PACE_MS_PER_STRAIN,
+  };
+}
+
+function holdsTransactions(_step: Step): boolean {
+  return false;
+}
+
+function carried({ state }: Step, row: Row, t: number): CarriedPair {
+  const { key, tags, expireAt, isHeld, writtenAt } = row;
+  const { meta, body } = row.value;
+  return {
+    key,
+    // A stored body may be readable only in this turn.
+    value: { meta, body: body.type === 'inline' ? { type: 'inline', bytes: body.bytes } : body },
+    tags,
+    leftMs: expireAt === null ? null : expireAt - t,
+    ...(isHeld && { isHeld }),
+    writtenAt,
+    etag: etagOf(row, state),
+    generation: row.carried?.generation ?? generationOf(state.identity.groupId),
+  };
+}
+
+const lagOf = ({ shows, at }: FeedCursor): number => shows - at.op;
+
+function strainAfter(from: Cursor | null, now: FeedCursor): number {
+  if (from === null) return 0;
+  if (lagOf(now) === 0) return Math.max(0, from.strain - 1);
+  return lagOf(now) < lagOf(from.feed) ? from.strain : Math.min(from.strain + 1, STRAIN_MAX);
+}
+
+const inOrder = (a: RequestPlace, b: RequestPlace): number =>
+  a.op - b.op || Number(a.reqId > b.reqId) - Number(a.reqId < b.reqId);
+
+/** Groups of version 0.1.0 also remember requests about responses. */
+const isAboutPairs = ({ type }: CommandResult): boolean =>
+  type !== 'filled' && type !== 'fill-refused' && type !== 'purged';
+
+function requestsAfter(
+  { state, store }: Step,
+  after: RequestPlace,
+  t: number,
+): { carried: CarriedRequest[]; upTo: RequestPlace; isAtEnd: boolean } {
+  const limit = CHANGES_PER_ROW * state.limits.feedRows;
+  const stored = store.dedupeFrom(after.op, limit);
+  const isAllStored = stored.filter(({ op }) => op > after.op).length < limit;
+  const rows = isAllStored ? [...stored, ...state.overlay.dedupe.values()] : stored;
+  const carried: CarriedRequest[] = [];
+  let upTo = after;
+  let bytes = 0;
+  for (const row of rows.filter((one) => inOrder(one, after) > 0).sort(inOrder)) {
+    if (bytes >= state.limits.feedBytes) return { carried, upTo, isAtEnd: false };
+    const { op, t: _, ...request } = row;
+    upTo = { op, reqId: row.reqId };
+    if (!isAboutPairs(row.result) || !stillRemembers(row, state.head.applied, t)) continue;
+    carried.push(request);
+    bytes += requestBytes(request);
+  }
+  return { carried, upTo, isAtEnd: isAllStored };
+}
+
+/**
+ * A lifetime gets longer by the time that its page travels. So a pair that readers have found expired here would come
+ * back in the new group, unless that is told. The log names it only when it is removed.
+ */
+function expiredSince(
+  { state: { overlay, limits }, store }: Step,
+  after: ExpiryPlace | null,
+  t: number,
+): { keys: string[]; upTo: ExpiryPlace; isAtEnd: boolean } {
+  const now = { expireAt: t + 1, key: '' };
+  if (after === null) return { keys: [], upTo: now, isAtEnd: true };
+  const limit = CHANGES_PER_ROW * limits.feedRows;
+  const stored = store.expiredAfter(after, t, limit);
+  const keys = stored.map(({ key }) => key).filter((key) => !overlay.rows.has(key));
+  for (const [key, variants] of overlay.rows) {
+    const expireAt = variants.get('')?.expireAt ?? Infinity;
+    if (isKvEntryKey(key) && expireAt >= after.expireAt && expireAt <= t) keys.push(key);
+  }
+  const isAtEnd = stored.length < limit;
+  return { keys, upTo: isAtEnd ? now : (stored.at(-1) ?? now), isAtEnd };
+}

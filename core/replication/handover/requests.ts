@@ -1,0 +1,32 @@
+// What the driver of a handover asks of a primary. No majority is asked: what is applied is committed, so a deposed
+// primary only shows less, and the targets judge every page by its place.
+import { INTAKE } from '../apply/apply-handover.ts';
+import { setPace } from '../primary/pace.ts';
+import { useChunks } from '../state/body-chunks.ts';
+import type { ClientAnswer, HandoverRequest } from '../state/client-requests.ts';
+import { isDeaf, isMajorityLost, isNormal } from '../state/member-condition.ts';
+import type { PrimaryState } from '../state/primary-state.ts';
+import { readRecords } from '../state/records.ts';
+import type { Step } from '../state/step.ts';
+import { handoverPage } from './feed-page.ts';
+
+export function answerHandover(step: Step, primary: PrimaryState, request: HandoverRequest): ClientAnswer {
+  const { state, store, nowMs } = step;
+  if (isMajorityLost(state)) return { type: 'not-ready', reason: 'majority-lost' };
+  if (!isNormal(state) || isDeaf(state, primary, nowMs)) return { type: 'not-ready', reason: 'recovering' };
+  switch (request.type) {
+    case 'intakes':
+      return { type: 'intakes', intakes: Object.fromEntries(readRecords(step, INTAKE)) };
+    case 'chunk':
+      return { type: 'chunk', bytes: store.chunk(request.hash) ?? null };
+    case 'feed': {
+      const fed = handoverPage(step, request.cursor);
+      if (fed === null) return { type: 'not-ready', reason: 'behind' };
+      const { paceMs, ...answer } = fed;
+      setPace(step, primary, Math.max(paceMs, request.paceMs));
+      for (const { value } of fed.page.pairs)
+        if (value.body.type === 'chunks') useChunks(step, value.body.hashes);
+      return answer;
+    }
+  }
+}

@@ -1,0 +1,25 @@
+// A handover that cannot keep up with a group's writes slows them down. Only the primary's timing is decided here, and
+// only in its memory: if the driver goes away, writes soon have their full speed again.
+import { isSealed } from '../state/gate.ts';
+import type { PrimaryState } from '../state/primary-state.ts';
+import { type Step, setTimer } from '../state/step.ts';
+
+/** Well below the time after which a caller suspects the primary. */
+export const PACE_MS_MAX = 500;
+/** After the last page that asked for it. */
+const PACE_LIFE_MS = 2_000;
+
+export function setPace({ nowMs }: Step, primary: PrimaryState, everyMs: number): void {
+  primary.pace =
+    everyMs > 0 ? { everyMs: Math.min(everyMs, PACE_MS_MAX), until: nowMs + PACE_LIFE_MS } : null;
+}
+
+/** Whether the next entry must wait. If so, a timer ends the wait. */
+export function waitsForPace(step: Step, { pace, gathering }: PrimaryState): boolean {
+  if (pace === null || step.nowMs >= pace.until || isSealed(step)) return false;
+  const waitMs = gathering.loggedAt + pace.everyMs - step.nowMs;
+  // A clock that was set back must not make the wait longer.
+  if (waitMs <= 0 || waitMs > pace.everyMs) return false;
+  if (!step.state.timers.has('batch')) setTimer(step, 'batch', waitMs);
+  return true;
+}

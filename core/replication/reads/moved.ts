@@ -1,0 +1,17 @@
+// Reads are refused by the state that they would show. A member that has not applied the seal shows a state from before
+// the handover, which is as old as the read's level allows.
+import type { ClientAnswer } from '../state/client-requests.ts';
+import { isClosed, isSealed } from '../state/gate.ts';
+import { isMajorityLost } from '../state/member-condition.ts';
+import type { Step } from '../state/step.ts';
+
+type Refusal = Extract<ClientAnswer, { type: 'not-ready' }>;
+
+/** Call it in the turn of the answer. null: the group serves. O(1). */
+export function movedRefusal(step: Pick<Step, 'state' | 'store'>): Refusal | null {
+  // Without a majority no seal can be lifted, and the pairs must still be rescued.
+  if (isSealed(step) && !isMajorityLost(step.state)) return { type: 'not-ready', reason: 'moved' };
+  if (!isClosed(step)) return null;
+  // The primary has probably opened.
+  return { type: 'not-ready', reason: step.state.primary === null ? 'behind' : 'moved' };
+}

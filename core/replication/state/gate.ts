@@ -1,0 +1,43 @@
+// Whether a group serves clients. A group that takes pairs over is closed from its birth until `open`. One that gives them
+// up is sealed, by an attempt that may still be cancelled. So at most one group serves a key at any time.
+import { isHeir } from './fence.ts';
+import { type RecordKind, readRecord } from './records.ts';
+import type { Step } from './step.ts';
+
+export interface Seal {
+  /** 0: not sealed. */
+  readonly attempt: number;
+  /** Attempts up to this one are cancelled, and their seals are refused for ever. */
+  readonly lifted: number;
+  /** Other groups have opened in its place. */
+  readonly isRetired?: true;
+}
+
+export const SEAL: RecordKind<Seal> = 'seal';
+export const OPEN: RecordKind<object> = 'open';
+
+const NEVER_SEALED: Seal = { attempt: 0, lifted: 0 };
+
+type Group = Pick<Step, 'state' | 'store'>;
+
+export function sealOf(group: Group): Seal {
+  return readRecord(group, SEAL) ?? NEVER_SEALED;
+}
+
+export function isSealed(group: Group): boolean {
+  return sealOf(group).attempt > 0;
+}
+
+export function isRetired(group: Group): boolean {
+  return sealOf(group).isRetired === true;
+}
+
+/** The id decides, since a backup that has applied nothing yet must not call pairs absent either. */
+export function isClosed(group: Group): boolean {
+  return isHeir(group.state.identity.groupId) && readRecord(group, OPEN) === undefined;
+}
+
+/** By what this member has applied. O(1). */
+export function hasMoved(group: Group): boolean {
+  return isSealed(group) || isClosed(group);
+}
