@@ -21,9 +21,10 @@ import {
   type ShardCommitted,
 } from '../core/purging/purge-book.ts';
 import { inOrder, type PurgeSelection, selectionText } from '../core/purging/purge-selection.ts';
+import { afterLeg, beginRoute } from '../core/sharding/rerouting.ts';
 import { BackupDriver, type BackupEnv } from './backups/backup-driver.ts';
 import type { BackupDriverRpc } from './interfaces/backup-driver.ts';
-import type { ShardGroup } from './interfaces/directory.ts';
+import type { ShardGroup, ShardMap } from './interfaces/directory.ts';
 import type {
   PurgeAnswer,
   PurgeCoordinatorRpc,
@@ -55,6 +56,9 @@ const DIRECTORY_TIMEOUT_MS = 3_000;
 const COMMANDS_PER_CALL = 100;
 /** Purges with which one alarm continues at the same time. */
 const ROUNDS_AT_ONCE = 16;
+/** How long a handover waits for the purges of pairs that are under way. */
+const DRAIN_MS = 1_000;
+const HELD_POLL_MS = 20;
 
 interface CommittedAt extends ShardCommitted {
   readonly purge: LoggedPurge;
@@ -64,6 +68,7 @@ export class PurgeCoordinator
   extends ResumableObject<PurgeCoordinatorEnv>
   implements PurgeCoordinatorRpc, BackupDriverRpc, ShardDriverRpc
 {
+  readonly #intents: SqlIntentStore;
   readonly #book: PurgeBook;
   readonly #shards: ShardCaller;
   /** Rounds in progress, by purge id. */
@@ -74,7 +79,8 @@ export class PurgeCoordinator
 
   constructor(ctx: DurableObjectState, env: PurgeCoordinatorEnv) {
     super(ctx, env, 'PurgeCoordinator');
-    this.#book = new PurgeBook(new SqlIntentStore(ctx.storage));
+    this.#intents = new SqlIntentStore(ctx.storage);
+    this.#book = new PurgeBook(this.#intents);
     this.#shards = new ShardCaller(env.SHARD_REPLICA, () => Date.now(), { next: Math.random });
     const isNamed = (name: SingleObject): boolean => env.PURGE_COORDINATOR.idFromName(name).equals(ctx.id);
     this.#backups = isNamed('backup-driver') ? new BackupDriver(ctx.storage, env, this.#shards) : null;
@@ -101,13 +107,29 @@ export class PurgeCoordinator
   }
 
   async preview(selection: PurgeSelection): Promise<number | null> {
-    const map = await within(directoryOf(this.env).shardMap(), DIRECTORY_TIMEOUT_MS);
-    if (map === null) throw new Error(`the directory did not answer within ${DIRECTORY_TIMEOUT_MS} ms`);
-    return countCovered(this.env.SHARD_REPLICA, planPurge(map, 'preview', inOrder(selection)));
+    return countCovered(this.env.SHARD_REPLICA, planPurge(await this.#map(), 'preview', inOrder(selection)));
   }
 
   async waiting(limit: number): Promise<WaitingPurges> {
     return this.#book.waiting(limit);
+  }
+
+  async holdPairPurges(): Promise<boolean> {
+    const book = this.#book;
+    book.barrier.hold(Date.now());
+    const rounds = book
+      .pairsUnderWay(Date.now())
+      .slice(0, ROUNDS_AT_ONCE)
+      .map((purgeId) => this.#round(purgeId));
+    if (rounds.length > 0) await within(Promise.all(rounds), DRAIN_MS);
+    const isClear = book.pairsUnderWay(Date.now()).length === 0;
+    if (!isClear) book.barrier.release();
+    this.#intents.touch();
+    return isClear;
+  }
+
+  async releasePairPurges(): Promise<void> {
+    this.#book.barrier.release();
   }
 
   async remindOfBackups(): Promise<void> {
@@ -161,24 +183,50 @@ export class PurgeCoordinator
   }
 
   async #runRound(purgeId: string, counts: boolean): Promise<void> {
-    const deadlineAt = Date.now() + ROUND_MS;
+    while (this.#book.barrier.holds(purgeId, Date.now())) await sleep(HELD_POLL_MS);
+    for (let route = beginRoute(Date.now() + ROUND_MS); ; ) {
+      const map = await this.#map();
+      const isMoved = await this.#askShards(purgeId, map, route.deadlineAt, counts);
+      const next = afterLeg(
+        route,
+        { maybeDone: false, isMoved },
+        map.epoch,
+        map.epoch,
+        Date.now(),
+        Math.random(),
+      );
+      if (next.type === 'give-up') return;
+      ({ route } = next);
+      await sleep(next.waitMs);
+    }
+  }
+
+  async #map(): Promise<ShardMap> {
     const map = await within(directoryOf(this.env).shardMap(), DIRECTORY_TIMEOUT_MS);
     if (map === null) throw new Error(`the directory did not answer within ${DIRECTORY_TIMEOUT_MS} ms`);
-    const round = this.#book.round(purgeId, map);
-    if (round === null) return;
+    return map;
+  }
+
+  /** True if a group answered `moved`. */
+  async #askShards(purgeId: string, map: ShardMap, deadlineAt: number, counts: boolean): Promise<boolean> {
+    const round = this.#book.round(purgeId, map, Date.now());
+    if (round === null) return false;
+    let isMoved = false;
     const onlyCopies = new Map<ShardGroup, CommittedAt>();
     await Promise.all(
       round.open.map(async (purge) => {
         // If an earlier round was incomplete, part of the purge may be done already, so the count would be too low.
         const toCount = counts && round.isFirst;
         const committed = await this.#purgeShard(purgeId, purge, map.epoch, deadlineAt, toCount);
-        if (committed === null) return;
+        isMoved ||= committed === 'moved';
+        if (committed === null || committed === 'moved') return;
         if (isOnlyCopyOfResponses(purge.group)) onlyCopies.set(purge.group, committed);
         else round.committed(purge.group.shard, committed);
       }),
     );
     for (const [{ shard }, committed] of await this.#kept(onlyCopies)) round.committed(shard, committed);
     if (round.end(Date.now())) this.#recordDone(round, Date.now());
+    return isMoved;
   }
 
   /**
@@ -203,13 +251,14 @@ export class PurgeCoordinator
     mapEpoch: number,
     deadlineAt: number,
     counts: boolean,
-  ): Promise<CommittedAt | null> {
+  ): Promise<CommittedAt | 'moved' | null> {
     let bookmark: LoggedPurge | null = null;
     let limitMs = 0;
     let matched: number | null = 0;
     for (const batch of batchesOf(commands)) {
       const submitted = await this.#shards.submit(group, mapEpoch, batch, deadlineAt, counts);
       if (submitted.type === 'failed') {
+        if (submitted.isMoved) return 'moved';
         console.warn(`Purge "${purgeId}" is missing shard ${group.shard}: ${submitted.detail}`);
         return null;
       }

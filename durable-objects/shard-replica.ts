@@ -445,7 +445,7 @@ export class ShardReplica
       const { shard, member, name } = to;
       this.#tell('member-lost', name, { shard, member, incarnation: outcome.incarnation });
     }
-    return booted ?? { type: 'not-ready', reason: 'unborn' };
+    return booted ?? { type: 'not-ready', reason: outcome?.type === 'moved' ? 'moved' : 'unborn' };
   }
 
   readonly #tell: ReplicaSurroundings['tell'] = (type, subject, detail) =>

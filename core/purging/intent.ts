@@ -1,5 +1,6 @@
 // The written record of a purge, made before anything of the purge is sent, and the store that keeps it.
 import type { Viewstamp } from '../replication/state/viewstamp.ts';
+import type { Holder } from '../sharding/key-owners.ts';
 import type { PurgeSelection } from './purge-selection.ts';
 
 export interface Intent {
@@ -16,9 +17,11 @@ export interface Intent {
 }
 
 /** A shard that the purge concerns. */
-export interface Target {
+export interface Target extends Holder {
   readonly shard: number;
   readonly groupId: string;
+  /** Of the last map by which the group was a target. */
+  readonly ownersSince?: number;
   /** Where the shard committed it; null = not yet. */
   readonly bookmark: Viewstamp | null;
   /** The largest staleness bound of answers that the shard gave before the purge. Old records do not have it. */

@@ -19,6 +19,16 @@ export interface PurgedGroup extends Holder {
 
 export interface PurgedMap<G extends PurgedGroup> extends SlotOwners {
   readonly groups: readonly G[];
+  readonly ownersSince?: number;
+  readonly formerBound?: FormerBound;
+}
+
+/** Edges may still hold copies from groups that have ceded their slots, and a strict purge must outwait them. */
+export interface FormerBound {
+  /** The largest staleness bound with which those groups answered. */
+  readonly limitMs: number;
+  /** By the Directory's clock, and so late that no other clock reaches it while such a copy lasts. */
+  readonly endsAt: number;
 }
 
 export interface ShardPurge<G extends PurgedGroup> {

@@ -6,6 +6,7 @@ import { BOUND_MS } from '../replication/state/limits.ts';
 import { strictAfterMs } from '../replication/state/strict-purge.ts';
 import type { Viewstamp } from '../replication/state/viewstamp.ts';
 import type { Intent, IntentStore, Target } from './intent.ts';
+import { coversPairs, PairBarrier, purgedPairs } from './pair-barrier.ts';
 import { type PurgedGroup, type PurgedMap, planPurge, type ShardPurge } from './plan-purge.ts';
 import type { PurgeSelection } from './purge-selection.ts';
 
@@ -22,6 +23,8 @@ export interface PurgeAnswer {
   readonly matched?: number | null;
   /** By group id. */
   readonly bookmarks: Record<string, Viewstamp>;
+  /** Of the map that has these groups. */
+  readonly ownersSince?: number;
 }
 
 export interface WaitingPurges {
@@ -67,6 +70,7 @@ const STRICT_WAIT_MS = 12_000;
 const KNOWN_DONE_MAX = 10_000;
 
 export class PurgeBook {
+  readonly barrier = new PairBarrier();
   readonly #store: IntentStore;
   /** When this life of the object learnt that a purge is done, epoch ms. Clocks of other lives are not compared. */
   readonly #knownDoneAt = new Map<string, number>();
@@ -90,6 +94,7 @@ export class PurgeBook {
     // Invalidations pile up by themselves during an outage, and must leave room for an operator's purges.
     if (this.#store.pendingCount() >= (by === 'origin' ? OPEN_MAX / 2 : OPEN_MAX)) return 'full';
     this.#store.add({ purgeId, digest, by, createdAt: nowMs, doneAt: null, targets: [] }, selection);
+    this.barrier.arrived(purgeId, selection, nowMs);
     return 'new';
   }
 
@@ -97,11 +102,20 @@ export class PurgeBook {
     return this.#store.find(purgeId) !== null;
   }
 
+  /** Purges that some groups of pairs may have committed, and others not. O(open purges). */
+  pairsUnderWay(nowMs: number): string[] {
+    const isUnderWay = ({ purgeId, targets }: Intent): boolean =>
+      !this.barrier.holds(purgeId, nowMs) &&
+      purgedPairs(targets).length === 0 &&
+      coversPairs(this.#store.selection(purgeId));
+    return this.#store.pending(OPEN_MAX).flatMap((intent) => (isUnderWay(intent) ? [intent.purgeId] : []));
+  }
+
   /** What is still to be asked, by the current map; null if the purge is done or forgotten. */
-  round<G extends PurgedGroup>(purgeId: string, map: PurgedMap<G>): PurgeRound<G> | null {
+  round<G extends PurgedGroup>(purgeId: string, map: PurgedMap<G>, nowMs = 0): PurgeRound<G> | null {
     const intent = this.#store.find(purgeId);
     if (intent === null || intent.doneAt !== null) return null;
-    return new PurgeRound(this.#store, intent, map, (doneAt) => {
+    return new PurgeRound(this.#store, intent, map, nowMs, (doneAt) => {
       if (this.#knownDoneAt.size < KNOWN_DONE_MAX) this.#knownDoneAt.set(purgeId, doneAt);
     });
   }
@@ -143,7 +157,9 @@ export class PurgeBook {
     if (intent === null) return null;
     const { targets, createdAt, doneAt } = intent;
     const missing = missingIn(targets);
+    const ownersSince = Math.max(0, ...targets.map((target) => target.ownersSince ?? 0));
     return {
+      ...(ownersSince > 0 && { ownersSince }),
       type: doneAt === null ? 'pending' : 'done',
       purgeId,
       shards: { acked: targets.length - missing.length, total: targets.length },
@@ -201,18 +217,35 @@ export class PurgeRound<G extends PurgedGroup> {
   readonly #store: IntentStore;
   readonly #targets: readonly Mutable<Target>[];
   readonly #isDone: (doneAt: number) => void;
+  readonly #formerLimitMs: number;
 
-  constructor(store: IntentStore, intent: Intent, map: PurgedMap<G>, isDone: (doneAt: number) => void) {
+  constructor(
+    store: IntentStore,
+    intent: Intent,
+    map: PurgedMap<G>,
+    nowMs: number,
+    isDone: (doneAt: number) => void,
+  ) {
     this.#store = store;
     this.intent = intent;
     this.selection = store.selection(intent.purgeId);
     this.#isDone = isDone;
-    const plan = planPurge(map, intent.purgeId, this.selection);
-    // The targets follow the current map: what groups that are gone have committed does not count.
-    this.#targets = plan.map(({ group: { shard, groupId } }) => {
-      const before = intent.targets.find((known) => known.shard === shard && known.groupId === groupId);
-      return { shard, groupId, bookmark: null, ...before };
+    const { ownersSince, formerBound } = map;
+    this.#formerLimitMs = formerBound !== undefined && nowMs < formerBound.endsAt ? formerBound.limitMs : 0;
+    // A handover carries over a purge that all its sources had committed.
+    const carried = purgedPairs(intent.targets).filter((target) => target.ownersSince !== ownersSince);
+    const plan = planPurge(map, intent.purgeId, this.selection).filter(
+      ({ group }) => carried.length === 0 || group.holds !== 'pairs',
+    );
+    // The other targets follow the current map, in which groups may have other numbers. One that has committed is not
+    // asked again for URLs that have moved to it since: it holds only fetches of them that began after the purge.
+    const planned = plan.map(({ group: { shard, groupId, holds } }) => {
+      const before = intent.targets.find((known) => known.groupId === groupId);
+      const now = { shard, groupId, ...(holds && { holds }), ...(ownersSince && { ownersSince }) };
+      return { bookmark: null, ...before, ...now };
     });
+    const isGone = ({ groupId }: Target) => !planned.some((target) => target.groupId === groupId);
+    this.#targets = [...carried.filter(isGone), ...planned];
     const isMissing = new Set(missingIn(this.#targets));
     this.open = plan.filter(({ group }) => isMissing.has(group.shard));
   }
@@ -228,10 +261,10 @@ export class PurgeRound<G extends PurgedGroup> {
 
   /** The shard has committed all that it was asked. */
   committed(shard: number, { bookmark, limitMs, matched = null }: ShardCommitted): void {
-    const target = this.#targets.find((one) => one.shard === shard);
+    const target = this.#targets.findLast((one) => one.shard === shard);
     if (target === undefined) return;
     target.bookmark = bookmark;
-    target.limitMs = limitMs;
+    target.limitMs = Math.max(limitMs, this.#formerLimitMs);
     target.matched = matched;
     this.#store.setTargets(this.intent.purgeId, this.#targets);
   }

@@ -56,6 +56,8 @@ export type NextMove =
       readonly type: 'give-up';
       readonly maybeDone: boolean;
       readonly isShed: boolean;
+      /** The caller needs a newer map, or a pause (rerouting.ts). */
+      readonly isMoved?: true;
       readonly detail: string;
     };
 
@@ -98,6 +100,7 @@ export function afterFailure(
   const maybeDone = call.maybeDone || mayHaveRun(failure);
   const isShed = failure.type === 'overloaded' || (failure.type === 'threw' && failure.overloaded);
   const giveUp: NextMove = { type: 'give-up', maybeDone, isShed, detail: describe(failure, call.target) };
+  if (isMoved(failure)) return { ...giveUp, isMoved: true };
   // Every member is asked twice: a survivor may learn of the loss only when the first round wakes the others.
   const isSeeking = seeksSurvivor && failure.type === 'not-ready' && members > 1 && tries < 2 * members;
   if (isFinal(failure) && !isSeeking) return giveUp;
@@ -141,6 +144,11 @@ export function thrown(error: unknown): FailedTry {
   return { type: 'threw', overloaded: isOverloaded(error), message };
 }
 
+/** Such an answer shows a healthy member, so it counts against no gate. */
+export function isMoved(failure: FailedTry): boolean {
+  return failure.type === 'not-ready' && failure.reason === 'moved';
+}
+
 /** True if the request or part of it may have been carried out. */
 export function mayHaveRun(failure: FailedTry): boolean {
   if (failure.isPartlyDone === true) return true;
@@ -170,6 +178,7 @@ function isFinal(failure: FailedTry): boolean {
 /** Advice for failures that do not end by themselves. */
 const NEXT_STEP: Readonly<Record<string, string>> = {
   'storage-full': ': the shard has no room for more pairs with tags; delete or purge some',
+  moved: ': the shards are changing, and no group serves these keys yet; see `roundel status`',
   'majority-lost':
     ': most members have lost their storage; wait for those that are only unreachable, or save what "?consistency=any" ' +
     'still shows and give the shard a rebirth',

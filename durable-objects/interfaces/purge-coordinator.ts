@@ -25,4 +25,10 @@ export interface PurgeCoordinatorRpc {
   preview(selection: PurgeSelection): Promise<number | null>;
   /** Purges that are not complete, oldest first, at most `limit`. Objects of version 0.1.0 do not have this call. */
   waiting(limit: number): Promise<WaitingPurges>;
+  /**
+   * For a handover (core/purging/pair-barrier): new purges of pairs wait for a few seconds. True if none is under way.
+   * Otherwise none waits.
+   */
+  holdPairPurges(): Promise<boolean>;
+  releasePairPurges(): Promise<void>;
 }

@@ -9,8 +9,8 @@ import type { SqliteStore } from '../storage/sqlite-store.ts';
 
 export type BirthOutcome =
   | { readonly type: 'born'; readonly incarnation: number }
-  /** The Directory did not answer, or does not know this member (yet). */
-  | { readonly type: 'unborn' };
+  /** `unborn`: the Directory did not answer. `moved`: the member's group has left the map, and so must the caller's. */
+  | { readonly type: 'unborn' | 'moved' };
 
 export interface BirthSurroundings {
   now(): number;
@@ -25,14 +25,13 @@ const ANSWER_TIMEOUT_MS = 3_000;
 /** After a failure, callers are refused for this long without asking the Directory again. */
 const RETRY_AFTER_MS = 250;
 
-const UNBORN: BirthOutcome = { type: 'unborn' };
-
 export class Birth {
   readonly #record: BirthRecord;
   readonly #store: SqliteStore;
   readonly #around: BirthSurroundings;
   #running: Promise<BirthOutcome> | null = null;
   #retryAt = Number.NEGATIVE_INFINITY;
+  #refusal: BirthOutcome = { type: 'unborn' };
 
   constructor(record: BirthRecord, store: SqliteStore, around: BirthSurroundings) {
     this.#record = record;
@@ -45,7 +44,7 @@ export class Birth {
     if (!this.#around.isNamed(to.name)) {
       return Promise.reject(new Error(`Cannot be born as "${to.name}": that is another object's name`));
     }
-    if (this.#running === null && this.#around.now() < this.#retryAt) return Promise.resolve(UNBORN);
+    if (this.#running === null && this.#around.now() < this.#retryAt) return Promise.resolve(this.#refusal);
     this.#running ??= this.#register(to).finally(() => {
       this.#running = null;
     });
@@ -74,7 +73,8 @@ export class Birth {
     // it may ask again.
     if (answer?.type === 'superseded') this.#around.transaction(() => this.#record.renew());
     this.#retryAt = this.#around.now() + RETRY_AFTER_MS;
-    return UNBORN;
+    this.#refusal = { type: answer?.type === 'unknown-member' ? 'moved' : 'unborn' };
+    return this.#refusal;
   }
 
   async #ask(shard: number, member: number, nonce: string, name: string): Promise<BirthAnswer | null> {

@@ -45,6 +45,8 @@ export type Submitted =
 interface Failed {
   readonly type: 'failed';
   readonly detail: string;
+  /** The group does not serve the keys, so the caller needs a newer map. */
+  readonly isMoved?: boolean | undefined;
 }
 
 interface Answer {
@@ -156,7 +158,7 @@ export class ShardCaller {
     const called = await this.#untilAnswered(gate, ticket, group, deadlineAt, tryMs, (call, patience) =>
       this.#try(group, mapEpoch, call, send, patience),
     );
-    gate.leave(ticket, called.type === 'failed', this.#now());
+    gate.leave(ticket, called.type === 'failed' && !called.isMoved, this.#now());
     return called;
   }
 
@@ -193,7 +195,7 @@ export class ShardCaller {
         this.#hints.set(group.groupId, betterHint(call.hint, answer));
       if (asksRelay(call)) this.#relays.forget(groupId);
       const move = afterFailure(call, answer, deadlineAt - this.#now(), members.length, this.#random.next());
-      if (move.type === 'give-up') return { type: 'failed', detail: move.detail };
+      if (move.type === 'give-up') return { type: 'failed', detail: move.detail, isMoved: move.isMoved };
       if (move.afterMs > 0) await new Promise((resolve) => setTimeout(resolve, move.afterMs));
       call = move.call;
     }

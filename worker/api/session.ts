@@ -6,6 +6,7 @@ import {
   encodeBookmark,
   mergeBookmarks,
 } from '../../core/replication/client/bookmark.ts';
+import { bookmarkUnder, type MapOfGroups, withEpoch } from '../../core/replication/client/bookmark-epoch.ts';
 import type { Viewstamp } from '../../core/replication/state/viewstamp.ts';
 import { Problem } from './problem.ts';
 
@@ -14,8 +15,10 @@ const FIELD = 'roundel-bookmark';
 export interface Session {
   /** The client's bookmark. It may name groups that no longer exist. */
   readonly sent: Bookmark;
-  /** Drops unknown groups from the answer's bookmark, which would grow for ever otherwise. */
-  knows(map: { readonly groups: readonly { readonly groupId: string }[] }): void;
+  /** Gives the answer's bookmark the map's epoch, and drops the groups that are gone. */
+  knows(map: MapOfGroups): void;
+  /** The request was served by the groups of a map with this `ownersSince`. */
+  wentBy(ownersSince: number | undefined): void;
   /** The request has read the group at this place of its log. */
   saw(groupId: string, viewstamp: Viewstamp): void;
   /**
@@ -41,9 +44,11 @@ export async function inSession(
   try {
     const response = await handle({
       sent,
-      knows({ groups }) {
-        const known = new Set(groups.map(({ groupId }) => groupId));
-        bookmark = Object.fromEntries(Object.entries(bookmark).filter(([groupId]) => known.has(groupId)));
+      knows(map) {
+        bookmark = bookmarkUnder(bookmark, map);
+      },
+      wentBy(ownersSince) {
+        bookmark = withEpoch(bookmark, ownersSince);
       },
       saw(groupId, viewstamp) {
         bookmark = mergeBookmarks(bookmark, Object.fromEntries([[groupId, viewstamp]]));

@@ -147,6 +147,11 @@ function createEdge(env: Env): Edge {
       shed: (shard) => telemetry.shardTrouble('load-shed', shard, { waitUntil }),
       nextTurn: () => sleep(0),
       heardOf: (...news) => snapshots.heardOf(...news),
+      maps: {
+        newest: () => snapshots.peek()?.shardMap ?? null,
+        former: () => snapshots.formerMap(),
+        refresh: () => snapshots.refresh({ waitUntil }),
+      },
       costs: {
         operation: () => telemetry.shardOperation(),
         worked: (work) => telemetry.shardWork(work),

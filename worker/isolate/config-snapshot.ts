@@ -12,7 +12,7 @@ import type { ProofLog } from '../../core/load-balancing/health/proof-log.ts';
 import { Backoff, type BackoffRange, isOverloaded, OVERLOAD_BACKOFF } from '../../core/overload/backoff.ts';
 import type { Random } from '../../core/random.ts';
 import { RoundTrip } from '../../core/round-trip.ts';
-import type { DirectoryRpc } from '../../durable-objects/interfaces/directory.ts';
+import type { DirectoryRpc, ShardMap } from '../../durable-objects/interfaces/directory.ts';
 import type { Background } from '../runtime/waiting.ts';
 import type { NewestNews } from '../shards/shard-client.ts';
 import { type EdgeSnapshot, merge, newsIn, numbersOf } from './edge-snapshot.ts';
@@ -73,6 +73,7 @@ export class SnapshotSource {
   readonly #backoff: Backoff;
   readonly #switch = new SharingSwitch();
   #snapshot: EdgeSnapshot | null = null;
+  #formerMap: ShardMap | null = null;
   /** The snapshot is from the data center's cache, and the Directory has never answered this isolate. */
   #isStandIn = false;
   /** For routing. */
@@ -100,6 +101,16 @@ export class SnapshotSource {
   /** The copy as it is. */
   peek(): EdgeSnapshot | null {
     return this.#snapshot;
+  }
+
+  /** The last map that this isolate had before slots changed their groups. */
+  formerMap(): ShardMap | null {
+    return this.#formerMap;
+  }
+
+  /** Asks the Directory now, unless a check is under way or has just ended. */
+  refresh(background: Background): void {
+    this.#startCheck({ background, request: null });
   }
 
   /** What the snapshot probably is, for work that has no effect if it is not. A new isolate looks in the cache. */
@@ -298,6 +309,8 @@ export class SnapshotSource {
 
   #take(snapshot: EdgeSnapshot | null): void {
     if (!areSame(numbersOf(snapshot), numbersOf(this.#snapshot))) this.#keepAt = Number.NEGATIVE_INFINITY;
+    const before = this.#snapshot?.shardMap;
+    if (before && before.ownersSince !== snapshot?.shardMap.ownersSince) this.#formerMap = before;
     this.#snapshot = snapshot;
     this.#limits = ageLimitsOf(snapshot?.config.staleness.configMs);
   }

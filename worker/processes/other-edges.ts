@@ -11,6 +11,8 @@ export interface PurgedHere {
   readonly marks?: readonly number[];
   /** Where the purge stands in the log of each group: later lookups read nothing older. */
   readonly seen: readonly (readonly [groupId: string, viewstamp: Viewstamp])[];
+  /** Of the map that has these groups. */
+  readonly ownersSince?: number | undefined;
 }
 
 /** Only another process of this edge sends it. */
@@ -45,7 +47,8 @@ export async function hearOthers(request: Request, edge: Edge): Promise<Response
   return new Response(null, { status: 204 });
 }
 
-function forgetOwn(edge: Edge, { keys, marks = [] }: PurgedHere): void {
+function forgetOwn(edge: Edge, { keys, marks = [], ownersSince }: PurgedHere): void {
+  edge.shards.sawPurgeUnder(ownersSince);
   const config = edge.snapshots.peek()?.config;
   // Nothing has been kept before the first configuration.
   if (config === undefined) return;

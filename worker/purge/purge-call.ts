@@ -30,7 +30,7 @@ export const PURGE_CALL: Operation = operation({
   handle: async (call) =>
     call.query.dryRun || call.body.dryRun
       ? json(await previewPurge(call, call.role ?? 'admin', call.body))
-      : inSession(call.request, async ({ saw }) =>
-          json(await runPurge(call, call.role ?? 'admin', call.body, saw)),
+      : inSession(call.request, async (session) =>
+          json(await runPurge(call, call.role ?? 'admin', call.body, session)),
         ),
 });

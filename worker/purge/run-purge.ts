@@ -3,10 +3,10 @@
 import type { Purged, PurgePreview } from '../../core/api/purge.ts';
 import { marksOfScopes } from '../../core/purging/plan-purge.ts';
 import type { PurgeSelection } from '../../core/purging/purge-selection.ts';
-import type { Viewstamp } from '../../core/replication/state/viewstamp.ts';
 import type { Role } from '../api/auth.ts';
 import { callObject, snapshotOf } from '../api/call-object.ts';
 import { invalid, Problem } from '../api/problem.ts';
+import type { Session } from '../api/session.ts';
 import type { Edge } from '../isolate/edge.ts';
 import { forgetCopies } from '../processes/other-edges.ts';
 import type { Background } from '../runtime/waiting.ts';
@@ -23,11 +23,11 @@ export interface Caller {
 }
 
 /** Hears where the purge stands in each group. */
-type Saw = (groupId: string, viewstamp: Viewstamp) => void;
+type Saw = Pick<Session, 'saw' | 'wentBy'>;
 
 /** `by`: the role of the caller. Throws a problem until the guarantee holds. */
-export async function runPurge(caller: Caller, by: Role, wish: PurgeWish, saw?: Saw): Promise<Purged> {
-  return purgeSelection(caller, by, selectionOf(wish, (await snapshotOf(caller)).config, by), wish, saw);
+export async function runPurge(caller: Caller, by: Role, wish: PurgeWish, session?: Saw): Promise<Purged> {
+  return purgeSelection(caller, by, selectionOf(wish, (await snapshotOf(caller)).config, by), wish, session);
 }
 
 /** For dialects that select more than a wish can name. */
@@ -39,7 +39,7 @@ export async function purgeSelection(
     purgeId = edge.newRequestId(),
     guarantee = 'committed',
   }: Partial<Pick<PurgeWish, 'purgeId' | 'guarantee'>> = {},
-  saw: Saw = () => {},
+  session?: Saw,
 ): Promise<Purged> {
   const answer = await callObject('purge-unavailable', `confirm purge "${purgeId}"`, PURGE_TIMEOUT_MS, () =>
     edge.purgeCoordinator().purge({ purgeId, by, guarantee, counts: true, ...selection }),
@@ -49,12 +49,14 @@ export async function purgeSelection(
   }
   const seen = Object.entries(answer.bookmarks);
   for (const [groupId, viewstamp] of seen) {
-    saw(groupId, viewstamp);
+    session?.saw(groupId, viewstamp);
     edge.shards.sawPurge(groupId, viewstamp);
   }
+  const { ownersSince } = answer;
+  session?.wentBy(ownersSince);
   // The caller may read here next.
   const marks = marksOfScopes({ ...selection, namespaces: [] });
-  await forgetCopies(edge, { keys: selection.keys, marks, seen });
+  await forgetCopies(edge, { keys: selection.keys, marks, seen, ownersSince });
   const { shards, missing, strictInMs, tookMs, matched = null } = answer;
   if (answer.type !== 'pending') edge.telemetry.measure('purges', kindOf(selection), tookMs);
   const members = { purgeId, guarantee, shards, missing, tookMs };

@@ -1,11 +1,13 @@
 // Totals of a namespace's pairs from every shard that may hold some. Each shard is walked through call by call, and a call
 // that fails is made again from where the one before ended.
+import { wishUnder } from '../../core/replication/client/bookmark-epoch.ts';
 import { needOf, type ReadWish } from '../../core/replication/client/read-level.ts';
 import type { Viewstamp } from '../../core/replication/state/viewstamp.ts';
 import type { Folded, FoldWish } from '../../core/sharding/fold-pairs.ts';
 import { REDUCERS } from '../../core/sharding/reducers.ts';
 import type { ShardGroup, ShardMap } from '../../durable-objects/interfaces/directory.ts';
 import type { KvFoldAnswer } from '../../durable-objects/interfaces/shard-replica.ts';
+import type { Replaced, Router } from './router.ts';
 import type { ShardCaller, ShardFailure } from './shard-call.ts';
 import { holdersOf } from './shard-kv-calls.ts';
 
@@ -29,26 +31,32 @@ const CALL_DEADLINE_MS = 9_000;
 /** A member with much to do takes its time between the turns of a call. */
 const CALL_TRY_MS = 3_000;
 
-/** Complete, or none: a shard that does not answer is a failure of the whole. */
+/** Complete, or none: a shard that does not answer is a failure of the whole. If groups are replaced, it starts over. */
 export async function kvTotals(
-  caller: Pick<ShardCaller, 'call'>,
-  map: ShardMap,
-  { namespace, prefix, fold }: FoldedPairs,
+  parts: { readonly caller: Pick<ShardCaller, 'call'>; readonly router: Router },
+  given: ShardMap,
+  pairs: FoldedPairs,
   wish: ReadWish,
 ): Promise<KvTotals | ShardFailure | ReducerFailed> {
+  const { caller, router } = parts;
+  const { namespace, prefix, fold } = pairs;
+  const map = router.newest(given);
   const totals = REDUCERS.foldFor(fold);
   const bookmarks: Record<string, Viewstamp> = {};
-  const walk = async (group: ShardGroup): Promise<ShardFailure | ReducerFailed | null> => {
-    const need = needOf(wish, group.groupId);
+  const walk = async (group: ShardGroup): Promise<ShardFailure | ReducerFailed | Replaced | null> => {
+    const need = needOf(wishUnder(wish, map), group.groupId);
     for (let after: string | null = null; ; ) {
       const from = after;
-      const outcome = await caller.call(
-        group,
-        CALL_DEADLINE_MS,
-        (member, to, header): Promise<KvFoldAnswer> =>
-          member.kvFold({ to, header, need, namespace, prefix, after: from, fold }),
-        { anyMember: need.level !== 'linearizable', isTypical: false, tryMs: CALL_TRY_MS },
+      const outcome = await router.whileMapped(map, group, CALL_DEADLINE_MS, ({ deadlineMs, turn }) =>
+        caller.call(
+          group,
+          deadlineMs,
+          (member, to, header): Promise<KvFoldAnswer> =>
+            member.kvFold({ to, header, need, namespace, prefix, after: from, fold }),
+          { anyMember: need.level !== 'linearizable', isTypical: false, tryMs: CALL_TRY_MS, turn },
+        ),
       );
+      if (outcome.type === 'replaced') return outcome;
       if (outcome.type === 'failed') return { type: 'unavailable', detail: outcome.detail };
       const { answer } = outcome;
       if (answer.type === 'reducer-failed') return answer;
@@ -60,5 +68,6 @@ export async function kvTotals(
   };
   const failures = await Promise.all(holdersOf(map, namespace).map(walk));
   const failure = failures.find((one) => one !== null);
+  if (failure?.type === 'replaced') return kvTotals(parts, map, pairs, wish);
   return failure ?? { type: 'totals', folded: totals.result(), bookmarks };
 }

@@ -14,12 +14,14 @@ import {
   type FailedTry,
   type GroupCall,
   isFailure,
+  isMoved,
   type PrimaryHint,
   thrown,
   unanswered,
 } from '../../core/sharding/group-call.ts';
 import { NearestMember } from '../../core/sharding/nearest-member.ts';
 import { Relays } from '../../core/sharding/relays.ts';
+import { firstTarget } from '../../core/sharding/rerouting.ts';
 import type { ShardGroup } from '../../durable-objects/interfaces/directory.ts';
 import type {
   EdgeHeader,
@@ -36,11 +38,15 @@ import { LateAnswers } from './late-answers.ts';
 import { type Admission, type CallFailed, type GateParts, type Lane, ShardGates } from './shard-gates.ts';
 import { waitPatiently } from './wait-patiently.ts';
 
-export type ShardFailure =
-  /** Nothing was done, or the shard was not asked. `isShed`: it is overloaded. */
-  | { readonly type: 'unavailable'; readonly detail: string; readonly isShed?: boolean | undefined }
+export type ShardFailure = {
+  readonly detail: string;
+  /** The keys of an atomic write no longer lie in one shard. */
+  readonly isSplit?: boolean | undefined;
+} /** Nothing was done, or the shard was not asked. `isShed`: it is overloaded. */ & (
+  | { readonly type: 'unavailable'; readonly isShed?: boolean | undefined }
   /** A write may or may not have happened. */
-  | { readonly type: 'outcome-unknown'; readonly detail: string };
+  | { readonly type: 'outcome-unknown' }
+);
 
 /** What calls need of the replicas' Durable Object namespace. */
 export interface ReplicaNamespace {
@@ -85,6 +91,8 @@ export interface CallOptions<A> {
   readonly anyMember?: boolean;
   /** True if backups may lack what the caller has just written: then the primary is asked first all the same. */
   readonly prefersPrimary?: boolean;
+  /** Of the leg (router.ts). */
+  readonly turn?: number;
   /** False if the call's duration says nothing about how near the member is. */
   readonly isTypical?: boolean;
   /** True if the call is part of an operation that has been counted. */
@@ -260,7 +268,10 @@ export class ShardCaller {
     let deadlineAt = now() + deadlineMs;
     const via = this.#relays.via(groupId, now());
     let call = beginCall(this.#hints.get(groupId) ?? FIRST_PRIMARY, via);
-    if (anyMember && via === null && !options.prefersPrimary) call = this.#toNearest(group, call);
+    if (anyMember && via === null) {
+      if (options.turn) call = firstTarget(call, options.turn, members.length);
+      else if (!options.prefersPrimary) call = this.#toNearest(group, call);
+    }
     const late = new LateAnswers<EndedTry<A>>(this.#parts, ({ answer }) => {
       if (!isFailure(answer)) discard?.(answer);
     });
@@ -272,6 +283,7 @@ export class ShardCaller {
       const hear = (answer: A | FailedTry): EndedTry<A> => {
         const nowMs = now();
         if (!isFailure(answer)) gate.answered(isTypical ? nowMs - begun.startedAt : 0, nowMs);
+        else if (isMoved(answer)) gate.answered(0, nowMs);
         else if (answer.type === 'threw' && answer.overloaded) gate.overloaded(nowMs);
         return { ...begun, answer: answer.type === 'timed-out' ? unanswered(ticket) : answer };
       };
@@ -286,12 +298,12 @@ export class ShardCaller {
         this.#learnFrom(group, ended, answer.view ?? 0, options);
         return { type: 'answered', answer: answer as never, maybeDone: call.maybeDone };
       }
-      if (call.isShortcut)
+      if (call.isShortcut && !isMoved(answer))
         this.#nearest.failed(groupId, call.target, call.hint.primary, now() - begun.startedAt);
       // Waiting for a slow member, or for this isolate's own event loop, leaves the other members their time.
       deadlineAt += Math.max(0, now() - begun.startedAt - limitMs);
       if (answer.type === 'not-primary' || answer.type === 'deposed') this.#remember(groupId, answer);
-      if (asksRelay(call)) this.#relays.forget(groupId);
+      if (asksRelay(call) && !isMoved(answer)) this.#relays.forget(groupId);
       let move = afterFailure(call, answer, deadlineAt - now(), members.length, random.next(), seeksSurvivor);
       if (move.type === 'try' && move.afterMs > 0) {
         await sleep(move.afterMs);
@@ -301,7 +313,8 @@ export class ShardCaller {
       if (move.type === 'give-up') {
         late.close();
         const { maybeDone, isShed, detail } = move;
-        return { type: 'failed', maybeDone, isShed, detail: `shard ${shard}: ${detail}` };
+        const failed = { type: 'failed', maybeDone, isShed, detail: `shard ${shard}: ${detail}` } as const;
+        return move.isMoved ? { ...failed, isMoved: true } : failed;
       }
       call = move.call;
     }

@@ -1,10 +1,11 @@
 // The edge's access to the shards: finds the group of a key, and calls it. A write is repeated with the same id. A
-// value that is absent differs from one that could not be read.
+// group that has given the key up sends it on to another (router.ts). A value that is absent differs from one that could not be read.
 
 import { LINES_TRY_MS, type ShardLines } from '../../core/backup/shard-lines.ts';
 import type { ReusePolicy } from '../../core/cache/policy.ts';
 import type { SelectingFields } from '../../core/http/caching/vary.ts';
 import type { Fields } from '../../core/http/fields.ts';
+import { wishUnder } from '../../core/replication/client/bookmark-epoch.ts';
 import { createPurgesSeen } from '../../core/replication/client/purges-seen.ts';
 import {
   atLeast,
@@ -31,6 +32,7 @@ import type {
   Lease,
   LookedUp,
   LookupAnswer,
+  LookupQuery,
   MemberStatus,
   NamedChunks,
 } from '../../durable-objects/interfaces/shard-replica.ts';
@@ -40,6 +42,7 @@ import { sleep } from '../runtime/waiting.ts';
 import type { GatherParts } from './gather.ts';
 import type { CommonOp, CommonOutcome } from './gathered-call.ts';
 import { groupOfKey } from './group-of-key.ts';
+import { type Leg, Router, type RouterParts } from './router.ts';
 import { type FoldedPairs, type KvTotals, kvTotals, type ReducerFailed } from './shard-aggregate.ts';
 import {
   type Answered,
@@ -51,10 +54,25 @@ import {
   type ShardCallParts,
   type ShardFailure,
 } from './shard-call.ts';
-import type { GateParts } from './shard-gates.ts';
-import { type KvBatch, type KvOp, type KvPage, kvBatch, kvPage, newestPlaces } from './shard-kv-calls.ts';
+import type { CallFailed, GateParts } from './shard-gates.ts';
+import {
+  type KvBatch,
+  type KvCallParts,
+  type KvOp,
+  type KvPage,
+  kvBatch,
+  kvPage,
+  newestPlaces,
+} from './shard-kv-calls.ts';
 import { type KvNames, kvNames, type NamesWanted } from './shard-kv-names.ts';
-import { orChunksMissing, sendStaged, stageable, type UnstagedCommand, writeDeadlineMs } from './staging.ts';
+import {
+  orChunksMissing,
+  type Staged,
+  sendStaged,
+  stageable,
+  type UnstagedCommand,
+  writeDeadlineMs,
+} from './staging.ts';
 import { watchSocket } from './watch-socket.ts';
 
 export type Lookup = LookedUp & { readonly groupId: string };
@@ -112,7 +130,7 @@ export interface NewestNews {
   readonly at: number;
 }
 
-export interface ShardClientParts extends GatherParts, GateParts {
+export interface ShardClientParts extends GatherParts, GateParts, RouterParts {
   readonly namespace: ReplicaNamespace;
   newRequestId(): string;
   /** An answer mentioned these numbers. `newest`: nothing newer existed at that time. */
@@ -143,7 +161,11 @@ export class ShardClient {
   readonly #now: () => number;
   readonly #newRequestId: () => string;
   readonly #caller: ShardCaller;
+  readonly #router: Router;
+  readonly #kvParts: KvCallParts;
   readonly #purges = createPurgesSeen();
+  /** The newest `ownersSince` of a map under which this isolate had something purged. */
+  #purgedUnder = 0;
   /** When this isolate last stored a response, by key. */
   readonly #filledAt = new RecentTexts<number>(FILLS_REMEMBERED);
   #isLocated = false;
@@ -166,6 +188,26 @@ export class ShardClient {
         heardOf(configVersion, healthEpoch, newest);
       },
     });
+    this.#router = new Router({ ...parts, now });
+    this.#kvParts = { caller: this.#caller, router: this.#router };
+  }
+
+  /** The isolate's map, unless the given one is newer. */
+  newestMap(map: ShardMap): ShardMap {
+    return this.#router.newest(map);
+  }
+
+  /** The newest map, once it has this epoch or `waitMs` have passed. */
+  mapOfEpoch(map: ShardMap, epoch: number, waitMs: number): Promise<ShardMap> {
+    return this.#router.atLeast(map, epoch, waitMs);
+  }
+
+  routed<T extends { readonly type: string }>(
+    map: ShardMap,
+    deadlineMs: number,
+    run: (leg: Leg) => Promise<T | CallFailed>,
+  ): Promise<T | CallFailed> {
+    return this.#router.routed(map, deadlineMs, run);
   }
 
   get isLocated(): boolean {
@@ -181,6 +223,17 @@ export class ShardClient {
   /** Remembers a purge that this isolate requested: its later lookups read nothing older. */
   sawPurge(groupId: string, viewstamp: Viewstamp): void {
     this.#purges.saw(groupId, viewstamp);
+  }
+
+  /** Remembers that a purge went by this `ownersSince`: the groups of an older map may know nothing of it. */
+  sawPurgeUnder(ownersSince = 0): void {
+    this.#purgedUnder = Math.max(this.#purgedUnder, ownersSince);
+    this.#router.hearOf(ownersSince);
+  }
+
+  /** True if copies from the groups of this map may lack a purge that this isolate requested. */
+  isBehindPurge({ epoch }: ShardMap): boolean {
+    return epoch < this.#purgedUnder;
   }
 
   /** The newest purge that this isolate requested; null if there is none. */
@@ -201,47 +254,67 @@ export class ShardClient {
   }
 
   async lookup(map: ShardMap, { wish, ...asked }: LookupWish): Promise<Lookup | ShardFailure> {
-    const group = groupOfKey(map, asked.key);
     const asker = asked.wantLease ? (asked.asker ?? this.#newRequestId()) : undefined;
-    const look = async (need: ReadNeed): Promise<Lookup | ShardFailure> => {
-      const anyMember = need.level !== 'linearizable';
-      const query = { ...asked, asker, ...promiseOf(need) };
-      const prefersPrimary = this.#now() - (this.#filledAt.get(asked.key) ?? -Infinity) < FILL_SPREADS_MS;
-      const outcome = await this.#askOrCall(
-        group,
-        LOOKUP_DEADLINE_MS,
-        { type: 'lookup', query },
-        (member, to, header): Promise<LookupAnswer> => member.lookup({ to, header, ...query }),
-        {
-          lane: `lookup ${need.level}`,
-          probe: (member, to, header) =>
-            member.lookup({ to, header, ...query, method: 'HEAD', wantLease: false }),
-          discard: discardBody,
-          // A second call would only queue behind the first.
-          tryMs: group.members.length === 1 ? LOOKUP_DEADLINE_MS : LOOKUP_TRY_MS,
-          takesLateAnswers: true,
-          anyMember,
-          prefersPrimary,
-        },
-        { lane: `large ${need.level}`, discard: discardBody, anyMember, prefersPrimary },
-      );
-      if (outcome.type === 'failed')
-        return { type: 'unavailable', detail: outcome.detail, isShed: outcome.isShed };
-      const { answer } = outcome;
-      if (answer.type === 'decision') return answer;
-      throw new Error(`Unexpected answer "${answer.type}" to a lookup`);
+    const run = async (leg: Leg): Promise<Lookup | CallFailed> => {
+      const group = groupOfKey(leg.map, asked.key);
+      const query = { ...asked, asker, seenT: seenIn(group, map, asked) };
+      const need = this.#lookupNeed(leg.map, group, wish);
+      const found = await this.#look(leg, group, query, need);
+      if (found.type !== 'decision' || !found.isLeaseUnknown || need.level === 'linearizable') return found;
+      // A backup could not reach its primary in time. The primary itself may still give a lease.
+      const fromPrimary = await this.#look(leg, group, query, { level: 'linearizable' });
+      if (fromPrimary.type !== 'decision' && !fromPrimary.isMoved) return found;
+      discardBody(found);
+      return fromPrimary;
     };
-    const need = atLeast(needOf(wish, group.groupId), this.#purges.lastIn(group.groupId));
-    const found = await look(need);
-    if (found.type !== 'decision' || !found.isLeaseUnknown || need.level === 'linearizable') return found;
-    // A backup could not reach its primary in time. The primary itself may still give a lease.
-    const fromPrimary = await look({ level: 'linearizable' });
-    if (fromPrimary.type !== 'decision') return found;
-    discardBody(found);
-    return fromPrimary;
+    const found = await this.#router.routed(map, LOOKUP_DEADLINE_MS, run, true);
+    return found.type === 'failed'
+      ? { type: 'unavailable', detail: found.detail, isShed: found.isShed }
+      : found;
   }
 
-  /** Asks any member for chunks. An older release sends that range of the present response, so check their hashes. */
+  #lookupNeed(map: ShardMap, { groupId }: ShardGroup, wish: ReadWish): ReadNeed {
+    return atLeast(needOf(wishUnder(wish, map, this.#purgedUnder), groupId), this.#purges.lastIn(groupId));
+  }
+
+  async #look(
+    { turn }: Leg,
+    group: ShardGroup,
+    asked: LookupQuery,
+    need: ReadNeed,
+  ): Promise<Lookup | CallFailed> {
+    const anyMember = need.level !== 'linearizable';
+    const query = { ...asked, ...promiseOf(need) };
+    const prefersPrimary = this.#now() - (this.#filledAt.get(asked.key) ?? -Infinity) < FILL_SPREADS_MS;
+    const outcome = await this.#askOrCall(
+      group,
+      LOOKUP_DEADLINE_MS,
+      { type: 'lookup', query },
+      (member, to, header): Promise<LookupAnswer> => member.lookup({ to, header, ...query }),
+      {
+        lane: `lookup ${need.level}`,
+        probe: (member, to, header) =>
+          member.lookup({ to, header, ...query, method: 'HEAD', wantLease: false }),
+        discard: discardBody,
+        // A second call would only queue behind the first.
+        tryMs: group.members.length === 1 ? LOOKUP_DEADLINE_MS : LOOKUP_TRY_MS,
+        takesLateAnswers: true,
+        anyMember,
+        prefersPrimary,
+        turn,
+      },
+      { lane: `large ${need.level}`, discard: discardBody, anyMember, prefersPrimary },
+    );
+    if (outcome.type === 'failed') return outcome;
+    const { answer } = outcome;
+    if (answer.type === 'decision') return answer;
+    throw new Error(`Unexpected answer "${answer.type}" to a lookup`);
+  }
+
+  /**
+   * Asks any member for chunks. An older release sends that range of the present response, so check their hashes. If the
+   * key has moved, they may be in the group before or after.
+   */
   async chunks(
     map: ShardMap,
     asked: Pick<LookupWish, 'key' | 'fields' | 'keyParts' | 'fallback' | 'policy'>,
@@ -249,13 +322,18 @@ export class ShardClient {
   ): Promise<LookedUp | null> {
     const fields: Fields = [...asked.fields, ['range', `bytes=${named.span.first}-${named.span.last}`]];
     const query = { ...asked, fields, named, method: 'GET', level: 'any', wantLease: false } as const;
-    const outcome = await this.#caller.call(
-      groupOfKey(map, asked.key),
-      READ_DEADLINE_MS,
-      (member, to, header) => member.lookup({ to, header, ...query }),
-      { lane: 'large any', discard: discardBody, anyMember: true },
-    );
-    return outcome.type === 'failed' ? null : outcome.answer;
+    const maps = [map, this.newestMap(map), this.#router.former() ?? map];
+    const groups = new Map(maps.map((one) => groupOfKey(one, asked.key)).map((one) => [one.groupId, one]));
+    for (const group of groups.values()) {
+      const outcome = await this.#caller.call(
+        group,
+        READ_DEADLINE_MS,
+        (member, to, header) => member.lookup({ to, header, ...query }),
+        { lane: 'large any', discard: discardBody, anyMember: true },
+      );
+      if (outcome.type === 'answered' && outcome.answer.body instanceof ReadableStream) return outcome.answer;
+    }
+    return null;
   }
 
   /** Has the primary that gave `token` answer the lookup once that fetch has ended. Never rejects. */
@@ -265,13 +343,15 @@ export class ShardClient {
     for (const other of this.#held) if (own.askedAt - other.askedAt > deadlineMs) this.#held.delete(other);
     if (this.#held.size >= HELD_LOOKUPS_MAX) return { type: 'not-held' };
     this.#held.add(own);
-    const group = groupOfKey(map, asked.key);
-    const need = atLeast(needOf(wish, group.groupId), this.#purges.lastIn(group.groupId));
+    const newest = this.newestMap(map);
+    const group = groupOfKey(newest, asked.key);
+    const need = this.#lookupNeed(newest, group, wish);
+    const query = { ...asked, seenT: seenIn(group, map, asked), ...promiseOf(need), token };
     const answer = await this.#caller.callHeld(
       group,
       primaryOf(token.view, group.members.length),
       deadlineMs,
-      (member, to, header) => member.awaitFill({ to, header, ...asked, ...promiseOf(need), token }),
+      (member, to, header) => member.awaitFill({ to, header, ...query }),
     );
     this.#held.delete(own);
     const isHeld = answer?.type === 'decision' || answer?.type === 'ended' || answer?.type === 'fetching';
@@ -289,25 +369,44 @@ export class ShardClient {
     command: UnstagedCommand,
     isStored = false,
   ): Promise<WriteOutcome | ShardFailure> {
+    const staged = await stageable(command);
+    const id = reqId === '' ? this.#newRequestId() : reqId;
+    let isSplit = false;
+    const outcome = await this.#router.routed<WriteOutcome>(map, writeDeadlineMs(staged.chunks), (leg) => {
+      isSplit = leg.map !== map && isSplitIn(leg.map, key, staged);
+      return isSplit ? Promise.resolve(SPLIT) : this.#send(leg, key, id, staged, isStored);
+    });
+    if (outcome.type !== 'failed') return outcome;
+    const { maybeDone, detail } = outcome;
+    return { type: maybeDone ? 'outcome-unknown' : 'unavailable', detail, ...(isSplit ? { isSplit } : {}) };
+  }
+
+  /** One leg of a write, for a caller that routes by itself. */
+  async writeLeg(
+    leg: Leg,
+    key: string,
+    reqId: string,
+    command: UnstagedCommand,
+  ): Promise<WriteOutcome | CallFailed> {
+    return this.#send(leg, key, reqId, await stageable(command), false);
+  }
+
+  async #send(
+    { map, leftMs }: Leg,
+    key: string,
+    reqId: string,
+    { logged: command, chunks }: Staged,
+    isStored: boolean,
+  ): Promise<WriteOutcome | CallFailed> {
     const group = groupOfKey(map, key);
-    const { logged, chunks } = await stageable(command);
-    const deadlineAt = this.#now() + writeDeadlineMs(chunks);
-    const leftMs = () => deadlineAt - this.#now();
-    const op = {
-      type: 'command',
-      reqId: reqId === '' ? this.#newRequestId() : reqId,
-      command: logged,
-    } as const;
+    const op = { type: 'command', reqId, command } as const;
     const lane = command.type === 'fill' ? 'fill' : 'other';
     if (lane === 'fill' && this.#caller.region !== null) this.#filledAt.set(key, this.#now());
     const outcome = await sendStaged<Answered<CommonOutcome>>(
       { caller: this.#caller, group, chunks, leftMs, isStored },
       () => this.#caller.ask(group, leftMs(), op, { lane, read: orChunksMissing }),
     );
-    if (outcome.type === 'failed') {
-      const { maybeDone, detail } = outcome;
-      return { type: maybeDone ? 'outcome-unknown' : 'unavailable', detail };
-    }
+    if (outcome.type === 'failed') return outcome;
     const { answer } = outcome;
     if (answer.type !== 'result') throw new Error(`Unexpected answer "${answer.type}" to a write`);
     if (command.type === 'purge' || (command.type === 'fill' && command.purges)) {
@@ -317,22 +416,23 @@ export class ShardClient {
   }
 
   async kvRead(
-    map: ShardMap,
+    given: ShardMap,
     key: string,
     wish: ReadWish,
     withBody: boolean,
   ): Promise<KvRead | ShardFailure> {
-    const group = groupOfKey(map, key);
-    const need = needOf(wish, group.groupId);
-    const anyMember = need.level !== 'linearizable';
-    const outcome = await this.#askOrCall(
-      group,
-      READ_DEADLINE_MS,
-      { type: 'read', key, need, withBody },
-      (member, to, header): Promise<KvReadAnswer> =>
-        member.kvRead({ to, header, key, need, withBody, acceptsStream: true }),
-      { discard: discardBody, anyMember },
-    );
+    const outcome = await this.#router.routed(given, READ_DEADLINE_MS, ({ map, deadlineMs, turn }) => {
+      const group = groupOfKey(map, key);
+      const need = needOf(wishUnder(wish, map), group.groupId);
+      return this.#askOrCall(
+        group,
+        deadlineMs,
+        { type: 'read', key, need, withBody },
+        (member, to, header): Promise<KvReadAnswer> =>
+          member.kvRead({ to, header, key, need, withBody, acceptsStream: true }),
+        { discard: discardBody, anyMember: need.level !== 'linearizable', turn },
+      );
+    });
     if (outcome.type === 'failed') return unavailable(outcome.detail);
     const { answer } = outcome;
     if (answer.type === 'found' || answer.type === 'absent') return answer;
@@ -341,21 +441,21 @@ export class ShardClient {
 
   /** Makes one call for each shard concerned. Each operation succeeds or fails by itself. */
   kvBatch(map: ShardMap, ops: readonly KvOp[], wish: ReadWish): Promise<KvBatch> {
-    return kvBatch({ caller: this.#caller, now: this.#now }, map, ops, wish);
+    return kvBatch(this.#kvParts, map, ops, wish);
   }
 
   /** Names in order, from every shard that may hold pairs. Complete up to `upTo`; null = to the end. */
   kvPage(map: ShardMap, page: PageWish, wish: ReadWish): Promise<KvPage | ShardFailure> {
-    return kvPage(this.#caller, map, page, wish);
+    return kvPage(this.#kvParts, map, page, wish);
   }
 
-  newestPlaces(groups: readonly ShardGroup[]): ReturnType<typeof newestPlaces> {
-    return newestPlaces(this.#caller, groups);
+  newestPlaces(map: ShardMap, groups: readonly ShardGroup[]): ReturnType<typeof newestPlaces> {
+    return newestPlaces(this.#kvParts, map, groups);
   }
 
   /** Namespaces or groups in order, from every shard that may hold pairs. */
   kvNames(map: ShardMap, wanted: NamesWanted): Promise<KvNames | ShardFailure> {
-    return kvNames(this.#caller, map, wanted);
+    return kvNames(this.#kvParts, map, wanted);
   }
 
   /** Totals over every shard that may hold pairs. */
@@ -364,7 +464,7 @@ export class ShardClient {
     pairs: FoldedPairs,
     wish: ReadWish,
   ): Promise<KvTotals | ShardFailure | ReducerFailed> {
-    return kvTotals(this.#caller, map, pairs, wish);
+    return kvTotals(this.#kvParts, map, pairs, wish);
   }
 
   /** The next lines of an export. */
@@ -387,7 +487,7 @@ export class ShardClient {
    * one for each of a thousand fetches would leave the shard no time for their fills. Never rejects.
    */
   async renew(map: ShardMap, key: string, token: FillToken): Promise<void> {
-    const group = groupOfKey(map, key);
+    const group = groupOfKey(this.newestMap(map), key);
     const open = this.#renewals.get(group.groupId);
     // A batch that is older has lost the request that was to send it.
     if (open && open.more.length < RENEWALS_MAX && this.#now() - open.openedAt < RELEASE_DEADLINE_MS) {
@@ -407,7 +507,7 @@ export class ShardClient {
   /** Gives a lease back. If this fails, the lease expires. */
   async release(map: ShardMap, key: string, token: FillToken): Promise<void> {
     await this.#caller.call(
-      groupOfKey(map, key),
+      groupOfKey(this.newestMap(map), key),
       RELEASE_DEADLINE_MS,
       async (member, to) => {
         await member.release(to, key, token);
@@ -456,6 +556,20 @@ async function statusOf(caller: ShardCaller, group: ShardGroup): Promise<ShardSt
   );
   return { ...described, members };
 }
+
+/** `seenT` is a time of the key's group in the caller's map, and means nothing to another group. */
+function seenIn(group: ShardGroup, map: ShardMap, { key, seenT }: Pick<LookupWish, 'key' | 'seenT'>) {
+  if (!seenT || map.groups[group.shard] === group) return seenT;
+  return groupOfKey(map, key).groupId === group.groupId ? seenT : 0;
+}
+
+function isSplitIn(map: ShardMap, key: string, { logged }: Staged): boolean {
+  if (logged.type !== 'atomic') return false;
+  const shard = shardOfKey(map, key);
+  return logged.writes.some((write) => shardOfKey(map, write.key) !== shard);
+}
+
+const SPLIT = { type: 'failed', maybeDone: false, detail: 'the keys have moved to several shards' } as const;
 
 function unavailable(detail: string): ShardFailure {
   return { type: 'unavailable', detail };

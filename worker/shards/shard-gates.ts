@@ -37,6 +37,8 @@ export interface CallFailed {
   readonly type: 'failed';
   readonly maybeDone: boolean;
   readonly isShed?: boolean;
+  /** The group does not serve the keys: not yet, not now, or no longer. */
+  readonly isMoved?: boolean | undefined;
   readonly detail: string;
 }
 
@@ -93,7 +95,8 @@ export class ShardGates {
     }
     const isAdmitted = ticket.state === 'admitted';
     const outcome = isAdmitted ? await run({ gate, ticket }) : refusal(shard, ticket);
-    const leave = () => gate.leave(ticket, outcome.type === 'failed' && !outcome.isShed, now());
+    const hasFailed = outcome.type === 'failed' && !outcome.isShed && !outcome.isMoved;
+    const leave = () => gate.leave(ticket, hasFailed, now());
     const stream = outcome.type === 'failed' ? null : streamOf(outcome);
     if (stream !== null) waitUntil(transferred(stream).then(leave));
     else if (isAdmitted) leave();

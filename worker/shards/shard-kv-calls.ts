@@ -2,6 +2,7 @@
 // shards that may hold pairs.
 
 import type { Bookmark } from '../../core/replication/client/bookmark.ts';
+import { wishUnder } from '../../core/replication/client/bookmark-epoch.ts';
 import { atLeast, needOf, type ReadWish } from '../../core/replication/client/read-level.ts';
 import type { PageEntry, PageWish } from '../../core/replication/state/client-requests.ts';
 import type { PairWrite } from '../../core/replication/state/commands.ts';
@@ -19,6 +20,7 @@ import type {
   KvReadAnswer,
 } from '../../durable-objects/interfaces/shard-replica.ts';
 import { groupOfKey } from './group-of-key.ts';
+import { failureAmong, type Leg, type Router } from './router.ts';
 import type { CallOutcome, ShardCaller, ShardFailure } from './shard-call.ts';
 import {
   type Chunk,
@@ -29,9 +31,9 @@ import {
   writeDeadlineMs,
 } from './staging.ts';
 
-interface KvCallParts {
+export interface KvCallParts {
   readonly caller: ShardCaller;
-  now(): number;
+  readonly router: Router;
 }
 
 export type KvOp =
@@ -44,9 +46,11 @@ export type KvOp =
       readonly command: Extract<UnstagedCommand, { type: PairWrite['type'] }>;
     };
 
+export type KvOutcome = (BatchOutcome & { readonly groupId: string }) | ShardFailure;
+
 export interface KvBatch {
   /** One for each operation, in order. */
-  readonly outcomes: readonly (BatchOutcome | ShardFailure)[];
+  readonly outcomes: readonly KvOutcome[];
   readonly bookmarks: Readonly<Record<string, Viewstamp>>;
 }
 
@@ -59,48 +63,68 @@ export interface KvPage {
 
 const READ_DEADLINE_MS = 5_000;
 
+interface PendingOp {
+  readonly op: BatchOp;
+  readonly chunks: readonly Chunk[];
+  readonly place: number;
+  /** An earlier leg may have carried it out. */
+  maybeDone: boolean;
+}
+
+/** Only the operations of groups that answered `moved` are routed again. Those of one key stay together, in their order. */
 export async function kvBatch(
-  parts: KvCallParts,
+  { caller, router }: KvCallParts,
   map: ShardMap,
   ops: readonly KvOp[],
   wish: ReadWish,
 ): Promise<KvBatch> {
-  const places = new Map<ShardGroup, number[]>();
-  ops.forEach((op, place) => {
-    const group = groupOfKey(map, op.type === 'read' ? op.key : op.command.key);
-    places.set(group, [...(places.get(group) ?? []), place]);
-  });
-  const outcomes: (BatchOutcome | ShardFailure)[] = [];
+  let pending = await Promise.all(ops.map(stagedOp));
+  const outcomes: KvOutcome[] = [];
   const bookmarks: Record<string, Viewstamp> = {};
-  await Promise.all(
-    [...places].map(async ([group, own]) => {
-      const asked = own.flatMap((place) => ops[place] ?? []);
-      const answered = await batchOfShard(parts, group, asked, wish);
-      if (answered.type === 'answered') bookmarks[answered.answer.groupId] = answered.answer.bookmark;
-      own.forEach((place, i) => {
-        outcomes[place] = outcomeOf(answered, asked[i], i);
-      });
-    }),
-  );
+  const deadlineMs = writeDeadlineMs(pending.flatMap(({ chunks }) => chunks));
+  await router.routed(map, deadlineMs, async (leg) => {
+    const moved = await Promise.all(
+      [...byGroup(leg.map, pending)].map(async ([group, own]) => {
+        const answered = await batchOfShard(caller, leg, group, own, wish);
+        if (answered.type === 'answered') bookmarks[answered.answer.groupId] = answered.answer.bookmark;
+        for (const [i, one] of own.entries()) {
+          one.maybeDone ||= answered.maybeDone && one.op.type === 'write';
+          outcomes[one.place] = outcomeOf(answered, one, i);
+        }
+        return answered.type === 'failed' && answered.isMoved ? [{ answered, own }] : [];
+      }),
+    );
+    pending = moved.flat().flatMap(({ own }) => own);
+    return moved.flat()[0]?.answered ?? { type: 'done' };
+  });
   return { outcomes, bookmarks };
+}
+
+function byGroup(map: ShardMap, ops: readonly PendingOp[]): Map<ShardGroup, PendingOp[]> {
+  const groups = new Map<ShardGroup, PendingOp[]>();
+  for (const one of ops) {
+    const group = groupOfKey(map, one.op.type === 'read' ? one.op.key : one.op.command.key);
+    const own = groups.get(group);
+    if (own === undefined) groups.set(group, [one]);
+    else own.push(one);
+  }
+  return groups;
 }
 
 type ShardBatch = CallOutcome<BatchAnswer>;
 
-async function batchOfShard(
-  { caller, now }: KvCallParts,
+function batchOfShard(
+  caller: ShardCaller,
+  { map, leftMs, turn }: Leg,
   group: ShardGroup,
-  ops: readonly KvOp[],
+  staged: readonly PendingOp[],
   wish: ReadWish,
 ): Promise<ShardBatch> {
-  const staged = await Promise.all(ops.map(stagedOp));
   const chunks = staged.flatMap((op) => op.chunks);
-  const hasWrites = ops.some(({ type }) => type === 'write');
-  const deadlineAt = now() + (hasWrites ? writeDeadlineMs(chunks) : READ_DEADLINE_MS);
-  const need = needOf(wish, group.groupId);
-  const leftMs = () => deadlineAt - now();
+  const need = needOf(wishUnder(wish, map), group.groupId);
   const asked = { need, ops: staged.map(({ op }) => op) };
-  const protocol = protocolOfCommands(asked.ops.flatMap((op) => (op.type === 'write' ? [op.command] : [])));
+  const commands = asked.ops.flatMap((op) => (op.type === 'write' ? [op.command] : []));
+  const protocol = protocolOfCommands(commands);
   return sendStaged<BatchAnswer>({ caller, group, chunks, leftMs }, () =>
     caller.call(
       group,
@@ -108,25 +132,26 @@ async function batchOfShard(
       async (member, to, header) =>
         orChunksMissing<BatchAnswer>(await member.kvBatch({ to, header: { ...header, protocol }, ...asked })),
       // Writes go to the primary, and the reads of the same batch go with them.
-      { anyMember: !hasWrites && need.level !== 'linearizable', isTypical: false },
+      { anyMember: commands.length === 0 && need.level !== 'linearizable', isTypical: false, turn },
     ),
   );
 }
 
-async function stagedOp(op: KvOp): Promise<{ readonly op: BatchOp; readonly chunks: readonly Chunk[] }> {
-  if (op.type === 'read') return { op, chunks: [] };
+async function stagedOp(op: KvOp, place: number): Promise<PendingOp> {
+  if (op.type === 'read') return { op, chunks: [], place, maybeDone: false };
   const { logged, chunks } = await stageable(op.command);
-  return { op: { ...op, command: logged as Extract<BatchOp, { type: 'write' }>['command'] }, chunks };
+  const command = logged as Extract<BatchOp, { type: 'write' }>['command'];
+  return { op: { ...op, command }, chunks, place, maybeDone: false };
 }
 
-function outcomeOf(answered: ShardBatch, op: KvOp | undefined, place: number): BatchOutcome | ShardFailure {
+function outcomeOf(answered: ShardBatch, { maybeDone }: PendingOp, place: number): KvOutcome {
   if (answered.type === 'failed') {
-    const maybeDone = answered.maybeDone && op?.type === 'write';
     return { type: maybeDone ? 'outcome-unknown' : 'unavailable', detail: answered.detail };
   }
-  const outcome = answered.answer.outcomes[place];
+  const { outcomes, groupId } = answered.answer;
+  const outcome = outcomes[place];
   if (outcome === undefined) throw new Error('A shard answered a batch with fewer results than operations');
-  return outcome;
+  return { ...outcome, groupId };
 }
 
 /** The shards that may hold pairs of a namespace, or of a group in it (`kvRoom`), which lies in one. */
@@ -137,21 +162,24 @@ export function holdersOf(map: ShardMap, room: string): readonly ShardGroup[] {
 
 /** Where each group's log is, with every write that was confirmed before. It reads a key that no pair has. */
 export async function newestPlaces(
-  caller: ShardCaller,
+  { caller, router }: KvCallParts,
+  map: ShardMap,
   groups: readonly ShardGroup[],
 ): Promise<{ readonly type: 'places'; readonly bookmarks: Bookmark } | ShardFailure> {
   const read = { key: '', need: { level: 'linearizable' }, withBody: false } as const;
   const reads = await Promise.all(
     groups.map((group) =>
-      caller.call(
-        group,
-        READ_DEADLINE_MS,
-        (member, to, header): Promise<KvReadAnswer> => member.kvRead({ to, header, ...read }),
-        { anyMember: false, isTypical: false },
+      router.whileMapped(map, group, READ_DEADLINE_MS, ({ deadlineMs }) =>
+        caller.call(
+          group,
+          deadlineMs,
+          (member, to, header): Promise<KvReadAnswer> => member.kvRead({ to, header, ...read }),
+          { anyMember: false, isTypical: false },
+        ),
       ),
     ),
   );
-  const failed = reads.find((outcome) => outcome.type === 'failed');
+  const failed = reads.find((outcome) => outcome.type !== 'answered');
   if (failed !== undefined) return { type: 'unavailable', detail: failed.detail };
   const answers = reads.flatMap((outcome) => (outcome.type === 'answered' ? [outcome.answer] : []));
   return {
@@ -160,27 +188,32 @@ export async function newestPlaces(
   };
 }
 
+/** All parts of a page come from the groups of one map. */
 export async function kvPage(
-  caller: ShardCaller,
-  map: ShardMap,
+  { caller, router }: KvCallParts,
+  given: ShardMap,
   page: PageWish,
   wish: ReadWish,
 ): Promise<KvPage | ShardFailure> {
-  const pages = await Promise.all(
-    holdersOf(map, page.namespace).map((group) => {
-      // A watch may begin at the page's bookmark, or at that of an earlier page.
-      const need = atLeast(needOf(wish, group.groupId), wish.bookmark[group.groupId] ?? null);
-      return caller.call(
-        group,
-        READ_DEADLINE_MS,
-        (member, to, header): Promise<KvPageAnswer> => member.kvPage({ to, header, need, ...page }),
-        { anyMember: need.level !== 'linearizable', isTypical: false },
-      );
-    }),
-  );
-  const answers = pages.flatMap((outcome) => (outcome.type === 'answered' ? [outcome.answer] : []));
-  const failed = pages.find((outcome) => outcome.type === 'failed');
-  if (failed !== undefined) return { type: 'unavailable', detail: failed.detail };
-  const bookmarks = Object.fromEntries(answers.map(({ groupId, bookmark }) => [groupId, bookmark]));
-  return { type: 'page', ...mergePages(answers, page.limit), bookmarks };
+  const outcome = await router.routed<KvPage>(given, READ_DEADLINE_MS, async ({ map, deadlineMs, turn }) => {
+    const pages = await Promise.all(
+      holdersOf(map, page.namespace).map((group) => {
+        // A watch may begin at the page's bookmark, or at that of an earlier page.
+        const need = atLeast(
+          needOf(wishUnder(wish, map), group.groupId),
+          wish.bookmark[group.groupId] ?? null,
+        );
+        return caller.call(
+          group,
+          deadlineMs,
+          (member, to, header): Promise<KvPageAnswer> => member.kvPage({ to, header, need, ...page }),
+          { anyMember: need.level !== 'linearizable', isTypical: false, turn },
+        );
+      }),
+    );
+    const answers = pages.flatMap((one) => (one.type === 'answered' ? [one.answer] : []));
+    const bookmarks = Object.fromEntries(answers.map(({ groupId, bookmark }) => [groupId, bookmark]));
+    return failureAmong(pages) ?? { type: 'page', ...mergePages(answers, page.limit), bookmarks };
+  });
+  return outcome.type === 'failed' ? { type: 'unavailable', detail: outcome.detail } : outcome;
 }

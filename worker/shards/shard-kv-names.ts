@@ -4,7 +4,10 @@ import { mayHold } from '../../core/sharding/key-owners.ts';
 import { mergePages, type Page } from '../../core/sharding/merge-pages.ts';
 import type { ShardGroup, ShardMap } from '../../durable-objects/interfaces/directory.ts';
 import type { KvNamesAnswer } from '../../durable-objects/interfaces/shard-replica.ts';
+import { failureAmong, type Leg } from './router.ts';
 import type { ShardCaller, ShardFailure } from './shard-call.ts';
+import type { CallFailed } from './shard-gates.ts';
+import type { KvCallParts } from './shard-kv-calls.ts';
 
 export type NamesWanted = Omit<NamesWish, 'resumeAt'>;
 export type KvNames = { readonly type: 'names' } & Page<{ readonly name: string }>;
@@ -12,14 +15,25 @@ export type KvNames = { readonly type: 'names' } & Page<{ readonly name: string 
 const READ_DEADLINE_MS = 5_000;
 
 export async function kvNames(
-  caller: ShardCaller,
+  { caller, router }: KvCallParts,
   map: ShardMap,
   wanted: NamesWanted,
 ): Promise<KvNames | ShardFailure> {
+  const outcome = await router.routed<KvNames>(map, READ_DEADLINE_MS, (leg) =>
+    namesOfMap(caller, leg, wanted),
+  );
+  return outcome.type === 'failed' ? { type: 'unavailable', detail: outcome.detail } : outcome;
+}
+
+async function namesOfMap(
+  caller: ShardCaller,
+  { map }: Leg,
+  wanted: NamesWanted,
+): Promise<KvNames | CallFailed> {
   const holders = map.groups.filter((group) => mayHold(group, 'pairs'));
   const outcomes = await Promise.all(holders.map((group) => namesOfShard(caller, group, wanted)));
   const pages = outcomes.filter((outcome) => outcome.type === 'names');
-  const failure = outcomes.find((outcome) => outcome.type !== 'names');
+  const failure = failureAmong(outcomes);
   if (failure !== undefined) return failure;
   const seen = new Set<string>();
   const distinct = pages.map(({ entries, upTo }) => ({
@@ -33,7 +47,7 @@ async function namesOfShard(
   caller: ShardCaller,
   group: ShardGroup,
   wanted: NamesWanted,
-): Promise<KvNames | ShardFailure> {
+): Promise<KvNames | CallFailed> {
   for (let resumeAt: string | null = null; ; ) {
     const wish: NamesWish = { ...wanted, resumeAt };
     const outcome = await caller.call(
@@ -43,7 +57,7 @@ async function namesOfShard(
         member.kvNames({ to, header, need: { level: 'linearizable' }, ...wish }),
       { isTypical: false },
     );
-    if (outcome.type === 'failed') return { type: 'unavailable', detail: outcome.detail };
+    if (outcome.type === 'failed') return outcome;
     const { names, upTo } = outcome.answer;
     ({ resumeAt } = outcome.answer);
     if (resumeAt === null) return { type: 'names', entries: names.map((name) => ({ name })), upTo };

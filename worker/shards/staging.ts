@@ -10,6 +10,7 @@ import { CHUNK_BYTES } from '../../core/replication/state/sizes.ts';
 import type { ShardGroup } from '../../durable-objects/interfaces/directory.ts';
 import type { MemberRefusal } from '../../durable-objects/interfaces/shard-replica.ts';
 import type { CallOutcome, ShardCaller } from './shard-call.ts';
+import type { CallFailed } from './shard-gates.ts';
 
 export type UnstagedCommand =
   | Unstaged<Extract<Command, { type: 'put' }>, Uint8Array>
@@ -40,9 +41,12 @@ export function writeDeadlineMs(chunks: readonly Chunk[]): number {
 }
 
 /** The command as it will be logged, and the chunks that it names. */
-export async function stageable(
-  command: UnstagedCommand,
-): Promise<{ logged: Command; chunks: readonly Chunk[] }> {
+export interface Staged {
+  readonly logged: Command;
+  readonly chunks: readonly Chunk[];
+}
+
+export async function stageable(command: UnstagedCommand): Promise<Staged> {
   if (command.type !== 'put' && command.type !== 'fill') return { logged: command, chunks: [] };
   const { meta, body, ...rest } = command;
   const segments = body instanceof Uint8Array ? [body] : body;
@@ -113,7 +117,7 @@ export async function sendStaged<A extends { readonly type: string }>(
   let maybeDone = false;
   for (let staging = isStored ? 0 : 1; staging <= STAGINGS_MAX; staging++) {
     const missing = staging === 0 ? null : await stage(caller, group, chunks, leftMs);
-    if (missing !== null) return { type: 'failed', maybeDone, detail: missing };
+    if (missing !== null) return { ...missing, maybeDone };
     const outcome = await send();
     maybeDone ||= outcome.maybeDone;
     if (outcome.type === 'failed') return { ...outcome, maybeDone };
@@ -129,7 +133,7 @@ async function stage(
   group: ShardGroup,
   chunks: readonly Chunk[],
   leftMs: () => number,
-): Promise<string | null> {
+): Promise<CallFailed | null> {
   for (let first = 0; first < chunks.length; first += CHUNKS_AT_ONCE) {
     const calls = chunks.slice(first, first + CHUNKS_AT_ONCE).map(({ hash, segments }) =>
       caller.call(
@@ -142,7 +146,7 @@ async function stage(
       ),
     );
     for (const outcome of await Promise.all(calls)) {
-      if (outcome.type === 'failed') return outcome.detail;
+      if (outcome.type === 'failed') return outcome;
     }
   }
   return null;

@@ -1,5 +1,6 @@
 // The Directory's map: which groups there are, who their members are, and which slots they own.
 import type { LoggedPurge } from '../../purging/only-copy.ts';
+import type { FormerBound } from '../../purging/plan-purge.ts';
 import type { Holder, SlotOwners } from '../../sharding/key-owners.ts';
 
 export interface ShardMember {
@@ -29,5 +30,6 @@ export interface ShardMap extends SlotOwners {
   readonly epoch: number;
   /** The epoch in which a job last gave slots to other groups; absent if none has. */
   readonly ownersSince?: number;
+  readonly formerBound?: FormerBound;
   readonly groups: readonly ShardGroup[];
 }

@@ -12,6 +12,7 @@ import { type Question, WAIT_LIMITS, WaitForFlight } from '../../../core/cache/f
 import { asksForPart, withoutRange } from '../../../core/cache/storing/whole-of-part.ts';
 import { type Fields, fieldValue } from '../../../core/http/fields.ts';
 import { type Bookmark, decodeBookmark, mergeBookmarks } from '../../../core/replication/client/bookmark.ts';
+import { bookmarkUnder } from '../../../core/replication/client/bookmark-epoch.ts';
 import { allowsCopies, type Consistency } from '../../../core/replication/client/read-level.ts';
 import { fetchIdOf } from '../../../core/replication/state/commands.ts';
 import { keyInPool, keyOfDiverted } from '../../isolate/uncacheable-keys.ts';
@@ -248,7 +249,8 @@ async function lookUpOnce(
 /** Adds a group's place to the bookmark of the client's session. */
 function see(visit: Visit, { groupId, bookmark }: Confirmation): void {
   if (visit.route.cache.consistency !== 'session') return;
-  visit.session = mergeBookmarks(sessionOf(visit), { [groupId]: bookmark });
+  const map = visit.edge.shards.newestMap(visit.snapshot.shardMap);
+  visit.session = bookmarkUnder(mergeBookmarks(sessionOf(visit), { [groupId]: bookmark }), map);
 }
 
 /** A request with cache directives asks the shard first whether there is a fetch to wait for. */

@@ -11,6 +11,8 @@ import { marksOfScopes } from '../../../core/purging/plan-purge.ts';
 import type { Edge } from '../../isolate/edge.ts';
 import { forgetCopies, type PurgedHere } from '../../processes/other-edges.ts';
 import { sleep, within } from '../../runtime/waiting.ts';
+import type { ShardFailure } from '../../shards/shard-call.ts';
+import type { WriteOutcome } from '../../shards/shard-client.ts';
 import type { UnstagedCommand } from '../../shards/staging.ts';
 import type { Answered } from '../attempts/make-attempt.ts';
 import type { Visit } from '../request/visit.ts';
@@ -63,7 +65,7 @@ async function purge(
     const outcome = await edge.shards.write(snapshot.shardMap, key, edge.newRequestId(), command);
     if (outcome.type === 'result' && outcome.result.type === 'filled') isStored = true;
     if (outcome.type === 'result') unconfirmed.delete(key);
-    await forgetCopies(edge, { keys: [key], seen: lastPurgeOf(visit, key) });
+    await forgetCopies(edge, { keys: [key], ...placeOf(visit, outcome) });
     return outcome.type === 'result';
   });
   // Tagged responses may be in every shard, so the coordinator purges them.
@@ -109,22 +111,22 @@ async function sendPending(edge: Edge): Promise<void> {
 async function purgeBatch(edge: Edge, batch: InvalidationBatch): Promise<boolean | null> {
   const nothingElse = { prefixes: [], all: false, namespaces: [], soft: false };
   try {
-    const { type, bookmarks } = await edge
+    const { type, bookmarks, ownersSince } = await edge
       .purgeCoordinator()
       .purge({ ...batch, by: 'origin', ...nothingElse });
     const seen = Object.entries(bookmarks);
     for (const [groupId, viewstamp] of seen) edge.shards.sawPurge(groupId, viewstamp);
-    if (type === 'done') await forgetCopies(edge, { keys: batch.keys, marks: marksOfScopes(batch), seen });
+    if (type === 'done')
+      await forgetCopies(edge, { keys: batch.keys, marks: marksOfScopes(batch), seen, ownersSince });
     return type === 'done';
   } catch {
     return null;
   }
 }
 
-function lastPurgeOf({ edge, snapshot }: Visit, key: string): PurgedHere['seen'] {
-  const { groupId } = edge.shards.groupOf(snapshot.shardMap, key);
-  const last = edge.shards.lastPurgeIn(groupId);
-  return last === null ? [] : [[groupId, last]];
+function placeOf({ edge, snapshot }: Visit, outcome: WriteOutcome | ShardFailure): Omit<PurgedHere, 'keys'> {
+  const { ownersSince } = edge.shards.newestMap(snapshot.shardMap);
+  return { seen: outcome.type === 'result' ? [[outcome.groupId, outcome.bookmark]] : [], ownersSince };
 }
 
 function keysOf({ snapshot }: Visit, url: string): readonly string[] {

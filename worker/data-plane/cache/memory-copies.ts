@@ -54,7 +54,10 @@ async function renew(
   { key, policy }: KeyedLookup,
   groupId: string,
 ): Promise<void> {
-  const hasBackups = edge.shards.groupOf(snapshot.shardMap, key).members.length > 1;
+  const group = edge.shards.groupOf(snapshot.shardMap, key);
+  // The key has moved, so its copy ends, and its lookup would tell nothing about the others.
+  if (group.groupId !== groupId) return;
+  const hasBackups = group.members.length > 1;
   for (const level of hasBackups ? (['bounded', 'linearizable'] as const) : (['linearizable'] as const)) {
     const askedAt = edge.now();
     const lookup = await edge.shards.lookup(snapshot.shardMap, {

@@ -19,7 +19,7 @@ export async function takeCopy(visit: Visit, keyed: KeyedLookup): Promise<CacheH
   const askedAt = edge.now();
   const { groupId } = edge.shards.groupOf(snapshot.shardMap, key);
   // Without a recent contact no copy could be used, so none is looked for.
-  if (!edge.renewals.mayShare(groupId, askedAt)) return null;
+  if (!edge.renewals.mayShare(groupId, askedAt) || edge.shards.isBehindPurge(snapshot.shardMap)) return null;
   const copy = await edge.platformCache.find(key);
   const nowMs = edge.now();
   if (copy === null || copy.groupId !== groupId) return null;

@@ -2,10 +2,12 @@
 // the shards. Adapters check keys and sizes by their own limits. Failures are thrown as problems. It does without zod, so
 // that Workers that use the library do not load it.
 import { type Bookmark, encodeBookmark } from '../../../core/replication/client/bookmark.ts';
+import { epochIn } from '../../../core/replication/client/bookmark-epoch.ts';
 import type { Consistency, ReadWish } from '../../../core/replication/client/read-level.ts';
 import type { PageEntry } from '../../../core/replication/state/client-requests.ts';
+import type { Viewstamp } from '../../../core/replication/state/viewstamp.ts';
 import { kvEntryKey, kvRoom } from '../../../core/sharding/entry-key.ts';
-import type { ShardGroup, ShardMap } from '../../../durable-objects/interfaces/directory.ts';
+import type { ShardMap } from '../../../durable-objects/interfaces/directory.ts';
 import { shardMapOf } from '../../api/call-object.ts';
 import { Problem } from '../../api/problem.ts';
 import type { Session } from '../../api/session.ts';
@@ -32,13 +34,15 @@ import {
   repeatableId,
   type Write,
 } from './kv-writes.ts';
-import { PairWatch, type PairWatchParts } from './pair-watch.ts';
+import { endOfLogs, PairWatch, type PairWatchParts } from './pair-watch.ts';
 import { type ValueMemory, withValueMemory } from './value-memory.ts';
 
 /** A stream breaks if its replica restarts. Another replica can then serve the read. */
 const READS_MAX = 3;
 /** After many purges, pages of the shards may be empty. */
 const PAGE_ROUNDS_MAX = 8;
+/** How long a resumed watch waits for the map that its bookmark names. */
+const MAP_WAIT_MS = 1_500;
 
 export interface Caller {
   readonly edge: Edge;
@@ -83,7 +87,7 @@ export class KvStore {
   async open(key: string, withBody = true): Promise<Reading<Streamable>> {
     const found = await this.#shards.kvRead(await this.#map(), this.#entryKey(key), this.#wish, withBody);
     if (found.type !== 'found' && found.type !== 'absent') throw failureProblem(found);
-    this.#session?.saw(found.groupId, found.bookmark);
+    this.#sawGroup(found.groupId, found.bookmark);
     return readingOf(found);
   }
 
@@ -134,8 +138,7 @@ export class KvStore {
         return { type: 'write', reqId, aloneId, command: commandOf(this.#room, op) };
       }),
     );
-    const map = await this.#map();
-    const { outcomes, bookmarks } = await this.#shards.kvBatch(map, wanted, this.#wish);
+    const { outcomes, bookmarks } = await this.#shards.kvBatch(await this.#map(), wanted, this.#wish);
     this.#saw(bookmarks);
     const written = outcomes.filter((outcome) => outcome.type === 'result');
     if (written.length > 0 && written.every(({ isRepeat }) => isRepeat)) this.#session?.isReplay();
@@ -146,7 +149,7 @@ export class KvStore {
         case 'absent':
           return readingOf(outcome);
         case 'result':
-          return outcomeOf(outcome.result, key, this.#shards.groupOf(map, this.#entryKey(key)).groupId);
+          return outcomeOf(outcome.result, key, outcome.groupId);
         case 'too-much':
           return {
             type: 'failed',
@@ -241,17 +244,18 @@ export class KvStore {
     signal: AbortSignal,
     client: Pick<PairWatchParts, 'probesClient' | 'isAuthorized'>,
   ): Promise<PairWatch> {
-    const [shards, room, map] = [this.#shards, this.#room, await this.#map()];
-    const newestPlace = async (asked: readonly ShardGroup[]): Promise<Bookmark> => {
-      const places = await shards.newestPlaces(asked);
+    const [shards, room] = [this.#shards, this.#room];
+    const newestPlace: PairWatchParts['newestPlace'] = async (map, asked) => {
+      const places = await shards.newestPlaces(map, asked);
       if (places.type !== 'places') throw failureProblem(places);
       return places.bookmarks;
     };
-    const groups = holdersOf(map, room);
-    const since = known ?? (await newestPlace(groups));
-    for (const { groupId } of groups) if (since[groupId]) this.#session?.saw(groupId, since[groupId]);
-    const parts = { shards, groups, room, prefix, since, newestPlace, map: () => shardMapOf(this.#caller) };
-    const watch = new PairWatch({ ...parts, ...client, isResumed: known !== null });
+    const parts = { shards, room, prefix, newestPlace, map: () => shardMapOf(this.#caller), ...client };
+    const first = await shards.mapOfEpoch(await this.#map(), epochIn(known ?? {}), MAP_WAIT_MS);
+    const { map, since } = known === null ? await endOfLogs(parts, first) : { map: first, since: known };
+    for (const { groupId } of holdersOf(map, room))
+      if (since[groupId]) this.#sawGroup(groupId, since[groupId]);
+    const watch = new PairWatch({ ...parts, firstMap: map, since, isResumed: known !== null });
     signal.addEventListener('abort', () => watch.end());
     await watch.connect().catch((error) => {
       watch.end();
@@ -271,7 +275,7 @@ export class KvStore {
     const reqId = await this.#requestId(idKey, idempotencyKey);
     const outcome = await this.#shards.write(await this.#map(), this.#entryKey(key), reqId, command);
     if (outcome.type !== 'result') throw failureProblem(outcome);
-    this.#session?.saw(outcome.groupId, outcome.bookmark);
+    this.#sawGroup(outcome.groupId, outcome.bookmark);
     if (outcome.isRepeat) this.#session?.isReplay();
     return outcome;
   }
@@ -296,6 +300,12 @@ export class KvStore {
   }
 
   #saw(bookmark: Bookmark): void {
-    for (const [groupId, viewstamp] of Object.entries(bookmark)) this.#session?.saw(groupId, viewstamp);
+    for (const [groupId, viewstamp] of Object.entries(bookmark)) this.#sawGroup(groupId, viewstamp);
+  }
+
+  #sawGroup(groupId: string, viewstamp: Viewstamp): void {
+    this.#session?.saw(groupId, viewstamp);
+    // The call may have been routed again, by a newer map.
+    this.#session?.wentBy(this.#caller.edge.snapshots.peek()?.shardMap.ownersSince);
   }
 }

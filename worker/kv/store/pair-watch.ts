@@ -1,14 +1,16 @@
 // One client's watch, for as long as it listens. It is connected to all members of the shards, since any of them may be
 // the one that is alive, and asks each again when the client has taken what the last answer told. A connection that breaks
-// is opened again. When the shards are others than before, or the request has made as many calls as the platform allows,
-// the watch ends, and the client continues from its bookmark.
+// is opened again. When its groups have been replaced, the client gets one reset, and the watch goes on with the new ones.
+// When the request has made as many calls as the platform allows, the watch ends, and the client continues from its bookmark.
 import { type Bookmark, encodeBookmark } from '../../../core/replication/client/bookmark.ts';
+import { withEpoch } from '../../../core/replication/client/bookmark-epoch.ts';
 import { WatchProgress } from '../../../core/replication/watches/watch-progress.ts';
 import type { ShardGroup, ShardMap } from '../../../durable-objects/interfaces/directory.ts';
 import type { ToldPair, WatchAnswer, WatchQuestion } from '../../../durable-objects/interfaces/watch.ts';
 import { onDrain } from '../../runtime/drain.ts';
 import { sleep, within } from '../../runtime/waiting.ts';
 import type { ShardClient } from '../../shards/shard-client.ts';
+import { holdersOf } from '../../shards/shard-kv-calls.ts';
 
 /** Proxies cut connections that are silent for longer, some after 30 s. */
 const KEEP_ALIVE_MS = 15_000;
@@ -25,14 +27,14 @@ const REAUTHORIZE_MS = 2_000;
 
 export interface PairWatchParts {
   readonly shards: Pick<ShardClient, 'watch'>;
-  readonly groups: readonly ShardGroup[];
+  readonly firstMap: ShardMap;
   readonly room: string;
   readonly prefix: string;
   readonly since: Bookmark;
   /** `since` is the client's. */
   readonly isResumed?: boolean;
   /** The newest place of the groups, which shows every write that was confirmed before. */
-  newestPlace(groups: readonly ShardGroup[]): Promise<Bookmark>;
+  newestPlace(map: ShardMap, groups: readonly ShardGroup[]): Promise<Bookmark>;
   /** The newest map that this isolate knows. */
   map(): Promise<ShardMap>;
   /** The runtime does not report every disconnect, and a closed watch must not count against the shard's limit. */
@@ -47,13 +49,35 @@ interface Told {
   readonly answer: WatchAnswer;
 }
 
+/** Where the logs of a room's groups end, and the map that has these groups. Throws if one does not answer. */
+export async function endOfLogs(
+  parts: Pick<PairWatchParts, 'room' | 'newestPlace' | 'map'>,
+  map: ShardMap,
+): Promise<{ readonly map: ShardMap; readonly since: Bookmark }> {
+  const groups = holdersOf(map, parts.room);
+  try {
+    return { map, since: await parts.newestPlace(map, groups) };
+  } catch (error) {
+    const newest = await parts.map();
+    if (!isReplacedIn(newest, map, groups)) throw error;
+    return endOfLogs(parts, newest);
+  }
+}
+
+function isReplacedIn(newest: ShardMap, map: ShardMap, groups: readonly ShardGroup[]): boolean {
+  const ids = new Set(newest.groups.map(({ groupId }) => groupId));
+  return newest.epoch > map.epoch && groups.some(({ groupId }) => !ids.has(groupId));
+}
+
 export class PairWatch {
   readonly #parts: PairWatchParts;
+  #map: ShardMap;
+  #groups: readonly ShardGroup[];
   #progress: WatchProgress;
   readonly #sockets = new Map<WebSocket, ShardGroup>();
   /** Groups whose newest place is being read. */
   readonly #verifying = new Set<ShardGroup>();
-  /** Progress that turned out to be beyond the end of a log. */
+  /** Progress that turned out to be beyond the end of a log, or in groups that are gone. */
   #refuted: WatchProgress | null = null;
   /** A socket is asked again only after its answer was passed on, or after a reset. */
   readonly #told: Told[] = [];
@@ -64,17 +88,15 @@ export class PairWatch {
 
   constructor(parts: PairWatchParts) {
     this.#parts = parts;
+    this.#map = parts.firstMap;
+    this.#groups = holdersOf(parts.firstMap, parts.room);
     this.#progress = this.#from(parts.since);
   }
 
   /** Resolves once a member of each group is connected. Rejects if all members of one refuse. */
   async connect(): Promise<void> {
-    await Promise.all(
-      this.#parts.groups.map((group) =>
-        Promise.any(group.members.map((_, member) => this.#follow(group, member))),
-      ),
-    );
-    if (this.#parts.isResumed) for (const group of this.#parts.groups) void this.#verify(group);
+    await Promise.all(this.#groups.map((group) => this.#followAll(group)));
+    if (this.#parts.isResumed) for (const group of this.#groups) void this.#verify(group);
   }
 
   /** Writes events until the watch or the client ends. */
@@ -83,6 +105,8 @@ export class PairWatch {
     const write = (text: string) => writer.write(encoder.encode(text));
     const { isAuthorized, probesClient } = this.#parts;
     if (isAuthorized) void this.#endWhenRevoked(isAuthorized);
+    const silenceMs = probesClient ? PROBE_MS : KEEP_ALIVE_MS;
+    let silentMs = 0;
     try {
       await write(`retry: ${RETRY_MS}\n${this.#place()}\n`);
       while (!this.#isOver) {
@@ -95,10 +119,18 @@ export class PairWatch {
           const news = new Promise<true>((resolve) => {
             this.#wake = () => resolve(true);
           });
-          if ((await within(news, probesClient ? PROBE_MS : KEEP_ALIVE_MS)) === null) await write(':\n\n');
+          if ((await within(news, silenceMs)) !== null) continue;
+          await write(':\n\n');
+          silentMs += silenceMs;
+          if (silentMs < KEEP_ALIVE_MS) continue;
+          silentMs = 0;
+          // A group that was replaced is as silent as an idle one, if it could not close the sockets.
+          if (!probesClient && ++this.#connects >= CONNECTS_MAX) break;
+          void this.#isReplaced().catch(() => {});
           continue;
         }
         const { group, socket, answer } = told;
+        if (!this.#groups.includes(group)) continue;
         const news = this.#progress.take(group.groupId, answer);
         if (news !== null && isAuthorized && !(await isAuthorized())) break;
         if (news !== null) await write(answer.isReset ? await this.#reset() : this.#events(news));
@@ -126,6 +158,18 @@ export class PairWatch {
     this.end();
   }
 
+  /** If so, a reset follows. */
+  async #isReplaced(): Promise<boolean> {
+    if (!isReplacedIn(await this.#parts.map(), this.#map, this.#groups)) return false;
+    this.#refuted = this.#progress;
+    this.#wake();
+    return true;
+  }
+
+  #followAll(group: ShardGroup): Promise<void> {
+    return Promise.any(group.members.map((_, member) => this.#follow(group, member)));
+  }
+
   /** Connects, and then again whenever the connection breaks. Rejects only if the first attempt fails. */
   async #follow(group: ShardGroup, member: number): Promise<void> {
     try {
@@ -139,7 +183,7 @@ export class PairWatch {
   async #connectTo(group: ShardGroup, member: number): Promise<void> {
     this.#connects += 1;
     const socket = await this.#parts.shards.watch(group, member);
-    if (this.#isOver) {
+    if (!this.#follows(group)) {
       socket.close();
       return;
     }
@@ -158,15 +202,16 @@ export class PairWatch {
 
   async #again(group: ShardGroup, member: number, pauseMs: number): Promise<void> {
     await sleep(pauseMs);
-    if (this.#isOver) return;
+    if (!this.#follows(group)) return;
     try {
       const { groups } = await this.#parts.map();
-      const isSame = groups.some(({ groupId }) => groupId === group.groupId);
-      if (isSame && this.#connects < CONNECTS_MAX) {
-        await this.#connectTo(group, member);
-        void this.#verify(group);
-      } else this.end();
+      if (!groups.some(({ groupId }) => groupId === group.groupId) && (await this.#isReplaced())) return;
+      if (this.#connects >= CONNECTS_MAX) return this.end();
+      await this.#connectTo(group, member);
+      void this.#verify(group);
     } catch {
+      // A retired group refuses watchers. A read finds that out, and brings the new map.
+      if (pauseMs === RECONNECT_MS_MIN) void this.#verify(group);
       await this.#again(group, member, Math.min(2 * pauseMs, RECONNECT_MS_MAX));
     }
   }
@@ -178,21 +223,26 @@ export class PairWatch {
   async #verify(group: ShardGroup): Promise<void> {
     if (this.#verifying.has(group)) return;
     this.#verifying.add(group);
-    while (!this.#isOver) {
+    while (this.#follows(group)) {
       const progress = this.#progress;
       const { atLeast } = progress.question(group.groupId);
       this.#connects += 1;
-      const newest = await this.#parts.newestPlace([group]).catch(() => null);
+      const newest = await this.#parts.newestPlace(this.#map, [group]).catch(() => null);
       if (newest !== null) {
         if ((newest[group.groupId]?.op ?? 0) < atLeast && progress === this.#progress)
           this.#refuted = progress;
         this.#wake();
         break;
       }
+      if (await this.#isReplaced().catch(() => false)) break;
       if (this.#connects < CONNECTS_MAX) await sleep(RECONNECT_MS_MAX);
       else this.end();
     }
     this.#verifying.delete(group);
+  }
+
+  #follows(group: ShardGroup): boolean {
+    return !this.#isOver && this.#groups.includes(group);
   }
 
   #ask({ groupId }: ShardGroup, socket: WebSocket): void {
@@ -216,7 +266,13 @@ export class PairWatch {
   async #reset(): Promise<string> {
     for (;;) {
       try {
-        this.#progress = this.#from(await this.#parts.newestPlace(this.#parts.groups));
+        const newest = await this.#parts.map();
+        const { map, since } = await endOfLogs(
+          this.#parts,
+          newest.epoch > this.#map.epoch ? newest : this.#map,
+        );
+        this.#turnTo(map);
+        this.#progress = this.#from(since);
         // Open questions may name places that their members will never reach.
         for (const [socket, group] of this.#sockets) this.#ask(group, socket);
         return `${event('reset', {}) + this.#place()}\n`;
@@ -227,16 +283,30 @@ export class PairWatch {
     }
   }
 
+  /** Keeps the connections of the groups that stay. */
+  #turnTo(map: ShardMap): void {
+    const before = this.#groups;
+    this.#map = map;
+    this.#groups = holdersOf(map, this.#parts.room).map(
+      (group) => before.find(({ groupId }) => groupId === group.groupId) ?? group,
+    );
+    for (const [socket, group] of this.#sockets) {
+      if (!this.#groups.includes(group) && this.#sockets.delete(socket)) socket.close();
+    }
+    // Members that refuse are tried again.
+    for (const group of this.#groups) if (!before.includes(group)) this.#followAll(group).catch(() => {});
+  }
+
   #from(known: Bookmark): WatchProgress {
     return new WatchProgress(
-      this.#parts.groups.map(({ groupId }) => groupId),
+      this.#groups.map(({ groupId }) => groupId),
       known,
     );
   }
 
   #place(): string {
     const bookmark = this.#progress.bookmark();
-    return bookmark === null ? '' : `id: ${encodeBookmark(bookmark)}\n`;
+    return bookmark === null ? '' : `id: ${encodeBookmark(withEpoch(bookmark, this.#map.ownersSince))}\n`;
   }
 }
 

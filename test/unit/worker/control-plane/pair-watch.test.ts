@@ -33,7 +33,7 @@ const group = (groupId: string): ShardGroup =>
 
 function start({ groupId = 'g', probesClient = false, refuses = (_: number): boolean => false } = {}) {
   const members: Member[][] = [[], [], []];
-  let mapped = groupId;
+  let map = { epoch: 1, slots: [], groups: [group(groupId)] } as ShardMap;
   const watch = new PairWatch({
     shards: {
       async watch(_, member) {
@@ -43,13 +43,14 @@ function start({ groupId = 'g', probesClient = false, refuses = (_: number): boo
         return socket as unknown as WebSocket;
       },
     },
-    groups: [group(groupId)],
+    firstMap: map,
     probesClient,
     room: 'ns',
     prefix: 'k',
     since: { [groupId]: { view: 0, op: 5 } },
-    newestPlace: async () => ({ [groupId]: { view: 0, op: 70 } }),
-    map: async () => ({ groups: [group(mapped)] }) as unknown as ShardMap,
+    newestPlace: async (_, groups) =>
+      Object.fromEntries(groups.map((one) => [one.groupId, { view: 0, op: 70 }])),
+    map: async () => map,
   });
   const { readable, writable } = new TransformStream<Uint8Array, Uint8Array>();
   const reader = readable.getReader();
@@ -57,8 +58,8 @@ function start({ groupId = 'g', probesClient = false, refuses = (_: number): boo
     watch,
     members,
     member: (index: number) => members[index]?.at(-1) as Member,
-    remap: (to: string) => {
-      mapped = to;
+    remap: (...to: string[]) => {
+      map = { epoch: 9, ownersSince: 9, slots: [], groups: to.map(group) };
     },
     tell: () => watch.tell(writable.getWriter()),
     leave: () => reader.cancel(),
@@ -171,18 +172,34 @@ describe('a watch', () => {
     watch.end();
   });
 
-  it('ends when another group has taken the place of its own', async () => {
-    const { watch, member, tell, read, remap } = start();
-    await watch.connect();
-    tell();
-    await read();
-    remap('reborn');
-    member(0).break();
-    const end = read();
-    await vi.advanceTimersByTimeAsync(1_000);
-    expect(await end).toBeNull();
-    expect([member(1).isClosed, member(2).isClosed]).toEqual([true, true]);
-  });
+  it.each(['closes its sockets', 'stays silent'])(
+    'goes on with new groups after one reset, if its own %s',
+    async (how) => {
+      const { watch, members, member, tell, read, remap } = start();
+      await watch.connect();
+      tell();
+      await read();
+      const old = members.flat();
+      remap('h', 'i');
+      const told: (string | null)[] = [];
+      void (async () => {
+        while (told.at(-1) !== null) told.push(await read());
+      })();
+      if (how === 'closes its sockets') for (const socket of old) socket.break();
+      await vi.advanceTimersByTimeAsync(how === 'stays silent' ? 15_000 : 100);
+      const events = () => told.filter((text) => text !== ':\n\n');
+      expect(events()).toEqual(['event: reset\ndata: {}\nid: b1.h~0~1y.i~0~1y.map~0~9\n\n']);
+      old[0]?.tell(6);
+      member(1).tell(71);
+      await vi.advanceTimersByTimeAsync(60_000);
+      expect(events().slice(1)).toEqual([
+        'event: gone\ndata: {"key":"k71"}\nid: b1.h~0~1y.i~0~1z.map~0~9\n\n',
+      ]);
+      expect(members.map(({ length }) => length)).toEqual([3, 3, 3]);
+      expect(old.map(({ isClosed }) => isClosed)).toEqual(old.map(() => how === 'stays silent'));
+      watch.end();
+    },
+  );
 
   it('closes all connections when its client leaves, and opens none again', async () => {
     const { watch, members, member, tell, read, leave } = start();

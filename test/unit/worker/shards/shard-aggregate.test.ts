@@ -1,9 +1,11 @@
 // Totals from several shards, which are walked through call by call. There are totals of everything, or none.
 import { describe, expect, it } from 'vitest';
+import { seededRandom } from '../../../../core/random.ts';
 import { LINEARIZABLE } from '../../../../core/replication/client/read-level.ts';
 import { PairFold } from '../../../../core/sharding/fold-pairs.ts';
 import { targetSlotMap } from '../../../../core/sharding/slot-map.ts';
 import type { ShardGroup, ShardMap } from '../../../../durable-objects/interfaces/directory.ts';
+import { Router } from '../../../../worker/shards/router.ts';
 import { kvTotals } from '../../../../worker/shards/shard-aggregate.ts';
 import type { CallOutcome, ShardCaller } from '../../../../worker/shards/shard-call.ts';
 
@@ -46,7 +48,12 @@ function shards(answers: (group: ShardGroup, after: string | null) => boolean): 
 }
 
 const ask = (caller: Pick<ShardCaller, 'call'>) =>
-  kvTotals(caller, map, { namespace: 'ns', prefix: '', fold: FOLD }, LINEARIZABLE);
+  kvTotals(
+    { caller, router: new Router({ now: () => 0, random: seededRandom(1) }) },
+    map,
+    { namespace: 'ns', prefix: '', fold: FOLD },
+    LINEARIZABLE,
+  );
 
 describe('totals of several shards', () => {
   it('are those of all pairs, however many calls a shard takes', async () => {

@@ -1,0 +1,47 @@
+// Keeps purges of pairs apart from a handover. One that only some old groups had committed would be either lost for the
+// others' pairs, or done twice for theirs. Safety rests on one question, asked once all old groups are sealed: whether any
+// is under way. The hold only lets those under way end while new ones wait, so it may lapse or be forgotten.
+import { mayHold } from '../sharding/key-owners.ts';
+import type { Target } from './intent.ts';
+import type { PurgeSelection } from './purge-selection.ts';
+
+/** Longer than an attempt, and shorter than a purge's caller waits. */
+export const HOLD_PURGES_MS = 4_000;
+
+export class PairBarrier {
+  #until = Number.NEGATIVE_INFINITY;
+  /** Purges that came during the hold: nothing of them has been sent. */
+  readonly #waiting = new Set<string>();
+
+  /** A hold is never prolonged, so a driver that is stuck cannot starve purges. */
+  hold(nowMs: number): void {
+    if (nowMs < this.#until) return;
+    this.#until = nowMs + HOLD_PURGES_MS;
+    this.#waiting.clear();
+  }
+
+  release(): void {
+    this.#until = Number.NEGATIVE_INFINITY;
+    this.#waiting.clear();
+  }
+
+  arrived(purgeId: string, selection: PurgeSelection, nowMs: number): void {
+    if (nowMs < this.#until && coversPairs(selection)) this.#waiting.add(purgeId);
+  }
+
+  /** False is final: the caller may send the purge. */
+  holds(purgeId: string, nowMs: number): boolean {
+    if (nowMs >= this.#until) this.release();
+    return this.#waiting.has(purgeId);
+  }
+}
+
+export function coversPairs({ tags, namespaces }: PurgeSelection): boolean {
+  return tags.length + namespaces.length > 0;
+}
+
+/** The targets with pairs, if all of them have committed the purge. Otherwise none. */
+export function purgedPairs(targets: readonly Target[]): readonly Target[] {
+  const own = targets.filter((target) => mayHold(target, 'pairs'));
+  return own.every(({ bookmark }) => bookmark !== null) ? own : [];
+}

@@ -1,0 +1,41 @@
+// Keeps a session from going back when slots change their group. A backup of the old group may not have heard of that, and
+// an edge with an old map would take its answer. So a bookmark names the epoch in which slots last moved, as the op of a
+// pseudo group. Earlier releases take that for a group that is gone. Before the first move there is none.
+import { type Bookmark, mergeBookmarks } from './bookmark.ts';
+import { LINEARIZABLE, type ReadWish } from './read-level.ts';
+
+/** No group id is this short. */
+const PSEUDO_GROUP = 'map';
+
+export interface MapOfGroups {
+  readonly epoch: number;
+  readonly ownersSince?: number;
+  readonly groups: readonly { readonly groupId: string }[];
+}
+
+export function epochIn(bookmark: Bookmark): number {
+  return bookmark[PSEUDO_GROUP]?.op ?? 0;
+}
+
+/** Never lowers it. */
+export function withEpoch(bookmark: Bookmark, ownersSince = 0): Bookmark {
+  if (ownersSince <= epochIn(bookmark)) return bookmark;
+  return mergeBookmarks(bookmark, { [PSEUDO_GROUP]: { view: 0, op: ownersSince } });
+}
+
+/** Drops the groups that are gone, or the bookmark would grow for ever. A map that is older cannot tell them. O(groups). */
+export function bookmarkUnder(bookmark: Bookmark, map: MapOfGroups): Bookmark {
+  if (epochIn(bookmark) > map.epoch) return bookmark;
+  const known = new Set([PSEUDO_GROUP, ...map.groups.map(({ groupId }) => groupId)]);
+  const kept = Object.entries(bookmark).filter(([groupId]) => known.has(groupId));
+  return withEpoch(Object.fromEntries(kept), map.ownersSince);
+}
+
+/**
+ * A reader that has seen a newer map must ask a primary, which says `moved` if the edge needs that map. So a made-up epoch
+ * costs the Directory nothing. `purgedUnder`: the newest `ownersSince` under which a purge was made through this edge.
+ */
+export function wishUnder(wish: ReadWish, { epoch }: Pick<MapOfGroups, 'epoch'>, purgedUnder = 0): ReadWish {
+  const isAhead = Math.max(epochIn(wish.bookmark), purgedUnder) > epoch;
+  return isAhead && wish.level !== 'any' ? LINEARIZABLE : wish;
+}

@@ -1,0 +1,91 @@
+// What a caller does when a group answers `moved`. The group may have given its keys up for good, or be sealed for a
+// handover that is then cancelled, or not be open yet. So the caller asks for a newer map, and goes on as soon as it has one,
+// or after a pause with the map that it has. Each such try is a leg. All legs of an operation carry the same request id.
+import { type BackoffRange, backoffMs } from '../overload/backoff.ts';
+import type { GroupCall } from './group-call.ts';
+
+export interface Route {
+  readonly deadlineAt: number;
+  /** An earlier leg may have been carried out. */
+  readonly maybeDone: boolean;
+  /** How many legs were refused under the present map. */
+  readonly turn: number;
+}
+
+export interface FailedLeg {
+  readonly maybeDone: boolean;
+  readonly isMoved?: boolean | undefined;
+}
+
+export type NextLeg =
+  /** The wait ends early when a newer map is there. */
+  | { readonly type: 'again'; readonly route: Route; readonly waitMs: number }
+  | { readonly type: 'give-up'; readonly maybeDone: boolean };
+
+const BACKOFF: BackoffRange = { minMs: 20, maxMs: 200 };
+/** A leg with less time would only make the outcome unknown. */
+const LEG_MS_MIN = 250;
+const PRIMARY_TURNS = 3;
+
+export function beginRoute(deadlineAt: number): Route {
+  return { deadlineAt, maybeDone: false, turn: 0 };
+}
+
+/** `triedEpoch`: of the leg's map. `knownEpoch`: of the caller's newest one. `jitter`: in [0, 1). */
+export function afterLeg(
+  route: Route,
+  failed: FailedLeg,
+  triedEpoch: number,
+  knownEpoch: number,
+  nowMs: number,
+  jitter: number,
+): NextLeg {
+  const maybeDone = route.maybeDone || failed.maybeDone;
+  const turn = knownEpoch > triedEpoch ? 0 : route.turn + 1;
+  const waitMs = turn === 0 ? 0 : backoffMs(BACKOFF, turn, jitter);
+  if (!failed.isMoved || nowMs + waitMs + LEG_MS_MIN > route.deadlineAt)
+    return { type: 'give-up', maybeDone };
+  return { type: 'again', route: { ...route, maybeDone, turn }, waitMs };
+}
+
+/**
+ * For a read that any member may answer. One that lags may not know that its group is open or unsealed, so the primary is
+ * asked. That may have been deposed without knowing it, so later turns ask the others too.
+ */
+export function firstTarget(call: GroupCall, turn: number, members: number): GroupCall {
+  return { ...call, target: (call.hint.primary + Math.max(0, turn - PRIMARY_TURNS)) % members };
+}
+
+const GAP_MS_MIN = 50;
+const GAP_MS_MAX = 1_000;
+/** The gap is this share of the time for which the edge has asked in vain. */
+const GAP_SHARE = 1 / 8;
+/** After a silence this long, another `moved` is a new case. */
+const FORGOTTEN_MS = 5_000;
+/** A driver that works publishes its map much sooner. */
+const OVERDUE_MS = 2_000;
+
+/** Spaces one edge's questions for a newer map, however many of its requests wait. */
+export class MapPace {
+  #epoch = -1;
+  #sinceAt = 0;
+  #askedAt = Number.NEGATIVE_INFINITY;
+
+  /** Whether to ask now for a map after `epoch`. If so, it counts as asked. */
+  mayAsk(epoch: number, nowMs: number): boolean {
+    if (!this.#isAsking(epoch, nowMs)) [this.#epoch, this.#sinceAt] = [epoch, nowMs];
+    const gapMs = Math.min(Math.max(GAP_MS_MIN, (nowMs - this.#sinceAt) * GAP_SHARE), GAP_MS_MAX);
+    if (nowMs - this.#askedAt < gapMs) return false;
+    this.#askedAt = nowMs;
+    return true;
+  }
+
+  /** True if requests that can do without the shard should not wait. */
+  isOverdue(epoch: number, nowMs: number): boolean {
+    return this.#isAsking(epoch, nowMs) && nowMs - this.#sinceAt >= OVERDUE_MS;
+  }
+
+  #isAsking(epoch: number, nowMs: number): boolean {
+    return epoch <= this.#epoch && nowMs - this.#askedAt < FORGOTTEN_MS;
+  }
+}

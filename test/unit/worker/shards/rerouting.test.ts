@@ -1,0 +1,286 @@
+// An edge whose groups answer `moved`: where its operations go next, what they carry, and what it asks of the Directory.
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { seededRandom } from '../../../../core/random.ts';
+import { withEpoch } from '../../../../core/replication/client/bookmark-epoch.ts';
+import { LINEARIZABLE } from '../../../../core/replication/client/read-level.ts';
+import { httpEntryKey, kvEntryKey } from '../../../../core/sharding/entry-key.ts';
+import { PairFold } from '../../../../core/sharding/fold-pairs.ts';
+import { shardOfKey } from '../../../../core/sharding/key-owners.ts';
+import type { ShardMap } from '../../../../durable-objects/interfaces/directory.ts';
+import type { MemberAddress } from '../../../../durable-objects/interfaces/shard-replica.ts';
+import { type LookupWish, ShardClient } from '../../../../worker/shards/shard-client.ts';
+import { INLINE_BODY_BYTES } from '../../../../worker/shards/staging.ts';
+
+function mapOf(epoch: number, ...ids: string[]): ShardMap {
+  const groups = ids.map((groupId, shard) => {
+    return { shard, groupId, members: [0, 1, 2].map((n) => ({ name: `${groupId}/${n}`, region: 'weur' })) };
+  });
+  return { epoch, groups, slots: Array.from({ length: 1024 }, (_, slot) => slot % ids.length) };
+}
+
+const OLD = mapOf(1, 'old');
+const NEW = mapOf(2, 'a', 'b');
+const KEYS = Array.from({ length: 20 }, (_, n) => kvEntryKey('ns', `k${n}`));
+const [IN_A = '', IN_B = ''] = [0, 1].map((shard) => KEYS.find((key) => shardOfKey(NEW, key) === shard));
+const MOVED = { type: 'not-ready', reason: 'moved' };
+const PLACE = { view: 0, op: 1 };
+const FOLD = { groupBy: null, after: null, limit: 9, integers: false, reducers: [] };
+const LOOKUP = {
+  key: httpEntryKey('http://a/'),
+  method: 'GET',
+  fields: [],
+  wish: { level: 'bounded', bookmark: {} },
+  wantLease: true,
+} as unknown as LookupWish;
+
+const put = (key: string, bytes = 1) =>
+  ({
+    type: 'put',
+    key,
+    meta: '{}',
+    body: new Uint8Array(bytes),
+    condition: null,
+    ttlMs: null,
+    tags: [],
+  }) as const;
+
+interface Asked {
+  readonly ops?: readonly { type: string; reqId?: string; need?: { level: string } }[];
+  readonly level?: string;
+  readonly seenT?: number;
+  readonly after?: string | null;
+}
+
+interface Call extends Asked {
+  readonly method: string;
+  readonly group: string;
+  readonly member: number;
+}
+
+function answerTo({ method, ops = [], group, after }: Call): object {
+  const outcomes = ops.map(({ type }) => ({ type: type === 'read' ? 'absent' : 'result', bookmark: PLACE }));
+  const one = new PairFold(FOLD, []);
+  one.add({ key: 'k', value: '', bytes: 0, integer: null });
+  const answers: Record<string, object> = {
+    gathered: { type: 'gathered', outcomes },
+    kvBatch: { type: 'outcomes', outcomes },
+    stage: { type: 'staged' },
+    lookup: { type: 'decision' },
+    kvPage: { type: 'page', entries: [{ name: group }], upTo: null },
+    kvNames: { type: 'names', names: [group], upTo: null, resumeAt: null },
+    kvFold: { type: 'folded', folded: one.result(), upTo: after === null ? 'k' : null },
+  };
+  return answers[method] ?? {};
+}
+
+/** `refusal`: what a member says in place of its answer. */
+function edge(
+  refusal: (call: Call) => object | false = ({ group }) => group === 'old' && MOVED,
+  first = OLD,
+) {
+  const world = { known: first, published: first, questions: 0, calls: [] as Call[] };
+  const serve = (method: string) => async (asked: MemberAddress | ({ to: MemberAddress } & Asked)) => {
+    const { name, member } = 'to' in asked ? asked.to : asked;
+    const call = { ...asked, method, member, group: name.split('/')[0] ?? '' };
+    world.calls.push(call);
+    return { groupId: call.group, view: 0, bookmark: PLACE, ...(refusal(call) || answerTo(call)) };
+  };
+  const client = new ShardClient({
+    namespace: {
+      idFromName: () => ({}),
+      get: () => new Proxy({}, { get: (_, name) => serve(String(name)) }),
+    },
+    now: () => Date.now(),
+    random: seededRandom(1),
+    waitUntil: () => {},
+    nextTurn: async () => {},
+    newRequestId: () => 'made',
+    heardOf: () => {},
+    header: () => ({ mapEpoch: 1, configVersion: 1, healthEpoch: 1 }),
+    maps: {
+      newest: () => world.known,
+      former: () => null,
+      refresh() {
+        world.questions += 1;
+        world.known = world.published;
+      },
+    },
+  });
+  const publishAfter = (ms: number) => setTimeout(() => (world.published = NEW), ms);
+  return { client, world, publishAfter };
+}
+
+async function ended<T>(work: Promise<T>): Promise<T> {
+  await vi.runAllTimersAsync();
+  return work;
+}
+
+beforeEach(() => {
+  vi.useFakeTimers();
+});
+afterEach(() => {
+  vi.useRealTimers();
+});
+
+describe('a write', () => {
+  it('goes to the new group with the same request id', async () => {
+    const { client, world, publishAfter } = edge();
+    publishAfter(700);
+    expect(await ended(client.write(OLD, IN_B, 'r', put(IN_B)))).toMatchObject({
+      type: 'result',
+      groupId: 'b',
+    });
+    expect(new Set(world.calls.map(({ group, ops }) => `${group} ${ops?.[0]?.reqId}`))).toEqual(
+      new Set(['old r', 'b r']),
+    );
+  });
+
+  it('stages its chunks again', async () => {
+    vi.useRealTimers();
+    const { client, world } = edge(({ group, method }) => group === 'old' && method !== 'stage' && MOVED);
+    world.published = NEW;
+    await client.write(OLD, IN_B, 'r', put(IN_B, INLINE_BODY_BYTES + 1));
+    const calls = new Set(world.calls.map(({ group, method }) => `${method} ${group}`));
+    expect([...calls]).toEqual(['stage old', 'gathered old', 'stage b', 'gathered b']);
+  });
+
+  it('is served by the same group when the seal is lifted', async () => {
+    const liftedAt = Date.now() + 3_500;
+    const { client } = edge(() => Date.now() < liftedAt && MOVED);
+    expect(await ended(client.write(OLD, IN_A, 'r', put(IN_A)))).toMatchObject({
+      type: 'result',
+      groupId: 'old',
+    });
+  });
+
+  it.each([
+    [MOVED, 'unavailable'],
+    [{ type: 'deposed', view: 1, primary: 1 }, 'outcome-unknown'],
+  ])(
+    'that began with %o and is refused by the new group is %s, alone and in a batch',
+    async (first, type) => {
+      for (const isAlone of [true, false]) {
+        const answers = [first, MOVED];
+        const { client, world } = edge(() => answers.shift() ?? { type: 'overloaded' });
+        world.published = NEW;
+        const batch = () =>
+          client.kvBatch(OLD, [{ type: 'write', reqId: 'r', command: put(IN_A) }], LINEARIZABLE);
+        const outcome = isAlone
+          ? await ended(client.write(OLD, IN_A, 'r', put(IN_A)))
+          : (await ended(batch())).outcomes[0];
+        expect(outcome).toMatchObject({ type });
+        expect(world.calls.at(-1)?.group).toBe('a');
+      }
+    },
+  );
+
+  it('of several keys is not sent to a group that owns only some of them', async () => {
+    const { client, world, publishAfter } = edge();
+    publishAfter(0);
+    const atomic = (...keys: string[]) =>
+      ended(
+        client.write(OLD, IN_A, 'r', {
+          type: 'atomic',
+          writes: keys.map((key) => ({ type: 'delete', key, condition: null })),
+        }),
+      );
+    expect(await atomic(IN_A, IN_B)).toMatchObject({ type: 'unavailable', isSplit: true });
+    expect(world.calls.every(({ group }) => group === 'old')).toBe(true);
+    expect(await atomic(IN_A)).toMatchObject({ type: 'result', groupId: 'a' });
+  });
+});
+
+it('a batch sends only what was refused again, in its order', async () => {
+  const before = mapOf(1, 'a', 'old');
+  const { client, world, publishAfter } = edge(undefined, before);
+  publishAfter(0);
+  const ops = [IN_B, IN_A, IN_B].map(
+    (key, n) => ({ type: 'write', reqId: `r${n}`, command: put(key) }) as const,
+  );
+  const { outcomes } = await ended(client.kvBatch(before, ops, LINEARIZABLE));
+  expect(outcomes).toMatchObject([{ groupId: 'b' }, { groupId: 'a' }, { groupId: 'b' }]);
+  const sent = world.calls.filter(({ group }) => group !== 'old');
+  expect(sent.map((call) => call.ops?.map(({ reqId }) => reqId))).toEqual([['r1'], ['r0', 'r2']]);
+});
+
+it('pages, names and totals come from the groups of one map', async () => {
+  const before = mapOf(1, 'stale', 'old');
+  const fresh = () => {
+    const made = edge(({ group, after }) => group === 'old' && after !== null && MOVED, before);
+    made.publishAfter(100);
+    return made.client;
+  };
+  const entries = [{ name: 'a' }, { name: 'b' }];
+  const page = fresh().kvPage(before, { namespace: 'ns', prefix: '', after: '', limit: 9 }, LINEARIZABLE);
+  expect(await ended(page)).toMatchObject({ entries });
+  expect(await ended(fresh().kvNames(before, { groupsOf: null, after: '', limit: 9 }))).toMatchObject({
+    entries,
+  });
+  const totals = fresh().kvTotals(before, { namespace: 'ns', prefix: '', fold: FOLD }, LINEARIZABLE);
+  expect(await ended(totals)).toMatchObject({ folded: { groups: [{ count: 4 }] } });
+});
+
+it('a read gets past a member that has not heard that the seal was lifted', async () => {
+  const { client, world } = edge(({ member }) => member === 0 && MOVED);
+  expect(await ended(client.kvRead(OLD, IN_A, { level: 'any', bookmark: {} }, true))).toMatchObject({
+    type: 'absent',
+  });
+  expect(world.calls.at(-1)?.member).toBe(1);
+});
+
+it('forty waiting requests ask the Directory as often as one, and less and less', async () => {
+  const { client, world, publishAfter } = edge();
+  publishAfter(2_500);
+  const reads = await ended(
+    Promise.all(Array.from({ length: 40 }, () => client.kvRead(OLD, IN_A, LINEARIZABLE, true))),
+  );
+  expect(reads.filter(({ type }) => type === 'absent')).toHaveLength(40);
+  expect(world.questions).toBeLessThan(30);
+});
+
+describe('a lookup', () => {
+  it('does not open the circuit breaker, and stops waiting for a map that is overdue', async () => {
+    let isMoved = true;
+    const { client } = edge(() => isMoved && MOVED);
+    const waits: number[] = [];
+    for (let n = 0; n < 5; n++) {
+      const askedAt = Date.now();
+      expect(await ended(client.lookup(OLD, LOOKUP))).toMatchObject({
+        type: 'unavailable',
+        detail: expect.stringContaining('moved'),
+      });
+      waits.push(Date.now() - askedAt);
+    }
+    expect([(waits[0] ?? 0) > 500, waits[4]]).toEqual([true, 0]);
+    isMoved = false;
+    expect(await ended(client.lookup(OLD, LOOKUP))).toMatchObject({ type: 'decision' });
+  });
+
+  it('does not tell the new group how far it knows the old one', async () => {
+    const { client, world, publishAfter } = edge();
+    publishAfter(0);
+    await ended(client.lookup(OLD, { ...LOOKUP, seenT: 77 }));
+    expect([world.calls[0]?.seenT, world.calls.at(-1)?.seenT]).toEqual([77, 0]);
+  });
+
+  it('asks a primary while the session, or a purge through this edge, is ahead of the map', async () => {
+    const { client, world } = edge(() => false);
+    const bookmark = { old: PLACE };
+    for (const epoch of [1, 2])
+      await ended(
+        client.lookup(OLD, { ...LOOKUP, wish: { level: 'session', bookmark: withEpoch(bookmark, epoch) } }),
+      );
+    expect(world.questions).toBe(0);
+    for (const epoch of [1, 2]) {
+      client.sawPurgeUnder(epoch);
+      await ended(client.lookup(OLD, LOOKUP));
+    }
+    expect(world.calls.map(({ level }) => level)).toEqual([
+      'session',
+      'linearizable',
+      'bounded',
+      'linearizable',
+    ]);
+    expect(world.questions).toBe(1);
+  });
+});

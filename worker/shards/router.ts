@@ -1,0 +1,136 @@
+// Routes an operation by the isolate's newest map, and again while its group answers `moved` (core/sharding/rerouting).
+import type { Random } from '../../core/random.ts';
+import { afterLeg, beginRoute, MapPace, type Route } from '../../core/sharding/rerouting.ts';
+import type { ShardGroup, ShardMap } from '../../durable-objects/interfaces/directory.ts';
+import { sleep } from '../runtime/waiting.ts';
+import type { CallFailed } from './shard-gates.ts';
+
+export interface MapSource {
+  newest(): ShardMap | null;
+  /** The newest one in which slots had other groups. */
+  former(): ShardMap | null;
+  /** Asks the Directory in the background. */
+  refresh(): void;
+}
+
+export interface RouterParts {
+  now(): number;
+  readonly random: Random;
+  /** Without it, operations keep the map that they are given. */
+  readonly maps?: MapSource;
+}
+
+export interface Leg {
+  readonly map: ShardMap;
+  readonly deadlineMs: number;
+  /** To be passed on as the call's option. */
+  readonly turn: number;
+  leftMs(): number;
+}
+
+/** The group has left the map. */
+export interface Replaced {
+  readonly type: 'replaced';
+  readonly detail: string;
+}
+
+interface Typed {
+  readonly type: string;
+}
+
+/** Another request may bring the map, so a waiting one looks for it by a timer of its own. */
+const POLL_MS = 20;
+
+export class Router {
+  readonly #parts: RouterParts;
+  readonly #pace = new MapPace();
+
+  constructor(parts: RouterParts) {
+    this.#parts = parts;
+  }
+
+  /** A request keeps the snapshot that it began with, but its lease may be from the group of a later map. */
+  newest(map: ShardMap): ShardMap {
+    const known = this.#parts.maps?.newest();
+    return known && known.epoch > map.epoch ? known : map;
+  }
+
+  former(): ShardMap | null {
+    return this.#parts.maps?.former() ?? null;
+  }
+
+  /**
+   * A failure speaks for all legs. The deadline begins anew with the first `moved`, since a failover may have used it up.
+   * `hasFallback`: the caller can do without the shard.
+   */
+  async routed<T extends Typed>(
+    given: ShardMap,
+    deadlineMs: number,
+    run: (leg: Leg) => Promise<T | CallFailed>,
+    hasFallback = false,
+  ): Promise<T | CallFailed> {
+    const { now, random } = this.#parts;
+    let deadlineAt = now() + deadlineMs;
+    let route: Route | null = null;
+    const leftMs = () => deadlineAt - now();
+    for (let map = this.newest(given), turn = 0; ; ) {
+      const outcome = await run({ map, deadlineMs: route === null ? deadlineMs : leftMs(), turn, leftMs });
+      if (!isFailed(outcome)) return outcome;
+      route ??= beginRoute(now() + deadlineMs);
+      ({ deadlineAt } = route);
+      const next = afterLeg(route, outcome, map.epoch, this.newest(map).epoch, now(), random.next());
+      if (next.type === 'give-up') return { ...outcome, maybeDone: next.maybeDone };
+      if (hasFallback && next.waitMs > 0 && this.#pace.isOverdue(map.epoch, now())) {
+        this.#ask(map);
+        return outcome;
+      }
+      const newer = await this.atLeast(map, map.epoch + 1, next.waitMs);
+      turn = newer === map ? next.route.turn : 0;
+      route = { ...next.route, turn };
+      map = newer;
+    }
+  }
+
+  /** For an operation that means this group and no other. */
+  async whileMapped<T extends Typed>(
+    map: ShardMap,
+    { groupId, shard }: ShardGroup,
+    deadlineMs: number,
+    run: (leg: Leg) => Promise<T | CallFailed>,
+  ): Promise<T | CallFailed | Replaced> {
+    return this.routed<T | Replaced>(map, deadlineMs, async (leg) =>
+      leg.map === map || leg.map.groups.some((group) => group.groupId === groupId)
+        ? run(leg)
+        : { type: 'replaced', detail: `shard ${shard} has been replaced` },
+    );
+  }
+
+  /** The newest map, once it has this epoch or `waitMs` have passed. */
+  async atLeast(map: ShardMap, epoch: number, waitMs: number): Promise<ShardMap> {
+    for (let leftMs = waitMs; leftMs > 0 && this.newest(map).epoch < epoch; leftMs -= POLL_MS) {
+      this.#ask(this.newest(map));
+      await sleep(Math.min(leftMs, POLL_MS));
+    }
+    return this.newest(map);
+  }
+
+  /** A map of this epoch exists. */
+  hearOf(epoch: number): void {
+    const known = this.#parts.maps?.newest();
+    if (known && known.epoch < epoch) this.#ask(known);
+  }
+
+  #ask({ epoch }: ShardMap): void {
+    if (this.#pace.mayAsk(epoch, this.#parts.now())) this.#parts.maps?.refresh();
+  }
+}
+
+function isFailed(outcome: Typed): outcome is CallFailed {
+  return outcome.type === 'failed';
+}
+
+/** The failure that decides for several calls of one leg. `moved` only if another leg can mend them all. */
+export function failureAmong(outcomes: readonly Typed[]): CallFailed | undefined {
+  const failures = outcomes.filter(isFailed);
+  return failures.find(({ isMoved }) => !isMoved) ?? failures[0];
+}
