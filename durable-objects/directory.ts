@@ -6,26 +6,25 @@
 import type { ConfigVersion, VersionSummary } from '../core/api/config.ts';
 import { diffConfigs } from '../core/config/diff.ts';
 import { applyEdit } from '../core/config/edit.ts';
-import { homeProblem } from '../core/config/named-objects.ts';
+import { homeOf, homeProblem } from '../core/config/named-objects.ts';
 import { previewConfig } from '../core/config/preview.ts';
 import type { FieldError } from '../core/config/schema/field-error.ts';
 import { jsonEquals } from '../core/config/schema/json.ts';
 import type { ConfigDocument } from '../core/config/schema/schema.ts';
-import {
-  areDefaultsOfOld,
-  type ShardsOfState,
-  shardsAsked,
-  shardsOfNewState,
-} from '../core/config/validate/shards-of-state.ts';
+import { defaultShards, shardsAsked } from '../core/config/validate/shards-of-state.ts';
 import { QuestionRate } from '../core/directory/shared-checks.ts';
 import { knowsMore, type RunningNumbers } from '../core/directory/witnesses.ts';
 import { CATALOGUE } from '../core/events/catalogue.ts';
 import type { NewEvent } from '../core/events/event.ts';
 import { previewPool } from '../core/load-balancing/selection/preview-shares.ts';
 import type { LoggedPurge } from '../core/purging/only-copy.ts';
+import { statedAs } from '../core/resharding/job/asked-layout.ts';
 import type { Progress } from '../core/resharding/job/calls.ts';
+import { describeJob } from '../core/resharding/job/describe-job.ts';
+import { costOf, type Sizes } from '../core/resharding/job/fullness.ts';
 import type { JobRequest, JobView } from '../core/resharding/job/job.ts';
 import { eventsOfJob } from '../core/resharding/job/job-events.ts';
+import { layoutText } from '../core/resharding/job/layout-text.ts';
 import { hasPoolInTrouble } from '../core/resharding/job/origin-trouble.ts';
 import { type ReminderEnv, remindOfBackups } from './directory/backup-reminder.ts';
 import { BoundBook } from './directory/bound-book.ts';
@@ -37,6 +36,7 @@ import { MetaStore, randomId } from './directory/meta-store.ts';
 import { MonitorOutbox } from './directory/monitor-outbox.ts';
 import { ProofBook } from './directory/proof-book.ts';
 import { RecordStore } from './directory/record-store.ts';
+import { type ResizePlan, Resizer } from './directory/resizer.ts';
 import { ShardRegistry } from './directory/shard-registry.ts';
 import { eventOfVerdict } from './directory/verdict-event.ts';
 import { VerdictStore } from './directory/verdict-store.ts';
@@ -86,10 +86,10 @@ const RETRY_MS_MAX = 60_000;
 /** By object id. So waking up from hibernation costs no call to the witnesses. */
 const acquaintances = new Map<string, Acquaintance>();
 
-type ShardsAnswer =
-  | { readonly type: 'as-they-are' }
-  | { readonly type: 'chosen'; readonly settings: ShardsOfState }
-  | { readonly type: 'ignored' | 'refused'; readonly error: FieldError };
+/** Where a change comes from, if not from the API. */
+type Source = { readonly type: 'api' | 'cancel' } | { readonly type: 'file'; readonly digest: string };
+
+const BY_GROWTH = 'growth';
 
 export class Directory extends ResumableObject<DirectoryEnv> implements DirectoryRpc {
   readonly #meta: MetaStore;
@@ -103,6 +103,7 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
   readonly #questions = new QuestionRate();
   readonly #stored: RecordStore;
   readonly #desk: JobDesk;
+  readonly #resizer: Resizer;
   readonly #witnesses: WitnessLink;
   #deployment: string;
   /** Loaded before the first call. */
@@ -121,9 +122,15 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
     this.#shards = new ShardRegistry(
       sql,
       this.#meta,
-      () => shardsOfNewState(this.#rules.defaultConfig().shards),
+      () => shardsAsked(this.#versions.current().config.shards, defaultShards(homeOf(env.ROUNDEL_HOME))),
       () => this.#bounds.largestInUse(Date.now()),
     );
+    this.#resizer = new Resizer({
+      meta: this.#meta,
+      versions: this.#versions,
+      shards: this.#shards,
+      replicas: env.SHARD_REPLICA,
+    });
     this.#config = new CurrentConfig({
       sql,
       versions: this.#versions,
@@ -194,7 +201,7 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
   }
 
   async change(request: ChangeRequest): Promise<ChangeAnswer> {
-    return this.#changeAndTell(request, null);
+    return this.#changeAndTell(request, { type: 'api' });
   }
 
   async adoptFile(document: unknown, digest: string): Promise<ChangeAnswer> {
@@ -203,7 +210,7 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
       return { type: 'unchanged', version: summaryOf(this.#versions.current()) };
     }
     const edit = { type: 'replace', document } as const;
-    return this.#changeAndTell({ edit, by: 'file', ifMatch: null, dryRun: false }, digest);
+    return this.#changeAndTell({ edit, by: 'file', ifMatch: null, dryRun: false }, { type: 'file', digest });
   }
 
   async current(): Promise<ConfigVersion> {
@@ -285,8 +292,48 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
 
   async shardJob(): Promise<ShardJob> {
     await this.#witnesses.ready();
+    const layout = this.#shards.settings();
+    return { job: this.#jobStatus(), layout, layoutText: layoutText(layout), map: this.#map() };
+  }
+
+  async cancelJob(): Promise<'cancelled' | 'no-job' | 'too-late'> {
+    return this.#witnessed(() => {
+      const { job } = this.#shards.book();
+      if (job === null) return 'no-job';
+      if (job.isCancelled) return 'cancelled';
+      if (!this.#decide({ type: 'cancel', jobId: job.id })) return 'too-late';
+      const { config } = this.#versions.current();
+      if (job.by === BY_GROWTH) this.#resizer.pauseGrowth(Date.now());
+      else if (job.kind === 'resize' && config.shards !== undefined) {
+        // So the document tells the truth, and sending it again starts again.
+        const document = { ...config, shards: statedAs(config.shards, this.#shards.settings()) };
+        const edit = { type: 'replace', document } as const;
+        this.#change({ edit, by: 'cancel', ifMatch: null, dryRun: false }, { type: 'cancel' }, null);
+      }
+      return 'cancelled';
+    });
+  }
+
+  async reportCrowded(groupId: string): Promise<void> {
+    await this.#witnesses.ready();
+    if (this.#map().groups.some((group) => group.groupId === groupId)) await this.#growIfCrowded();
+  }
+
+  async #growIfCrowded(): Promise<void> {
+    if (!this.#resizer.mayGrow(Date.now()) || !this.#shards.hasBirths()) return;
+    const from = this.#shards.settings();
+    const sizes = await this.#resizer.sizes();
+    await this.#witnessed(() => {
+      const layout = this.#resizer.grown(sizes);
+      if (layout === null || from !== this.#shards.settings() || !this.#resizer.mayGrow(Date.now())) return;
+      const totalBytes = costOf(from, layout, sizes).bytes ?? 0;
+      this.#decide({ type: 'begin', kind: 'resize', by: BY_GROWTH, layout }, { totalBytes });
+    });
+  }
+
+  #jobStatus(): ShardJob['job'] {
     const { job } = this.#shards.book();
-    return { job, progress: this.#desk.progress(job) };
+    return job && describeJob(job, this.#desk.progress(job));
   }
 
   /** Call within a transaction. */
@@ -393,9 +440,10 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
     if (!this.#outbox.isEmpty() || hasDrivers) this.#deliverSoon();
   }
 
-  async #changeAndTell(request: ChangeRequest, fileDigest: string | null): Promise<ChangeAnswer> {
+  async #changeAndTell(request: ChangeRequest, source: Source): Promise<ChangeAnswer> {
     await this.#witnesses.ready();
-    const answer = this.#change(request, fileDigest);
+    let answer = this.#change(request, source, null);
+    while (answer.type === 'needs-sizes') answer = this.#change(request, source, await this.#resizer.sizes());
     if (answer.type === 'changed' || answer.type === 'unchanged') await this.#witnesses.confirm();
     return answer;
   }
@@ -404,7 +452,11 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
    * A change happens completely or not at all: there is no `await` between reading the current version and writing
    * the next.
    */
-  #change(request: ChangeRequest, fileDigest: string | null): ChangeAnswer {
+  #change(
+    request: ChangeRequest,
+    source: Source,
+    sizes: Sizes | null,
+  ): ChangeAnswer | { readonly type: 'needs-sizes' } {
     const current = this.#versions.current();
     const edited = applyEdit(
       current.config,
@@ -422,38 +474,62 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
     if (unsigned.length > 0) return { type: 'invalid', errors: unsigned };
     const tooLong = tooLarge(parsed.document);
     if (tooLong !== null) return tooLong;
-    const shards = this.#askShards(parsed.document, fileDigest !== null);
-    if (shards.type === 'refused') return { type: 'invalid', errors: [shards.error] };
+    const stated = parsed.document.shards;
+    const plan: ResizePlan =
+      source.type === 'cancel'
+        ? { type: 'none', warnings: [] }
+        : this.#resizer.plan(request.edit, stated, source.type === 'file', sizes);
+    if (plan.type === 'needs-sizes') return plan;
+    if ('error' in plan) {
+      return {
+        type: 'invalid',
+        errors: [plan.error],
+        ...(plan.type === 'job-running' && { isJobRunning: true }),
+      };
+    }
 
     const before = this.#config.orEmpty();
     const after = parsed.config;
-    const doubts = [
-      ...this.#rules.doubtsAbout(parsed, this.env),
-      ...(shards.type === 'ignored' ? [shards.error] : []),
-    ];
+    const doubts = [...this.#rules.doubtsAbout(parsed, this.env), ...plan.warnings];
     const warnings = doubts.length > 0 ? { warnings: doubts } : {};
     if (request.dryRun) {
       return {
         type: 'dry-run',
         ...warnings,
         diff: diffConfigs(current.config, parsed.document),
-        preview: previewConfig(before, after, previewPool),
+        preview: {
+          ...previewConfig(before, after, previewPool),
+          ...(plan.type !== 'none' && { shards: plan.preview }),
+        },
       };
     }
     const unchanged = jsonEquals(current.config, parsed.document);
+    const hasNewCountMax = stated?.countMax !== current.config.shards?.countMax;
     this.#transaction(() => {
-      if (fileDigest !== null) this.#meta.write('fileDigest', fileDigest);
+      if (source.type === 'file') {
+        this.#meta.write('fileDigest', source.digest);
+        this.#resizer.keepFile(stated);
+      }
+      if (plan.type === 'recreate') this.#shards.recreateWith(plan.layout);
+      if (plan.type === 'job') {
+        const totalBytes = plan.preview.bytes ?? 0;
+        this.#decide({ type: 'begin', kind: 'resize', by: request.by, layout: plan.layout }, { totalBytes });
+      }
+      if (hasNewCountMax) this.#resizer.resumeGrowth();
       if (unchanged) return;
       const { version } = this.#versions.append(parsed.document, request.by, Date.now());
-      if (shards.type === 'chosen') this.#shards.recreateWith(shards.settings);
       this.#bounds.keep(after.staleness.boundMs, version, Date.now());
       this.#verdicts.keepOnly(after, Date.now());
       this.#outbox.add(before, after, version);
       this.#config.keep(version, after);
     });
     const version = summaryOf(this.#versions.current());
-    if (unchanged) return { type: 'unchanged', version, ...warnings };
+    const job = plan.type === 'job' ? this.#jobStatus() : null;
+    const accepted = { version, ...warnings, ...(job && { job }) };
+    if (unchanged) return { type: 'unchanged', ...accepted };
     this.#deliverSoon();
+    // A shard that is crowded already may be idle. If this fails, its next report does the same.
+    if (hasNewCountMax) this.ctx.waitUntil(this.#growIfCrowded().catch(() => {}));
     this.#record([
       {
         at: version.createdAt,
@@ -471,24 +547,7 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
         detail: { version: version.version, message },
       })),
     ]);
-    return { type: 'changed', version, ...warnings };
-  }
-
-  /**
-   * Decides what to do if a document asks for other shards. They cannot change once the map was given to anyone,
-   * since data is stored where the map says. A configuration file given at the start may still choose as long as no
-   * member was born. A document that states the defaults of version 0.1.0 was accepted by every state with default
-   * shards, so it is accepted for ever.
-   */
-  #askShards({ shards }: ConfigDocument, isFile: boolean): ShardsAnswer {
-    const state = this.#shards.settings();
-    const settings = shardsAsked(shards, state);
-    if (jsonEquals(settings, state)) return { type: 'as-they-are' };
-    const mayChoose = isFile ? !this.#shards.hasBirths() : !this.#shards.isKnown();
-    if (mayChoose) return { type: 'chosen', settings };
-    const isDefault = jsonEquals(state, shardsOfNewState(this.#rules.defaultConfig().shards));
-    const type = isDefault && areDefaultsOfOld(shards) ? 'ignored' : 'refused';
-    return { type, error: fixedShards(settings, state) };
+    return { type: 'changed', ...accepted };
   }
 
   /** Reports each wrong value once. Everything still works, but the objects may be created far from their users. */
@@ -542,20 +601,6 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
   #record(events: readonly NewEvent[]): void {
     this.ctx.waitUntil(recordEvents(this.env, events, this.#shards.settings().regions));
   }
-}
-
-/** Explains why a document cannot have the shards that it asks for. `state`: the current ones. */
-function fixedShards(asked: ShardsOfState, state: ShardsOfState): FieldError {
-  const { cache, ...others } = state;
-  const { cache: _, ...othersAsked } = asked;
-  if (!jsonEquals(othersAsked, others)) {
-    return { path: 'shards', message: `is fixed when the state is created: ${JSON.stringify(state)}` };
-  }
-  const message =
-    cache === undefined
-      ? 'cannot be had in this state: an earlier version made it with the same shards for responses and key-value data'
-      : `is fixed when the state is created: ${JSON.stringify(cache)}`;
-  return { path: 'shards.cache', message };
 }
 
 function summaryOf({ version, createdAt, createdBy }: ConfigVersion): VersionSummary {

@@ -5,6 +5,7 @@ import { unfinishedRestore } from '../core/backup/restore-marker.ts';
 import { free } from '../core/cache/flights/segments.ts';
 import type { Offer, Testimony } from '../core/directory/witnesses.ts';
 import { OnlyCopy } from '../core/purging/only-copy.ts';
+import { isCrowded } from '../core/replication/primary/crowding.ts';
 import { heldTotals } from '../core/replication/reads/survivor.ts';
 import type { FillToken, PurgeSelector } from '../core/replication/state/commands.ts';
 import { NEWEST_PROTOCOL, PROTOCOLS_UNDERSTOOD } from '../core/replication/state/messages.ts';
@@ -52,6 +53,7 @@ import { runBatch } from './shard-replica/batch.ts';
 import { Birth, BirthRecord } from './shard-replica/birth.ts';
 import { checked, checkStaged } from './shard-replica/chunk-hash.ts';
 import { countPurged, countSelected } from './shard-replica/count-purged.ts';
+import { CrowdingReport } from './shard-replica/crowding-report.ts';
 import { FillWaiters } from './shard-replica/fill-waiters.ts';
 import { runGathered } from './shard-replica/gathered.ts';
 import { foldKv } from './shard-replica/kv-aggregate.ts';
@@ -113,6 +115,7 @@ export class ShardReplica
   readonly #heard = new NewestVersions(() => directoryOf(this.env).newest());
   readonly #work = new WorkCount();
   readonly #fillWaiters = new FillWaiters();
+  readonly #crowding = new CrowdingReport(async (groupId) => directoryOf(this.env).reportCrowded(groupId));
   #memory!: MemoryShare;
   #onlyCopy!: OnlyCopy;
   #watchers!: Watchers;
@@ -311,6 +314,8 @@ export class ShardReplica
       commit,
       applied,
       ...totals,
+      pairBytes: ready.replica.state.head.kvBytes,
+      isCrowded: isCrowded(ready.replica.state),
       isMajorityLost,
       protocol,
     };
@@ -425,6 +430,7 @@ export class ShardReplica
       stepped: (state) => {
         this.#watchers.look(state);
         this.#fillWaiters.look(state);
+        this.#crowding.look(state);
       },
       storage: this.#storage,
       deliver: async (message) => checked(await peers.deliver(message)),

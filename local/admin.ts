@@ -2,6 +2,7 @@
 import { Command, InvalidArgumentError, Option } from 'commander';
 import type { ApiClient } from '../worker/api/client.ts';
 import type { Output } from './admin/look.ts';
+import type { ResizeFlags } from './admin/resize.ts';
 import { ROUNDEL } from './support/repository.ts';
 import { shellQuoted } from './support/shell-quoted.ts';
 import { StartError } from './support/start-error.ts';
@@ -28,7 +29,7 @@ function command<Given = object>(
   adapt: (command: Command) => void = () => {},
 ): void {
   const made = parent
-    .command(usage)
+    .command(usage, { isDefault: parent.name() === 'shards' && usage === 'list' })
     .description(description)
     .option('--json', 'one JSON value, for programs')
     .option('--url <url>', 'of the edge (default: ROUNDEL_URL, else the edge that runs here)')
@@ -73,9 +74,36 @@ command(
 command(program, 'health', 'Every backend: its state, since when, and why.', async (api, output) =>
   (await look()).showHealth(api, output),
 );
-command(program, 'shards', 'Where data is stored, and how far each member is.', async (api, output) =>
+
+const shards = program.command('shards').description('Where data is stored: look, resize, wait, cancel.');
+const resizing = () => import('./admin/resize.ts');
+command(shards, 'list', 'Every member, and how far it is. The default.', async (api, output) =>
   (await look()).showShards(api, output),
 );
+command<ResizeFlags>(
+  shards,
+  'resize',
+  'Changes the shards while they serve, by a change of the configuration.',
+  async (api, output, flags) => (await resizing()).resize(api, output, flags),
+  (made) =>
+    made
+      .option('--count <n>', 'of key-value shards', whole)
+      .option('--count-max <n>', 'up to which that count grows by itself', whole)
+      .option('--replicas <n>', '1, 3 or 5', whole)
+      .option('--regions <list>', 'one for each replica, such as weur,eeur,enam')
+      .option('--cache-count <n>', 'of cache shards', whole)
+      .option('--cache-replicas <n>', '1, 3 or 5', whole)
+      .option('--cache-region <region>', 'of their first replica')
+      .option('--warm-seconds <n>', 'over which the cache moves', (text) => (text === '0' ? 0 : whole(text)))
+      .option('--dry-run', 'only tell what would be copied'),
+);
+command(shards, 'wait', 'Shows the progress of the change, and ends with it.', async (api, output) =>
+  (await resizing()).waitForJob(api, output),
+);
+command(shards, 'cancel', 'Gives up the change, unless the new shards are in use.', async (api, output) =>
+  (await resizing()).cancelJob(api, output),
+);
+
 command(program, 'stats', 'Requests of the last minute, and how each backend does.', async (api, output) =>
   (await look()).showStats(api, output),
 );

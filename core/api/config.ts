@@ -2,6 +2,7 @@
 import * as z from 'zod';
 import type { ConfigDocument } from '../config/schema/schema.ts';
 import { fieldErrors, type Infer, timeForPeople } from './common.ts';
+import { resizePreviewSchema, shardJobSchema } from './shard-job.ts';
 
 export const versionSummarySchema = z
   .object({
@@ -23,7 +24,12 @@ const warnings = fieldErrors.optional().meta({
   description: 'Problems that do not make the configuration invalid; missing if there are none.',
 });
 
-export const changedSchema = versionSummarySchema.extend({ warnings }).meta({ id: 'ConfigChanged' });
+export const changedSchema = versionSummarySchema
+  .extend({
+    warnings,
+    job: shardJobSchema.optional().meta({ description: 'The job that this change has started.' }),
+  })
+  .meta({ id: 'ConfigChanged' });
 
 const maxShare = z.number().nullable();
 
@@ -36,6 +42,7 @@ export const dryRunSchema = z
       z.object({ path: z.string(), before: z.unknown().optional(), after: z.unknown().optional() }),
     ),
     preview: z.object({
+      shards: resizePreviewSchema.optional(),
       pools: z.record(
         z.string(),
         z.object({

@@ -2,6 +2,7 @@
 import * as z from 'zod';
 import { type Infer, timeForPeople } from './common.ts';
 import { versionSummarySchema } from './config.ts';
+import { shardJobSchema } from './shard-job.ts';
 
 const ratio = z.number().nullable();
 
@@ -58,6 +59,7 @@ export const statusSchema = z
     shards: z.object({ total: z.int(), working: z.int().describe('Those that take writes.') }).nullable(),
     config: z.union([versionSummarySchema, z.null()]),
     backup: backupStatusSchema.nullable().optional(),
+    job: shardJobSchema.optional().meta({ description: 'Absent unless a job changes the shards.' }),
   })
   .meta({ id: 'Status' });
 

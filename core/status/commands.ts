@@ -32,6 +32,10 @@ export class Commands {
     return this.#curl('-X PATCH ', path, dataOf(body));
   }
 
+  delete(...path: Path): string {
+    return this.#curl('-X DELETE ', path);
+  }
+
   /** `file`: name of a file on the user's machine. */
   put(path: Path, file: string): string {
     return this.#curl('-X PUT ', path, ` --data-binary @${file}`);

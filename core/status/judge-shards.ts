@@ -1,8 +1,9 @@
-// Reports shards that take no writes, and missing members.
+// Reports shards that take no writes, missing members, shards that fill up, and a job that is held up.
 
 import type { Status } from '../api/status.ts';
 import { detailOf } from '../events/event.ts';
-import { DEFAULT_LIMITS } from '../replication/state/limits.ts';
+import { CROWDED_RATIO, DEFAULT_LIMITS } from '../replication/state/limits.ts';
+import { isLopsided } from '../resharding/job/fullness.ts';
 import { counted, listed, plain } from '../text/plain-text.ts';
 import { majorityLost, memberLost, sentence } from '../text/sentences.ts';
 import type { Commands } from './commands.ts';
@@ -10,8 +11,8 @@ import { type Known, newestEvent, type Problem, type ShardSeen } from './known.t
 
 /** Backups normally lag by a moment, and after a burst by some seconds. */
 const LAG_OPS_MAX = 1_000;
-/** Share of the room for key-value data. */
-const FULL_RATIO = 0.8;
+/** As the schema allows. */
+const SHARDS_MAX = 256;
 const MANUAL = 'docs/operations.md, "When storage is lost"';
 
 type ShardsSummary = NonNullable<Status['shards']>;
@@ -74,7 +75,7 @@ function judge(shard: ShardSeen, known: Known, commands: Commands): Judgement | 
     return { severity: 'warning', ...unknown, what, todo, isWorking };
   }
   const behind = members.filter(({ state, lagOps }) => state === 'recovering' || (lagOps ?? 0) > LAG_OPS_MAX);
-  if (behind.length === 0) return crowded(shard, commands);
+  if (behind.length === 0) return crowded(shard, known, commands);
   const what = `Shard ${id} has ${counted(behind.length, 'member')} that is behind the others (${plain(behind[0]?.region ?? '')})`;
   const todo = `Nothing yet: it catches up by itself. If it lasts longer than some minutes, look at the members: ${look}`;
   return { severity: 'warning', ...unknown, what, todo, isWorking };
@@ -109,10 +110,30 @@ function refusing(
 }
 
 /** Key-value pairs without a `ttl` are never evicted. At the limit new ones are refused. */
-function crowded({ id, holds, bytes }: ShardSeen, commands: Commands): Judgement | null {
-  const ratio = (bytes ?? 0) / DEFAULT_LIMITS.kvBytesMax;
-  if (holds !== 'pairs' || ratio <= FULL_RATIO) return null;
-  const what = `Shard ${id} is ${Math.round(100 * ratio)} % full: at 100 %, new key-value pairs are refused or older ones go`;
-  const todo = `Delete pairs that you no longer need, or write them with a \`ttl\`. See the sizes: ${commands.get('shards')}`;
+function crowded(shard: ShardSeen, { shards, job }: Known, commands: Commands): Judgement | null {
+  const ratio = pairBytesOf(shard) / DEFAULT_LIMITS.kvBytesMax;
+  if (ratio <= CROWDED_RATIO || shards.type === 'silent') return null;
+  const others = shards.value.filter((one) => one !== shard && one.holds !== 'responses').map(pairBytesOf);
+  const count = others.length + 1;
+  const what = `Shard ${shard.id} is ${Math.round(100 * ratio)} % full: at 100 %, new key-value pairs are refused or older ones go`;
+  const free = 'delete pairs that you no longer need, or write them with a `ttl`';
+  const grow = commands.patch(['config'], { shards: { count: Math.min(2 * count, SHARDS_MAX) } });
+  let todo = `Spread the pairs over more shards, while they serve: ${grow}. Or ${free}`;
+  if (isLopsided(pairBytesOf(shard), others)) {
+    todo = `The other shards have far less, so look for a large \`group\`, which more shards would not split. Divide it, or ${free}`;
+  } else if (count === SHARDS_MAX) todo = sentence(free);
+  if (job && job.to.count > count) todo = `Nothing: a job is spreading the pairs over ${job.to.count} shards`;
   return { severity: 'warning', since: null, event: null, what, todo, isWorking: true };
+}
+
+function pairBytesOf({ holds, bytes, pairBytes }: ShardSeen): number {
+  return (holds === 'pairs' ? bytes : pairBytes) ?? 0;
+}
+
+export function judgeJob({ job }: Known, commands: Commands): Problem[] {
+  if (!job?.waitsFor) return [];
+  const what = `The change of the shards waits for ${plain(job.waitsFor)}`;
+  const cancel = job.canCancel ? `. To give it up: ${commands.delete('shards', 'job')}` : '';
+  const todo = `Nothing if that passes: the job goes on by itself. Look at the members: ${commands.get('shards')}${cancel}`;
+  return [{ severity: 'warning', subject: 'shards', since: null, event: null, what, todo }];
 }

@@ -8,7 +8,7 @@ import { judgeConfig } from './judge-config.ts';
 import { judgeHost, judgeOverload } from './judge-incidents.ts';
 import { judgePools } from './judge-pools.ts';
 import { judgePurges } from './judge-purges.ts';
-import { judgeShards } from './judge-shards.ts';
+import { judgeJob, judgeShards } from './judge-shards.ts';
 import { judgeTraffic } from './judge-traffic.ts';
 import type { Known, Problem } from './known.ts';
 
@@ -29,6 +29,7 @@ export function judge(known: Known, control: string): Judgement {
     ...judgeConfig(known, commands),
     ...ofPools,
     ...ofShards,
+    ...judgeJob(known, commands),
     ...judgePurges(known, commands),
     ...judgeRestore(known, commands),
     ...judgeBackup(known),
@@ -45,6 +46,7 @@ export function judge(known: Known, control: string): Judgement {
     pools,
     shards,
     config: known.version.type === 'known' ? known.version.value : null,
+    ...(known.job && { job: known.job }),
     ...(known.backup && { backup: known.backup.type === 'known' ? known.backup.value : null }),
   };
 }

@@ -2,6 +2,7 @@
 // missing.
 
 import type { VersionSummary } from '../api/config.ts';
+import type { ShardJobStatus } from '../api/shard-job.ts';
 import type { BackendHealth, BackupStatus, Member, Shard, StatusProblem } from '../api/status.ts';
 import type { DurationQuantiles, StatsSecond } from '../api/telemetry.ts';
 import type { Config } from '../config/schema/schema.ts';
@@ -24,6 +25,8 @@ export interface PoolsSeen {
 
 export type ShardSeen = Pick<Shard, 'id' | 'holds' | 'primary' | 'refusesWrites' | 'bytes'> & {
   readonly members: readonly Pick<Member, 'region' | 'state' | 'lagOps'>[];
+  /** The part of `bytes` that is key-value data, if its primary tells it. */
+  readonly pairBytes?: number | undefined;
 };
 
 export interface StatsSeen {
@@ -72,6 +75,8 @@ export interface Known {
   readonly env?: object;
   /** Id of the restore that is unfinished. */
   readonly restore?: string | undefined;
+  /** The one that changes the shards. */
+  readonly job?: ShardJobStatus | undefined;
   /** Absent unless `backup` is configured. */
   readonly backup?: Answer<BackupStatus> | undefined;
 }

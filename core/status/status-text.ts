@@ -2,6 +2,7 @@
 
 import { counted, plain } from '../text/plain-text.ts';
 import { lasting } from '../text/sentences.ts';
+import { jobProgress } from './job-sentences.ts';
 import type { Judgement } from './judge.ts';
 
 /** How the reader calls the command line: "npm run -s roundel --", and what names the same edge again: " --state s". */
@@ -22,7 +23,7 @@ export function statusText(status: Judgement, nowMs: number, caller: Caller): st
   return [verdict, ...told, '', figures(status, nowMs), ''].join('\n');
 }
 
-function figures({ traffic, pools, shards, config, backup }: Judgement, nowMs: number): string {
+function figures({ traffic, pools, shards, config, backup, job }: Judgement, nowMs: number): string {
   const usable = Object.entries(pools ?? {}).map(
     ([name, pool]) => `${plain(name)} ${pool.usable} of ${counted(pool.backends, 'backend')}`,
   );
@@ -32,6 +33,7 @@ function figures({ traffic, pools, shards, config, backup }: Judgement, nowMs: n
       `${Math.round(10 * traffic.requestsPerSecond) / 10} requests/s, ${percent(traffic.errorRatio)} failed, ${percent(traffic.hitRatio)} hits, p99 ${traffic.p99Ms ?? '–'} ms`,
     usable.length > 0 && usable.join(', '),
     shards && `${shards.working} of ${shards.total} shards take writes`,
+    job && `changing the shards: ${jobProgress(job)}`,
     config && `configuration ${config.version} by ${plain(config.createdBy)}`,
     backup &&
       (backup.last === null
@@ -53,6 +55,9 @@ export function byRoundel(todo: string, { roundel, flags }: Caller): string {
     const body = /-d ('.*')/.exec(data)?.[1];
     const isPlain = method === undefined && body === undefined;
     if (isPlain && path === 'shards') return say('shards');
+    if (method === 'DELETE' && path === 'shards/job') return say('shards cancel');
+    const count = path === 'config' ? /'{"shards":{"count":(\d+)}}'/.exec(data)?.[1] : undefined;
+    if (count !== undefined) return say('shards resize --count', count);
     const back = path === 'config/rollback' ? /"version":(\d+)/.exec(data)?.[1] : undefined;
     if (back !== undefined) return say('config rollback', back);
     return say('api', method ?? 'GET', path, ...(body === undefined ? [] : [body]));

@@ -26,12 +26,13 @@ export const status = feed<Status>(1_500, async (before) => {
   return fresh;
 });
 
-const outlineOf = ({ problems, pools, shards: working, config: used }: Status): string =>
+const outlineOf = ({ problems, pools, shards: working, config: used, job }: Status): string =>
   JSON.stringify([
     problems.map(({ severity, subject }) => [severity, subject]),
     pools,
     working,
     used?.version,
+    job?.phase,
   ]);
 
 export const stats = feed<Stats>(1_000, async (before) => {

@@ -19,7 +19,14 @@ interface DirectoryRecord extends Births {
 }
 
 /** Rows of `meta` that are not copied. */
-const LOCAL_NAMES = ['standing', 'healthEpoch', 'uselessHome', 'settledAt', 'jobProgress'];
+const LOCAL_NAMES = [
+  'standing',
+  'healthEpoch',
+  'uselessHome',
+  'settledAt',
+  'jobProgress',
+  'growthPausedUntil',
+];
 
 export interface RecordStoreParts {
   readonly meta: MetaStore;

@@ -1,6 +1,7 @@
 // The calls of the Directory, a single object named "directory". The Worker imports only these types.
 
 import type { ConfigVersion, VersionSummary } from '../../core/api/config.ts';
+import type { ResizePreview, ShardJobState, ShardJobStatus } from '../../core/api/shard-job.ts';
 import type { ConfigDiff } from '../../core/config/diff.ts';
 import type { ConfigEdit } from '../../core/config/edit.ts';
 import type { ConfigPreview } from '../../core/config/preview.ts';
@@ -10,7 +11,7 @@ import type { HealthState } from '../../core/load-balancing/health/health.ts';
 import type { Proof } from '../../core/load-balancing/health/proof-log.ts';
 import type { LoggedPurge } from '../../core/purging/only-copy.ts';
 import type { Progress } from '../../core/resharding/job/calls.ts';
-import type { Job, JobRequest, JobView } from '../../core/resharding/job/job.ts';
+import type { JobRequest, JobView } from '../../core/resharding/job/job.ts';
 import type { ShardGroup, ShardMap, ShardMember } from '../../core/resharding/job/shard-map.ts';
 
 export type { ShardGroup, ShardMap, ShardMember };
@@ -70,12 +71,23 @@ interface Doubtful {
   readonly warnings?: readonly FieldError[];
 }
 
+interface Accepted extends Doubtful {
+  readonly version: VersionSummary;
+  /** The job that the change has started. */
+  readonly job?: ShardJobStatus;
+}
+
 export type ChangeAnswer =
-  | (Doubtful & { readonly type: 'changed'; readonly version: VersionSummary })
+  | (Accepted & { readonly type: 'changed' })
   /** The document is the same, so there is no new version. */
-  | (Doubtful & { readonly type: 'unchanged'; readonly version: VersionSummary })
-  | (Doubtful & { readonly type: 'dry-run'; readonly diff: ConfigDiff; readonly preview: ConfigPreview })
-  | { readonly type: 'invalid'; readonly errors: readonly FieldError[] }
+  | (Accepted & { readonly type: 'unchanged' })
+  | (Doubtful & {
+      readonly type: 'dry-run';
+      readonly diff: ConfigDiff;
+      readonly preview: ConfigPreview & { readonly shards?: ResizePreview };
+    })
+  /** `isJobRunning` is no type of its own, because edges of earlier releases would not know it. */
+  | { readonly type: 'invalid'; readonly errors: readonly FieldError[]; readonly isJobRunning?: true }
   | { readonly type: 'version-conflict'; readonly current: number }
   | { readonly type: 'not-found'; readonly what: string };
 
@@ -111,9 +123,8 @@ export interface NewestThereIs {
   readonly healthEpoch: number;
 }
 
-export interface ShardJob {
-  readonly job: Job | null;
-  readonly progress: Progress;
+export interface ShardJob extends ShardJobState {
+  readonly map: ShardMap;
 }
 
 export interface DirectoryRpc {
@@ -165,6 +176,10 @@ export interface DirectoryRpc {
   job(request: JobRequest, progress?: Progress): Promise<JobView>;
   /** For display: it does not wait for a witness. Earlier releases lack this call. */
   shardJob(): Promise<ShardJob>;
+  /** Also takes back what the configuration says about the job's shards. */
+  cancelJob(): Promise<'cancelled' | 'no-job' | 'too-late'>;
+  /** Called by a primary whose pairs call for more shards. Starts a job if `shards.countMax` allows it. */
+  reportCrowded(groupId: string): Promise<void>;
   /** Of a browser. `until`: when it would have ended by itself, epoch ms. */
   endSession(id: string, until: number): Promise<void>;
   isSessionEnded(id: string): Promise<boolean>;

@@ -407,6 +407,10 @@ export interface MemberStatus {
   readonly isMajorityLost?: boolean;
   /** Id of the unfinished restore. Only the primary of the marker's shard has it. */
   readonly restore?: string;
+  /** The part of `bytes` that is key-value data. Earlier releases do not tell it. */
+  readonly pairBytes?: number;
+  /** Its pairs call for more shards. Only a primary tells it. */
+  readonly isCrowded?: boolean;
   /** The newest one that its code understands. Earlier releases do not tell it. */
   readonly protocol?: number;
 }

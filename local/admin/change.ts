@@ -1,7 +1,8 @@
 // Commands that change something: purges, backends, the configuration.
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
-import type { DryRun } from '../../core/api/config.ts';
+import type { ConfigChanged, DryRun } from '../../core/api/config.ts';
+import { resizeSentence } from '../../core/status/job-sentences.ts';
 import { counted, plain } from '../../core/text/plain-text.ts';
 import { type ApiClient, ApiError, type BackendAction } from '../../worker/api/client.ts';
 import { callersFolder } from '../support/repository.ts';
@@ -86,7 +87,8 @@ export const faultLines = (errors: DryRun['errors']): string =>
 function trialText({ valid, errors, diff, preview }: DryRun, file: string, withDiff: boolean): string {
   if (!valid) return `${plain(file)} is not valid:${faultLines(errors)}\n`;
   if (diff.length === 0) return `${plain(file)} is valid, and the same as the configuration in use\n`;
-  if (!withDiff) return `${plain(file)} is valid, with ${counted(diff.length, 'change')}\n`;
+  const resize = preview.shards ? `${resizeSentence(preview.shards)}\n` : '';
+  if (!withDiff) return `${plain(file)} is valid, with ${counted(diff.length, 'change')}\n${resize}`;
   const told = (value: unknown) => (value === undefined ? '(none)' : plain(JSON.stringify(value)));
   const changes = diff.map(
     ({ path, before, after }) => `${plain(path)}\n  - ${told(before)}\n  + ${told(after)}\n`,
@@ -97,7 +99,7 @@ function trialText({ valid, errors, diff, preview }: DryRun, file: string, withD
       ([pool, { keysMovedRatio }]) =>
         `${plain(pool)}: ${percent(keysMovedRatio)} of the keys get another backend\n`,
     );
-  return [...changes, ...moved].join('');
+  return [...changes, ...moved, resize].join('');
 }
 
 export async function putConfig(api: ApiClient, output: Output, file: string): Promise<void> {
@@ -106,7 +108,13 @@ export async function putConfig(api: ApiClient, output: Output, file: string): P
     const faults = faultLines(error.problem?.errors ?? []) || ` ${plain(error.message)}`;
     throw new StartError(`Cannot use ${file}, nothing was changed:${faults}`);
   });
-  show(output, changed, ({ version }) => `Configuration ${version} is in use\n`);
+  show(output, changed, () => changedText(changed, output));
+}
+
+export function changedText({ version, job }: ConfigChanged, { roundel, flags }: Output): string {
+  const head = `Configuration ${version} is in use\n`;
+  if (job === undefined) return head;
+  return `${head}The shards are changing to ${plain(job.toText)}. To follow that: \`${roundel} shards wait${flags}\`\n`;
 }
 
 export async function rollBack(api: ApiClient, output: Output, version: number): Promise<void> {

@@ -3,6 +3,7 @@
 import type { Explained } from '../../core/api/explain.ts';
 import type { ApiEvent, Demand, Stats } from '../../core/api/telemetry.ts';
 import { isAnswer, passedOverRows, removedInWords } from '../../core/status/explained-words.ts';
+import { jobProgress } from '../../core/status/job-sentences.ts';
 import { type Caller, statusText } from '../../core/status/status-text.ts';
 import { plain } from '../../core/text/plain-text.ts';
 import type { ApiClient } from '../../worker/api/client.ts';
@@ -39,17 +40,21 @@ export async function showHealth(api: ApiClient, output: Output): Promise<void> 
 }
 
 export async function showShards(api: ApiClient, output: Output): Promise<void> {
-  show(output, { shards: await api.shards() }, ({ shards }) =>
-    table(
-      ['shard', 'holds', 'member', 'role', 'state', 'behind', 'entries', 'bytes'],
-      shards.flatMap(({ id, holds, entries, bytes, members }) =>
-        members.map(({ region, role, state, lagOps }, i) =>
-          i === 0
-            ? [id, holds, region, role, state, lagOps, entries, bytes]
-            : ['', '', region, role, state, lagOps, '', ''],
+  show(
+    output,
+    await api.shardsAndJob(),
+    ({ shards, job }) =>
+      (job ? `Changing to ${plain(job.toText)}: ${jobProgress(job)}\n\n` : '') +
+      table(
+        ['shard', 'holds', 'member', 'role', 'state', 'behind', 'entries', 'bytes'],
+        shards.flatMap(({ id, holds, entries, bytes, members }) =>
+          members.map(({ region, role, state, lagOps }, i) =>
+            i === 0
+              ? [id, holds, region, role, state, lagOps, entries, bytes]
+              : ['', '', region, role, state, lagOps, '', ''],
+          ),
         ),
       ),
-    ),
   );
 }
 

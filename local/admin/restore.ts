@@ -43,7 +43,7 @@ export async function restoreFrom(
   });
 }
 
-/** The deployment keeps its own shards: they were fixed when it was created. */
+/** The deployment keeps its own shards. */
 async function configOf(
   api: ApiClient,
   { header }: VerifiedExport,

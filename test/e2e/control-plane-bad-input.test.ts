@@ -127,7 +127,7 @@ const DOCUMENTS: readonly WrongRequest[] = [
     '422 invalid',
     ['staleness.boundMs'],
   ],
-  ['other shards', 'PATCH /v1/config', json({ shards: { count: 7 } }), '422 invalid', ['shards']],
+  ['no shards', 'PATCH /v1/config', json({ shards: { count: 0 } }), '422 invalid', ['shards.count']],
   [
     'four at once',
     'PUT /v1/config',

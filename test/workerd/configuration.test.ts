@@ -345,17 +345,6 @@ describe('a snapshot for an edge', () => {
 describe('the shards of a state', () => {
   const two = { count: 2, replicas: 1, regions: ['weur'] };
 
-  it('can be chosen until the shard map is used, and never afterwards', async () => {
-    const { directory } = freshDirectory();
-    await versionAfter(replace(directory, { shards: two }));
-    const { groups } = await directory.shardMap();
-    expect(groups.map(({ members }) => members.map(({ region }) => region))).toEqual(Array(4).fill(['weur']));
-    const refused = await replace(directory, { shards: { count: 8 } });
-    expect(invalidPaths(refused)).toEqual(['shards']);
-    expect(refused).toMatchObject({ errors: [{ message: expect.stringContaining('fixed when the state') }] });
-    expect((await directory.current()).version).toBe(2);
-  });
-
   it('stay unchanged if a document does not mention them', async () => {
     const { directory } = freshDirectory();
     await replace(directory, { shards: two });
@@ -374,7 +363,7 @@ describe('the shards of a state', () => {
     ]);
   });
 
-  it('can be chosen separately for cached responses, and are fixed together with the others', async () => {
+  it('can be chosen separately for cached responses', async () => {
     const { name, directory } = freshDirectory();
     const cache = { count: 2, replicas: 1, region: 'oc' } as const;
     await versionAfter(replace(directory, { shards: { cache } }));
@@ -388,15 +377,11 @@ describe('the shards of a state', () => {
     for (const shards of [{}, { cache }, { cache: { count: 2 } }, { count: 1, cache: {} }] as const) {
       expect((await replace(directory, { shards })).type).toBe('changed');
     }
-    const refused = await replace(directory, { shards: { cache: { replicas: 3 } } });
-    expect(refused).toMatchObject({
-      errors: [{ path: 'shards.cache', message: expect.stringContaining(JSON.stringify(cache)) }],
-    });
     const reborn = await directory.rebirth(2, groups[2]?.groupId ?? '', 'admin');
     expect(reborn).toMatchObject({ after: { shard: 2, holds: 'responses', members: [{ region: 'oc' }] } });
   });
 
-  it('hold both kinds of data for ever if version 0.1 created them', async () => {
+  it('hold both kinds of data if version 0.1 created them', async () => {
     const { name, directory } = freshDirectory();
     const shards = { count: 1, replicas: 1, regions: ['weur'] };
     const members = [{ name: 'shard-0/member-0/weur/old', region: 'weur' }];
@@ -411,10 +396,6 @@ describe('the shards of a state', () => {
     for (const asked of [{}, shards, { cache: {} }]) {
       expect((await replace(directory, { shards: asked })).type).toMatch(/changed/);
     }
-    const refused = await replace(directory, { shards: { cache: { count: 1 } } });
-    expect(refused).toMatchObject({
-      errors: [{ path: 'shards.cache', message: expect.stringContaining('an earlier version made it') }],
-    });
     expect(await directory.shardMap()).toEqual(map);
     const { after } = (await directory.rebirth(0, 'old', 'admin')) as { after: object };
     expect(after).not.toHaveProperty('holds');
@@ -427,31 +408,13 @@ describe('the shards of a state', () => {
     for (const shards of [{}, { count: 4 }, { replicas: 1 }, { regions: ['oc'], replicas: 1 }] as const) {
       expect((await replace(directory, { shards })).type).toBe('changed');
     }
-    for (const shards of [{ count: 1 }, { replicas: 3 }, { replicas: 1, regions: ['weur'] }] as const) {
-      expect(invalidPaths(await replace(directory, { shards }))).toEqual(['shards']);
-    }
     expect((await directory.shardMap()).epoch).toBe(epoch);
   });
 
-  it('may be stated as version 0.1 created them, which has no effect on newer states', async () => {
-    const { directory } = freshDirectory();
-    await directory.shardMap();
-    for (const shards of [
-      { count: 4 },
-      { count: 4, replicas: 3, regions: ['enam', 'wnam', 'weur'] },
-    ] as const) {
-      const answer = await replace(directory, { ...web(), shards });
-      const message = expect.stringContaining('fixed when the state is created: {"count":1,');
-      expect(answer).toMatchObject({ type: 'changed', warnings: [{ path: 'shards', message }] });
-    }
-    expect((await directory.snapshot(KNOWS_NOTHING)).config?.shards.count).toBe(1);
-    expect(invalidPaths(await replace(directory, { shards: { count: 4, replicas: 1 } }))).toEqual(['shards']);
-  });
-
-  it('can be chosen by a configuration file until the first member has registered', async () => {
+  it('are replaced at once until the first member has registered, and by a job from then on', async () => {
     const { directory } = freshDirectory();
     const before = await directory.shardMap();
-    await versionAfter(directory.adoptFile({ shards: two }, 'digest-1'));
+    await versionAfter(replace(directory, { shards: two }));
     const after = await directory.shardMap();
     expect([after.epoch, after.groups.length]).toEqual([before.epoch + 1, 4]);
     expect(after.groups[0]?.groupId).not.toBe(before.groups[0]?.groupId);
@@ -461,7 +424,8 @@ describe('the shards of a state', () => {
     expect(await directory.registerBirth(0, 0, 'nonce', abandoned)).toEqual({ type: 'unknown-member' });
     const name = after.groups[0]?.members[0]?.name ?? '';
     expect(await directory.registerBirth(0, 0, 'nonce', name)).toMatchObject({ type: 'born' });
-    expect(invalidPaths(await directory.adoptFile({ shards: { count: 3 } }, 'digest-2'))).toEqual(['shards']);
+    expect(await replace(directory, { shards: { count: 3 } })).toMatchObject({ job: { to: { count: 3 } } });
+    expect(await directory.shardMap()).toEqual(after);
   });
 
   it('have members whose registered nonces reveal lost storage', async () => {

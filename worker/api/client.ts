@@ -6,6 +6,7 @@ import type { ConfigChanged, ConfigHistory, ConfigVersion, DryRun } from '../../
 import type { Explained, ExplainToken, Explanation } from '../../core/api/explain.ts';
 import type { BatchResult, GroupList, KeyList, NamespaceList } from '../../core/api/kv.ts';
 import type { Purged, PurgePreview } from '../../core/api/purge.ts';
+import type { ShardJobState } from '../../core/api/shard-job.ts';
 import type { Health, Probed, Shard, Status } from '../../core/api/status.ts';
 import type { CacheUse, EventsPage, Stats } from '../../core/api/telemetry.ts';
 
@@ -143,7 +144,13 @@ export class ApiClient<R extends Reply = Response> {
 
   readonly status = () => this.json<Status>('/v1/status');
   readonly health = () => this.json<Health>('/v1/health');
-  readonly shards = async () => (await this.json<{ shards: readonly Shard[] }>('/v1/shards')).shards;
+  readonly shards = async () => (await this.shardsAndJob()).shards;
+  readonly shardsAndJob = () =>
+    this.json<{ shards: readonly Shard[]; job?: ShardJobState['job'] }>('/v1/shards');
+  readonly shardJob = (options: Pick<CallOptions, 'signal'> = {}) =>
+    this.json<ShardJobState>('/v1/shards/job', options);
+  readonly cancelShardJob = () =>
+    this.json<Pick<ShardJobState, 'job'>>('/v1/shards/job', { method: 'DELETE' });
   readonly stats = (after?: number | null) => this.json<Stats>('/v1/stats', { query: { after } });
   readonly cacheUse = (limit?: number) => this.json<CacheUse>('/v1/cache', { query: { limit } });
   readonly events = (query: { limit?: number; after?: string | null } = {}) =>

@@ -17,6 +17,8 @@ const PROBLEMS = {
   'export-broken': [409, 'The export cannot be completed'],
   'not-empty': [409, 'The deployment has key-value data'],
   'restore-superseded': [409, 'This restore is not under way'],
+  'job-running': [409, 'A job is changing the shards'],
+  'job-committed': [409, 'The job can no longer be cancelled'],
   'version-conflict': [412, 'The configuration has changed'],
   'precondition-failed': [412, 'The condition does not hold'],
   'too-large': [413, 'The body is too large'],

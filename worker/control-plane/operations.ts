@@ -19,7 +19,7 @@ import { HEALTH_CALL } from './status/health-call.ts';
 import { METRICS_CALL } from './status/metrics-call.ts';
 import { PROBE_CALL } from './status/probe-call.ts';
 import { REPAIR_CALLS } from './status/repair-calls.ts';
-import { SHARDS_CALL } from './status/shards-call.ts';
+import { SHARDS_CALLS } from './status/shards-call.ts';
 import { STATUS_CALL } from './status/status-call.ts';
 import { TELEMETRY_CALLS } from './status/telemetry-calls.ts';
 
@@ -68,7 +68,7 @@ export const OPERATIONS: readonly Operation[] = [
   ...EXPLANATION_CALLS,
   PURGE_CALL,
   ...CLOUDFLARE_PURGE_CALLS,
-  SHARDS_CALL,
+  ...SHARDS_CALLS,
   ...REPAIR_CALLS,
   ...KV_CALLS,
   EXPORT_CALL,

@@ -1,6 +1,6 @@
 // The regions in which Durable Objects can be asked to run, and where Cloudflare really runs them.
 
-/** The first three are the default of `shards.regions`. */
+/** The first is the default home. Further replicas are placed in this order. */
 export const REGIONS = [
   'enam',
   'wnam',
@@ -26,6 +26,26 @@ const LIVES_IN: Partial<Record<Region, readonly Region[]>> = {
   me: ['weur', 'eeur'],
   apac: ['apac', 'apac-ne', 'apac-se'],
 };
+
+/** The two nearest regions that cannot be the same place as the key, or as each other. */
+const NEIGHBOURS: Readonly<Record<Region, readonly [Region, Region]>> = {
+  enam: ['wnam', 'weur'],
+  wnam: ['enam', 'weur'],
+  weur: ['eeur', 'enam'],
+  eeur: ['weur', 'enam'],
+  apac: ['oc', 'wnam'],
+  'apac-ne': ['apac-se', 'oc'],
+  'apac-se': ['apac-ne', 'oc'],
+  sam: ['wnam', 'weur'],
+  oc: ['apac-se', 'apac-ne'],
+  afr: ['enam', 'wnam'],
+  me: ['enam', 'apac'],
+};
+
+/** The default of `shards.regions` for a new deployment. */
+export function defaultRegions(home: Region): Region[] {
+  return [home, ...NEIGHBOURS[home]];
+}
 
 /** Where an object with this location hint most likely runs. */
 export function hostRegionOf(hint: string): string {

@@ -189,6 +189,11 @@ export const shardsSchema = z
       .describe(
         'Number of replica groups that store key-value data. One group handles about 1,000 calls a second, and each group costs money while it is in use.',
       ),
+    countMax: shardCount
+      .optional()
+      .describe(
+        'Turns on automatic growth: `count` doubles, up to this number, when a group is 60 % full of pairs that are never evicted.',
+      ),
     replicas: shardReplicas
       .default(3)
       .describe('Members of each group. Data is safe while a majority of them keeps its storage.'),
@@ -197,15 +202,17 @@ export const shardsSchema = z
       .min(1)
       .max(5)
       .default(['enam', 'wnam', 'weur'])
-      .describe(`One region for each replica. The primary is in the first. ${PLACES_TEXT}`),
+      .describe(
+        `One region for each replica. The primary is in the first. With \`ROUNDEL_HOME\`, the default is that region and two near it. ${PLACES_TEXT}`,
+      ),
     cache: cacheShardsSchema
       .optional()
       .describe(
-        'The groups that store cached responses. In states created by version 0.1.0 the groups above store them.',
+        'The groups that store cached responses. In states created by version 0.1.0 the groups above store them, until the first change.',
       ),
   })
   .describe(
-    'Where data is stored. Cannot be changed once the state is in use. A document that leaves fields out keeps what the state has; the defaults are for new states.',
+    'Where data is stored. Changing a field [changes the shards](resharding.md) while they serve. A document that leaves fields out keeps what the state has; the defaults are for new states.',
   );
 
 export const stalenessSchema = z.strictObject({

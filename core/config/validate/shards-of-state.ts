@@ -1,11 +1,11 @@
-// Works out the shards that a document asks for. Shards are fixed when a state is created, and a field left out means
-// "as the state has it". So a document stays acceptable when the defaults for new states change.
+// Works out the shards that a document asks for. A field left out means "as the state has it", so a document stays
+// acceptable when the defaults for new states change.
 import { jsonEquals } from '../schema/json.ts';
-import { REGIONS, type Region } from '../schema/regions.ts';
+import { defaultRegions, REGIONS, type Region } from '../schema/regions.ts';
 import type { ConfigDocument, ShardsConfig } from '../schema/schema.ts';
 
 type Asked = ConfigDocument['shards'];
-type PairShards = Omit<ShardsConfig, 'cache'>;
+type PairShards = Pick<ShardsConfig, 'count' | 'replicas' | 'regions'>;
 
 /** The groups that hold cached responses. */
 export interface CacheShards {
@@ -20,35 +20,45 @@ export interface ShardsOfState extends PairShards {
   readonly cache?: CacheShards;
 }
 
-/** What version 0.1.0 gave every new state. It accepted a document that states these values on each of them. */
-const DEFAULTS_OF_0_1: ShardsOfState = { count: 4, replicas: 3, regions: ['enam', 'wnam', 'weur'] };
-
 /** The shards of a new state whose document has no `shards.cache`. */
 export function shardsOfNewState({ count, replicas, regions }: ShardsConfig): ShardsOfState {
   const shards = { count, replicas, regions };
   return { ...shards, cache: cacheAs(shards) };
 }
 
-export function shardsAsked(asked: Asked, state: ShardsOfState): ShardsOfState {
-  const replicas = asked?.replicas ?? (asked?.regions?.length as ShardsConfig['replicas']) ?? state.replicas;
-  const ofState = replicas === state.replicas ? state.regions : REGIONS.slice(0, replicas);
-  const shards = { count: asked?.count ?? state.count, replicas, regions: asked?.regions ?? ofState };
-  const { count, replicas: copies, region } = asked?.cache ?? {};
-  const asksForOwn = (count ?? copies ?? region) !== undefined;
-  if (state.cache === undefined && !asksForOwn) return shards;
-  const { cache: known, ...others } = state;
-  const open = known !== undefined && jsonEquals(shards, others) ? known : cacheAs(shards);
-  const cache = {
-    count: count ?? open.count,
-    replicas: copies ?? open.replicas,
-    region: region ?? open.region,
-  };
-  return { ...shards, cache };
+/** The shards of a new state whose document says nothing about them. */
+export function defaultShards(home: Region): ShardsOfState {
+  return shardsOfNewState({ count: 1, replicas: 3, regions: defaultRegions(home) });
 }
 
-/** True if version 0.1.0 would have accepted these shards as the defaults. */
-export function areDefaultsOfOld(asked: Asked): boolean {
-  return jsonEquals(shardsAsked(asked, DEFAULTS_OF_0_1), DEFAULTS_OF_0_1);
+/**
+ * `stated`: the whole of which `asked` is a part. A field of the cache that it lacks follows its counterpart when that
+ * changes. Groups that hold both kinds are split by any change.
+ */
+export function shardsAsked(asked: Asked, state: ShardsOfState, stated = asked): ShardsOfState {
+  const places = (asked?.replicas ?? asked?.regions) === undefined ? undefined : stated;
+  const replicas =
+    places?.replicas ?? (places?.regions?.length as ShardsConfig['replicas']) ?? state.replicas;
+  const more = REGIONS.filter((region) => !state.regions.includes(region));
+  const regions = places?.regions ?? [...state.regions, ...more].slice(0, replicas);
+  const shards = { count: asked?.count ?? state.count, replicas, regions };
+  const { cache: known, ...others } = state;
+  const { count, replicas: copies, region } = asked?.cache ?? {};
+  if (known === undefined && (count ?? copies ?? region) === undefined && jsonEquals(shards, others))
+    return state;
+  const [before, after] = [cacheAs(state), cacheAs(shards)];
+  const field = <Name extends keyof CacheShards>(name: Name) => {
+    const own = stated?.cache?.[name];
+    const stays = own !== undefined || before[name] === after[name];
+    return (asked?.cache?.[name] ??
+      (stays ? known?.[name] : undefined) ??
+      own ??
+      after[name]) as CacheShards[Name];
+  };
+  return {
+    ...shards,
+    cache: { count: field('count'), replicas: field('replicas'), region: field('region') },
+  };
 }
 
 /** One region for each replica: the chosen one, then the others of `shards.regions`, then any. */

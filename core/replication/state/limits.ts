@@ -115,6 +115,9 @@ const MIB = 1024 * KIB;
 /** For new groups: how old the result of a bounded read may be, ms. */
 export const BOUND_MS = 5_000;
 
+/** From this share of `kvBytesMax` on, a shard should be split. */
+export const CROWDED_RATIO = 0.6;
+
 export const DEFAULT_LIMITS: ReplicaLimits = {
   kvBytesMax: 1024 * MIB,
   // The configuration gives it.

@@ -1,7 +1,9 @@
 // Editing the document: what the edge says to it, and "Apply" beside that. A change that another administrator made
 // meanwhile is shown before it can be undone.
+
 import { useRef, useState } from 'preact/hooks';
 import type { ConfigVersion, DryRun } from '../../../core/api/config.ts';
+import { resizeSentence } from '../../../core/status/job-sentences.ts';
 import { ApiError } from '../../../worker/api/client.ts';
 import { useRights } from '../../api/hooks.ts';
 import { Changes } from '../../parts/changes.tsx';
@@ -157,6 +159,7 @@ function Preview({ tried, onPlace }: { readonly tried: DryRun; readonly onPlace:
   return (
     <>
       <p>{tried.diff.length === 0 ? 'Nothing changes but the way it is written.' : movedKeys(tried)}</p>
+      {tried.preview.shards && <p class="warn">{resizeSentence(tried.preview.shards)}</p>}
       {(tried.warnings ?? []).map(({ path, message }) => (
         <p class="warn" key={path + message}>
           <code>{path}</code> {message}

@@ -9,11 +9,12 @@ import { isTroubled, ShardTable, wordOf } from '../../parts/shard-table.tsx';
 import { TwoStep } from '../../parts/two-step.tsx';
 import { type Action, useAction } from '../../parts/use-action.ts';
 import { bytes, count, whole } from '../../words/numbers.ts';
+import { Job } from './job.tsx';
 import { rebirth, refill } from './repairs.ts';
 
 export function Shards({ chosen: [chosenId] }: { readonly chosen: readonly string[] }) {
   const { value, error } = useFeed(shards);
-  const verdict = useFeed(status).value?.shards;
+  const { shards: verdict, job } = useFeed(status).value ?? {};
   const { mayChange } = useRights();
   if (value === null) return <Section title="Shards" error={error} />;
   const chosen = value.find(({ id }) => String(id) === chosenId) ?? value.find(isTroubled) ?? value[0];
@@ -27,6 +28,7 @@ export function Shards({ chosen: [chosenId] }: { readonly chosen: readonly strin
           </p>
         )}
       </div>
+      {job && <Job key={job.id} job={job} mayChange={mayChange} />}
       <div class="split">
         <Section title="Members" note="role by region" error={error}>
           <ShardTable shards={value} isWhole chosen={chosen?.id ?? null} />

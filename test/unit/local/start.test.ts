@@ -138,10 +138,10 @@ describe('the configuration that a start brings', () => {
 
   it('stays wanted when the edge refuses it', async () => {
     const file = { type: 'file', path: 'mine.json', text: '{"pools":{}}' } as const;
-    const errors = [{ path: 'shards', message: 'is fixed' }];
+    const errors = [{ path: 'shards', message: 'is wrong' }];
     const problem = JSON.stringify({ type: 'urn:roundel:problem:invalid', detail: 'Invalid input', errors });
     const refuse = async () => ({ status: 422, body: problem });
-    await expect(adoptionOf(file, folder)?.(refuse)).rejects.toThrow('mine.json: 422 shards: is fixed');
+    await expect(adoptionOf(file, folder)?.(refuse)).rejects.toThrow('mine.json: 422 shards: is wrong');
     expect(adoptionOf(file, folder)).not.toBeNull();
   });
 });

@@ -95,7 +95,7 @@ function respond(answer: ChangeAnswer, dryRun: boolean): Response {
     case 'unchanged': {
       const { version, createdAt, createdBy } = answer.version;
       return json<ConfigChanged>(
-        { version, createdAt, createdBy, warnings: answer.warnings },
+        { version, createdAt, createdBy, warnings: answer.warnings, job: answer.job },
         versionTag(version),
       );
     }
@@ -110,6 +110,8 @@ function respond(answer: ChangeAnswer, dryRun: boolean): Response {
     case 'invalid':
       if (dryRun)
         return json<DryRun>({ valid: false, errors: answer.errors, diff: [], preview: { pools: {} } });
+      if (answer.isJobRunning)
+        throw new Problem('job-running', invalid(answer.errors).message, { errors: answer.errors });
       throw invalid(answer.errors);
     case 'version-conflict':
       throw versionConflict(answer.current);

@@ -1,32 +1,110 @@
-// The call that shows the shards and their members.
+// The calls that show the shards, their members and the job that changes them, and that cancel it.
 
 import * as z from 'zod';
+import { type ShardJobStatus, shardJobStateSchema } from '../../../core/api/shard-job.ts';
 import { type Shard, shardSchema } from '../../../core/api/status.ts';
-import { callObject, shardMapOf } from '../../api/call-object.ts';
+import type { ShardMap } from '../../../durable-objects/interfaces/directory.ts';
+import { askDirectory, callObject, shardMapOf } from '../../api/call-object.ts';
 import { type Call, json, type Operation, operation } from '../../api/operation.ts';
+import { Problem } from '../../api/problem.ts';
+import { sleep } from '../../runtime/waiting.ts';
 import type { ShardStatus } from '../../shards/shard-client.ts';
 import { describeShard } from './describe-shard.ts';
 
+type AnyCall = Call<unknown, unknown>;
+
 const STATUS_TIMEOUT_MS = 10_000;
+const JOB_TIMEOUT_MS = 5_000;
+const CANCEL_WAIT_MS = 5_000;
+const CANCEL_POLL_MS = 100;
 
-export const SHARDS_CALL: Operation = operation({
-  method: 'GET',
-  path: '/v1/shards',
-  allowed: ['read'],
-  summary: 'The shards, their members, and their progress.',
-  answers: { 200: { description: 'All shards.', schema: z.object({ shards: z.array(shardSchema) }) } },
-  async handle(call) {
-    return json({ shards: await shardsOf(call) });
-  },
-});
+const { job } = shardJobStateSchema.shape;
 
-export async function shardsOf(call: Call<unknown, unknown>): Promise<Shard[]> {
-  return (await shardStatusesOf(call)).map(describeShard);
+export const SHARDS_CALLS: readonly Operation[] = [
+  operation({
+    method: 'GET',
+    path: '/v1/shards',
+    allowed: ['read'],
+    summary: 'The shards, their members, and the job that changes them.',
+    answers: {
+      200: {
+        description: 'All shards. `job` is null if none runs, and absent if the directory did not answer.',
+        schema: z.object({ shards: z.array(shardSchema), job: job.optional() }),
+      },
+    },
+    async handle(call) {
+      // The Directory's map, so that a job that has ended never stands beside the shards from before it.
+      const known = await shardJobOf(call, JOB_TIMEOUT_MS);
+      return json({ shards: await shardsOf(call, known?.map), job: known?.job });
+    },
+  }),
+  operation({
+    method: 'GET',
+    path: '/v1/shards/job',
+    allowed: ['read'],
+    summary: 'The job that changes the shards, without asking their members: the call to poll.',
+    answers: { 200: { description: '`job` is null if none runs.', schema: shardJobStateSchema } },
+    async handle(call) {
+      const { job, layout, layoutText } = await askDirectory(call, 'read the job', (directory) =>
+        directory.shardJob(),
+      );
+      return json({ job, layout, layoutText });
+    },
+  }),
+  operation({
+    method: 'DELETE',
+    path: '/v1/shards/job',
+    allowed: [],
+    summary:
+      'Cancels the job that changes the shards. They stay as they are, and the configuration says so again.',
+    answers: {
+      200: {
+        description: 'Cancelled. `job` is null unless it is still cleaning up.',
+        schema: z.object({ job }),
+      },
+      404: { description: 'No job runs.' },
+      409: { description: 'The new shards are in use already.' },
+    },
+    async handle(call) {
+      const outcome = await askDirectory(call, 'cancel the job', (directory) => directory.cancelJob());
+      if (outcome === 'no-job') throw new Problem('not-found', 'There is no job that changes the shards');
+      if (outcome === 'too-late') {
+        const detail =
+          'The new shards are in use already. To hurry the move of the cache, set shards.cache.warmSeconds to 0; ' +
+          'once the job has ended, the shards can be changed back';
+        throw new Problem('job-committed', detail);
+      }
+      return json({ job: await afterCleaningUp(call) });
+    },
+  }),
+];
+
+/** So that the caller's next change is not refused because of the job that it has just cancelled. */
+async function afterCleaningUp(call: AnyCall): Promise<ShardJobStatus | null> {
+  const until = call.edge.now() + CANCEL_WAIT_MS;
+  for (;;) {
+    const { job } = await askDirectory(call, 'read the cancelled job', (directory) => directory.shardJob());
+    if (job?.phase !== 'cancelling') return null;
+    if (call.edge.now() >= until) return job;
+    await sleep(CANCEL_POLL_MS);
+  }
 }
 
-export async function shardStatusesOf(call: Call<unknown, unknown>): Promise<readonly ShardStatus[]> {
-  const map = await shardMapOf(call);
+/** Null if the Directory does not answer, or is of an earlier release. */
+export function shardJobOf({ edge }: AnyCall, timeoutMs: number) {
+  return callObject('directory-unavailable', 'read the job', timeoutMs, () =>
+    edge.directory().shardJob(),
+  ).catch(() => null);
+}
+
+export async function shardsOf(call: AnyCall, map?: ShardMap): Promise<Shard[]> {
+  return (await shardStatusesOf(call, map)).map(describeShard);
+}
+
+/** `map`: default this edge's. */
+export async function shardStatusesOf(call: AnyCall, map?: ShardMap): Promise<readonly ShardStatus[]> {
+  const asked = map ?? (await shardMapOf(call));
   return callObject('shard-unavailable', 'ask the shards', STATUS_TIMEOUT_MS, () =>
-    call.edge.shards.status(map),
+    call.edge.shards.status(asked),
   );
 }

@@ -14,7 +14,7 @@ import { prefixOf } from '../../isolate/control-prefix.ts';
 import { hostStateOf } from '../host/host-state.ts';
 import { describeShard } from './describe-shard.ts';
 import { healthOf } from './health-call.ts';
-import { shardStatusesOf } from './shards-call.ts';
+import { shardJobOf, shardStatusesOf } from './shards-call.ts';
 
 /** A person waits for the answer. An object that takes longer is itself a problem. */
 const ANSWER_MS = 4_000;
@@ -45,13 +45,14 @@ export const STATUS_CALL: Operation = operation({
 
 async function gather(call: Call<unknown, unknown>): Promise<Known> {
   const { edge } = call;
-  const [{ version, backup }, pools, { shards, restore }, purges, [stats, events, incidents]] =
+  const [{ version, backup }, pools, { shards, restore }, purges, [stats, events, incidents], changing] =
     await Promise.all([
       configAndBackup(call),
       answer('read the health', () => healthOf(call)),
       shardsAndRestore(call),
       answer('ask for purges', () => edge.purgeCoordinator().waiting(PURGES)),
       telemetryOf(call),
+      shardJobOf(call, ANSWER_MS),
     ]);
   return {
     nowMs: edge.now(),
@@ -60,6 +61,7 @@ async function gather(call: Call<unknown, unknown>): Promise<Known> {
     pools,
     shards,
     restore,
+    job: changing?.job ?? undefined,
     purges,
     backup,
     stats,
@@ -73,7 +75,13 @@ async function shardsAndRestore(call: Call<unknown, unknown>): Promise<Pick<Know
   if (asked.type === 'silent') return { shards: asked };
   const members = asked.value.flatMap((shard) => shard.members);
   return {
-    shards: { type: 'known', value: asked.value.map(describeShard) },
+    shards: {
+      type: 'known',
+      value: asked.value.map((shard) => ({
+        ...describeShard(shard),
+        pairBytes: shard.members.find(({ status }) => status?.role === 'primary')?.status?.pairBytes,
+      })),
+    },
     restore: members.find(({ status }) => status?.restore)?.status?.restore,
   };
 }

@@ -1,7 +1,8 @@
 // What documents ask for of the shards of a state that has some.
 import { expect, it } from 'vitest';
+import { crowdedRegions, REGIONS } from '../../../../core/config/schema/regions.ts';
 import {
-  areDefaultsOfOld,
+  defaultShards,
   regionsOfCache,
   shardsAsked,
   shardsOfNewState,
@@ -16,7 +17,7 @@ it.each([
   [{}, ONE, ONE],
   [{ count: 2 }, ONE, { ...ONE, count: 2 }],
   [{ replicas: 1 as const }, FOUR, { count: 4, replicas: 1, regions: ['enam'] }],
-  [{ replicas: 3 as const }, ONE, { ...FOUR, count: 1 }],
+  [{ replicas: 3 as const }, ONE, { count: 1, replicas: 3, regions: ['oc', 'enam', 'wnam'] }],
   [
     { regions: ['weur' as const, 'eeur' as const, 'oc' as const] },
     ONE,
@@ -24,17 +25,16 @@ it.each([
   ],
   [{ regions: ['weur' as const], replicas: 1 as const }, FOUR, { count: 4, replicas: 1, regions: ['weur'] }],
 ])('%j on a state with %j is %j', (asked, state, meant) => {
-  expect(shardsAsked(asked, state)).toEqual(meant);
+  expect(shardsAsked(asked, state)).toMatchObject(meant);
 });
 
-it('knows the defaults of version 0.1, written out in whole or in part', () => {
-  for (const asked of [undefined, {}, { count: 4 }, { replicas: 3 as const }, FOUR]) {
-    expect(areDefaultsOfOld(asked)).toBe(true);
-  }
-  for (const asked of [{ count: 1 }, { replicas: 1 as const }, { ...FOUR, count: 3 }]) {
-    expect(areDefaultsOfOld(asked)).toBe(false);
-  }
-});
+it.each(REGIONS)(
+  'a new state at home in %s has its primaries there, and no two replicas in one place',
+  (home) => {
+    const { regions, cache } = defaultShards(home);
+    expect([regions[0], cache?.region, regions.length, crowdedRegions(regions)]).toEqual([home, home, 3, []]);
+  },
+);
 
 const NEW = { count: 1, replicas: 3 as const, regions: ['enam' as const, 'wnam' as const, 'weur' as const] };
 const SMALL = { ...NEW, cache: { count: 2, replicas: 1 as const, region: 'oc' as const } };
@@ -52,10 +52,12 @@ it.each([
   // As the state has them, where it has others.
   [{}, SMALL, SMALL.cache],
   [{ count: 1, cache: { count: 2 } }, SMALL, SMALL.cache],
+  [{ count: 5 }, SMALL, { ...SMALL.cache, count: 5 }],
   [{ cache: { count: 3 } }, SMALL, { ...SMALL.cache, count: 3 }],
   // Made by version 0.1.
   [{}, FOUR, undefined],
-  [{ cache: {} }, FOUR, undefined],
+  [{ cache: { warmSeconds: 0 } }, FOUR, undefined],
+  [{ count: 2 }, FOUR, { count: 2, replicas: 3, region: 'enam' }],
   [{ cache: { region: 'oc' as const } }, FOUR, { count: 4, replicas: 3, region: 'oc' }],
 ])('of cached responses %j on a state with %j asks for %j', (asked, state, cache) => {
   expect(shardsAsked(asked, state).cache).toEqual(cache);

@@ -1,0 +1,59 @@
+// Responses about a change of the shards: what it would cost, and how far it is.
+import * as z from 'zod';
+import type { Infer } from './common.ts';
+
+const placement = { count: z.int(), replicas: z.int() };
+
+const layoutSchema = z
+  .object({
+    ...placement,
+    regions: z.array(z.string()),
+    cache: z.object({ ...placement, region: z.string() }).optional(),
+  })
+  .meta({ id: 'ShardLayout' });
+
+const target = {
+  to: layoutSchema,
+  toText: z.string().describe('The same in words.'),
+};
+
+export const shardJobSchema = z
+  .object({
+    id: z.string(),
+    kind: z.enum(['resize', 'restore', 'rebirth']),
+    by: z.string().describe("Role of the caller's token, `file`, or `growth`."),
+    startedAt: z.int().describe('Epoch ms.'),
+    ...target,
+    phase: z
+      .enum(['preparing', 'copying', 'switching', 'moving-cache', 'cancelling'])
+      .describe('Key-value calls wait while it is `switching`.'),
+    copiedBytes: z.int(),
+    totalBytes: z.int().describe('An estimate: writes go on meanwhile.'),
+    cacheRatio: z.number().nullable().describe('0–1: share of the cache that has moved; null if it stays.'),
+    waitsFor: z.string().nullable().describe('What holds it up.'),
+    canCancel: z.boolean(),
+  })
+  .meta({ id: 'ShardJob' });
+
+export const shardJobStateSchema = z.object({
+  job: z.union([shardJobSchema, z.null()]),
+  layout: layoutSchema.meta({ description: 'The shards in use when no job runs.' }),
+  layoutText: z.string().describe('The same in words.'),
+});
+
+const amount = z.int().nullable();
+
+export const resizePreviewSchema = z
+  .object({
+    ...target,
+    pairs: amount.describe(
+      'Key-value pairs to copy. Here and below, null means that a shard did not answer.',
+    ),
+    bytes: amount.describe('Their size.'),
+    responses: amount.describe('Cached responses that would be dropped, and fetched again on demand.'),
+  })
+  .meta({ description: 'Absent if the shards stay as they are.' });
+
+export type ShardJobStatus = Infer<typeof shardJobSchema>;
+export type ShardJobState = Infer<typeof shardJobStateSchema>;
+export type ResizePreview = Infer<typeof resizePreviewSchema>;

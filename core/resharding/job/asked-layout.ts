@@ -1,0 +1,88 @@
+// Which shards a change of the configuration asks for. Only what it changes counts, never the whole document: that may
+// differ from the shards after growth, a rollback or an upgrade, and must not undo or start anything by staying as it is.
+import type { ConfigEdit } from '../../config/edit.ts';
+import type { FieldError } from '../../config/schema/field-error.ts';
+import { jsonEquals, member } from '../../config/schema/json.ts';
+import type { ConfigDocument } from '../../config/schema/schema.ts';
+import { type ShardsOfState, shardsAsked } from '../../config/validate/shards-of-state.ts';
+import { layoutText } from './layout-text.ts';
+
+/** `shards` as a document has it. */
+export type Stated = ConfigDocument['shards'];
+
+const FIELDS = ['count', 'replicas', 'regions'] as const;
+const CACHE_FIELDS = ['count', 'replicas', 'region'] as const;
+
+/**
+ * `before`: in the previous document or, for the start command's file, in the previous file. A merge patch also asks for
+ * the fields that it merely repeats, which is how one gets what a document says already.
+ */
+export function layoutAsked(
+  edit: ConfigEdit,
+  before: Stated,
+  after: Stated,
+  layout: ShardsOfState,
+): ShardsOfState {
+  if (edit.type === 'rollback') return layout;
+  const patch = edit.type === 'merge' ? member(edit.patch, 'shards') : undefined;
+  const asked = {
+    ...news(FIELDS, before, after, patch),
+    cache: news(CACHE_FIELDS, before?.cache, after?.cache, member(patch, 'cache')),
+  };
+  const isCountNew = before?.count !== undefined && before.count !== after?.count;
+  if (hasGrown(after, layout) && !isCountNew) delete asked.count;
+  return shardsAsked(asked, layout, after);
+}
+
+function news<Fields extends object, Name extends keyof Fields & string>(
+  names: readonly Name[],
+  before: Fields | undefined,
+  after: Fields | undefined,
+  patch: unknown,
+): Partial<Pick<Fields, Name>> {
+  const isNews = (name: Name): boolean =>
+    after?.[name] !== undefined &&
+    (member(patch, name) !== undefined || !jsonEquals(before?.[name], after[name]));
+  return Object.fromEntries(names.filter(isNews).map((name) => [name, after?.[name]])) as Partial<
+    Pick<Fields, Name>
+  >;
+}
+
+/** Whether automatic growth explains that there are more shards than stated. */
+function hasGrown(stated: Stated, { count }: ShardsOfState): boolean {
+  return count > (stated?.count ?? count) && count <= (stated?.countMax ?? 0);
+}
+
+/** A warning if the document states other shards than there are, or will be. */
+export function unusedShards(stated: Stated, layout: ShardsOfState): FieldError[] {
+  const meant = hasGrown(stated, layout) ? { ...stated, count: layout.count } : stated;
+  if (jsonEquals(shardsAsked(meant, layout), layout)) return [];
+  const message =
+    `is not in effect: the deployment has ${layoutText(layout)}. To change them, name the fields in ` +
+    '`PATCH config` or in `roundel shards resize`';
+  return [{ path: 'shards', message }];
+}
+
+/** The same fields with the values of `layout`, for a job that was cancelled. */
+export function statedAs(stated: Stated, layout: ShardsOfState): Stated {
+  if (stated === undefined) return undefined;
+  const { cache } = stated;
+  return {
+    ...(restated(
+      FIELDS,
+      stated,
+      hasGrown(stated, layout) ? { ...layout, count: stated.count } : layout,
+    ) as Stated),
+    // Regions are valid only beside their number.
+    ...(stated.regions && layout.replicas !== 3 && { replicas: layout.replicas }),
+    ...(cache && { cache: restated(CACHE_FIELDS, cache, layout.cache) }),
+  };
+}
+
+function restated(names: readonly string[], stated: object, actual: object | undefined): object {
+  const entries = Object.entries(stated).map(([name, value]) => [
+    name,
+    names.includes(name) ? member(actual, name) : value,
+  ]);
+  return Object.fromEntries(entries.filter(([, value]) => value !== undefined));
+}

@@ -1,0 +1,65 @@
+// What the sizes of the groups say about a change: how much it copies, whether the pairs would fit, and when to grow.
+import type { FieldError } from '../../config/schema/field-error.ts';
+import { type ShardsOfState, shardsAsked } from '../../config/validate/shards-of-state.ts';
+import { CROWDED_RATIO, DEFAULT_LIMITS } from '../../replication/state/limits.ts';
+import { type Holder, mayHold } from '../../sharding/key-owners.ts';
+import { partsBetween } from './transitions.ts';
+
+export interface GroupSize extends Holder {
+  readonly entries: number;
+  readonly pairBytes: number;
+  readonly isCrowded: boolean;
+}
+
+/** Null where no member of a group answered. */
+export type Sizes = readonly (GroupSize | null)[];
+
+/** Pairs and responses are counted together in a group that holds both. Null: unknown. */
+export interface ResizeCost {
+  readonly pairs: number | null;
+  readonly bytes: number | null;
+  readonly responses: number | null;
+}
+
+export function costOf(from: ShardsOfState, to: ShardsOfState, sizes: Sizes): ResizeCost {
+  const parts = partsBetween(from, to);
+  const sum = (isMoved: boolean, kind: 'pairs' | 'responses', field: 'entries' | 'pairBytes') => {
+    if (!isMoved) return 0;
+    if (sizes.includes(null)) return null;
+    return sizes.reduce((all, size) => all + (size && mayHold(size, kind) ? size[field] : 0), 0);
+  };
+  return {
+    pairs: sum(parts.pairs, 'pairs', 'entries'),
+    bytes: sum(parts.pairs, 'pairs', 'pairBytes'),
+    responses: sum(parts.cache, 'responses', 'entries'),
+  };
+}
+
+/** Only fewer shards are refused: more of them, or the same elsewhere, never make things worse. */
+export function tooFewShards(from: ShardsOfState, to: ShardsOfState, sizes: Sizes): FieldError | null {
+  const bytes = sizes.reduce((all, size) => all + (size?.pairBytes ?? 0), 0);
+  const needed = Math.ceil(bytes / (CROWDED_RATIO * DEFAULT_LIMITS.kvBytesMax));
+  if (to.count >= Math.min(needed, from.count)) return null;
+  const percent = Math.ceil((100 * bytes) / to.count / DEFAULT_LIMITS.kvBytesMax);
+  const message = `must be at least ${Math.min(needed, from.count)}: with ${to.count}, each shard would be ${percent} % full, and ${100 * CROWDED_RATIO} % is the limit`;
+  return { path: 'shards.count', message };
+}
+
+/**
+ * Whether over half of a shard's bytes are more than hashing explains. Then they are in one `group` of pairs, or a few,
+ * which more shards would not split. `others`: the bytes of the other key-value shards.
+ */
+export function isLopsided(bytes: number, others: readonly number[]): boolean {
+  return others.length > 0 && 2 * (others.reduce((sum, one) => sum + one, 0) / others.length) < bytes;
+}
+
+/** Twice as many key-value shards, up to `countMax`; null if none are needed, allowed or of use. */
+export function grownLayout(layout: ShardsOfState, countMax: number, sizes: Sizes): ShardsOfState | null {
+  const ofPairs = sizes.flatMap((size) => (size && mayHold(size, 'pairs') ? [size] : []));
+  const othersOf = (size: GroupSize) =>
+    ofPairs.filter((one) => one !== size).map(({ pairBytes }) => pairBytes);
+  const isNeeded = ofPairs.some((size) => size.isCrowded && !isLopsided(size.pairBytes, othersOf(size)));
+  if (!isNeeded || layout.count >= countMax) return null;
+  const cache = { count: layout.cache?.count ?? layout.count };
+  return shardsAsked({ count: Math.min(2 * layout.count, countMax), cache }, layout);
+}

@@ -1,0 +1,32 @@
+// A change of the shards in words, for the terminal and the dashboard.
+import type { ResizePreview, ShardJobStatus } from '../api/shard-job.ts';
+import { plain } from '../text/plain-text.ts';
+
+const megabytes = (bytes: number): string => `${(bytes / 1e6).toFixed(1)} MB`;
+const many = (count: number | null, noun: string): string =>
+  count === null
+    ? `an unknown number of ${noun}s`
+    : `${count.toLocaleString('en-US')} ${noun}${count === 1 ? '' : 's'}`;
+
+/** Starts in lower case: "copying pairs, 1.0 MB of 4.2 MB". */
+export function jobProgress({
+  phase,
+  copiedBytes,
+  totalBytes,
+  cacheRatio,
+  waitsFor,
+}: ShardJobStatus): string {
+  const doing = {
+    preparing: 'preparing',
+    copying: `copying pairs, ${megabytes(copiedBytes)} of ${megabytes(totalBytes)}`,
+    switching: 'switching to the new key-value shards',
+    'moving-cache': `moving the cache, ${Math.round(100 * (cacheRatio ?? 0))} %`,
+    cancelling: 'cancelling',
+  }[phase];
+  return waitsFor === null ? doing : `${doing}; waits for ${plain(waitsFor)}`;
+}
+
+export function resizeSentence({ toText, pairs, bytes, responses }: ResizePreview): string {
+  const copied = `${many(pairs, 'pair')} to copy${bytes ? ` (${megabytes(bytes)})` : ''}`;
+  return `The shards change to ${plain(toText)}: ${copied}, ${many(responses, 'cached response')} to fetch again.`;
+}

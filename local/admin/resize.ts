@@ -1,0 +1,72 @@
+// `roundel shards resize`, `wait` and `cancel`: commands for the job that changes the shards.
+import { setTimeout as pause } from 'node:timers/promises';
+import { jobProgress, resizeSentence } from '../../core/status/job-sentences.ts';
+import { plain } from '../../core/text/plain-text.ts';
+import type { ApiClient } from '../../worker/api/client.ts';
+import { patiently } from '../backup/with-retries.ts';
+import { StartError } from '../support/start-error.ts';
+import { changedText, faultLines } from './change.ts';
+import { type Output, show } from './look.ts';
+import { Progress } from './progress.ts';
+
+export interface ResizeFlags {
+  readonly count?: number;
+  readonly countMax?: number;
+  readonly replicas?: number;
+  readonly regions?: string;
+  readonly cacheCount?: number;
+  readonly cacheReplicas?: number;
+  readonly cacheRegion?: string;
+  readonly warmSeconds?: number;
+  readonly dryRun?: boolean;
+}
+
+const POLL_MS = 500;
+
+export async function resize(api: ApiClient, output: Output, flags: ResizeFlags): Promise<void> {
+  const { count, countMax, cacheCount, cacheReplicas, cacheRegion, warmSeconds } = flags;
+  const named = flags.regions?.split(',').map((region) => region.trim());
+  const cache = { count: cacheCount, replicas: cacheReplicas, region: cacheRegion, warmSeconds };
+  const shards = {
+    count,
+    countMax,
+    replicas: flags.replicas ?? named?.length,
+    // The document's own list would not fit another number of replicas.
+    regions: named ?? (flags.replicas === undefined ? undefined : null),
+    cache: isEmpty(cache) ? undefined : cache,
+  };
+  if (isEmpty(shards)) throw new StartError('Cannot resize: say what is to change, such as --count 4');
+  if (!flags.dryRun) {
+    show(output, await api.patchConfig({ shards }), (changed) => changedText(changed, output));
+    return;
+  }
+  const trial = await api.patchConfig({ shards }, { dryRun: true });
+  if (!trial.valid) throw new StartError(`Cannot resize:${faultLines(trial.errors)}`);
+  show(
+    output,
+    trial,
+    ({ preview }) => `${preview.shards ? resizeSentence(preview.shards) : 'The shards stay as they are.'}\n`,
+  );
+}
+
+const isEmpty = (fields: object): boolean => Object.values(fields).every((value) => value === undefined);
+
+/** Resolves when no job runs. */
+export async function waitForJob(api: ApiClient, output: Output): Promise<void> {
+  const progress = new Progress();
+  for (;;) {
+    const { job } = await patiently((options) => api.shardJob(options), progress.retrying);
+    if (job === null) break;
+    progress.show(`Changing the shards: ${jobProgress(job)}`);
+    await pause(POLL_MS);
+  }
+  progress.clear();
+  const { job, layout, layoutText } = await api.shardJob();
+  show(output, { job, layout }, () => `No job runs. The deployment has ${plain(layoutText)}\n`);
+}
+
+export async function cancelJob(api: ApiClient, output: Output): Promise<void> {
+  show(output, await api.cancelShardJob(), ({ job }) =>
+    job === null ? 'Cancelled: the shards stay as they are\n' : `Cancelled, and still ${jobProgress(job)}\n`,
+  );
+}
