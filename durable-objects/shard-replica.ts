@@ -1,6 +1,7 @@
 // One member of a shard's group: the replication core in a Durable Object. This class keeps the order of things
 // (birth before identity, boot before anything else, one event at a time) and turns calls into events.
 // core/replication decides about the protocol, core/cache about stored responses.
+
 import { unfinishedRestore } from '../core/backup/restore-marker.ts';
 import { free } from '../core/cache/flights/segments.ts';
 import type { Offer, Testimony } from '../core/directory/witnesses.ts';
@@ -8,6 +9,7 @@ import { OnlyCopy } from '../core/purging/only-copy.ts';
 import { isCrowded } from '../core/replication/primary/crowding.ts';
 import { heldTotals } from '../core/replication/reads/survivor.ts';
 import type { FillToken, PurgeSelector } from '../core/replication/state/commands.ts';
+import { isRetired } from '../core/replication/state/gate.ts';
 import { NEWEST_PROTOCOL, PROTOCOLS_UNDERSTOOD } from '../core/replication/state/messages.ts';
 import { beginStep } from '../core/replication/state/step.ts';
 import type { Identity } from '../core/replication/state/store.ts';
@@ -22,6 +24,8 @@ import type {
   EdgeHeader,
   GatheredAnswer,
   GatheredRequest,
+  HandOverAnswer,
+  HandOverRequest,
   KvExportAnswer,
   KvExportRequest,
   KvFoldAnswer,
@@ -56,6 +60,7 @@ import { countPurged, countSelected } from './shard-replica/count-purged.ts';
 import { CrowdingReport } from './shard-replica/crowding-report.ts';
 import { FillWaiters } from './shard-replica/fill-waiters.ts';
 import { runGathered } from './shard-replica/gathered.ts';
+import { answerDriver } from './shard-replica/hand-over.ts';
 import { foldKv } from './shard-replica/kv-aggregate.ts';
 import { exportKv } from './shard-replica/kv-export.ts';
 import { listNames } from './shard-replica/kv-names.ts';
@@ -244,6 +249,10 @@ export class ShardReplica
     return this.#relay.whole('kvExport', request, (replica) => exportKv(replica, this.#store, request));
   }
 
+  handOver(request: HandOverRequest): Promise<HandOverAnswer> {
+    return this.#relay.whole('handOver', request, (replica) => answerDriver(replica, request.request));
+  }
+
   async stage(to: MemberAddress, header: EdgeHeader, hash: string, bytes: Uint8Array): Promise<StageAnswer> {
     const ready = await this.#ready(to, header);
     if (ready.type !== 'ready') return ready;
@@ -374,6 +383,8 @@ export class ShardReplica
     }
     const ready = this.#booted() ?? (await this.#bear(JSON.parse(to)));
     if (ready.type !== 'ready') return new Response('This member is not ready', { status: 503 });
+    if (isRetired({ state: ready.replica.state, store: this.#store }))
+      return new Response('This group has been replaced', { status: 503 });
     const response = this.#watchers.accept();
     if (response.status === 101) ready.replica.hasWatchers();
     return response;

@@ -2,8 +2,9 @@
 // transaction.
 
 import { forgetWrites } from './apply/forget.ts';
-import { armAlarm } from './primary/alarm.ts';
+import { armAlarm, dropAlarm } from './primary/alarm.ts';
 import type { Effect } from './state/effects.ts';
+import { isRetired } from './state/gate.ts';
 import { keepTime } from './state/group-time.ts';
 import { trimTail } from './state/op-log.ts';
 import { takeWrites } from './state/overlay.ts';
@@ -45,6 +46,8 @@ export function finishStep(step: Step): Effect[] {
   const { state, writes } = step;
   const { overlay, limits } = state;
   if (state.loss.isForsaken) return giveUp(step);
+  // Before the overlay is emptied: the store shows its writes only after this step.
+  const needsAlarm = !isRetired(step);
   const isFull = overlay.changes > limits.overlayRowsMax || overlay.bytes > limits.overlayBytesMax;
   const isDue = overlay.isOverdue || hasWaitedEnough(state);
   const writesAnyway = writes.length > 0 || step.votes || step.sweep !== null;
@@ -59,6 +62,7 @@ export function finishStep(step: Step): Effect[] {
   if (step.votes && writes.length === 0) writes.push({ type: 'touch' });
   if (writes.length > 0) keepTime(step);
   trimTail(state);
-  armAlarm(step);
+  if (needsAlarm) armAlarm(step);
+  else dropAlarm(step);
   return writes.length === 0 ? step.outputs : [{ type: 'persist', writes }, ...step.outputs];
 }

@@ -31,6 +31,7 @@ import type {
 import type { LogEntry } from '../../core/replication/state/log-entry.ts';
 import type { Message } from '../../core/replication/state/messages.ts';
 import type { Viewstamp } from '../../core/replication/state/viewstamp.ts';
+import type { PrimaryAnswer, PrimaryRequest } from '../../core/resharding/handover/calls.ts';
 import type { Folded, FoldWish } from '../../core/sharding/fold-pairs.ts';
 import type { Grant, RateRule } from '../../core/site-rules/rate-windows.ts';
 
@@ -175,6 +176,14 @@ export interface KvExportRequest {
   /** null: from the start. */
   readonly from: FeedCursor | null;
 }
+
+export interface HandOverRequest {
+  readonly to: MemberAddress;
+  readonly header: EdgeHeader;
+  readonly request: PrimaryRequest;
+}
+
+export type HandOverAnswer = Answered & (PrimaryAnswer | MemberRefusal);
 
 /** Work of members that no answer has reported yet. If an answer gets lost, its work is not counted. */
 export interface MemberWork {
@@ -449,6 +458,8 @@ export interface ShardReplicaRpc {
   kvNames(request: KvNamesRequest): Promise<KvNamesAnswer>;
   kvFold(request: KvFoldRequest): Promise<KvFoldAnswer>;
   kvExport(request: KvExportRequest): Promise<KvExportAnswer>;
+  /** From the driver of a handover. */
+  handOver(request: HandOverRequest): Promise<HandOverAnswer>;
   /** Stores a chunk of a large body at this member and its peers, before the command that names it. */
   stage(to: MemberAddress, header: EdgeHeader, hash: string, bytes: Uint8Array): Promise<StageAnswer>;
   /** The fetches under this lease and under `more` still run. Earlier releases ignore `more`; those leases expire. */

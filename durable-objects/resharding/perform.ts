@@ -1,4 +1,5 @@
 // Performs the calls that a driver yields (core/resharding/job/calls.ts). A call that fails has an answer too.
+import { homeOf, singleObject } from '../../core/config/named-objects.ts';
 import type { OwnCall } from '../../core/resharding/driver/drive.ts';
 import type { FrameCall, Steps } from '../../core/resharding/job/calls.ts';
 import { directoryOf, retire } from '../shared/other-objects.ts';
@@ -12,7 +13,13 @@ export interface DriverEnv {
   readonly ROUNDEL_HOME?: string;
 }
 
+interface PurgeBarrier {
+  holdPairPurges(): Promise<boolean>;
+  releasePairPurges(): Promise<void>;
+}
+
 const DIRECTORY_TIMEOUT_MS = 5_000;
+const PURGES_TIMEOUT_MS = 2_000;
 const EMPTY_TIMEOUT_MS = 15_000;
 
 export class Performer {
@@ -49,6 +56,12 @@ export class Performer {
         }
       case 'submit':
         return this.#shards.submit(call.group, this.#mapEpoch, call.requests, Date.now() + call.withinMs);
+      case 'ask':
+        return this.#shards.ask(call.group, this.#mapEpoch, call.request, Date.now() + call.withinMs);
+      case 'hold-purges':
+        return (await this.#tellPurges((purges) => purges.holdPairPurges())) ?? false;
+      case 'release-purges':
+        return this.#tellPurges((purges) => purges.releasePairPurges());
       case 'members':
         return statusOfMembers(env.SHARD_REPLICA, call.group);
       case 'empty':
@@ -57,6 +70,17 @@ export class Performer {
         return sleep(call.ms);
       case 'all':
         return Promise.all(call.branches.map((branch) => this.run(branch)));
+    }
+  }
+
+  async #tellPurges<Answer>(call: (purges: PurgeBarrier) => Promise<Answer>): Promise<Answer | null> {
+    const { PURGE_COORDINATOR, ROUNDEL_HOME } = this.#env;
+    try {
+      const purges = singleObject<PurgeBarrier>(PURGE_COORDINATOR, 'purge-coordinator', homeOf(ROUNDEL_HOME));
+      return await within(call(purges), PURGES_TIMEOUT_MS);
+    } catch (error) {
+      console.warn(`Cannot ask which purges are under way: ${String(error)}`);
+      return null;
     }
   }
 }

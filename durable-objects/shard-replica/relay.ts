@@ -53,7 +53,16 @@ export class Relay {
 
   /** Answers a call as a whole: this member does, or the primary if it must. */
   async whole<
-    Name extends 'submit' | 'lookup' | 'kvRead' | 'kvBatch' | 'kvPage' | 'kvNames' | 'kvFold' | 'kvExport',
+    Name extends
+      | 'submit'
+      | 'lookup'
+      | 'kvRead'
+      | 'kvBatch'
+      | 'kvPage'
+      | 'kvNames'
+      | 'kvFold'
+      | 'kvExport'
+      | 'handOver',
     Own extends Typed,
   >(
     name: Name,

@@ -1,6 +1,7 @@
 // Watchers of key-value pairs at this member. Each has a WebSocket that lets the object hibernate, with one open question
 // at a time, which is kept with the socket. It is answered soon after the step that brings news, and the watcher asks again
 // when it can take more. So a slow watcher costs no memory, and an idle one nothing at all.
+import { isRetired } from '../../core/replication/state/gate.ts';
 import type { ReplicaState } from '../../core/replication/state/replica-state.ts';
 import type { ReplicaStore } from '../../core/replication/state/store.ts';
 import {
@@ -88,6 +89,12 @@ export class Watchers {
   }
 
   #answer(asked: Iterable<[WebSocket, OpenQuestion]>, state: ReplicaState): void {
+    if (isRetired({ state, store: this.#store })) {
+      // They connect again, and so find the new groups.
+      for (const socket of this.#context.getWebSockets()) socket.close(1012, 'This group has been replaced');
+      this.#waiting = new Map();
+      return;
+    }
     const look = new ChangeLook(state, this.#store);
     // Those that ask the same are told the same.
     const answers = new Map<string, string>();

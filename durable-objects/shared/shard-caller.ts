@@ -1,13 +1,19 @@
 // Calls the shards from an object. After a failure it follows the same rules as the edges.
+
 import { LINES_TRY_MS, type ShardLines } from '../../core/backup/shard-lines.ts';
 import { NO_RUNTIME_RETRIES } from '../../core/overload/backoff.ts';
 import { CALL_LIMITS, CallGate, type Patience, type Ticket } from '../../core/overload/call-gate.ts';
 import type { Random } from '../../core/random.ts';
 import type { FeedCursor } from '../../core/replication/reads/feed.ts';
 import type { CommandResult } from '../../core/replication/state/commands.ts';
-import { PROTOCOL_VERSION, protocolOfCommands } from '../../core/replication/state/messages.ts';
+import {
+  PROTOCOL_VERSION,
+  protocolOfCommands,
+  RESHARDING_PROTOCOL,
+} from '../../core/replication/state/messages.ts';
 import { primaryOf } from '../../core/replication/state/quorum.ts';
 import type { Viewstamp } from '../../core/replication/state/viewstamp.ts';
+import type { PrimaryAnswer, PrimaryRequest } from '../../core/resharding/handover/calls.ts';
 import {
   afterFailure,
   asksRelay,
@@ -138,6 +144,19 @@ export class ShardCaller {
   ): Promise<ShardLines | Failed> {
     const called = await this.#call(group, mapEpoch, deadlineAt, LINES_TRY_MS, (stub, to, header) =>
       stub.kvExport({ to, header, need: { level: 'linearizable' }, from }),
+    );
+    return called.type === 'failed' ? called : called.answer;
+  }
+
+  /** For the driver of a handover. */
+  async ask(
+    group: ShardGroup,
+    mapEpoch: number,
+    request: PrimaryRequest,
+    deadlineAt: number,
+  ): Promise<PrimaryAnswer | Failed> {
+    const called = await this.#call(group, mapEpoch, deadlineAt, TRY_MS, (stub, to, header) =>
+      stub.handOver({ to, header: { ...header, protocol: RESHARDING_PROTOCOL }, request }),
     );
     return called.type === 'failed' ? called : called.answer;
   }

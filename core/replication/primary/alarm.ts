@@ -1,8 +1,6 @@
 // When the object's one alarm goes off. Every due time follows from what is stored, so a member that has hibernated
 // finds the same ones. A member with nothing to free sets no alarm.
-
 import { sweepDueAt } from '../apply/sweep-chunks.ts';
-import { isRetired } from '../state/gate.ts';
 import { ownTime } from '../state/group-time.ts';
 import type { ReplicaState } from '../state/replica-state.ts';
 import type { Step } from '../state/step.ts';
@@ -16,16 +14,9 @@ export const ALARM_GRAIN_MS = 1_000;
 const EXPIRY_AT_REST_MS = 600_000;
 
 /** Call it at the end of every step. Reads nothing from the store. An alarm that finds nothing to do does no harm. */
-export function armAlarm(step: Step): void {
-  const { state, nowMs, outputs } = step;
+export function armAlarm({ state, nowMs, outputs }: Step): void {
   // The alarm that an earlier life has set may be for a member that did not agree to rest.
   if (!state.hasWoken) return;
-  // Its whole storage will be deleted.
-  if (isRetired(step)) {
-    if (state.alarmAt !== null) outputs.push({ type: 'setAlarm', atMs: null });
-    state.alarmAt = null;
-    return;
-  }
   const soonestAt = nowMs + ALARM_GRAIN_MS;
   const dueAt = Math.max(state.isAtRest ? dueAtRest(state) : dueAwake(state), soonestAt);
   const setAt = state.alarmAt ?? Infinity;
@@ -33,6 +24,12 @@ export function armAlarm(step: Step): void {
   if (state.isAtRest ? Math.max(setAt, soonestAt) === dueAt : setAt <= dueAt) return;
   state.alarmAt = Number.isFinite(dueAt) ? dueAt : null;
   outputs.push({ type: 'setAlarm', atMs: state.alarmAt });
+}
+
+/** In its place for a group that has been replaced: its whole storage will be deleted. */
+export function dropAlarm({ state, outputs }: Step): void {
+  if (state.alarmAt !== null) outputs.push({ type: 'setAlarm', atMs: null });
+  state.alarmAt = null;
 }
 
 function dueAwake(state: ReplicaState): number {

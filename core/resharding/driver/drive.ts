@@ -1,10 +1,13 @@
 // One turn of the driver: it reads the Directory's state, and does the next piece of work that this calls for.
+
 import { RESHARDING_PROTOCOL } from '../../replication/state/messages.ts';
+import type { HandoverCall } from '../handover/calls.ts';
+import { handOver } from '../handover/hand-over.ts';
 import { all, askDirectory, empty, membersOf, type Pause, type Steps } from '../job/calls.ts';
 import { type CachePart, cacheSources, type Job, type JobView, partInTurn } from '../job/job.ts';
 
 /** The calls that the parts of a job add to those of the frame. */
-export type OwnCall = never;
+export type OwnCall = HandoverCall;
 
 const RETRY_MS = 1_000;
 const WAIT_MS = 5_000;
@@ -29,7 +32,7 @@ function* work(view: JobView, job: Job): Steps<Pause, OwnCall> {
   if (isOver) return goOnAfter(yield* askDirectory({ type: 'end', jobId }));
   if (!job.isCleared) return yield* clear(view, job);
   if (pairs !== null && (job.isCancelled || turn === 'pairs')) {
-    throw new Error('Cannot hand over key-value groups'); // handOver(view, job, pairs)
+    return yield* handOver(view, job, pairs);
   }
   if (cache === null) throw new Error(`Cannot drive job "${jobId}": it has no parts`);
   if (cache.phase === 'pending') return yield* beginCache(view, job, cache);

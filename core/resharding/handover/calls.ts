@@ -1,0 +1,47 @@
+// The calls that a handover adds to those of every job.
+import type {
+  ClientAnswer,
+  ClientRequest,
+  HandoverAnswer,
+  HandoverRequest,
+} from '../../replication/state/client-requests.ts';
+import type { Failed, Steps } from '../job/calls.ts';
+import type { ShardGroup } from '../job/shard-map.ts';
+
+export type PrimaryRequest = HandoverRequest | Extract<ClientRequest, { type: 'stage' }>;
+export type PrimaryAnswer = HandoverAnswer | Extract<ClientAnswer, { type: 'staged' }>;
+
+type AnswerTo<Request extends PrimaryRequest> = Extract<
+  PrimaryAnswer,
+  { type: Request['type'] extends 'stage' ? 'staged' : Request['type'] }
+>;
+
+export type HandoverCall =
+  | {
+      readonly type: 'ask';
+      readonly group: ShardGroup;
+      readonly request: PrimaryRequest;
+      readonly withinMs: number;
+    }
+  | { readonly type: 'hold-purges' }
+  | { readonly type: 'release-purges' };
+
+export type HandoverSteps<Result> = Steps<Result, HandoverCall>;
+
+/** Goes to the primary, and is repeated until `withinMs` have passed. */
+export function* ask<Request extends PrimaryRequest>(
+  group: ShardGroup,
+  request: Request,
+  withinMs: number,
+): HandoverSteps<AnswerTo<Request> | Failed> {
+  return (yield { type: 'ask', group, request, withinMs }) as AnswerTo<Request> | Failed;
+}
+
+/** Makes new purges of pairs wait for some seconds. True if none is under way. */
+export function* holdPurges(): HandoverSteps<boolean> {
+  return (yield { type: 'hold-purges' }) as boolean;
+}
+
+export function* releasePurges(): HandoverSteps<void> {
+  yield { type: 'release-purges' };
+}

@@ -1,0 +1,175 @@
+// Carries pages from the sources to the targets. The targets' logs know how far it has come, so a new driver asks them.
+// A page is read once for all targets that stand at the same place. They part only if a driver ends between their takes.
+import { NO_INTAKE } from '../../replication/apply/apply-handover.ts';
+import { chunksOf } from '../../replication/state/body-chunks.ts';
+import type { FeedAnswer } from '../../replication/state/client-requests.ts';
+import type { Command, HandoverPage, Intake } from '../../replication/state/commands.ts';
+import { all, type Failed, now, type Progress, sleep, submit } from '../job/calls.ts';
+import type { PairsPart } from '../job/job.ts';
+import type { ShardGroup, ShardMap } from '../job/shard-map.ts';
+import { ask, type HandoverSteps } from './calls.ts';
+import { heirsOf, splitPage } from './split-page.ts';
+
+/** Time for a failover. */
+export const CALL_MS = 5_000;
+/** Between the pages of a sealed group that waits for its transactions. */
+const POLL_MS = 10;
+const YIELD_MS_MAX = 50;
+const PAGES_MIN = 2;
+
+interface Heir {
+  readonly group: ShardGroup;
+  intake: Intake;
+  /** The last page that this driver gave it was the source's present state. */
+  isCurrent: boolean;
+}
+
+interface Feed {
+  readonly source: ShardGroup;
+  readonly heirs: readonly Heir[];
+  last: FeedAnswer | null;
+}
+
+export interface Goal {
+  /** No page is begun after this time, or after so many calls. */
+  readonly until: number;
+  readonly callsMax: number;
+  readonly paceMs: number;
+  /** The attempt whose final pages are wanted; then no call outlasts `until`. 0: it is enough to be current. */
+  readonly final: number;
+}
+
+export type Copied = { readonly type: 'reached' | 'unfinished' } | Failed;
+
+const blame = (who: string, { detail }: Failed): Failed => ({ type: 'failed', detail: `${who}: ${detail}` });
+
+export class Copy {
+  readonly #feeds: readonly Feed[];
+  readonly #pairs: PairsPart;
+  #calls = 0;
+
+  constructor(map: ShardMap, pairs: PairsPart) {
+    this.#pairs = pairs;
+    this.#feeds = pairs.sources.map((source) => {
+      const groups = heirsOf(source, pairs.targets, map.slots, pairs.slots);
+      return {
+        source,
+        heirs: groups.map((group) => ({ group, intake: NO_INTAKE, isCurrent: false })),
+        last: null,
+      };
+    });
+  }
+
+  /** Nothing until every source has been heard. */
+  get progress(): Progress {
+    const pages = this.#feeds.flatMap(({ last }) => last ?? []);
+    if (pages.length < this.#feeds.filter(({ heirs }) => heirs.length > 0).length) return {};
+    return {
+      copiedBytes: pages.reduce((sum, { copiedBytes }) => sum + copiedBytes, 0),
+      totalBytes: pages.reduce((sum, { totalBytes }) => sum + totalBytes, 0),
+    };
+  }
+
+  /** Call it first. */
+  *resume(): HandoverSteps<Failed | null> {
+    const { targets } = this.#pairs;
+    const answers = yield* all(targets.map((group) => ask(group, { type: 'intakes' }, CALL_MS)));
+    for (const [i, answer] of answers.entries()) {
+      if (answer.type === 'failed') return blame(`the new shard ${targets[i]?.shard}`, answer);
+      for (const { source, heirs } of this.#feeds) {
+        const heir = heirs.find(({ group }) => group === targets[i]);
+        if (heir !== undefined) heir.intake = answer.intakes[source.shard] ?? NO_INTAKE;
+      }
+    }
+    return null;
+  }
+
+  /** Follows all sources at the same time. */
+  *reach(goal: Goal): HandoverSteps<Copied> {
+    // However many groups there are, each source gets a few pages.
+    this.#calls = -PAGES_MIN * this.#feeds.reduce((sum, { heirs }) => sum + heirs.length, 0);
+    const ends = yield* all(this.#feeds.map((feed) => this.#follow(feed, goal)));
+    const failed = ends.find(({ type }) => type === 'failed');
+    return failed ?? ends.find(({ type }) => type === 'unfinished') ?? { type: 'reached' };
+  }
+
+  *#follow(feed: Feed, goal: Goal): HandoverSteps<Copied> {
+    const isThere = ({ intake, isCurrent }: Heir) =>
+      goal.final > 0 ? intake.final === goal.final : isCurrent;
+    for (const heir of feed.heirs) heir.isCurrent = false;
+    for (let open = feed.heirs; open.length > 0; ) {
+      const startedAt = yield* now();
+      if (startedAt >= goal.until || this.#calls >= goal.callsMax) return { type: 'unfinished' };
+      const ends = yield* all(byPlace(open).map((heirs) => this.#carryPage(feed, heirs, goal)));
+      const failed = ends.find((end) => end !== null);
+      if (failed !== undefined) return failed;
+      open = open.filter((heir) => !isThere(heir));
+      if (open.length === 0) break;
+      if (feed.last?.isCurrent) yield* sleep(POLL_MS);
+      else if (goal.final === 0 && feed.last?.isBesideWrites) {
+        // Members may share a thread with each other and with the edge.
+        yield* sleep(Math.min(((yield* now()) - startedAt) / 2, YIELD_MS_MAX));
+      }
+    }
+    return { type: 'reached' };
+  }
+
+  *#carryPage(feed: Feed, heirs: readonly Heir[], goal: Goal): HandoverSteps<Failed | null> {
+    const { source } = feed;
+    const { pages, cursor } = heirs[0]?.intake ?? NO_INTAKE;
+    const fed = yield* ask(source, { type: 'feed', cursor, paceMs: goal.paceMs }, yield* this.#timeFor(goal));
+    if (fed.type === 'failed') return blame(`shard ${source.shard}`, fed);
+    feed.last = fed;
+    const partOf = splitPage(fed.page, this.#pairs.slots);
+    const ends = yield* all(
+      heirs.map((heir) => this.#give(source, heir, pages, partOf(heir.group.shard), fed.isCurrent, goal)),
+    );
+    return ends.find((end) => end !== null) ?? null;
+  }
+
+  *#give(
+    source: ShardGroup,
+    heir: Heir,
+    after: number,
+    page: HandoverPage,
+    isCurrent: boolean,
+    goal: Goal,
+  ): HandoverSteps<Failed | null> {
+    const { group } = heir;
+    const command: Command = { type: 'take', source: source.shard, after, page };
+    for (const hash of new Set(chunksOf(command))) {
+      const chunk = yield* ask(source, { type: 'chunk', hash }, yield* this.#timeFor(goal));
+      if (chunk.type === 'failed') return blame(`shard ${source.shard}`, chunk);
+      // Its value has been replaced, which the page shows when it is read again.
+      if (chunk.bytes === null) return null;
+      const staged = yield* ask(
+        group,
+        { type: 'stage', hash, bytes: chunk.bytes },
+        yield* this.#timeFor(goal),
+      );
+      if (staged.type === 'failed') return blame(`the new shard ${group.shard}`, staged);
+    }
+    const done = yield* submit(group, [{ reqId: '', command }], yield* this.#timeFor(goal));
+    if (done.type === 'failed') return blame(`the new shard ${group.shard}`, done);
+    const [result] = done.results;
+    if (result?.type !== 'taken') throw new Error(`Cannot hand over a page: its result is "${result?.type}"`);
+    // Another driver's page may have been taken instead.
+    heir.intake = result.intake;
+    heir.isCurrent = isCurrent && result.intake.cursor === page.cursor;
+    return null;
+  }
+
+  *#timeFor({ final, until }: Goal): HandoverSteps<number> {
+    this.#calls += 1;
+    return final > 0 ? Math.max(1, until - (yield* now())) : CALL_MS;
+  }
+}
+
+function byPlace(heirs: readonly Heir[]): Heir[][] {
+  const places = new Map<string, Heir[]>();
+  for (const heir of heirs) {
+    const place = `${heir.intake.pages} ${heir.intake.cursor}`;
+    places.set(place, [...(places.get(place) ?? []), heir]);
+  }
+  return [...places.values()];
+}

@@ -1,0 +1,28 @@
+// Which targets get what of a source's page.
+import type { HandoverPage } from '../../replication/state/commands.ts';
+import { slotOfKey } from '../../sharding/slot-map.ts';
+import type { ShardGroup } from '../job/shard-map.ts';
+
+/** The targets that get some of the source's slots. `from` and `to`: the shard of each slot before and after. */
+export function heirsOf(
+  source: ShardGroup,
+  targets: readonly ShardGroup[],
+  from: readonly number[],
+  to: readonly number[],
+): ShardGroup[] {
+  const shards = new Set(to.filter((_, slot) => from[slot] === source.shard));
+  return targets.filter(({ shard }) => shards.has(shard));
+}
+
+/** The part of each shard. Purges, and request ids that name no slot, are in all of them. */
+export function splitPage(page: HandoverPage, slots: readonly number[]): (shard: number) => HandoverPage {
+  const ownerOf = (key: string) => slots[slotOfKey(key)];
+  const pairOwners = page.pairs.map(({ key }) => ownerOf(key));
+  const goneOwners = page.gone.map(ownerOf);
+  return (shard) => ({
+    ...page,
+    pairs: page.pairs.filter((_, i) => pairOwners[i] === shard),
+    gone: page.gone.filter((_, i) => goneOwners[i] === shard),
+    requests: page.requests.filter(({ slot }) => slot === undefined || slots[slot] === shard),
+  });
+}

@@ -1,0 +1,24 @@
+// The questions of a handover's driver inside the member.
+import type { PrimaryAnswer, PrimaryRequest } from '../../core/resharding/handover/calls.ts';
+import type { MemberRefusal } from '../interfaces/shard-replica.ts';
+import { checkStaged } from './chunk-hash.ts';
+import { refusalOf } from './refusal.ts';
+import type { RunningReplica } from './run-effects.ts';
+
+export async function answerDriver(
+  replica: Pick<RunningReplica, 'ask'>,
+  request: PrimaryRequest,
+): Promise<PrimaryAnswer | MemberRefusal> {
+  if (request.type === 'stage') await checkStaged(request.bytes, request.hash);
+  const ask = await replica.ask(request);
+  if (ask.type !== 'answered') return ask;
+  switch (ask.answer.type) {
+    case 'feed':
+    case 'chunk':
+    case 'intakes':
+    case 'staged':
+      return ask.answer;
+    default:
+      return refusalOf(ask);
+  }
+}
