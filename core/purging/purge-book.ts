@@ -264,7 +264,7 @@ export class PurgeRound<G extends PurgedGroup> {
     const target = this.#targets.findLast((one) => one.shard === shard);
     if (target === undefined) return;
     target.bookmark = bookmark;
-    target.limitMs = Math.max(limitMs, this.#formerLimitMs);
+    target.limitMs = limitMs;
     target.matched = matched;
     this.#store.setTargets(this.intent.purgeId, this.#targets);
   }
@@ -272,6 +272,10 @@ export class PurgeRound<G extends PurgedGroup> {
   /** Call it once every shard was asked. Returns whether all have committed the purge, and if so records it. */
   end(nowMs: number): boolean {
     const { purgeId } = this.intent;
+    // Also for targets of earlier rounds: a URL may have moved to them since.
+    for (const target of this.#targets) {
+      if (target.limitMs !== undefined) target.limitMs = Math.max(target.limitMs, this.#formerLimitMs);
+    }
     this.#store.setTargets(purgeId, this.#targets);
     if (missingIn(this.#targets).length > 0) return false;
     this.#store.setDone(purgeId, nowMs);

@@ -40,6 +40,10 @@ export function isKvEntryKey(entryKey: string): boolean {
   return entryKey.startsWith('k');
 }
 
+export function isResponseKey(entryKey: string): boolean {
+  return entryKey.startsWith('h');
+}
+
 /** The canonical URL in the key of a cached response; '' for other keys. O(length). */
 export function urlOf(entryKey: string): string {
   return entryKey.startsWith('h') ? entryKey.slice(entryKey.indexOf(':') + 1) : '';

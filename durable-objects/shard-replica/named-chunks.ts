@@ -1,10 +1,25 @@
 // Sends chunks by their hashes, to an edge that is missing them. Chunks outlive their row until the next sweep, so a
-// download can end as it began although the response was replaced or purged meanwhile.
+// download can end as it began although the response was replaced, purged or ceded meanwhile.
 import { CHUNK_BYTES } from '../../core/replication/state/sizes.ts';
+import { isMoved } from '../../core/sharding/group-call.ts';
 import type { LookedUp, LookupQuery, MemberRefusal, NamedChunks } from '../interfaces/shard-replica.ts';
 import { type LookupStore, lookUp } from './lookup.ts';
 import { openBody } from './read-body.ts';
 import type { RunningReplica } from './run-effects.ts';
+
+const NOTHING_STORED: LookedUp = {
+  type: 'decision',
+  decision: { type: 'miss', forward: 'uri-miss', reason: 'uri-miss' },
+  meta: null,
+  body: null,
+  bodyBytes: 0,
+  span: null,
+  isOnlyChoice: false,
+  lease: null,
+  bookmark: { view: 0, op: 0 },
+  ageMs: null,
+  boundMs: 0,
+};
 
 /** The answer has no body if the chunks are gone. */
 export async function lookUpNamed(
@@ -14,11 +29,14 @@ export async function lookUpNamed(
   { body, span }: NamedChunks,
   nowMs: number,
 ): Promise<LookedUp | MemberRefusal> {
-  const looked = await lookUp(replica, store, { ...query, method: 'HEAD' }, nowMs);
+  const present = await lookUp(replica, store, { ...query, method: 'HEAD' }, nowMs);
+  const looked = present.type !== 'decision' && isMoved(present) ? NOTHING_STORED : present;
   if (looked.type !== 'decision') return looked;
   const hashes = body.hashes.slice(span.first / CHUNK_BYTES, Math.ceil((span.last + 1) / CHUNK_BYTES));
   if (hashes.every((hash) => store.hasChunk(hash))) {
     return { ...looked, body: openBody(body, (hash) => store.chunk(hash), span), span };
   }
-  return replica.state.primary === null ? { type: 'not-ready', reason: 'behind' } : looked;
+  return replica.state.primary === null && looked === present
+    ? { type: 'not-ready', reason: 'behind' }
+    : looked;
 }

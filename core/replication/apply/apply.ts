@@ -17,6 +17,7 @@ import type { DedupeRow } from '../state/store.ts';
 import type { Viewstamp } from '../state/viewstamp.ts';
 import { applyAtomic } from './apply-atomic.ts';
 import { applyBound, applyBoundSettled } from './apply-bound.ts';
+import { applyCede, isForCededKey } from './apply-cede.ts';
 import { applyFill } from './apply-fill.ts';
 import { applyHandover, isForClients } from './apply-handover.ts';
 import { applyIncrement } from './apply-increment.ts';
@@ -76,6 +77,7 @@ function applyItem(step: Step, point: ApplyPoint, item: LogItem): CommandResult 
     return first.digest === digest ? first.result : { type: 'request-mismatch' };
   }
   if (isForClients(item.command) && hasMoved(step)) return { type: 'moved' };
+  if (isForCededKey(step, item.command)) return { type: 'moved' };
   const result = applyCommand(step, point, item);
   if (result.type === 'moved') return result;
   if (needsRow) {
@@ -128,6 +130,8 @@ function applyCommand(step: Step, point: ApplyPoint, { reqId, command }: LogItem
     case 'open':
     case 'retire':
       return applyHandover(step, point, command);
+    case 'cede':
+      return applyCede(step, point, command.upTo);
     case 'timedEtags':
       step.state.head.timedFrom ||= point.stamp.op;
       return { type: 'done' };

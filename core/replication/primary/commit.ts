@@ -11,6 +11,7 @@ import { noteFreshAsOf } from '../reads/freshness.ts';
 import { releaseLease, revokeLease, revokeOlderLeases } from '../reads/leases.ts';
 import { assert } from '../state/assert.ts';
 import { chunksOf, ENTRY_CHUNKS_MAX, holdsChunk } from '../state/body-chunks.ts';
+import { isCededBy } from '../state/ceded.ts';
 import type { CopyTerms } from '../state/client-requests.ts';
 import { waitsForMore } from '../state/command-queue.ts';
 import { type Command, type CommandResult, isPlainFill } from '../state/commands.ts';
@@ -273,6 +274,9 @@ function followLeases(primary: PrimaryState, command: Command, entry: LogEntry):
     case 'purge':
       if (command.selector.type === 'url') revokeLease(primary, command.selector.key, entry);
       else if (command.selector.type !== 'namespace') revokeOlderLeases(primary, entry);
+      break;
+    case 'cede':
+      for (const key of primary.leases.keys()) if (isCededBy(command.upTo, key)) primary.leases.delete(key);
       break;
     case 'touch':
     case 'expire':

@@ -279,6 +279,7 @@ function mentionsOf(command: Command, item: number): Mention[] {
     case 'unseal':
     case 'open':
     case 'retire':
+    case 'cede':
     case 'timedEtags':
     case 'viewStart':
       return [];

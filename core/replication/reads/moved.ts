@@ -1,5 +1,6 @@
 // Reads are refused by the state that they would show. A member that has not applied the seal shows a state from before
 // the handover, which is as old as the read's level allows.
+import { hasCeded } from '../state/ceded.ts';
 import type { ClientAnswer } from '../state/client-requests.ts';
 import { isClosed, isSealed } from '../state/gate.ts';
 import { isMajorityLost } from '../state/member-condition.ts';
@@ -14,4 +15,9 @@ export function movedRefusal(step: Pick<Step, 'state' | 'store'>): Refusal | nul
   if (!isClosed(step)) return null;
   // The primary has probably opened.
   return { type: 'not-ready', reason: step.state.primary === null ? 'behind' : 'moved' };
+}
+
+/** As `movedRefusal`, for the responses of one key. */
+export function cededRefusal(step: Pick<Step, 'state' | 'store'>, key: string): Refusal | null {
+  return hasCeded(step, key) ? { type: 'not-ready', reason: 'moved' } : null;
 }

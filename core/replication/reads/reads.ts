@@ -18,7 +18,7 @@ import { visibilityOf } from '../state/row-visibility.ts';
 import { reply, type Step } from '../state/step.ts';
 import { ageMsOf, isWithinBound, latestTime } from './freshness.ts';
 import { grantLease } from './leases.ts';
-import { movedRefusal } from './moved.ts';
+import { cededRefusal, movedRefusal } from './moved.ts';
 import { awaitSession, takeReadySessions } from './session-wait.ts';
 import { mayLackPair } from './survivor.ts';
 
@@ -114,7 +114,7 @@ function answerRows(
 ): void {
   const { state, nowMs } = step;
   const { primary } = state;
-  const moved = movedRefusal(step);
+  const moved = movedRefusal(step) ?? cededRefusal(step, key);
   if (moved !== null) {
     reply(step, id, moved);
     return;

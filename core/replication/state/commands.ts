@@ -86,6 +86,8 @@ export type PairWrite =
 export type Command =
   | PairWrite
   | HandoverCommand
+  /** Gives up the responses of the slots below `upTo`. A repetition has no effect. */
+  | { readonly type: 'cede'; readonly upTo: number }
   /** All writes or none. Each has its own key, and conditions are judged by the state before. Bodies are inline. */
   | { readonly type: 'atomic'; readonly writes: readonly PairWrite[] }
   | {

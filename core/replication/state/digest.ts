@@ -160,6 +160,9 @@ export function commandDigest(command: Command): string {
     case 'take':
       eatText(lanes, `${command.source}:${command.after}:${command.page.cursor}`);
       break;
+    case 'cede':
+      eatText(lanes, String(command.upTo));
+      break;
     case 'seal':
     case 'unseal':
       eatText(lanes, String(command.attempt));

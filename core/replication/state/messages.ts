@@ -68,6 +68,7 @@ function protocolOfCommand(command: Command): number {
     case 'unseal':
     case 'open':
     case 'retire':
+    case 'cede':
       return RESHARDING_PROTOCOL;
     case 'readmit':
       return READMISSION_PROTOCOL;

@@ -72,6 +72,7 @@ export function commandBytes(command: Command): number {
     case 'unseal':
     case 'open':
     case 'retire':
+    case 'cede':
     case 'floor':
     case 'bound':
     case 'boundSettled':

@@ -264,6 +264,7 @@ function noteNames({ op, items }: LogEntry, keys: Map<string, number>, purges: N
       case 'unseal':
       case 'open':
       case 'retire':
+      case 'cede':
       case 'timedEtags':
       case 'viewStart':
         break;

@@ -1,6 +1,7 @@
 // One turn of the driver: it reads the Directory's state, and does the next piece of work that this calls for.
 
 import { RESHARDING_PROTOCOL } from '../../replication/state/messages.ts';
+import { moveCache } from '../cache/move-cache.ts';
 import type { HandoverCall } from '../handover/calls.ts';
 import { handOver } from '../handover/hand-over.ts';
 import { all, askDirectory, empty, membersOf, type Pause, type Steps } from '../job/calls.ts';
@@ -36,7 +37,7 @@ function* work(view: JobView, job: Job): Steps<Pause, OwnCall> {
   }
   if (cache === null) throw new Error(`Cannot drive job "${jobId}": it has no parts`);
   if (cache.phase === 'pending') return yield* beginCache(view, job, cache);
-  throw new Error('Cannot move cache groups'); // moveCache(view, job, cache)
+  return yield* moveCache(view, job, cache);
 }
 
 function goOnAfter(view: JobView | null): Pause {

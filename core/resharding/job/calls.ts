@@ -1,6 +1,7 @@
 // The calls that a driver yields. Whoever runs it (an object, or the simulator) performs each and passes the answer back.
 // A driver may be dropped at any yield, or run beside its successor, so it keeps nothing that it cannot find again.
 import type { Command, CommandResult } from '../../replication/state/commands.ts';
+import type { Viewstamp } from '../../replication/state/viewstamp.ts';
 import type { JobRequest, JobView } from './job.ts';
 import type { ShardGroup } from './shard-map.ts';
 
@@ -22,7 +23,17 @@ export interface NamedCommand {
 }
 
 /** A failed call may have been carried out. */
-export type Submitted = { readonly type: 'results'; readonly results: readonly CommandResult[] } | Failed;
+export type Submitted =
+  | {
+      readonly type: 'results';
+      readonly results: readonly CommandResult[];
+      readonly bookmark: Viewstamp;
+      /** The logged time there, if known. */
+      readonly t?: number | null;
+      /** The largest staleness bound of any answer that may not show these results yet. */
+      readonly limitMs: number;
+    }
+  | Failed;
 
 export interface MemberSeen {
   readonly role: 'primary' | 'backup';

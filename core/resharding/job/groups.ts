@@ -64,20 +64,27 @@ export function equalRanges(count: number): number[] {
  * slot's group, or is undefined if responses lie with the pairs.
  */
 export function nextMap(
-  { epoch }: ShardMap,
+  { epoch, formerBound }: ShardMap,
   ordered: readonly ShardGroup[],
   slots: readonly number[],
   responseOwners: readonly string[] | undefined,
 ): ShardMap {
   const groups = ordered.map((group, shard) => ({ ...group, shard }));
-  if (responseOwners === undefined) return { epoch: epoch + 1, ownersSince: epoch + 1, slots, groups };
+  const map = {
+    epoch: epoch + 1,
+    ownersSince: epoch + 1,
+    slots,
+    groups,
+    ...(formerBound && { formerBound }),
+  };
+  if (responseOwners === undefined) return map;
   const numbers = new Map(groups.map(({ groupId, shard }) => [groupId, shard]));
   const responseSlots = responseOwners.map((groupId) => {
     const shard = numbers.get(groupId);
     if (shard === undefined) throw new Error(`Cannot make a shard map: group "${groupId}" is not in it`);
     return shard;
   });
-  return { epoch: epoch + 1, ownersSince: epoch + 1, slots, responseSlots, groups };
+  return { ...map, responseSlots };
 }
 
 export function idsOfOwners({ groups }: ShardMap, slots: readonly number[]): string[] {

@@ -1,6 +1,7 @@
 // What the Directory records about a change of the shards, and the requests that move it on. It holds decisions only:
 // how far the copy has come is in the logs of the new groups.
 import type { ShardsOfState } from '../../config/validate/shards-of-state.ts';
+import type { LoggedPurge } from '../../purging/only-copy.ts';
 import { mayHold } from '../../sharding/key-owners.ts';
 import { SLOT_COUNT } from '../../sharding/slot-map.ts';
 import type { ShardGroup, ShardMap } from './shard-map.ts';
@@ -30,10 +31,20 @@ export interface CachePart {
   readonly targets: readonly string[];
   /** Steps that are published: the new groups own the slots below `slotsMovedBy(step)`. */
   readonly step: number;
-  /** When the last one was, by the Directory's clock. */
+  /** The newest step for which `cede` may have been logged. */
+  readonly begun: number;
+  /** When the last step was published, by the Directory's clock. */
   readonly stepAt: number;
   /** Responses in the old groups when the first step began. */
   readonly responses: number;
+}
+
+/** An old group has committed `cede`. */
+export interface Ceded {
+  readonly groupId: string;
+  readonly place: LoggedPurge;
+  /** The largest staleness bound of the answers that it gave before. */
+  readonly limitMs: number;
 }
 
 export interface Job {
@@ -94,8 +105,9 @@ export type JobStep =
   | { readonly type: 'opened' }
   | { readonly type: 'start-over'; readonly target: string }
   | { readonly type: 'begin-cache'; readonly responses: number }
-  /** `ceded`: ids of the groups that have committed `cede` for this step. */
-  | { readonly type: 'cache-step'; readonly step: number; readonly ceded: readonly string[] }
+  | { readonly type: 'begin-step'; readonly step: number }
+  /** Moves the step's slots of these groups. It is complete once all old groups are among them. */
+  | { readonly type: 'cache-step'; readonly step: number; readonly ceded: readonly Ceded[] }
   | { readonly type: 'cancel' }
   | { readonly type: 'end' };
 

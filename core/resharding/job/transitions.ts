@@ -2,7 +2,10 @@
 // of two drivers, or of a driver and an operator who cancels, exactly one wins.
 import { jsonEquals } from '../../config/schema/json.ts';
 import type { ShardsOfState } from '../../config/validate/shards-of-state.ts';
+import { isOnlyCopyOfResponses } from '../../purging/only-copy.ts';
 import { generationOf, newGroupId } from '../../replication/state/fence.ts';
+import { strictAfterMs } from '../../replication/state/strict-purge.ts';
+import { isNewer } from '../../replication/state/viewstamp.ts';
 import { mayHold } from '../../sharding/key-owners.ts';
 import {
   type Circumstances,
@@ -16,6 +19,7 @@ import {
   type BeginRequest,
   CACHE_STEPS,
   type CachePart,
+  type Ceded,
   cacheSources,
   canCancel,
   type Job,
@@ -27,12 +31,14 @@ import {
   type RetiredGroup,
   slotsMovedBy,
 } from './job.ts';
-import type { ShardGroup } from './shard-map.ts';
+import type { ShardGroup, ShardMap } from './shard-map.ts';
 
 /** Time for an operator to notice a mistake. */
 export const KEEPS_PAIRS_MS = 24 * 3_600_000;
 /** Time for downloads to end. */
 export const KEEPS_RESPONSES_MS = 3_600_000;
+/** Between the Directory and the purge coordinator. */
+const CLOCK_SKEW_MS_MAX = 600_000;
 
 /** Null: the request does not fit the state. */
 export function decide(state: JobState, request: JobRequest, around: Circumstances): JobState | null {
@@ -68,7 +74,7 @@ function begin(state: JobState, request: BeginRequest, around: Circumstances): J
   const pairs = parts.pairs ? pairsPart(state, layout, request, around) : null;
   if (pairs?.sources.length === 0) return null;
   const cache: CachePart | null = parts.cache
-    ? { phase: 'pending', targets: [], step: 0, stepAt: 0, responses: 0 }
+    ? { phase: 'pending', targets: [], step: 0, begun: 0, stepAt: 0, responses: 0 }
     : null;
   const [id, startedAt] = [around.randomId(), around.nowMs];
   return {
@@ -132,9 +138,14 @@ function step(state: JobState, job: Job, request: JobStep, around: Circumstances
   }
   if (job.isCancelled || !job.isCleared) return null;
   const turn = partInTurn(job);
-  if (request.type === 'begin-cache' || request.type === 'cache-step') {
+  if (request.type === 'begin-cache' || request.type === 'begin-step' || request.type === 'cache-step') {
     if (turn !== 'cache' || cache === null) return null;
     if (request.type === 'cache-step') return cacheStep(state, job, cache, request, around);
+    if (request.type === 'begin-step') {
+      const isNext = cache.begun === cache.step && request.step > cache.step && request.step <= CACHE_STEPS;
+      if (cache.phase !== 'moving' || !isNext) return null;
+      return { ...state, job: { ...job, cache: { ...cache, begun: request.step } } };
+    }
     return cache.phase === 'pending' ? beginCache(state, job, cache, request.responses, around) : null;
   }
   if (turn !== 'pairs' || pairs === null) return null;
@@ -177,8 +188,8 @@ function startOver(state: JobState, job: Job, pairs: PairsPart, around: Circumst
   };
 }
 
-function publish(state: JobState, job: Job, pairs: PairsPart, { nowMs }: Circumstances): JobState {
-  const { map } = state;
+function publish(state: JobState, job: Job, pairs: PairsPart, { nowMs, boundMs }: Circumstances): JobState {
+  const map = withFormerBound(state.map, boundMs, nowMs);
   const others = map.groups.filter(({ groupId }) => !pairs.sources.some((one) => one.groupId === groupId));
   const ofPairs = [...others.filter((group) => mayHold(group, 'pairs')), ...pairs.targets];
   const groups = [
@@ -221,15 +232,21 @@ function cacheStep(
   { step, ceded }: Extract<JobStep, { type: 'cache-step' }>,
   { nowMs }: Circumstances,
 ): JobState | null {
-  const { map } = state;
+  if (cache.phase !== 'moving' || step <= cache.step || step !== cache.begun) return null;
+  const map = afterCeding(state.map, ceded, nowMs);
   const sources = cacheSources(map, cache);
-  if (cache.phase !== 'moving' || step <= cache.step || step > CACHE_STEPS) return null;
-  if (!sources.every(({ groupId }) => ceded.includes(groupId))) return null;
-  const owners = idsOfOwners(map, map.responseSlots ?? map.slots).map((owner, slot) =>
-    slot < slotsMovedBy(step) ? (cache.targets[slot % cache.targets.length] ?? owner) : owner,
+  // A group that was reborn since has another id, and has not ceded.
+  const hasCeded = (groupId: string) => ceded.some((one) => one.groupId === groupId);
+  const before = idsOfOwners(map, map.responseSlots ?? map.slots);
+  const owners = before.map((owner, slot) =>
+    slot < slotsMovedBy(step) && hasCeded(owner)
+      ? (cache.targets[slot % cache.targets.length] ?? owner)
+      : owner,
   );
-  const moved: CachePart = { ...cache, step, stepAt: nowMs };
-  if (step < CACHE_STEPS) {
+  const isComplete = sources.every(({ groupId }) => hasCeded(groupId));
+  if (!isComplete && owners.every((owner, slot) => owner === before[slot])) return null;
+  const moved: CachePart = isComplete ? { ...cache, step, stepAt: nowMs } : cache;
+  if (moved.step < CACHE_STEPS) {
     return { ...state, job: { ...job, cache: moved }, map: nextMap(map, map.groups, map.slots, owners) };
   }
   const left = sources.filter(({ holds }) => holds === 'responses');
@@ -244,6 +261,22 @@ function cacheStep(
     layout: { ...state.layout, ...(job.layout.cache && { cache: job.layout.cache }) },
     retired: retire(state, left, nowMs + KEEPS_RESPONSES_MS),
   };
+}
+
+/** An only copy that is set back must not forget the `cede`, just as it must not forget a purge. */
+function afterCeding(map: ShardMap, ceded: readonly Ceded[], nowMs: number): ShardMap {
+  const groups = map.groups.map((group) => {
+    const place = ceded.find(({ groupId }) => groupId === group.groupId)?.place;
+    const isNews = place !== undefined && (!group.newestPurge || isNewer(place, group.newestPurge));
+    return isNews && isOnlyCopyOfResponses(group) ? { ...group, newestPurge: place } : group;
+  });
+  return withFormerBound({ ...map, groups }, Math.max(0, ...ceded.map(({ limitMs }) => limitMs)), nowMs);
+}
+
+function withFormerBound(map: ShardMap, ownMs: number, nowMs: number): ShardMap {
+  const { formerBound: before } = map;
+  const limitMs = Math.max(ownMs, before !== undefined && nowMs < before.endsAt ? before.limitMs : 0);
+  return { ...map, formerBound: { limitMs, endsAt: nowMs + strictAfterMs(limitMs) + CLOCK_SKEW_MS_MAX } };
 }
 
 /** Gives a shard a new, empty group in the same regions. What a job has copied from the old one is dropped. */

@@ -5,6 +5,7 @@ import { generationOf } from '../../../../core/replication/state/fence.ts';
 import { firstMap, groupsOf } from '../../../../core/resharding/job/groups.ts';
 import {
   type CachePart,
+  type Ceded,
   cacheSources,
   EMPTY_BOOK,
   type JobRequest,
@@ -63,8 +64,14 @@ class Directory {
     expect(this.step({ type: 'opened' })).toBe(true);
   }
 
-  ceded(): string[] {
-    return cacheSources(this.state.map, this.state.job?.cache as CachePart).map(({ groupId }) => groupId);
+  ceded(limitMs = 500): Ceded[] {
+    const sources = cacheSources(this.state.map, this.state.job?.cache as CachePart);
+    return sources.map(({ groupId }) => ({ groupId, place: { view: 0, op: 5, t: 6 }, limitMs }));
+  }
+
+  cacheStep(step: number, ceded = this.ceded()): boolean {
+    this.step({ type: 'begin-step', step });
+    return this.step({ type: 'cache-step', step, ceded });
   }
 
   responseOwners(): (string | undefined)[] {
@@ -161,19 +168,29 @@ it('spends no generation of the fences on a resize', () => {
   ]);
 });
 
-it('moves response slots in steps, each only after all old groups have ceded it', () => {
+it('moves response slots in steps, each only after its old group has ceded it', () => {
   const directory = new Directory(TWO).begin(THREE_CACHES);
   const owners = directory.responseOwners();
   directory.step({ type: 'begin-cache', responses: 7 });
   expect(directory.responseOwners()).toEqual(owners);
   expect(directory.step({ type: 'cancel' })).toBe(false);
-  const ceded = directory.ceded();
-  expect(directory.step({ type: 'cache-step', step: 1, ceded })).toBe(true);
+  const ceded = directory.ceded(7_000);
+  expect(directory.step({ type: 'cache-step', step: 1, ceded })).toBe(false);
+  expect(directory.cacheStep(1, ceded)).toBe(true);
   expect(directory.responseOwners().findLastIndex((owner, slot) => owner !== owners[slot])).toBe(63);
+  const places = directory.state.map.groups.map(({ newestPurge }) => newestPurge?.op ?? 0);
+  expect(places).toEqual([0, 0, 5, 5, 0, 0, 0]);
   directory.rebirth(2);
   directory.rebirth(4);
-  expect(directory.step({ type: 'cache-step', step: 2, ceded })).toBe(false);
-  expect(directory.step({ type: 'cache-step', step: 16, ceded: directory.ceded() })).toBe(true);
+  // The reborn group has not ceded, so its slots stay, and the step is not complete.
+  expect([directory.cacheStep(2, ceded), directory.cacheStep(2, ceded), directory.cacheStep(3)]).toEqual([
+    true,
+    false,
+    false,
+  ]);
+  expect(new Set(directory.state.map.responseSlots?.slice(64, 128))).toEqual(new Set([2, 4, 5, 6]));
+  expect([directory.cacheStep(2), directory.cacheStep(16)]).toEqual([true, true]);
+  expect(directory.state.map.formerBound?.limitMs).toBe(7_000);
   expect(directory.step({ type: 'end' })).toBe(true);
   const { map, retired } = directory.state;
   expect(map.groups.map(({ members }) => members[0]?.region)).toEqual(['enam', 'enam', 'oc', 'oc', 'oc']);
@@ -184,7 +201,7 @@ it('rids groups of both kinds of their responses before their pairs move', () =>
   const directory = new Directory(MIXED).begin({ ...THREE_CACHES, count: 1 });
   expect(directory.state.job && partInTurn(directory.state.job)).toBe('cache');
   directory.step({ type: 'begin-cache', responses: 0 });
-  directory.step({ type: 'cache-step', step: 16, ceded: directory.ceded() });
+  directory.cacheStep(16);
   expect(directory.state).toMatchObject({ layout: THREE_CACHES, retired: [] });
   directory.handOver();
   expect(directory.state.map.groups.map(({ holds }) => holds)).toEqual([

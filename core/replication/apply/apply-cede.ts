@@ -1,0 +1,24 @@
+// A group gives up the responses of the slots below `upTo`, before any map sends them to another group. From then on
+// purges of those URLs go there, so this group must never show or store them again. The rows stay for downloads.
+import { CEDED, cededUpTo, hasCeded } from '../state/ceded.ts';
+import { marksOfPurge } from '../state/change-marks.ts';
+import type { Command, CommandResult } from '../state/commands.ts';
+import { noteChange } from '../state/copies.ts';
+import type { ApplyPoint } from '../state/log-entry.ts';
+import { coverRecord } from '../state/records.ts';
+import type { Step } from '../state/step.ts';
+
+export function applyCede(step: Step, point: ApplyPoint, upTo: number): CommandResult {
+  if (upTo <= cededUpTo(step)) return { type: 'done' };
+  coverRecord(step, CEDED, '', { upTo });
+  // Answers about the other slots would go on renewing the edges' copies, and no mark names a slot.
+  noteChange(step, point, marksOfPurge({ type: 'all' }));
+  step.flush = true;
+  return { type: 'done' };
+}
+
+/** Purges by tag, by prefix and of everything go to old and new groups alike. */
+export function isForCededKey(step: Step, command: Command): boolean {
+  if (command.type === 'fill') return hasCeded(step, command.key);
+  return command.type === 'purge' && command.selector.type === 'url' && hasCeded(step, command.selector.key);
+}

@@ -1,0 +1,74 @@
+// One step of a move to new, empty cache groups. The Directory records that it begins, the old groups log `cede`, and only
+// then the Directory publishes the map. In between, the step's URLs go to the origin uncached, so a step that has begun is
+// finished first, whatever has happened since.
+import type { Command } from '../../replication/state/commands.ts';
+import { all, askDirectory, membersOf, type Pause, type Steps, submit } from '../job/calls.ts';
+import {
+  CACHE_STEPS,
+  type CachePart,
+  type Ceded,
+  cacheSources,
+  type Job,
+  type JobView,
+  slotsMovedBy,
+} from '../job/job.ts';
+import type { ShardGroup } from '../job/shard-map.ts';
+import { nextStep } from './pace.ts';
+
+/** A changed `warmSeconds` is noticed after this time. */
+const PAUSE_MS_MAX = 10_000;
+const RETRY_MS = 500;
+/** Short, since the slots of the groups that have answered are not served meanwhile. */
+const CEDE_MS = 1_600;
+
+export function* moveCache(view: JobView, { id: jobId }: Job, cache: CachePart): Steps<Pause> {
+  const step = cache.begun > cache.step ? cache.begun : yield* beginStep(view, jobId, cache);
+  if (typeof step !== 'number') return step;
+  const sources = cacheSources(view.map, cache);
+  const answers = yield* all(sources.map((group) => cede(group, step)));
+  const ceded = answers.filter((one) => one !== null);
+  const published = yield* askDirectory({ type: 'cache-step', jobId, step, ceded });
+  const silent = sources.find((_, index) => answers[index] === null);
+  if (silent === undefined) return { pauseMs: published === null ? RETRY_MS : 0 };
+  const waitsFor = `shard ${silent.shard}, which does not answer; if it is lost, give it a rebirth`;
+  return { pauseMs: RETRY_MS, waitsFor };
+}
+
+/** The step's number, or why it must wait. */
+function* beginStep(view: JobView, jobId: string, cache: CachePart): Steps<number | Pause> {
+  const { map, warmSeconds, nowMs } = view;
+  const { step, inMs } = nextStep(cache, warmSeconds, nowMs);
+  if (inMs > 0) return { pauseMs: Math.min(inMs, PAUSE_MS_MAX) };
+  // Moved URLs have no stale response to stand in for a failing origin.
+  if (view.isOriginInTrouble && warmSeconds !== 0) {
+    const waitsFor =
+      'a pool with too few healthy backends; set shards.cache.warmSeconds to 0 to go on anyway';
+    return { pauseMs: PAUSE_MS_MAX, waitsFor };
+  }
+  const targets = map.groups.filter(({ groupId }) => cache.targets.includes(groupId));
+  const members = yield* all(targets.map(membersOf));
+  const unready = targets.find((group, index) => {
+    const ready = members[index]?.filter(
+      (one) => one !== null && one.state !== 'unborn' && one.state !== 'lost',
+    );
+    return 2 * (ready?.length ?? 0) <= group.members.length;
+  });
+  if (unready)
+    return { pauseMs: RETRY_MS, waitsFor: `the new shard ${unready.shard}, which has no majority` };
+  const begun = yield* askDirectory({ type: 'begin-step', jobId, step });
+  return begun?.isAccepted ? step : { pauseMs: RETRY_MS };
+}
+
+/** Null if the group has not confirmed it. */
+function* cede(group: ShardGroup, step: number): Steps<Ceded | null> {
+  const { groupId, holds } = group;
+  const commands: Command[] = [{ type: 'cede', upTo: slotsMovedBy(step) }];
+  // A group of both kinds stays, and no later purge would free its responses.
+  if (step === CACHE_STEPS && holds === undefined)
+    commands.push({ type: 'purge', selector: { type: 'all' } });
+  const requests = commands.map((command) => ({ reqId: '', command }));
+  const answer = yield* submit(group, requests, CEDE_MS);
+  if (answer.type === 'failed') return null;
+  const { bookmark, t = null, limitMs } = answer;
+  return { groupId, place: { view: bookmark.view, op: bookmark.op, t }, limitMs };
+}

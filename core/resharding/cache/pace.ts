@@ -1,0 +1,26 @@
+// When the next response slots move. Every moved URL is a miss once, so the steps are spread over time.
+import { CACHE_STEPS, type CachePart } from '../job/job.ts';
+
+/** The defaults are chosen by `npm run bench -- warming`. */
+const WARM_SECONDS_MAX = 1_800;
+const RESPONSES_PER_SECOND = 10;
+/** Steps that would be closer together are taken at once. */
+const STEP_MS_MIN = 100;
+
+/** `warmSeconds`: as configured. A small cache is warm again in moments. */
+export function warmMsOf(warmSeconds: number | null, responses: number): number {
+  return 1_000 * (warmSeconds ?? Math.min(WARM_SECONDS_MAX, responses / RESPONSES_PER_SECOND));
+}
+
+/** The first step is due at once. */
+export function nextStep(
+  { step, stepAt, responses }: Pick<CachePart, 'step' | 'stepAt' | 'responses'>,
+  warmSeconds: number | null,
+  nowMs: number,
+): { readonly step: number; readonly inMs: number } {
+  const stepMs = warmMsOf(warmSeconds, responses) / CACHE_STEPS;
+  const next = Math.min(CACHE_STEPS, step + Math.ceil(STEP_MS_MIN / stepMs));
+  // A clock that was set back must not make the wait longer.
+  const inMs = step === 0 || nowMs < stepAt ? 0 : stepAt + (next - step) * stepMs - nowMs;
+  return { step: next, inMs: Math.max(0, Math.ceil(inMs)) };
+}
