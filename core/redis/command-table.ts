@@ -1,5 +1,6 @@
 // All commands that work on keys, by name in upper case, and how a request for one is checked.
 import type { Command, Commands } from './commands/command.ts';
+import { EVAL_COMMANDS } from './commands/eval.ts';
 import { HASH_COMMANDS } from './commands/hashes.ts';
 import { KEY_COMMANDS } from './commands/keys.ts';
 import { LIST_COMMANDS } from './commands/lists.ts';
@@ -10,7 +11,6 @@ import { SORTED_SET_RANGE_COMMANDS } from './commands/sorted-set-ranges.ts';
 import { SORTED_SET_UNION_COMMANDS } from './commands/sorted-set-unions.ts';
 import { SORTED_SET_COMMANDS } from './commands/sorted-sets.ts';
 import { STRING_COMMANDS } from './commands/strings.ts';
-import { EVALSHA } from './scripts.ts';
 
 const COMMANDS: Commands = {
   ...SERVER_COMMANDS,
@@ -22,7 +22,7 @@ const COMMANDS: Commands = {
   ...SORTED_SET_COMMANDS,
   ...SORTED_SET_RANGE_COMMANDS,
   ...SORTED_SET_UNION_COMMANDS,
-  EVALSHA,
+  ...EVAL_COMMANDS,
 };
 
 const READS = new Set(
@@ -34,6 +34,8 @@ const READS = new Set(
 
 /** Whether the command changes nothing. */
 export const isRead = (name: string): boolean => READS.has(name.toUpperCase());
+
+export const hasCommand = (name: string): boolean => Object.hasOwn(COMMANDS, name.toUpperCase());
 
 /** Throws the words that clients look for. */
 export function commandNamed(name: string, args: readonly string[]): Command {

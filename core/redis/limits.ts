@@ -8,6 +8,8 @@ export const REPLY_BYTES_MAX = 32 * MIB;
 export const TRANSACTION_BYTES_MAX = 32 * MIB;
 /** Of the commands that wait while a RESP client does not read its replies. */
 export const PIPELINE_BYTES_MAX = 32 * MIB;
+/** Of the scripts in one transaction, which all run without a pause. Twice what one script may take. */
+const TRANSACTION_STEPS_MAX = 20_000_000;
 export const WATCHED_KEYS_MAX = 10_000;
 
 /** Empty elements and arguments take memory too. */
@@ -33,4 +35,11 @@ export function checkReplyBytes(bytes: number): void {
 export function checkTransactionBytes(bytes: number): void {
   if (bytes <= TRANSACTION_BYTES_MAX) return;
   throw new RedisError(`ERR the transaction is too large: the limit is ${TRANSACTION_BYTES_MAX} bytes`);
+}
+
+export function checkTransactionSteps(steps: number): void {
+  if (steps <= TRANSACTION_STEPS_MAX) return;
+  throw new RedisError(
+    `ERR the scripts of the transaction exceeded the limit of ${TRANSACTION_STEPS_MAX} steps`,
+  );
 }

@@ -120,7 +120,7 @@ export function encodeReply(reply: Reply, protocol: 2 | 3): string {
 export function replyPieces(reply: Reply, protocol: 2 | 3): Iterable<string> {
   const isOld = protocol === 2;
   if (reply === null) return [isOld ? '$-1\r\n' : '_\r\n'];
-  if (typeof reply === 'number') return [`:${reply}\r\n`];
+  if (typeof reply === 'number') return [`:${Number.isSafeInteger(reply) ? reply : BigInt(reply)}\r\n`];
   if (typeof reply === 'string') return [`$${reply.length}\r\n`, reply, '\r\n'];
   if ('status' in reply) return [`+${reply.status}\r\n`];
   if ('error' in reply) return [`-${reply.error.replace(/[\r\n]+/g, ' ')}\r\n`];

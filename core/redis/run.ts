@@ -2,7 +2,7 @@
 import { commandNamed } from './command-table.ts';
 import type { Keyspace } from './commands/keyspace.ts';
 import { RedisError, type Reply } from './commands/reply.ts';
-import { checkReplyBytes, checkTransactionBytes, replyBytes } from './limits.ts';
+import { checkReplyBytes, checkTransactionBytes, checkTransactionSteps, replyBytes } from './limits.ts';
 
 /** Name first. */
 export type Request = readonly string[];
@@ -23,11 +23,13 @@ export function runOne(space: Keyspace, [name = '', ...args]: Request): Reply {
 /** As Redis does: one that fails leaves the others as they are. Throws if they exceed a limit; then nothing is written. */
 export function runAll(space: Keyspace, requests: readonly Request[]): Reply[] {
   let bytes = 0;
+  const { scriptSteps } = space;
   return requests.map((request) => {
     const reply = replyOrError(space, request);
     bytes += replyBytes(reply);
     checkReplyBytes(bytes);
     checkTransactionBytes(space.addedStringBytes);
+    checkTransactionSteps(space.scriptSteps - scriptSteps);
     return reply;
   });
 }

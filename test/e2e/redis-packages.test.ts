@@ -1,4 +1,4 @@
-// Packages that send Lua scripts to Redis, which the edge knows by their hashes; and the largest values.
+// Packages that send Lua scripts to Redis, and the largest values.
 import IoRedis from 'ioredis';
 import { RedisStore } from 'rate-limit-redis';
 import { RateLimiterRedis } from 'rate-limiter-flexible';

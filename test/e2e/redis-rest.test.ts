@@ -93,14 +93,14 @@ it.each<[string, string, Parameters<Product['admin']>[1], number, RegExp]>([
   ['a method that it does not have', '', { method: 'DELETE' }, 405, /GET, HEAD, POST, PUT/],
   ['a body that is no JSON', '', { method: 'POST', body: '{' }, 400, /parse/],
   ['an argument that is none', '', post(['GET', {}]), 400, /list of texts/],
+  ['a script that fails', '', post(['EVAL', 'error("no")', 0]), 400, /^ERR user_script:1: no script: /],
   [
-    'a script that it does not know',
+    'an unknown hash',
     '',
-    post(['EVAL', 'return 1', 0]),
+    post(['EVALSHA', 'e0e1f9fabfc9d4800c877a703b823ac0578ff8db', 0]),
     400,
-    /Command is not available: 'eval'/,
+    /^NOSCRIPT /,
   ],
-  ['its hash', '', post(['EVALSHA', 'e0e1f9fabfc9d4800c877a703b823ac0578ff8db', 0]), 400, /^NOSCRIPT /],
   ['a key that is no UTF-8', '/get/%FF', {}, 400, /parse/],
   ['a body that is too large', '/set/big', { method: 'POST', body: 'x'.repeat(10_485_761) }, 413, /limit/],
 ])('refuses %s', async (_, path, init, status, error) => {

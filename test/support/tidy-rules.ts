@@ -37,7 +37,7 @@ const API_CLIENT = 'worker/api/client.ts';
 const API_CLIENT_USERS = ['local', 'dashboard', 'package'];
 
 /** Packages that core may use: pure, and tried out in workerd. */
-const CORE_PACKAGES = ['zod', 'structured-headers', 'jsonc-parser'];
+const CORE_PACKAGES = ['zod', 'structured-headers', 'jsonc-parser', 'luaparse'];
 
 /** Parts of core that must not know one another: they meet in compose.ts and in the Durable Objects. */
 const SEPARATE_IN_CORE = ['replication', 'load-balancing', 'cache', 'config'];

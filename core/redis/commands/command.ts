@@ -17,9 +17,6 @@ export interface Command {
 
 type Run = Command['run'];
 
-/** What a known Lua script does. */
-export type Script = (space: Keyspace, keys: readonly string[], args: readonly string[]) => Reply;
-
 export const MANY = Number.POSITIVE_INFINITY;
 
 export const needing = (need: Need, command: Command): Command => ({ ...command, need: () => need });

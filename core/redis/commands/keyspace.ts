@@ -68,6 +68,8 @@ export class Keyspace {
   readonly changes = new Map<string, Change>();
   /** Net growth of all strings. A short SETRANGE or COPY can add megabytes. */
   addedStringBytes = 0;
+  /** Of all scripts that have run over it. */
+  scriptSteps = 0;
   readonly #entries: Map<string, Head | null>;
   readonly #isAbsent: (key: string) => boolean;
   readonly #undos: Undo[] = [];

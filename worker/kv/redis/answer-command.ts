@@ -5,13 +5,13 @@ import { OK, RedisError, type Reply, wrongArguments } from '../../../core/redis/
 import { scanOptions } from '../../../core/redis/commands/scan.ts';
 import { checkReplyBytes, replyBytes } from '../../../core/redis/limits.ts';
 import type { Request } from '../../../core/redis/run.ts';
-import { SCRIPTS } from '../../../core/redis/scripts.ts';
 import { purgeSchema } from '../../purge/purge-wish.ts';
 import { runPurge } from '../../purge/run-purge.ts';
 import { metaOf } from '../store/kv-value.ts';
-import { binaryOfText, bytesOf, textOf } from './binary-text.ts';
+import { binaryOfText, textOf } from './binary-text.ts';
 import type { RedisStore } from './redis-store.ts';
 import type { AnyReply } from './reply-chunks.ts';
+import { answerScript, isAboutScript, scriptCommand, withScriptText } from './scripts.ts';
 import { kindOf } from './stored-value.ts';
 
 const PAGE_MAX = 1_000;
@@ -34,25 +34,24 @@ const OF_NAMESPACE: Readonly<Record<string, OfNamespace>> = {
   },
   FLUSHDB: { argumentsMin: 0, argumentsMax: 1, run: flush },
   FLUSHALL: { argumentsMin: 0, argumentsMax: 1, run: flush },
-  SCRIPT: { argumentsMin: 1, argumentsMax: Number.POSITIVE_INFINITY, run: script },
+  SCRIPT: { argumentsMin: 1, argumentsMax: Number.POSITIVE_INFINITY, run: scriptCommand },
 };
 
 /** Throws a RedisError. */
-export async function answerCommand(store: RedisStore, asked: Request): Promise<AnyReply> {
-  const request = await withKnownScript(asked);
+export async function answerCommand(store: RedisStore, request: Request): Promise<AnyReply> {
   const [name = '', ...args] = request;
   if (args.length === 1 && name.toUpperCase() === 'GET') return store.get(args[0] ?? '');
+  if (isAboutScript(request)) return answerScript(store, request, (pattern) => keys(store, [pattern]));
   const command = ofNamespace(name);
-  if (command === null) return isReset(request) ? reset(store, request) : store.run(request);
+  if (command === null) return store.run(request);
   if (args.length < command.argumentsMin || args.length > command.argumentsMax) throw wrongArguments(name);
   return command.run(store, args);
 }
 
 /** A command as a transaction runs it. Throws for those that would not be atomic there. */
-export async function forTransaction(asked: Request): Promise<Request> {
-  const request = await withKnownScript(asked);
-  const [name = ''] = asked;
-  if (ofNamespace(name) === null && !isReset(request)) return request;
+export async function forTransaction(store: RedisStore, request: Request): Promise<Request> {
+  const [name = ''] = request;
+  if (ofNamespace(name) === null) return withScriptText(store, request);
   throw new RedisError(
     `ERR Command not allowed inside a transaction: '${name.toLowerCase()}' is about the whole namespace`,
   );
@@ -61,37 +60,6 @@ export async function forTransaction(asked: Request): Promise<Request> {
 function ofNamespace(name: string): OfNamespace | null {
   const upper = name.toUpperCase();
   return Object.hasOwn(OF_NAMESPACE, upper) ? (OF_NAMESPACE[upper] ?? null) : null;
-}
-
-/** Turns EVAL into EVALSHA. */
-async function withKnownScript(request: Request): Promise<Request> {
-  const [name = '', text = '', ...args] = request;
-  if (name.toUpperCase() !== 'EVAL' || request.length < 3) return request;
-  const sha = await shaOf(text);
-  if (isKnown(sha)) return ['EVALSHA', sha, ...args];
-  throw unknownScript(name);
-}
-
-const isKnown = (sha: string) => SCRIPTS.has(sha) || sha === RESET;
-
-async function shaOf(text: string): Promise<string> {
-  const digest = await crypto.subtle.digest('SHA-1', bytesOf(text));
-  return hexOf(new Uint8Array(digest));
-}
-
-const unknownScript = (name: string) =>
-  new RedisError(
-    `ERR Command is not available: '${name.toLowerCase()}' of this script. Only those of known packages run here`,
-  );
-
-async function script(_: RedisStore, [what = '', ...args]: readonly string[]): Promise<Reply> {
-  if (what.toUpperCase() === 'EXISTS') return args.map((sha) => (isKnown(sha.toLowerCase()) ? 1 : 0));
-  if (what.toUpperCase() !== 'LOAD' || args.length !== 1) {
-    throw new RedisError("ERR Command is not available: 'script' has EXISTS and LOAD");
-  }
-  const sha = await shaOf(args[0] ?? '');
-  if (isKnown(sha)) return sha;
-  throw unknownScript('script load');
 }
 
 /** All names that match, as they were at one moment in each shard. */
@@ -151,18 +119,4 @@ async function flush({ caller, kv }: RedisStore, [how = 'SYNC']: readonly string
   if (!['SYNC', 'ASYNC'].includes(how.toUpperCase())) throw new RedisError('ERR syntax error');
   await runPurge(caller, 'kv', purgeSchema.parse({ namespaces: [kv.namespace] }));
   return OK;
-}
-
-/** The script of `resetUsedTokens` in @upstash/ratelimit: it deletes the keys of one client, whatever their windows. */
-const RESET = '2456e0596b0cba036df5871178532f4b28305d5c';
-
-const isReset = ([name = '', sha]: Request) =>
-  name.toUpperCase() === 'EVALSHA' && sha?.toLowerCase() === RESET;
-
-async function reset(store: RedisStore, [, , , pattern = '', start = '']: Request): Promise<Reply> {
-  const found = await keys(store, [pattern]);
-  const isWindow = (key: string) => key.startsWith(start) && /^\d+$/.test(key.slice(start.length));
-  const gone = found.filter((key) => start === '' || isWindow(key));
-  await Promise.all(gone.map((key) => store.run(['DEL', key])));
-  return null;
 }

@@ -148,7 +148,7 @@ export class RedisConnection {
     if (this.#ownCommand(name) !== null) {
       throw new RedisError('ERR Command not allowed inside a transaction');
     }
-    const known = await forTransaction(request);
+    const known = await forTransaction(this.#signedIn(), request);
     // Throws for what could not run.
     keysOf([known]);
     if (!this.#isSpoilt) {

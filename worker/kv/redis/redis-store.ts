@@ -3,9 +3,11 @@
 // one shard.
 
 import { keyBytesProblem } from '../../../core/pair-rules.ts';
+import { isScript } from '../../../core/redis/commands/eval.ts';
 import {
   type Change,
   type Entry,
+  KeysNotLoaded,
   Keyspace,
   type StoredValue,
 } from '../../../core/redis/commands/keyspace.ts';
@@ -21,6 +23,7 @@ import { type Reading, valueStream } from '../store/kv-value.ts';
 import { ATOMIC_BYTES_MAX, ATOMIC_VALUE_BYTES_MAX, type Outcome, type Write } from '../store/kv-writes.ts';
 import type { ValueMemory } from '../store/value-memory.ts';
 import { binaryOf, binaryOfText, textOf } from './binary-text.ts';
+import { loadScripting } from './load-scripting.ts';
 import { quickReply, quickWrite } from './quick-writes.ts';
 import { type AnyReply, StreamedReply } from './reply-chunks.ts';
 import { decodeValue, kindOf, modificationOf, replacementOf } from './stored-value.ts';
@@ -113,11 +116,11 @@ export class RedisStore {
     watched: Watched = new Map(),
   ): Promise<T | null> {
     const keys = [...new Set([...keysOf(requests), ...watched.keys()])];
+    if (requests.some(isScript)) await loadScripting();
     const { edge } = this.caller;
     const random = () => edge.random.next();
-    if (keys.length === 0) return run(new Keyspace(new Map(), edge.now(), random));
     for (let tries = 1; ; tries++) {
-      const loaded = await this.#load(keys);
+      const loaded: Loaded = keys.length === 0 ? new Map() : await this.#load(keys);
       const entries = new Map<string, Entry>();
       // TTLs count by the shard's time.
       let nowMs = edge.now();
@@ -128,8 +131,17 @@ export class RedisStore {
         const leftMs = found.expireAt === null ? null : Math.max(0, found.expireAt - found.t);
         entries.set(key, { stored: found.body, leftMs });
       }
-      const space = new Keyspace(entries, nowMs, random);
-      const result = run(space);
+      const space = new Keyspace(entries, nowMs, random, (key) => loaded.has(key));
+      let result: T;
+      try {
+        result = run(space);
+      } catch (error) {
+        if (!(error instanceof KeysNotLoaded)) throw error;
+        if (tries >= TRIES_MAX)
+          throw new RedisError('ERR the script asks for ever more keys: nothing was written');
+        keys.push(...new Set(error.keys));
+        continue;
+      }
       const { changes } = space;
       const done = changes.size === 0 ? this.#isOfOneMoment(loaded) : this.#commit(loaded, changes);
       if (await done.catch(rethrow)) return result;
@@ -166,7 +178,7 @@ export class RedisStore {
   /** Several keys may be read one after the other. If none has changed since, there was a moment when all were so. */
   async #isOfOneMoment(loaded: Loaded): Promise<boolean> {
     const places = new Set([...loaded.values()].map(({ bookmark }) => `${bookmark.view} ${bookmark.op}`));
-    if (places.size === 1) return true;
+    if (places.size <= 1) return true;
     const areSame = [...loaded].map(
       async ([key, reading]) => etagOf(await this.kv.open(keyOf(key), false)) === etagOf(reading),
     );

@@ -76,13 +76,16 @@ async function answer(
   const body = await readBytes(request, BODY_BYTES_MAX, (size) => memory.hold('request', size));
   if (path[0] === 'multi-exec') {
     if (format === 'resp2') throw new RedisError('ERR transactions answer in JSON only');
-    const commands = await Promise.all(commandsIn(body).map(forTransaction));
+    const commands: RedisRequest[] = [];
+    for (const command of commandsIn(body)) commands.push(await forTransaction(store, command));
     return respond((await store.runTogether(commands)) ?? [], 'list', format, memory);
   }
   if (path[0] === 'pipeline')
     return respond(await repliesTo(store, commandsIn(body), memory), 'list', format, memory);
   const command = path.length === 0 ? commandIn(parsed(body)) : inPath(path, request, binaryOf(body));
-  return respond([await answerCommand(store, command)], 'single', format, memory);
+  const reply = await answerCommand(store, command);
+  if (reply !== null && typeof reply === 'object' && 'error' in reply) throw new RedisError(reply.error);
+  return respond([reply], 'single', format, memory);
 }
 
 async function repliesTo(

@@ -51,6 +51,8 @@ export interface Caller {
 
 export interface StoreOptions {
   readonly group?: string | undefined;
+  /** Pairs that Roundel keeps for the namespace: in one shard, and out of reach of users, listings and exports. */
+  readonly own?: 'scripts';
   /** Default: linearizable. */
   readonly consistency?: Consistency | undefined;
   /** Learns how far each call has seen the shards. */
@@ -74,11 +76,11 @@ export class KvStore {
   readonly #wish: ReadWish;
 
   /** Throws 422 if the namespace is not valid. */
-  constructor(caller: Caller, namespace: string, { group, consistency, session }: StoreOptions = {}) {
+  constructor(caller: Caller, namespace: string, { group, own, consistency, session }: StoreOptions = {}) {
     this.namespace = kvNamespace(namespace);
     this.#caller = caller;
     this.#shards = caller.edge.shards;
-    this.#room = kvRoom(namespace, group);
+    this.#room = own === undefined ? kvRoom(namespace, group) : kvRoom(`_${own}`, namespace);
     this.#session = session;
     this.#wish = { level: consistency ?? 'linearizable', bookmark: session?.sent ?? {} };
   }

@@ -55,7 +55,7 @@ describe('commands', () => {
       keysOf([
         ['MSET', 'a', '1', 'b', '2'],
         ['DEL', 'c', 'a'],
-        ['EVALSHA', 'x', '2', 'd', '', 'arg'],
+        ['EVAL', 'x', '2', 'd', '', 'arg'],
       ]),
     ).toEqual(['a', 'b', 'c', 'd']);
   });

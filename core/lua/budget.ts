@@ -1,0 +1,70 @@
+// What one run of a script may use. Runs are synchronous and never nest, so one budget serves the isolate.
+
+/** Ends the run. Unlike a LuaError, no `pcall` catches it. */
+export class Abort extends Error {}
+
+/** A step is about one operator, variable or call. Library functions count their work in steps too. */
+export const STEPS_MAX = 10_000_000;
+/** Of all that a run allocates: garbage is not given back, so the count never depends on a collector. */
+export const ALLOCATED_BYTES_MAX = 32 * 1_048_576;
+export const CALL_DEPTH_MAX = 400;
+/** Of syntax, patterns and encoded data. */
+export const NESTING_MAX = 200;
+/** Of arguments or results, as in Lua. */
+export const VALUES_MAX = 8_000;
+
+const BYTES_PER_STEP = 32;
+const STRING_BYTES = 24;
+
+const used = { steps: 0, bytes: 0 };
+
+export function resetBudget(): void {
+  used.steps = 0;
+  used.bytes = 0;
+}
+
+export const stepsUsed = (): number => used.steps;
+
+export function spend(steps: number): void {
+  used.steps += steps;
+  if (used.steps > STEPS_MAX) throw new Abort(`the script exceeded the limit of ${STEPS_MAX} steps`);
+}
+
+/** For bytes that the runtime copies or compares in one go. */
+export const spendOnBytes = (bytes: number): void => spend(Math.floor(bytes / BYTES_PER_STEP));
+
+export function allocate(bytes: number): void {
+  used.bytes += bytes;
+  if (used.bytes <= ALLOCATED_BYTES_MAX) return;
+  throw new Abort(`the script exceeded the limit of ${ALLOCATED_BYTES_MAX} bytes of memory`);
+}
+
+export const allocateString = (length: number): void => allocate(STRING_BYTES + length);
+
+/** For a string that is short, or no longer than one that exists. */
+export function counted(text: string): string {
+  allocateString(text.length);
+  return text;
+}
+
+export function checkNesting(depth: number, of: string): void {
+  if (depth > NESTING_MAX) throw new Abort(`${of} is nested deeper than the limit of ${NESTING_MAX} levels`);
+}
+
+export const unsupported = (what: string): Abort => new Abort(`${what} is not supported in scripts`);
+
+/** Builds a string from pieces, each counted before it is kept. */
+export class StringBuilder {
+  readonly #pieces: string[] = [];
+
+  add(piece: string): void {
+    spend(1);
+    allocate(8 + piece.length);
+    this.#pieces.push(piece);
+  }
+
+  text(): string {
+    allocateString(0);
+    return this.#pieces.join('');
+  }
+}

@@ -1,0 +1,62 @@
+// The call stack, and errors, which name places on it.
+import { Abort, allocate, CALL_DEPTH_MAX, counted, spend } from './budget.ts';
+import type { LuaFunction, Value } from './values.ts';
+
+/** The name under which Redis compiles scripts. */
+export const CHUNK = 'user_script';
+
+/** Where in the source an operation is, and what its operands are called there, such as `local 'x'`. */
+export interface Site {
+  readonly line: number;
+  readonly operands: readonly (string | undefined)[];
+  /** Of a call: the name of the function. */
+  readonly name?: string | undefined;
+  readonly isMethod?: boolean;
+}
+
+/** Of what a library function does. */
+export const NATIVE: Site = { line: 0, operands: [] };
+
+/** The sites of the calls that have not returned. After an error, whoever catches it unwinds them. */
+const stack: Site[] = [];
+
+export const callDepth = (): number => stack.length;
+
+export function unwind(depth: number): void {
+  stack.length = depth;
+}
+
+/** Level 1 is where the running function was called. */
+export const callSite = (level = 1): Site => stack[stack.length - level] ?? NATIVE;
+
+/** Not an Error: scripts may throw in a loop, and a JavaScript stack trace is of no use to them. */
+export class LuaError {
+  readonly value: Value;
+  readonly line: number;
+
+  constructor(value: Value, site = NATIVE) {
+    spend(200);
+    this.value = value;
+    this.line = site.line || (stack.findLast(({ line }) => line > 0)?.line ?? 0);
+  }
+}
+
+export const positionOf = ({ line }: Site): string => (line > 0 ? `${CHUNK}:${line}: ` : '');
+
+export const errorAt = (site: Site, message: string): LuaError =>
+  new LuaError(counted(positionOf(site) + message), site);
+
+/** An error of the running library function. */
+export const libraryError = (message: string): LuaError => errorAt(callSite(), message);
+
+export function invoke(callee: LuaFunction, args: readonly Value[], site = NATIVE): readonly Value[] {
+  if (stack.push(site) > CALL_DEPTH_MAX) {
+    throw new Abort(`the script exceeded the limit of ${CALL_DEPTH_MAX} nested calls`);
+  }
+  spend(4 + args.length);
+  if (args.length > 64) allocate(16 * args.length);
+  const results = callee(args);
+  spend(results.length);
+  stack.pop();
+  return results;
+}

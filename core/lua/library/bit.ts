@@ -1,0 +1,47 @@
+// LuaBitOp: operations on signed integers of 32 bits.
+import { counted } from '../budget.ts';
+import type { LuaFunction } from '../values.ts';
+import { type Args, type Library, numberAt } from './arguments.ts';
+
+const double = new DataView(new ArrayBuffer(8));
+
+/** As the C library does it, which decides how fractions round and what large numbers give. */
+function bitsAt(args: Args, place: number): number {
+  double.setFloat64(0, numberAt(args, place) + (2 ** 52 + 2 ** 51));
+  return double.getInt32(4);
+}
+
+const ofAll =
+  (apply: (a: number, b: number) => number): LuaFunction =>
+  (args) => {
+    let result = bitsAt(args, 0);
+    for (let place = args.length - 1; place > 0; place--) result = apply(result, bitsAt(args, place));
+    return [result];
+  };
+
+const shift =
+  (apply: (bits: number, by: number) => number): LuaFunction =>
+  (args) => [apply(bitsAt(args, 0), bitsAt(args, 1) & 31) | 0];
+
+export const BIT: Library = {
+  tobit: (args) => [bitsAt(args, 0)],
+  bnot: (args) => [~bitsAt(args, 0)],
+  band: ofAll((a, b) => a & b),
+  bor: ofAll((a, b) => a | b),
+  bxor: ofAll((a, b) => a ^ b),
+  lshift: shift((bits, by) => bits << by),
+  rshift: shift((bits, by) => bits >>> by),
+  arshift: shift((bits, by) => bits >> by),
+  rol: shift((bits, by) => (bits << by) | (bits >>> (32 - by))),
+  ror: shift((bits, by) => (bits >>> by) | (bits << (32 - by))),
+  bswap(args) {
+    double.setInt32(0, bitsAt(args, 0));
+    return [double.getInt32(0, true)];
+  },
+  tohex(args) {
+    const [bits, digits] = [bitsAt(args, 0), args.length > 1 ? bitsAt(args, 1) : 8];
+    const hex = (bits >>> 0).toString(16).padStart(8, '0');
+    const shown = counted(hex.slice(Math.max(0, 8 - Math.abs(digits))));
+    return [digits < 0 ? shown.toUpperCase() : shown];
+  },
+};

@@ -1,0 +1,100 @@
+// Lua's table library.
+import { StringBuilder, spend } from '../budget.ts';
+import { libraryError, NATIVE } from '../calls.ts';
+import { call, isLess, rawSet, toText } from '../operators.ts';
+import { isTrue, NOTHING, type Table, typeOf, type Value } from '../values.ts';
+import { functionAt, int32At, type Library, stringAt, tableAt } from './arguments.ts';
+
+/** The quicksort of Lua 5.1, step by step: it is not stable, and equal elements end up where they do in Redis. */
+function sort(table: Table, isBefore: (a: Value, b: Value) => boolean, from: number, to: number): void {
+  const swap = (i: number, j: number) => {
+    spend(4);
+    const [a, b] = [table.get(i), table.get(j)];
+    rawSet(table, i, b);
+    rawSet(table, j, a);
+  };
+  const order = (i: number, j: number) => {
+    const isWrong = isBefore(table.get(j), table.get(i));
+    if (isWrong) swap(i, j);
+    return isWrong;
+  };
+  const invalid = () => libraryError('invalid order function for sorting');
+  for (let [low, high] = [from, to]; low < high; ) {
+    order(low, high);
+    if (high - low === 1) return;
+    const middle = (low + high) >> 1;
+    if (!order(low, middle)) order(middle, high);
+    if (high - low === 2) return;
+    const pivot = table.get(middle);
+    swap(middle, high - 1);
+    let i = low;
+    for (let j = high - 1; ; swap(i, j)) {
+      while (isBefore(table.get(++i), pivot)) if (i > high) throw invalid();
+      while (isBefore(pivot, table.get(--j))) if (j < low) throw invalid();
+      if (j < i) break;
+    }
+    swap(high - 1, i);
+    if (i - low < high - i) {
+      sort(table, isBefore, low, i - 1);
+      low = i + 1;
+    } else {
+      sort(table, isBefore, i + 1, high);
+      high = i - 1;
+    }
+  }
+}
+
+export const TABLE: Library = {
+  getn: (args) => [tableAt(args, 0).length()],
+  maxn: (args) => [
+    tableAt(args, 0)
+      .entries()
+      .reduce((most, [key]) => (typeof key === 'number' && key > most ? key : most), 0),
+  ],
+  insert(args) {
+    const table = tableAt(args, 0);
+    if (args.length < 2 || args.length > 3) throw libraryError("wrong number of arguments to 'insert'");
+    const end = table.length() + 1;
+    const place = args.length === 2 ? end : int32At(args, 1);
+    spend(Math.max(0, end - place));
+    for (let at = end; at > place; at--) rawSet(table, at, table.get(at - 1));
+    rawSet(table, place, args.at(-1));
+    return NOTHING;
+  },
+  remove(args) {
+    const table = tableAt(args, 0);
+    const end = table.length();
+    const place = int32At(args, 1, end);
+    if (place < 1 || place > end) return NOTHING;
+    spend(end - place);
+    const removed = table.get(place);
+    for (let at = place; at < end; at++) rawSet(table, at, table.get(at + 1));
+    rawSet(table, end, undefined);
+    return [removed];
+  },
+  concat(args) {
+    const [separator, table] = [stringAt(args, 1, ''), tableAt(args, 0)];
+    const [from, to] = [int32At(args, 2, 1), int32At(args, 3, table.length())];
+    const out = new StringBuilder();
+    for (let at = from; at <= to; at++) {
+      const value = table.get(at);
+      const text = toText(value);
+      if (text === undefined) {
+        throw libraryError(`invalid value (${typeOf(value)}) at index ${at} in table for 'concat'`);
+      }
+      out.add(text);
+      if (at < to && separator !== '') out.add(separator);
+    }
+    return [out.text()];
+  },
+  sort(args) {
+    const table = tableAt(args, 0);
+    const compare = args[1] === undefined ? undefined : functionAt(args, 1);
+    const isBefore = (a: Value, b: Value) => {
+      spend(2);
+      return compare ? isTrue(call(compare, [a, b])[0]) : isLess(a, b, NATIVE);
+    };
+    sort(table, isBefore, 1, table.length());
+    return NOTHING;
+  },
+};

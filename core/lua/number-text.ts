@@ -1,0 +1,83 @@
+// Numbers to text and back, as C's printf and strtod do it. JavaScript's own methods round ties the other way.
+import { spend } from './budget.ts';
+
+const bits = new DataView(new ArrayBuffer(8));
+
+/** `value` × 10^`places`, exact, and rounded half to even. */
+function scaledDigits(value: number, places: number): string {
+  bits.setFloat64(0, value);
+  const raw = bits.getBigUint64(0);
+  const biased = Number(raw >> 52n);
+  const exponent = Math.max(biased, 1) - 1075;
+  spend(60 + Math.abs(places) + (value === 0 ? 0 : Math.abs(exponent) >> 2));
+  const mantissa = (raw & (2n ** 52n - 1n)) | (biased === 0 ? 0n : 2n ** 52n);
+  const above = (mantissa << BigInt(Math.max(exponent, 0))) * 10n ** BigInt(Math.max(places, 0));
+  const below = (1n << BigInt(Math.max(-exponent, 0))) * 10n ** BigInt(Math.max(-places, 0));
+  const [whole, twiceRest] = [above / below, 2n * (above % below)];
+  return String(twiceRest > below || (twiceRest === below && whole % 2n === 1n) ? whole + 1n : whole);
+}
+
+/** `%f` of a finite number without its sign. */
+export function fixedText(value: number, places: number): string {
+  const digits = scaledDigits(value, places).padStart(places + 1, '0');
+  return places === 0 ? digits : `${digits.slice(0, -places)}.${digits.slice(-places)}`;
+}
+
+/** `%e` of a finite number without its sign. */
+export function exponentText(value: number, places: number): string {
+  let exponent = Number(value.toExponential(30).split('e')[1]);
+  let digits = scaledDigits(value, places - exponent).padStart(places + 1, '0');
+  if (digits.length > places + 1) [digits, exponent] = [digits.slice(0, -1), exponent + 1];
+  const power = String(Math.abs(exponent)).padStart(2, '0');
+  return `${digits[0]}${places === 0 ? '' : '.'}${digits.slice(1)}e${exponent < 0 ? '-' : '+'}${power}`;
+}
+
+/** `%g` of a finite number without its sign. */
+export function generalText(value: number, precision: number, keepsZeros = false): string {
+  const scientific = exponentText(value, precision - 1);
+  const exponent = Number(scientific.split('e')[1]);
+  const text =
+    exponent < -4 || exponent >= precision ? scientific : fixedText(value, precision - 1 - exponent);
+  return keepsZeros || !text.includes('.') ? text : text.replace(/\.?0*(e|$)/, '$1');
+}
+
+/** The sign of NaN cannot be seen here. That of 0/0 is set on x86. */
+export const isNegative = (value: number): boolean => !(value >= 0) || Object.is(value, -0);
+
+export const notFiniteText = (value: number): string => (Number.isNaN(value) ? 'nan' : 'inf');
+
+/** `%.14g`, as Lua writes numbers. */
+export function numberText(value: number, precision = 14): string {
+  spend(4);
+  const size = Math.abs(value);
+  const sign = isNegative(value) ? '-' : '';
+  if (Number.isInteger(size) && size < 1e14) return sign + size;
+  return sign + (Number.isFinite(size) ? generalText(size, precision) : notFiniteText(size));
+}
+
+const NUMBER =
+  /^[ \t-\r]*([+-]?)(?:0x(?=\.?[\da-f])([\da-f]*)(?:\.([\da-f]*))?(?:p([+-]?\d+))?|((?:\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?)|(inf(?:inity)?)|nan)/i;
+
+/** strtod: the number at the start of a text, and its length. */
+export function leadingNumber(text: string): [value: number, length: number] | undefined {
+  spend(8 + (text.length >> 2));
+  const [all, sign, hex, hexPlaces = '', power = '0', decimal, infinity] = NUMBER.exec(text) ?? [];
+  if (all === undefined) return undefined;
+  let size = Number.NaN;
+  if (decimal !== undefined) size = Number(decimal);
+  else if (infinity !== undefined) size = Number.POSITIVE_INFINITY;
+  else if (hex !== undefined) {
+    size = Number.parseInt(hex + hexPlaces, 16) * 2 ** (Number(power) - 4 * hexPlaces.length);
+  }
+  return [sign === '-' ? -size : size, all.length];
+}
+
+/** Undefined if the text is no number. */
+export function parseNumber(text: string): number | undefined {
+  const found = leadingNumber(text);
+  return found && /^[ \t-\r]*(\0|$)/.test(text.slice(found[1])) ? found[0] : undefined;
+}
+
+/** C's cast to 64 bits, which on x86 gives the lowest integer for what does not fit. */
+export const toInt64 = (value: number): number =>
+  Math.abs(value) < 2 ** 63 ? Math.trunc(value) + 0 : -(2 ** 63);

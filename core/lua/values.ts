@@ -1,0 +1,149 @@
+// Lua's values. Nil is undefined, and strings have one character for each byte.
+import { allocate, spend, spendOnBytes } from './budget.ts';
+
+/** `cjson.null`, the only userdata. */
+export const NULL = null;
+
+export type LuaFunction = (args: readonly Value[]) => readonly Value[];
+export type Value = undefined | boolean | number | string | Table | LuaFunction | typeof NULL;
+
+export const NOTHING: readonly Value[] = [];
+
+export const isTrue = (value: Value): boolean => value !== undefined && value !== false;
+
+export function typeOf(value: Value): string {
+  if (value === undefined) return 'nil';
+  if (value === NULL) return 'userdata';
+  return value instanceof Table ? 'table' : typeof value;
+}
+
+const TABLE_BYTES = 112;
+const ELEMENT_BYTES = 24;
+const HASH_BYTES = 480;
+const FIELD_BYTES = 96;
+/** V8 hashes longer strings by their length alone, so that a lookup may compare with every key. */
+const HASHED_LENGTH_MAX = 16_383;
+
+/** Fields that were set to nil keep their place, so that a traversal can clear them. */
+interface Hash {
+  readonly places: Map<Value, number>;
+  readonly keys: Value[];
+  readonly values: Value[];
+}
+
+/** Is traversed from 1 upwards, then in the order of insertion. */
+export class Table {
+  metatable: Table | undefined;
+  isReadOnly = false;
+  readonly #array: Value[];
+  #hash: Hash | undefined;
+
+  /** Takes over `array` as the elements from 1. */
+  constructor(array: Value[] = []) {
+    allocate(TABLE_BYTES + ELEMENT_BYTES * array.length);
+    this.#array = array;
+  }
+
+  static of(fields: Readonly<Record<string, Value>>): Table {
+    const table = new Table();
+    for (const [name, value] of Object.entries(fields)) table.set(name, value);
+    return table;
+  }
+
+  static readOnly(fields: Readonly<Record<string, Value>>): Table {
+    return Object.assign(Table.of(fields), { isReadOnly: true });
+  }
+
+  get(key: Value): Value {
+    if (this.#isInArray(key)) return this.#array[(key as number) - 1];
+    const place = this.#placeOf(key);
+    return place === undefined ? undefined : this.#hash?.values[place];
+  }
+
+  /** The key is neither nil nor NaN. */
+  set(key: Value, value: Value): void {
+    if (this.#isInArray(key)) {
+      this.#array[(key as number) - 1] = value;
+      return;
+    }
+    const place = this.#placeOf(key);
+    const values = this.#hash?.values;
+    if (values && place !== undefined && values[place] !== undefined) values[place] = value;
+    else if (value === undefined) return;
+    else if (key === this.#array.length + 1) this.#append(value);
+    else if (values && place !== undefined) values[place] = value;
+    else this.#addField(key, value);
+  }
+
+  /** A border, found as Lua finds it. */
+  length(): number {
+    const array = this.#array;
+    let [low, high] = [0, array.length];
+    if (high === 0 || array[high - 1] !== undefined) return high;
+    while (high - low > 1) {
+      spend(1);
+      const middle = (low + high) >>> 1;
+      if (array[middle - 1] === undefined) high = middle;
+      else low = middle;
+    }
+    return low;
+  }
+
+  /** The entry after `key`; undefined at the end, null if the table has no such key. */
+  next(key: Value): [Value, Value] | undefined | null {
+    const array = this.#array;
+    let place = 0;
+    if (key === undefined || this.#isInArray(key)) {
+      for (let at = Number(key ?? 0); at < array.length; at++) {
+        spend(1);
+        if (array[at] !== undefined) return [at + 1, array[at]];
+      }
+    } else {
+      const before = this.#placeOf(key);
+      if (before === undefined) return null;
+      place = before + 1;
+    }
+    for (const hash = this.#hash; hash && place < hash.keys.length; place++) {
+      spend(1);
+      if (hash.values[place] !== undefined) return [hash.keys[place], hash.values[place]];
+    }
+    return undefined;
+  }
+
+  entries(): [Value, Value][] {
+    const entries: [Value, Value][] = [];
+    for (let entry = this.next(undefined); entry; entry = this.next(entry[0])) entries.push(entry);
+    spend(4 * entries.length);
+    return entries;
+  }
+
+  #isInArray(key: Value): boolean {
+    return typeof key === 'number' && key >= 1 && key <= this.#array.length && Number.isInteger(key);
+  }
+
+  #placeOf(key: Value): number | undefined {
+    if (this.#hash === undefined) return undefined;
+    if (typeof key === 'string' && key.length > 64) {
+      spendOnBytes(key.length * (key.length > HASHED_LENGTH_MAX ? this.#hash.keys.length : 1));
+    }
+    return this.#hash.places.get(key);
+  }
+
+  /** Fields that continue the array move into it. */
+  #append(first: Value): void {
+    for (let value = first; value !== undefined; ) {
+      allocate(ELEMENT_BYTES);
+      const place = this.#placeOf(this.#array.push(value) + 1);
+      if (place === undefined || this.#hash === undefined) return;
+      value = this.#hash.values[place];
+      this.#hash.values[place] = undefined;
+    }
+  }
+
+  #addField(key: Value, value: Value): void {
+    allocate(FIELD_BYTES + (this.#hash === undefined ? HASH_BYTES : 0));
+    this.#hash ??= { places: new Map(), keys: [], values: [] };
+    this.#hash.places.set(key, this.#hash.keys.push(key) - 1);
+    this.#hash.values.push(value);
+  }
+}

@@ -1,0 +1,100 @@
+// EVAL as a command, without the interpreter: core/redis/scripting is loaded and provided when a script first comes.
+// The edge turns EVALSHA into EVAL, so a request carries all that it needs.
+import { type Command, type Commands, MANY } from './command.ts';
+import type { Keyspace } from './keyspace.ts';
+import { integerOf, RedisError, type Reply } from './reply.ts';
+
+/** For each pattern, the keys of the namespace that match it. */
+export type Listings = readonly (readonly [pattern: string, keys: readonly string[]])[];
+
+export interface ScriptCall {
+  readonly text: string;
+  readonly keys: readonly string[];
+  readonly args: readonly string[];
+  readonly isReadOnly: boolean;
+  readonly listings: Listings;
+}
+
+type Evaluate = (space: Keyspace, call: ScriptCall) => Reply;
+
+let evaluate: Evaluate | undefined;
+
+export function provideScripting(provided: Evaluate): void {
+  evaluate = provided;
+}
+
+function keyCountOf(args: readonly string[]): number {
+  const count = integerOf(args[1]);
+  if (count < 0) throw new RedisError("ERR Number of keys can't be negative");
+  if (count > args.length - 2) {
+    throw new RedisError("ERR Number of keys can't be greater than number of args");
+  }
+  return count;
+}
+
+const keysIn = (args: readonly string[]) => args.slice(2, 2 + keyCountOf(args));
+
+/** Scripts pass "" for a key that they do not use, and patterns or long values as keys. */
+const keysOf = (args: readonly string[]) => keysIn(args).filter(isSurelyKey);
+
+/** Others are loaded if the script turns out to use them, and refused then if they are invalid. */
+export const isSurelyKey = (key: string): boolean => /^[ -~]{1,512}$/.test(key);
+
+function run(space: Keyspace, args: readonly string[], isReadOnly: boolean, listings: Listings): Reply {
+  if (evaluate === undefined) throw new Error('The interpreter of scripts was not loaded');
+  const keys = keysIn(args);
+  return evaluate(space, {
+    text: args[0] ?? '',
+    keys,
+    args: args.slice(2 + keys.length),
+    isReadOnly,
+    listings,
+  });
+}
+
+const evalCommand = (isReadOnly: boolean): Command => ({
+  argumentsMin: 2,
+  argumentsMax: MANY,
+  keysOf,
+  run: (space, args) => run(space, args, isReadOnly, []),
+});
+
+/** Arrives here only if the edge does not know the script. */
+const EVALSHA: Command = {
+  argumentsMin: 2,
+  argumentsMax: MANY,
+  keysOf: () => [],
+  run() {
+    throw new RedisError('NOSCRIPT No matching script. Please use EVAL.');
+  },
+};
+
+/** Only the edge sends it: listings as JSON, then a whole EVAL or EVAL_RO. */
+export const EVAL_LISTED = 'EVAL_LISTED';
+
+export const EVAL_COMMANDS: Commands = {
+  EVAL: evalCommand(false),
+  EVAL_RO: evalCommand(true),
+  EVALSHA,
+  EVALSHA_RO: EVALSHA,
+  [EVAL_LISTED]: {
+    argumentsMin: 4,
+    argumentsMax: MANY,
+    keysOf: (args) => keysOf(args.slice(2)),
+    run: (space, [listings = '', name = '', ...args]) =>
+      run(space, args, name.toUpperCase() === 'EVAL_RO', JSON.parse(listings)),
+  },
+};
+
+export const isScript = ([name = '']: readonly string[]): boolean => /^eval(_ro|_listed)?$/i.test(name);
+
+const NEEDS_LISTING = 'ERR a script inside a transaction cannot list keys: it asked for ';
+
+/** Outside a transaction the edge lists the keys and runs the script again. */
+export const needsListing = (pattern: string) => new RedisError(NEEDS_LISTING + JSON.stringify(pattern));
+
+/** Null for any other error. */
+export const patternToList = (error: unknown): string | null =>
+  error instanceof RedisError && error.message.startsWith(NEEDS_LISTING)
+    ? JSON.parse(error.message.slice(NEEDS_LISTING.length))
+    : null;

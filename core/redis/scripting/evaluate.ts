@@ -1,0 +1,71 @@
+// Runs a script over a keyspace. An error of the script is its reply, and its earlier writes stay, as in Redis. Where Redis
+// would have gone on (a limit, something unsupported), a RedisError is thrown and nothing stays.
+import { Abort, counted, resetBudget, stepsUsed } from '../../lua/budget.ts';
+import { CHUNK, invoke, LuaError, unwind } from '../../lua/calls.ts';
+import { display } from '../../lua/library/base.ts';
+import { createEnvironment } from '../../lua/library/globals.ts';
+import { seedRandom } from '../../lua/library/math.ts';
+import { toText } from '../../lua/operators.ts';
+import { Table } from '../../lua/values.ts';
+import type { ScriptCall } from '../commands/eval.ts';
+import { KeysNotLoaded, type Keyspace } from '../commands/keyspace.ts';
+import { RedisError, type Reply } from '../commands/reply.ts';
+import { checkReplyBytes, replyBytes } from '../limits.ts';
+import { oneLine, replyOfValue } from './conversions.ts';
+import { redisLibrary } from './redis-library.ts';
+import { type Script, scriptOf } from './script.ts';
+import { ScriptCommands, UNKNOWN_COMMAND } from './script-commands.ts';
+
+export { scriptOf };
+
+let running: ScriptCommands | undefined;
+
+/** Read-only throughout, so that no run leaves anything in it for another. */
+const environment = createEnvironment({ redis: redisLibrary((request) => running?.run(request) ?? null) });
+
+export function evaluate(space: Keyspace, call: ScriptCall): Reply {
+  const script = scriptOf(call.text);
+  const hasNoWrites = script.flags?.includes('no-writes');
+  if (call.isReadOnly && hasNoWrites === false) {
+    throw new RedisError('ERR Can not execute a script with write flag using *_ro command.');
+  }
+  const commands = new ScriptCommands(space, call.isReadOnly || hasNoWrites === true, call.listings);
+  const undo = space.checkpoint();
+  running = commands;
+  resetBudget();
+  seedRandom(space.random() * 2 ** 32);
+  try {
+    const reply = run(script, call);
+    if (commands.missing.size > 0) throw new Abort('keys are missing');
+    checkReplyBytes(replyBytes(reply));
+    return reply;
+  } catch (error) {
+    undo();
+    if (commands.missing.size > 0) throw new KeysNotLoaded([...commands.missing]);
+    // Deep syntax in deep calls can exhaust the stack before either limit is reached.
+    if (!(error instanceof Abort || error instanceof RangeError)) throw error;
+    const why = error instanceof Abort ? error.message : 'the script is nested too deeply';
+    throw new RedisError(`ERR ${why}: nothing was written. script: ${script.sha}`);
+  } finally {
+    space.scriptSteps += stepsUsed();
+    running = undefined;
+    unwind(0);
+    for (const name of ['KEYS', 'ARGV']) environment.globals.set(name, false);
+  }
+}
+
+function run({ program, sha }: Script, { keys, args }: ScriptCall): Reply {
+  environment.globals.set('KEYS', new Table([...keys]));
+  environment.globals.set('ARGV', new Table([...args]));
+  try {
+    return replyOfValue(invoke(program(environment), [])[0]);
+  } catch (error) {
+    if (!(error instanceof LuaError)) throw error;
+    const { value, line } = error;
+    const text = value instanceof Table ? toText(value.get('err')) : `ERR ${toText(display(value))}`;
+    const message = `${oneLine(counted(text ?? 'ERR unknown error'))} script: ${sha}, on @${CHUNK}:${line}.`;
+    // Redis may well know the command.
+    if (text === UNKNOWN_COMMAND) throw new RedisError(message);
+    return { error: message };
+  }
+}

@@ -1,0 +1,64 @@
+// Scripts over a map instead of the shards. As at the edge, a run sees only the keys that were loaded for it.
+import { EVAL_LISTED, patternToList, provideScripting } from '../../core/redis/commands/eval.ts';
+import { type Entry, KeysNotLoaded, Keyspace } from '../../core/redis/commands/keyspace.ts';
+import { compilePattern } from '../../core/redis/commands/pattern.ts';
+import { RedisError, type Reply } from '../../core/redis/commands/reply.ts';
+import { encodeReply } from '../../core/redis/resp.ts';
+import { keysOf, type Request, runOne } from '../../core/redis/run.ts';
+import { evaluate } from '../../core/redis/scripting/evaluate.ts';
+import { readReply, type WireReply } from './redis-server.ts';
+
+provideScripting(evaluate);
+
+export class ScriptsInMemory {
+  readonly entries = new Map<string, Entry>();
+  /** Of the last request. */
+  runs = 0;
+
+  ask(args: readonly string[]): WireReply {
+    const request = args.map((arg) => Buffer.from(arg).toString('latin1'));
+    return readReply(encodeReply(this.#answer(request), 2))?.reply ?? null;
+  }
+
+  eval(script: string, keys: readonly string[] = [], ...args: string[]): WireReply {
+    return this.ask(['EVAL', script, String(keys.length), ...keys, ...args]);
+  }
+
+  #answer(request: Request): Reply {
+    const found: string[] = [];
+    const listings: [string, string[]][] = [];
+    for (this.runs = 1; ; this.runs++) {
+      try {
+        const listed = listings.length === 0 ? request : [EVAL_LISTED, JSON.stringify(listings), ...request];
+        return this.#run(listed, new Set([...keysOf([listed]), ...found]));
+      } catch (error) {
+        const pattern = patternToList(error);
+        if (pattern !== null)
+          listings.push([pattern, [...this.entries.keys()].filter(compilePattern(pattern))]);
+        else if (error instanceof KeysNotLoaded) found.push(...error.keys);
+        else if (error instanceof RedisError) return { error: error.message };
+        else throw error;
+      }
+    }
+  }
+
+  #run(request: Request, keys: ReadonlySet<string>): Reply {
+    const loaded = new Map([...this.entries].filter(([key]) => keys.has(key)));
+    const space = new Keyspace(
+      loaded,
+      1_800_000_000_000,
+      () => 0,
+      (key) => keys.has(key),
+    );
+    try {
+      return runOne(space, request);
+    } finally {
+      // Also after an exception, so that tests see what a run has not taken back.
+      for (const key of space.changes.keys()) {
+        const [head, stored] = [space.entry(key), space.value(key)];
+        if (head && stored) this.entries.set(key, { ...head, stored });
+        else this.entries.delete(key);
+      }
+    }
+  }
+}

@@ -1,0 +1,91 @@
+// EVAL, EVALSHA and SCRIPT at the edge: finds the text of a script, and lists keys for one that asks for them.
+import { EVAL_LISTED, patternToList } from '../../../core/redis/commands/eval.ts';
+import { OK, RedisError, type Reply, wrongArguments } from '../../../core/redis/commands/reply.ts';
+import { checkReplyBytes, replyBytes } from '../../../core/redis/limits.ts';
+import type { Request } from '../../../core/redis/run.ts';
+import { loadScripting } from './load-scripting.ts';
+import type { RedisStore } from './redis-store.ts';
+import { ScriptTexts } from './script-texts.ts';
+
+const LISTINGS_MAX = 16;
+
+const textsOf = (store: RedisStore) => new ScriptTexts(store.caller, store.kv.namespace);
+
+export const isAboutScript = ([name = '']: Request): boolean => /^eval/i.test(name);
+
+/** Turns EVALSHA into EVAL. What is wrong with a request shows when it runs, as in a transaction of Redis. */
+export async function withScriptText(store: RedisStore, request: Request): Promise<Request> {
+  const [given = '', script = '', ...args] = request;
+  const name = given.toUpperCase();
+  if (name === EVAL_LISTED) throw new RedisError(`ERR unknown command '${given}'`);
+  if (args.length === 0 || !/^EVAL(SHA)?(_RO)?$/.test(name)) return request;
+  if (name.includes('SHA')) {
+    const text = await textsOf(store).find(script);
+    return text === undefined ? request : [name.replace('SHA', ''), text, ...args];
+  }
+  const { scriptOf } = await loadScripting();
+  try {
+    const { sha, text } = scriptOf(script);
+    textsOf(store).remember(sha, text);
+  } catch (error) {
+    if (!(error instanceof RedisError)) throw error;
+  }
+  return request;
+}
+
+/** `list`: the keys that match a pattern. */
+export async function answerScript(
+  store: RedisStore,
+  asked: Request,
+  list: (pattern: string) => Promise<string[]>,
+): Promise<Reply> {
+  const request = await withScriptText(store, asked);
+  const listings: [pattern: string, keys: string[]][] = [];
+  for (;;) {
+    try {
+      return await store.run(
+        listings.length === 0 ? request : [EVAL_LISTED, JSON.stringify(listings), ...request],
+      );
+    } catch (error) {
+      const pattern = patternToList(error);
+      if (pattern === null) throw error;
+      if (listings.length === LISTINGS_MAX) {
+        throw new RedisError(
+          `ERR a script may list keys by at most ${LISTINGS_MAX} patterns: nothing was written`,
+        );
+      }
+      listings.push([pattern, await list(pattern)]);
+      checkReplyBytes(replyBytes(listings));
+    }
+  }
+}
+
+export async function scriptCommand(
+  store: RedisStore,
+  [what = '', ...args]: readonly string[],
+): Promise<Reply> {
+  const texts = textsOf(store);
+  switch (what.toUpperCase()) {
+    case 'LOAD': {
+      if (args.length !== 1) throw wrongArguments('script|load');
+      const { sha, text } = (await loadScripting()).scriptOf(args[0] ?? '');
+      await texts.store(sha, text);
+      return sha;
+    }
+    case 'EXISTS': {
+      if (args.length === 0) throw wrongArguments('script|exists');
+      const found: number[] = [];
+      for (const sha of args) found.push((await texts.find(sha)) === undefined ? 0 : 1);
+      return found;
+    }
+    case 'FLUSH':
+      if (!/^(A?SYNC)?$/i.test(args.join(' ')))
+        throw new RedisError('ERR SCRIPT FLUSH only support SYNC|ASYNC option');
+      await texts.flush();
+      return OK;
+    case 'KILL':
+      throw new RedisError('NOTBUSY No scripts in execution right now.');
+    default:
+      throw new RedisError("ERR unknown subcommand: 'script' has LOAD, EXISTS, FLUSH and KILL");
+  }
+}
