@@ -5,6 +5,7 @@ declare const TextDecoder: new (
   options: { readonly fatal: boolean; readonly ignoreBOM: boolean },
 ) => { decode(bytes: Uint8Array): string };
 declare const btoa: (binary: string) => string;
+declare const atob: (base64: string) => string;
 
 export type ValueText = { readonly value: string } | { readonly valueBase64: string };
 
@@ -28,4 +29,11 @@ export function base64Of(bytes: Uint8Array & { toBase64?(): string }): string {
     binary += String.fromCharCode(...bytes.subarray(at, at + PIECE));
   }
   return btoa(binary);
+}
+
+export function bytesOfBase64(base64: string): Uint8Array {
+  const binary = atob(base64);
+  const bytes = new Uint8Array(binary.length);
+  for (let at = 0; at < binary.length; at++) bytes[at] = binary.charCodeAt(at);
+  return bytes;
 }

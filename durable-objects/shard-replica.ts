@@ -34,6 +34,8 @@ import type {
   KvNamesRequest,
   KvPageAnswer,
   KvPageRequest,
+  KvPairsAnswer,
+  KvPairsRequest,
   KvReadAnswer,
   KvReadRequest,
   Lease,
@@ -66,6 +68,7 @@ import { exportKv } from './shard-replica/kv-export.ts';
 import { listNames } from './shard-replica/kv-names.ts';
 import { readKv } from './shard-replica/kv-open.ts';
 import { pageKv } from './shard-replica/kv-page.ts';
+import { readKvPairs } from './shard-replica/kv-pairs.ts';
 import { cancelBody, freeOnceSent, lookUp, lookUpEach } from './shard-replica/lookup.ts';
 import { MemoryShare } from './shard-replica/memory-share.ts';
 import { lookUpNamed } from './shard-replica/named-chunks.ts';
@@ -84,6 +87,7 @@ import {
   withoutRelay,
 } from './shard-replica/relay.ts';
 import { type ReplicaSurroundings, RunningReplica } from './shard-replica/run-effects.ts';
+import { Settler } from './shard-replica/settler.ts';
 import { submitAll } from './shard-replica/submit.ts';
 import { Watchers } from './shard-replica/watchers.ts';
 import { testify } from './shard-replica/witness.ts';
@@ -131,6 +135,11 @@ export class ShardReplica
   readonly #relay = new Relay({
     ready: (to, header) => this.#ready(to, header),
     answer: (answer) => this.#answer(answer),
+  });
+  readonly #settler = new Settler({
+    namespace: this.env.SHARD_REPLICA,
+    shardMap: () => directoryOf(this.env).shardMap(),
+    record: (event) => recordEvents(this.env, [event]),
   });
   #isForgotten = false;
   #running: (Ready & { readonly peers: PeerCalls }) | null = null;
@@ -231,6 +240,10 @@ export class ShardReplica
 
   kvBatch(request: BatchRequest): Promise<BatchAnswer> {
     return this.#relay.whole('kvBatch', request, (replica) => runBatch(replica, this.#readChunk, request));
+  }
+
+  kvPairs(request: KvPairsRequest): Promise<KvPairsAnswer> {
+    return this.#relay.whole('kvPairs', request, (replica) => readKvPairs(replica, this.#store, request));
   }
 
   kvNames(request: KvNamesRequest): Promise<KvNamesAnswer> {
@@ -369,7 +382,9 @@ export class ShardReplica
       if (this.#isCounter) return await this.#counter().alarm();
       this.#open();
       this.#storage.resume();
-      this.#booted()?.replica.alarm();
+      const replica = this.#booted()?.replica;
+      replica?.alarm();
+      if (replica) await this.#settler.settle(replica, this.#store);
     } catch (error) {
       console.error(`Cannot do what the alarm was set for: ${String(error)}`);
       await this.ctx.storage.setAlarm(Date.now() + ALARM_RETRY_MS);

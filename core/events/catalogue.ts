@@ -266,6 +266,12 @@ export const CATALOGUE = {
     when: "a replica's storage was rolled back",
     message: (event: OfMember) => ofMember(event, 'had old data, and is copying it again from the others'),
   },
+  'transaction-in-doubt': {
+    severity: 'error',
+    when: 'a shard dropped its part of a transaction (`detail.keys`), because the shard that decided it was reborn',
+    message: (event: With<'shard' | 'count'>) =>
+      `Shard ${event.shard} dropped ${event.count} writes of transactions whose outcome was lost: their other writes may have taken effect`,
+  },
   'member-failed': {
     severity: 'error',
     when: 'a replica could not apply or store a write (`detail.cause`), and restarts',

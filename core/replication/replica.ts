@@ -5,7 +5,7 @@
 // rules of log and commit. docs/replication.md says where this differs.
 //
 // The folders: state (what a member knows), apply (what commands do), reads, primary, backup, view-change, recovery
-// (lost storage and snapshots), and client (what callers of a group use).
+// (lost storage and snapshots), transactions (intents and who waits for them), and client (what callers of a group use).
 
 import { applyCommitted } from './apply/apply.ts';
 import { sweepYoungChunks } from './apply/sweep-chunks.ts';
@@ -18,7 +18,7 @@ import { wake } from './primary/idle-group.ts';
 import { onSendFailed } from './primary/peers.ts';
 import { settleBound } from './primary/staleness-bound.ts';
 import { expectWatchers, freeSpace, handleAlarm, resumeUpkeep } from './primary/upkeep.ts';
-import { answerSessions } from './reads/reads.ts';
+import { answerHeldReads, answerSessions } from './reads/reads.ts';
 import { handleMessage } from './receive.ts';
 import { onAskFailed } from './recovery/install.ts';
 import { greet } from './recovery/rollback-alarm.ts';
@@ -30,10 +30,12 @@ import { initialState } from './state/initial-state.ts';
 import type { ReplicaLimits } from './state/limits.ts';
 import { isNormal } from './state/member-condition.ts';
 import type { ReplicaEvent } from './state/messages.ts';
+import type { PrimaryState } from './state/primary-state.ts';
 import type { ReplicaState } from './state/replica-state.ts';
 import { beginStep, type Step } from './state/step.ts';
 import type { ReplicaStore } from './state/store.ts';
 import { armResend, handleTimer } from './timers.ts';
+import { screenQueue } from './transactions/held.ts';
 import { watchOver } from './view-change/failure-detector.ts';
 import { beginJoining } from './view-change/view-change.ts';
 
@@ -63,6 +65,7 @@ export function step(state: ReplicaState, store: ReplicaStore, event: ReplicaEve
   settleBound(current);
   if (primary !== null && !state.isAtRest) {
     appendQueued(current, primary);
+    while (releaseHeld(current, primary)) appendQueued(current, primary);
     freeSpace(current, primary);
     startWantedRound(current, primary);
     armResend(current, primary);
@@ -72,6 +75,12 @@ export function step(state: ReplicaState, store: ReplicaStore, event: ReplicaEve
   const effects = finishStep(current);
   if (!state.loss.isForsaken) assertInvariants(state);
   return effects;
+}
+
+/** Lets go what has waited for an intent that has ended. True if there is more to log. */
+function releaseHeld(current: Step, primary: PrimaryState): boolean {
+  answerHeldReads(current, primary);
+  return primary.held.length > 0 && screenQueue(current, primary);
 }
 
 function handleEvent(current: Step, event: ReplicaEvent): void {

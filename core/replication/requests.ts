@@ -27,6 +27,7 @@ import { primaryOf } from './state/quorum.ts';
 import type { ReplicaState } from './state/replica-state.ts';
 import { itemBytes } from './state/sizes.ts';
 import { reply, type Step, send } from './state/step.ts';
+import { withKeys } from './transactions/intents.ts';
 import { suspect } from './view-change/failure-detector.ts';
 
 export interface Client {
@@ -130,16 +131,17 @@ function handleCommand(
   step: Step,
   primary: PrimaryState,
   id: number,
-  { reqId: givenId, place, command }: Extract<ClientRequest, { type: 'command' }>,
+  { reqId: givenId, place, command: given }: Extract<ClientRequest, { type: 'command' }>,
   call: Call,
 ): void {
   const { state } = step;
   const { limits } = state;
-  if (place !== undefined && !isNormal(state)) {
-    // The write may have to be told apart from earlier ones, and not all of them are applied yet.
+  if ((place !== undefined || given.type === 'finish') && !isNormal(state)) {
+    // A write may have to be told apart from earlier ones, a finish needs its intent, and not all is applied yet.
     reply(step, id, { type: 'not-ready', reason: 'recovering' });
     return;
   }
+  const command = given.type === 'finish' ? withKeys(step, given) : given;
   const digest = commandDigest(command);
   const { reqId, done, onItsWay } = knownWrite(step, primary, givenId, digest, place);
   const item = { reqId, digest, command };

@@ -1,5 +1,6 @@
 // Timers of an active primary. Each is armed once and looks around when it fires, instead of being moved with every
 // message. If there is nothing left to look after, it is not armed again, and the group is silent.
+
 import { beat } from './primary/confirm-round.ts';
 import { restIfIdle } from './primary/idle-group.ts';
 import { attentionAt, failOverdue, pumpAll } from './primary/peers.ts';
@@ -7,6 +8,7 @@ import { dropOldReads } from './reads/reads.ts';
 import type { TimerName } from './state/messages.ts';
 import type { PrimaryState } from './state/primary-state.ts';
 import { type Step, setTimer } from './state/step.ts';
+import { heldUntil, refuseHeld } from './transactions/held.ts';
 
 export function handleTimer(step: Step, name: TimerName): void {
   const { primary, watch, timers } = step.state;
@@ -24,6 +26,7 @@ export function handleTimer(step: Step, name: TimerName): void {
       primary.resendAt = null;
       for (const peer of primary.peers) failOverdue(step.state, peer, step.nowMs);
       dropOldReads(step, primary);
+      refuseHeld(step, primary);
       pumpAll(step, primary);
       break;
     case 'follow':
@@ -59,10 +62,10 @@ function followLastCommit(step: Step, primary: PrimaryState): void {
   pumpAll(step, primary);
 }
 
-/** Keeps the resend timer armed while a backup owes an answer or must be tried again, or a read waits. */
+/** Keeps the resend timer armed while a backup owes an answer or must be tried again, or a request waits. */
 export function armResend(step: Step, primary: PrimaryState): void {
   const { state, nowMs } = step;
-  let due = Number.POSITIVE_INFINITY;
+  let due = heldUntil(primary);
   for (const peer of primary.peers) {
     due = Math.min(due, attentionAt(state, primary, peer) ?? Number.POSITIVE_INFINITY);
   }

@@ -111,7 +111,8 @@ export function afterFailure(
   // tried too.
   const isPatient =
     failure.type === 'not-ready' && failure.reason === 'recovering' && tries % PATIENT_TRIES !== 0;
-  const asksNext = isSilent || (failure.type === 'not-ready' && !isPatient);
+  const isLocked = failure.type === 'not-ready' && failure.reason === 'locked';
+  const asksNext = isSilent || (failure.type === 'not-ready' && !isPatient && !isLocked);
   const isSoonOver = failure.type === 'not-ready' && !asksNext;
   // Follow the member's information even if the hint has a later view, because that view may never have started.
   const named = told !== null && told.primary !== call.target ? told.primary : hint.primary;
@@ -177,6 +178,7 @@ function isFinal(failure: FailedTry): boolean {
 
 /** Advice for failures that do not end by themselves. */
 const NEXT_STEP: Readonly<Record<string, string>> = {
+  locked: ': a transaction across shards holds the key until the shard of its first key answers',
   'storage-full': ': the shard has no room for more pairs with tags; delete or purge some',
   moved: ': the shards are changing, and no group serves these keys yet; see `roundel status`',
   'majority-lost':

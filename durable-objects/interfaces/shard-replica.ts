@@ -12,6 +12,7 @@ import type { LoggedPurge } from '../../core/purging/only-copy.ts';
 import type { ReadNeed } from '../../core/replication/client/read-level.ts';
 import type { FeedCursor } from '../../core/replication/reads/feed.ts';
 import type { NamesPage, NamesWish } from '../../core/replication/reads/names.ts';
+import type { PairsWish, SeenPairs } from '../../core/replication/reads/read-pairs.ts';
 import type {
   BoundNews,
   CopyTerms,
@@ -148,6 +149,14 @@ export interface GatheredRequest {
   readonly header: EdgeHeader;
   readonly ops: readonly GatheredOp[];
 }
+
+/** Many pairs at one moment, linearizable. */
+export interface KvPairsRequest extends PairsWish {
+  readonly to: MemberAddress;
+  readonly header: EdgeHeader;
+}
+
+export type KvPairsAnswer = Answered & (SeenPairs | MemberRefusal);
 
 export interface KvPageRequest extends PageWish {
   readonly to: MemberAddress;
@@ -453,6 +462,7 @@ export interface ShardReplicaRpc {
   kvRead(request: KvReadRequest): Promise<KvReadAnswer>;
   gathered(request: GatheredRequest): Promise<GatheredAnswer>;
   kvBatch(request: BatchRequest): Promise<BatchAnswer>;
+  kvPairs(request: KvPairsRequest): Promise<KvPairsAnswer>;
   kvPage(request: KvPageRequest): Promise<KvPageAnswer>;
   /** A page of namespaces, or of the groups of one. */
   kvNames(request: KvNamesRequest): Promise<KvNamesAnswer>;

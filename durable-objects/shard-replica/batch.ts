@@ -85,9 +85,10 @@ export async function runBatch(
 
   /** In one step, so that all show the state after the same op. */
   function readAll(reads: readonly Read[]): Promise<(KvFound | MemberRefusal)[]> {
+    const keys = reads.map(({ key }) => key);
     return askKvs(
       replica,
-      reads.map(({ key }) => key),
+      keys,
       need,
       (ask, place) => {
         const found = describeKv(replica, ask, (body) =>
@@ -97,6 +98,7 @@ export async function runBatch(
         room.put(reads[place] as Read, found.body);
         return { ...found, body: null };
       },
+      { type: 'keys', keys },
     );
   }
 }

@@ -41,7 +41,7 @@ export async function foldKv(
     const eagerBytes = needsValues ? TURN_BYTES / TURN_PAIRS : fold.integers ? INTEGER_BYTES_MAX : 0;
     const bytesMax = needsValues ? TURN_BYTES : null;
     const wish = { namespace, prefix, after, limit: TURN_PAIRS, eagerBytes, bytesMax };
-    let span = await afterRead(replica, need, () => walk(replica, wish, add));
+    let span = await afterRead(replica, need, wish, () => walk(replica, wish, add));
     for (let turn = 1; span.type === 'span' && span.upTo !== null && turn < TURNS_MAX; turn++) {
       await new Promise((resolve) => setTimeout(resolve, 0));
       span = await walk(replica, { ...wish, after: span.upTo }, add);
@@ -59,11 +59,18 @@ export async function foldKv(
 async function afterRead<T>(
   replica: RunningReplica,
   need: ReadNeed,
+  { namespace, prefix }: WalkWish,
   next: () => Promise<T | MemberRefusal>,
 ): Promise<T | MemberRefusal> {
-  const [begun] = await askKvs(replica, [''], need, (read) => ({
-    answer: read.type === 'answered' && read.answer.type === 'rows' ? next() : refusalOf(read),
-  }));
+  const [begun] = await askKvs(
+    replica,
+    [''],
+    need,
+    (read) => ({
+      answer: read.type === 'answered' && read.answer.type === 'rows' ? next() : refusalOf(read),
+    }),
+    { type: 'prefix', room: namespace, prefix },
+  );
   if (begun === undefined) throw new Error('A read has no answer');
   return begun.answer;
 }

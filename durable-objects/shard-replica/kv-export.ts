@@ -14,8 +14,12 @@ export async function exportKv(
   { need, from }: KvExportRequest,
 ): Promise<ShardLines | MemberRefusal> {
   // The read of an unused key makes sure that this member may answer.
-  const [refusal] = await askKvs(replica, [''], need, (read) =>
-    read.type === 'answered' && read.answer.type === 'rows' ? null : refusalOf(read),
+  const [refusal] = await askKvs(
+    replica,
+    [''],
+    need,
+    (read) => (read.type === 'answered' && read.answer.type === 'rows' ? null : refusalOf(read)),
+    { type: 'all' },
   );
   if (refusal) return refusal;
   const collector = new ShardLinesCollector(from, need.level);

@@ -14,7 +14,8 @@ export async function listNames(
   store: ReplicaStore,
   request: KvNamesRequest,
 ): Promise<({ readonly type: 'names' } & NamesPage) | MemberRefusal> {
-  const read = await replica.ask({ type: 'read', key: '', lease: 'none', ...promiseOf(request.need) });
+  const span = { type: 'all' } as const;
+  const read = await replica.ask({ type: 'read', key: '', lease: 'none', span, ...promiseOf(request.need) });
   if (read.type !== 'answered' || read.answer.type !== 'rows') return refusalOf(read);
   if (replica.state.isInstalling) return { type: 'not-ready', reason: 'installing' };
   const { state, nowMs } = survivingState(beginStep(replica.state, store, Date.now()));

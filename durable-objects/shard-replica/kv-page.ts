@@ -12,7 +12,8 @@ export function pageKv(
   { need, namespace, prefix, after, limit }: KvPageRequest,
 ): Promise<KvPage | MemberRefusal> {
   return new Promise((resolve, reject) => {
-    replica.askThen({ type: 'read', key: '', lease: 'none', ...promiseOf(need) }, (read) => {
+    const span = { type: 'prefix', room: namespace, prefix } as const;
+    replica.askThen({ type: 'read', key: '', lease: 'none', span, ...promiseOf(need) }, (read) => {
       if (read.type !== 'answered' || read.answer.type !== 'rows') {
         settle(() => refusalOf(read));
         return;

@@ -1,6 +1,7 @@
 // Reads of key-value pairs inside the member.
 
 import { promiseOf, type ReadNeed } from '../../core/replication/client/read-level.ts';
+import type { ReadSpan } from '../../core/replication/state/client-requests.ts';
 import type { Body } from '../../core/replication/state/commands.ts';
 import { etagOf } from '../../core/replication/state/etag.ts';
 import { bodyBytes } from '../../core/replication/state/sizes.ts';
@@ -14,13 +15,14 @@ export function askKvs<T>(
   keys: readonly string[],
   need: ReadNeed,
   describe: (ask: Ask, place: number) => T,
+  span?: ReadSpan,
 ): Promise<T[]> {
   const answers: Promise<T>[] = [];
   const asks = keys.map((key, place) => {
     const { promise, resolve, reject } = Promise.withResolvers<T>();
     answers.push(promise);
     return {
-      request: { type: 'read', key, lease: 'none', ...promiseOf(need) } as const,
+      request: { type: 'read', key, lease: 'none', span, ...promiseOf(need) } as const,
       callback: (ask: Ask) => {
         try {
           resolve(describe(ask, place));

@@ -58,6 +58,7 @@ export class Relay {
       | 'lookup'
       | 'kvRead'
       | 'kvBatch'
+      | 'kvPairs'
       | 'kvPage'
       | 'kvNames'
       | 'kvFold'

@@ -13,7 +13,7 @@ const HEADER_BYTES = 5;
 const encoder = new TextEncoder();
 const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
-/** In the JSON, an inline body is replaced by its length. An atomic command may have several. */
+/** In the JSON, an inline body is replaced by its length. A command with `writes` may have several. */
 type Flat = readonly [
   reqId: string,
   digest: string,
@@ -44,9 +44,11 @@ function encode(items: readonly LogItem[]): Uint8Array {
     return body.bytes.byteLength;
   };
   const flat = items.map(({ reqId, digest, command }): Flat => {
-    if (command.type === 'atomic') {
+    if ('writes' in command) {
       const lengths = command.writes.flatMap((write) => take(bodyOf(write)) ?? []);
-      const writes = command.writes.map((write) => withBody(write, null));
+      const writes = command.writes.map((write) =>
+        bodyOf(write)?.type === 'inline' ? withBody(write, null) : write,
+      );
       return [reqId, digest, { ...command, writes }, lengths];
     }
     if (command.type === 'take') {
@@ -92,11 +94,13 @@ export function decodeItems(bytes: Uint8Array): LogItem[] {
       const lengths = bodyBytes.values();
       return { reqId, digest, command: withInlineBodies(command, () => next(lengths.next().value ?? 0)) };
     }
-    if (command.type !== 'atomic')
+    if (!('writes' in command))
       throw new Error(`Cannot read log items: "${command.type}" has several bodies`);
     const lengths = bodyBytes.values();
     const writes = command.writes.map((write) =>
-      write.type === 'put' ? withBody(write, next(lengths.next().value ?? 0)) : write,
+      write.type === 'put' && bodyOf(write) === null
+        ? withBody(write, next(lengths.next().value ?? 0))
+        : write,
     );
     return { reqId, digest, command: { ...command, writes } };
   });

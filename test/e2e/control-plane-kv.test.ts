@@ -322,20 +322,11 @@ describe('atomic batches', () => {
     }
   });
 
-  it('refuse reads, a key that is written twice, keys of several shards, and more bytes than fit into one log entry', async () => {
+  it('refuse reads, and a key that is written twice', async () => {
     const read = await atomic([{ op: 'get', key: 'a' }]);
     expect(badFields(read)).toEqual(['ops[0].op']);
     const twice = await atomic(['a', 'a'].map((key) => ({ op: 'increment', key })));
     expect(badFields(twice)).toEqual(['ops[1].key']);
-    const large = await atomic(
-      ['a', 'b', 'c'].map((key) => ({ op: 'put', key, value: 'x'.repeat(200_000) })),
-    );
-    expect([large.status, expectProblem(large)]).toEqual([413, 'too-large']);
-    const spread = await atomic(
-      Array.from({ length: 40 }, (_, i) => ({ op: 'increment', key: `k${i}` })),
-      '',
-    );
-    expect(spread.body.detail).toContain('lies in another shard: give all keys one `group`');
   });
 
   it('leave what lies outside the group alone, and are listed with it', async () => {

@@ -168,11 +168,8 @@ describe('redis', () => {
       expect((await (await product.admin(`/v1/kv/app/${key}`)).text()) === value).toBe(true);
       expect([await client.expire(key, 100), await client.strLen(key)]).toEqual([1, value.length]);
       await expect(client.setRange(key, 26_214_400, 'x')).rejects.toThrow(/maximum allowed size/);
-      await expect(client.mSet({ [key]: value, other: 'x' })).rejects.toThrow(/read them one by one/);
-      await expect(client.mSet({ [`${key}-0`]: value, other: 'x' })).rejects.toThrow(/names several keys/);
-      const parts = Object.fromEntries([1, 2, 3].map((i) => [`${key}-${i}`, 'x'.repeat(200_000)]));
-      await expect(client.mSet(parts)).rejects.toThrow(/writes to several keys has at most/);
-      expect(await client.exists(`${key}-1`)).toBe(0);
+      await client.mSet({ [key]: 'x', [`${key}-0`]: value });
+      expect([await client.strLen(key), await client.strLen(`${key}-0`)]).toEqual([1, value.length]);
     } finally {
       client.destroy();
     }

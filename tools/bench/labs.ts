@@ -1,4 +1,5 @@
 // The labs by name: what each measures, its own options, how it runs, and how its report is shown.
+
 import { resolve } from 'node:path';
 import type { Command } from 'commander';
 import { repository } from '../../local/support/repository.ts';
@@ -52,6 +53,7 @@ import { streamsPlots, streamsTable } from './streams/streams-report.ts';
 import { runTelemetry } from './telemetry/run-telemetry.ts';
 import { runTorture } from './torture/run-torture.ts';
 import { torturePlots, tortureTable } from './torture/torture-report.ts';
+import { runTransactions, transactionsTable } from './transactions/run-transactions.ts';
 import { runWatches, watchesTable } from './watches/run-watches.ts';
 import { addWorldOptions, runWorld, type WorldFlags } from './world/run-world.ts';
 import { SCENARIOS as SITES } from './world/scenarios.ts';
@@ -266,6 +268,12 @@ export const LABS: Readonly<Record<string, Lab>> = {
       'at the end export, restore into a fresh deployment, and comparison',
     ],
     run: shown(runTorture, tortureTable, torturePlots),
+  },
+  transactions: {
+    summary: 'latency of an atomic batch over two shards beside one in a single shard, on plain workerd',
+    notInQuick: 'it says nothing about requests',
+    workloads: ['500 batches (--quick: 100) of two increments, one after another, with pauses and without'],
+    run: shown(runTransactions, transactionsTable),
   },
   watches: {
     summary: 'how soon those that watch key-value pairs hear of a write, on plain workerd',

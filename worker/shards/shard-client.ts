@@ -65,6 +65,7 @@ import {
   newestPlaces,
 } from './shard-kv-calls.ts';
 import { type KvNames, kvNames, type NamesWanted } from './shard-kv-names.ts';
+import type { TransactionParts } from './shard-transactions.ts';
 import {
   orChunksMissing,
   type Staged,
@@ -163,6 +164,8 @@ export class ShardClient {
   readonly #caller: ShardCaller;
   readonly #router: Router;
   readonly #kvParts: KvCallParts;
+  /** For shard-transactions, which is loaded when it is first needed. */
+  readonly transactionParts: TransactionParts;
   readonly #purges = createPurgesSeen();
   /** The newest `ownersSince` of a map under which this isolate had something purged. */
   #purgedUnder = 0;
@@ -190,6 +193,7 @@ export class ShardClient {
     });
     this.#router = new Router({ ...parts, now });
     this.#kvParts = { caller: this.#caller, router: this.#router };
+    this.transactionParts = { ...parts, ...this.#kvParts, now, newRequestId };
   }
 
   /** The isolate's map, unless the given one is newer. */
@@ -200,14 +204,6 @@ export class ShardClient {
   /** The newest map, once it has this epoch or `waitMs` have passed. */
   mapOfEpoch(map: ShardMap, epoch: number, waitMs: number): Promise<ShardMap> {
     return this.#router.atLeast(map, epoch, waitMs);
-  }
-
-  routed<T extends { readonly type: string }>(
-    map: ShardMap,
-    deadlineMs: number,
-    run: (leg: Leg) => Promise<T | CallFailed>,
-  ): Promise<T | CallFailed> {
-    return this.#router.routed(map, deadlineMs, run);
   }
 
   get isLocated(): boolean {
@@ -379,16 +375,6 @@ export class ShardClient {
     if (outcome.type !== 'failed') return outcome;
     const { maybeDone, detail } = outcome;
     return { type: maybeDone ? 'outcome-unknown' : 'unavailable', detail, ...(isSplit ? { isSplit } : {}) };
-  }
-
-  /** One leg of a write, for a caller that routes by itself. */
-  async writeLeg(
-    leg: Leg,
-    key: string,
-    reqId: string,
-    command: UnstagedCommand,
-  ): Promise<WriteOutcome | CallFailed> {
-    return this.#send(leg, key, reqId, await stageable(command), false);
   }
 
   async #send(

@@ -17,9 +17,9 @@ import { waitPatiently } from './wait-patiently.ts';
 
 /**
  * Each lane of a shard has its own gate. So purges never queue behind lookups or fills, and a shard without a majority
- * still serves the consistency levels that need none.
+ * still serves the consistency levels that need none. What ends a transaction never queues behind calls that wait for it.
  */
-export type Lane = `${'lookup' | 'large'} ${ReadNeed['level']}` | 'fill' | 'other';
+export type Lane = `${'lookup' | 'large'} ${ReadNeed['level']}` | 'fill' | 'outcome' | 'other';
 
 export interface GateParts extends Background {
   now(): number;

@@ -128,7 +128,7 @@ export async function sendStaged<A extends { readonly type: string }>(
 }
 
 /** Sends the chunks to the group. null if all are there, else what went wrong. */
-async function stage(
+export async function stage(
   caller: ShardCaller,
   group: ShardGroup,
   chunks: readonly Chunk[],

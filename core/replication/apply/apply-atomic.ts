@@ -16,16 +16,31 @@ export function applyAtomic(
   point: ApplyPoint,
   { writes }: Extract<Command, { type: 'atomic' }>,
 ): CommandResult {
+  const { failure } = judgeAtomic(step, point, writes);
+  if (failure !== null) return failure;
+  return { type: 'all-done', results: writes.map((write) => applyWrite(step, point, write)) };
+}
+
+/** The first write that would fail; else by how much the kept data would grow. Changes nothing. */
+export function judgeAtomic(
+  step: Step,
+  point: ApplyPoint,
+  writes: readonly PairWrite[],
+): { readonly failure: CommandResult | null; readonly grownBy: number } {
+  const refuse = (at: number, result: CommandResult) => ({
+    failure: { type: 'none-done', at, result } as const,
+    grownBy: 0,
+  });
   let keptBytes = step.state.head.kvKeptBytes;
   for (const [at, write] of writes.entries()) {
     const looked = lookAhead(step, point, write);
-    if (looked.failure !== null) return { type: 'none-done', at, result: looked.failure };
+    if (looked.failure !== null) return refuse(at, looked.failure);
     keptBytes += looked.grownBy;
     if (looked.grownBy > 0 && keptBytes > step.state.limits.kvBytesMax) {
-      return { type: 'none-done', at, result: { type: 'full' } };
+      return refuse(at, { type: 'full' });
     }
   }
-  return { type: 'all-done', results: writes.map((write) => applyWrite(step, point, write)) };
+  return { failure: null, grownBy: keptBytes - step.state.head.kvKeptBytes };
 }
 
 /** Why the write would fail, and by how much the kept data would grow. */
@@ -42,7 +57,7 @@ function lookAhead(
     return { failure: null, grownBy: (isKept(made.row) ? made.row.bytes : 0) - before };
   }
   const existing = liveRow(step, write.key, '', point.t);
-  const failure = conditionFailure(step, write.condition, existing);
+  const failure = conditionFailure(step, write, existing);
   if (write.type === 'touch') {
     if (write.ttlMs === 'keep' || existing?.isHeld) return { failure, grownBy: 0 };
     return { failure, grownBy: (write.ttlMs === null ? (existing?.bytes ?? 0) : 0) - before };
@@ -51,7 +66,7 @@ function lookAhead(
   return { failure, grownBy: (willStay ? rowBytes(address, write.value) : 0) - before };
 }
 
-function applyWrite(step: Step, point: ApplyPoint, write: PairWrite): CommandResult {
+export function applyWrite(step: Step, point: ApplyPoint, write: PairWrite): CommandResult {
   switch (write.type) {
     case 'put':
       return applyPut(step, point, write);

@@ -25,7 +25,7 @@ export function incremented(
 ): { readonly type: 'row'; readonly row: Row; readonly sum: number } | CommandResult {
   const { key, by, ttlMs } = command;
   const existing = wholeRow(step, key, point.t);
-  const failure = conditionFailure(step, command.condition, existing);
+  const failure = conditionFailure(step, command, existing);
   if (failure !== null) return failure;
   const before = existing === undefined ? 0 : integerIn(existing.value.body);
   if (existing !== undefined && before === null)

@@ -1,7 +1,8 @@
 // Puts, and the conditions that puts and deletes may carry.
+
 import { isKvEntryKey } from '../../sharding/entry-key.ts';
 import { marksOfKey } from '../state/change-marks.ts';
-import type { Command, CommandResult, Condition } from '../state/commands.ts';
+import type { Command, CommandResult, Condition, PairWrite } from '../state/commands.ts';
 import { noteChange } from '../state/copies.ts';
 import { etagOf } from '../state/etag.ts';
 import type { ApplyPoint } from '../state/log-entry.ts';
@@ -9,6 +10,7 @@ import { readRowHead } from '../state/overlay.ts';
 import { rowBytes } from '../state/sizes.ts';
 import type { Step } from '../state/step.ts';
 import type { Row, RowHead } from '../state/store.ts';
+import { isAbsentSince } from './absence.ts';
 import { isKept, liveRow, storeRow } from './rows.ts';
 
 /** Stores the value unless its condition fails or key-value data would outgrow the shard. */
@@ -19,7 +21,7 @@ export function applyPut(
 ): CommandResult {
   const { key, value, tags } = command;
   const existing = liveRow(step, key, '', point.t);
-  const failure = conditionFailure(step, command.condition, existing);
+  const failure = conditionFailure(step, command, existing);
   if (failure !== null) return failure;
 
   const address = { key, variant: '' };
@@ -77,18 +79,20 @@ export function keptBytesOf(step: Step, address: Pick<RowHead, 'key' | 'variant'
 /** The result if the condition does not hold; null if it holds. */
 export function conditionFailure(
   step: Step,
-  condition: Condition | null,
+  { key, condition }: Pick<PairWrite, 'key' | 'condition'>,
   existing: RowHead | undefined,
 ): CommandResult | null {
   if (condition === null) return null;
   const etag = existing === undefined ? null : etagOf(existing, step.state);
-  return conditionHolds(condition, etag) ? null : { type: 'condition-failed', etag };
+  const hasCome = condition.type === 'absentSince' && !isAbsentSince(step, key, condition);
+  return !hasCome && conditionHolds(condition, etag) ? null : { type: 'condition-failed', etag };
 }
 
 /** RFC 9110 §13.1.1 and §13.1.2 for `If-Match` and `If-None-Match: *`; etags compare as opaque text. */
 function conditionHolds(condition: Condition, etag: string | null): boolean {
   switch (condition.type) {
     case 'absent':
+    case 'absentSince':
       return etag === null;
     case 'exists':
       return etag !== null;

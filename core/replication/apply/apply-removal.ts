@@ -1,5 +1,6 @@
 // Everything that removes rows: deletes, expiry, eviction, and the removal of purged rows. Each leaves a trace that
 // refuses older fills, so that a slow fetch never brings old data back.
+
 import { isKvEntryKey } from '../../sharding/entry-key.ts';
 import { marksOfKey } from '../state/change-marks.ts';
 import type { Command, CommandResult } from '../state/commands.ts';
@@ -9,6 +10,7 @@ import { readRowHead, readRowHeads } from '../state/overlay.ts';
 import { isUseless, visibilityOf } from '../state/row-visibility.ts';
 import type { Step } from '../state/step.ts';
 import { isNewer, sameViewstamp } from '../state/viewstamp.ts';
+import { intentOn } from '../transactions/intents.ts';
 import { conditionFailure } from './apply-put.ts';
 import { isKept, leaveTombstone, liveRow, removeRow } from './rows.ts';
 
@@ -19,7 +21,7 @@ export function applyDelete(
 ): CommandResult {
   const { key } = command;
   const existing = liveRow(step, key, '', point.t);
-  const failure = conditionFailure(step, command.condition, existing);
+  const failure = conditionFailure(step, command, existing);
   if (failure !== null) return failure;
   removeAll(step, point, key);
   return { type: 'deleted', existed: existing !== undefined };
@@ -27,7 +29,8 @@ export function applyDelete(
 
 /**
  * The primary proposed these removals from an earlier state. Nothing happens if the row was written since, has not
- * expired by logged time, is not forbidden by a purge, or is key-value data that was promised to stay.
+ * expired by logged time, is not forbidden by a purge, is key-value data that was promised to stay, or is
+ * what an intent was judged by.
  */
 export function applyRemoval(
   step: Step,
@@ -43,6 +46,8 @@ export function applyRemoval(
     return done;
   }
   if (command.type === 'evict' && isKvEntryKey(row.key) && isKept(row)) return done;
+  const intent = intentOn(step, row.key);
+  if (intent !== undefined && liveRow(step, row.key, '', intent.point.t) !== undefined) return done;
   removeRow(step, row);
   // If a row expired or was purged, copies of it have ended too, or may not be used.
   if (command.type === 'evict' || (command.type === 'expire' && !isClocked(step, row)))

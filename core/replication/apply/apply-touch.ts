@@ -16,7 +16,7 @@ export function applyTouch(
   { key, condition, ttlMs }: Extract<Command, { type: 'touch' }>,
 ): CommandResult {
   const existing = liveRow(step, key, '', point.t);
-  const failure = conditionFailure(step, condition, existing);
+  const failure = conditionFailure(step, { key, condition }, existing);
   if (failure !== null) return failure;
   const row = readRows(step.state.overlay, step.store, key).find(({ variant }) => variant === '');
   if (existing === undefined || row === undefined) return { type: 'touched', etag: null };

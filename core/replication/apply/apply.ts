@@ -15,12 +15,15 @@ import { coverDedupe, readDedupe } from '../state/overlay.ts';
 import type { Step } from '../state/step.ts';
 import type { DedupeRow } from '../state/store.ts';
 import type { Viewstamp } from '../state/viewstamp.ts';
+import { meetsIntent } from '../transactions/intents.ts';
 import { applyAtomic } from './apply-atomic.ts';
 import { applyBound, applyBoundSettled } from './apply-bound.ts';
 import { applyCede, isForCededKey } from './apply-cede.ts';
+import { applyCommit, applyForget, applySettle } from './apply-commit.ts';
 import { applyFill } from './apply-fill.ts';
 import { applyHandover, isForClients } from './apply-handover.ts';
 import { applyIncrement } from './apply-increment.ts';
+import { applyFinish, applyPrepare } from './apply-prepare.ts';
 import { applyFloor, applyPurge, leavesStamp } from './apply-purge.ts';
 import { applyPut } from './apply-put.ts';
 import { applyReadmit } from './apply-readmission.ts';
@@ -78,6 +81,7 @@ function applyItem(step: Step, point: ApplyPoint, item: LogItem): CommandResult 
   }
   if (isForClients(item.command) && hasMoved(step)) return { type: 'moved' };
   if (isForCededKey(step, item.command)) return { type: 'moved' };
+  if (!('attempt' in item.command) && meetsIntent(step, item.command)) return { type: 'busy' };
   const result = applyCommand(step, point, item);
   if (result.type === 'moved') return result;
   if (needsRow) {
@@ -106,6 +110,16 @@ function applyCommand(step: Step, point: ApplyPoint, { reqId, command }: LogItem
       return applyTouch(step, point, command);
     case 'atomic':
       return applyAtomic(step, point, command);
+    case 'prepare':
+      return applyPrepare(step, point, command);
+    case 'commit':
+      return applyCommit(step, point, command);
+    case 'finish':
+      return applyFinish(step, point, command);
+    case 'settle':
+      return applySettle(step, point, command);
+    case 'forget':
+      return applyForget(step, point, command);
     case 'fill':
       return applyFill(step, point, command);
     case 'delete':

@@ -1,9 +1,11 @@
-// Removes chunks that no row and no log entry names. Each member does so by itself: no outcome depends on them.
+// Removes chunks that no row, no intent and no log entry names. Each member does so by itself: no outcome depends on them.
+
 import { chunksOf } from '../state/body-chunks.ts';
 import { CHUNK_LIFE_MS } from '../state/limits.ts';
 import type { ReplicaState } from '../state/replica-state.ts';
 import type { Step } from '../state/step.ts';
 import { changeUpkeep } from '../state/upkeep-record.ts';
+import { chunksOfIntents } from '../transactions/intents.ts';
 
 const LOOK_AGAIN_MS = 5_000;
 
@@ -22,7 +24,7 @@ export function sweepOldChunks(step: Step): void {
     changeUpkeep(state, { unusedAt: stagedBefore + LOOK_AGAIN_MS });
     return;
   }
-  step.sweep = { type: 'sweepChunks', stagedBefore };
+  step.sweep = { type: 'sweepChunks', stagedBefore, spared: chunksOfIntents(step) };
   step.flush = true;
   const newestAt = store.newestChunkAt();
   changeUpkeep(state, {
@@ -40,6 +42,7 @@ export function sweepYoungChunks(step: Step): void {
   const { state, nowMs } = step;
   if (state.upkeep.stagedBytes < state.limits.sweepEveryBytes) return;
   const inUse = [...state.chunksInUse].filter(([, at]) => at + CHUNK_LIFE_MS > nowMs).map(([hash]) => hash);
+  inUse.push(...chunksOfIntents(step));
   step.sweep = { type: 'sweepChunks', stagedBefore: nowMs + 1, spared: [...inUse, ...queuedChunks(state)] };
   step.flush = true;
   changeUpkeep(state, { stagedBytes: 0 });

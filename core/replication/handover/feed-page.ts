@@ -1,4 +1,5 @@
 // The feed as a handover needs it: pairs with what they must keep, purges, request ids, and the word that nothing is left.
+
 import { isKvEntryKey } from '../../sharding/entry-key.ts';
 import { stillRemembers } from '../apply/forget.ts';
 import { type FeedCursor, feedPage } from '../reads/feed.ts';
@@ -11,6 +12,7 @@ import { readTime } from '../state/group-time.ts';
 import { requestBytes } from '../state/sizes.ts';
 import type { Step } from '../state/step.ts';
 import type { DedupeRow, ExpiryPlace, Row } from '../state/store.ts';
+import { hasIntents } from '../transactions/intents.ts';
 
 /** What a page may tell besides the scan, in multiples of `feedRows`. It must be more than clients write meanwhile. */
 const CHANGES_PER_ROW = 8;
@@ -75,7 +77,7 @@ export function handoverPage(step: Step, cursorText: string | null): FedPage | n
       gone: [...gone, ...expired.keys],
       requests: requests.carried,
       cursor: JSON.stringify(cursor),
-      final: isCurrent && !holdsTransactions(step) ? attempt : 0,
+      final: isCurrent && !hasIntents(step) ? attempt : 0,
       lifted,
       generation: generationOf(identity.groupId),
       fence: fenceCeiling(identity.groupId, head.appliedT + (head.etagLeadMs ?? 0)),
@@ -86,10 +88,6 @@ export function handoverPage(step: Step, cursorText: string | null): FedPage | n
     totalBytes: head.kvBytes,
     paceMs: Math.max(0, strain - STRAIN_FREE) * PACE_MS_PER_STRAIN,
   };
-}
-
-function holdsTransactions(_step: Step): boolean {
-  return false;
 }
 
 function carried({ state }: Step, row: Row, t: number): CarriedPair {

@@ -54,6 +54,9 @@ function expiryDue(state: ReplicaState): number {
 
 function freeingDue(state: ReplicaState): number {
   const { primary } = state;
-  const t = primary === null ? Infinity : Math.min(discardDueT(state, primary), tickDueT(state, primary));
+  const t =
+    primary === null
+      ? Infinity
+      : Math.min(discardDueT(state, primary), tickDueT(state, primary), primary.overdueT);
   return Math.min(ownTime(state, t), sweepDueAt(state));
 }

@@ -26,6 +26,7 @@ import { expectDiscards, type PendingItem, type PrimaryState } from '../state/pr
 import { heldByQuorum } from '../state/quorum.ts';
 import type { ReplicaState } from '../state/replica-state.ts';
 import { reply, type Step, setTimer } from '../state/step.ts';
+import { screenQueue } from '../transactions/held.ts';
 import { expectLeftovers } from './leftovers.ts';
 import { waitsForPace } from './pace.ts';
 import { pumpAll } from './peers.ts';
@@ -51,6 +52,7 @@ export function startView(step: Step, primary: PrimaryState): void {
 export function appendQueued(step: Step, primary: PrimaryState): void {
   const { state, nowMs } = step;
   if (!isNormal(state) || primary.batchArmed) return;
+  screenQueue(step, primary);
   const mayStart = mayStartEntry(step, primary);
   while (mayStart && primary.queue.length > 0 && inFlight(state) < state.limits.windowMax) {
     if (waitsForPace(step, primary)) break;
@@ -226,8 +228,9 @@ function answerApplied(
     if (primary.pendingByReqId.get(reqId) === waiting) primary.pendingByReqId.delete(reqId);
     if (command.type === 'evict') primary.evicting -= 1;
     if (primary.awaited === waiting) primary.awaited = null;
-    if (result.type === 'moved') {
-      for (const id of waiting.clients) reply(step, id, { type: 'not-ready', reason: 'moved' });
+    if (result.type === 'moved' || result.type === 'busy') {
+      const reason = result.type === 'busy' ? 'locked' : 'moved';
+      for (const id of waiting.clients) reply(step, id, { type: 'not-ready', reason });
       return;
     }
     const limitMs = boundMaxMsOf(step.state);
@@ -278,6 +281,11 @@ function followLeases(primary: PrimaryState, command: Command, entry: LogEntry):
     case 'cede':
       for (const key of primary.leases.keys()) if (isCededBy(command.upTo, key)) primary.leases.delete(key);
       break;
+    case 'prepare':
+    case 'commit':
+    case 'finish':
+    case 'settle':
+    case 'forget':
     case 'touch':
     case 'expire':
     case 'evict':

@@ -11,6 +11,7 @@ import type { PrimaryState } from '../state/primary-state.ts';
 import { quorumOf } from '../state/quorum.ts';
 import type { ReplicaState } from '../state/replica-state.ts';
 import { type Step, send, setTimer } from '../state/step.ts';
+import { lookForOverdue } from '../transactions/overdue.ts';
 import { lookForLeftovers } from './leftovers.ts';
 import { isSettled, pumpAll, pumpPeer } from './peers.ts';
 
@@ -100,6 +101,7 @@ export function restIfIdle(step: Step, primary: PrimaryState): boolean {
 function isIdle(state: ReplicaState, primary: PrimaryState, nowMs: number): boolean {
   const isDone = primary.queue.length === 0 && state.head.commit === state.log.last.op;
   const isQuiet = nowMs - primary.activeAt >= state.limits.idleMs && primary.waitingReads.length === 0;
+  if (primary.held.length + primary.heldReads.length > 0) return false;
   return isNormal(state) && isDone && isQuiet && primary.discards.pass === null;
 }
 
@@ -177,4 +179,5 @@ function goToRest(step: Step): void {
   // While awake these err on the early side. At rest that would cost a wake.
   state.nextExpiryAt = readNextExpiry(state.overlay, step.store, 0);
   lookForLeftovers(step, primary);
+  lookForOverdue(step, primary, true);
 }

@@ -64,6 +64,8 @@ function keptBytesAtMost(step: Step, command: Command): number {
       return readRowHead(step.state.overlay, step.store, { key: command.key, variant: '' })?.bytes ?? 0;
     }
     case 'atomic':
+    case 'prepare':
+    case 'commit':
       return command.writes.reduce((sum, write) => sum + keptBytesAtMost(step, write), 0);
     default:
       return 0;

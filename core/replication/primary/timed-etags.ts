@@ -28,5 +28,7 @@ export function settleEtags(state: ReplicaState, primary: PrimaryState): boolean
 }
 
 function makesEtags({ type }: Command): boolean {
-  return type === 'put' || type === 'increment' || type === 'atomic';
+  return (
+    type === 'put' || type === 'increment' || type === 'atomic' || type === 'prepare' || type === 'commit'
+  );
 }

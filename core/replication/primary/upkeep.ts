@@ -11,6 +11,8 @@ import type { PendingItem, PrimaryState } from '../state/primary-state.ts';
 import type { ReplicaState } from '../state/replica-state.ts';
 import { type Step, setTimer } from '../state/step.ts';
 import type { RowHead } from '../state/store.ts';
+import { intentOn } from '../transactions/intents.ts';
+import { lookForOverdue } from '../transactions/overdue.ts';
 import { ALARM_GRAIN_MS } from './alarm.ts';
 import { discardSome, mayHoldPurged, resumeDiscards } from './discard.ts';
 import { stayAwake, wake } from './idle-group.ts';
@@ -41,6 +43,7 @@ const EXPIRED_MAX = 1.5 * LOOK_EVERY_FILLS;
 export function resumeUpkeep(step: Step, primary: PrimaryState): void {
   resumeDiscards(step, primary);
   lookForLeftovers(step, primary);
+  lookForOverdue(step, primary, false);
 }
 
 export function handleAlarm(step: Step): void {
@@ -58,7 +61,7 @@ export function handleAlarm(step: Step): void {
   if (isNormal(state) && primary.queue.length === 0) {
     const expired = store.expired(t, EXPIRED_PAIRS_MAX);
     isMore = expired.length === EXPIRED_PAIRS_MAX;
-    proposeExpiry(state, primary, expired);
+    proposeExpiry(state, primary, unlocked(step, expired));
   }
   // Look again soon: the store may lack rows, and removals may not commit.
   const again = primary.queue.length > 0 || isBehind || !isNormal(state);
@@ -67,6 +70,7 @@ export function handleAlarm(step: Step): void {
   const pauseMs = isBehind || isMore ? ALARM_GRAIN_MS : LOOK_AGAIN_MS;
   state.nextExpiryAt = again ? Math.min(next ?? Infinity, t + pauseMs) : next;
   tickIfDue(step, primary);
+  lookForOverdue(step, primary, true);
   if (primary.queue.length > 0) stayAwake(step, primary);
   pumpAll(step, primary);
 }
@@ -85,7 +89,11 @@ export function freeSpace(step: Step, primary: PrimaryState): void {
 function expirePairsNow(step: Step, primary: PrimaryState): void {
   const { state, store, nowMs } = step;
   if (primary.awaited !== null || !holdsExpired(step)) return;
-  primary.awaited = proposeExpiry(state, primary, store.expired(groupTime(state, nowMs), REMOVALS_MAX));
+  primary.awaited = proposeExpiry(
+    state,
+    primary,
+    unlocked(step, store.expired(groupTime(state, nowMs), REMOVALS_MAX)),
+  );
   if (primary.awaited !== null) armBatch(step, primary);
   else lookAgainInStore(step, primary);
 }
@@ -132,6 +140,11 @@ function unchanged({ overlay }: ReplicaState, rows: readonly RowHead[]): RowHead
   return rows.filter(({ key, variant }) => !overlay.rows.get(key)?.has(variant));
 }
 
+/** The removal of a row with an intent would have no effect, and be proposed again at once. */
+function unlocked(step: Step, rows: readonly RowHead[]): RowHead[] {
+  return rows.filter(({ key }) => intentOn(step, key) === undefined);
+}
+
 /** Proposes evictions while rows of one kind take too much space. The next round waits until these are applied. */
 function proposeEvictions(step: Step, primary: PrimaryState): void {
   const { state, store } = step;
@@ -143,7 +156,8 @@ function proposeEvictions(step: Step, primary: PrimaryState): void {
   // Purged pairs of its sources still count, and a pair that it evicted would not come again.
   if (isClosed(step)) return;
   if (httpExcess > 0) evict(primary, unchanged(state, store.evictable(httpExcess, REMOVALS_MAX)), httpExcess);
-  if (kvExcess > 0) evict(primary, unchanged(state, store.evictablePairs(REMOVALS_MAX)), kvExcess);
+  if (kvExcess > 0)
+    evict(primary, unchanged(state, unlocked(step, store.evictablePairs(REMOVALS_MAX))), kvExcess);
   // A cache that was made smaller has many rounds to go.
   primary.gathering.isUrgent ||= primary.evicting >= REMOVALS_MAX;
   if (primary.evicting > 0) armBatch(step, primary);

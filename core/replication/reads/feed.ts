@@ -259,7 +259,11 @@ function mentionsOf(command: Command, item: number): Mention[] {
     case 'touch':
       return command.ttlMs === 'keep' ? [] : [{ type: 'touch', key: command.key }];
     case 'atomic':
+    case 'commit':
       return command.writes.flatMap((write) => mentionsOf(write, item));
+    // Its rows have the op of the prepare.
+    case 'finish':
+      return command.keys.map((key) => ({ type: 'touch', key }));
     case 'expire':
     case 'evict':
     case 'discard':
@@ -269,6 +273,9 @@ function mentionsOf(command: Command, item: number): Mention[] {
       const coversPairs = !soft && (selector.type === 'tag' || selector.type === 'namespace');
       return coversPairs ? [{ type: 'purge', scope: scopeOf(selector), item }] : [];
     }
+    case 'prepare':
+    case 'settle':
+    case 'forget':
     case 'fill':
     case 'floor':
     case 'bound':

@@ -1,11 +1,12 @@
 // Reads at four levels. A linearizable read waits at the primary for a confirm round that begins after the read
 // arrived. Any member answers a bounded read if its state is fresh enough (freshness), and a session read if that
 // state also holds what the session has seen. A member that cannot answer sends the caller to the primary, which then
-// asks a majority. The number of waiting reads and their time are limited.
+// asks a majority. The number of waiting reads and their time are limited. All levels but `any` wait for an intent on
+// their key, at the primary.
 
 import { boundMsOf } from '../apply/apply-bound.ts';
 import { useChunks } from '../state/body-chunks.ts';
-import type { ClientAnswer, ClientRequest, LeaseWish, LiveRow } from '../state/client-requests.ts';
+import type { ClientAnswer, ClientRequest, LeaseWish, LiveRow, ReadSpan } from '../state/client-requests.ts';
 import { hurries } from '../state/command-queue.ts';
 import { changesAfter } from '../state/copies.ts';
 import { readTime } from '../state/group-time.ts';
@@ -16,6 +17,8 @@ import type { PrimaryState, WaitingRead } from '../state/primary-state.ts';
 import { primaryOf } from '../state/quorum.ts';
 import { visibilityOf } from '../state/row-visibility.ts';
 import { reply, type Step } from '../state/step.ts';
+import { LOCKED } from '../transactions/held.ts';
+import { readMeetsIntent } from '../transactions/intents.ts';
 import { ageMsOf, isWithinBound, latestTime } from './freshness.ts';
 import { grantLease } from './leases.ts';
 import { cededRefusal, movedRefusal } from './moved.ts';
@@ -23,6 +26,8 @@ import { awaitSession, takeReadySessions } from './session-wait.ts';
 import { mayLackPair } from './survivor.ts';
 
 type Read = Extract<ClientRequest, { type: 'read' }>;
+
+const NO_SPAN: ReadSpan = { type: 'keys', keys: [] };
 
 /** `mayWait`: a backup may hold the read until it has applied what the session has seen. */
 export function handleRead(step: Step, id: number, request: Read, mayWait = true): void {
@@ -33,7 +38,9 @@ export function handleRead(step: Step, id: number, request: Read, mayWait = true
     reply(step, id, { type: 'not-ready', reason: 'installing' });
     return;
   }
-  const mustWait = primary !== null && isNormal(state) && hurries(state, primary, key);
+  const span = request.level === 'any' ? NO_SPAN : request.span;
+  const mustWait =
+    (primary !== null && isNormal(state) && hurries(state, primary, key)) || readMeetsIntent(step, key, span);
   const rows = !mustWait && mayAnswerAtOnce(step, request) ? liveRows(step, key) : null;
   const mayLease = primary !== null && isNormal(state);
   const isUnsure = rows?.length === 0 && mayLackPair(step, key);
@@ -45,7 +52,8 @@ export function handleRead(step: Step, id: number, request: Read, mayWait = true
     if (!mayWait || primary !== null || !awaitSession(step, id, request)) reply(step, id, notPrimary(step));
   } else if (primary.waitingReads.length < state.limits.queueMax) {
     const round = nextRound(primary);
-    primary.waitingReads.push({ id, key, lease, asker, seenT, since: step.nowMs, round });
+    const arrivedOp = state.log.last.op;
+    primary.waitingReads.push({ id, key, lease, asker, seenT, since: step.nowMs, round, span, arrivedOp });
   } else {
     reply(step, id, { type: 'not-ready', reason: 'recovering' });
   }
@@ -79,7 +87,21 @@ export function answerConfirmedReads(step: Step, primary: PrimaryState, round: n
   const { waitingReads } = primary;
   const later = waitingReads.findIndex((read) => read.round > round);
   const confirmed = waitingReads.splice(0, later < 0 ? waitingReads.length : later);
-  for (const read of confirmed) answerRows(step, read, liveRows(step, read.key));
+  for (const read of confirmed) {
+    if (!readMeetsIntent(step, read.key, read.span, read.arrivedOp))
+      answerRows(step, read, liveRows(step, read.key));
+    else if (primary.heldReads.length < step.state.limits.queueMax) primary.heldReads.push(read);
+    else reply(step, read.id, LOCKED);
+  }
+}
+
+/** Answers the confirmed reads whose intents have ended. A later state of this member is as good as that of the round. */
+export function answerHeldReads(step: Step, { heldReads }: PrimaryState): void {
+  if (heldReads.length === 0) return;
+  for (const read of heldReads.splice(0)) {
+    if (readMeetsIntent(step, read.key, read.span, read.arrivedOp)) heldReads.push(read);
+    else answerRows(step, read, liveRows(step, read.key));
+  }
 }
 
 /**

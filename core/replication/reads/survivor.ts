@@ -71,7 +71,8 @@ export function mayLackPair({ state, store, nowMs }: Step, key: string): boolean
 }
 
 function mayCreate(command: Command, key: string): boolean {
-  if (command.type === 'atomic') return command.writes.some((write) => mayCreate(write, key));
+  if (command.type === 'finish') return command.keys.includes(key);
+  if ('writes' in command) return command.writes.some((write) => mayCreate(write, key));
   // A touch may have kept a pair that seems to have expired.
   const isWrite = command.type === 'put' || command.type === 'increment' || command.type === 'touch';
   return isWrite && command.key === key;

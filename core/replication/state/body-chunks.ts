@@ -2,7 +2,7 @@
 
 import type { Body, Command } from './commands.ts';
 import type { Step } from './step.ts';
-import type { Write } from './store.ts';
+import type { GroupRecord, Write } from './store.ts';
 import { changeUpkeep } from './upkeep-record.ts';
 
 /** Most chunks on their way to one receiver: it holds them in memory until they are durable. */
@@ -46,17 +46,24 @@ export function chunksOf(command: Command): readonly string[] {
   if (command.type === 'take') {
     return command.page.pairs.flatMap(({ value: { body } }) => (body.type === 'chunks' ? body.hashes : []));
   }
+  if (command.type === 'prepare') return command.writes.flatMap(chunksOf);
   const body: Body | null = command.type === 'put' || command.type === 'fill' ? command.value.body : null;
   return body?.type === 'chunks' ? body.hashes : [];
 }
 
-/** The chunks of all rows among the writes. */
+/** The chunks of all rows and records among the writes. */
 export function chunksOfWrites(writes: readonly Write[]): readonly string[] {
   return writes.flatMap((write) => {
+    if (write.type === 'record') return chunksOfRecord(write.record);
     if (write.type !== 'putRow') return [];
     const { body } = write.row.value;
     return body.type === 'chunks' ? body.hashes : [];
   });
+}
+
+/** A record that needs chunks lists their hashes as `chunks`. */
+function chunksOfRecord({ content }: GroupRecord): readonly string[] {
+  return content !== null && 'chunks' in content ? (content.chunks as readonly string[]) : [];
 }
 
 export function holdsChunk(step: Step, hash: string): boolean {

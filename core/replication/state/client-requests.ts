@@ -29,6 +29,8 @@ export type ClientRequest =
       readonly asker?: string;
       /** For a caller that keeps copies: the logged time of the newest change that it knows. */
       readonly seenT?: number | undefined;
+      /** Default: only `key`. */
+      readonly span?: ReadSpan | undefined;
     }
   /** For a caller that has looked at the rows in the same turn and found none to use. `asker`: as for a read. */
   | { readonly type: 'lease'; readonly key: string; readonly asker?: string | undefined }
@@ -80,6 +82,13 @@ export type HandoverAnswer =
  * at most `boundMs` ago. `any`: no bound.
  */
 export type ReadLevel = 'linearizable' | 'session' | 'bounded' | 'any';
+
+/** The pairs that the caller looks at in the turn of a read's answer. The read waits for their intents. */
+export type ReadSpan =
+  /** `lockedBy`: the caller's own attempt, whose intents do not count. */
+  | { readonly type: 'keys'; readonly keys: readonly string[]; readonly lockedBy?: string | undefined }
+  | { readonly type: 'prefix'; readonly room: string; readonly prefix: string }
+  | { readonly type: 'all' };
 
 export interface PageWish {
   readonly namespace: string;
@@ -228,6 +237,8 @@ export type NotReady =
   /** For pairs with tags (`storageBytesMax`). */
   | 'storage-full'
   | 'chunks-missing'
+  /** A transaction across shards has an intent on the key. Nothing was done. */
+  | 'locked'
   /** The group has given the key up, or is about to. Nothing was done: the caller needs a newer shard map. */
   | 'moved';
 

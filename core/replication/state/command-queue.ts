@@ -36,6 +36,7 @@ export function enqueue(primary: PrimaryState, pending: PendingItem): void {
   primary.pendingCount += 1;
   const { reqId, command } = pending.item;
   primary.gathering.isUrgent ||= !mayWaitForMore(command);
+  primary.mayHavePrepares ||= command.type === 'prepare';
   if (reqId !== '' && !primary.pendingByReqId.has(reqId)) primary.pendingByReqId.set(reqId, pending);
 }
 

@@ -26,6 +26,8 @@ export interface Value {
 export type Condition =
   | { readonly type: 'absent' }
   | { readonly type: 'exists' }
+  /** No pair has had the key since this op of this group, as far as that is known (apply/absence). */
+  | { readonly type: 'absentSince'; readonly groupId: string; readonly op: number }
   | { readonly type: 'etag'; readonly etags: readonly string[] };
 
 /** A miss gets it with a lease, and the fill returns it. `t` is the group's logged time. */
@@ -83,11 +85,71 @@ export type PairWrite =
       readonly tags: readonly string[];
     };
 
+/** The group that decides an attempt of a transaction: the one that owns its first key. */
+export interface TransactionHome {
+  readonly groupId: string;
+  readonly key: string;
+  /** By the home's logged time. It commits nothing later, so it need not keep an abort for longer. Any value is safe. */
+  readonly deadline: number;
+}
+
+export interface PartName {
+  readonly attempt: string;
+  readonly part: number;
+}
+
+export interface PreparedPart {
+  readonly groupId: string;
+  readonly part: number;
+  readonly op: number;
+}
+
+export interface Prepare extends PartName {
+  readonly type: 'prepare';
+  readonly home: TransactionHome;
+  readonly writes: readonly PairWrite[];
+  /** How long the group waits for `finish` before it asks the home. */
+  readonly patienceMs: number;
+  /** It may wait for the intents that it meets, behind transactions with an earlier `startedAt` (transactions/held). */
+  readonly waits: boolean;
+  readonly startedAt: number;
+}
+
+export interface Commit {
+  readonly type: 'commit';
+  readonly attempt: string;
+  readonly home: TransactionHome;
+  /** Of the client's request, and of the atomic command with all its writes. */
+  readonly reqId: string;
+  readonly digest: string;
+  readonly parts: readonly PreparedPart[];
+  /** Of all prepared writes, by their places among all writes. */
+  readonly votes: Extract<CommandResult, { type: 'all-done' | 'none-done' }>;
+  /** The home's writes that were not prepared, and their places. Bodies are inline. */
+  readonly writes: readonly PairWrite[];
+  readonly places: readonly number[];
+}
+
+/** Two-phase commit (apply/apply-prepare, apply/apply-commit). They may be repeated, so their items have no request id. */
+export type TransactionCommand =
+  | Prepare
+  | Commit
+  | (PartName & {
+      readonly type: 'finish';
+      /** The op of the prepare that the home has committed; null = none. */
+      readonly committedOp: number | null;
+      /** What it changes, for those who follow the log. The primary fills them in. */
+      readonly keys: readonly string[];
+    })
+  | { readonly type: 'settle'; readonly attempt: string; readonly home: TransactionHome }
+  | { readonly type: 'forget'; readonly attempts: readonly string[] };
+
 export type Command =
   | PairWrite
   | HandoverCommand
   /** Gives up the responses of the slots below `upTo`. A repetition has no effect. */
   | { readonly type: 'cede'; readonly upTo: number }
+  | TransactionCommand
   /** All writes or none. Each has its own key, and conditions are judged by the state before. Bodies are inline. */
   | { readonly type: 'atomic'; readonly writes: readonly PairWrite[] }
   | {
@@ -137,8 +199,15 @@ export function isPlainFill(command: Command): boolean {
   return command.type === 'fill' && command.purges !== true;
 }
 
+/** The writes of pairs that the command has, or is. */
+export function writesOf(command: Command): readonly PairWrite[] {
+  if ('writes' in command) return command.writes;
+  const { type } = command;
+  return type === 'put' || type === 'delete' || type === 'touch' || type === 'increment' ? [command] : [];
+}
+
 export function storesTaggedPair(command: Command): boolean {
-  if (command.type === 'atomic') return command.writes.some(storesTaggedPair);
+  if ('writes' in command) return command.writes.some(storesTaggedPair);
   return (command.type === 'put' || command.type === 'increment') && command.tags.length > 0;
 }
 
@@ -171,6 +240,24 @@ export type CommandResult =
   | { readonly type: 'all-done'; readonly results: readonly CommandResult[] }
   /** Nothing was changed, because of the write at this place. */
   | { readonly type: 'none-done'; readonly at: number; readonly result: CommandResult }
+  /** The command met an intent. Nothing was done, and no request id remembers this. */
+  | { readonly type: 'busy' }
+  /** Of a prepare. If a write fails, its result is `none-done`. */
+  | { readonly type: 'prepared'; readonly op: number; readonly results: readonly CommandResult[] }
+  | { readonly type: 'contended' }
+  | {
+      readonly type: 'decided';
+      /** This attempt is the one that took effect. */
+      readonly isCommitted: boolean;
+      /** Of the request; null = it has none yet. */
+      readonly result: CommandResult | null;
+      readonly isRepeat: boolean;
+      readonly t: number;
+    }
+  /** `parts`: those that are committed; null = the attempt is aborted. */
+  | { readonly type: 'settled'; readonly parts: readonly PreparedPart[] | null }
+  /** `op`: of the intent that has ended; null = there was none. */
+  | { readonly type: 'finished'; readonly op: number | null }
   | { readonly type: 'filled' }
   | { readonly type: 'fill-refused'; readonly reason: FillRefusal }
   | { readonly type: 'purged' }

@@ -71,6 +71,7 @@ function eatValue(lanes: Lanes, value: Value): void {
 
 function conditionText(condition: Condition | null): string {
   if (condition === null) return '';
+  if (condition.type === 'absentSince') return `absent ${condition.groupId} ${condition.op}`;
   return condition.type === 'etag' ? JSON.stringify(condition.etags) : condition.type;
 }
 
@@ -125,6 +126,20 @@ export function commandDigest(command: Command): string {
       break;
     case 'atomic':
       for (const write of command.writes) eatText(lanes, commandDigest(write));
+      break;
+    case 'prepare':
+    case 'commit':
+      eatText(lanes, JSON.stringify([command.attempt, 'part' in command && command.part]));
+      for (const write of command.writes) eatText(lanes, commandDigest(write));
+      break;
+    case 'finish':
+      eatText(lanes, `${command.attempt}.${command.part}:${command.committedOp}`);
+      break;
+    case 'settle':
+      eatText(lanes, command.attempt);
+      break;
+    case 'forget':
+      eatText(lanes, command.attempts.join());
       break;
     case 'fill': {
       const { token } = command;

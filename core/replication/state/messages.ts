@@ -62,6 +62,7 @@ export function protocolOfCommands(commands: readonly Command[]): number {
 }
 
 function protocolOfCommand(command: Command): number {
+  if ('condition' in command && command.condition?.type === 'absentSince') return RESHARDING_PROTOCOL;
   switch (command.type) {
     case 'take':
     case 'seal':
@@ -69,6 +70,11 @@ function protocolOfCommand(command: Command): number {
     case 'open':
     case 'retire':
     case 'cede':
+    case 'prepare':
+    case 'commit':
+    case 'finish':
+    case 'settle':
+    case 'forget':
       return RESHARDING_PROTOCOL;
     case 'readmit':
       return READMISSION_PROTOCOL;

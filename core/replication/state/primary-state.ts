@@ -1,7 +1,7 @@
 // What a primary knows: its backups, the commands and reads that wait, leases, and its own housekeeping. All of it is
 // only in memory, so the next primary starts with nothing.
 
-import type { LeaseWish } from './client-requests.ts';
+import type { LeaseWish, ReadSpan } from './client-requests.ts';
 import type { FillToken } from './commands.ts';
 import { DEDUPE_LIFE_MS } from './limits.ts';
 import type { LogItem } from './log-entry.ts';
@@ -16,6 +16,13 @@ export interface PendingItem {
   readonly bytes: number;
   /** Callers that wait for the result. There are several if the request id came again meanwhile. */
   readonly clients: number[];
+  /** It has its place in the queue, and will meet no intent (transactions/held). */
+  isCleared?: boolean;
+}
+
+export interface HeldCommand {
+  readonly pending: PendingItem;
+  readonly since: number;
 }
 
 export interface WaitingRead {
@@ -27,6 +34,9 @@ export interface WaitingRead {
   readonly since: number;
   /** The first confirm round that may answer it: the first to start after the read arrived. */
   readonly round: number;
+  readonly span: ReadSpan | undefined;
+  /** The log's end when it arrived. */
+  readonly arrivedOp: number;
 }
 
 export interface HeldLease {
@@ -153,6 +163,13 @@ export interface PrimaryState {
   readonly pendingByReqId: Map<string, PendingItem>;
   pendingCount: number;
   readonly waitingReads: WaitingRead[];
+  /** Commands, and confirmed reads, that wait for an intent. The commands count as pending and in `queueBytes`. */
+  readonly held: HeldCommand[];
+  readonly heldReads: WaitingRead[];
+  /** False if no prepare is pending and no command is held. */
+  mayHavePrepares: boolean;
+  /** The group's time at which to look for overdue transactions (transactions/overdue). */
+  overdueT: number;
   readonly leases: Map<string, HeldLease>;
   /** Leases with an older token have ended, because of a purge of more than one URL. */
   newestPurge: Viewstamp;
@@ -230,6 +247,10 @@ export function primaryState(memberId: number, memberCount: number, lastOp: numb
     pendingByReqId: new Map(),
     pendingCount: 0,
     waitingReads: [],
+    held: [],
+    heldReads: [],
+    mayHavePrepares: false,
+    overdueT: Infinity,
     leases: new Map(),
     newestPurge: { view: 0, op: 0 },
     announced: 0,

@@ -7,6 +7,7 @@ import type {
   Command,
   Condition,
   HandoverPage,
+  PairWrite,
   PurgeSelector,
   RowAddress,
   Value,
@@ -60,6 +61,21 @@ export function commandBytes(command: Command): number {
       return OVERHEAD_BYTES + command.key.length + conditionBytes(command.condition);
     case 'atomic':
       return command.writes.reduce((bytes, write) => bytes + commandBytes(write), OVERHEAD_BYTES);
+    case 'prepare':
+      return command.writes.reduce((bytes, write) => bytes + preparedBytes(write), homeBytes(command));
+    case 'commit': {
+      const { writes, votes, parts, reqId } = command;
+      const count = writes.length + 2 * parts.length + (votes.type === 'all-done' ? votes.results.length : 1);
+      return (
+        commandBytes({ type: 'atomic', writes }) + homeBytes(command) + reqId.length + VOTE_BYTES * count
+      );
+    }
+    case 'settle':
+      return homeBytes(command);
+    case 'finish':
+      return 2 * OVERHEAD_BYTES + tagsBytes(command.keys) + command.keys.length;
+    case 'forget':
+      return OVERHEAD_BYTES + tagsBytes(command.attempts) + command.attempts.length;
     case 'purge':
       return OVERHEAD_BYTES + selectorLength(command.selector);
     case 'expire':
@@ -98,6 +114,19 @@ export function requestBytes({ reqId, result }: CarriedRequest): number {
   return OVERHEAD_BYTES * (2 + (result.type === 'all-done' ? result.results.length : 0)) + reqId.length;
 }
 
+/** What the result of one write counts for in a commit. */
+export const VOTE_BYTES = 40;
+
+/** An intent is one row of JSON, where a character may take six bytes. So all but an inline body counts twice. */
+export function preparedBytes(write: PairWrite): number {
+  const isInline = write.type === 'put' && write.value.body.type === 'inline';
+  return 2 * commandBytes(write) - (isInline ? bodyBytes(write.value.body) : 0);
+}
+
+function homeBytes({ attempt, home }: Extract<Command, { home: object }>): number {
+  return 2 * OVERHEAD_BYTES + attempt.length + home.key.length;
+}
+
 function selectorLength(selector: PurgeSelector): number {
   switch (selector.type) {
     case 'all':
@@ -131,6 +160,9 @@ export function entryBytes(entry: LogEntry): number {
       bytes += command.value.body.bytes;
     } else if (command.type === 'take') {
       for (const { value } of command.page.pairs) if (value.body.type === 'chunks') bytes += value.body.bytes;
+    }
+    for (const write of command.type === 'prepare' ? command.writes : []) {
+      if (write.type === 'put' && write.value.body.type === 'chunks') bytes += write.value.body.bytes;
     }
   }
   return bytes;

@@ -16,7 +16,7 @@ export interface RowHead extends RowAddress {
   /** The op that wrote it, and its place among the op's items. Both make the etag. */
   readonly viewstamp: Viewstamp;
   readonly item: number;
-  /** Purges and fills compare their age with this: a put's own viewstamp, or a fill's token. */
+  /** Purges and fills compare their age with this: a put's own viewstamp (or its `finish`), or a fill's token. */
   readonly born: Viewstamp;
   /** Logged time of the op that wrote it, epoch ms. */
   readonly writtenAt: number;

@@ -165,6 +165,12 @@ export function depose(step: Step): void {
     for (const id of clients) reply(step, id, { type: 'not-primary', ...told });
   }
   for (const { id } of primary.waitingReads) reply(step, id, { type: 'not-primary', ...told });
+  for (const id of [
+    ...primary.held.flatMap(({ pending }) => pending.clients),
+    ...primary.heldReads.map(({ id }) => id),
+  ]) {
+    reply(step, id, { type: 'not-primary', ...told });
+  }
   for (const pending of primary.pendingByOp.values()) {
     for (const { clients } of pending)
       for (const id of clients) reply(step, id, { type: 'deposed', ...told });

@@ -224,7 +224,7 @@ export class ChangeLook {
         etag: etagOf(row, state),
         bytes: bodyBytes(body),
         value: isSmall ? body.bytes : null,
-        writtenAt: row.viewstamp.op,
+        writtenAt: row.born.op,
       };
     }
     this.#pairs.set(key, pair);
@@ -241,7 +241,11 @@ function noteNames({ op, items }: LogEntry, keys: Map<string, number>, purges: N
         keys.set(command.key, op);
         break;
       case 'atomic':
+      case 'commit':
         for (const { key } of command.writes) keys.set(key, op);
+        break;
+      case 'finish':
+        for (const key of command.keys) keys.set(key, op);
         break;
       case 'expire':
       case 'evict':
@@ -255,6 +259,9 @@ function noteNames({ op, items }: LogEntry, keys: Map<string, number>, purges: N
       // What watchers are told of a pair does not contain its lifetime.
       case 'touch':
       case 'fill':
+      case 'prepare':
+      case 'settle':
+      case 'forget':
       case 'floor':
       case 'bound':
       case 'boundSettled':

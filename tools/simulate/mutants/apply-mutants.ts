@@ -182,7 +182,7 @@ export const APPLY_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: `${R}apply/apply-atomic.ts`,
-        find: "if (looked.failure !== null) return { type: 'none-done', at, result: looked.failure };",
+        find: 'if (looked.failure !== null) return refuse(at, looked.failure);',
         replace: '',
       },
     ],

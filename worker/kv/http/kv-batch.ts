@@ -54,9 +54,7 @@ const batchSchema = z
     atomic: z
       .boolean()
       .default(false)
-      .describe(
-        'All operations take effect, or none does. Writes only, each of another key, all in one shard.',
-      ),
+      .describe('All operations take effect, or none does. Writes only, each of another key.'),
     ops: z
       .array(
         z.discriminatedUnion('op', [

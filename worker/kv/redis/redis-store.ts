@@ -1,6 +1,5 @@
 // Redis commands over the key-value store. A command reads its keys, computes, and writes them together if they are still
-// as it read them; otherwise it begins again. So each command and each transaction is atomic, as long as its keys lie in
-// one shard.
+// as it read them; otherwise it begins again. So each command and each transaction is atomic.
 
 import { keyBytesProblem } from '../../../core/pair-rules.ts';
 import { isScript } from '../../../core/redis/commands/eval.ts';
@@ -20,7 +19,7 @@ import { discard } from '../../runtime/discard.ts';
 import { sleep } from '../../runtime/waiting.ts';
 import { type Caller, KvStore } from '../store/kv-store.ts';
 import { type Reading, valueStream } from '../store/kv-value.ts';
-import { ATOMIC_BYTES_MAX, ATOMIC_VALUE_BYTES_MAX, type Outcome, type Write } from '../store/kv-writes.ts';
+import type { Outcome, Write } from '../store/kv-writes.ts';
 import type { ValueMemory } from '../store/value-memory.ts';
 import { binaryOf, binaryOfText, textOf } from './binary-text.ts';
 import { loadScripting } from './load-scripting.ts';
@@ -143,8 +142,7 @@ export class RedisStore {
         continue;
       }
       const { changes } = space;
-      const done = changes.size === 0 ? this.#isOfOneMoment(loaded) : this.#commit(loaded, changes);
-      if (await done.catch(rethrow)) return result;
+      if (changes.size === 0 || (await this.#commit(loaded, changes).catch(rethrow))) return result;
       if (tries === TRIES_MAX) {
         throw new RedisError('ERR the keys were changed by others again and again: nothing was written');
       }
@@ -152,37 +150,20 @@ export class RedisStore {
     }
   }
 
-  /** A value of any size comes alone; several share the room of one answer. */
   async #load(keys: readonly string[]): Promise<Loaded> {
     const names = keys.map(keyOf);
-    if (!(await this.kv.isInOneShard(names))) {
-      throw new RedisError("CROSSSLOT Keys in request don't hash to the same slot");
-    }
     const readings =
       names.length === 1
         ? [await this.kv.read(names[0] ?? '', this.#memory).catch(rethrow)]
-        : await this.kv.readMany(names).catch(rethrow);
+        : await this.kv.readTogether(names, { memory: this.#memory }).catch(rethrow);
     return new Map(
       readings.map((reading, i) => {
-        if (reading === null) {
-          throw new RedisError('ERR the values are too large to be read together: read them one by one');
-        }
         return [
           keys[i] ?? '',
           reading.type === 'found' ? { ...reading, body: decodeValue(reading) } : reading,
         ];
       }),
     );
-  }
-
-  /** Several keys may be read one after the other. If none has changed since, there was a moment when all were so. */
-  async #isOfOneMoment(loaded: Loaded): Promise<boolean> {
-    const places = new Set([...loaded.values()].map(({ bookmark }) => `${bookmark.view} ${bookmark.op}`));
-    if (places.size <= 1) return true;
-    const areSame = [...loaded].map(
-      async ([key, reading]) => etagOf(await this.kv.open(keyOf(key), false)) === etagOf(reading),
-    );
-    return !(await Promise.all(areSame)).includes(false);
   }
 
   /** False if a key is not any more as it was read; then nothing was written. */
@@ -238,15 +219,8 @@ function redisError<Other>(error: Other): Other | RedisError {
       return new RedisError(
         `ERR ${binaryOfText(error.message.replace(/^./, (first) => first.toLowerCase()))}`,
       );
-    // These two come from atomic writes.
-    case 'invalid':
-      return new RedisError(
-        `ERR a value has at most ${ATOMIC_VALUE_BYTES_MAX} bytes where one command or transaction names several keys`,
-      );
     case 'too-large':
-      return new RedisError(
-        `ERR what one command or transaction writes to several keys has at most ${ATOMIC_BYTES_MAX} bytes`,
-      );
+      return new RedisError(`ERR ${error.message.replace(/^./, (first) => first.toLowerCase())}`);
     default:
       return error;
   }

@@ -1,6 +1,7 @@
 // One namespace of the key-value store, or one group in it: the only way from HTTP, Redis, Workers KV and the library to
 // the shards. Adapters check keys and sizes by their own limits. Failures are thrown as problems. It does without zod, so
 // that Workers that use the library do not load it.
+
 import { type Bookmark, encodeBookmark } from '../../../core/replication/client/bookmark.ts';
 import { epochIn } from '../../../core/replication/client/bookmark-epoch.ts';
 import type { Consistency, ReadWish } from '../../../core/replication/client/read-level.ts';
@@ -21,9 +22,9 @@ import type { UnstagedCommand } from '../../shards/staging.ts';
 import { kvNamespace } from './kv-address.ts';
 import { encodeCursor, nameIn } from './kv-cursor.ts';
 import { type Totals, type TotalsWish, totalsOf } from './kv-totals.ts';
+import { type Snapshot, snapshotsOf, stagedWritesOf, writeTogether } from './kv-transactions.ts';
 import { type Pair, type Reading, readingOf, type Streamable } from './kv-value.ts';
 import {
-  atomicCommandOf,
   commandOf,
   type Declined,
   type Done,
@@ -124,7 +125,7 @@ export class KvStore {
   /** Repeats with the same `idempotencyKey` take effect once, and get the first outcome. */
   async write(write: Write, idempotencyKey?: string): Promise<Done | Declined> {
     const { key } = write;
-    const { result, groupId } = await this.#submit(commandOf(this.#room, write), key, key, idempotencyKey);
+    const { result, groupId } = await this.#submit(commandOf(this.#room, write), key, idempotencyKey);
     const outcome = outcomeOf(result, key, groupId);
     if (outcome.type === 'failed') throw outcome.problem;
     return outcome;
@@ -163,17 +164,20 @@ export class KvStore {
     });
   }
 
-  /** All writes take effect, or none does because of the one at `failedOp`. Their keys must lie in one shard. */
+  /** All writes take effect, or none does because of the one at `failedOp`. */
   async atomic(
     ops: readonly Operation[],
     idempotencyKey?: string,
   ): Promise<Outcome[] | { readonly failedOp: number; readonly outcome: Exclude<Outcome, Done> }> {
-    const map = await this.#map();
     const keyAt = (place: number) => ops[place]?.key ?? '';
-    const command = atomicCommandOf(this.#room, ops, (key) => this.#shardOf(map, key));
+    const staged = await stagedWritesOf(this.#room, ops);
     if (ops.length === 0) return [];
     // No key is empty, so this is no other write's id.
-    const { result, groupId } = await this.#submit(command, keyAt(0), '', idempotencyKey);
+    const reqId = await this.#requestId('', idempotencyKey);
+    const written = await writeTogether(this.#shards, await this.#map(), reqId, staged);
+    const { result, groupId } = written;
+    this.#saw(written.bookmarks);
+    if (written.isRepeat) this.#session?.isReplay();
     if (result.type === 'all-done') return result.results.map((one, i) => outcomeOf(one, keyAt(i), groupId));
     const failedOp = result.type === 'none-done' ? result.at : null;
     const outcome = outcomeOf(
@@ -183,6 +187,17 @@ export class KvStore {
     );
     if (failedOp !== null && outcome.type !== 'done') return { failedOp, outcome };
     throw outcome.type === 'failed' ? outcome.problem : new Error(`Unexpected result "${result.type}"`);
+  }
+
+  /** All keys as they were at one moment, whatever the store's consistency. Their values count against `memory`. */
+  async readTogether(
+    keys: readonly string[],
+    { withBodies = true, memory }: { readonly withBodies?: boolean; readonly memory?: ValueMemory } = {},
+  ): Promise<Snapshot[]> {
+    const [map, entryKeys] = [await this.#map(), keys.map((key) => this.#entryKey(key))];
+    const read = (within: ValueMemory) =>
+      snapshotsOf(this.#shards, map, entryKeys, withBodies, (bytes) => within.hold('value', bytes));
+    return memory ? read(memory) : withValueMemory(this.#caller.edge, read);
   }
 
   async isInOneShard(keys: readonly string[]): Promise<boolean> {
@@ -267,14 +282,12 @@ export class KvStore {
     return watch;
   }
 
-  /** `key` chooses the shard; `idKey` is part of a repeatable request id. */
   async #submit(
     command: UnstagedCommand,
     key: string,
-    idKey: string,
     idempotencyKey: string | undefined,
   ): Promise<WriteOutcome> {
-    const reqId = await this.#requestId(idKey, idempotencyKey);
+    const reqId = await this.#requestId(key, idempotencyKey);
     const outcome = await this.#shards.write(await this.#map(), this.#entryKey(key), reqId, command);
     if (outcome.type !== 'result') throw failureProblem(outcome);
     this.#sawGroup(outcome.groupId, outcome.bookmark);

@@ -1,17 +1,13 @@
 // Key-value writes as the adapters state them, the commands of the log that they become, and what their results mean.
-import type { FieldError } from '../../../core/config/schema/field-error.ts';
 import { hexOf } from '../../../core/hex.ts';
 import { BYTES, TEXT } from '../../../core/pair-rules.ts';
 import type { Kind } from '../../../core/redis/commands/keyspace.ts';
 import type { CommandResult, Condition, PairWrite } from '../../../core/replication/state/commands.ts';
 import { fenceOf } from '../../../core/replication/state/fence.ts';
-import { commandBytes } from '../../../core/replication/state/sizes.ts';
 import { kvEntryKey } from '../../../core/sharding/entry-key.ts';
 import { invalid, Problem, type ProblemExtras } from '../../api/problem.ts';
 import type { ShardFailure } from '../../shards/shard-call.ts';
-import { ATOMIC_BYTES_MAX, INLINE_BODY_BYTES, type UnstagedCommand } from '../../shards/staging.ts';
-
-export { ATOMIC_BYTES_MAX, INLINE_BODY_BYTES as ATOMIC_VALUE_BYTES_MAX };
+import type { UnstagedCommand } from '../../shards/staging.ts';
 
 /** Stored as JSON beside a value's bytes. */
 export interface ValueMeta {
@@ -108,39 +104,6 @@ export function commandOf(room: string, write: Write): PairCommand {
       return { type: 'increment', key, condition, by: by || 0, meta, ttlMs, tags };
     }
   }
-}
-
-/** Throws 422 or 413 if the operations cannot be one command in the log of one shard. */
-export function atomicCommandOf(
-  room: string,
-  ops: readonly Operation[],
-  shardOf: (key: string) => number,
-): UnstagedCommand {
-  const errors: FieldError[] = [];
-  const keys = new Set<string>();
-  let shard: number | null = null;
-  const writes = ops.flatMap((op, i): PairWrite[] => {
-    const refuse = (path: string, message: string) => errors.push({ path: `ops[${i}].${path}`, message });
-    if (op.op === 'get') {
-      refuse('op', 'must be a write: an atomic batch has no reads');
-      return [];
-    }
-    if (keys.has(op.key)) refuse('key', 'must be written once: the writes of an atomic batch have no order');
-    keys.add(op.key);
-    shard ??= shardOf(op.key);
-    if (shardOf(op.key) !== shard) refuse('key', 'lies in another shard: give all keys one `group`');
-    const command = commandOf(room, op);
-    if (command.type !== 'put') return [command];
-    const { meta, body, ...rest } = command;
-    if (body.byteLength > INLINE_BODY_BYTES) {
-      refuse('value', `must have at most ${INLINE_BODY_BYTES} bytes in an atomic batch`);
-    }
-    return [{ ...rest, value: { meta, body: { type: 'inline', bytes: body } } }];
-  });
-  if (errors.length > 0) throw invalid(errors);
-  const command = { type: 'atomic', writes } as const;
-  if (commandBytes(command) <= ATOMIC_BYTES_MAX) return command;
-  throw new Problem('too-large', `An atomic batch has at most ${ATOMIC_BYTES_MAX} bytes in all its writes`);
 }
 
 /**

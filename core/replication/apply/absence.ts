@@ -1,0 +1,21 @@
+// Since when a pair has been absent, so that a client can tell that none came and went. A write leaves its row, and
+// whatever removes the row leaves a tombstone, which stays until the fill floor has passed it.
+import { readRowHead, readTombstone } from '../state/overlay.ts';
+import type { Step } from '../state/step.ts';
+
+/** For a key without a live row: no op after the returned one has written it. The same on every member. */
+export function absentFrom({ state, store }: Pick<Step, 'state' | 'store'>, key: string): number {
+  const { overlay, head } = state;
+  const dead = readRowHead(overlay, store, { key, variant: '' });
+  return Math.max(head.fillFloor.op, dead?.born.op ?? 0, readTombstone(overlay, store, key)?.stamp.op ?? 0);
+}
+
+/** Whether nothing has written the key since this op. False if that cannot be known. */
+export function isAbsentSince(
+  step: Step,
+  key: string,
+  { groupId, op }: { readonly groupId: string; readonly op: number },
+): boolean {
+  const { identity, head } = step.state;
+  return groupId === identity.groupId && op <= head.applied && absentFrom(step, key) <= op;
+}

@@ -1,0 +1,98 @@
+// The home's side of two-phase commit. `commit` is the commit point: an atomic command of the home's own writes that also
+// records the attempt's outcome. `settle` aborts an attempt that has none yet, and `forget` lets the record go.
+import { slotOfKey } from '../../sharding/slot-map.ts';
+import type { Command, CommandResult, Commit, PreparedPart } from '../state/commands.ts';
+import { hasMoved } from '../state/gate.ts';
+import { DEDUPE_LIFE_MS } from '../state/limits.ts';
+import type { ApplyPoint } from '../state/log-entry.ts';
+import { coverDedupe, readDedupe } from '../state/overlay.ts';
+import { coverRecord, readRecord } from '../state/records.ts';
+import type { Step } from '../state/step.ts';
+import { meetsIntent } from '../transactions/intents.ts';
+import { OUTCOME, type Outcome, outcomeDueT } from '../transactions/outcomes.ts';
+import { expectOverdue } from '../transactions/overdue.ts';
+import { applyAtomic, judgeAtomic } from './apply-atomic.ts';
+import { stillRemembers } from './forget.ts';
+
+/** Only the request's result is remembered by its id. That an attempt was late or met an intent says nothing about it. */
+export function applyCommit(step: Step, point: ApplyPoint, command: Commit): CommandResult {
+  const { attempt, home, reqId, digest } = command;
+  const { overlay } = step.state;
+  const decided = readRecord(step, OUTCOME, attempt);
+  const isOpen = decided === undefined && point.t <= home.deadline;
+  const first = readDedupe(overlay, step.store, reqId);
+  const told = { type: 'decided', isCommitted: decided?.parts != null, t: point.t } as const;
+  if (first !== undefined && stillRemembers(first, point.stamp.op, point.t)) {
+    if (isOpen) decide(step, point, command, null);
+    const result: CommandResult = first.digest === digest ? first.result : { type: 'request-mismatch' };
+    return { ...told, result, isRepeat: !told.isCommitted };
+  }
+  if (hasMoved(step)) return { type: 'moved' };
+  if (!isOpen || meetsIntent(step, command)) {
+    if (isOpen) decide(step, point, command, null);
+    return { ...told, result: null, isRepeat: false };
+  }
+  const result = resultOf(step, point, command);
+  const isCommitted = result.type === 'all-done';
+  decide(step, point, command, isCommitted ? command.parts : null);
+  coverDedupe(overlay, { reqId, digest, result, op: point.stamp.op, t: point.t, slot: slotOfKey(home.key) });
+  return { ...told, isCommitted, result, isRepeat: false };
+}
+
+/** What one atomic command of all writes would give. */
+function resultOf(step: Step, point: ApplyPoint, { writes, places, votes }: Commit): CommandResult {
+  const own =
+    votes.type === 'all-done'
+      ? applyAtomic(step, point, { type: 'atomic', writes })
+      : judgeAtomic(step, point, writes).failure;
+  if (own?.type === 'none-done') {
+    const at = places[own.at] ?? own.at;
+    return votes.type === 'none-done' && votes.at < at ? votes : { ...own, at };
+  }
+  if (own?.type !== 'all-done' || votes.type !== 'all-done') return votes;
+  const ownPlaces = new Set(places);
+  const [here, elsewhere] = [own.results.values(), votes.results.values()];
+  const results = Array.from({ length: own.results.length + votes.results.length }, (_, place) => {
+    return (ownPlaces.has(place) ? here : elsewhere).next().value as CommandResult;
+  });
+  return { type: 'all-done', results };
+}
+
+export function applySettle(
+  step: Step,
+  point: ApplyPoint,
+  command: Extract<Command, { type: 'settle' }>,
+): CommandResult {
+  const decided = readRecord(step, OUTCOME, command.attempt);
+  if (decided === undefined && point.t <= command.home.deadline) decide(step, point, command, null);
+  return { type: 'settled', parts: decided?.parts ?? null };
+}
+
+/** The sender knows that no intent of these attempts is left to commit. A record stays while a `commit` could still count. */
+export function applyForget(
+  step: Step,
+  point: ApplyPoint,
+  { attempts }: Extract<Command, { type: 'forget' }>,
+): CommandResult {
+  for (const attempt of attempts) {
+    const outcome = readRecord(step, OUTCOME, attempt);
+    if (outcome === undefined) continue;
+    const isCommitted = outcome.parts !== null;
+    // The request id refuses a repeated commit too.
+    const isRemembered = isCommitted && outcome.deadline <= outcome.t + DEDUPE_LIFE_MS;
+    if (isRemembered || point.t > outcome.deadline) coverRecord(step, OUTCOME, attempt, null);
+    else if (isCommitted) coverRecord(step, OUTCOME, attempt, { ...outcome, parts: [] });
+  }
+  return { type: 'done' };
+}
+
+function decide(
+  step: Step,
+  { t }: ApplyPoint,
+  { attempt, home }: Pick<Commit, 'attempt' | 'home'>,
+  parts: readonly PreparedPart[] | null,
+): void {
+  const outcome: Outcome = { parts, deadline: home.deadline, t };
+  coverRecord(step, OUTCOME, attempt, outcome);
+  expectOverdue(step, outcomeDueT(outcome));
+}

@@ -1,0 +1,152 @@
+// A participant's side of two-phase commit. `prepare` judges the writes like an atomic command, and keeps them as an intent.
+// `finish` carries them out or drops them. The rows cannot change in between, so both come to the same results.
+import { chunksOf, expectUnusedChunks } from '../state/body-chunks.ts';
+import { marksOfKey } from '../state/change-marks.ts';
+import type { Command, CommandResult, PairWrite, Prepare } from '../state/commands.ts';
+import { noteChange } from '../state/copies.ts';
+import { generationOf } from '../state/fence.ts';
+import { hasMoved } from '../state/gate.ts';
+import type { ApplyPoint } from '../state/log-entry.ts';
+import { readRowHead } from '../state/overlay.ts';
+import { coverRecord, readRecord } from '../state/records.ts';
+import { commandBytes } from '../state/sizes.ts';
+import type { Step } from '../state/step.ts';
+import type { Row } from '../state/store.ts';
+import {
+  changedKeys,
+  INTENT,
+  type Intent,
+  intentId,
+  intentsOf,
+  meetsIntent,
+  storedWrite,
+  writesOfIntent,
+} from '../transactions/intents.ts';
+import { expectOverdue } from '../transactions/overdue.ts';
+import { applyWrite, judgeAtomic } from './apply-atomic.ts';
+import { removeAll } from './apply-removal.ts';
+import { storeRow } from './rows.ts';
+
+/** Replicated. Members keep all intents in memory. The largest transaction fits. */
+const INTENTS_MAX = 1_024;
+const INTENT_BYTES_MAX = 20 * 1024 * 1024;
+
+export function applyPrepare(step: Step, point: ApplyPoint, command: Prepare): CommandResult {
+  const { state, store } = step;
+  const known = readRecord(step, INTENT, intentId(command));
+  if (known !== undefined) return voteOf(step, known.point, writesOfIntent(known));
+  if (hasMoved(step)) return { type: 'moved' };
+  const bytes = commandBytes(command);
+  if (meetsIntent(step, command) || !hasRoom(step, bytes)) return { type: 'contended' };
+  const { attempt, part, home, patienceMs, writes } = command;
+  const { failure, grownBy } = judgeAtomic(step, point, writes);
+  if (failure !== null) return failure;
+  const hasTags = (write: PairWrite) =>
+    ('tags' in write && write.tags.length > 0) ||
+    (readRowHead(state.overlay, store, { key: write.key, variant: '' })?.tags.length ?? 0) > 0;
+  const intent: Intent = {
+    attempt,
+    part,
+    home,
+    point,
+    dueT: point.t + patienceMs,
+    writes: writes.map(storedWrite),
+    chunks: chunksOf(command),
+    bytes,
+    reservedBytes: Math.max(0, grownBy),
+    hasTags: writes.some(hasTags),
+  };
+  const vote = voteOf(step, point, writes);
+  coverRecord(step, INTENT, intentId(intent), intent);
+  state.overlay.bytes += bytes;
+  reserve(step, intent.reservedBytes);
+  // From here on the transaction may be confirmed, so no answer may renew a copy.
+  noteChange(step, point, changedKeys(intent).flatMap(marksOfKey));
+  expectOverdue(step, intent.dueT);
+  return vote;
+}
+
+/** An intent of another op than the committed one comes from a prepare that arrived twice. */
+export function applyFinish(
+  step: Step,
+  point: ApplyPoint,
+  command: Extract<Command, { type: 'finish' }>,
+): CommandResult {
+  const intent = readRecord(step, INTENT, intentId(command));
+  if (intent === undefined) return { type: 'finished', op: null };
+  const { op } = intent.point.stamp;
+  coverRecord(step, INTENT, intentId(intent), null);
+  reserve(step, -intent.reservedBytes);
+  if (intent.chunks.length > 0) expectUnusedChunks(step);
+  const writes = writesOfIntent(intent);
+  if (command.committedOp === op) carryOut(step, point, intent.point, writes);
+  expectExpiry(step, writes);
+  return { type: 'finished', op };
+}
+
+function hasRoom(step: Step, bytes: number): boolean {
+  const intents = [...intentsOf(step).values()];
+  const total = intents.reduce((sum, intent) => sum + intent.bytes, bytes);
+  return intents.length < INTENTS_MAX && total <= INTENT_BYTES_MAX;
+}
+
+function reserve({ state: { head } }: Step, bytes: number): void {
+  head.kvBytes += bytes;
+  head.kvKeptBytes += bytes;
+}
+
+/** The home stores these results, so they say which generation their fences have. */
+function voteOf(step: Step, point: ApplyPoint, writes: readonly PairWrite[]): CommandResult {
+  const generation = generationOf(step.state.identity.groupId);
+  const results = rehearse(step, point, writes).map(({ result }) =>
+    result.type === 'deleted' ? result : { generation, ...result },
+  );
+  return { type: 'prepared', op: point.stamp.op, results };
+}
+
+function carryOut(step: Step, point: ApplyPoint, prepared: ApplyPoint, writes: readonly PairWrite[]): void {
+  for (const { write, row } of rehearse(step, prepared, writes)) {
+    if (write.type === 'delete') removeAll(step, point, write.key);
+    else if (row) {
+      storeRow(step, write.type === 'touch' ? row : { ...row, born: point.stamp });
+      noteChange(step, point, marksOfKey(write.key));
+    }
+  }
+}
+
+interface Rehearsed {
+  readonly write: PairWrite;
+  readonly result: CommandResult;
+  /** The row that the write stores, if any. */
+  readonly row: Row | null | undefined;
+}
+
+/** Applies the writes to a copy of the state that has only their rows, and room for all. */
+function rehearse(step: Step, point: ApplyPoint, writes: readonly PairWrite[]): Rehearsed[] {
+  const { state } = step;
+  const rows = new Map(writes.map(({ key }) => [key, new Map(state.overlay.rows.get(key))]));
+  const copy: Step = {
+    ...step,
+    state: {
+      ...state,
+      head: { ...state.head },
+      limits: { ...state.limits, kvBytesMax: Infinity },
+      recentChanges: { afterT: 0, list: [] },
+      overlay: { ...state.overlay, rows, tombstones: new Map() },
+    },
+  };
+  return writes.map((write) => {
+    const before = rows.get(write.key)?.get('');
+    const result = applyWrite(copy, point, write);
+    const after = rows.get(write.key)?.get('');
+    return { write, result, row: after === before ? undefined : after };
+  });
+}
+
+/** Expiry has passed over these rows while they were locked. */
+function expectExpiry({ state, store }: Step, writes: readonly PairWrite[]): void {
+  for (const { key } of writes) {
+    const expireAt = readRowHead(state.overlay, store, { key, variant: '' })?.expireAt ?? null;
+    if (expireAt !== null) state.nextExpiryAt = Math.min(state.nextExpiryAt ?? expireAt, expireAt);
+  }
+}

@@ -1,0 +1,74 @@
+// Many pairs in one look, all as they are after the same op. A read with their keys as its span comes first, in the same turn.
+import { absentFrom } from '../apply/absence.ts';
+import type { Body } from '../state/commands.ts';
+import { etagOf } from '../state/etag.ts';
+import { readTime } from '../state/group-time.ts';
+import { readRows } from '../state/overlay.ts';
+import { appliedPlace, type Place } from '../state/place.ts';
+import { visibilityOf } from '../state/row-visibility.ts';
+import { bodyBytes } from '../state/sizes.ts';
+import type { Step } from '../state/step.ts';
+
+export interface PairsWish {
+  readonly keys: readonly string[];
+  /** Bodies are sent as long as they fit into this. */
+  readonly bodyBytesMax: number;
+  /** The attempt that has locked the keys for this read. */
+  readonly lockedBy?: string;
+}
+
+export type SeenPair =
+  | {
+      readonly type: 'found';
+      readonly meta: string;
+      readonly etag: string;
+      readonly writtenAt: number;
+      readonly expireAt: number | null;
+      readonly tags: readonly string[];
+      readonly isHeld: boolean;
+      /** null: it did not fit. */
+      readonly body: Uint8Array | null;
+      readonly bodyBytes: number;
+    }
+  | {
+      readonly type: 'absent';
+      /** No op after this one has written the key. */
+      readonly absentFrom: number;
+    };
+
+export interface SeenPairs {
+  readonly type: 'seen';
+  readonly pairs: readonly SeenPair[];
+  readonly bookmark: Place;
+  /** The group's time now. */
+  readonly t: number;
+}
+
+/** O(keys + bytes sent). */
+export function readPairs(step: Step, wish: PairsWish, bytesOf: (body: Body) => Uint8Array): SeenPairs {
+  const { state, store } = step;
+  const t = readTime(state, step.nowMs);
+  let bytesLeft = wish.bodyBytesMax;
+  const pairs = wish.keys.map((key): SeenPair => {
+    const [row] = readRows(state.overlay, store, key);
+    if (row === undefined || visibilityOf(state.overlay, store, row, t).type !== 'live') {
+      return { type: 'absent', absentFrom: absentFrom(step, key) };
+    }
+    const { value, writtenAt, expireAt, tags } = row;
+    const bytes = bodyBytes(value.body);
+    const fits = bytes <= bytesLeft;
+    if (fits) bytesLeft -= bytes;
+    return {
+      type: 'found',
+      meta: value.meta,
+      etag: etagOf(row, state),
+      writtenAt,
+      expireAt,
+      tags,
+      isHeld: row.isHeld === true,
+      body: fits ? bytesOf(value.body) : null,
+      bodyBytes: bytes,
+    };
+  });
+  return { type: 'seen', pairs, bookmark: appliedPlace(state), t };
+}

@@ -1,0 +1,23 @@
+// Outcomes: what the home of a transaction has decided about one attempt. The first `commit` or `settle` decides. Without
+// a record an attempt is open until its deadline and aborted afterwards, for ever, since logged time only grows.
+import type { PreparedPart } from '../state/commands.ts';
+import type { RecordKind } from '../state/records.ts';
+
+export interface Outcome {
+  /** Of a committed attempt: the parts that may not be finished yet. null: it is aborted. */
+  readonly parts: readonly PreparedPart[] | null;
+  readonly deadline: number;
+  /** Logged time of the decision. */
+  readonly t: number;
+}
+
+/** By attempt. */
+export const OUTCOME: RecordKind<Outcome> = 'outcome';
+
+/** The edge that committed has this long to finish the parts, before the home does. */
+const FINISH_MS = 3_000;
+
+/** From this logged time on, the home sees to it that the record goes. */
+export function outcomeDueT({ parts, deadline, t }: Outcome): number {
+  return parts === null || parts.length === 0 ? deadline + 1 : t + FINISH_MS;
+}

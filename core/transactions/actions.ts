@@ -1,0 +1,74 @@
+// What the generators of this folder ask of whoever runs them: an edge, a member, or a test.
+import type { PairsWish, SeenPairs } from '../replication/reads/read-pairs.ts';
+import type { CommandResult, TransactionCommand } from '../replication/state/commands.ts';
+import type { Viewstamp } from '../replication/state/viewstamp.ts';
+
+export type Action =
+  /** Send them at once, each to its group's primary with the usual retries. Resume with a `Reply` for each. */
+  | { readonly type: 'commands'; readonly calls: readonly CommandCall[] }
+  /** The same for linearizable reads. Resume with `SeenPairs` or `Failed` for each. */
+  | { readonly type: 'reads'; readonly calls: readonly ReadCall[] }
+  | { readonly type: 'pause'; readonly ms: number }
+  /** Values of this many bytes are about to be read. */
+  | { readonly type: 'hold'; readonly bytes: number }
+  /** Start it, and resume at once. Nothing is lost if it never ends. */
+  | { readonly type: 'background'; readonly work: Work<void> };
+
+export type Work<T> = Generator<Action, T, unknown>;
+
+export interface CommandCall {
+  readonly groupId: string;
+  readonly command: TransactionCommand;
+}
+
+export interface ReadCall {
+  readonly groupId: string;
+  readonly wish: PairsWish;
+}
+
+export interface Failed {
+  readonly type: 'failed';
+  readonly maybeDone: boolean;
+  /** The keys have another group: try again with a newer shard map. */
+  readonly isMoved?: boolean | undefined;
+  readonly detail: string;
+}
+
+export type Reply =
+  | { readonly type: 'result'; readonly result: CommandResult; readonly bookmark: Viewstamp }
+  | Failed;
+
+export interface Surroundings {
+  /** The id of the group that owns the key of an entry, by one shard map. */
+  groupOf(key: string): string;
+  now(): number;
+  /** Uniform in [0, 1). */
+  random(): number;
+  /** Never the same twice, at any edge. */
+  newId(): string;
+}
+
+export function* send(calls: readonly CommandCall[]): Work<readonly Reply[]> {
+  return calls.length === 0 ? [] : ((yield { type: 'commands', calls }) as readonly Reply[]);
+}
+
+export function* sendOne(groupId: string, command: TransactionCommand): Work<Reply> {
+  return (yield* send([{ groupId, command }]))[0] as Reply;
+}
+
+export function* read(calls: readonly ReadCall[]): Work<readonly (SeenPairs | Failed)[]> {
+  return (yield { type: 'reads', calls }) as readonly (SeenPairs | Failed)[];
+}
+
+/** Rounds in which each group gets one of its items, so that a large transaction does not flood a shard. */
+export function wavesOf<T extends { readonly groupId: string }>(items: readonly T[]): T[][] {
+  const waves: T[][] = [];
+  const counts = new Map<string, number>();
+  for (const item of items) {
+    const wave = counts.get(item.groupId) ?? 0;
+    counts.set(item.groupId, wave + 1);
+    waves[wave] ??= [];
+    waves[wave].push(item);
+  }
+  return waves;
+}

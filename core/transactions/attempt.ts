@@ -1,0 +1,151 @@
+// The first and the last phase of one attempt: getting intents on all its parts, and ending them. Attempts tells when the
+// next one may begin.
+import type { CommandResult, PreparedPart, TransactionHome } from '../replication/state/commands.ts';
+import type { Viewstamp } from '../replication/state/viewstamp.ts';
+import {
+  type CommandCall,
+  type Failed,
+  type Reply,
+  type Surroundings,
+  send,
+  type Work,
+  wavesOf,
+} from './actions.ts';
+import type { Part } from './parts.ts';
+
+export interface Attempt {
+  readonly id: string;
+  readonly home: TransactionHome;
+  readonly parts: readonly Part[];
+  /** Parts are prepared one after the other, and each waits for the intents that it meets. */
+  readonly isOrdered: boolean;
+  readonly startedAt: number;
+  readonly patienceMs: number;
+}
+
+export interface Vote {
+  readonly part: Part;
+  readonly result: Extract<CommandResult, { type: 'prepared' | 'none-done' }>;
+  readonly bookmark: Viewstamp;
+}
+
+export type Votes =
+  | { readonly type: 'votes'; readonly votes: readonly Vote[] }
+  | { readonly type: 'contended' }
+  | Failed;
+
+/** Without all votes no commit will be sent, so the intents are dropped without asking the home. */
+export function* prepare(attempt: Attempt): Work<Votes> {
+  const { id, home, parts, isOrdered, startedAt, patienceMs } = attempt;
+  const votes: Vote[] = [];
+  const asked: Part[] = [];
+  for (const wave of isOrdered ? parts.map((part) => [part]) : wavesOf(parts)) {
+    asked.push(...wave);
+    const replies = yield* send(
+      wave.map(({ groupId, part, writes }): CommandCall => {
+        const terms = { attempt: id, part, home, startedAt, patienceMs, waits: isOrdered };
+        return { groupId, command: { type: 'prepare', ...terms, writes: writes.map(({ write }) => write) } };
+      }),
+    );
+    for (const [i, reply] of replies.entries()) {
+      if (reply.type === 'failed') continue;
+      const { result, bookmark } = reply;
+      if (result.type !== 'prepared' && result.type !== 'none-done') continue;
+      votes.push({ part: wave[i] as Part, result, bookmark });
+    }
+    if (votes.length === asked.length) continue;
+    const failed = replies.find((reply) => reply.type === 'failed');
+    if (failed !== undefined) {
+      yield { type: 'background', work: abort(id, asked) };
+      return { ...failed, maybeDone: false };
+    }
+    yield* abort(id, preparedOf(votes));
+    return { type: 'contended' };
+  }
+  return { type: 'votes', votes };
+}
+
+export function preparedOf(votes: readonly Vote[]): PreparedPart[] {
+  return votes.flatMap(({ part: { groupId, part }, result }) =>
+    result.type === 'prepared' ? [{ groupId, part, op: result.op }] : [],
+  );
+}
+
+type Ended = Pick<PreparedPart, 'groupId' | 'part'> & { readonly op?: number };
+
+/** Parts with an `op` are committed, the others aborted. The replies are in the order of `parts`. */
+export function* finish(attempt: string, parts: readonly Ended[]): Work<Reply[]> {
+  const replies = new Map<Ended, Reply | undefined>();
+  for (const wave of wavesOf(parts)) {
+    const answered = yield* send(wave.map((part) => finishCall(attempt, part)));
+    for (const [i, part] of wave.entries()) replies.set(part, answered[i]);
+  }
+  return parts.map((part) => replies.get(part) as Reply);
+}
+
+export function finishCall(attempt: string, { groupId, part, op }: Ended): CommandCall {
+  return { groupId, command: { type: 'finish', attempt, part, committedOp: op ?? null, keys: [] } };
+}
+
+export function* abort(attempt: string, parts: readonly Ended[]): Work<void> {
+  yield* finish(attempt, withoutOps(parts));
+}
+
+export function withoutOps(parts: readonly Ended[]): Ended[] {
+  return parts.map(({ groupId, part }) => ({ groupId, part }));
+}
+
+/** How long participants wait for an edge before they ask the home. Writes of their keys wait five seconds. */
+const PATIENCE_MS = 1_500;
+const PATIENCE_MAX_MS = 20_000;
+/** A commit is tried for this long. */
+const COMMIT_MS = 5_000;
+/** How long new attempts are begun, and what each part adds to that and to the patience. */
+const TRYING_MS = 10_000;
+const PART_MS = 50;
+const PAUSE_MAX_MS = 200;
+
+/** The attempts of one transaction. */
+export class Attempts {
+  readonly #around: Surroundings;
+  readonly #homeKey: string;
+  readonly #startedAt: number;
+  #count = 0;
+  #last = { at: 0, ms: 0, parts: 0 };
+  /** How far the home's time is ahead of this clock. */
+  #aheadMs = 0;
+
+  constructor(around: Surroundings, homeKey: string) {
+    this.#around = around;
+    this.#homeKey = homeKey;
+    this.#startedAt = around.now();
+  }
+
+  begin(parts: readonly Part[], isOrdered: boolean): Attempt {
+    const { now, newId, groupOf } = this.#around;
+    const needsMs = Math.max(PATIENCE_MS + PART_MS * parts.length, 2 * this.#last.ms);
+    const patienceMs = Math.ceil(Math.min(needsMs, PATIENCE_MAX_MS));
+    const deadline = Math.ceil(now() + this.#aheadMs + patienceMs + COMMIT_MS);
+    this.#count += 1;
+    this.#last = { at: now(), ms: 0, parts: parts.length };
+    const home = { groupId: groupOf(this.#homeKey), key: this.#homeKey, deadline };
+    return { id: newId(), home, parts, isOrdered, startedAt: this.#startedAt, patienceMs };
+  }
+
+  /** The home's logged time was `t` a moment ago. */
+  heard(t: number): void {
+    this.#aheadMs = t - this.#around.now();
+  }
+
+  /** Call it after an attempt that has left no result. Returns why there will be no other, or null. */
+  *pause(): Work<Failed | null> {
+    const { now, random } = this.#around;
+    this.#last.ms = now() - this.#last.at;
+    if (this.#count > 1 && now() - this.#startedAt >= TRYING_MS + PART_MS * this.#last.parts) {
+      return { type: 'failed', maybeDone: false, detail: 'other transactions keep the keys locked' };
+    }
+    // The second attempt waits its turn at the shards.
+    if (this.#count > 1) yield { type: 'pause', ms: random() * Math.min(5 * 2 ** this.#count, PAUSE_MAX_MS) };
+    return null;
+  }
+}

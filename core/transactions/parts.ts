@@ -1,0 +1,46 @@
+// Divides the writes of a transaction into parts: each lies in one group, and fits one item of its log.
+import type { PairWrite } from '../replication/state/commands.ts';
+import { DEFAULT_LIMITS } from '../replication/state/limits.ts';
+import { preparedBytes } from '../replication/state/sizes.ts';
+
+/** Of the writes in one command. The rest is for its other fields. */
+export const PART_BYTES_MAX = DEFAULT_LIMITS.itemBytesMax - 8_192;
+
+export interface PlacedWrite {
+  readonly write: PairWrite;
+  /** Among all writes of the transaction. */
+  readonly place: number;
+  readonly groupId: string;
+}
+
+export interface Part {
+  /** Its number within the attempt. */
+  readonly part: number;
+  readonly groupId: string;
+  /** In the order of their places, so that a part names its first write that fails. */
+  readonly writes: readonly PlacedWrite[];
+}
+
+const compare = (a: string, b: string) => (a < b ? -1 : a > b ? 1 : 0);
+
+/** In the order of groups, then of keys, which is the same for all transactions. O(n log n). */
+export function partsOf(writes: readonly PlacedWrite[]): Part[] {
+  const sorted = writes.toSorted(
+    (a, b) => compare(a.groupId, b.groupId) || compare(a.write.key, b.write.key),
+  );
+  const parts: (Part & { readonly writes: PlacedWrite[] })[] = [];
+  let bytes = 0;
+  for (const one of sorted) {
+    const more = preparedBytes(one.write);
+    const last = parts.at(-1);
+    if (last?.groupId === one.groupId && bytes + more <= PART_BYTES_MAX) {
+      last.writes.push(one);
+      bytes += more;
+    } else {
+      parts.push({ part: parts.length, groupId: one.groupId, writes: [one] });
+      bytes = more;
+    }
+  }
+  for (const part of parts) part.writes.sort((a, b) => a.place - b.place);
+  return parts;
+}

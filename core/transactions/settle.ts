@@ -1,0 +1,58 @@
+// How a group ends transactions whose edge is gone. For its intents it asks their homes, and finishes them as told. For
+// the attempts that it has committed it finishes the parts, and then forgets them. Whatever fails is overdue again later.
+import type { Overdue } from '../replication/transactions/overdue.ts';
+import { send, type Work } from './actions.ts';
+import { finishCall } from './attempt.ts';
+
+/** By the Directory's present shard map. */
+export interface Layout {
+  groupOf(key: string): string;
+  has(groupId: string): boolean;
+}
+
+/** Attempts in one `forget`. */
+const FORGET_MAX = 2_048;
+
+/**
+ * Returns the keys of intents that were dropped because their home was reborn without a record of them. The home may have
+ * committed, so other parts of these transactions may have taken effect.
+ */
+export function* settleOverdue({ groupId, intents, outcomes }: Overdue, layout: Layout): Work<string[]> {
+  const verdicts = yield* send(
+    intents.map(({ attempt, home }) => ({
+      groupId: layout.groupOf(home.key),
+      command: { type: 'settle', attempt, home },
+    })),
+  );
+  const decided = intents.flatMap((intent, i) => {
+    const reply = verdicts[i];
+    if (reply?.type !== 'result' || reply.result.type !== 'settled') return [];
+    const { parts } = reply.result;
+    const committed = parts?.find(({ part }) => part === intent.part);
+    const isDoubtful = parts === null && !layout.has(intent.home.groupId);
+    const call = finishCall(intent.attempt, { ...committed, groupId, part: intent.part });
+    return [{ call, doubtful: isDoubtful ? intent.keys : [] }];
+  });
+  // A group that has left the map had no intents when it was replaced, or has lost them.
+  const open = outcomes.flatMap(({ attempt, parts }) =>
+    parts
+      .filter((part) => layout.has(part.groupId))
+      .map((part) => ({ attempt, call: finishCall(attempt, part) })),
+  );
+  const replies = yield* send([...open, ...decided].map(({ call }) => call));
+  const unfinished = new Set(
+    open.filter((_, i) => replies[i]?.type !== 'result').map(({ attempt }) => attempt),
+  );
+  const attempts = outcomes.map(({ attempt }) => attempt).filter((attempt) => !unfinished.has(attempt));
+  for (let first = 0; first < attempts.length; first += FORGET_MAX) {
+    yield* send([
+      { groupId, command: { type: 'forget', attempts: attempts.slice(first, first + FORGET_MAX) } },
+    ]);
+  }
+  return decided.flatMap(({ doubtful }, i) => {
+    const reply = replies[open.length + i];
+    return reply?.type === 'result' && reply.result.type === 'finished' && reply.result.op !== null
+      ? doubtful
+      : [];
+  });
+}

@@ -1,0 +1,117 @@
+// The coordinator of two-phase commit. It keeps nothing that matters: if it dies, the groups finish without it (settle).
+//
+// The first attempt prepares all other groups at once and then commits with the home's own writes: two rounds. If it meets
+// another transaction, the next attempts prepare every part, the home's too, in an order that all edges share, and wait for
+// their turn. So contending transactions queue instead of aborting each other.
+import { chunksOf } from '../replication/state/body-chunks.ts';
+import type { CommandResult, Commit, PairWrite, PreparedPart } from '../replication/state/commands.ts';
+import { commandDigest } from '../replication/state/digest.ts';
+import { commandBytes, VOTE_BYTES } from '../replication/state/sizes.ts';
+import type { Viewstamp } from '../replication/state/viewstamp.ts';
+import { type Failed, type Surroundings, sendOne, type Work } from './actions.ts';
+import { type Attempt, Attempts, abort, finish, prepare, preparedOf, type Vote } from './attempt.ts';
+import { PART_BYTES_MAX, type PlacedWrite, partsOf } from './parts.ts';
+
+export interface Transaction {
+  readonly reqId: string;
+  /** At least one, each of another key. The group of the first is the home. Chunks must be staged. */
+  readonly writes: readonly PairWrite[];
+}
+
+export interface Transacted {
+  readonly type: 'transacted';
+  /** As of an atomic command with these writes. */
+  readonly result: CommandResult;
+  /** It is the first result of a request id that was known. */
+  readonly isRepeat: boolean;
+  /** By group. A read that has seen these sees the transaction, or waits for it. */
+  readonly bookmarks: Readonly<Record<string, Viewstamp>>;
+}
+
+export function* transact({ reqId, writes }: Transaction, around: Surroundings): Work<Transacted | Failed> {
+  const digest = commandDigest({ type: 'atomic', writes });
+  const placed = writes.map((write, place) => ({ write, place, groupId: around.groupOf(write.key) }));
+  const attempts = new Attempts(around, writes[0]?.key ?? '');
+  for (let isFirst = true; ; isFirst = false) {
+    const own = isFirst ? writesInCommit(placed) : [];
+    const parts = partsOf(
+      own.length === 0 ? placed : placed.filter((one) => one.groupId !== own[0]?.groupId),
+    );
+    // A single prepare holds nothing while it waits.
+    const attempt = attempts.begin(parts, !isFirst || parts.length === 1);
+    const voted = yield* prepare(attempt);
+    if (voted.type === 'failed') return voted;
+    if (voted.type === 'votes') {
+      const { home, id } = attempt;
+      const prepared = preparedOf(voted.votes);
+      // A refusal goes to the home too: an earlier try of this very request may have caused it.
+      const reply = yield* sendOne(home.groupId, {
+        type: 'commit',
+        attempt: id,
+        home,
+        reqId,
+        digest,
+        parts: prepared,
+        votes: tally(voted.votes),
+        writes: own.map(({ write }) => write),
+        places: own.map(({ place }) => place),
+      });
+      if (reply.type === 'failed') {
+        yield { type: 'background', work: settle(attempt, prepared) };
+        return reply;
+      }
+      if (reply.result.type !== 'decided') throw new Error(`A commit was answered by "${reply.result.type}"`);
+      const { isCommitted, result, isRepeat, t } = reply.result;
+      if (result !== null) {
+        yield { type: 'background', work: isCommitted ? complete(attempt, prepared) : abort(id, prepared) };
+        const bookmarks = Object.fromEntries([
+          ...voted.votes.map(({ part, bookmark }) => [part.groupId, bookmark] as const),
+          [home.groupId, reply.bookmark],
+        ]);
+        return { type: 'transacted', result, isRepeat, bookmarks };
+      }
+      attempts.heard(t);
+      yield* abort(id, prepared);
+    }
+    const over = yield* attempts.pause();
+    if (over !== null) return over;
+  }
+}
+
+/** All of the home's writes, if they fit there beside the votes; otherwise none. */
+function writesInCommit(placed: readonly PlacedWrite[]): PlacedWrite[] {
+  const own = placed.filter(({ groupId }) => groupId === placed[0]?.groupId);
+  const groups = new Set(placed.map(({ groupId }) => groupId)).size;
+  const others = VOTE_BYTES * (placed.length + 2 * groups);
+  const bytes = own.reduce((sum, { write }) => sum + commandBytes(write), others);
+  return bytes <= PART_BYTES_MAX && own.every(({ write }) => chunksOf(write).length === 0) ? own : [];
+}
+
+/** The first write that fails, or the results of all, in the order of their places. */
+function tally(votes: readonly Vote[]): Commit['votes'] {
+  const results: CommandResult[] = [];
+  let failure: Extract<CommandResult, { type: 'none-done' }> | null = null;
+  for (const { part, result } of votes) {
+    const placeOf = (i: number) => part.writes[i]?.place ?? 0;
+    if (result.type === 'prepared')
+      for (const [i, one] of result.results.entries()) results[placeOf(i)] = one;
+    else if (failure === null || placeOf(result.at) < failure.at)
+      failure = { ...result, at: placeOf(result.at) };
+  }
+  return failure ?? { type: 'all-done', results: Object.values(results) };
+}
+
+function* complete({ id, home }: Attempt, parts: readonly PreparedPart[]): Work<void> {
+  const replies = yield* finish(id, parts);
+  if (replies.every(({ type }) => type === 'result')) {
+    yield* sendOne(home.groupId, { type: 'forget', attempts: [id] });
+  }
+}
+
+/** A commit without an answer may still arrive. Only the home can say that it will not count. */
+function* settle(attempt: Attempt, parts: readonly PreparedPart[]): Work<void> {
+  const { id, home } = attempt;
+  const reply = yield* sendOne(home.groupId, { type: 'settle', attempt: id, home });
+  if (reply.type !== 'result' || reply.result.type !== 'settled') return;
+  yield* reply.result.parts === null ? abort(id, parts) : complete(attempt, parts);
+}

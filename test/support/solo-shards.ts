@@ -1,0 +1,216 @@
+// Several groups of one real replica each, with the generators of core/transactions between them. Calls wait in a list until
+// the test delivers them, so it can lose, repeat and reorder them.
+import { seededRandom } from '../../core/random.ts';
+import { readPairs } from '../../core/replication/reads/read-pairs.ts';
+import type { ClientAnswer, ClientRequest } from '../../core/replication/state/client-requests.ts';
+import type { Body, Command, PairWrite } from '../../core/replication/state/commands.ts';
+import type { ReplicaLimits } from '../../core/replication/state/limits.ts';
+import type { ReplicaEvent } from '../../core/replication/state/messages.ts';
+import { readRecords } from '../../core/replication/state/records.ts';
+import { beginStep } from '../../core/replication/state/step.ts';
+import { overdueOf } from '../../core/replication/transactions/overdue.ts';
+import { kvEntryKey, nameOf } from '../../core/sharding/entry-key.ts';
+import type { CommandCall, ReadCall, Surroundings, Work } from '../../core/transactions/actions.ts';
+import { settleOverdue } from '../../core/transactions/settle.ts';
+import { transact } from '../../core/transactions/transact.ts';
+import { Solo } from './solo.ts';
+
+/** The first letter of a name is its group. */
+export const key = (name: string) => kvEntryKey('ns', name);
+
+export const set = (name: string, value: string, more: object = {}): PairWrite => ({
+  type: 'put',
+  key: key(name),
+  value: { meta: '{}', body: { type: 'inline', bytes: new TextEncoder().encode(value) } },
+  condition: null,
+  ttlMs: null,
+  tags: [],
+  ...more,
+});
+
+export const add = (name: string, by = 1, more: object = {}): PairWrite => ({
+  type: 'increment',
+  key: key(name),
+  by,
+  condition: null,
+  meta: '{}',
+  ttlMs: null,
+  tags: [],
+  ...more,
+});
+
+export type Sent = (CommandCall | ReadCall) & { answer(reply: unknown): void };
+
+/** `value` is there once it has ended. */
+export interface Later<T> {
+  value?: T;
+}
+
+const bytesOf = (body: Body) => (body.type === 'inline' ? body.bytes : new Uint8Array(body.bytes));
+
+export class SoloShards {
+  readonly groups = new Map<string, Solo>();
+  /** Not delivered yet, oldest first. */
+  readonly sent: Sent[] = [];
+  /** The type of each command that was delivered. */
+  readonly delivered: string[] = [];
+  /** What settling has reported. */
+  readonly doubtful: string[] = [];
+  readonly around: Surroundings;
+  readonly #waiting = new Map<number, (answer: ClientAnswer) => void>();
+  readonly #alarms = new Map<Solo, number | null>();
+  #ids = 0;
+
+  constructor(limits: Partial<ReplicaLimits> = {}, seed = 1) {
+    for (const groupId of 'abc') this.groups.set(groupId, new Solo({ groupId, limits }));
+    const random = seededRandom(seed);
+    this.around = {
+      groupOf: (entryKey) => this.group(nameOf(entryKey)).state.identity.groupId,
+      now: () => this.group('a').now,
+      random: () => random.next(),
+      newId: () => `id-${++this.#ids}`,
+    };
+  }
+
+  group(name: string): Solo {
+    return this.groups.get(name.charAt(0)) as Solo;
+  }
+
+  /** Runs it up to its first calls. */
+  start<T>(work: Work<T>): Later<T> {
+    const later: Later<T> = {};
+    const resume = (given?: unknown): void => {
+      const next = work.next(given);
+      if (next.done) later.value = next.value;
+      else if (next.value.type === 'commands' || next.value.type === 'reads') {
+        const replies: unknown[] = [];
+        let open = next.value.calls.length;
+        for (const [i, call] of next.value.calls.entries()) {
+          const answer = (reply: unknown) => {
+            if (i in replies) return;
+            replies[i] = reply;
+            if (--open === 0) resume(replies);
+          };
+          this.sent.push({ ...call, answer });
+        }
+      } else {
+        if (next.value.type === 'background') this.start(next.value.work);
+        resume();
+      }
+    };
+    resume();
+    return later;
+  }
+
+  begin(writes: readonly PairWrite[], reqId = this.around.newId()) {
+    return this.start(transact({ reqId, writes }, this.around));
+  }
+
+  /** The result of a transaction that nothing disturbs. */
+  transact(writes: readonly PairWrite[], reqId?: string) {
+    const later = this.begin(writes, reqId);
+    this.run();
+    if (later.value?.type !== 'transacted') throw new Error(`No result: ${JSON.stringify(later.value)}`);
+    return later.value.result;
+  }
+
+  /** Delivers all calls, oldest first, but stops before the first command of type `before`. */
+  run(before?: Command['type']): void {
+    for (let next = this.sent[0]; next !== undefined; next = this.sent[0]) {
+      if ('command' in next && next.command.type === before) return;
+      this.deliver(this.sent.shift() as Sent);
+    }
+  }
+
+  deliver(call: Sent): void {
+    const solo = this.group(call.groupId);
+    const failed = (answer: ClientAnswer) => {
+      const isMoved = answer.type === 'not-ready' && answer.reason === 'moved';
+      return { type: 'failed', maybeDone: false, isMoved, detail: JSON.stringify(answer) };
+    };
+    if ('command' in call) {
+      this.delivered.push(call.command.type);
+      this.#ask(solo, { type: 'command', reqId: '', command: call.command }, (answer) =>
+        call.answer(answer.type === 'result' ? answer : failed(answer)),
+      );
+      return;
+    }
+    const span = { type: 'keys', ...call.wish } as const;
+    this.#ask(solo, { type: 'read', key: '', lease: 'none', span }, (answer) => {
+      const step = beginStep(solo.state, solo.store, solo.now);
+      call.answer(answer.type === 'rows' ? readPairs(step, call.wish, bytesOf) : failed(answer));
+    });
+  }
+
+  /** As a client that is no transaction. */
+  ask(name: string, request: ClientRequest): Later<ClientAnswer> {
+    const later: Later<ClientAnswer> = {};
+    this.#ask(this.group(name), request, (answer) => {
+      later.value = answer;
+    });
+    return later;
+  }
+
+  command(name: string, command: Command, reqId = this.around.newId()): Later<ClientAnswer> {
+    return this.ask(name, { type: 'command', reqId, command });
+  }
+
+  /** What is applied, whatever intents there are. */
+  values(...names: string[]): (string | null)[] {
+    return names.map((name) => {
+      const { value } = this.ask(name, { type: 'read', key: key(name), lease: 'none', level: 'any' });
+      const row = value?.type === 'rows' ? value.rows[0] : undefined;
+      return row === undefined ? null : new TextDecoder().decode(bytesOf(row.value.body));
+    });
+  }
+
+  /** Of all groups, such as "b intent". */
+  records(): string[] {
+    return [...this.groups].flatMap(([name, solo]) =>
+      ['intent', 'outcome'].flatMap((kind) => [...readRecords(solo, kind)].map(() => `${name} ${kind}`)),
+    );
+  }
+
+  /** Timers and alarms that are due go off. The calls that they make are not delivered. */
+  pass(ms: number): void {
+    for (const solo of this.groups.values()) solo.now += ms;
+    for (const solo of this.groups.values()) {
+      const resendAt = solo.state.primary?.resendAt ?? Infinity;
+      if (resendAt <= solo.now) this.#step(solo, { type: 'timer', name: 'resend' });
+      if ((this.#alarms.get(solo) ?? Infinity) > solo.now) continue;
+      this.#alarms.delete(solo);
+      this.#step(solo, { type: 'alarm' });
+      this.#step(solo, { type: 'timer', name: 'batch' });
+      const overdue = overdueOf(beginStep(solo.state, solo.store, solo.now));
+      if (overdue !== null) this.start(this.#settle(overdue));
+    }
+  }
+
+  /** A minute passes, and all calls arrive. */
+  heal(): void {
+    for (let second = 0; second < 60; second++) {
+      this.run();
+      this.pass(1_000);
+    }
+    this.run();
+  }
+
+  *#settle(overdue: Parameters<typeof settleOverdue>[0]): Work<void> {
+    const has = (id: string) => this.group(id).state.identity.groupId === id;
+    this.doubtful.push(...(yield* settleOverdue(overdue, { groupOf: this.around.groupOf, has })));
+  }
+
+  #ask(solo: Solo, request: ClientRequest, then: (answer: ClientAnswer) => void): void {
+    const id = ++this.#ids;
+    this.#waiting.set(id, then);
+    this.#step(solo, { type: 'client', id, request });
+  }
+
+  #step(solo: Solo, event: ReplicaEvent): void {
+    for (const effect of solo.run(event)) {
+      if (effect.type === 'setAlarm') this.#alarms.set(solo, effect.atMs);
+      if (effect.type === 'reply') this.#waiting.get(effect.id)?.(effect.answer);
+    }
+    if (solo.state.primary?.batchArmed) this.#step(solo, { type: 'timer', name: 'batch' });
+  }
+}

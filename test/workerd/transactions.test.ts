@@ -1,0 +1,79 @@
+// Intents in real objects: they survive hibernation, and the shards end them by alarm when no edge does.
+import { evictDurableObject, runInDurableObject } from 'cloudflare:test';
+import { expect, it } from 'vitest';
+import type { CommandResult, PairWrite } from '../../core/replication/state/commands.ts';
+import { RESHARDING_PROTOCOL } from '../../core/replication/state/messages.ts';
+import type { CommandCall, Reply } from '../../core/transactions/actions.ts';
+import { transact } from '../../core/transactions/transact.ts';
+import { stageable } from '../../worker/shards/staging.ts';
+import { waitUntil } from '../support/wait-until.ts';
+import {
+  address,
+  client,
+  HEADER,
+  keyIn,
+  map,
+  member,
+  memberStub,
+  newRequestId,
+  primaryOf,
+  put,
+  read,
+  useShards,
+} from './use-shards.ts';
+
+useShards();
+
+function submit({ groupId, command }: CommandCall): Promise<Reply> {
+  const shard = map.groups.findIndex((group) => group.groupId === groupId);
+  return waitUntil(async () => {
+    const primary = await primaryOf(shard);
+    const header = { ...HEADER, protocol: RESHARDING_PROTOCOL };
+    // However slow the machine is, the test's commit comes before the question to the home.
+    const patient = command.type === 'prepare' ? { ...command, patienceMs: 8_000 } : command;
+    const requests = [{ reqId: '', command: patient }];
+    const answer = await member(shard, primary).submit({ to: address(shard, primary), header, requests });
+    if (answer.type !== 'results') return null;
+    return { type: 'result', result: answer.results[0] as CommandResult, bookmark: answer.bookmark } as const;
+  });
+}
+
+/** An edge that dies after so many rounds. */
+async function dieAfter(rounds: number, keys: readonly string[]): Promise<void> {
+  const writes = await Promise.all(
+    keys.map(async (key) => (await stageable(put(key, 'new'))).logged as PairWrite),
+  );
+  const groupOf = (key: string) => client.groupOf(map, key).groupId;
+  const work = transact(
+    { reqId: newRequestId(), writes },
+    { groupOf, now: Date.now, random: () => 0, newId: newRequestId },
+  );
+  let replies: Reply[] = [];
+  for (let round = 0; round < rounds; round++) {
+    const action = work.next(replies).value;
+    if (action.type !== 'commands') throw new Error(`Round ${round} is "${action.type}"`);
+    replies = await Promise.all(action.calls.map(submit));
+  }
+}
+
+const MEMBERS = [0, 1].flatMap((shard) => [0, 1, 2].map((index) => [shard, index] as const));
+
+const storedRecords = async () =>
+  Promise.all(
+    MEMBERS.map(([shard, index]) =>
+      runInDurableObject(
+        memberStub(shard, index),
+        (_, { storage }) => storage.sql.exec('SELECT name FROM records').toArray().length,
+      ),
+    ),
+  );
+
+it('shards that have hibernated finish a committed transaction and abort an open one, by themselves', async () => {
+  const [committed, open] = [0, 1].map((n) => [keyIn(0, n), keyIn(1, n)]) as [string[], string[]];
+  await dieAfter(2, committed);
+  await dieAfter(1, open);
+  await waitUntil(async () => (await storedRecords()).slice(3).every((count) => count > 0));
+  await Promise.all(MEMBERS.map(([shard, index]) => evictDurableObject(memberStub(shard, index))));
+  await waitUntil(async () => (await storedRecords()).every((count) => count === 0), { pollMs: 500 });
+  expect(await Promise.all([...committed, ...open].map(read))).toEqual(['new', 'new', null, null]);
+}, 120_000);

@@ -1,0 +1,199 @@
+// Runs transactions and reads of one moment at the edge: makes the calls that core/transactions asks for, by one shard map
+// in each leg. Their commands do not share calls with other requests: one that waits for an intent would hold back the
+// answers that lead to its end.
+import type { Random } from '../../core/random.ts';
+import type { SeenPair, SeenPairs } from '../../core/replication/reads/read-pairs.ts';
+import { chunksOf } from '../../core/replication/state/body-chunks.ts';
+import type { CommandResult, PairWrite } from '../../core/replication/state/commands.ts';
+import { RESHARDING_PROTOCOL } from '../../core/replication/state/messages.ts';
+import type {
+  CommandCall,
+  Failed,
+  ReadCall,
+  Reply,
+  Surroundings,
+  Work,
+} from '../../core/transactions/actions.ts';
+import { type ReadTogether, readTogether } from '../../core/transactions/read-together.ts';
+import { type Transacted, transact } from '../../core/transactions/transact.ts';
+import type { ShardGroup, ShardMap } from '../../durable-objects/interfaces/directory.ts';
+import type {
+  BatchOutcome,
+  KvPairsAnswer,
+  KvPairsRequest,
+  ShardReplicaRpc,
+  SubmitAnswer,
+} from '../../durable-objects/interfaces/shard-replica.ts';
+import { type Background, sleep } from '../runtime/waiting.ts';
+import { groupOfKey } from './group-of-key.ts';
+import type { Router } from './router.ts';
+import type { ShardCaller } from './shard-call.ts';
+import { type Chunk, orChunksMissing, sendStaged, stage, writeDeadlineMs } from './staging.ts';
+
+export interface TransactionParts extends Background {
+  readonly caller: ShardCaller;
+  readonly router: Router;
+  readonly random: Random;
+  now(): number;
+  newRequestId(): string;
+}
+
+export interface StagedWrite {
+  readonly write: PairWrite;
+  readonly chunks: readonly Chunk[];
+}
+
+/** Of each call, with time for a failover. */
+const CALL_MS = 5_000;
+
+/** `groupId`: of the home, which has given the result. */
+export function runTransaction(
+  parts: TransactionParts,
+  given: ShardMap,
+  reqId: string,
+  staged: readonly StagedWrite[],
+): Promise<(Transacted & { readonly groupId: string }) | Failed> {
+  const writes = staged.map(({ write }) => write);
+  return parts.router.routed<Transacted & { groupId: string }>(given, CALL_MS, async ({ map }) => {
+    const leg = new TransactionLeg(parts, map);
+    const outcome = (await leg.stage(staged)) ?? (await leg.run(transact({ reqId, writes }, leg.around)));
+    return outcome.type === 'failed'
+      ? outcome
+      : { ...outcome, groupId: leg.around.groupOf(writes[0]?.key ?? '') };
+  });
+}
+
+/** `hold` is told the size of all values before most of them are read. */
+export function runReadTogether(
+  parts: TransactionParts,
+  given: ShardMap,
+  keys: readonly string[],
+  withBodies: boolean,
+  hold: (bytes: number) => Promise<void>,
+): Promise<ReadTogether> {
+  return parts.router.routed<Exclude<ReadTogether, Failed>>(given, CALL_MS, ({ map }) => {
+    const leg = new TransactionLeg(parts, map);
+    return leg.run(readTogether(keys, withBodies, leg.around), hold);
+  });
+}
+
+class TransactionLeg {
+  readonly around: Surroundings;
+  readonly #parts: TransactionParts;
+  readonly #map: ShardMap;
+  readonly #chunks = new Map<string, Chunk>();
+
+  constructor(parts: TransactionParts, map: ShardMap) {
+    this.#parts = parts;
+    this.#map = map;
+    this.around = {
+      groupOf: (key) => groupOfKey(map, key).groupId,
+      now: () => parts.now(),
+      random: () => parts.random.next(),
+      newId: () => parts.newRequestId(),
+    };
+  }
+
+  /** All chunks go first, so that no key is locked while they travel. */
+  async stage(staged: readonly StagedWrite[]): Promise<Failed | null> {
+    for (const { write, chunks } of staged) {
+      if (chunks.length === 0) continue;
+      for (const chunk of chunks) this.#chunks.set(chunk.hash, chunk);
+      const group = groupOfKey(this.#map, write.key);
+      const failed = await stage(this.#parts.caller, group, chunks, this.#countdown(writeDeadlineMs(chunks)));
+      if (failed !== null) return { ...failed, maybeDone: false };
+    }
+    return null;
+  }
+
+  async run<T>(work: Work<T>, hold?: (bytes: number) => Promise<void>): Promise<T> {
+    for (let answer: unknown; ; ) {
+      const next = work.next(answer);
+      if (next.done) return next.value;
+      const action = next.value;
+      switch (action.type) {
+        case 'commands':
+          answer = await Promise.all(action.calls.map((call) => this.#send(call)));
+          break;
+        case 'reads':
+          answer = await Promise.all(action.calls.map((call) => this.#read(call)));
+          break;
+        case 'pause':
+          await sleep(action.ms);
+          break;
+        case 'hold':
+          await hold?.(action.bytes);
+          break;
+        case 'background':
+          this.#parts.waitUntil(this.run(action.work));
+          break;
+        default:
+          action satisfies never;
+      }
+    }
+  }
+
+  async #send({ groupId, command }: CommandCall): Promise<Reply> {
+    const { caller } = this.#parts;
+    const group = this.#groupOf(groupId);
+    const chunks = chunksOf(command).flatMap((hash) => this.#chunks.get(hash) ?? []);
+    const leftMs = this.#countdown(writeDeadlineMs(chunks));
+    const requests = [{ reqId: '', command }];
+    const lane = command.type === 'prepare' ? 'other' : 'outcome';
+    const outcome = await sendStaged<SubmitAnswer>({ caller, group, chunks, leftMs, isStored: true }, () =>
+      caller.call(
+        group,
+        leftMs(),
+        async (member, to, header) =>
+          orChunksMissing<SubmitAnswer>(
+            await member.submit({ to, header: { ...header, protocol: RESHARDING_PROTOCOL }, requests }),
+          ),
+        { lane, isTypical: false, isAside: command.type !== 'commit' },
+      ),
+    );
+    if (outcome.type === 'failed') return outcome;
+    const { results, bookmark } = outcome.answer;
+    return { type: 'result', result: results[0] as CommandResult, bookmark };
+  }
+
+  async #read({ groupId, wish }: ReadCall): Promise<SeenPairs | Failed> {
+    const outcome = await this.#parts.caller.call(
+      this.#groupOf(groupId),
+      CALL_MS,
+      (member, to, header) => pairsOf(member, { to, header, ...wish }),
+      { isTypical: false },
+    );
+    return outcome.type === 'failed' ? outcome : outcome.answer;
+  }
+
+  #countdown(ms: number): () => number {
+    const deadlineAt = this.#parts.now() + ms;
+    return () => deadlineAt - this.#parts.now();
+  }
+
+  #groupOf(id: string): ShardGroup {
+    const group = this.#map.groups.find(({ groupId }) => groupId === id);
+    if (group === undefined) throw new Error(`Cannot call group "${id}": it is not in the map`);
+    return group;
+  }
+}
+
+/** While a deployment rolls out, a member may lack the call. Its batch shows one moment too, but not what came and went. */
+async function pairsOf(member: ShardReplicaRpc, request: KvPairsRequest): Promise<KvPairsAnswer> {
+  try {
+    return await member.kvPairs(request);
+  } catch (error) {
+    if (!String(error).includes('does not implement')) throw error;
+  }
+  const { to, header, keys } = request;
+  const ops = keys.map((key) => ({ type: 'read', key }) as const);
+  const answer = await member.kvBatch({ to, header, need: { level: 'linearizable' }, ops });
+  if (answer.type !== 'outcomes') return answer;
+  const seenOf = (outcome: BatchOutcome): SeenPair => {
+    if (outcome.type === 'absent') return { type: 'absent', absentFrom: outcome.bookmark.op };
+    if (outcome.type === 'found') return { isHeld: true, ...outcome };
+    throw new Error('it runs an older release, which cannot send these values together');
+  };
+  const t = answer.outcomes.find((outcome) => outcome.type === 'found')?.t ?? 0;
+  return { ...answer, type: 'seen', pairs: answer.outcomes.map(seenOf), t };
+}
