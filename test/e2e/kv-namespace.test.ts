@@ -9,7 +9,11 @@ const CODE = `
 import { createStorage } from 'unstorage';
 import cloudflareKv from 'unstorage/drivers/cloudflare-kv-binding';
 const given = (value) => {
-  const { $stream, $bytes, $large } = value ?? {};
+  const { $stream, $bytes, $large, $number, $undefined, $view } = value ?? {};
+  if ($undefined) return undefined;
+  if ($number !== undefined) return Number($number);
+  if ($view !== undefined) return new DataView(new Uint8Array($view).buffer, 1, 2);
+  if (value?.expirationTtl !== undefined) return { ...value, expirationTtl: given(value.expirationTtl) };
   if ($stream !== undefined) return new Response($stream).body;
   if ($bytes !== undefined) return new Uint8Array($bytes);
   if ($large !== undefined) return 'x'.repeat($large);
@@ -32,66 +36,115 @@ export default {
     try {
       return Response.json(await told(await target[method](...args.map(given))));
     } catch (error) {
-      return Response.json({ error: error.message });
+      return Response.json({ error: error.name + ': ' + error.message });
     }
   },
 };`;
 
 type Call = readonly [method: string, ...args: unknown[]];
 
+const START = Math.floor(Date.now() / 1_000);
+
 let application: BoundWorker;
 beforeAll(async () => {
   application = await startBoundWorker({ code: CODE, namespaces: { OURS: 'bound' }, standIns: ['THEIRS'] });
-  await compare(['put', 'there', 'x']);
+  for (const binding of ['OURS', 'THEIRS']) await ask(binding, ['put', 'there', 'x']);
 });
 afterAll(() => application?.stop());
 
 const ask = (binding: string, [method, ...args]: Call) => application.ask({ binding, method, args });
 
-/** Of errors, the status is what code looks at. Instants may differ by the time between two calls. */
+interface Listing {
+  readonly keys: readonly { readonly expiration?: number }[];
+  readonly cursor?: string;
+}
+
+/** Cursors are opaque, and an instant that counts from the call is rounded to the nearest 1,000 s from `START`. */
 function comparable(answer: unknown): unknown {
-  const { error, keys } = (answer ?? {}) as { error?: string; keys?: { expiration?: number }[] };
-  if (error !== undefined) return { error: /failed: \d+/.exec(error)?.[0] ?? 'another' };
+  const { keys, cursor } = (answer ?? {}) as Partial<Listing>;
   if (keys === undefined) return answer;
-  const withoutInstants = keys.map((key) => ({ ...key, expiration: key.expiration !== undefined }));
-  return { ...(answer as object), keys: withoutInstants };
+  const rounded = keys.map(({ expiration, ...key }) => ({
+    ...key,
+    expiration: expiration && Math.round((expiration - START) / 1_000),
+  }));
+  return { ...(answer as object), keys: rounded, cursor: typeof cursor };
 }
 
-async function compare(call: Call): Promise<void> {
-  const [ours, theirs] = await Promise.all([ask('OURS', call), ask('THEIRS', call)]);
-  expect(
-    comparable(ours),
-    `${JSON.stringify(call)}: theirs ${JSON.stringify(theirs)}, ours ${JSON.stringify(ours)}`,
-  ).toEqual(comparable(theirs));
+async function compare(call: Call, theirCall = call, seed = 0): Promise<[unknown, unknown]> {
+  const [ours, theirs] = await Promise.all([ask('OURS', call), ask('THEIRS', theirCall)]);
+  expect(comparable(ours), `seed ${seed}: ${JSON.stringify(call).slice(0, 300)}`).toEqual(comparable(theirs));
+  return [ours, theirs];
 }
 
-it('answers as Workers KV does, whatever is asked', async () => {
-  const random = seededRandom(5);
-  const pick = <T>(...list: readonly T[]): T => list[Math.floor(random.next() * list.length)] as T;
-  const key = () => pick('a', 'b/1', 'b/2', 'ä');
-  const soon = Math.floor(Date.now() / 1_000) + 5_000;
-  const calls: (() => Call)[] = [
-    () => [
-      'put',
-      key(),
-      pick<unknown>('x', 5, null, '{"a":1}', '', { $stream: 'flows' }, { $bytes: [0, 255, 10] }),
-    ],
-    () => [
-      'put',
-      key(),
+const SEEDS = Array.from({ length: Number(process.env.ROUNDEL_TEST_KV_SEEDS ?? 2) }, (_, i) => i + 1);
+
+it.each(SEEDS)('answers random calls as Workers KV does: seed %i', async (seed) => {
+  const random = seededRandom(seed);
+  const pick = (...list: readonly unknown[]) => list[Math.floor(random.next() * list.length)];
+  const rarely = (usual: unknown, ...odd: readonly unknown[]) => (random.next() < 0.2 ? pick(...odd) : usual);
+  const NONE = { $undefined: true };
+  const name = () => pick('a', 'b/1', 'b/2', 'ä', '😀', '\uff5e', 'a b%2F?#', null, true);
+  const key = () => rarely(name(), 7, NONE, {}, '', '..', 'ä'.repeat(256), 'ä'.repeat(257), '\ud800');
+  const keys = () => [name(), name(), rarely(name(), '', '.', 'x'.repeat(513))];
+  const value = () =>
+    pick(
+      'x',
+      5,
+      true,
+      NONE,
+      '{"a":1}',
       '"ü"',
-      { metadata: pick<unknown>({ a: [1] }, 'text', null, 0), expirationTtl: 4_000 },
-    ],
-    () => ['put', key(), 'x', { expiration: soon }],
-    () => ['get', key()],
-    () => ['get', key(), pick<unknown>('text', 'arrayBuffer', 'stream', { type: 'text', cacheTtl: 60 })],
-    () => ['get', [key(), key(), 'none']],
-    () => ['getWithMetadata', key()],
-    () => ['getWithMetadata', [key(), key()], 'text'],
+      '',
+      { $stream: 'flows' },
+      { $bytes: [0, 255, 10] },
+      { $view: [1, 49, 50, 4] },
+    );
+  const lifetime = () =>
+    rarely(
+      pick({}, { expirationTtl: 4_000 }, { expiration: START + 5_000 }),
+      ...[59, 0, -1, null, '7000', 3_000.9, 'soon', 2 ** 31, { $number: 'Infinity' }].map(
+        (expirationTtl) => ({ expirationTtl }),
+      ),
+      ...[1, null, START * 1_000, String(START + 6_000)].map((expiration) => ({ expiration })),
+      { expiration: 1, expirationTtl: 2_000 },
+    ) as object;
+  const metadata = () =>
+    pick(undefined, { a: [1, 'ü'] }, 'text', null, 0, false, [], 'x'.repeat(1_022), 'x'.repeat(1_023));
+  const getOptions = () =>
+    rarely(
+      pick(NONE, 'text', 'arrayBuffer', 'stream', { type: 'text', cacheTtl: 60 }, {}),
+      ...[null, 'xml', '', 5, { type: null }, { cacheTtl: 29 }, { cacheTtl: '60' }, { cacheTtl: null }],
+    );
+  const calls: (() => Call)[] = [
+    () => ['put', key(), value(), pick(NONE, null, {})],
+    () => ['put', name(), value(), { ...lifetime(), metadata: metadata() }],
+    () => ['put', name(), value(), { ...lifetime(), metadata: metadata() }],
+    () => ['get', key(), getOptions()],
+    () => ['getWithMetadata', key(), getOptions()],
+    () => [pick('get', 'getWithMetadata') as string, pick(name(), [name(), name()]), 'json'],
+    () => [pick('get', 'getWithMetadata') as string, keys(), pick(NONE, null, 'text', '', { cacheTtl: 60 })],
     () => ['delete', key()],
-    () => ['list', pick({}, { prefix: 'b/' }, { prefix: 'none' })],
+    () => [
+      'list',
+      rarely(NONE, null, { prefix: 'x'.repeat(513) }, { limit: 1_001 }, { cursor: '' }, { cursor: null }),
+    ],
+    () => [
+      'list',
+      { prefix: pick('b/', 'none', '', null, 7, 'a b%'), limit: pick(1, 2, 3, '2', 2.5, 0, -1, null) },
+    ],
   ];
-  for (let i = 0; i < 120; i++) await compare(pick(...calls)());
+  for (let i = 0; i < 200; i++) {
+    const call = (pick(...calls) as () => Call)();
+    let [ours, theirs] = (await compare(call, call, seed)) as Listing[];
+    const next = ({ cursor }: Listing): Call => ['list', { ...(call[1] as object), cursor }];
+    while (ours?.cursor && theirs)
+      [ours, theirs] = (await compare(next(ours), next(theirs), seed)) as Listing[];
+  }
+});
+
+it('keeps a byte order mark', async () => {
+  await compare(['put', 'export', '\ufeffa;b']);
+  expect(await compare(['get', 'export'])).toEqual(['\ufeffa;b', '\ufeffa;b']);
 });
 
 it.each<[string, ...Call]>([
@@ -112,7 +165,9 @@ it.each<[string, ...Call]>([
   ['no names', 'list', { limit: 0 }],
   ['a value that is no JSON', 'get', 'there', 'json'],
   ['a value that is none', 'put', 'a', { a: 1 }],
-])('treats %s as Workers KV does', (_, ...call) => compare(call));
+])('treats %s as Workers KV does', async (_, ...call) => {
+  await compare(call);
+});
 
 it('lists page by page, with the instant at which a pair ends', async () => {
   const expiration = Math.floor(Date.now() / 1_000) + 5_000;

@@ -5,7 +5,7 @@ import { isPairUnder, nameOf } from '../../sharding/entry-key.ts';
 import { compareTexts } from '../../sharding/text-order.ts';
 import type { PageEntry, PageWish } from '../state/client-requests.ts';
 import { etagOf } from '../state/etag.ts';
-import { readTime } from '../state/group-time.ts';
+import { readTime, STORED_FROM_MS } from '../state/group-time.ts';
 import { appliedPlace } from '../state/place.ts';
 import { visibilityOf } from '../state/row-visibility.ts';
 import { bodyBytes } from '../state/sizes.ts';
@@ -57,12 +57,14 @@ function pageOf(
     const isWithin = row !== null && (upTo === null || compareTexts(nameOf(row.key), upTo) <= 0);
     if (isWithin && isLive(row)) live.push(row);
   }
+  const aheadMs = Math.round(state.clock.aheadMs);
   const entries = live.map((row) => ({
     name: nameOf(row.key),
     etag: etagOf(row, state),
     bodyBytes: row.bodyBytes,
     meta: row.meta,
     expireAt: row.expireAt,
+    ...(row.expireAt !== null && Math.abs(aheadMs) >= STORED_FROM_MS && { aheadMs }),
   }));
   return { entries: entries.sort((a, b) => compareTexts(a.name, b.name)), upTo };
 }

@@ -110,6 +110,8 @@ export interface PageEntry {
   readonly meta: string;
   /** By the group's logged time, epoch ms; null = never. */
   readonly expireAt: number | null;
+  /** How far that time is ahead of the wall clock, if by a second or more. */
+  readonly aheadMs?: number;
 }
 
 /** `when-absent`: only if the key has no live row. `always`: the caller will ask the origin in any case. */

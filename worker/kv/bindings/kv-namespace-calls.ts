@@ -5,18 +5,20 @@ import { BYTES, TEXT } from '../../../core/pair-rules.ts';
 import { edgeOf } from '../../isolate/compose.ts';
 import type { Env } from '../../types/env.ts';
 import type { GetOptions, KvPutOptions, ValueType } from '../../types/kv-namespace-options.ts';
+import { encodeCursor } from '../store/kv-cursor.ts';
 import { KvStore, type StoreOptions } from '../store/kv-store.ts';
-import { metaOf, type Reading, type Streamable, valueAs } from '../store/kv-value.ts';
+import { metaOf, type Pair, type Reading, type Streamable, valueAs } from '../store/kv-value.ts';
 import { withValueMemory } from '../store/value-memory.ts';
 import {
   checkedGet,
-  checkedLimit,
+  checkedKey,
+  checkedKeys,
+  checkedList,
   checkedTtlMs,
+  checkedType,
   checkedValue,
-  checkKey,
-  checkKeys,
   checkMetadata,
-  LIST_MAX,
+  type KvListOptions,
 } from './kv-namespace-checks.ts';
 
 /** The runtime's limit for an RPC message, which carries the result of a bulk read. */
@@ -27,12 +29,6 @@ const LARGE_READS_AT_ONCE = 8;
 interface Found {
   readonly value: unknown;
   readonly metadata: unknown;
-}
-
-export interface KvListOptions {
-  readonly prefix?: string | null;
-  readonly limit?: number;
-  readonly cursor?: string | null;
 }
 
 type NamespaceContext = Pick<ExecutionContext<{ readonly namespace: string }>, 'props' | 'waitUntil'>;
@@ -47,31 +43,33 @@ export class KvNamespaceCalls {
   }
 
   async get(keys: string | readonly string[], options?: ValueType | GetOptions): Promise<unknown> {
-    const found = await this.#read(keys, options);
-    if (typeof keys === 'string') return found.get(keys)?.value ?? null;
-    return new Map(keys.map((key) => [key, found.get(key)?.value ?? null]));
+    if (!Array.isArray(keys)) return (await this.#readOne(keys, options))?.value ?? null;
+    const found = await this.#readMany(keys, options);
+    return new Map([...found].map(([key, one]) => [key, one?.value ?? null]));
   }
 
   async getWithMetadata(
     keys: string | readonly string[],
     options?: ValueType | GetOptions,
   ): Promise<unknown> {
-    const found = await this.#read(keys, options);
-    if (typeof keys !== 'string') return new Map(keys.map((key) => [key, found.get(key) ?? null]));
-    return { ...(found.get(keys) ?? { value: null, metadata: null }), cacheStatus: null };
+    if (Array.isArray(keys)) return this.#readMany(keys, options);
+    return {
+      ...((await this.#readOne(keys, options)) ?? { value: null, metadata: null }),
+      cacheStatus: null,
+    };
   }
 
   async put(
-    key: string,
+    given: string,
     value: string | ArrayBuffer | ArrayBufferView | ReadableStream,
-    options: KvPutOptions = {},
+    options?: KvPutOptions | null,
   ): Promise<void> {
     const edge = edgeOf(this.#env);
-    const { metadata = null } = options;
+    const key = checkedKey(given, 'PUT');
+    const ttlMs = checkedTtlMs(options ?? {}, edge.now());
+    const metadata = options?.metadata ?? null;
     checkMetadata(metadata);
-    checkKey(key, 'PUT');
     const store = this.#store();
-    const ttlMs = checkedTtlMs(options, edge.now());
     const contentType = typeof value === 'object' && value !== null ? BYTES : TEXT;
     const meta = { contentType, ...(metadata !== null && { metadata }) };
     await withValueMemory(edge, async (memory) =>
@@ -80,17 +78,24 @@ export class KvNamespaceCalls {
   }
 
   async delete(key: string): Promise<void> {
-    checkKey(key, 'DELETE');
-    await this.#store().write({ op: 'delete', key });
+    await this.#store().write({ op: 'delete', key: checkedKey(key, 'DELETE') });
   }
 
-  async list({ prefix, limit = LIST_MAX, cursor: given }: KvListOptions = {}): Promise<unknown> {
-    const { entries, cursor } = await this.#store().list(prefix ?? '', given || null, checkedLimit(limit));
+  async list(options?: KvListOptions | null): Promise<unknown> {
+    const { prefix, limit, cursor: given } = checkedList(options ?? {});
+    const store = this.#store();
+    // One more tells whether a full page is the last.
+    const page = await store.list(prefix, given, limit + 1);
+    const entries = page.entries.slice(0, limit);
+    const last = page.entries.length > limit ? entries.at(-1) : undefined;
+    const cursor = last ? encodeCursor(store.namespace, prefix, last.name) : page.cursor;
     const keys = entries.map((entry) => {
       const { metadata } = metaOf(entry);
       return {
         name: entry.name,
-        ...(entry.expireAt !== null && { expiration: Math.round(entry.expireAt / 1_000) }),
+        ...(entry.expireAt !== null && {
+          expiration: Math.round((entry.expireAt - (entry.aheadMs ?? 0)) / 1_000),
+        }),
         ...(metadata !== undefined && { metadata }),
       };
     });
@@ -102,36 +107,50 @@ export class KvNamespaceCalls {
     return new KvStore({ edge: edgeOf(this.#env), context }, context.props.namespace, options);
   }
 
-  /** Keys that are not there are left out. */
-  async #read(
-    keys: string | readonly string[],
+  async #readOne(given: unknown, options: ValueType | GetOptions | undefined): Promise<Found | null> {
+    const key = checkedKey(given, 'GET');
+    const { type, mayBeStale } = checkedGet(options, false);
+    const store = this.#store({ consistency: mayBeStale ? 'bounded' : 'linearizable' });
+    const pair = await (type === 'stream' ? store.open(key) : store.read(key));
+    return pair.type === 'absent' ? null : foundIn(pair, checkedType(type));
+  }
+
+  async #readMany(
+    given: readonly unknown[],
     options: ValueType | GetOptions | undefined,
-  ): Promise<Map<string, Found>> {
-    const isBulk = typeof keys !== 'string';
-    const { type, cacheTtl } = checkedGet(options, isBulk);
-    if (isBulk) checkKeys(keys);
-    for (const key of isBulk ? keys : [keys]) checkKey(key, 'GET');
-    const store = this.#store({ consistency: cacheTtl === undefined ? 'linearizable' : 'bounded' });
-    const found = new Map<string, Found>();
+  ): Promise<Map<string, Found | null>> {
+    const { type, mayBeStale } = checkedGet(options, true);
+    const keys = checkedKeys(given);
+    const store = this.#store({ consistency: mayBeStale ? 'bounded' : 'linearizable' });
+    const found = new Map<string, Found | null>(keys.map((key) => [key, null]));
     let bytes = 0;
-    const keep = (key: string, pair: Reading<Streamable>) => {
+    const keep = (key: string, pair: Reading) => {
       if (pair.type === 'absent') return;
       bytes += pair.bodyBytes;
       if (bytes > BULK_BYTES_MAX) {
         throw new Error(`KV GET_BULK failed: 413 Total size of values exceeds limit of ${BULK_BYTES_MAX}.`);
       }
-      found.set(key, { value: valueAs(type, pair), metadata: pair.meta.metadata ?? null });
+      try {
+        found.set(key, foundIn(pair, checkedType(type)));
+      } catch {
+        throw new Error(
+          'KV GET_BULK failed: 400 At least one of the requested keys corresponds to a non-json value',
+        );
+      }
     };
-    const unique = isBulk ? [...new Set(keys)] : [keys];
-    const together = isBulk ? await store.readMany(unique) : [];
+    const together = await store.readMany(keys);
     const alone: string[] = [];
-    for (const [i, key] of unique.entries()) {
+    for (const [i, key] of keys.entries()) {
       if (together[i]) keep(key, together[i]);
       else alone.push(key);
     }
-    const read = async (key: string) =>
-      keep(key, await (type === 'stream' ? store.open(key) : store.read(key)));
+    const read = async (key: string) => keep(key, await store.read(key));
     while (alone.length > 0) await Promise.all(alone.splice(0, LARGE_READS_AT_ONCE).map(read));
     return found;
   }
 }
+
+const foundIn = (pair: Pair<Streamable>, type: ValueType): Found => ({
+  value: valueAs(type, pair),
+  metadata: pair.meta.metadata ?? null,
+});

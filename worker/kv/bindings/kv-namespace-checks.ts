@@ -1,4 +1,4 @@
-// Refuses what Workers KV refuses, with its status and nearly its words, since code may look for them:
+// Converts arguments as Workers KV does, and refuses what it refuses, with its status and words, since code may look for them:
 // https://developers.cloudflare.com/kv/platform/limits/
 
 import { LARGE_VALUE_MAX_BYTES, METADATA_MAX_BYTES } from '../../../core/pair-rules.ts';
@@ -12,14 +12,34 @@ const KEYS_MAX = 100;
 const CACHE_TTL_MIN_SECONDS = 30;
 const TTL_MIN_SECONDS = 60;
 const TYPES = ['text', 'json', 'arrayBuffer', 'stream'];
-export const LIST_MAX = 1_000;
+const LIST_MAX = 1_000;
 
 const byteLength = (text: string) => new TextEncoder().encode(text).byteLength;
 
-export function checkKey(key: string, call: string): void {
+/** As the runtime converts an argument that is declared as `int`. */
+function intOf(value: unknown): number | undefined {
+  if (value === undefined) return undefined;
+  const number = Number(value);
+  if (!Number.isFinite(number)) return 0;
+  if (number >= -(2 ** 31) && number < 2 ** 31) return Math.trunc(number) || 0;
+  throw new TypeError('Value out of range. Must be between -2147483648 and 2147483647 (inclusive).');
+}
+
+export function checkedKey(given: unknown, call: string): string {
+  const key = String(given);
+  if (!key.isWellFormed()) throw new Error(`KV ${call} failed: 400 Could not URL-decode key name`);
+  if (call === 'GET_BULK' && ['', '.', '..'].includes(key)) {
+    const why =
+      key === '' ? 'Key names must not be empty' : `Illegal key name "${key}". Please use a different name.`;
+    throw new Error(`KV GET_BULK failed: 400 ${why}`);
+  }
   if (key === '') throw new TypeError('Key name cannot be empty.');
   if (key === '.' || key === '..') throw new TypeError(`"${key}" is not allowed as a key name.`);
-  if (!key.isWellFormed()) throw new TypeError('Key names must be well-formed Unicode.');
+  checkKeyLength(key, call);
+  return key;
+}
+
+function checkKeyLength(key: string, call: string): void {
   const bytes = byteLength(key);
   if (bytes <= KEY_BYTES_MAX) return;
   throw new Error(
@@ -27,47 +47,61 @@ export function checkKey(key: string, call: string): void {
   );
 }
 
-export function checkKeys(keys: readonly string[]): void {
+export function checkedKeys(keys: readonly unknown[]): string[] {
   if (keys.length < 1) throw new Error('KV GET_BULK failed: 400 You must request a minimum of 1 key');
   if (keys.length > KEYS_MAX) {
     throw new Error(`KV GET_BULK failed: 400 You can request a maximum of ${KEYS_MAX} keys`);
   }
+  return [...new Set(keys.map((key) => checkedKey(key, 'GET_BULK')))];
 }
 
-/** The options with their defaults. `isBulk`: of several keys. */
+/** The options with their defaults. `isBulk`: of several keys. An unknown type of one key counts only if it has a value. */
 export function checkedGet(
-  options: ValueType | GetOptions | undefined,
+  options: ValueType | GetOptions | null | undefined,
   isBulk: boolean,
-): { readonly type: ValueType; readonly cacheTtl: number | undefined } {
-  const { type = 'text', cacheTtl } = typeof options === 'string' ? { type: options } : (options ?? {});
+): { readonly type: string; readonly mayBeStale: boolean } {
+  const given: GetOptions =
+    typeof options === 'object' ? (options ?? {}) : { ...(options !== undefined && { type: options }) };
+  const type =
+    given.type === undefined || (isBulk && String(given.type) === '') ? 'text' : String(given.type);
+  const cacheTtl = intOf(given.cacheTtl);
   if (isBulk && type !== 'text' && type !== 'json') {
     throw new Error(`KV GET_BULK failed: 400 "${type}" is not a valid type. Use "json" or "text"`);
   }
-  if (!TYPES.includes(type)) {
-    throw new TypeError(`Unknown response type. Possible types are ${TYPES.join(', ')}.`);
-  }
-  if (cacheTtl !== undefined && !(cacheTtl >= CACHE_TTL_MIN_SECONDS)) {
+  if (cacheTtl !== undefined && cacheTtl < CACHE_TTL_MIN_SECONDS) {
     throw new Error(
-      `KV GET failed: 400 Invalid cache_ttl of ${cacheTtl}. Cache TTL must be at least ${CACHE_TTL_MIN_SECONDS}.`,
+      `KV ${isBulk ? 'GET_BULK' : 'GET'} failed: 400 Invalid cache_ttl of ${cacheTtl}. Cache TTL must be at least ${CACHE_TTL_MIN_SECONDS}.`,
     );
   }
-  return { type, cacheTtl };
+  return { type, mayBeStale: cacheTtl !== undefined };
+}
+
+export function checkedType(type: string): ValueType {
+  if (TYPES.includes(type)) return type as ValueType;
+  throw new TypeError(
+    'Unknown response type. Possible types are "text", "arrayBuffer", "json", and "stream".',
+  );
 }
 
 /** Null: the pair stays. */
-export function checkedTtlMs({ expiration, expirationTtl }: KvPutOptions, nowMs: number): number | null {
-  if (expirationTtl !== undefined) {
-    if (expirationTtl >= TTL_MIN_SECONDS) return Math.floor(expirationTtl) * 1_000;
-    throw new Error(
-      `KV PUT failed: 400 Invalid expiration_ttl of ${expirationTtl}. Expiration TTL must be at least ${TTL_MIN_SECONDS}.`,
-    );
+export function checkedTtlMs(options: KvPutOptions, nowMs: number): number | null {
+  const [expiration, ttl] = [intOf(options.expiration), intOf(options.expirationTtl)];
+  if (ttl !== undefined) {
+    if (ttl >= TTL_MIN_SECONDS) return ttl * 1_000;
+    const why =
+      ttl > 0
+        ? `Expiration TTL must be at least ${TTL_MIN_SECONDS}.`
+        : 'Please specify integer greater than 0.';
+    throw new Error(`KV PUT failed: 400 Invalid expiration_ttl of ${ttl}. ${why}`);
   }
   if (expiration === undefined) return null;
-  if (expiration >= Math.floor(nowMs / 1_000) + TTL_MIN_SECONDS)
-    return Math.round(expiration * 1_000 - nowMs);
-  throw new Error(
-    `KV PUT failed: 400 Invalid expiration of ${expiration}. Expiration times must be at least ${TTL_MIN_SECONDS} seconds in the future.`,
-  );
+  const leftSeconds = expiration - Math.floor(nowMs / 1_000);
+  if (leftSeconds >= TTL_MIN_SECONDS) return Math.round(expiration * 1_000 - nowMs);
+  const why =
+    leftSeconds > 0
+      ? `Expiration times must be at least ${TTL_MIN_SECONDS} seconds in the future.`
+      : 'Please specify integer greater than the current number of seconds since the UNIX epoch.';
+  throw new Error(`KV PUT failed: 400 Invalid expiration of ${expiration}. ${why}`);
 }
 
 export function checkMetadata(metadata: unknown): void {
@@ -101,10 +135,24 @@ export async function checkedValue(value: unknown, memory: ValueMemory): Promise
 const tooLong = (bytes: number) =>
   new Error(`KV PUT failed: 413 Value length of ${bytes} exceeds limit of ${LARGE_VALUE_MAX_BYTES}.`);
 
-/** 0 stands for the default. */
-export function checkedLimit(limit: number): number {
-  if (limit <= LIST_MAX) return limit < 1 ? LIST_MAX : limit;
-  throw new Error(
-    `KV LIST failed: 400 Invalid key_count_limit of ${limit}. Please specify an integer less than ${LIST_MAX}.`,
-  );
+export interface KvListOptions {
+  readonly prefix?: string | null;
+  readonly limit?: number;
+  readonly cursor?: string | null;
+}
+
+/** A limit below 1 stands for the default. */
+export function checkedList({ prefix: given, limit: wanted, cursor }: KvListOptions): {
+  readonly prefix: string;
+  readonly limit: number;
+  readonly cursor: string | null;
+} {
+  const [prefix, limit = 0] = [String(given ?? '').toWellFormed(), intOf(wanted)];
+  if (limit > LIST_MAX) {
+    throw new Error(
+      `KV GET failed: 400 Invalid key_count_limit of ${limit}. Please specify an integer less than ${LIST_MAX}.`,
+    );
+  }
+  checkKeyLength(prefix, 'GET');
+  return { prefix, limit: limit < 1 ? LIST_MAX : limit, cursor: String(cursor ?? '') || null };
 }

@@ -3,7 +3,8 @@
 import { WorkerEntrypoint } from 'cloudflare:workers';
 import type { Env } from '../../types/env.ts';
 import type { GetOptions, KvPutOptions, ValueType } from '../../types/kv-namespace-options.ts';
-import type { KvListOptions, KvNamespaceCalls } from './kv-namespace-calls.ts';
+import type { KvNamespaceCalls } from './kv-namespace-calls.ts';
+import type { KvListOptions } from './kv-namespace-checks.ts';
 
 /** Bound with `entrypoint = "KeyValue"` and `props = { namespace = "…" }`. */
 export class KeyValue extends WorkerEntrypoint<Env, { readonly namespace: string }> {

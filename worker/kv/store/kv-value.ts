@@ -35,7 +35,7 @@ export function valueAs(type: ValueType, pair: Pair<Streamable>): unknown {
   if (type === 'stream' || body instanceof ReadableStream) return valueStream(pair);
   if (type === 'arrayBuffer')
     return (body.byteLength === body.buffer.byteLength ? body : body.slice()).buffer;
-  const text = new TextDecoder().decode(body);
+  const text = new TextDecoder('utf-8', { fatal: false, ignoreBOM: type === 'text' }).decode(body);
   return type === 'json' ? JSON.parse(text) : text;
 }
 
