@@ -47,6 +47,7 @@ import type {
   MemberStatus,
   PackedMessage,
   PurgedMemberRpc,
+  Reservation,
   ShardReplicaRpc,
   SpendAnswer,
   SpendRequest,
@@ -86,6 +87,7 @@ import {
   type Told,
   withoutRelay,
 } from './shard-replica/relay.ts';
+import { Reservations } from './shard-replica/reservations.ts';
 import { type ReplicaSurroundings, RunningReplica } from './shard-replica/run-effects.ts';
 import { Settler } from './shard-replica/settler.ts';
 import { submitAll } from './shard-replica/submit.ts';
@@ -125,6 +127,7 @@ export class ShardReplica
   readonly #work = new WorkCount();
   readonly #fillWaiters = new FillWaiters();
   readonly #crowding = new CrowdingReport(async (groupId) => directoryOf(this.env).reportCrowded(groupId));
+  readonly #reservations = new Reservations();
   #memory!: MemoryShare;
   #onlyCopy!: OnlyCopy;
   #watchers!: Watchers;
@@ -233,13 +236,20 @@ export class ShardReplica
       'gathered',
       request,
       request.ops,
-      (replica) => runGathered(replica, this.#readChunk, request.ops),
+      (replica) =>
+        this.#reservations.after(request.ops, () => runGathered(replica, this.#readChunk, request.ops)),
       (primary, addressed, ops) => primary.gathered({ ...addressed, ops }),
     );
   }
 
   kvBatch(request: BatchRequest): Promise<BatchAnswer> {
-    return this.#relay.whole('kvBatch', request, (replica) => runBatch(replica, this.#readChunk, request));
+    return this.#relay.whole('kvBatch', request, (replica) =>
+      this.#reservations.after(request.ops, () => runBatch(replica, this.#readChunk, request)),
+    );
+  }
+
+  async reserve(reservation: Reservation): Promise<void> {
+    this.#reservations.set(reservation);
   }
 
   kvPairs(request: KvPairsRequest): Promise<KvPairsAnswer> {

@@ -1,15 +1,24 @@
 // The Worker's module: its handler, and the Durable Object classes that the platform looks for here.
+import { PurgeCoordinator as Coordinator } from '../durable-objects/purge-coordinator.ts';
 import { edgeOf } from './isolate/compose.ts';
+import type { CombinerAnswer, CombinerRequest } from './kv/redis/call-combiner.ts';
 import { serve } from './serve.ts';
 import type { Env } from './types/env.ts';
 
 export { Directory } from '../durable-objects/directory.ts';
 export { HealthMonitor } from '../durable-objects/health-monitor.ts';
-export { PurgeCoordinator } from '../durable-objects/purge-coordinator.ts';
 export { ShardReplica } from '../durable-objects/shard-replica.ts';
 export { Telemetry } from '../durable-objects/telemetry.ts';
 
 export { KeyValue } from './kv/bindings/kv-namespace.ts';
+
+/** The combiners of hot Redis keys are objects of this class too, so a deployment needs no migration for them. */
+export class PurgeCoordinator extends Coordinator {
+  async combine(request: CombinerRequest): Promise<CombinerAnswer> {
+    const { combine } = await import('./kv/redis/combiner.ts');
+    return combine({ edge: edgeOf(this.env as Env), context: this.ctx }, request);
+  }
+}
 
 export default {
   fetch: (request, env, context) => serve(request, edgeOf(env), context),

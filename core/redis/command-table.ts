@@ -26,7 +26,7 @@ const COMMANDS: Commands = {
 };
 
 const READS = new Set(
-  `GET MGET STRLEN GETRANGE EXISTS TYPE TTL PTTL EXPIRETIME PEXPIRETIME HGET HMGET HGETALL HKEYS HVALS HLEN HSTRLEN HEXISTS
+  `GET MGET STRLEN GETRANGE EXISTS TOUCH TYPE TTL PTTL EXPIRETIME PEXPIRETIME HGET HMGET HGETALL HKEYS HVALS HLEN HSTRLEN HEXISTS
   HSCAN SMEMBERS SISMEMBER SMISMEMBER SCARD SUNION SINTER SDIFF SINTERCARD SSCAN LLEN LRANGE LINDEX LPOS ZSCORE ZMSCORE ZCARD
   ZRANK ZREVRANK ZSCAN ZRANGE ZREVRANGE ZRANGEBYSCORE ZREVRANGEBYSCORE ZRANGEBYLEX ZREVRANGEBYLEX ZCOUNT ZLEXCOUNT ZUNION
   ZINTER ZDIFF`.split(/\s+/),
@@ -59,7 +59,7 @@ function unknownCommand(name: string, args: readonly string[]): RedisError {
   );
 }
 
-/** An error is one line, whatever a client sends. */
+/** An error is one line, whatever a client sends. Redis shows a text up to its first NUL. */
 function oneLine(text: string): string {
-  return text.replace(/[\r\n\0]/g, ' ');
+  return (text.split('\0', 1)[0] ?? '').replace(/[\r\n]/g, ' ');
 }

@@ -1,4 +1,5 @@
 // Limits on what a Redis client can make the edge hold, and how requests and replies count against them.
+import { KEYS_MAX } from '../transactions/limits.ts';
 import { RedisError, type Reply } from './commands/reply.ts';
 
 const MIB = 1_048_576;
@@ -42,4 +43,9 @@ export function checkTransactionSteps(steps: number): void {
   throw new RedisError(
     `ERR the scripts of the transaction exceeded the limit of ${TRANSACTION_STEPS_MAX} steps`,
   );
+}
+
+export function checkKeyCount(count: number): void {
+  if (count <= KEYS_MAX) return;
+  throw new RedisError(`ERR too many keys: a command or transaction has at most ${KEYS_MAX}`);
 }

@@ -452,6 +452,13 @@ export interface Lease {
   readonly token: FillToken;
 }
 
+/** Of a key, for a writer that others keep overtaking (shard-replica/reservations). */
+export interface Reservation {
+  readonly key: string;
+  readonly id: string;
+  readonly isHeld: boolean;
+}
+
 export interface ShardReplicaRpc {
   /** From member to member. There is at most one message in return, which the caller takes as an event. */
   deliver(to: MemberAddress, message: PackedMessage): Promise<CountedMessage | null>;
@@ -482,6 +489,8 @@ export interface ShardReplicaRpc {
   ): Promise<void>;
   /** The fetch under this lease brought nothing that can be stored. */
   release(to: MemberAddress, key: string, token: FillToken, isRelayed?: boolean): Promise<void>;
+  /** Earlier releases do not have this call. */
+  reserve(reservation: Reservation): Promise<void>;
   status(to: MemberAddress): Promise<MemberStatus>;
   spend(request: SpendRequest): Promise<SpendAnswer>;
   /**

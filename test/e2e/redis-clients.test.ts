@@ -87,6 +87,9 @@ describe('ioredis', () => {
     await io.watch(watched);
     await upstash.set(watched, 'created');
     expect(await io.multi().set(written, 'second').exec()).toBeNull();
+    await io.watch(`${watched}-gone`);
+    await upstash.pipeline().set(`${watched}-gone`, 'came').del(`${watched}-gone`).exec();
+    expect(await io.multi().set(written, 'third').exec()).toBeNull();
     expect(await io.get(written)).toBe('first');
   });
 
@@ -168,8 +171,8 @@ describe('redis', () => {
       expect((await (await product.admin(`/v1/kv/app/${key}`)).text()) === value).toBe(true);
       expect([await client.expire(key, 100), await client.strLen(key)]).toEqual([1, value.length]);
       await expect(client.setRange(key, 26_214_400, 'x')).rejects.toThrow(/maximum allowed size/);
-      await client.mSet({ [key]: 'x', [`${key}-0`]: value });
-      expect([await client.strLen(key), await client.strLen(`${key}-0`)]).toEqual([1, value.length]);
+      expect(await client.mSet({ [key]: 'x', [`${key}-0`]: value })).toBe('OK');
+      expect((await client.mGet([key, `${key}-0`])).map((one) => one?.length)).toEqual([1, value.length]);
     } finally {
       client.destroy();
     }
@@ -207,7 +210,9 @@ it('redis-cli', needs('redis-cli'), async () => {
   const key = newKey();
   expect([await ask('SET', key, 'x'), await ask('GET', key)]).toEqual(['OK', '"x"']);
   expect(await ask('LPOP', key)).toMatch(/^\(error\) WRONGTYPE/);
-  expect(await ask('SELECT', '1')).toMatch(/^\(error\) ERR DB index is out of range/);
+  expect(await ask('-n', '1', 'GET', key)).toBe('(nil)');
+  await io.mset(Array.from({ length: 25 }, (_, i) => [`scanned by redis-cli ${i}`, i]).flat());
+  expect((await ask('--scan', '--pattern', 'scanned*')).split('\n')).toHaveLength(25);
 });
 
 it.each([

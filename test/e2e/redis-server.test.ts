@@ -5,9 +5,9 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { seededRandom } from '../../core/random.ts';
 import { CommandsInMemory } from '../support/commands-in-memory.ts';
 import { comparableReply, isAlike } from '../support/comparable-reply.ts';
-import { type Product, startProduct } from '../support/product.ts';
+import { startProduct } from '../support/product.ts';
 import { needs } from '../support/program-path.ts';
-import { randomCommand, randomCommands } from '../support/redis-commands.ts';
+import { randomCommand, randomSession } from '../support/redis-commands.ts';
 import { type RedisServer, startRedisServer, type WireReply, wireClient } from '../support/redis-server.ts';
 
 const RECORD = new URL('../unit/core/redis/answers.txt', import.meta.url);
@@ -30,7 +30,7 @@ function byCommand(
   commands: readonly (readonly string[])[],
   replies: readonly WireReply[],
 ): [readonly string[], WireReply][] {
-  const queued = commands.slice(commands.findIndex(([name]) => name === 'MULTI') + 1);
+  const queued = commands.filter((_, i) => JSON.stringify(replies[i]) === '{"status":"QUEUED"}');
   return commands.flatMap((command, i) => {
     const reply = replies[i] ?? null;
     if (command[0] !== 'EXEC' || !Array.isArray(reply)) return [[command, reply]];
@@ -40,18 +40,10 @@ function byCommand(
 
 describe('beside a Redis server', needs('redis-server'), () => {
   let server: RedisServer;
-  let product: Product;
   beforeAll(async () => {
     server = await startRedisServer();
-    product = await startProduct({
-      redis: true,
-      config: { pools: {}, routes: [], shards: { count: 1, replicas: 1, regions: ['weur'] } },
-    });
   });
-  afterAll(async () => {
-    await server?.stop();
-    await product?.stop();
-  });
+  afterAll(() => server?.stop());
 
   /** Throws with the first command whose answers differ. */
   async function compare(
@@ -104,14 +96,32 @@ describe('beside a Redis server', needs('redis-server'), () => {
     }
   });
 
-  it('answers the same as a whole, with transactions and to commands that come together', async () => {
-    const client = await wireClient({ port: product.redisPort });
-    await client.ask(['HELLO', '3', 'AUTH', 'beside', product.adminToken]);
-    const whole = async () => {
-      await client.ask(['FLUSHALL']);
-      return client.ask;
-    };
-    await compare([1, 2, 3, 4, 5], 200, 3, whole, randomCommands);
-    client.close();
-  });
+  it.for([
+    [1, 3],
+    [4, 2],
+  ] as const)(
+    'answers the same as a whole, on %i shards by version %i',
+    async ([count, protocol], { onTestFinished }) => {
+      const product = await startProduct({
+        redis: true,
+        config: { pools: {}, routes: [], shards: { count, replicas: 1, regions: ['weur'] } },
+      });
+      onTestFinished(() => product.stop());
+      const client = await wireClient({ port: product.redisPort });
+      await client.ask(['HELLO', String(protocol), 'AUTH', 'beside', product.adminToken]);
+      const whole = async () => {
+        await client.ask(['FLUSHALL']);
+        return client.ask;
+      };
+      const length = Number(process.env.ROUNDEL_TEST_REDIS_SEEDS ?? 4);
+      await compare(
+        Array.from({ length }, (_, i) => 1_000 * count + i),
+        300,
+        protocol,
+        whole,
+        randomSession,
+      );
+      client.close();
+    },
+  );
 });

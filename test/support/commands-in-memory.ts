@@ -3,7 +3,7 @@ import { type Entry, Keyspace } from '../../core/redis/commands/keyspace.ts';
 import { RedisError } from '../../core/redis/commands/reply.ts';
 import { encodeReply } from '../../core/redis/resp.ts';
 import { keysOf, runOne } from '../../core/redis/run.ts';
-import { readReply, type WireReply } from './redis-server.ts';
+import { binaryOf, readReply, type WireReply } from './redis-server.ts';
 
 export class CommandsInMemory {
   readonly #protocol: 2 | 3;
@@ -14,7 +14,7 @@ export class CommandsInMemory {
   }
 
   ask(args: readonly string[], nowMs: number): WireReply {
-    const request = args.map((arg) => Buffer.from(arg).toString('latin1'));
+    const request = args.map(binaryOf);
     return readReply(encodeReply(this.#run(request, nowMs), this.#protocol))?.reply ?? null;
   }
 

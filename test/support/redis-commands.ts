@@ -2,7 +2,7 @@
 // ones.
 import type { Random } from '../../core/random.ts';
 
-const MEMBERS = ['x', 'y', 'z', '', '10', '3', 'wörld', 'line\r\nend'];
+const MEMBERS = ['x', 'y', 'z', '', '10', '3', 'wörld', 'line\r\nend', '\udcff\0\udc80', '\0base64:/w=='];
 const WHOLE = ['0', '1', '2', '-1', '-2', '5', '100', '-100', '07', '1.5', 'x', '1000000000000'];
 const SCORES = [
   '0',
@@ -47,7 +47,7 @@ const SHAPES = {
     GETEX k [EX t] [PERSIST]|MGET k...|MSET k v k v|MSETNX k v k v|MSET k v k|APPEND k m|STRLEN k|GETRANGE k i i
     SETRANGE k i m|INCR k|DECR k|INCRBY k i|DECRBY k i|INCRBYFLOAT k f|PING [m]|ECHO m|get|GET k k|NONE k m`,
   any: `DEL k|UNLINK k k|EXISTS k...|TOUCH k k|TYPE k|EXPIRE k t [NX] [XX] [GT] [LT]|EXPIREAT k 4000000000|PERSIST k|TTL k
-    EXPIRETIME k|RENAME k k|RENAMENX k k|COPY k k [REPLACE]`,
+    PEXPIREAT k 4000000000123 [GT]|EXPIRETIME k|DEL k k|RENAME k k|RENAMENX k k|COPY k k [REPLACE]`,
   hash: `HSET k m v [m v]|HSET k m v m v|HSET k m|HMSET k m v|HSETNX k m v|HGET k m|HMGET k m...|HGETALL k|HKEYS k|HVALS k
     HLEN k|HSTRLEN k m|HEXISTS k m|HDEL k m...|HINCRBY k m i|HINCRBYFLOAT k m f|HSCAN k n [MATCH glob] [COUNT n] [NOVALUES]`,
   set: `SADD k m...|SADD k m...|SADD k m...|SREM k m...|SMEMBERS k|SISMEMBER k m|SMISMEMBER k m...|SCARD k|SMOVE k k m
@@ -102,7 +102,35 @@ export function randomCommands(random: Random): string[][] {
   ];
   if (random.next() < 0.3) return [...commands, ...ofAll];
   if (random.next() < 0.7) return commands;
-  const watched = random.next() < 0.3 ? [['WATCH', 'string-a']] : [];
-  const end = random.next() < 0.9 ? 'EXEC' : 'DISCARD';
-  return [...watched, ['MULTI'], ...commands, [end]];
+  const pick = (...list: string[][][]) => list[Math.floor(random.next() * list.length)] ?? [];
+  const misplaced = pick([], [], [], [['MULTI']], [['WATCH', 'set-a']], [['UNWATCH']]);
+  const transaction = [['MULTI'], ...misplaced, ...commands, [random.next() < 0.9 ? 'EXEC' : 'DISCARD']];
+  // Keys of their own: a write that changes nothing aborts some transactions in Redis that it does not abort here.
+  const [set, del] = [
+    ['SET', 'watched', 'x'],
+    ['GETDEL', 'watched'],
+  ];
+  const meanwhile = pick(
+    [],
+    [['GET', 'watched']],
+    [set],
+    [del],
+    [set, del],
+    [set, ['UNWATCH']],
+    [['EXPIRE', 'watched', '100']],
+  );
+  return random.next() < 0.5
+    ? [['WATCH', 'watched', 'also-watched'], ...meanwhile, ...transaction]
+    : transaction;
+}
+
+/** The same, at times after commands about the connection and its databases. */
+export function randomSession(random: Random): string[][] {
+  const before = [
+    ...['0', '1', '15', '1', '0', '16', 'x'].map((index) => ['SELECT', index]),
+    ...['worker-1', 'a b', ''].map((name) => ['CLIENT', 'SETNAME', name]),
+    ...[['CLIENT', 'GETNAME'], ['FLUSHDB'], ['EXEC'], ['DISCARD'], ['CONFIG', 'GET', 'maxmemory-policy']],
+  ];
+  const first = before[Math.floor(random.next() * 3 * before.length)];
+  return [...(first ? [first] : []), ...randomCommands(random)];
 }

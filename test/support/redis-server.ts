@@ -50,6 +50,14 @@ export interface WireClient {
   close(): void;
 }
 
+/** UTF-8, in which the lone surrogates U+DC80 to U+DCFF stand for single bytes. */
+export const binaryOf = (text: string): string =>
+  text.replace(/[\udc80-\udcff]|[^\udc80-\udcff]+/gu, (part) =>
+    part.isWellFormed()
+      ? Buffer.from(part).toString('latin1')
+      : String.fromCharCode(part.charCodeAt(0) & 0xff),
+  );
+
 /** Speaks the wire protocol and changes nothing, where a client library would. */
 export async function wireClient(address: { path: string } | { port: number }): Promise<WireClient> {
   const socket: Socket = connect({ host: '127.0.0.1', ...address });
@@ -65,7 +73,7 @@ export async function wireClient(address: { path: string } | { port: number }): 
   });
   return {
     ask(args) {
-      const bytes = args.map((arg) => Buffer.from(arg).toString('latin1'));
+      const bytes = args.map(binaryOf);
       const request = bytes.map((arg) => `$${arg.length}\r\n${arg}\r\n`).join('');
       socket.write(`*${args.length}\r\n${request}`, 'latin1');
       return new Promise((resolve) => waiting.push(resolve));
@@ -81,6 +89,7 @@ export function readReply(text: string, at = 0): { reply: WireReply; end: number
   const [type, line, end] = [text[at] ?? '', text.slice(at + 1, lineEnd), lineEnd + 2];
   if (type === ':') return { reply: Number(line), end };
   if (type === ',') return { reply: { double: line }, end };
+  if (type === '*' && line === '-1') return { reply: { nullArray: true }, end };
   if (type === '_' || line === '-1') return { reply: null, end };
   if (type === '+' || type === '-') return { reply: { [type === '+' ? 'status' : 'error']: line }, end };
   const length = Number(line);

@@ -188,6 +188,10 @@ export class ShardCaller {
     );
   }
 
+  knownPrimary({ groupId }: ShardGroup): number {
+    return (this.#hints.get(groupId) ?? FIRST_PRIMARY).primary;
+  }
+
   /** Tries a given member once. Rejects as the call does, or if it takes longer than `deadlineMs`. */
   async callMember<A>(
     group: ShardGroup,

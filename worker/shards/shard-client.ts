@@ -35,6 +35,7 @@ import type {
   LookupQuery,
   MemberStatus,
   NamedChunks,
+  Reservation,
 } from '../../durable-objects/interfaces/shard-replica.ts';
 import { discard } from '../runtime/discard.ts';
 import { RecentTexts } from '../runtime/recent-texts.ts';
@@ -501,6 +502,16 @@ export class ShardClient {
       },
       { isAside: true },
     );
+  }
+
+  /** Tells the member that was last known as the primary. Never rejects. */
+  async reserve(map: ShardMap, reservation: Reservation): Promise<void> {
+    const group = groupOfKey(map, reservation.key);
+    await this.#caller
+      .callMember(group, this.#caller.knownPrimary(group), RELEASE_DEADLINE_MS, (member) =>
+        member.reserve(reservation),
+      )
+      .catch(() => {});
   }
 
   /** Connects a watcher of key-value pairs to one member. Rejects if that refuses, or does not answer. */

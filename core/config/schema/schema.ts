@@ -17,6 +17,7 @@ import { healthSchema } from './health-schema.ts';
 import { backendId, poolName, regionName } from './names.ts';
 import { originUrlProblem } from './origin-url.ts';
 import { outlierSchema } from './outlier-schema.ts';
+import { redisSchema } from './redis-schema.ts';
 import { refusalsSchema } from './refusals-schema.ts';
 import { PLACES_TEXT, REGIONS } from './regions.ts';
 import { type JsonSchema, ROUTE_DEFAULTS_DESCRIPTION, writtenRouteSchemas } from './route-json-schema.ts';
@@ -272,6 +273,7 @@ export const configSchema = z.strictObject({
   accessLog: accessLogSchema.prefault({}),
   alerts: alertsSchema.default([]),
   backup: backupSchema.optional(),
+  redis: redisSchema.optional(),
 });
 
 export type MergedDocument = z.input<typeof configSchema>;

@@ -46,6 +46,7 @@ export const DOCUMENT_OF_ALL_PARTS = {
   shards: { replicas: 5, cache: { count: 1, replicas: 1, region: 'oc' } },
   alerts: [{ url: 'https://a.test' }],
   backup: {},
+  redis: {},
 };
 
 const routeDefaults = { pool: 'plain', response: { setHeaders: { 'X-A': 'a' } } };

@@ -1,6 +1,6 @@
 // Commands that need no key, and may stand in a transaction all the same.
 import { type Command, type Commands, MANY } from './command.ts';
-import type { Reply } from './reply.ts';
+import { OK, type Reply } from './reply.ts';
 
 const withoutKeys = (
   argumentsMin: number,
@@ -20,5 +20,7 @@ export const SERVER_COMMANDS: Commands = {
     String(Math.floor(nowMs / 1_000)),
     String(Math.floor((nowMs % 1_000) * 1_000)),
   ]),
+  /** Within a transaction, which ends the watch in any case. */
+  UNWATCH: withoutKeys(0, 0, () => OK),
   COMMAND: withoutKeys(0, MANY, () => []),
 };

@@ -1,6 +1,7 @@
 // Makes a Durable Object class whose calls can be made to fail from outside, so that the product itself needs no seam
 // for it. Alarms are left alone: a network does not lose them.
 import type { DurableObject } from 'cloudflare:workers';
+import { methodNames } from '../../../tools/cost/meter/method-names.ts';
 import { sufferFaults } from './fault-table.ts';
 
 // A mixin's base must take any arguments (TypeScript handbook, "Mixins").
@@ -12,7 +13,7 @@ const NOT_CALLS = ['constructor', 'alarm', 'fetch'];
 
 export function faulty<C extends ObjectClass>(Base: C): C {
   class Faulty extends Base {}
-  for (const name of Object.getOwnPropertyNames(Base.prototype)) {
+  for (const name of methodNames(Base.prototype)) {
     const method: unknown = Base.prototype[name];
     if (NOT_CALLS.includes(name) || typeof method !== 'function') continue;
     Object.defineProperty(Faulty.prototype, name, {

@@ -1,8 +1,10 @@
 // Wraps a Durable Object class so that its calls, rows and alarms are counted. The product's class does not notice.
+
 import type { DurableObject } from 'cloudflare:workers';
 import { begin, count, countRows, end, firstIdleSince, hold, idleFor } from './account.ts';
 import { doing, during } from './doing.ts';
 import { isMark, meteredEnv } from './metered-env.ts';
+import { methodNames } from './method-names.ts';
 import { now, type OtherDue } from './virtual-time.ts';
 
 /**
@@ -62,7 +64,7 @@ export function metered<C extends ObjectClass>(kind: string, binding: string, Ba
   }
   Object.setPrototypeOf(Metered, Base);
   Object.setPrototypeOf(Metered.prototype, Base.prototype);
-  for (const name of Object.getOwnPropertyNames(Base.prototype)) {
+  for (const name of methodNames(Base.prototype)) {
     const method: unknown = Base.prototype[name];
     if (NOT_CALLS.includes(name) || typeof method !== 'function') continue;
     Object.defineProperty(Metered.prototype, name, {

@@ -1,10 +1,11 @@
 // One Redis command: those on keys by the store, and those on a whole namespace, which cannot be part of a transaction.
-import { hexOf } from '../../../core/hex.ts';
 import { compilePattern, fixedStart } from '../../../core/redis/commands/pattern.ts';
 import { OK, RedisError, type Reply, wrongArguments } from '../../../core/redis/commands/reply.ts';
 import { scanOptions } from '../../../core/redis/commands/scan.ts';
+import { databasesOf } from '../../../core/redis/databases.ts';
 import { checkReplyBytes, replyBytes } from '../../../core/redis/limits.ts';
 import type { Request } from '../../../core/redis/run.ts';
+import { longCursorOf, nameInLongCursor, ShortCursors } from '../../../core/redis/scan-cursors.ts';
 import { purgeSchema } from '../../purge/purge-wish.ts';
 import { runPurge } from '../../purge/run-purge.ts';
 import { metaOf } from '../store/kv-value.ts';
@@ -32,8 +33,16 @@ const OF_NAMESPACE: Readonly<Record<string, OfNamespace>> = {
     argumentsMax: 0,
     run: async ({ kv }) => Number((await kv.aggregate({})).groups[0]?.count ?? 0),
   },
-  FLUSHDB: { argumentsMin: 0, argumentsMax: 1, run: flush },
-  FLUSHALL: { argumentsMin: 0, argumentsMax: 1, run: flush },
+  FLUSHDB: {
+    argumentsMin: 0,
+    argumentsMax: 1,
+    run: (store, args) => flush(store, [store.kv.namespace], args),
+  },
+  FLUSHALL: {
+    argumentsMin: 0,
+    argumentsMax: 1,
+    run: (store, args) => flush(store, databasesOf(store.namespace), args),
+  },
   SCRIPT: { argumentsMin: 1, argumentsMax: Number.POSITIVE_INFINITY, run: scriptCommand },
 };
 
@@ -90,33 +99,32 @@ async function keys(store: RedisStore, [pattern = '']: readonly string[]): Promi
 /** What all names that match begin with, so that only those are read. */
 const prefixOf = (pattern: string): string => textOf(fixedStart(pattern)) ?? '';
 
+/** Shared by all connections, since clients have pools. */
+const shortCursors = new ShortCursors();
+
 async function scan(store: RedisStore, [cursor = '', ...words]: readonly string[]): Promise<Reply> {
   const { matches, pattern, count, kind } = scanOptions(words, 'scan');
-  const after = cursor === '0' ? null : nameIn(cursor);
+  const { namespace } = store.kv;
+  // An unknown cursor starts over: SCAN may repeat keys, while some clients take an error for the end.
+  const after = shortCursors.nameIn(namespace, cursor) ?? (textOf(nameInLongCursor(cursor) ?? '') || null);
   const { entries, upTo } = await store.kv.page(prefixOf(pattern), after, Math.min(count, PAGE_MAX));
   const found = entries
     .filter((entry) => kind === null || kindOf(metaOf(entry)) === kind)
     .map(({ name }) => binaryOfText(name));
-  return [upTo === null ? '0' : cursorOf(upTo), found.filter(matches)];
+  if (upTo === null) return ['0', found.filter(matches)];
+  const next =
+    store.cursors === 'short'
+      ? shortCursors.add(namespace, upTo, () => store.caller.edge.random.next())
+      : longCursorOf(new TextEncoder().encode(upTo));
+  return [next, found.filter(matches)];
 }
 
-/** The last name of the page before, as digits: some clients take cursors for numbers. */
-function cursorOf(name: string): string {
-  return BigInt(`0x1${hexOf(new TextEncoder().encode(name))}`).toString();
-}
-
-function nameIn(cursor: string): string {
-  const hex = /^\d{1,1300}$/.test(cursor) ? BigInt(cursor).toString(16) : '';
-  const bytes = (hex.slice(1).match(/../g) ?? []).map((byte) =>
-    String.fromCharCode(Number.parseInt(byte, 16)),
-  );
-  const name = /^1(..)+$/.test(hex) ? textOf(bytes.join('')) : null;
-  if (name === null) throw new RedisError('ERR invalid cursor');
-  return name;
-}
-
-async function flush({ caller, kv }: RedisStore, [how = 'SYNC']: readonly string[]): Promise<Reply> {
+async function flush(
+  { caller }: RedisStore,
+  namespaces: string[],
+  [how = 'SYNC']: readonly string[],
+): Promise<Reply> {
   if (!['SYNC', 'ASYNC'].includes(how.toUpperCase())) throw new RedisError('ERR syntax error');
-  await runPurge(caller, 'kv', purgeSchema.parse({ namespaces: [kv.namespace] }));
+  await runPurge(caller, 'kv', purgeSchema.parse({ namespaces }));
   return OK;
 }

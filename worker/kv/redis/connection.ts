@@ -1,9 +1,18 @@
 // The state of a RESP connection: authentication, protocol and transaction. The user name is the namespace, the password
 // a token that may use key-value data.
 
-import { OK, RedisError, type Reply, wrongArguments } from '../../../core/redis/commands/reply.ts';
-import { checkTransactionBytes, requestBytes, WATCHED_KEYS_MAX } from '../../../core/redis/limits.ts';
+import {
+  integerOf,
+  NULL_ARRAY,
+  OK,
+  RedisError,
+  type Reply,
+  wrongArguments,
+} from '../../../core/redis/commands/reply.ts';
+import { DATABASES } from '../../../core/redis/databases.ts';
+import { checkTransactionBytes, requestBytes } from '../../../core/redis/limits.ts';
 import { keysOf, type Request as RedisRequest } from '../../../core/redis/run.ts';
+import { configOf, infoOf, REDIS_VERSION, unknownSubcommand } from '../../../core/redis/server-info.ts';
 import { roleFor, rolesOf } from '../../api/auth.ts';
 import { Problem } from '../../api/problem.ts';
 import type { Caller } from '../store/kv-store.ts';
@@ -13,15 +22,21 @@ import { binaryOfText } from './binary-text.ts';
 import { answerInTurn } from './in-turn.ts';
 import { RedisStore } from './redis-store.ts';
 import { type AnyReply, type Piece, respPieces } from './reply-chunks.ts';
+import { WatchedKeys } from './watched-keys.ts';
 
-const VERSION = '7.4.0';
+const NAME_LENGTH_MAX = 1_024;
 /** CLIENT subcommands that change nothing here, and that no client relies on. */
-const CONFIRMED = ['SETINFO', 'SETNAME', 'NO-EVICT', 'NO-TOUCH', 'MAINT_NOTIFICATIONS'];
+const CONFIRMED = ['SETINFO', 'NO-EVICT', 'NO-TOUCH', 'MAINT_NOTIFICATIONS'];
 
 type OfConnection = (args: readonly string[]) => Reply | Promise<Reply>;
 
+let connections = 0;
+
 export class RedisConnection {
   isOver = false;
+  readonly #id = ++connections;
+  #name = '';
+  #index = 0;
   readonly #memory: ValueMemory;
   readonly #caller: Caller;
   #protocol: 2 | 3 = 2;
@@ -31,24 +46,29 @@ export class RedisConnection {
   #queuedBytes = 0;
   /** A queued command was refused: the transaction is, too. */
   #isSpoilt = false;
-  #watched: Map<string, string | null> | undefined;
+  readonly #watched = new WatchedKeys();
 
   /** Commands that are not about keys. */
   readonly #own: Readonly<Record<string, OfConnection>> = {
     HELLO: (args) => this.#hello(args),
-    AUTH: (args) => this.#authorize(args.length > 1 ? (args[0] ?? '') : 'default', args.at(-1) ?? ''),
+    AUTH: (args) => {
+      if (args.length === 0 || args.length > 2) throw wrongArguments('auth');
+      return this.#authorize(args.length > 1 ? (args[0] ?? '') : 'default', args.at(-1) ?? '');
+    },
     QUIT: () => {
       this.isOver = true;
       return OK;
     },
-    CLIENT: answerClient,
-    INFO: () =>
-      `# Server\r\nredis_version:${VERSION}\r\nredis_mode:standalone\r\n# Persistence\r\nloading:0\r\n`,
-    SELECT([index]) {
-      if (index === '0') return OK;
-      throw new RedisError(
-        'ERR DB index is out of range: each namespace is one database, named by the user name',
-      );
+    CLIENT: (args) => this.#client(args),
+    INFO: async (sections) => infoOf(sections, (await this.#store?.database.policy()) ?? 'noeviction'),
+    CONFIG: async (args) => configOf(args, await this.#signedIn().database.policy()),
+    SELECT: (args) => {
+      if (args.length !== 1) throw wrongArguments('select');
+      const index = integerOf(args[0]);
+      if (index < 0 || index >= DATABASES) throw new RedisError('ERR DB index is out of range');
+      if (this.#store !== null) this.#use(this.#store.namespace, index);
+      this.#index = index;
+      return OK;
     },
     MULTI: () => {
       this.#signedIn();
@@ -61,9 +81,13 @@ export class RedisConnection {
     DISCARD() {
       throw new RedisError('ERR DISCARD without MULTI');
     },
-    WATCH: (keys) => this.#watch(keys),
+    WATCH: async (keys) => {
+      if (keys.length === 0) throw wrongArguments('watch');
+      await this.#watched.add(this.#signedIn().database, keys);
+      return OK;
+    },
     UNWATCH: () => {
-      this.#watched = undefined;
+      this.#watched.take();
       return OK;
     },
   };
@@ -81,14 +105,19 @@ export class RedisConnection {
     return this.#queued !== null;
   }
 
+  close(): void {
+    this.#watched.take();
+  }
+
   /** Answers in order, until the client says good-bye. */
   async *answer(requests: readonly RedisRequest[]): AsyncGenerator<Iterable<Piece>> {
     for (let at = 0; at < requests.length && !this.isOver; ) {
-      const own = requests.slice(at).findIndex(([name = '']) => this.#ownCommand(name) !== null);
       // Commands on keys that came together go to the store together.
-      const onKeys = requests.slice(at, own < 0 ? undefined : at + own);
-      const isAlone = onKeys.length === 0 || this.#queued !== null || this.#store === null;
-      const asked = isAlone ? requests.slice(at, at + 1) : onKeys;
+      let end = at;
+      const mayShare = this.#queued === null && this.#store !== null;
+      while (mayShare && end < requests.length && this.#ownCommand(requests[end]?.[0] ?? '') === null) end++;
+      const isAlone = end === at;
+      const asked = requests.slice(at, isAlone ? at + 1 : end);
       for await (const reply of this.#replies(asked, isAlone ? null : this.#store)) {
         yield respPieces(reply, this.#protocol);
       }
@@ -123,7 +152,8 @@ export class RedisConnection {
 
   async #replyTo(request: RedisRequest): Promise<Reply> {
     const [name = '', ...args] = request;
-    if (this.#queued !== null) return this.#inTransaction(name.toUpperCase(), request, this.#queued);
+    const upper = name.toUpperCase();
+    if (this.#queued !== null && upper !== 'QUIT') return this.#inTransaction(upper, request, this.#queued);
     const own = this.#ownCommand(name);
     if (own !== null) return own(args);
     throw notSignedIn();
@@ -136,16 +166,16 @@ export class RedisConnection {
 
   async #inTransaction(name: string, request: RedisRequest, queued: RedisRequest[]): Promise<Reply> {
     if (name === 'EXEC' || name === 'DISCARD') {
-      const [watched, isSpoilt] = [this.#watched, this.#isSpoilt];
-      [this.#queued, this.#watched, this.#isSpoilt] = [null, undefined, false];
-      this.#queuedBytes = 0;
+      const [watched, isSpoilt] = [this.#watched.take(), this.#isSpoilt];
+      [this.#queued, this.#queuedBytes, this.#isSpoilt] = [null, 0, false];
       if (name === 'DISCARD') return OK;
       if (isSpoilt) throw new RedisError('EXECABORT Transaction discarded because of previous errors.');
-      return this.#signedIn().runTogether(queued, watched);
+      return (await this.#signedIn().runTogether(queued, watched)) ?? NULL_ARRAY;
     }
-    if (name === 'MULTI') throw new RedisError('ERR MULTI calls can not be nested');
-    if (name === 'WATCH') throw new RedisError('ERR WATCH inside MULTI is not allowed');
-    if (this.#ownCommand(name) !== null) {
+    // These two leave the transaction as it is.
+    if (name === 'MULTI') return { error: 'ERR MULTI calls can not be nested' };
+    if (name === 'WATCH') return { error: 'ERR WATCH inside MULTI is not allowed' };
+    if (name !== 'UNWATCH' && this.#ownCommand(name) !== null) {
       throw new RedisError('ERR Command not allowed inside a transaction');
     }
     const known = await forTransaction(this.#signedIn(), request);
@@ -161,18 +191,32 @@ export class RedisConnection {
     return { status: 'QUEUED' };
   }
 
-  async #watch(keys: readonly string[]): Promise<Reply> {
-    if (keys.length === 0) throw wrongArguments('watch');
-    const store = this.#signedIn();
-    const etags = this.#watched ?? new Map<string, string | null>();
-    // What was watched before counts from then on.
-    const added = [...new Set(keys)].filter((key) => !etags.has(key));
-    if (etags.size + added.length > WATCHED_KEYS_MAX) {
-      throw new RedisError(`ERR too many watched keys: the limit is ${WATCHED_KEYS_MAX}`);
+  #use(namespace: string, index: number): void {
+    const store = new RedisStore(this.#caller, namespace, this.#memory, index, 'short');
+    if (!this.#watched.isEmpty && store.kv.namespace !== this.#store?.kv.namespace) {
+      throw new RedisError('ERR a transaction cannot span databases: UNWATCH first');
     }
-    for (const [key, etag] of await store.look(added)) etags.set(structuredClone(key), etag);
-    this.#watched = etags;
+    this.#store = store;
+  }
+
+  #client([what = '', ...args]: readonly string[]): Reply {
+    const name = what.toUpperCase();
+    if (CONFIRMED.includes(name) || (name === 'TRACKING' && args[0]?.toUpperCase() === 'OFF')) return OK;
+    if (name === 'GETNAME') return this.#name || null;
+    if (name === 'ID') return this.#id;
+    if (name !== 'SETNAME') throw unknownSubcommand(what);
+    if (args.length !== 1) throw wrongArguments('client|setname');
+    this.#setName(args[0] ?? '');
     return OK;
+  }
+
+  #setName(name: string): void {
+    if (name.length > NAME_LENGTH_MAX)
+      throw new RedisError(`ERR Client names have at most ${NAME_LENGTH_MAX} bytes`);
+    if (/[^!-~]/.test(name)) {
+      throw new RedisError('ERR Client names cannot contain spaces, newlines or special characters.');
+    }
+    this.#name = structuredClone(name);
   }
 
   async #hello([version, ...options]: readonly string[]): Promise<Reply> {
@@ -185,12 +229,16 @@ export class RedisConnection {
         'NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO <proto> AUTH <user> <pass> option can be used to authenticate the client and select the RESP protocol version at the same time',
       );
     }
+    const nameAt = options.findIndex(
+      (option, i) => option.toUpperCase() === 'SETNAME' && (authAt < 0 || i < authAt || i > authAt + 2),
+    );
+    if (nameAt >= 0) this.#setName(options[nameAt + 1] ?? '');
     if (version !== undefined) this.#protocol = version === '3' ? 3 : 2;
     const said = {
       server: 'redis',
-      version: VERSION,
+      version: REDIS_VERSION,
       proto: this.#protocol,
-      id: 1,
+      id: this.#id,
       mode: 'standalone',
       role: 'master',
       modules: [],
@@ -202,7 +250,7 @@ export class RedisConnection {
     try {
       const request = new Request('http://edge/', { headers: { authorization: `Bearer ${password}` } });
       roleFor(await rolesOf(request, this.#caller.edge.env), ['kv'], 'use key-value data');
-      this.#store = new RedisStore(this.#caller, user, this.#memory);
+      this.#use(structuredClone(user), this.#index);
       return OK;
     } catch (error) {
       if (!(error instanceof Problem)) throw error;
@@ -211,14 +259,6 @@ export class RedisConnection {
       );
     }
   }
-}
-
-function answerClient([what = '', setting = '']: readonly string[]): Reply {
-  const name = what.toUpperCase();
-  if (CONFIRMED.includes(name) || (name === 'TRACKING' && setting.toUpperCase() === 'OFF')) return OK;
-  if (name === 'GETNAME') return null;
-  if (name === 'ID') return 1;
-  throw new RedisError(`ERR unknown subcommand '${what.replace(/[^\x20-\x7e]/g, '?').slice(0, 128)}'`);
 }
 
 const notSignedIn = () => new RedisError('NOAUTH Authentication required.');

@@ -11,7 +11,7 @@ import type { AnyReply } from './reply-chunks.ts';
 
 const TOGETHER_MAX = 100;
 
-type Together = (store: RedisStore, requests: readonly Request[]) => Promise<Reply[] | null>;
+type Together = (store: RedisStore, requests: readonly Request[]) => Promise<readonly Reply[] | null>;
 
 /** One that fails leaves the others as they are. Replies come as they are known: all at once they may be too large. */
 export async function* answerInTurn(
@@ -39,7 +39,7 @@ function togetherOf(request: Request): Together | null {
 }
 
 /** Null if one of the commands is wrong, or if they cannot go together: nothing was done then. */
-async function tried(run: () => Promise<Reply[] | null>): Promise<Reply[] | null> {
+async function tried(run: () => Promise<readonly Reply[] | null>): Promise<readonly Reply[] | null> {
   try {
     return await run();
   } catch (error) {

@@ -1,64 +1,62 @@
-// Redis commands over the key-value store. A command reads its keys, computes, and writes them together if they are still
-// as it read them; otherwise it begins again. So each command and each transaction is atomic.
-
-import { keyBytesProblem } from '../../../core/pair-rules.ts';
-import { isScript } from '../../../core/redis/commands/eval.ts';
-import {
-  type Change,
-  type Entry,
-  KeysNotLoaded,
-  Keyspace,
-  type StoredValue,
-} from '../../../core/redis/commands/keyspace.ts';
+// Redis commands over one database. The most usual writes go straight to the log, reads need no queue, and all else is a
+// job for the queue of its keys (key-queues.ts). Each command and each transaction is atomic.
+import { isRead } from '../../../core/redis/command-table.ts';
 import { notAnInteger, RedisError, type Reply, wrongType } from '../../../core/redis/commands/reply.ts';
-import { checkTransactionBytes } from '../../../core/redis/limits.ts';
-import { keysOf, type Request, runAll, runOne } from '../../../core/redis/run.ts';
-import type { Condition } from '../../../core/replication/state/commands.ts';
+import { databaseOf } from '../../../core/redis/databases.ts';
+import { checkKeyCount } from '../../../core/redis/limits.ts';
+import { keysOf, type Request } from '../../../core/redis/run.ts';
 import { Problem } from '../../api/problem.ts';
 import { discard } from '../../runtime/discard.ts';
-import { sleep } from '../../runtime/waiting.ts';
-import { type Caller, KvStore } from '../store/kv-store.ts';
-import { type Reading, valueStream } from '../store/kv-value.ts';
-import type { Outcome, Write } from '../store/kv-writes.ts';
+import type { Caller, KvStore } from '../store/kv-store.ts';
+import { valueStream } from '../store/kv-value.ts';
+import type { Write, Outcome as WriteOutcome } from '../store/kv-writes.ts';
 import type { ValueMemory } from '../store/value-memory.ts';
-import { binaryOf, binaryOfText, textOf } from './binary-text.ts';
-import { loadScripting } from './load-scripting.ts';
+import { binaryOf } from './binary-text.ts';
+import { Database, type Watched } from './database.ts';
+import { type Outcome, outcomesOf, type QueuedJob, queuesOf } from './key-queues.ts';
 import { quickReply, quickWrite } from './quick-writes.ts';
+import { keyOf, redisError, rethrow } from './redis-errors.ts';
 import { type AnyReply, StreamedReply } from './reply-chunks.ts';
-import { decodeValue, kindOf, modificationOf, replacementOf } from './stored-value.ts';
-
-/** A command that others overtake again and again gives up. */
-const TRIES_MAX = 60;
-const PAUSE_MAX_MS = 40;
-
-/** Keys as they were read. */
-type Loaded = ReadonlyMap<string, Reading<StoredValue>>;
-
-/** The ETag of each key when it was watched; null if there was no such key. */
-export type Watched = ReadonlyMap<string, string | null>;
+import { runJobs } from './run-jobs.ts';
+import { kindOf } from './stored-value.ts';
 
 export class RedisStore {
   readonly caller: Caller;
+  /** What the client signed in to. `kv.namespace` is its selected database. */
+  readonly namespace: string;
+  readonly database: Database;
   readonly kv: KvStore;
-  readonly #memory: ValueMemory;
+  /** Of SCAN (core/redis/scan-cursors). */
+  readonly cursors: 'long' | 'short';
 
   /** The caller releases `memory` when it has sent the replies. */
-  constructor(caller: Caller, namespace: string, memory: ValueMemory) {
+  constructor(
+    caller: Caller,
+    namespace: string,
+    memory: ValueMemory,
+    index = 0,
+    cursors: RedisStore['cursors'] = 'long',
+  ) {
+    this.cursors = cursors;
     this.caller = caller;
-    this.kv = new KvStore(caller, namespace);
-    this.#memory = memory;
+    this.namespace = namespace;
+    this.database = new Database(caller, databaseOf(namespace, index), memory);
+    this.kv = this.database.kv;
   }
 
   /** Throws a RedisError. */
   async run(request: Request): Promise<Reply> {
-    const write = quickWrite(request)?.(keyOf(request[1] ?? ''));
     try {
+      if (request.length > 2 && /^(del|unlink)$/i.test(request[0] ?? ''))
+        return await this.#delete(request.slice(1));
+      const quick = this.#quick(request);
+      const [write] = quick ? await this.database.underPolicy([quick]) : [];
       if (write) return quickReply(write, await this.kv.write(write));
     } catch (error) {
       // The long way finds the right words for what is wrong.
       if (!isRefusedIncrement(error)) throw redisError(error);
     }
-    return this.#transact([request], (space) => runOne(space, request));
+    return (await this.#transact([request], false))?.[0] ?? null;
   }
 
   /** GET, without buffering a large value. */
@@ -74,26 +72,43 @@ export class RedisStore {
   }
 
   /** Null if a watched key has changed. */
-  runTogether(requests: readonly Request[], watched?: Watched): Promise<Reply[] | null> {
-    return this.#transact(requests, (space) => runAll(space, requests), watched);
+  runTogether(requests: readonly Request[], watched?: Watched): Promise<readonly Reply[] | null> {
+    return this.#transact(requests, true, watched);
   }
 
-  /**
-   * Writes that need not read first, as one entry of the log and in their order. Null if a command is another one, or if
-   * the keys lie in several shards.
-   */
+  /** Writes that need not read first, as one entry of the log and in their order. Null if they cannot go together. */
   async writeInTurn(requests: readonly Request[]): Promise<Reply[] | null> {
-    const writes = requests.flatMap((request) => quickWrite(request)?.(keyOf(request[1] ?? '')) ?? []);
-    const keys = writes.map(({ key }) => key);
-    if (writes.length < requests.length || !(await this.kv.isInOneShard(keys))) return null;
+    const quick = requests.flatMap((request) => this.#quick(request) ?? []);
+    const keys = quick.map(({ key }) => key);
+    if (quick.length < requests.length) return null;
+    // Several shards would not keep their order.
+    if (!(await this.kv.isInOneShard(keys))) return null;
+    const writes = await this.database.underPolicy(quick);
     return Promise.all(
-      ((await this.kv.batch(writes)) as Outcome[]).map(async (outcome, i) => {
+      ((await this.kv.batch(writes)) as WriteOutcome[]).map(async (outcome, i) => {
         if (outcome.type !== 'failed') return quickReply(writes[i] as Write, outcome);
         const { problem } = outcome;
         const error = isRefusedIncrement(problem) ? await this.#whyNoNumber(keys[i] ?? '') : problem;
         return { error: redisError(error).message };
       }),
     );
+  }
+
+  #quick(request: Request): Write | null {
+    const [write, key = ''] = [quickWrite(request), request[1]];
+    return write === null || queuesOf(this.caller.edge).isContended(this.database, key)
+      ? null
+      : write(keyOf(key));
+  }
+
+  async #delete(given: readonly string[]): Promise<number> {
+    const keys = [...new Set(given)];
+    checkKeyCount(keys.length);
+    const result = await this.kv.atomic(keys.map((key) => ({ op: 'delete', key: keyOf(key) })));
+    if (Array.isArray(result)) return result.filter(({ type }) => type === 'done').length;
+    throw result.outcome.type === 'failed'
+      ? result.outcome.problem
+      : new Error('An unconditional delete was declined');
   }
 
   /** The value is no number, or no string at all. */
@@ -104,128 +119,30 @@ export class RedisStore {
     );
   }
 
-  async look(keys: readonly string[]): Promise<Watched> {
-    return new Map([...(await this.#load(keys))].map(([key, reading]) => [key, etagOf(reading)]));
-  }
-
-  /** Null if a watched key has changed: never without any. */
-  async #transact<T>(
+  async #transact(
     requests: readonly Request[],
-    run: (space: Keyspace) => T,
-    watched: Watched = new Map(),
-  ): Promise<T | null> {
-    const keys = [...new Set([...keysOf(requests), ...watched.keys()])];
-    if (requests.some(isScript)) await loadScripting();
-    const { edge } = this.caller;
-    const random = () => edge.random.next();
-    for (let tries = 1; ; tries++) {
-      const loaded: Loaded = keys.length === 0 ? new Map() : await this.#load(keys);
-      const entries = new Map<string, Entry>();
-      // TTLs count by the shard's time.
-      let nowMs = edge.now();
-      for (const [key, found] of loaded) {
-        if (watched.has(key) && watched.get(key) !== etagOf(found)) return null;
-        if (found.type === 'absent') continue;
-        nowMs = found.t;
-        const leftMs = found.expireAt === null ? null : Math.max(0, found.expireAt - found.t);
-        entries.set(key, { stored: found.body, leftMs });
-      }
-      const space = new Keyspace(entries, nowMs, random, (key) => loaded.has(key));
-      let result: T;
-      try {
-        result = run(space);
-      } catch (error) {
-        if (!(error instanceof KeysNotLoaded)) throw error;
-        if (tries >= TRIES_MAX)
-          throw new RedisError('ERR the script asks for ever more keys: nothing was written');
-        keys.push(...new Set(error.keys));
-        continue;
-      }
-      const { changes } = space;
-      if (changes.size === 0 || (await this.#commit(loaded, changes).catch(rethrow))) return result;
-      if (tries === TRIES_MAX) {
-        throw new RedisError('ERR the keys were changed by others again and again: nothing was written');
-      }
-      await sleep(random() * Math.min(PAUSE_MAX_MS, 2 ** tries));
+    isTransaction: boolean,
+    watched?: Watched,
+  ): Promise<readonly Reply[] | null> {
+    const keys = keysOf(requests);
+    checkKeyCount(keys.length);
+    // An invalid key must not fail the jobs of others.
+    for (const key of keys) keyOf(key);
+    const outcome = await this.#outcomeOf({ requests, isTransaction, keys, watched });
+    if ('replies' in outcome) return outcome.replies;
+    throw 'error' in outcome ? new RedisError(outcome.error) : redisError(outcome.thrown);
+  }
+
+  async #outcomeOf(job: QueuedJob): Promise<Outcome> {
+    const { requests, keys, watched } = job;
+    // A watching transaction that loses will most likely abort, and should not wait for that.
+    if (watched || keys.length === 0 || requests.every(([name = '']) => isRead(name))) {
+      const end = await runJobs(this.database, { jobs: [job], watched, givesUp: (losses) => losses > 1 });
+      if (end.type !== 'overtaken') return outcomesOf(end)[0] as Outcome;
     }
-  }
-
-  async #load(keys: readonly string[]): Promise<Loaded> {
-    const names = keys.map(keyOf);
-    const readings =
-      names.length === 1
-        ? [await this.kv.read(names[0] ?? '', this.#memory).catch(rethrow)]
-        : await this.kv.readTogether(names, { memory: this.#memory }).catch(rethrow);
-    return new Map(
-      readings.map((reading, i) => {
-        return [
-          keys[i] ?? '',
-          reading.type === 'found' ? { ...reading, body: decodeValue(reading) } : reading,
-        ];
-      }),
-    );
-  }
-
-  /** False if a key is not any more as it was read; then nothing was written. */
-  async #commit(loaded: Loaded, changes: ReadonlyMap<string, Change>): Promise<boolean> {
-    let bodyBytes = 0;
-    const writes = [...loaded].map(([key, reading]) => {
-      const etag = etagOf(reading);
-      const condition: Condition = etag === null ? { type: 'absent' } : { type: 'etag', etags: [etag] };
-      const write = { ...writeOf(keyOf(key), changes.get(key), loaded), condition };
-      // Copies of a collection share their memory until they are encoded.
-      if ('value' in write) bodyBytes += write.value.length;
-      checkTransactionBytes(bodyBytes);
-      return write;
-    });
-    const [first] = writes;
-    if (first && writes.length === 1) return (await this.kv.write(first)).type !== 'condition-failed';
-    const result = await this.kv.atomic(writes);
-    if (Array.isArray(result)) return true;
-    if (result.outcome.type === 'failed') throw result.outcome.problem;
-    return false;
+    return (await queuesOf(this.caller.edge).run(this.database, [job]))[0] as Outcome;
   }
 }
-
-/** Of a key that was only read, that it is still the same. */
-function writeOf(key: string, change: Change | undefined, loaded: Loaded): Write {
-  if (change === undefined) return { op: 'touch', key, ttlMs: 'keep' };
-  if (change.type === 'delete') return { op: 'delete', key };
-  const source = change.source === null ? undefined : loaded.get(change.source);
-  if (source?.type === 'found') return modificationOf(key, source, change.stored, change.ttlMs);
-  return replacementOf(key, change.stored, change.ttlMs);
-}
-
-function keyOf(binary: string): string {
-  const text = textOf(binary);
-  const problem = text === null ? 'must be UTF-8' : keyBytesProblem(text);
-  if (text === null || problem !== null) throw new RedisError(binaryOfText(`ERR invalid key: it ${problem}`));
-  return text;
-}
-
-const etagOf = (reading: Reading<unknown>) => (reading.type === 'found' ? reading.etag : null);
 
 const isRefusedIncrement = (error: unknown) =>
   error instanceof Problem && (error.code === 'not-an-integer' || error.code === 'out-of-range');
-
-/** The store's problems in the words of Redis. Others stay as they are. */
-function redisError<Other>(error: Other): Other | RedisError {
-  if (!(error instanceof Problem)) return error;
-  switch (error.code) {
-    case 'full':
-      return new RedisError("OOM command not allowed when used memory > 'maxmemory'.");
-    case 'shard-unavailable':
-    case 'outcome-unknown':
-      return new RedisError(
-        `ERR ${binaryOfText(error.message.replace(/^./, (first) => first.toLowerCase()))}`,
-      );
-    case 'too-large':
-      return new RedisError(`ERR ${error.message.replace(/^./, (first) => first.toLowerCase())}`);
-    default:
-      return error;
-  }
-}
-
-function rethrow(error: unknown): never {
-  throw redisError(error);
-}

@@ -9,7 +9,7 @@ import { ScriptTexts } from './script-texts.ts';
 
 const LISTINGS_MAX = 16;
 
-const textsOf = (store: RedisStore) => new ScriptTexts(store.caller, store.kv.namespace);
+const textsOf = (store: RedisStore) => new ScriptTexts(store.caller, store.namespace);
 
 export const isAboutScript = ([name = '']: Request): boolean => /^eval/i.test(name);
 

@@ -175,6 +175,7 @@ export async function serveRedis(socket: Socket, edge: Edge, context: ExecutionC
     if (error !== null) writer.write(bytesOf(encodeReply({ error }, 2))).catch(() => {});
   } finally {
     unsubscribe();
+    connection.close();
     patience.stop();
     memory.release();
     // Closing waits for pending writes. The runtime drops the socket when this function returns.

@@ -34,16 +34,36 @@ function memberBinary(text: string): string {
 export const kindOf = (meta: ValueMeta): Kind => meta.redis ?? 'string';
 
 /** Redis removes nothing before its time unless it is told to: locks and sessions rely on that. */
-export function replacementOf(key: string, stored: StoredValue, ttlMs: Ttl): Write {
+export function replacementOf(key: string, stored: StoredValue, ttlMs: Ttl, endsAt?: number): Write {
   const { kind } = stored;
   const meta = kind === 'string' ? { contentType: TEXT } : { contentType: 'application/json', redis: kind };
-  return { op: 'put', key, value: encodeValue(stored), meta, ttlMs, hold: typeof ttlMs === 'number' };
+  return {
+    op: 'put',
+    key,
+    value: encodeValue(stored),
+    meta: { ...meta, endsAt },
+    ttlMs,
+    hold: typeof ttlMs === 'number',
+  };
 }
 
 /** A pair without a TTL could not be evicted, and its first TTL from Redis does not change that. */
-export function modificationOf(key: string, of: Pair<unknown>, stored: StoredValue, ttlMs: Ttl): Write {
+export function modificationOf(
+  key: string,
+  of: Pair<unknown>,
+  stored: StoredValue,
+  ttlMs: Ttl,
+  endsAt?: number,
+): Write {
   const hold = typeof ttlMs === 'number' && of.expireAt === null;
-  return { op: 'update', key, of, value: encodeValue(stored), ttlMs, hold };
+  return {
+    op: 'update',
+    key,
+    of: { ...of, meta: { ...of.meta, endsAt } },
+    value: encodeValue(stored),
+    ttlMs,
+    hold,
+  };
 }
 
 function encodeValue(stored: StoredValue): Uint8Array {
@@ -69,7 +89,7 @@ function plain(stored: Exclude<StoredValue, { kind: 'string' }>): unknown {
   }
 }
 
-export function decodeValue({ meta, body }: Pair): StoredValue {
+export function decodeValue({ meta, body }: Pick<Pair, 'meta' | 'body'>): StoredValue {
   const kind = kindOf(meta);
   if (kind === 'string') return { kind, value: binaryOf(body) };
   const value = JSON.parse(new TextDecoder().decode(body));

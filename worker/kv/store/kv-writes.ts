@@ -16,6 +16,8 @@ export interface ValueMeta {
   readonly metadata?: unknown;
   /** Of a Redis collection. */
   readonly redis?: Kind;
+  /** The instant that a Redis client set as the end of the TTL, which itself counts from the commit. */
+  readonly endsAt?: number | undefined;
 }
 
 /** From the moment of the write. Null: the pair stays. 'keep': its TTL and `hold` go on. */

@@ -1,0 +1,13 @@
+// How namespaces behave for Redis clients.
+import * as z from 'zod';
+import { MAXMEMORY_POLICIES } from '../../redis/databases.ts';
+import { NAMESPACE, NAMESPACE_MESSAGE } from '../../sharding/entry-key.ts';
+
+export const redisSchema = z.strictObject({
+  maxmemoryPolicy: z
+    .record(z.string().regex(NAMESPACE, NAMESPACE_MESSAGE), z.enum(MAXMEMORY_POLICIES))
+    .default({})
+    .describe(
+      'By namespace: what a full shard does with keys that Redis clients wrote with a TTL. `noeviction`, the default, keeps them and refuses writes, as locks and sessions need. `volatile-ttl` evicts those that expire first, which suits a cache.',
+    ),
+});

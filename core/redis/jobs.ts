@@ -1,0 +1,59 @@
+// A job is what must be atomic: one command, or one transaction. Jobs on the same keys run one after the other over one
+// Keyspace and are committed together, so a hot key costs one read and one write for all that wait for it.
+import { commandNamed } from './command-table.ts';
+import type { Need } from './commands/command.ts';
+import { KeysNotLoaded, type Keyspace } from './commands/keyspace.ts';
+import { RedisError, type Reply } from './commands/reply.ts';
+import { replyBytes } from './limits.ts';
+import { type Request, runAll, runOne } from './run.ts';
+
+export interface Job {
+  readonly requests: readonly Request[];
+  readonly isTransaction: boolean;
+}
+
+/** One reply for each request, or why nothing was written. */
+export type JobResult = { readonly replies: readonly Reply[] } | { readonly error: string };
+
+/** Further jobs wait for the next commit once the replies have this size, or scripts have taken so many steps. */
+const REPLIES_BYTES_MAX = 1_048_576;
+const STEPS_MAX = 1_000_000;
+
+/** What must be read of each key before the requests run. Throws for a command that cannot run. */
+export function needsOf(requests: readonly Request[]): Map<string, Need> {
+  const needs = new Map<string, Need>();
+  for (const [name = '', ...args] of requests) {
+    const command = commandNamed(name, args);
+    const need = command.need?.(args) ?? 'value';
+    for (const key of command.keysOf(args)) {
+      // Later commands find what an earlier one has put there.
+      const before = needs.get(key);
+      if (before === undefined || (before === 'head' && need === 'value')) needs.set(key, need);
+    }
+  }
+  return needs;
+}
+
+/**
+ * The results of the first jobs, at least of one; `space` has their changes. A job that fails changes nothing. Throws
+ * KeysNotLoaded only for the first job: the others can wait.
+ */
+export function runInOrder(space: Keyspace, jobs: readonly Job[]): JobResult[] {
+  const results: JobResult[] = [];
+  let bytes = 0;
+  for (const { requests, isTransaction } of jobs) {
+    const undo = space.checkpoint();
+    try {
+      const replies = isTransaction ? runAll(space, requests) : [runOne(space, requests[0] ?? [])];
+      results.push({ replies });
+      if (results.length < jobs.length) bytes += replyBytes(replies);
+    } catch (error) {
+      undo();
+      if (error instanceof RedisError) results.push({ error: error.message });
+      else if (error instanceof KeysNotLoaded && results.length > 0) break;
+      else throw error;
+    }
+    if (bytes > REPLIES_BYTES_MAX || space.scriptSteps > STEPS_MAX) break;
+  }
+  return results;
+}

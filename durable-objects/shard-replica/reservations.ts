@@ -1,0 +1,44 @@
+// A writer that reads first would always lose against a stream of writes that do not, such as EXPIRE against INCR. It may
+// reserve the key: then those wait here for a moment. To the replication that is only a slow network, so nothing is stored.
+import type { Command, PairWrite } from '../../core/replication/state/commands.ts';
+import type { BatchOp, GatheredOp, Reservation } from '../interfaces/shard-replica.ts';
+import { within } from '../shared/within.ts';
+
+/** Time for a read and a write across regions, and well below the time after which callers suspect the primary. */
+const RESERVED_MS = 500;
+
+interface Reserved {
+  readonly id: string;
+  readonly ended: Promise<unknown>;
+  end(): void;
+}
+
+const writesOf = (command: Command): readonly PairWrite[] =>
+  command.type === 'atomic' ? command.writes : 'condition' in command ? [command] : [];
+
+export class Reservations {
+  readonly #byKey = new Map<string, Reserved>();
+
+  set({ key, id, isHeld }: Reservation): void {
+    if (!isHeld) {
+      if (this.#byKey.get(key)?.id === id) this.#byKey.get(key)?.end();
+      return;
+    }
+    const { promise, resolve } = Promise.withResolvers<true>();
+    const ended = within(promise, RESERVED_MS).then(() => {
+      if (this.#byKey.get(key)?.id === id) this.#byKey.delete(key);
+    });
+    this.#byKey.set(key, { id, ended, end: () => resolve(true) });
+  }
+
+  /** Calls `next` at once unless the call must wait. One with a conditional write of the key may be the holder's. */
+  after<T>(ops: readonly (GatheredOp | BatchOp)[], next: () => Promise<T>): Promise<T> {
+    if (this.#byKey.size === 0) return next();
+    const writes = ops
+      .flatMap((op) => ('command' in op ? writesOf(op.command) : []))
+      .filter(({ key }) => this.#byKey.has(key));
+    const mayBeHolder = writes.some(({ condition }) => condition !== null);
+    if (writes.length === 0 || mayBeHolder) return next();
+    return Promise.all(writes.map(({ key }) => this.#byKey.get(key)?.ended)).then(next);
+  }
+}

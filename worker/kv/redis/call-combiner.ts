@@ -1,0 +1,64 @@
+// Sends the jobs of a hot key to its shard's combiner (combiner.ts). The call is made once: the combiner keeps nothing by
+// which it could know a repeat.
+import { NO_RUNTIME_RETRIES } from '../../../core/overload/backoff.ts';
+import type { Job, JobResult } from '../../../core/redis/jobs.ts';
+import { Problem, type ProblemCode } from '../../api/problem.ts';
+import { within } from '../../runtime/waiting.ts';
+import { placeOfKey } from '../store/kv-contention.ts';
+import type { Database } from './database.ts';
+import { keyOf } from './redis-errors.ts';
+
+/** Time for a failover, and for the batch before. */
+const ANSWER_MS = 25_000;
+
+export interface CombinerRequest {
+  readonly namespace: string;
+  readonly key: string;
+  readonly isolateId: string;
+  readonly jobs: readonly Job[];
+}
+
+export interface CombinerAnswer {
+  readonly results: readonly (JobResult | { readonly code: ProblemCode; readonly message: string })[];
+  /** Other isolates send jobs of this key too. */
+  readonly isShared: boolean;
+}
+
+interface Forwarded {
+  /** None if the jobs have not run. */
+  readonly outcomes: readonly (JobResult | { readonly thrown: Problem })[];
+  readonly isShared?: boolean;
+  readonly hasFailed?: boolean;
+}
+
+export async function callCombiner(
+  { caller, kv }: Database,
+  key: string,
+  given: readonly Job[],
+): Promise<Forwarded> {
+  const { env, isolateId } = caller.edge;
+  const { shard, region } = await placeOfKey(caller, kv.namespace, keyOf(key));
+  const objects = env.PURGE_COORDINATOR;
+  const options = { locationHint: region, ...NO_RUNTIME_RETRIES } as object;
+  const combiner = objects.get(objects.idFromName(`combiner-${shard}-${region}`), options) as unknown as {
+    combine(request: CombinerRequest): Promise<CombinerAnswer>;
+  };
+  const jobs = given.map(({ requests, isTransaction }) => ({ requests, isTransaction }));
+  try {
+    const answer = await within(
+      combiner.combine({ namespace: kv.namespace, key, isolateId, jobs }),
+      ANSWER_MS,
+    );
+    if (answer === null) throw new Error(`no answer within ${ANSWER_MS} ms`);
+    const outcomes = answer.results.map((result) =>
+      'code' in result ? { thrown: new Problem(result.code, result.message) } : result,
+    );
+    return { outcomes, isShared: answer.isShared };
+  } catch (error) {
+    const why = error instanceof Error ? error.message : String(error);
+    // The object still runs an earlier release.
+    if (why.includes('does not implement')) return { outcomes: [], hasFailed: true };
+    const thrown = new Problem('outcome-unknown', `The write may or may not have happened: ${why}`);
+    return { outcomes: jobs.map(() => ({ thrown })), hasFailed: true };
+  }
+}

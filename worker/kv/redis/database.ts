@@ -1,0 +1,162 @@
+// One Redis database as pairs of the key-value store: reads keys into a Keyspace, and writes its changes on condition that
+// the keys are still as they were read.
+import type { Need } from '../../../core/redis/commands/command.ts';
+import { type Change, type Entry, type Head, Keyspace } from '../../../core/redis/commands/keyspace.ts';
+import { type MaxmemoryPolicy, policyOf } from '../../../core/redis/databases.ts';
+import { checkKeyCount, checkTransactionBytes } from '../../../core/redis/limits.ts';
+import type { Condition } from '../../../core/replication/state/commands.ts';
+import { conditionOf, isUnchanged } from '../../../core/transactions/unchanged.ts';
+import { snapshotOf } from '../../api/call-object.ts';
+import { type Caller, KvStore } from '../store/kv-store.ts';
+import type { Pair, Reading } from '../store/kv-value.ts';
+import type { Write } from '../store/kv-writes.ts';
+import type { ValueMemory } from '../store/value-memory.ts';
+import { keyOf } from './redis-errors.ts';
+import { decodeValue, kindOf, modificationOf, replacementOf } from './stored-value.ts';
+
+export type Snapshot = Awaited<ReturnType<KvStore['readTogether']>>[number];
+
+/** Keys as they were when they were watched. */
+export type Watched = ReadonlyMap<string, Snapshot>;
+
+/** Keys as they were at one moment. */
+export interface Loaded {
+  readonly readings: ReadonlyMap<string, Reading>;
+  readonly hasValues: boolean;
+  /** Conditions by which the commit notices every change of a watched key. Null: one has changed already. */
+  readonly guards: ReadonlyMap<string, Condition> | null;
+}
+
+/** Clocks that differ by less are taken to agree. */
+const SKEW_MS = 1_000;
+/** A write that waited for a failover began its TTL this much later. */
+const LATE_MS = 10_000;
+
+export class Database {
+  readonly caller: Caller;
+  readonly kv: KvStore;
+  readonly memory: ValueMemory;
+
+  constructor(caller: Caller, namespace: string, memory: ValueMemory) {
+    this.caller = caller;
+    this.kv = new KvStore(caller, namespace);
+    this.memory = memory;
+  }
+
+  async policy(): Promise<MaxmemoryPolicy> {
+    return policyOf((await snapshotOf(this.caller)).config.redis?.maxmemoryPolicy, this.kv.namespace);
+  }
+
+  /** Takes `hold` off the writes if the namespace evicts. */
+  async underPolicy(writes: readonly Write[]): Promise<readonly Write[]> {
+    const isHeld = (write: Write) => 'hold' in write && write.hold === true;
+    if (!writes.some(isHeld) || (await this.policy()) === 'noeviction') return writes;
+    return writes.map((write) => (isHeld(write) ? { ...write, hold: false } : write));
+  }
+
+  async look(keys: readonly string[], withBodies = false): Promise<Map<string, Snapshot>> {
+    const found = await this.kv.readTogether(keys.map(keyOf), {
+      withBodies,
+      ...(withBodies && { memory: this.memory }),
+    });
+    return new Map(found.map((snapshot, i) => [keys[i] ?? '', snapshot]));
+  }
+
+  async load(needs: ReadonlyMap<string, Need>, watched?: Watched): Promise<Loaded> {
+    const needed = [...needs].flatMap(([key, need]) => (need === 'nothing' ? [] : [key]));
+    const hasValues = needed.some((key) => needs.get(key) === 'value');
+    const keys = watched ? [...new Set([...needed, ...watched.keys()])] : needed;
+    const guards = new Map<string, Condition>();
+    const [first] = keys;
+    if (first === undefined) return { readings: new Map(), hasValues, guards };
+    checkKeyCount(keys.length);
+    if (keys.length === 1 && !watched) {
+      // This read shares its call with those of other requests.
+      const name = keyOf(first);
+      const reading = await (hasValues ? this.kv.read(name, this.memory) : this.kv.open(name, false));
+      return { readings: new Map([[first, reading as Reading]]), hasValues, guards };
+    }
+    const readings = await this.look(keys, hasValues);
+    for (const [key, before] of watched ?? []) {
+      const now = readings.get(key);
+      if (now === undefined || !isUnchanged(before, now)) return { readings, hasValues, guards: null };
+      guards.set(key, conditionOf(now));
+    }
+    return { readings, hasValues, guards };
+  }
+
+  keyspaceOf({ readings, hasValues }: Loaded): Keyspace {
+    const { edge } = this.caller;
+    const nowMs = edge.now();
+    const entries = new Map<string, Head | Entry>();
+    for (const [key, found] of readings) {
+      if (found.type === 'absent') continue;
+      const stored = hasValues ? decodeValue(found) : { kind: kindOf(found.meta) };
+      entries.set(key, { stored, ...lifetimeOf(found, nowMs) });
+    }
+    return new Keyspace(
+      entries,
+      nowMs,
+      () => edge.random.next(),
+      (key) => readings.has(key),
+    );
+  }
+
+  /** Null if the changes are written. Otherwise a key that is not any more as it was read; nothing was written then. */
+  async commit(loaded: Loaded, changes: ReadonlyMap<string, Change>): Promise<string | null> {
+    const keys = [...new Set([...loaded.readings.keys(), ...changes.keys()])];
+    checkKeyCount(keys.length);
+    let bodyBytes = 0;
+    const writes = await this.underPolicy(
+      keys.map((key) => {
+        const write = { ...writeOf(key, changes.get(key), loaded), condition: conditionFor(key, loaded) };
+        // Copies of a collection share their memory until they are encoded.
+        if ('value' in write) bodyBytes += write.value.length;
+        checkTransactionBytes(bodyBytes);
+        return write;
+      }),
+    );
+    const [first] = writes;
+    if (first && writes.length === 1) {
+      return (await this.kv.write(first)).type === 'condition-failed' ? (keys[0] ?? '') : null;
+    }
+    const result = await this.kv.atomic(writes);
+    if (Array.isArray(result)) return null;
+    if (result.outcome.type === 'failed') throw result.outcome.problem;
+    return keys[result.failedOp] ?? '';
+  }
+}
+
+/** The shard's time may be ahead of the wall clock for good, so only the time left is taken from it. */
+function lifetimeOf({ expireAt, t, meta }: Pair, nowMs: number): Pick<Head, 'leftMs' | 'endsAt'> {
+  if (expireAt === null) return { leftMs: null };
+  const leftMs = Math.max(0, expireAt - t);
+  const endsAt = Math.abs(t - nowMs) < SKEW_MS ? expireAt : nowMs + leftMs;
+  // A touch over HTTP changes the TTL and leaves the instant that Redis noted.
+  const lateMs = endsAt - (meta.endsAt ?? Number.NaN);
+  return { leftMs, endsAt: lateMs > -SKEW_MS && lateMs < LATE_MS ? meta.endsAt : endsAt };
+}
+
+function conditionFor(key: string, { readings, guards }: Loaded): Condition | null {
+  const reading = readings.get(key);
+  if (reading === undefined) return null;
+  return (
+    guards?.get(key) ??
+    (reading.type === 'found' ? { type: 'etag', etags: [reading.etag] } : { type: 'absent' })
+  );
+}
+
+/** Of a key that was only read, that it is still the same. */
+function writeOf(binary: string, change: Change | undefined, { readings }: Loaded): Write {
+  const key = keyOf(binary);
+  if (change === undefined) return { op: 'touch', key, ttlMs: 'keep' };
+  if (change.type === 'delete') return { op: 'delete', key };
+  const { stored, ttlMs } = change;
+  const [own, source] = [
+    readings.get(binary),
+    change.source === null ? undefined : readings.get(change.source),
+  ];
+  const endsAt = ttlMs === 'keep' && own?.type === 'found' ? own.meta.endsAt : change.endsAt;
+  if (source?.type === 'found') return modificationOf(key, source, stored, ttlMs, endsAt);
+  return replacementOf(key, stored, ttlMs, endsAt);
+}

@@ -1,0 +1,33 @@
+// The store's problems, and keys that it cannot hold, in the words of Redis.
+import { keyBytesProblem } from '../../../core/pair-rules.ts';
+import { RedisError } from '../../../core/redis/commands/reply.ts';
+import { Problem } from '../../api/problem.ts';
+import { binaryOfText, textOf } from './binary-text.ts';
+
+export function keyOf(binary: string): string {
+  const text = textOf(binary);
+  const problem = text === null ? 'must be UTF-8' : keyBytesProblem(text);
+  if (text === null || problem !== null) throw new RedisError(binaryOfText(`ERR invalid key: it ${problem}`));
+  return text;
+}
+
+/** Other errors stay as they are. */
+export function redisError<Other>(error: Other): Other | RedisError {
+  if (!(error instanceof Problem)) return error;
+  switch (error.code) {
+    case 'full':
+      return new RedisError("OOM command not allowed when used memory > 'maxmemory'.");
+    case 'shard-unavailable':
+    case 'outcome-unknown':
+    case 'too-large':
+      return new RedisError(
+        `ERR ${binaryOfText(error.message.replace(/^./, (first) => first.toLowerCase()))}`,
+      );
+    default:
+      return error;
+  }
+}
+
+export function rethrow(error: unknown): never {
+  throw redisError(error);
+}

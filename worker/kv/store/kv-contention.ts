@@ -1,0 +1,21 @@
+// For writers that read first and compete for a key: where its shard is, and a turn against writers that do not read.
+import { kvEntryKey } from '../../../core/sharding/entry-key.ts';
+import { shardMapOf } from '../../api/call-object.ts';
+import type { Caller } from './kv-store.ts';
+
+export async function placeOfKey(
+  caller: Caller,
+  namespace: string,
+  key: string,
+): Promise<{ readonly shard: number; readonly region: string }> {
+  const { shard, members } = caller.edge.shards.groupOf(await shardMapOf(caller), kvEntryKey(namespace, key));
+  return { shard, region: members[0]?.region ?? '' };
+}
+
+/** The primary delays unconditional writes of the key for a moment, or until the returned function is called. Advisory. */
+export async function reserveKey(caller: Caller, namespace: string, key: string): Promise<() => void> {
+  const { edge, context } = caller;
+  const [map, entryKey, id] = [await shardMapOf(caller), kvEntryKey(namespace, key), edge.newRequestId()];
+  await edge.shards.reserve(map, { key: entryKey, id, isHeld: true });
+  return () => context.waitUntil(edge.shards.reserve(map, { key: entryKey, id, isHeld: false }));
+}
