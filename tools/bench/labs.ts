@@ -14,6 +14,7 @@ import { distributionTable } from './distribution/distribution-table.ts';
 import { runDistribution } from './distribution/run-distribution.ts';
 import type { LabOptions } from './harness/lab.ts';
 import { singleComparisonText } from './harness/summarize.ts';
+import { hotKeysTable, runHotKeys } from './hot-keys/run-hot-keys.ts';
 import { addLiveOptions, type LiveFlags, liveInputs } from './live/live-options.ts';
 import { livePlots } from './live/live-plots.ts';
 import { liveTable } from './live/live-table.ts';
@@ -280,6 +281,16 @@ export const LABS: Readonly<Record<string, Lab>> = {
     notInQuick: 'it says nothing about requests',
     workloads: ['500 writes (--quick: 100), one after another, with one watch and with a hundred'],
     run: shown(runWatches, watchesTable),
+  },
+  'hot-keys': {
+    summary:
+      'Redis clients that all write one key, beside the same clients with a key each, on plain workerd',
+    notInQuick: 'it measures one product three times',
+    workloads: [
+      'HINCRBY, MULTI INCR EXPIRE, EXPIRE and a script: 50 clients in a closed loop',
+      'RESP and REST with one process, REST with three',
+    ],
+    run: shown(runHotKeys, hotKeysTable, ({ numbers }) => [goalsPlot('Hot keys', numbers)]),
   },
   resilience: {
     summary: 'what users notice when backends die, fail or slow down under load, on plain workerd',
