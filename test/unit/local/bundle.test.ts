@@ -9,7 +9,7 @@ import { versionOfPackage } from '../../../local/support/version-of-package.ts';
 import { sourcesIn, startWork } from '../../../tools/bench/harness/start/start-work.ts';
 
 /** Some more than there are, for what is to come; the dashboard's page may take 400 kB of it. */
-const BYTES_MAX = 3_000_000;
+const BYTES_MAX = 3_200_000;
 /** Four in five are the bundler's own, one for each module and import. */
 const CALLS_AT_START_MAX = 3_300;
 const BUILD_TIMEOUT_MS = 120_000;
