@@ -71,6 +71,7 @@ import { readKv } from './shard-replica/kv-open.ts';
 import { pageKv } from './shard-replica/kv-page.ts';
 import { readKvPairs } from './shard-replica/kv-pairs.ts';
 import { cancelBody, freeOnceSent, lookUp, lookUpEach } from './shard-replica/lookup.ts';
+import { recordMemberEvent } from './shard-replica/member-event.ts';
 import { MemoryShare } from './shard-replica/memory-share.ts';
 import { lookUpNamed } from './shard-replica/named-chunks.ts';
 import { NewestVersions } from './shard-replica/newest-versions.ts';
@@ -491,7 +492,14 @@ export class ShardReplica
   }
 
   readonly #tell: ReplicaSurroundings['tell'] = (type, subject, detail) =>
-    this.ctx.waitUntil(recordEvents(this.env, [{ at: Date.now(), type, subject, detail: { ...detail } }]));
+    this.ctx.waitUntil(
+      recordMemberEvent(this.env, this.#running?.replica.state.identity.groupId, {
+        at: Date.now(),
+        type,
+        subject,
+        detail: { ...detail },
+      }),
+    );
 
   /**
    * The stored data stays: a member that waits for readmission may start with it. An abort loses what is not durable

@@ -72,13 +72,14 @@ export class Resizer {
     this.#parts.meta.write('fileShards', stated ?? {});
   }
 
-  /** Earlier releases kept only the versions. */
+  /** Earlier releases kept only the versions, and made none for a file that equalled the current one. */
   #statedInFile(): Stated {
     const { meta, versions } = this.#parts;
     const kept = meta.read('fileShards') as Stated;
     if (kept !== undefined) return kept;
     const version = versions.list().find(({ createdBy }) => createdBy === 'file')?.version;
-    return ((version === undefined ? null : versions.find(version)) ?? versions.current()).config.shards;
+    const file = version === undefined ? null : versions.find(version);
+    return { ...versions.current().config.shards, ...file?.config.shards };
   }
 
   /** Asks every member. */

@@ -217,6 +217,16 @@ describe('the dashboard in a browser', needs('chromium'), () => {
     await expectSound('data');
   });
 
+  it('shows how far a change of the shards is', async () => {
+    await product.api.patchConfig({ shards: { cache: { replicas: 1, warmSeconds: 3_600 } } });
+    await show('Shards');
+    await see('Moving the cache');
+    await see('Refused: the new shards are in use already.');
+    await expectSound('shards-job');
+    await product.api.patchConfig({ shards: { cache: { warmSeconds: 0 } } });
+    await page.getByRole('heading', { name: 'Changing the shards' }).waitFor({ state: 'detached' });
+  });
+
   it('shows a killed backend in red, with the reason and what to do', async () => {
     await page.emulateMedia({ colorScheme: 'dark' });
     await show('Overview');

@@ -11,6 +11,7 @@ import type { HeldState } from '../states/held-state.ts';
 import { killDuringMigration } from '../states/killed-migration.ts';
 import { adminCalls } from '../support/admin-calls.ts';
 import { fromClient, type Product, startProduct } from '../support/product.ts';
+import { waitUntil } from '../support/wait-until.ts';
 import { askEdge } from './ask-edge.ts';
 
 const STATES = join(repository, 'test/states');
@@ -23,6 +24,7 @@ describe.each(
       [
         [name, 'upgraded'],
         [name, 'killed during its migration'],
+        [name, 'resized'],
       ] as const,
   ),
 )('the state of release %s, %s', (release, upgrade) => {
@@ -35,7 +37,7 @@ describe.each(
   beforeAll(async () => {
     stateDir = mkdtempSync(join(tmpdir(), 'roundel-released-'));
     execFileSync('tar', ['-C', stateDir, '-xzf', join(STATES, release, 'state.tar.gz')]);
-    if (upgrade !== 'upgraded') writtenMeanwhile = await killDuringMigration(stateDir);
+    if (upgrade === 'killed during its migration') writtenMeanwhile = await killDuringMigration(stateDir);
     product = await startProduct({ stateDir });
   });
   afterAll(async () => {
@@ -46,7 +48,7 @@ describe.each(
   const cacheStatus = async (path: string, headers: Readonly<Record<string, string>> = {}) =>
     `${(await askEdge(product.url, held.host, { path, headers })).headers['cache-status']}`;
 
-  if (upgrade !== 'upgraded') {
+  if (upgrade === 'killed during its migration') {
     it('contains what was written between the crashes', async () => {
       expect(writtenMeanwhile.length).toBeGreaterThan(0);
       for (const path of writtenMeanwhile) expect((await ask(path)).body).toBe(path.repeat(50));
@@ -91,6 +93,23 @@ describe.each(
     }
     expect(await cacheStatus('/removed')).not.toContain('hit');
   });
+
+  if (upgrade === 'resized') {
+    it('gets other shards only when asked', async () => {
+      expect((await product.api.shardJob()).job).toBeNull();
+      await product.api.patchConfig({
+        shards: {
+          count: 3,
+          replicas: 1,
+          regions: ['weur'],
+          cache: { count: 1, replicas: 1, region: 'weur' },
+        },
+      });
+      await waitUntil(async () => (await product.api.shardJob()).job === null, { pollMs: 100 });
+      const shards = (await product.api.shards()).map(({ holds, members }) => `${members.length} ${holds}`);
+      expect(shards).toEqual(['1 pairs', '1 pairs', '1 pairs', '1 responses']);
+    });
+  }
 
   it('contains every key-value pair with its ETag, and none that was deleted or has expired', async () => {
     for (const { key, type, base64, etag } of held.kv) {
@@ -172,6 +191,9 @@ describe.each(
     }
     expect(fences[1]).toBeGreaterThan(fences[0] ?? Number.NaN);
   });
+
+  // Its responses are gone with their shards, and the rest does not depend on shards.
+  if (upgrade === 'resized') return;
 
   it('can be purged by the tags that it contains', async () => {
     const { status } = await ask('/v1/purge', { method: 'POST', json: { tags: ['list'] } });

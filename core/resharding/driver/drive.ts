@@ -5,7 +5,14 @@ import { moveCache } from '../cache/move-cache.ts';
 import type { HandoverCall } from '../handover/calls.ts';
 import { handOver } from '../handover/hand-over.ts';
 import { all, askDirectory, empty, membersOf, type Pause, type Steps } from '../job/calls.ts';
-import { type CachePart, cacheSources, type Job, type JobView, partInTurn } from '../job/job.ts';
+import {
+  type CachePart,
+  cacheSources,
+  type Job,
+  type JobView,
+  type PairsPart,
+  partInTurn,
+} from '../job/job.ts';
 
 /** The calls that the parts of a job add to those of the frame. */
 export type OwnCall = HandoverCall;
@@ -33,7 +40,9 @@ function* work(view: JobView, job: Job): Steps<Pause, OwnCall> {
   if (isOver) return goOnAfter(yield* askDirectory({ type: 'end', jobId }));
   if (!job.isCleared) return yield* clear(view, job);
   if (pairs !== null && (job.isCancelled || turn === 'pairs')) {
-    return yield* handOver(view, job, pairs);
+    const pause = yield* handOver(view, job, pairs);
+    const isCopyStuck = pause.waitsFor !== undefined && pairs.phase === 'copying' && !job.isCancelled;
+    return isCopyStuck ? ((yield* replaceLostTargets(job, pairs)) ?? pause) : pause;
   }
   if (cache === null) throw new Error(`Cannot drive job "${jobId}": it has no parts`);
   if (cache.phase === 'pending') return yield* beginCache(view, job, cache);
@@ -59,6 +68,16 @@ function* clear({ map, nowMs, settledAt }: JobView, { id: jobId }: Job): Steps<P
   );
   if (old >= 0) return { pauseMs: WAIT_MS, waitsFor: `shard ${old}, where a member runs an earlier release` };
   return goOnAfter(yield* askDirectory({ type: 'clear', jobId }));
+}
+
+/** A new group that has lost a majority of its storages is in no map, so no operator could repair it. Null if none has. */
+function* replaceLostTargets({ id: jobId }: Job, { targets }: PairsPart): Steps<Pause | null> {
+  const groups = yield* all(targets.map(membersOf));
+  const isLost = groups.some(
+    (members) => 2 * members.filter((one) => one?.state === 'lost').length >= members.length,
+  );
+  if (!isLost) return null;
+  return goOnAfter(yield* askDirectory({ type: 'start-over', jobId, target: targets[0]?.groupId ?? '' }));
 }
 
 /** There is no way back from here, so every old group must be able to take part. */

@@ -58,7 +58,7 @@ export function unusedShards(stated: Stated, layout: ShardsOfState): FieldError[
   const meant = hasGrown(stated, layout) ? { ...stated, count: layout.count } : stated;
   if (jsonEquals(shardsAsked(meant, layout), layout)) return [];
   const message =
-    `is not in effect: the deployment has ${layoutText(layout)}. To change them, name the fields in ` +
+    `is not in effect: the shards are set to ${layoutText(layout)}. To change them, name the fields in ` +
     '`PATCH config` or in `roundel shards resize`';
   return [{ path: 'shards', message }];
 }

@@ -1,5 +1,6 @@
 // Restarts the alarms of all objects after a full disk, or the loss of the file that holds them: health probes, alerts,
-// pending purges and the shards' upkeep.
+// pending purges, a change of the shards and the shards' upkeep.
+import { homeOf, singleObject } from '../../../core/config/named-objects.ts';
 import { vantagesOf } from '../../../core/config/schema/health-checks.ts';
 import type { ResumableRpc } from '../../../durable-objects/interfaces/resumable.ts';
 import type { Edge } from '../../isolate/edge.ts';
@@ -10,12 +11,14 @@ export async function resumeObjects(edge: Edge): Promise<void> {
   // The edge's own snapshot may predate a pool.
   const { config, shardMap } = await edge.directory().snapshot({ version: 0, healthEpoch: -1, mapEpoch: -1 });
   if (!config || !shardMap) throw new Error("the directory's answer is incomplete");
+  const { job } = await edge.directory().shardJob();
   const replicas: ReplicaNamespace = edge.env.SHARD_REPLICA;
   const stubs: unknown[] = [
     edge.directory(),
     edge.telemetryObject(),
     edge.purgeCoordinator(),
     ...(config.backup ? [edge.backupDriver()] : []),
+    ...(job ? [singleObject(edge.env.PURGE_COORDINATOR, 'shard-driver', homeOf(edge.env.ROUNDEL_HOME))] : []),
     ...Object.entries(config.pools).flatMap(([pool, { health }]) =>
       (health ? vantagesOf(health) : []).map((vantage) => edge.healthMonitor(pool, vantage)),
     ),

@@ -47,7 +47,9 @@ describe('the number of shards', () => {
   });
 
   it('is a warning if the document has another, unless it has grown', () => {
-    expect(unusedShards({ count: 4 }, ONE)[0]?.message).toContain('has 1 key-value shard (enam, wnam, weur)');
+    expect(unusedShards({ count: 4 }, ONE)[0]?.message).toContain(
+      'set to 1 key-value shard (enam, wnam, weur)',
+    );
     expect([unusedShards({ count: 1 }, ONE), unusedShards(GROWS, having(4))]).toEqual([[], []]);
   });
 });
