@@ -286,7 +286,7 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
       settledAt: this.env.ROUNDEL_ONE_RELEASE ? 0 : this.#desk.settledAt(),
       warmSeconds: this.#versions.current().config.shards?.cache?.warmSeconds ?? null,
       isOriginInTrouble:
-        state.job?.cache?.phase === 'moving' && hasPoolInTrouble(config, this.#verdicts.all()),
+        state.job?.cache?.phase === 'moving' && hasPoolInTrouble(config, this.#verdicts.all(), Date.now()),
     };
   }
 

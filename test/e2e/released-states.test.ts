@@ -97,12 +97,13 @@ describe.each(
   if (upgrade === 'resized') {
     it('gets other shards only when asked', async () => {
       expect((await product.api.shardJob()).job).toBeNull();
+      // Its origins are down, which may pause a gradual move of the cache.
       await product.api.patchConfig({
         shards: {
           count: 3,
           replicas: 1,
           regions: ['weur'],
-          cache: { count: 1, replicas: 1, region: 'weur' },
+          cache: { count: 1, replicas: 1, region: 'weur', warmSeconds: 0 },
         },
       });
       await waitUntil(async () => (await product.api.shardJob()).job === null, { pollMs: 100 });

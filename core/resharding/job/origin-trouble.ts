@@ -1,13 +1,22 @@
 // Tells whether cached responses are needed where they are: those of a slot that moves cannot stand in for a failing origin.
 import type { Config } from '../../config/schema/schema.ts';
 
-type Verdicts = Readonly<Record<string, Readonly<Record<string, { readonly state: string }>>>>;
+type Verdicts = Readonly<
+  Record<string, Readonly<Record<string, { readonly state: string; readonly since: number }>>>
+>;
 
-/** True if a pool is in panic, or has no healthy backend. */
-export function hasPoolInTrouble({ pools }: Config, verdicts: Verdicts): boolean {
+/** A pool that has been down for longer is how things are, and would hold a job up for ever. */
+const OUTAGE_MS_MAX = 3_600_000;
+
+/** True if a pool has been in panic, or without a healthy backend, for less than an hour. */
+export function hasPoolInTrouble({ pools }: Config, verdicts: Verdicts, nowMs: number): boolean {
   return Object.entries(pools).some(([name, { backends, panic }]) => {
     const active = backends.filter(({ state }) => state === 'active');
-    const usable = active.filter(({ id }) => verdicts[name]?.[id]?.state !== 'unhealthy').length;
-    return usable < active.length && (usable === 0 || usable < panic.threshold * active.length);
+    const down = active
+      .flatMap(({ id }) => verdicts[name]?.[id] ?? [])
+      .filter(({ state }) => state === 'unhealthy');
+    const usable = active.length - down.length;
+    const isRecent = down.some(({ since }) => nowMs - since < OUTAGE_MS_MAX);
+    return isRecent && (usable === 0 || usable < panic.threshold * active.length);
   });
 }

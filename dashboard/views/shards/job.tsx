@@ -7,7 +7,6 @@ import { api } from '../../api/call.ts';
 import { Failure, Section } from '../../parts/section.tsx';
 import { TwoStep } from '../../parts/two-step.tsx';
 import { useAction } from '../../parts/use-action.ts';
-import { bytes, percent } from '../../words/numbers.ts';
 
 const TITLES = { resize: 'Changing the shards', restore: 'Restoring', rebirth: 'Rebirth' } as const;
 
@@ -29,8 +28,7 @@ export function Job({ job, mayChange }: { readonly job: ShardJobStatus; readonly
           <>
             <dt>Pairs</dt>
             <dd>
-              <progress aria-label="Pairs copied" value={copiedBytes} max={totalBytes} /> {bytes(copiedBytes)}{' '}
-              of {bytes(totalBytes)}
+              <progress aria-label="Pairs copied" value={copiedBytes} max={totalBytes} />
             </dd>
           </>
         )}
@@ -38,7 +36,7 @@ export function Job({ job, mayChange }: { readonly job: ShardJobStatus; readonly
           <>
             <dt>Cache</dt>
             <dd>
-              <progress aria-label="Cache moved" value={cacheRatio} max={1} /> {percent(cacheRatio)}
+              <progress aria-label="Cache moved" value={cacheRatio} max={1} />
             </dd>
           </>
         )}
