@@ -19,6 +19,7 @@ interface ProfileResult {
   readonly lives: number;
   readonly violations: readonly unknown[];
   readonly missing: readonly string[];
+  readonly met: Readonly<Record<string, number>>;
 }
 
 /** A thousand runs of each profile meet every fault in every phase, with as many client operations as are listed below. */
@@ -63,6 +64,32 @@ describe('the simulator', () => {
     },
   );
 
+  it.each([
+    ['growth', 'resize published'],
+    ['transactions', 'commit logged'],
+  ])('finds no violation in the profile %s', { timeout: 3_600_000 }, (profile, essence) => {
+    const seeds = isWhole ? 1_000 : 25;
+    const { status, stdout, stderr } = simulate('--profile', profile, '--seeds', String(seeds), '--json');
+    expect(stdout, stderr).not.toBe('');
+    const [result] = JSON.parse(stdout).profiles as readonly ProfileResult[];
+    expect(result).toMatchObject({ seeds, violations: [], ...(isWhole && { missing: [] }) });
+    expect(result?.met[essence]).toBeGreaterThan(seeds / 3);
+    expect(result?.acknowledgedWrites).toBeGreaterThan(10 * seeds);
+    expect(status).toBe(0);
+  });
+
+  it('plays a seed of the sharded world in the same way alone and after others', () => {
+    const resultOf = (...args: string[]) =>
+      JSON.parse(simulate('--profile', 'growth', '--json', ...args).stdout).profiles[0];
+    const [both, first, second] = [
+      resultOf('--seeds', '2'),
+      resultOf('--seed', '1'),
+      resultOf('--seed', '2'),
+    ];
+    expect(both.steps).toBe(first.steps + second.steps);
+    expect(both.simulatedMs).toBe(first.simulatedMs + second.simulatedMs);
+  });
+
   it('prints the same for the same seed, and what happened on request', () => {
     const once = simulate('--profile', 'core', '--seed', '7');
     expect(once.stdout).toMatch(
@@ -77,7 +104,7 @@ describe('the simulator', () => {
   it.each([
     {
       args: ['--profile', 'all-of-it'],
-      says: 'Allowed choices are core, invalidation, locks, only-copy, overload, all.',
+      says: 'Allowed choices are core, invalidation, locks, only-copy, overload, growth, transactions, all.',
     },
     { args: ['--seeds', '0'], says: 'It must be a whole number from 1 to 10000000.' },
     { args: ['--ops', 'many'], says: 'It must be a whole number from 1 to 100000.' },

@@ -23,8 +23,8 @@ const ARROWS: Record<string, readonly string[]> = {
   // One of its contenders is the Worker without its telemetry. The world lab runs on the cost meter.
   bench: ['core', 'origin-mock', 'local', 'worker', 'cost'],
   linearize: [],
-  // It judges what clients of the simulated cluster saw by the checker's pure part.
-  simulate: ['core', 'linearize'],
+  // It judges what clients of the simulated cluster saw by the checker's pure part. Its sharded world runs the whole product.
+  simulate: ['core', 'linearize', 'worker', 'durable-objects'],
   dashboard: ['core'],
   local: ['core', 'origin-mock'],
   package: ['local', 'bench'],

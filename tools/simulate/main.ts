@@ -4,7 +4,7 @@ import { Command, InvalidArgumentError, Option } from 'commander';
 import { announce } from './campaign/announce.ts';
 import { killMutants } from './campaign/kill-mutants.ts';
 import { mutantsReport } from './campaign/mutants-report.ts';
-import { replaySeed } from './campaign/replay-seed.ts';
+import { type Replay, replaySeed } from './campaign/replay-seed.ts';
 import { seedsReport } from './campaign/seeds-report.ts';
 import { hasFailed, simulateSeeds, toJson } from './campaign/simulate-seeds.ts';
 import { FAULTS } from './engine/faults.ts';
@@ -106,7 +106,8 @@ program.action(
       return;
     }
     if (json && trace) program.error('error: --json and --trace exclude each other');
-    const results = profiles.map((name) => replaySeed(name, seed, ops, trace));
+    const results: Replay[] = [];
+    for (const name of profiles) results.push(await replaySeed(name, seed, ops, trace));
     process.stdout.write(
       json
         ? `${JSON.stringify({ profiles: results.map(({ report }) => report) })}\n`

@@ -39,6 +39,7 @@ export interface JobResult {
   readonly profile: ProfileName;
   readonly sums: Sums;
   readonly coverage: readonly number[];
+  readonly met: Readonly<Record<string, number>>;
   /** How long each failover took, simulated ms. */
   readonly failoversMs: readonly number[];
   /** How long each edge that could not reach the primary waited, simulated ms. */
@@ -69,4 +70,8 @@ export function noSums(): Sums {
 
 export function addSums(to: Sums, more: Readonly<Sums>): void {
   for (const name of Object.keys(to) as (keyof Sums)[]) to[name] += more[name];
+}
+
+export function addMet(to: Record<string, number>, more: Readonly<Record<string, number>>): void {
+  for (const [what, count] of Object.entries(more)) to[what] = (to[what] ?? 0) + count;
 }

@@ -1,7 +1,7 @@
 // Runs one seed again in this thread and reports the result, and on request every step.
 import { asViolation, type Violation } from '../engine/violation.ts';
 import type { ProfileName } from '../run/profiles.ts';
-import { runSeed } from './run-seed.ts';
+import { runAnySeed } from './run-seed.ts';
 import { replayCommand } from './seeds-report.ts';
 
 export interface Replay {
@@ -12,12 +12,21 @@ export interface Replay {
 }
 
 /** With `trace`, lines are printed as they are made, since there may be many. */
-export function replaySeed(profile: ProfileName, seed: number, operations: number, trace: boolean): Replay {
+export async function replaySeed(
+  profile: ProfileName,
+  seed: number,
+  operations: number,
+  trace: boolean,
+): Promise<Replay> {
   const print = (line: string): void => {
     process.stdout.write(`${line}\n`);
   };
   try {
-    const { coverage: _, ...run } = runSeed(seed, { profile, operations, ...(trace ? { print } : {}) });
+    const { coverage: _, ...run } = await runAnySeed(seed, {
+      profile,
+      operations,
+      ...(trace ? { print } : {}),
+    });
     const text = `${profile}: seed ${seed} keeps every promise: ${run.operations} operations, ${run.steps} steps, trace ${run.traceHash}\n`;
     return { violation: null, report: { profile, seed, ...run, violation: null }, text };
   } catch (error) {

@@ -3,10 +3,17 @@
 import { Trace } from '../engine/trace.ts';
 import { asViolation } from '../engine/violation.ts';
 import { Coverage } from '../run/coverage.ts';
-import { addSums, type FoundViolation, type Job, type JobResult, noSums } from './job.ts';
-import { runSeed } from './run-seed.ts';
+import { addMet, addSums, type FoundViolation, type Job, type JobResult, noSums } from './job.ts';
+import { runAnySeed } from './run-seed.ts';
 
-export function runJob({ profile, firstSeed, seeds, operations, stopAtFirst }: Job): JobResult {
+export async function runJob({
+  profile,
+  firstSeed,
+  seeds,
+  operations,
+  stopAtFirst,
+}: Job): Promise<JobResult> {
+  const met: Record<string, number> = {};
   const sums = noSums();
   const coverage = new Coverage();
   const violations: FoundViolation[] = [];
@@ -16,9 +23,10 @@ export function runJob({ profile, firstSeed, seeds, operations, stopAtFirst }: J
   const beganCpu = process.threadCpuUsage();
   for (let seed = firstSeed; seed < firstSeed + seeds; seed++) {
     try {
-      const run = runSeed(seed, { profile, operations });
+      const run = await runAnySeed(seed, { profile, operations });
       addSums(sums, { ...run, seeds: 1 });
       coverage.add(run.coverage);
+      addMet(met, run.met ?? {});
       if (run.failoverMs !== null) failoversMs.push(run.failoverMs);
       if (run.cutOffMs !== null) cutOffsMs.push(run.cutOffMs);
       trace.mixText(run.traceHash);
@@ -36,6 +44,7 @@ export function runJob({ profile, firstSeed, seeds, operations, stopAtFirst }: J
     profile,
     sums,
     coverage: counts,
+    met,
     failoversMs,
     cutOffsMs,
     violations,

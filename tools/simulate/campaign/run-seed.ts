@@ -35,7 +35,7 @@ import { runOverload } from '../overload/run-overload.ts';
 import { Coverage } from '../run/coverage.ts';
 import { checkLiveness } from '../run/healed-phase.ts';
 import { phaseOf } from '../run/phase.ts';
-import { drawLimits, drawMembers, drawShards, operationsOf } from '../run/profiles.ts';
+import { drawLimits, drawMembers, drawShards, isSharded, operationsOf } from '../run/profiles.ts';
 import { addRuns, type Run, type RunOptions } from '../run/run.ts';
 
 const EDGES = 3;
@@ -51,6 +51,13 @@ const REBORN_SEED = 2 ** 32 - 1;
 const RUN_MS_MIN = 3_600_000;
 
 const OPERATION_MS_MAX = 12_000;
+
+/** Of any profile. The sharded ones load the whole product, and run asynchronous code. */
+export async function runAnySeed(seed: number, options: RunOptions): Promise<Run> {
+  if (!isSharded(options.profile)) return runSeed(seed, options);
+  const { runSharded } = await import('../sharded/run-sharded.ts');
+  return runSharded(seed, options);
+}
 
 /** Throws a Violation if an invariant broke. */
 export function runSeed(seed: number, options: RunOptions): Run {

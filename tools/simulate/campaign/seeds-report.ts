@@ -3,6 +3,7 @@ import Table from 'cli-table3';
 import { FAULTS } from '../engine/faults.ts';
 import { isImpossible } from '../run/coverage.ts';
 import { PHASES } from '../run/phase.ts';
+import { isSharded } from '../run/profiles.ts';
 import { COVERAGE_SEEDS, type ProfileReport, quantile } from './simulate-seeds.ts';
 
 const VIOLATIONS_SHOWN = 20;
@@ -37,9 +38,9 @@ export function seedsReport(report: ProfileReport, operations: number): string {
       `    ${replayCommand(profile, seed, operations)}`,
     );
   }
-  lines.push(coverageTable(report));
+  lines.push(isSharded(profile) ? metTable(report) : coverageTable(report));
   if (missing.length > 0 && sums.seeds < COVERAGE_SEEDS) {
-    lines.push(`  ${missing.length} pairs not met in ${sums.seeds} seeds`);
+    lines.push(`  ${missing.length} cases not met in ${sums.seeds} seeds`);
   } else if (missing.length > 0) {
     lines.push(`  never met: ${missing.join(', ')}`);
   }
@@ -48,6 +49,16 @@ export function seedsReport(report: ProfileReport, operations: number): string {
 
 export function replayCommand(profile: string, seed: number, operations: number): string {
   return `npm run simulate -- --profile ${profile} --seed ${seed} --ops ${operations} --trace`;
+}
+
+function metTable({ met }: ProfileReport): string {
+  const table = new Table({
+    head: ['met', 'times'],
+    colAligns: ['left', 'right'],
+    style: { head: [], border: [], compact: true },
+  });
+  for (const what of Object.keys(met).sort()) table.push([what, met[what]?.toLocaleString('en')]);
+  return table.toString();
 }
 
 function coverageTable({ profile, coverage }: ProfileReport): string {

@@ -1,7 +1,8 @@
 // Runs many seeds of the chosen profiles on several threads, and adds up what they did, covered and broke.
 import { Coverage } from '../run/coverage.ts';
 import type { ProfileName } from '../run/profiles.ts';
-import { addSums, type FoundViolation, type Job, noSums, type Sums } from './job.ts';
+import { REQUIRED } from '../sharded/required.ts';
+import { addMet, addSums, type FoundViolation, type Job, noSums, type Sums } from './job.ts';
 import { runJobs } from './worker-pool.ts';
 
 export interface SeedsOptions {
@@ -19,7 +20,8 @@ export interface ProfileReport {
   readonly sums: Sums;
   readonly violations: readonly FoundViolation[];
   readonly coverage: Coverage;
-  /** Faults that never happened in a phase where they can. Must be empty from `COVERAGE_SEEDS` seeds on. */
+  readonly met: Readonly<Record<string, number>>;
+  /** What never happened, such as a fault in some phase. Must be empty from `COVERAGE_SEEDS` seeds on. */
   readonly missing: readonly string[];
   /** Sorted, simulated ms. */
   readonly failoversMs: readonly number[];
@@ -51,6 +53,7 @@ async function simulateProfile(
   }
   const sums = noSums();
   const coverage = new Coverage();
+  const met: Record<string, number> = {};
   const violations: FoundViolation[] = [];
   const failoversMs: number[] = [];
   const cutOffsMs: number[] = [];
@@ -59,6 +62,7 @@ async function simulateProfile(
   await runJobs(jobs, threads, (result) => {
     addSums(sums, result.sums);
     coverage.add(result.coverage);
+    addMet(met, result.met);
     violations.push(...result.violations);
     failoversMs.push(...result.failoversMs);
     cutOffsMs.push(...result.cutOffsMs);
@@ -81,7 +85,8 @@ async function simulateProfile(
     sums,
     violations,
     coverage,
-    missing: coverage.missing(profile),
+    met,
+    missing: [...coverage.missing(profile), ...(REQUIRED[profile] ?? []).filter((what) => !met[what])],
     failoversMs,
     cutOffsMs,
     cpuMs,
@@ -129,6 +134,7 @@ export function toJson(report: ProfileReport, faults: readonly string[], phases:
     cutOffMs: quantiles(cutOffsMs),
     violations: violations.map(({ seed, invariant, sentence }) => ({ seed, invariant, sentence })),
     coverage: met,
+    met: report.met,
     missing,
   };
 }

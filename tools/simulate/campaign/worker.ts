@@ -9,4 +9,4 @@ const { mutant } = workerData as { readonly mutant: Mutant | null };
 if (mutant !== null) plant(mutant);
 const { runJob } = await import('./run-job.ts');
 
-parentPort?.on('message', (job: Job) => parentPort?.postMessage(runJob(job)));
+parentPort?.on('message', async (job: Job) => parentPort?.postMessage(await runJob(job)));

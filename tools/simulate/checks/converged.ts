@@ -43,3 +43,18 @@ export function checkConverged(cluster: Cluster, bound: BoundNews): void {
     );
   }
 }
+
+/** I4 at any time: members whose disks show the same op show the same state. */
+export function checkEqual({ members }: Cluster): void {
+  for (const a of members) {
+    const b = members.find(
+      ({ id, disk }) => id > a.id && disk.durable.head().applied === a.disk.durable.head().applied,
+    );
+    if (b === undefined || a.disk.durable.head().isInstalling || b.disk.durable.head().isInstalling) continue;
+    must(
+      isDeepStrictEqual(a.disk.durable.replicatedState(), b.disk.durable.replicatedState()),
+      'I4',
+      () => `the states of members ${a.id} and ${b.id} differ after the run`,
+    );
+  }
+}

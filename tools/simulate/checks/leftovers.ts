@@ -1,4 +1,4 @@
-// I17: after quiet time, in which only alarms woke the members, each one stores live data and a log of limited size.
+// I22: after quiet time, in which only alarms woke the members, each one stores live data and a log of limited size.
 import { isKvEntryKey } from '../../../core/sharding/entry-key.ts';
 import type { Cluster } from '../engine/cluster.ts';
 import { must } from '../engine/violation.ts';
@@ -12,7 +12,7 @@ export function checkLeftovers({ members }: Cluster, model: Model): void {
   for (const { id, disk } of members) {
     const store = disk.durable;
     const none = (isThere: boolean, what: string): void =>
-      must(!isThere, 'I17', () => `member ${id} keeps ${what} for ever`);
+      must(!isThere, 'I22', () => `member ${id} keeps ${what} for ever`);
     const { applied, lastLogged } = store.head();
     none(store.invalidationSpan() !== null, 'the stamp of a purge');
     none(store.hasTombstones(), 'a tombstone');

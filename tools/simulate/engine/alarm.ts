@@ -26,7 +26,8 @@ export class Alarm {
     const { scheduler, chance, faults } = cluster;
     // The platform's clock decides when it is due, not the object's: the object may have been replaced by then.
     const member = this.member();
-    let delay = member.instance?.untilClock(atMs, scheduler.now) ?? Math.max(0, atMs - scheduler.now);
+    let delay =
+      member.instance?.untilClock(atMs, scheduler.now) ?? Math.max(0, atMs - cluster.aheadMs - scheduler.now);
     const isLate = chance.hits(faults.alarmLate);
     if (isLate) delay += chance.heavyTailed(500, 60_000);
     this.scheduled = scheduler.after(delay, () => {

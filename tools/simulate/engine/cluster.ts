@@ -28,6 +28,10 @@ export interface ClusterOptions {
   readonly chance: Chance;
   /** The number of the group in its world; 0 by default. */
   readonly shard?: number;
+  /** For a world whose groups come and go: its id, and its name in the trace. */
+  readonly named?: { readonly groupId: string; readonly name: string };
+  /** How far the clocks of all its members are ahead of true time. */
+  readonly aheadMs?: number;
   /** A clock shared with other groups; by default its own. */
   readonly scheduler?: Scheduler;
   readonly faults?: Faults;
@@ -48,6 +52,7 @@ const NO_OBSERVER: Observer = { step() {}, replaced() {}, escaped() {} };
 
 export class Cluster {
   readonly shard: number;
+  readonly aheadMs: number;
   readonly scheduler: Scheduler;
   readonly members: readonly Member[];
   readonly network: Network;
@@ -61,10 +66,13 @@ export class Cluster {
   /** The first error that stopped an object; null if there is none. */
   stopped: unknown = null;
   private stops = 0;
+  private readonly named: ClusterOptions['named'];
   private readonly onFault: (fault: FaultName, member: Member) => void;
 
   constructor(options: ClusterOptions) {
     this.shard = options.shard ?? 0;
+    this.named = options.named;
+    this.aheadMs = options.aheadMs ?? 0;
     this.scheduler = options.scheduler ?? new Scheduler(START_AT);
     this.chance = options.chance;
     this.limits = options.limits ?? {};
@@ -80,11 +88,12 @@ export class Cluster {
   }
 
   get groupId(): string {
-    return `g${this.shard + 1}`;
+    return this.named?.groupId ?? `g${this.shard + 1}`;
   }
 
   /** The name of a member in the trace. */
   nameOf(id: number): string {
+    if (this.named !== undefined) return `${this.named.name}.m${id}`;
     return this.shard === 0 ? `m${id}` : `s${this.shard}.m${id}`;
   }
 
@@ -137,7 +146,7 @@ export class Cluster {
       bornAt: this.scheduler.now,
       state: createReplica(store, this.limits),
       store,
-      offsetMs: Math.round(this.chance.between(-1, 1) * skewMs),
+      offsetMs: this.aheadMs + Math.round(this.chance.between(-1, 1) * skewMs),
       rate: 1 + this.chance.between(-1, 1) * faults.clockDrift,
     });
     member.instance = instance;

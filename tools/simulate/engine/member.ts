@@ -61,6 +61,7 @@ export interface Observer {
 /** The part of the cluster that its parts use. */
 export interface ClusterView {
   readonly members: readonly Member[];
+  readonly aheadMs: number;
   readonly scheduler: Scheduler;
   readonly network: Network;
   readonly chance: Chance;

@@ -1,7 +1,7 @@
 // The error that a check throws: the number of the broken invariant, and a sentence that says what happened.
 
 /**
- * I1 to I18, I20, R0 and R0b as in docs/testing.md; also `time`, `liveness`, `idle`, and `assertion` if the code itself
+ * I1 to I23, R0 and R0b as in docs/testing.md; also `time`, `liveness`, `idle`, and `assertion` if the code itself
  * stopped.
  */
 export type Invariant =
@@ -23,7 +23,11 @@ export type Invariant =
   | 'I16'
   | 'I17'
   | 'I18'
+  | 'I19'
   | 'I20'
+  | 'I21'
+  | 'I22'
+  | 'I23'
   | 'R0'
   | 'R0b'
   | 'time'

@@ -1,4 +1,4 @@
-// The profile `overload`: spikes, stalls, outages and cancelled requests in random order, each checked against I20.
+// The profile `overload`: spikes, stalls, outages and cancelled requests in random order, each checked against I23.
 import { SILENCE_MAX_MS, WAIT_MAX_MS } from '../../../core/overload/call-gate.ts';
 import { seededRandom } from '../../../core/random.ts';
 import { Chance } from '../engine/chance.ts';
@@ -38,10 +38,10 @@ class OverloadRun {
     const limitMs = WAIT_MAX_MS + 1_000;
     this.scheduler.after(1, () => {
       const { length } = this.shard.queue;
-      must(length <= LIMITS.inFlightMax, 'I20', () => `${length} lookups are in flight`);
+      must(length <= LIMITS.inFlightMax, 'I23', () => `${length} lookups are in flight`);
     });
     const calls = this.load('in a spike', count, 0, { hit: limitMs, ...(mayShed && { shed: limitMs }) });
-    must(calls <= Math.min(count, ROOM), 'I20', () => `a spike of ${count} lookups made ${calls} calls`);
+    must(calls <= Math.min(count, ROOM), 'I23', () => `a spike of ${count} lookups made ${calls} calls`);
   }
 
   stall(): void {
@@ -49,7 +49,7 @@ class OverloadRun {
       this.edge.stalledUntil = this.scheduler.now + this.chance.between(500, 8_000);
     });
     const calls = this.load('at a stalled edge', 4, 0, { hit: WAIT_MAX_MS });
-    must(calls === 4, 'I20', () => `a stalled edge made ${calls} calls for 4 lookups`);
+    must(calls === 4, 'I23', () => `a stalled edge made ${calls} calls for 4 lookups`);
   }
 
   outage(): void {
@@ -57,14 +57,14 @@ class OverloadRun {
     this.load('as an outage begins', 100, this.chance.between(16, 50), { bypass: SILENCE_MAX_MS + 1_000 });
     this.load('in an outage', 30, 200, { bypass: 101 });
     const { length } = this.shard.queue;
-    must(length <= LIMITS.inFlightMax * MEMBERS + 15, 'I20', () => `${length} calls wait at a paused shard`);
+    must(length <= LIMITS.inFlightMax * MEMBERS + 15, 'I23', () => `${length} calls wait at a paused shard`);
     this.shard.become('serving');
   }
 
   refusals(): void {
     this.shard.become('refusing');
     const calls = this.load('at an overloaded shard', 50, 10, { shed: 10 });
-    must(calls <= 5, 'I20', () => `an overloaded shard got ${calls} calls in half a second`);
+    must(calls <= 5, 'I23', () => `an overloaded shard got ${calls} calls in half a second`);
     this.shard.become('serving');
   }
 
@@ -92,7 +92,7 @@ class OverloadRun {
         const sentence = `a lookup ${when} ended as ${outcome} after ${tookMs} ms`;
         trace.mixText(sentence);
         trace.print?.(sentence);
-        must(tookMs <= (allowed[outcome] ?? -1), 'I20', () => sentence);
+        must(tookMs <= (allowed[outcome] ?? -1), 'I23', () => sentence);
         this.lookups += 1;
       });
     };

@@ -1,7 +1,7 @@
 // How often each fault happened in each phase of the protocol. A run tests only what it has met.
 import { FAULTS, type FaultName } from '../engine/faults.ts';
 import { PHASES, type Phase } from './phase.ts';
-import type { ProfileName } from './profiles.ts';
+import { isSharded, type ProfileName } from './profiles.ts';
 
 export class Coverage {
   /** Fault by fault, phase by phase. */
@@ -38,7 +38,7 @@ export class Coverage {
 
 /** A fault of an object in memory cannot happen without one, and clocks jump only when an object begins. */
 export function isImpossible(fault: FaultName, phase: Phase, profile: ProfileName): boolean {
-  if (profile === 'overload') return true;
+  if (profile === 'overload' || isSharded(profile)) return true;
   if (profile === 'only-copy') return !OF_ONLY_COPIES.has(fault) || (phase !== 'quiet' && phase !== 'away');
   if (profile !== 'invalidation' && OF_RESPONSES.has(fault)) return true;
   if (fault === 'clock-jump') return !BEGINS_IN.has(phase);

@@ -1,5 +1,5 @@
 // The kinds of runs: what clients do, and which parts of the protocol that tests.
-// `only-copy` and `overload` are worlds of their own.
+// `only-copy` and `overload` are worlds of their own; `growth` and `transactions` share the sharded world.
 import type { ReplicaLimits } from '../../../core/replication/state/limits.ts';
 import { coreOperations } from '../clients/core-operations.ts';
 import { invalidationOperations } from '../clients/invalidation-operations.ts';
@@ -9,8 +9,19 @@ import type { Operate } from '../clients/workload.ts';
 import type { Chance } from '../engine/chance.ts';
 import type { Faults } from '../engine/faults.ts';
 
-export const PROFILES = ['core', 'invalidation', 'locks', 'only-copy', 'overload'] as const;
+export const PROFILES = [
+  'core',
+  'invalidation',
+  'locks',
+  'only-copy',
+  'overload',
+  'growth',
+  'transactions',
+] as const;
 export type ProfileName = (typeof PROFILES)[number];
+
+export const isSharded = (profile: ProfileName): boolean =>
+  profile === 'growth' || profile === 'transactions';
 
 export function operationsOf(profile: ProfileName, chance: Chance, origin: Origin): Operate {
   if (profile === 'locks') return lockOperations(chance);

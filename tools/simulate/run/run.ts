@@ -31,6 +31,8 @@ export interface Run {
   readonly cutOffMs: number | null;
   /** Fault by phase, as in `Coverage`. */
   readonly coverage: readonly number[];
+  /** In a sharded world: how often each thing happened. */
+  readonly met?: Readonly<Record<string, number>>;
   /** The same for the same seed. */
   readonly traceHash: string;
 }

@@ -26,6 +26,7 @@ function report(more: Partial<ProfileReport> = {}): ProfileReport {
     sums: { ...noSums(), seeds: 1_000, operations: 200_000 },
     violations: [],
     coverage,
+    met: {},
     missing: coverage.missing('core'),
     failoversMs: [1_000, 2_000, 3_000],
     cutOffsMs: [],

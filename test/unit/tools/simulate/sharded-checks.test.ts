@@ -1,0 +1,169 @@
+// The checks of the sharded world, on histories that are right and on the same with one thing wrong.
+import { describe, expect, it } from 'vitest';
+import { Violation } from '../../../../tools/simulate/engine/violation.ts';
+import { checkFences } from '../../../../tools/simulate/sharded/checks/fences.ts';
+import type { Operation, Step, Write } from '../../../../tools/simulate/sharded/checks/history.ts';
+import { Owners } from '../../../../tools/simulate/sharded/checks/owners.ts';
+import { checkSerializable } from '../../../../tools/simulate/sharded/checks/serializable.ts';
+
+type Put = Extract<Write, { type: 'put' }>;
+
+const unanswered = (key: string, value: string): Put => ({ type: 'put', key, value, ttlMs: null, tags: [] });
+const put = (key: string, value: string, more: Partial<Put> = {}): Put => ({
+  ...unanswered(key, value),
+  told: { etag: `e${value}` },
+  ...more,
+});
+const get = (key: string, value: string | null, etag = `e${value}`): Step => ({
+  type: 'get',
+  key,
+  seen: value === null ? null : { value, etag },
+});
+const at = (from: number, until: number | null, ...steps: Step[]): Operation => ({
+  kind: 'strict',
+  by: 'c',
+  steps,
+  from,
+  until,
+});
+const as = (kind: Operation['kind'], operation: Operation, ...after: Operation[]): Operation => ({
+  ...operation,
+  kind,
+  after,
+});
+
+function broken(check: () => void): string | null {
+  try {
+    check();
+    return null;
+  } catch (error) {
+    if (error instanceof Violation) return error.invariant;
+    throw error;
+  }
+}
+
+const judged = (...operations: Operation[]) => broken(() => checkSerializable({ operations, calmAt: 0 }));
+
+describe('the order of one key', () => {
+  it('finds a lost write, and a changed etag', () => {
+    const writes = [at(0, 1, put('a', '1')), at(2, 3, put('a', '2'))];
+    expect(judged(...writes, at(4, 5, get('a', '2')))).toBeNull();
+    expect(judged(...writes, at(4, 5, get('a', '1')))).toBe('I5');
+    expect(judged(...writes, at(4, 5, get('a', '2', 'other')))).toBe('I5');
+  });
+
+  it('lets a write without an answer happen late, or never, but not twice', () => {
+    const open = at(0, null, { type: 'increment', key: 'n', by: 5 });
+    expect(judged(open, at(4, 5, get('n', null)))).toBeNull();
+    expect(judged(open, at(4, 5, get('n', null)), at(6, 7, get('n', '5')))).toBeNull();
+    expect(judged(open, at(6, 7, get('n', '10')))).toBe('I5');
+  });
+
+  it('finds a condition that should have failed', () => {
+    const writes = [at(0, 1, put('a', '1')), at(2, 3, put('a', '2'))];
+    const swap = (etag: string) => at(4, 5, put('a', '3', { condition: { type: 'etag', etag } }));
+    expect(judged(...writes, swap('e2'))).toBeNull();
+    expect(judged(...writes, swap('e1'))).toBe('I5');
+  });
+
+  it('finds a lifetime that ends early or never, and a pair that comes back', () => {
+    const lock = at(0, 1, put('a', '1', { ttlMs: 1_000 }));
+    expect(judged(lock, at(900, 901, get('a', '1')), at(1_000, 1_001, get('a', null)))).toBeNull();
+    expect(judged(lock, at(900, 901, get('a', null)))).toBe('I5');
+    expect(judged(lock, at(2_000, 2_001, get('a', '1')))).toBe('I5');
+    expect(judged(lock, at(990, 991, get('a', null)), at(992, 993, get('a', '1')))).toBe('I5');
+    const renewal = at(500, 501, {
+      type: 'touch',
+      key: 'a',
+      ttlMs: 1_000,
+      told: { etag: 'e1', existed: true },
+    });
+    expect(judged(lock, renewal, at(1_200, 1_201, get('a', '1')))).toBeNull();
+    expect(judged(lock, renewal, at(1_200, 1_201, get('a', null)))).toBe('I5');
+  });
+
+  it('finds a purge that misses a pair, takes another, or happens twice', () => {
+    const purge = (tag: string) => at(2, 20, { type: 'purge', key: 'a', tag });
+    const first = at(0, 1, put('a', '1', { tags: ['x'] }));
+    expect(judged(first, purge('x'), at(21, 22, get('a', null)))).toBeNull();
+    expect(judged(first, purge('x'), at(21, 22, get('a', '1')))).toBe('I5');
+    expect(judged(first, purge('y'), at(21, 22, get('a', null)))).toBe('I5');
+    const again = [first, purge('x'), at(3, 4, get('a', null)), at(5, 6, put('a', '2', { tags: ['x'] }))];
+    expect(judged(...again, at(21, 22, get('a', '2')))).toBeNull();
+    expect(judged(...again, at(21, 22, get('a', null)))).toBe('I5');
+  });
+});
+
+describe('the order of transactions', () => {
+  const first = at(0, 1, put('a', '1'), put('b', '1'));
+
+  it('finds half a transaction, with or without an answer', () => {
+    const answered = at(2, 10, put('a', '2'), put('b', '2'));
+    expect(judged(first, answered, at(3, 4, get('a', '2'), get('b', '2')))).toBeNull();
+    expect(judged(first, answered, at(3, 4, get('a', '2'), get('b', '1')))).toBe('I19');
+    const open = at(2, null, unanswered('a', '2'), unanswered('b', '2'));
+    expect(judged(first, open, at(3, 4, get('b', '1')), at(5, 6, get('a', '2')))).toBeNull();
+    expect(judged(first, open, at(3, 4, get('a', '2')), at(5, 6, get('b', '1')))).toBe('I19');
+  });
+
+  it('finds write skew', () => {
+    const checks = (key: string): Step => ({
+      type: 'touch',
+      key,
+      ttlMs: 'keep',
+      condition: { type: 'etag', etag: 'e1' },
+    });
+    const one = at(2, 5, checks('a'), put('b', '2'));
+    expect(judged(first, one, at(2, 5, put('a', '3')))).toBeNull();
+    expect(judged(first, one, at(2, 5, checks('b'), put('a', '3')))).toBe('I19');
+  });
+
+  it('finds an export that shows no one instant', () => {
+    const writes = [first, at(3, 4, put('a', '2')), at(5, 6, put('b', '2'))];
+    expect(judged(...writes, as('export', at(2, 9, get('a', '2'), get('b', '1'))))).toBeNull();
+    expect(judged(...writes, as('export', at(2, 9, get('a', '1'), get('b', '2'))))).toBe('I20');
+  });
+});
+
+describe('weaker reads', () => {
+  const [old, own] = [at(0, 1, put('a', '1')), at(2, 3, put('a', '2'))];
+
+  it('may be old, but not older than their session or their bound', () => {
+    expect(judged(old, own, as('session', at(1.5, 5, get('a', '1'))))).toBeNull();
+    expect(judged(old, own, as('session', at(1.5, 5, get('a', '1')), own))).toBe('I7');
+    expect(judged(old, own, as('bounded', at(4, 5, get('a', '1'))))).toBe('I8');
+  });
+
+  it('finds a watch that goes back', () => {
+    const told = (value: string, until: number, ...after: Operation[]) =>
+      as('watch', at(0, until, get('a', value)), ...after);
+    const [early, late] = [told('1', 8), told('2', 8)];
+    expect(judged(old, own, early, told('2', 9, early))).toBeNull();
+    expect(judged(old, own, late, told('1', 9, late))).toBe('I15');
+  });
+});
+
+describe('fences', () => {
+  const granted = (from: number, etag: string, fence: number) =>
+    at(from, from + 1, put('a', etag, { told: { etag, fence } }));
+  const renewed = (fence: number) =>
+    at(2, 3, { type: 'touch', key: 'a', ttlMs: 5, told: { etag: 'x', fence } });
+
+  it('must grow, and stay with their etag', () => {
+    expect(broken(() => checkFences([granted(0, 'x', 7), renewed(7), granted(4, 'y', 8)]))).toBeNull();
+    expect(broken(() => checkFences([granted(0, 'x', 7), granted(4, 'y', 7)]))).toBe('I14');
+    expect(broken(() => checkFences([granted(0, 'x', 7), renewed(9)]))).toBe('I14');
+  });
+});
+
+describe('the owners of a key', () => {
+  it('serve it only while the map says so', () => {
+    const owners = new Owners();
+    owners.mapped(0, () => 'old');
+    expect(broken(() => owners.served('new', 'a', 5))).toBe('I17');
+    owners.mapped(10, () => 'new');
+    expect(broken(() => owners.served('new', 'a', 9))).toBeNull();
+    expect(broken(() => owners.served('old', 'a', 9))).toBeNull();
+    expect(broken(() => owners.served('old', 'a', 11))).toBe('I17');
+  });
+});

@@ -1,0 +1,135 @@
+// Looks for one order of all operations, on all keys, that keeps real time and explains what clients were told: the
+// search of Wing and Gong with Lowe's memory of states, over transactions. To keep it small, it always works towards
+// the operation that ended first, and tries before it only what shares keys with it. Lifetimes end as steps of their own.
+import { type History, isWrite, type Operation } from './history.ts';
+import { type Pair, PairModel } from './pair-model.ts';
+
+export type Verdict =
+  | { readonly type: 'explained' }
+  /** No order gets past this operation. */
+  | { readonly type: 'stuck'; readonly at: Operation }
+  | { readonly type: 'too-hard' };
+
+interface Node {
+  readonly operation: Operation;
+  readonly until: number;
+  /** A bit for each key. */
+  readonly keys: number;
+  readonly places: readonly number[];
+  readonly isRead: boolean;
+  after: readonly Node[];
+  isDone: boolean;
+}
+
+type Pairs = readonly (Pair | null)[];
+
+const KEYS_MAX = 31;
+const STATES_MAX = 300_000;
+
+export function findSerialOrder(history: History): Verdict {
+  return new Search(history).run();
+}
+
+class Search {
+  readonly #model: PairModel;
+  /** By their ends. */
+  readonly #nodes: readonly Node[];
+  readonly #keys: string[] = [];
+  readonly #failed = new Set<string>();
+  #furthest = 0;
+
+  constructor({ operations, calmAt }: History) {
+    const toldEtags = new Set<string>();
+    const nodes = new Map<Operation, Node>();
+    for (const operation of operations) {
+      const { steps, until } = operation;
+      for (const step of steps) {
+        if (!this.#keys.includes(step.key)) this.#keys.push(step.key);
+        if (isWrite(step) && step.type !== 'touch' && step.told)
+          toldEtags.add(`${step.key} ${step.told.etag}`);
+      }
+      const places = steps.map(({ key }) => this.#keys.indexOf(key));
+      nodes.set(operation, {
+        operation,
+        until: until ?? Infinity,
+        keys: places.reduce((keys, place) => keys | (1 << place), 0),
+        places,
+        isRead: steps.every(({ type }) => type === 'get'),
+        after: [],
+        isDone: false,
+      });
+    }
+    if (this.#keys.length > KEYS_MAX) throw new Error(`A history may have ${KEYS_MAX} keys`);
+    for (const node of nodes.values())
+      node.after = node.operation.after?.flatMap((one) => nodes.get(one) ?? []) ?? [];
+    this.#nodes = [...nodes.values()].sort((a, b) => (a.until === b.until ? 0 : a.until - b.until));
+    this.#model = new PairModel(toldEtags, calmAt);
+  }
+
+  run(): Verdict {
+    const empty = this.#keys.map(() => null);
+    if (this.#goOn(empty, 0)) return { type: 'explained' };
+    if (this.#failed.size > STATES_MAX) return { type: 'too-hard' };
+    return { type: 'stuck', at: (this.#nodes[this.#furthest] as Node).operation };
+  }
+
+  /** All operations before `first` are done. */
+  #goOn(pairs: Pairs, first: number): boolean {
+    const nodes = this.#nodes;
+    const reads: Node[] = [];
+    let open: Node[] = [];
+    // A read that fits changes nothing, so nothing is lost by doing it at once.
+    for (let known = -1; known < reads.length; ) {
+      known = reads.length;
+      while (nodes[first]?.isDone) first += 1;
+      const until = nodes[first]?.until ?? Infinity;
+      if (until === Infinity) return true;
+      open = nodes.filter(({ isDone, operation }) => !isDone && operation.from <= until);
+      for (const node of open) {
+        if (!node.isRead || this.#apply(pairs, node) === null) continue;
+        node.isDone = true;
+        reads.push(node);
+      }
+    }
+    this.#furthest = Math.max(this.#furthest, first);
+    if (this.#branch(pairs, first, open)) return true;
+    for (const node of reads) node.isDone = false;
+    return false;
+  }
+
+  #branch(pairs: Pairs, first: number, open: readonly Node[]): boolean {
+    const state = () => `${open.map((node) => this.#nodes.indexOf(node, first))}${JSON.stringify(pairs)}`;
+    if (this.#failed.size > STATES_MAX || (this.#failed.size > 0 && this.#failed.has(state()))) return false;
+    const { until, keys: own } = this.#nodes[first] as Node;
+    let keys = own;
+    for (let known = 0; known !== keys; ) {
+      known = keys;
+      for (const node of open) if (node.keys & keys) keys |= node.keys;
+    }
+    for (const node of open) {
+      const next = node.keys & keys && !node.isRead ? this.#apply(pairs, node) : null;
+      if (next === null) continue;
+      node.isDone = true;
+      if (this.#goOn(next, first)) return true;
+      node.isDone = false;
+    }
+    for (const [place, pair] of pairs.entries()) {
+      const mayEnd = pair !== null && pair.endsFrom <= until && keys & (1 << place);
+      if (mayEnd && this.#goOn(pairs.with(place, null), first)) return true;
+    }
+    this.#failed.add(state());
+    return false;
+  }
+
+  #apply(pairs: Pairs, { operation, places, after }: Node): Pairs | null {
+    if (after.some(({ isDone }) => !isDone)) return null;
+    let next = pairs;
+    for (const [index, step] of operation.steps.entries()) {
+      const place = places[index] as number;
+      const pair = this.#model.apply(pairs[place] ?? null, step, operation);
+      if (pair === undefined) return null;
+      if (pair !== pairs[place]) next = next.with(place, pair);
+    }
+    return next;
+  }
+}

@@ -1,0 +1,39 @@
+// I5 to I9, I15, I19 and I20 from what clients saw alone: one serial order must explain everything. If none does, the
+// history is judged again with less and less in it, to name the promise that broke.
+import { type Invariant, Violation } from '../../engine/violation.ts';
+import { findSerialOrder } from './find-serial-order.ts';
+import { describe, type History, type Operation } from './history.ts';
+
+type Kind = Operation['kind'];
+
+const WIDENING: readonly (readonly [Invariant, Kind])[] = [
+  ['I19', 'strict'],
+  ['I20', 'export'],
+  ['I8', 'bounded'],
+  ['I7', 'session'],
+  ['I15', 'watch'],
+];
+
+export function checkSerializable({ operations, calmAt }: History): void {
+  const judge = (some: readonly Operation[], invariant: Invariant): void => {
+    const verdict = findSerialOrder({ operations: some, calmAt });
+    if (verdict.type === 'too-hard') throw new Error('The history has too many orders to be judged');
+    if (verdict.type === 'stuck') throw new Violation(invariant, `no order explains ${describe(verdict.at)}`);
+  };
+  if (findSerialOrder({ operations, calmAt }).type === 'explained') return;
+  const strict = operations.filter(({ kind }) => kind === 'strict');
+  for (const key of new Set(strict.flatMap(({ steps }) => steps.map(({ key }) => key)))) {
+    const own = strict.flatMap((one) =>
+      one.steps.filter((step) => step.key === key).map((step) => ({ ...one, steps: [step] })),
+    );
+    judge(own, 'I5');
+  }
+  const kinds = new Set<Kind>();
+  for (const [invariant, kind] of WIDENING) {
+    kinds.add(kind);
+    judge(
+      operations.filter((operation) => kinds.has(operation.kind)),
+      invariant,
+    );
+  }
+}

@@ -1,0 +1,170 @@
+// Runs asynchronous code on simulated time. Each event belongs to one actor, and all promises that it resolves go on
+// before the next event. So timers, the clock and calls know whose they are, and an actor that has ended does nothing more.
+import type { Chance } from '../../engine/chance.ts';
+import { START_AT } from '../../engine/instance.ts';
+import type { Scheduled, Scheduler } from '../../engine/scheduler.ts';
+import type { Trace } from '../../engine/trace.ts';
+import type { Host } from '../host.ts';
+
+/** One life of an isolate or an object, or a client. */
+export class Actor {
+  readonly name: string;
+  /** Its end of the groups' networks. */
+  readonly place: number;
+  /** Each fails a call that it has not answered yet. */
+  readonly open = new Set<() => void>();
+  isGone = false;
+  clock: (now: number) => number = Math.floor;
+  /** The output gate. */
+  behindGate: (leave: () => void) => void = (leave) => leave();
+  /** Faults that may meet it; null if there are none. */
+  strike: (() => void) | null = null;
+
+  constructor(name: string, place: number) {
+    this.name = name;
+    this.place = place;
+  }
+
+  end(): void {
+    this.isGone = true;
+    for (const fail of [...this.open]) fail();
+    this.open.clear();
+  }
+}
+
+const EVENTS_MAX = 1_000_000;
+/** Errors of the language, which no fault explains. */
+const BUG = /\b(TypeError|ReferenceError|RangeError)\b|is not a function|Cannot read properties/;
+
+export class Platform {
+  readonly scheduler: Scheduler;
+  readonly chance: Chance;
+  readonly host: Host;
+  readonly trace: Trace;
+  /** What happened how often, for the coverage. */
+  readonly met: Record<string, number> = {};
+  /** Clients and the operator. */
+  readonly outside = new Actor('outside', 0);
+  current = this.outside;
+  #hasEntered = false;
+  #failure: { readonly error: unknown } | null = null;
+
+  constructor(scheduler: Scheduler, chance: Chance, host: Host, trace: Trace) {
+    this.scheduler = scheduler;
+    this.chance = chance;
+    this.host = host;
+    this.trace = trace;
+  }
+
+  /** True time since the start. */
+  get now(): number {
+    return this.scheduler.now - START_AT;
+  }
+
+  count(what: string): void {
+    this.met[what] = (this.met[what] ?? 0) + 1;
+  }
+
+  print(text: () => string): void {
+    this.trace.print?.(`${this.now.toFixed(1).padStart(10)}  ${text()}`);
+  }
+
+  /** The rest of this event is the actor's. */
+  enter(actor: Actor): void {
+    this.current = actor;
+    this.#hasEntered = true;
+  }
+
+  after(actor: Actor, ms: number, run: () => void): Scheduled {
+    return this.scheduler.after(ms, () => {
+      if (actor.isGone) return;
+      this.enter(actor);
+      run();
+    });
+  }
+
+  sleep(ms: number): Promise<void> {
+    return new Promise((resolve) => this.after(this.current, ms, resolve));
+  }
+
+  /** Ends the run. For errors that the product would catch. */
+  fail(error: unknown): void {
+    this.#failure ??= { error };
+  }
+
+  failIfBug(error: unknown): void {
+    if (BUG.test(String(error))) this.fail(error);
+  }
+
+  /** Runs `main` outside, and events until it has ended. */
+  async run(main: () => Promise<void>, globals: Readonly<Record<string, unknown>>): Promise<void> {
+    const restore = this.#replaceGlobals(globals);
+    let isOver = false;
+    this.after(this.outside, 0, () =>
+      main().then(
+        () => {
+          isOver = true;
+        },
+        (error) => this.fail(error),
+      ),
+    );
+    await new Promise<void>((resolve) => {
+      const goOn = (): void => {
+        this.#hasEntered = false;
+        try {
+          const isIdle = this.scheduler.run(() => this.#hasEntered || isOver || this.#failure !== null);
+          if (isIdle) this.fail(new Error('Nothing happens any more, but the run has not ended'));
+          if (this.scheduler.events > EVENTS_MAX)
+            this.fail(new Error(`Still busy after ${EVENTS_MAX} events`));
+        } catch (error) {
+          this.fail(error);
+        }
+        const hasEnded = isOver || this.#failure !== null;
+        this.host.whenSettled(hasEnded ? resolve : goOn);
+      };
+      goOn();
+    });
+    restore();
+    if (this.#failure !== null) throw this.#failure.error;
+  }
+
+  #replaceGlobals(globals: Readonly<Record<string, unknown>>): () => void {
+    const { chance, host, scheduler } = this;
+    const log = (...parts: unknown[]): void => {
+      for (const part of parts) this.failIfBug(part);
+      this.print(() => `${this.current.name} logs: ${parts.join(' ')}`);
+    };
+    const hex = (): string => (0x1_0000_0000 + chance.below(0x1_0000_0000)).toString(16).slice(1);
+    const undo = [
+      replace(globalThis, {
+        ...globals,
+        setTimeout: (run: (...args: unknown[]) => void, ms = 0, ...args: unknown[]) =>
+          // Timers count in whole ms, so a loop of them lets time pass.
+          this.after(this.current, Math.max(1, Math.ceil(ms)), () => run(...args)),
+        clearTimeout(timer: Scheduled | null | undefined) {
+          if (timer) timer.run = null;
+        },
+      }),
+      replace(Date, { now: () => this.current.clock(scheduler.now) }),
+      replace(Math, { random: () => chance.next() }),
+      replace(console, { log, warn: log, error: log }),
+      replace(crypto, {
+        randomUUID: () => `${hex()}-${hex()}`,
+        getRandomValues: (array: Uint32Array) => array.map(() => chance.below(2 ** 32)),
+      }),
+      replace(crypto.subtle, {
+        digest: async (_: string, bytes: Uint8Array | ArrayBuffer) =>
+          Uint8Array.from(host.sha256(ArrayBuffer.isView(bytes) ? bytes : new Uint8Array(bytes))).buffer,
+      }),
+    ];
+    return () => {
+      for (const restore of undo) restore();
+    };
+  }
+}
+
+function replace(owner: object, values: Readonly<Record<string, unknown>>): () => void {
+  const before = Object.fromEntries(Object.keys(values).map((name) => [name, Reflect.get(owner, name)]));
+  Object.assign(owner, values);
+  return () => Object.assign(owner, before);
+}

@@ -1,0 +1,22 @@
+// Takes the place of `cloudflare:workers` and `cloudflare:sockets`.
+
+export class DurableObject {
+  readonly ctx: unknown;
+  readonly env: unknown;
+
+  constructor(ctx: unknown, env: unknown) {
+    this.ctx = ctx;
+    this.env = env;
+  }
+}
+
+export const WorkerEntrypoint = DurableObject;
+
+export const env = {};
+
+/** Work goes on for as long as its isolate lives in any case. */
+export function waitUntil(): void {}
+
+export function connect(): never {
+  throw new Error('A simulated isolate has no sockets');
+}

@@ -1,0 +1,32 @@
+// What a campaign of each sharded profile must have met: a run proves nothing about what it never did.
+
+const OF_BOTH = [
+  'prepare logged',
+  'commit logged',
+  'finish logged',
+  'settle logged',
+  'purge logged',
+  'expire logged',
+  'write answered by a repeat',
+  'edge ended',
+  'call late',
+  'call answer-lost',
+];
+
+export const REQUIRED: Readonly<Partial<Record<string, readonly string[]>>> = {
+  growth: [
+    ...OF_BOTH,
+    'resize published',
+    'attempt cancelled',
+    'job cancelled',
+    'unseal logged',
+    'member emptied',
+    'watch reset',
+    'shard-driver crashed',
+    'shard-driver superseded',
+    'purge-coordinator crashed',
+    'directory crashed',
+    'directory lost',
+  ],
+  transactions: [...OF_BOTH, 'forget logged'],
+};

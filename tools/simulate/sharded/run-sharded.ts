@@ -1,0 +1,76 @@
+// The profiles `growth` and `transactions`. They run the edge, the Directory and the coordinators as they are deployed,
+// so this file gives Node the modules of workerd, and SQLite.
+import { hash } from 'node:crypto';
+import { registerHooks } from 'node:module';
+import { DatabaseSync } from 'node:sqlite';
+import { checkEqual } from '../checks/converged.ts';
+import { asViolation } from '../engine/violation.ts';
+import type { Run, RunOptions } from '../run/run.ts';
+import type { Database, Host, Play } from './host.ts';
+
+const urlOf = (path: string): string => new URL(path, import.meta.url).href;
+
+const RUNTIME_MODULES = urlOf('./platform/runtime-modules.ts');
+
+/** By importer: the modules that the engine's members need stand-ins for. */
+const STAND_INS: Readonly<Record<string, readonly [replaced: RegExp, by: string]>> = {
+  [urlOf('../../../durable-objects/shard-replica.ts')]: [
+    /^\.\/storage\/|\/(birth|memory-share|run-effects)\.ts$/,
+    urlOf('./world/storage-stand-ins.ts'),
+  ],
+  [urlOf('../../../durable-objects/shard-replica/run-effects.ts')]: [
+    /\/replication\/replica\.ts$/,
+    urlOf('./world/replica-stand-in.ts'),
+  ],
+};
+
+function standInFor(specifier: string, importer = ''): string {
+  const [replaced, by = specifier] = STAND_INS[importer] ?? [];
+  if (replaced?.test(specifier)) return by;
+  return specifier.startsWith('cloudflare:') ? RUNTIME_MODULES : specifier;
+}
+
+const HOST: Host = {
+  openDatabase: () => new DatabaseSync(':memory:') as unknown as Database,
+  sha256: (bytes) => hash('sha256', bytes, 'buffer'),
+  // Ticks that a microtask has asked for run when all microtasks are done.
+  whenSettled: (next) => queueMicrotask(() => process.nextTick(next)),
+  checkEqual,
+};
+
+const known = new Set<string>();
+/** Modules that the product has asked for with `import()` for the first time. */
+const lazy: string[] = [];
+
+registerHooks({
+  resolve(specifier, context, nextResolve) {
+    const resolved = nextResolve(standInFor(specifier, context.parentURL), context);
+    if (!known.has(resolved.url)) lazy.push(resolved.url);
+    known.add(resolved.url);
+    return resolved;
+  },
+});
+
+// As in workerd, a rejection that nothing waits for ends nothing.
+process.on('unhandledRejection', (error) => {
+  if (error instanceof TypeError || error instanceof ReferenceError) throw error;
+});
+
+const { play } = (await import(urlOf('./world/play.ts'))) as { readonly play: Play };
+
+/** Rejects with a Violation if an invariant broke. Only one run at a time. */
+export async function runSharded(seed: number, options: RunOptions): Promise<Run> {
+  const { print, ...silent } = options;
+  // Loading a module takes real time, so a run that has loaded one is played again.
+  for (;;) {
+    lazy.length = 0;
+    const playing = play(seed, silent, HOST);
+    await playing.catch(() => {});
+    if (lazy.length > 0) await Promise.all(lazy.map((url) => import(url)));
+    else return (print === undefined ? playing : play(seed, options, HOST)).catch(rethrow);
+  }
+}
+
+function rethrow(error: unknown): never {
+  throw asViolation(error);
+}

@@ -1,0 +1,154 @@
+// One deployment of the product on the simulated platform: its objects, its edges, and the groups that the Directory's disk
+// names. What the checks know of maps and jobs, they read from that disk.
+import type { ReplicaLimits } from '../../../../core/replication/state/limits.ts';
+import type { Job, JobBook } from '../../../../core/resharding/job/job.ts';
+import { shardOfKey } from '../../../../core/sharding/key-owners.ts';
+import { Directory } from '../../../../durable-objects/directory.ts';
+import type { ShardGroup, ShardMap } from '../../../../durable-objects/interfaces/directory.ts';
+import { PurgeCoordinator } from '../../../../durable-objects/purge-coordinator.ts';
+import { testify } from '../../../../durable-objects/shard-replica/witness.ts';
+import type { Env } from '../../../../worker/types/env.ts';
+import type { Faults } from '../../engine/faults.ts';
+import { Owners } from '../checks/owners.ts';
+import type { Callee, Calls } from '../platform/calls.ts';
+import type { Platform } from '../platform/platform.ts';
+import { type ObjectKind, SingleObject } from '../platform/single-object.ts';
+import type { Storage } from '../platform/storage.ts';
+import { ADMIN_TOKEN, EDGES, Edges } from './edges.ts';
+import { Group } from './group.ts';
+
+export interface DeploymentParts {
+  readonly platform: Platform;
+  readonly calls: Calls;
+  readonly limits: Partial<ReplicaLimits>;
+  /** For each new group. */
+  drawFaults(): Faults;
+  drawAheadMs(): number;
+}
+
+const PLACES: Readonly<Record<string, number>> = {
+  'purge-coordinator': 8 + EDGES,
+  'shard-driver': 9 + EDGES,
+};
+const OTHER_PLACE = 10 + EDGES;
+
+export class Deployment {
+  readonly edges: Edges;
+  /** By id. */
+  readonly groups = new Map<string, Group>();
+  readonly objects = new Map<string, SingleObject>();
+  map: ShardMap | null = null;
+  job: Job | null = null;
+  readonly #parts: DeploymentParts;
+  readonly #env: Env;
+  readonly #owners = new Owners();
+  readonly #members = new Map<string, Callee>();
+  readonly #read = new Map<string, unknown>();
+
+  constructor(parts: DeploymentParts) {
+    this.#parts = parts;
+    const { platform, calls } = parts;
+    const env: Env = {
+      ROUNDEL_ADMIN_TOKEN: ADMIN_TOKEN,
+      ROUNDEL_ONE_RELEASE: '1',
+      DIRECTORY: calls.namespace((name) =>
+        this.#object(name, env.DIRECTORY, {
+          create: (ctx) => new Directory(ctx, env),
+          wrote: (disk) => this.#look(disk),
+        }),
+      ),
+      PURGE_COORDINATOR: calls.namespace((name) =>
+        this.#object(name, env.PURGE_COORDINATOR, { create: (ctx) => new PurgeCoordinator(ctx, env) }),
+      ),
+      SHARD_REPLICA: calls.namespace((name) => this.#members.get(name) ?? this.#witness(name)),
+      TELEMETRY: DEAF,
+      HEALTH_MONITOR: DEAF,
+    } as Env;
+    this.#env = env;
+    this.edges = new Edges(platform, env);
+  }
+
+  /** The groups of the map that hold pairs. */
+  get serving(): Group[] {
+    const ofPairs = this.map?.groups.filter(({ holds }) => holds !== 'responses') ?? [];
+    return ofPairs.flatMap(({ groupId }) => this.groups.get(groupId) ?? []);
+  }
+
+  #witness(name: string): Callee {
+    if (!name.startsWith('witness'))
+      throw new TypeError(`No map on the Directory's disk has the member ${name}`);
+    const create = ({ storage }: DurableObjectState) => ({ witness: testify.bind(null, storage) });
+    return this.#object(name, this.#env.SHARD_REPLICA, { create });
+  }
+
+  #object(
+    name: string,
+    namespace: DurableObjectNamespace,
+    kind: Pick<ObjectKind, 'create' | 'wrote'>,
+  ): SingleObject {
+    const object =
+      this.objects.get(name) ??
+      new SingleObject(this.#parts.platform, {
+        ...kind,
+        name,
+        place: PLACES[name] ?? OTHER_PLACE,
+        id: namespace.idFromName(name),
+      });
+    this.objects.set(name, object);
+    return object;
+  }
+
+  #look(disk: Storage): void {
+    const rows = disk.query("SELECT name, value FROM meta WHERE name IN ('shardMap', 'jobBook')");
+    for (const { name, value } of rows) {
+      if (this.#read.get(String(name)) === value) continue;
+      this.#read.set(String(name), value);
+      if (name === 'shardMap') this.#mapped(JSON.parse(String(value)));
+      else this.#booked(JSON.parse(String(value)));
+    }
+  }
+
+  #mapped(map: ShardMap): void {
+    this.map = map;
+    for (const group of map.groups) this.#add(group);
+    this.#owners.mapped(this.#parts.platform.now, (key) => map.groups[shardOfKey(map, key)]?.groupId);
+  }
+
+  #booked({ job }: JobBook): void {
+    const { platform } = this.#parts;
+    const before = this.job;
+    this.job = job;
+    for (const group of job?.pairs?.targets ?? []) this.#add(group);
+    const [was, is] = [before?.pairs?.phase, job?.pairs?.phase];
+    if (was === 'sealing' && is === 'copying') platform.count('attempt cancelled');
+    if (was === 'sealing' && is === 'published') platform.count(`${job?.kind} published`);
+    if (before?.isCancelled && job?.id !== before.id) platform.count('job cancelled');
+    platform.print(() => `!  job: ${job === null ? 'none' : `${job.kind} ${is} #${job.pairs?.attempt}`}`);
+  }
+
+  #add(described: ShardGroup): void {
+    if (this.groups.has(described.groupId)) return;
+    const { platform, limits, drawFaults, drawAheadMs } = this.#parts;
+    const name = `g${this.groups.size + 1}`;
+    const drawn = { faults: drawFaults(), aheadMs: drawAheadMs() };
+    platform.print(
+      () => `!  ${name} is ${described.groupId}, shard ${described.shard}, ${drawn.aheadMs} ms ahead`,
+    );
+    const group = new Group(described, {
+      platform,
+      env: this.#env,
+      owners: this.#owners,
+      name,
+      limits,
+      ...drawn,
+    });
+    this.groups.set(described.groupId, group);
+    for (const [id, member] of described.members.entries()) this.#members.set(member.name, group.callee(id));
+  }
+}
+
+/** Takes every call, and tells nothing. */
+const DEAF = {
+  idFromName: () => ({}),
+  get: () => new Proxy({}, { get: (_, method) => (method === 'then' ? undefined : async () => {}) }),
+} as unknown as DurableObjectNamespace;

@@ -1,0 +1,115 @@
+// The edges of a sharded world: isolates with the product's own code, each with its own map. One may end at any time.
+import { createAdminApi } from '../../../../worker/control-plane/admin-api.ts';
+import { OPERATIONS } from '../../../../worker/control-plane/operations.ts';
+import { edgeOf } from '../../../../worker/isolate/compose.ts';
+import type { Edge } from '../../../../worker/isolate/edge.ts';
+import type { Env } from '../../../../worker/types/env.ts';
+import { EDGES_FROM } from '../../engine/network.ts';
+import { Actor, type Platform } from '../platform/platform.ts';
+
+const REGIONS = ['enam', 'wnam', 'weur'];
+export const EDGES = REGIONS.length;
+export const ADMIN_TOKEN = 'simulated';
+
+export interface Caller {
+  readonly edge: Edge;
+  readonly context: ExecutionContext;
+}
+
+/** The edge has ended without an answer. */
+export class EdgeGone extends Error {}
+
+export interface Answer {
+  readonly status: number;
+  readonly headers: Headers;
+  readonly text: string;
+}
+
+export interface Sent {
+  readonly body?: string | object;
+  readonly headers?: Readonly<Record<string, string>>;
+}
+
+const api = createAdminApi(OPERATIONS);
+const context = { waitUntil() {} } as unknown as ExecutionContext;
+
+export class Edges {
+  readonly #platform: Platform;
+  readonly #env: Env;
+  readonly #lives = new Map<number, { readonly actor: Actor; readonly env: Env }>();
+  #started = 0;
+
+  constructor(platform: Platform, env: Env) {
+    this.#platform = platform;
+    this.#env = env;
+  }
+
+  /** Call it from outside. */
+  serve<T>(index: number, handle: (caller: Caller) => Promise<T>): Promise<T> {
+    const platform = this.#platform;
+    return new Promise((resolve, reject) => {
+      const { actor, env } = this.#lives.get(index) ?? this.#start(index);
+      const tell = (settle: () => void): void => {
+        if (actor.open.delete(fail)) platform.after(platform.outside, 0.1, settle);
+      };
+      const fail = (): void => tell(() => reject(new EdgeGone()));
+      actor.open.add(fail);
+      platform.after(actor, 0.1, () => {
+        const edge = edgeOf(env);
+        if (!edge.shards.isLocated) edge.shards.locate(REGIONS[index] ?? null);
+        handle({ edge, context }).then(
+          (value) => tell(() => resolve(value)),
+          (error) => tell(() => reject(error)),
+        );
+      });
+    });
+  }
+
+  /** A call of the admin API. Null if the edge ends meanwhile. */
+  async admin(
+    index: number,
+    method: string,
+    target: string,
+    { body, headers }: Sent = {},
+  ): Promise<Answer | null> {
+    const answer = await this.serve(index, async ({ edge }) => {
+      const request = new Request(`https://edge.test/_roundel/v1/${target}`, {
+        method,
+        headers: { authorization: `Bearer ${ADMIN_TOKEN}`, 'content-type': 'application/json', ...headers },
+        body: typeof body === 'object' ? JSON.stringify(body) : (body ?? null),
+      });
+      const rawPath = `/v1/${target.split('?')[0]}`;
+      const response = await api.fetch(
+        request,
+        { edge, prefix: '/_roundel', rawPath, requestId: 'r' },
+        context,
+      );
+      return { status: response.status, headers: response.headers, text: await response.text() };
+    }).catch((error) => {
+      if (error instanceof EdgeGone) return null;
+      throw error;
+    });
+    this.#platform.print(() => `>  ${method} ${target}: ${answer?.status} ${answer?.text.slice(0, 600)}`);
+    if (answer?.status === 500) throw new Error(`${method} ${target} fails: ${answer.text}`);
+    return answer;
+  }
+
+  end(index: number): void {
+    const actor = this.#lives.get(index)?.actor;
+    if (actor === undefined) return;
+    this.#platform.print(() => `!  ${actor.name} ends`);
+    this.#platform.count('edge ended');
+    this.#lives.delete(index);
+    actor.end();
+  }
+
+  #start(index: number): { readonly actor: Actor; readonly env: Env } {
+    const actor = new Actor(`edge${index}.${++this.#started}`, EDGES_FROM + index);
+    actor.strike = () => {
+      if (!actor.isGone) this.end(index);
+    };
+    const life = { actor, env: { ...this.#env } };
+    this.#lives.set(index, life);
+    return life;
+  }
+}

@@ -1,0 +1,215 @@
+// One replica group of a sharded world: the engine's cluster with its checks and faults, and the objects that callers reach.
+import type { ClientRequest } from '../../../../core/replication/state/client-requests.ts';
+import type { Effect } from '../../../../core/replication/state/effects.ts';
+import type { ReplicaLimits } from '../../../../core/replication/state/limits.ts';
+import type { ReplicaEvent } from '../../../../core/replication/state/messages.ts';
+import type { ShardGroup } from '../../../../durable-objects/interfaces/directory.ts';
+import { ShardReplica } from '../../../../durable-objects/shard-replica.ts';
+import { GroupChecker } from '../../checks/group-checker.ts';
+import { Cluster } from '../../engine/cluster.ts';
+import { type Faults, NO_FAULTS } from '../../engine/faults.ts';
+import { hibernate } from '../../engine/hibernation.ts';
+import type { Instance } from '../../engine/instance.ts';
+import type { Member } from '../../engine/member.ts';
+import { Nemesis } from '../../engine/nemesis.ts';
+import type { Owners } from '../checks/owners.ts';
+import type { Callee } from '../platform/calls.ts';
+import type { Platform } from '../platform/platform.ts';
+import { MemberLife, type MemberPlace } from './member-life.ts';
+import type { Holder, MemberEnd } from './sockets.ts';
+
+export interface GroupParts {
+  readonly platform: Platform;
+  readonly env: ConstructorParameters<typeof ShardReplica>[1];
+  readonly owners: Owners;
+  readonly name: string;
+  readonly faults: Faults;
+  readonly limits: Partial<ReplicaLimits>;
+  readonly aheadMs: number;
+}
+
+/** Edges, the single objects, and other groups. */
+const CALLERS = 7;
+
+export class Group {
+  readonly described: ShardGroup;
+  readonly cluster: Cluster;
+  readonly checker: GroupChecker;
+  readonly #parts: GroupParts;
+  readonly #nemesis: Nemesis;
+  readonly #lives = new WeakMap<Instance, MemberLife>();
+  readonly #objects = new WeakMap<MemberLife, ShardReplica>();
+  readonly #birth: MemberPlace['birth'] = { members: null };
+  readonly #emptied = new Map<Member, MemberLife>();
+
+  constructor(described: ShardGroup, parts: GroupParts) {
+    const { platform, name, faults, limits, aheadMs } = parts;
+    const { chance, scheduler, trace } = platform;
+    const { shard, groupId, members } = described;
+    this.described = described;
+    this.#parts = parts;
+    this.cluster = new Cluster({
+      ...{ chance, scheduler, trace, shard, faults, limits, aheadMs },
+      members: members.length,
+      named: { groupId, name },
+    });
+    this.checker = new GroupChecker(this.cluster);
+    this.#nemesis = new Nemesis(this.cluster, CALLERS);
+    this.cluster.observer = {
+      step: (member, instance, event, effects) => {
+        this.checker.step(member, instance, event, effects);
+        this.#nemesis.look(member, instance);
+        this.#stepped(member, instance, event, effects);
+      },
+      replaced: (member) => this.checker.replaced(member),
+      escaped: (member, instance, effect) => this.checker.escaped(member, instance, effect),
+    };
+    hibernate(this.cluster);
+    this.#nemesis.start();
+  }
+
+  heal(): void {
+    this.#nemesis.heal(NO_FAULTS);
+    for (const member of this.#emptied.keys()) member.downUntil = Infinity;
+  }
+
+  callee(id: number): Callee {
+    const { cluster } = this;
+    const member = cluster.member(id);
+    return {
+      link: () => ({ network: cluster.network, place: id }),
+      reach: ({ place }) => {
+        const emptied = this.#emptied.get(member);
+        if (emptied !== undefined) return emptied;
+        const instance =
+          member.overloadedUntil > cluster.scheduler.now ? null : cluster.reached(member, place);
+        return (instance && this.#lives.get(instance)) ?? null;
+      },
+      invoke: (life, method, args) => {
+        const object = this.#objects.get(life as MemberLife) ?? this.#open(life as MemberLife);
+        if (method === 'fetch') return object.fetch(new Request(...(args as [string, RequestInit])));
+        return Reflect.apply(Reflect.get(object, method), object, args);
+      },
+    };
+  }
+
+  #stepped(member: Member, instance: Instance, event: ReplicaEvent, effects: readonly Effect[]): void {
+    const life = this.#lives.get(instance) ?? this.#begin(member, instance);
+    if (!life.stepped(event, effects) || this.#birth.members === null) return;
+    this.#parts.platform.enter(life);
+    const object = this.#objects.get(life);
+    if (object === undefined) {
+      // Any call boots the object.
+      const { shard, members } = this.described;
+      void this.#open(life).status({ shard, member: member.id, name: members[member.id]?.name ?? '' });
+    } else if (event.type === 'alarm') void object.alarm();
+    else life.wake();
+  }
+
+  #begin(member: Member, instance: Instance): MemberLife {
+    const { cluster } = this;
+    const { chance } = cluster;
+    const life = new MemberLife(this.#parts.platform, {
+      cluster,
+      member,
+      instance,
+      birth: this.#birth,
+    });
+    life.strike = () => {
+      if (member.instance !== instance) return;
+      if (chance.hits(0.3)) cluster.replace(member, chance.between(500, 8_000));
+      else cluster.crash(member, chance.pick([0, 300, 4_000]) * chance.next());
+    };
+    life.onStep = this.#judgeServed();
+    this.#lives.set(instance, life);
+    return life;
+  }
+
+  #judgeServed(): MemberLife['onStep'] {
+    const { platform, owners } = this.#parts;
+    const asked = new Map<number, { readonly keys: readonly string[]; readonly at: number }>();
+    return (event, effects) => {
+      const clients = event.type === 'clients' ? event.clients : event.type === 'client' ? [event] : [];
+      for (const { id, request } of clients) asked.set(id, { keys: keysServedBy(request), at: platform.now });
+      for (const effect of effects) {
+        if (effect.type !== 'reply') continue;
+        const { answer } = effect;
+        const { keys = [], at = 0 } = asked.get(effect.id) ?? {};
+        if (answer.type !== 'rows' && (answer.type !== 'result' || answer.isRepeat)) continue;
+        for (const key of keys) owners.served(this.described.groupId, key, at);
+      }
+    };
+  }
+
+  #open(life: MemberLife): ShardReplica {
+    const { env } = this.#parts;
+    const { member, instance } = life.at;
+    const sockets = (): MemberEnd[] => [...(instance?.watchers ?? [])] as MemberEnd[];
+    const ctx = {
+      id: env.SHARD_REPLICA.idFromName(this.described.members[member.id]?.name ?? ''),
+      storage: {
+        sql: {},
+        transactionSync: (body: () => unknown) => body(),
+        deleteAll: async () => this.#empty(member),
+        sync: async () => {},
+      },
+      waitUntil() {},
+      blockConcurrencyWhile: (work: () => unknown) => work(),
+      abort: () => this.cluster.crash(member, 0),
+      getWebSockets: sockets,
+      acceptWebSocket: (end: MemberEnd) => {
+        end.holder = this.#holderAt(member);
+        instance?.watchers.add(end);
+      },
+    };
+    const object = new ShardReplica(ctx as unknown as DurableObjectState, env);
+    this.#objects.set(life, object);
+    return object;
+  }
+
+  /** The engine's member stays down, and callers reach an object without a storage. */
+  #empty(member: Member): void {
+    const { cluster } = this;
+    const { platform } = this.#parts;
+    if (this.#emptied.has(member)) return;
+    platform.count('member emptied');
+    this.#emptied.set(
+      member,
+      new MemberLife(platform, { cluster, member, instance: null, birth: this.#birth }),
+    );
+    member.downUntil = Infinity;
+    member.alarm.set(null);
+  }
+
+  #holderAt(member: Member): Holder {
+    const holding = (end: MemberEnd) =>
+      [member.instance, member.zombie].find((one) => one?.watchers.has(end));
+    const tell = (end: MemberEnd, call: (object: ShardReplica, socket: WebSocket) => void): void => {
+      const instance = holding(end) ?? this.cluster.awake(member);
+      const life = instance?.watchers.has(end) ? this.#lives.get(instance) : undefined;
+      const object = life && this.#objects.get(life);
+      if (life === undefined || object === undefined) return void end.close();
+      this.#parts.platform.enter(life);
+      call(object, end as unknown as WebSocket);
+    };
+    return {
+      message: (end, text) => tell(end, (object, socket) => void object.webSocketMessage(socket, text)),
+      closed: (end) => tell(end, (object, socket) => object.webSocketClose(socket)),
+      drop(end) {
+        holding(end)?.watchers.delete(end);
+        member.asleep.delete(end);
+      },
+    };
+  }
+}
+
+/** The keys that a group must own to answer this request. */
+function keysServedBy(request: ClientRequest): string[] {
+  if (request.type === 'read') {
+    return request.key !== '' && (request.level ?? 'linearizable') === 'linearizable' ? [request.key] : [];
+  }
+  if (request.type !== 'command') return [];
+  const { command } = request;
+  if (command.type === 'atomic') return command.writes.map(({ key }) => key);
+  return 'key' in command && 'condition' in command ? [command.key] : [];
+}

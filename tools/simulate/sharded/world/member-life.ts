@@ -1,0 +1,86 @@
+// Joins one life of a member in the engine to an object of the product's class ShardReplica. The engine carries out what
+// a step persists and sends, with its faults; the object gets the rest: replies, and all that it does around the steps.
+import type { Effect } from '../../../../core/replication/state/effects.ts';
+import type { ReplicaEvent } from '../../../../core/replication/state/messages.ts';
+import type { Cluster } from '../../engine/cluster.ts';
+import type { Instance } from '../../engine/instance.ts';
+import type { Member } from '../../engine/member.ts';
+import { Actor, type Platform } from '../platform/platform.ts';
+
+/** The members' end of other groups' networks. */
+const PLACE = 14;
+
+const OF_THE_ENGINE: ReadonlySet<Effect['type']> = new Set([
+  'persist',
+  'send',
+  'setTimer',
+  'setAlarm',
+  'lost',
+]);
+
+export interface MemberPlace {
+  readonly cluster: Cluster;
+  readonly member: Member;
+  /** Of the whole group: one member registers with the Directory for all, since births are costly. */
+  readonly birth: { members: readonly object[] | null };
+  /** null: the storage was emptied. */
+  readonly instance: Instance | null;
+}
+
+export class MemberLife extends Actor {
+  static #platformNow: Platform;
+
+  /** The one whose code runs. */
+  static get current(): MemberLife {
+    return MemberLife.#platformNow.current as MemberLife;
+  }
+
+  readonly at: MemberPlace;
+  /** Has the object take the effects of a step that the engine has begun. */
+  wake: () => void = () => {};
+  /** Sees each step with its effects. */
+  onStep: (event: ReplicaEvent, effects: readonly Effect[]) => void = () => {};
+  readonly #platform: Platform;
+  #effects: Effect[] = [];
+  #isAsking = false;
+
+  constructor(platform: Platform, at: MemberPlace) {
+    const { cluster, member, instance } = at;
+    super(`${cluster.nameOf(member.id)}.${instance?.life ?? 'emptied'}`, PLACE);
+    MemberLife.#platformNow = platform;
+    this.#platform = platform;
+    this.at = at;
+    if (instance === null) return;
+    this.clock = (now) => instance.clock(now);
+    this.behindGate = (leave) => (instance.isSuperseded ? leave() : member.disk.behindGate(leave));
+    instance.openCalls.add({ from: PLACE, answer() {}, fail: () => this.end() });
+  }
+
+  /** The engine has taken a step. Returns whether it began there. */
+  stepped(event: ReplicaEvent, effects: readonly Effect[]): boolean {
+    this.onStep(event, effects);
+    for (const effect of effects) if (!OF_THE_ENGINE.has(effect.type)) this.#effects.push(effect);
+    return !this.#isAsking;
+  }
+
+  /** For the object, in place of the core's `step`. `event` null: the engine has taken the step already. */
+  step(event: ReplicaEvent | null): Effect[] {
+    const { cluster, instance } = this.at;
+    if (event !== null && instance !== null) {
+      this.#isAsking = true;
+      try {
+        cluster.run(instance, withOwnBytes(event), null);
+      } catch (error) {
+        this.#platform.fail(error);
+      }
+      this.#isAsking = false;
+    }
+    return this.#effects.splice(0);
+  }
+}
+
+/** The object frees a chunk once it is written, and the engine's disk would keep the very same bytes. */
+function withOwnBytes(event: ReplicaEvent): ReplicaEvent {
+  if (event.type !== 'client' || event.request.type !== 'stage') return event;
+  return { ...event, request: { ...event.request, bytes: event.request.bytes.slice() } };
+}

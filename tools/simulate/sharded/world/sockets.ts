@@ -1,0 +1,131 @@
+// WebSockets between an edge and a member. They deliver in order, and outlast the member's hibernation.
+import type { Connection } from '../../engine/instance.ts';
+import type { Actor, Platform } from '../platform/platform.ts';
+
+type Listener = (event: { readonly data: string }) => void;
+
+/** What the member's object does with its end. */
+export interface Holder {
+  message(end: MemberEnd, text: string): void;
+  closed(end: MemberEnd): void;
+  drop(end: MemberEnd): void;
+}
+
+class Line {
+  readonly #platform: Platform;
+  #arrivesAt = 0;
+
+  constructor(platform: Platform) {
+    this.#platform = platform;
+  }
+
+  carry(arrive: () => void): void {
+    const { scheduler, chance } = this.#platform;
+    this.#arrivesAt = Math.max(this.#arrivesAt + 0.01, scheduler.now + chance.between(1, 20));
+    scheduler.after(this.#arrivesAt - scheduler.now, arrive);
+  }
+}
+
+export class EdgeEnd {
+  readonly other: MemberEnd;
+  readonly #platform: Platform;
+  readonly #line: Line;
+  readonly #listeners = new Map<string, Listener>();
+  #edge: Actor | null = null;
+  #isClosed = false;
+
+  constructor(platform: Platform) {
+    this.#platform = platform;
+    this.#line = new Line(platform);
+    this.other = new MemberEnd(platform, this);
+  }
+
+  accept(): void {
+    this.#edge = this.#platform.current;
+    this.#edge.open.add(() => this.close());
+    if (this.#isClosed) this.#platform.scheduler.after(1, () => this.hear('close'));
+  }
+
+  addEventListener(type: string, listener: Listener): void {
+    this.#listeners.set(type, listener);
+  }
+
+  send(text: string): void {
+    this.#line.carry(() => this.other.hear(text));
+  }
+
+  close(): void {
+    this.#line.carry(() => this.other.hear(null));
+  }
+
+  hear(type: 'message' | 'close', data = ''): void {
+    this.#isClosed ||= type === 'close';
+    if (this.#edge !== null) this.#platform.after(this.#edge, 0, () => this.#listeners.get(type)?.({ data }));
+  }
+}
+
+export class MemberEnd implements Connection {
+  holder: Holder | null = null;
+  readonly #platform: Platform;
+  readonly #line: Line;
+  readonly #other: EdgeEnd;
+  #attachment: unknown = null;
+
+  constructor(platform: Platform, other: EdgeEnd) {
+    this.#platform = platform;
+    this.#line = new Line(platform);
+    this.#other = other;
+  }
+
+  serializeAttachment(value: unknown): void {
+    this.#attachment = value;
+  }
+
+  deserializeAttachment(): unknown {
+    return this.#attachment;
+  }
+
+  send(text: string): void {
+    if (this.holder === null) throw new Error('The WebSocket is closed');
+    this.#platform.print(() => `${this.#platform.current.name} tells a watcher ${text}`);
+    this.#platform.current.behindGate(() => this.#line.carry(() => this.#other.hear('message', text)));
+  }
+
+  close(): void {
+    if (this.holder === null) return;
+    this.holder.drop(this);
+    this.holder = null;
+    this.#line.carry(() => this.#other.hear('close'));
+  }
+
+  /** null: the edge has closed it. */
+  hear(text: string | null): void {
+    if (text === null) this.holder?.closed(this);
+    else this.holder?.message(this, text);
+  }
+
+  break(): void {
+    this.close();
+  }
+
+  // The object's own code looks for news.
+  look(): void {}
+  sleep(): void {}
+}
+
+/** The globals with which workerd opens a WebSocket. */
+export function socketGlobals(platform: Platform): Record<string, unknown> {
+  function WebSocketPair(): object {
+    const edge = new EdgeEnd(platform);
+    return { 0: edge, 1: edge.other };
+  }
+  return { WebSocketPair, Response: UpgradingResponse };
+}
+
+class UpgradingResponse extends Response {
+  constructor(body: BodyInit | null, init: ResponseInit = {}) {
+    super(body, init.status === 101 ? {} : init);
+    Object.defineProperty(this, 'webSocket', { value: init.webSocket ?? null });
+    if (init.status === 101) Object.defineProperty(this, 'status', { value: 101 });
+  }
+}

@@ -1,0 +1,51 @@
+// What ShardReplica imports in place of its parts that use SQL: the engine has the member's disk.
+import { RunningReplica as Running } from '../../../../durable-objects/shard-replica/run-effects.ts';
+import { MemoryStore } from '../../engine/memory-store.ts';
+import { MemberLife } from './member-life.ts';
+import { TAKEN } from './replica-stand-in.ts';
+
+export { Birth } from '../../../../durable-objects/shard-replica/birth.ts';
+
+export function createTables(): void {}
+
+/** Called with `new`. Callers may free the chunks that they read. The disk has its identity already. */
+export function SqliteStore(): MemoryStore {
+  const { instance, member } = MemberLife.current.at;
+  const store = instance?.store ?? new MemoryStore(member.disk.durable.identity);
+  return Object.create(store, {
+    chunk: { value: (hash: string) => store.chunk(hash)?.slice() },
+    write: { value() {} },
+  });
+}
+
+export class MigratingStorage {
+  resume(): void {}
+}
+
+export class MemoryShare {
+  holds(): void {}
+}
+
+export class BirthRecord {
+  readonly #at = MemberLife.current.at;
+
+  nonce(): string {
+    return `${this.#at.cluster.nameOf(this.#at.member.id)} ${this.#at.instance === null}`;
+  }
+
+  members(): readonly object[] | null {
+    return this.#at.instance === null ? null : this.#at.birth.members;
+  }
+
+  keep(members: readonly object[]): void {
+    if (this.#at.instance === null) throw new TypeError('A member whose storage was emptied is born again');
+    this.#at.birth.members = members;
+  }
+}
+
+export class RunningReplica extends Running {
+  constructor(...parts: ConstructorParameters<typeof Running>) {
+    super(...parts);
+    MemberLife.current.wake = () => this.receive(TAKEN);
+  }
+}

@@ -1,0 +1,89 @@
+// What goes wrong in one run of a sharded world, and the limits that make a small run reach the rare paths.
+import { freshMsOf } from '../../../../core/cache/stored-response.ts';
+import type { ReplicaLimits } from '../../../../core/replication/state/limits.ts';
+import type { Chance } from '../../engine/chance.ts';
+import { drawFaults, type Faults, NO_FAULTS } from '../../engine/faults.ts';
+import type { Calls } from '../platform/calls.ts';
+import type { Platform } from '../platform/platform.ts';
+import type { Deployment } from './deployment.ts';
+import { EDGES } from './edges.ts';
+
+const HOUR_MS = 3_600_000;
+
+export function drawLimits(chance: Chance): Partial<ReplicaLimits> {
+  return {
+    freshMsOf,
+    windowMax: chance.pick([1, 2]),
+    hashEveryOps: 10,
+    // Copies take many pages.
+    ...(chance.hits(0.7) && { feedRows: 1 + chance.below(4) }),
+    ...(chance.hits(0.5) && { overlayRowsMax: 2 }),
+    ...(chance.hits(0.7) && { idleMs: 2_500 }),
+    // A member that was away needs a snapshot, and a feed may lose its place.
+    ...(chance.hits(0.3) && { logOps: 8, logBytes: 0, logOpsMax: 10, overlayOpsMax: 3 }),
+  };
+}
+
+export class Troubles {
+  readonly #platform: Platform;
+  readonly #calls: Calls;
+  readonly #hasSkew: boolean;
+  /** The share of groups that have the faults of the engine. */
+  #troubledShare: number;
+  #isOver = false;
+
+  constructor(platform: Platform, calls: Calls) {
+    this.#platform = platform;
+    this.#calls = calls;
+    this.#hasSkew = platform.chance.hits(0.7);
+    this.#troubledShare = platform.chance.pick([0, 0, 0.3, 0.7]);
+  }
+
+  /** The clocks of one group agree, so that lifetimes can be judged exactly. The other profiles test those that do not. */
+  readonly drawFaults = (): Faults => {
+    const { chance } = this.#platform;
+    if (!chance.hits(this.#troubledShare)) return NO_FAULTS;
+    return { ...drawFaults(chance), clockSkewMs: 0, clockDrift: 0, clockJump: 0 };
+  };
+
+  readonly drawAheadMs = (): number =>
+    this.#hasSkew ? Math.round(this.#platform.chance.between(-3, 3) * HOUR_MS) : 0;
+
+  start({ objects, edges }: Deployment): void {
+    const { chance } = this.#platform;
+    if (chance.hits(0.3)) this.#calls.faults = drawFaults(chance);
+    this.#calls.huntedShare = chance.pick([0, 0.1, 0.2, 0.3, 0.4]);
+    for (const name of ['shard-driver', 'purge-coordinator', 'directory']) {
+      this.#repeat(0.2, 300, 4_000, () => objects.get(name)?.strike());
+    }
+    this.#repeat(0.25, 300, 3_000, () => edges.end(chance.below(EDGES)));
+    this.#repeat(0.05, 1_000, 8_000, () => {
+      this.#platform.count('directory lost');
+      objects.get('directory')?.loseStorage();
+    });
+  }
+
+  heal({ objects, groups }: Deployment): void {
+    this.#platform.print(() => 'everything heals');
+    this.#isOver = true;
+    this.#troubledShare = 0;
+    this.#calls.faults = NO_FAULTS;
+    this.#calls.huntedShare = 0;
+    for (const group of groups.values()) group.heal();
+    for (const object of objects.values()) object.endSuperseded();
+  }
+
+  #repeat(probability: number, minMs: number, maxMs: number, strike: () => void): void {
+    const { chance, scheduler } = this.#platform;
+    if (!chance.hits(probability)) return;
+    const everyMs = chance.between(minMs, maxMs);
+    const again = (): void => {
+      scheduler.after(chance.next() * 2 * everyMs, () => {
+        if (this.#isOver) return;
+        strike();
+        again();
+      });
+    };
+    again();
+  }
+}
