@@ -66,6 +66,8 @@ const BACKOFF: BackoffRange = { minMs: 20, maxMs: 400 };
 const PROMPT_TURNS = 3;
 /** After this many attempts at a member that is recovering, another one is tried. */
 const PATIENT_TRIES = 5;
+/** A primary holds a call for a locked key for a second. A try with less time would only make the outcome unknown. */
+const LOCKED_TRY_MS = 1_500;
 
 /** `via`: the member that passes requests on to the primary; null = call the primary directly. */
 export function beginCall(hint: PrimaryHint, via: number | null = null): GroupCall {
@@ -112,6 +114,7 @@ export function afterFailure(
   const isPatient =
     failure.type === 'not-ready' && failure.reason === 'recovering' && tries % PATIENT_TRIES !== 0;
   const isLocked = failure.type === 'not-ready' && failure.reason === 'locked';
+  if (isLocked && leftMs < LOCKED_TRY_MS) return giveUp;
   const asksNext = isSilent || (failure.type === 'not-ready' && !isPatient && !isLocked);
   const isSoonOver = failure.type === 'not-ready' && !asksNext;
   // Follow the member's information even if the hint has a later view, because that view may never have started.

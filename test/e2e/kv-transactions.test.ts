@@ -143,3 +143,27 @@ it('an edge that dies between the phases leaves no part of its transaction, and 
     await waitUntil(async () => (await atomic(increments(keys.toReversed()))).body.results),
   ).toMatchObject(Array(4).fill({ value: 1 }));
 });
+
+it('transactions go on while the shards are replaced, and count once', async () => {
+  const keys = spread('moving');
+  let isMoved = false;
+  const count = async (own: readonly string[], edge: number) => {
+    let done = 0;
+    for (; !isMoved; done++) {
+      const init = { edge, headers: { 'Idempotency-Key': `${own[0]}-${done}` } };
+      const { results } = await waitUntil(async () => {
+        const { status, body } = await atomic(increments(own), init);
+        return status < 500 ? body : null;
+      });
+      expect(results.map(({ value }) => value)).toEqual(own.map(() => done + 1));
+    }
+    return own.map(() => `${done}`);
+  };
+  const counting = Promise.all([count(keys, 0), count(spread('other').slice(2), 1)]);
+  await product.admin('/v1/config', { method: 'PATCH', json: { shards: { count: 3 } } });
+  const pairShards = async () => (await product.api.shards()).filter(({ holds }) => holds === 'pairs');
+  await Promise.race([counting, waitUntil(async () => (await pairShards()).length === 3, { pollMs: 250 })]);
+  isMoved = true;
+  const counted = (await counting).flat();
+  expect(await redis(['MGET', ...keys, ...spread('other').slice(2)])).toEqual(counted);
+});

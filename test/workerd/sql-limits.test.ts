@@ -6,9 +6,10 @@ import type { Command, PairWrite } from '../../core/replication/state/commands.t
 import { commandDigest } from '../../core/replication/state/digest.ts';
 import { DEFAULT_LIMITS } from '../../core/replication/state/limits.ts';
 import { coverRow, emptyOverlay } from '../../core/replication/state/overlay.ts';
-import { commandBytes, itemBytes, rowBytes } from '../../core/replication/state/sizes.ts';
+import { commandBytes, itemBytes, preparedBytes, rowBytes } from '../../core/replication/state/sizes.ts';
 import type { Row } from '../../core/replication/state/store.ts';
 import { httpEntryKey, kvEntryKey } from '../../core/sharding/entry-key.ts';
+import { KEYS_MAX } from '../../core/transactions/limits.ts';
 import type { TelemetryRpc } from '../../durable-objects/interfaces/telemetry.ts';
 import { SqlIntentStore } from '../../durable-objects/purge-coordinator/intent-store.ts';
 import { RunningReplica } from '../../durable-objects/shard-replica/run-effects.ts';
@@ -182,6 +183,49 @@ describe('the largest commands', () => {
       expect(new SqliteStore(storage.sql).dedupe('2-a-b-c-d')?.result).toMatchObject({
         results: { length: writes.length },
       });
+    }));
+
+  it.each<[string, (n: number) => PairWrite]>([
+    ['keys', (n) => putOf(`${n}`.padEnd(512, '\u0001'))],
+    ['meta', (n) => putOf(`${n}`, { value: withMeta('\u0001'.repeat(5_000)) })],
+    [
+      'bodies',
+      (n) => putOf(`${n}`, { value: { meta: '', body: { type: 'inline', bytes: new Uint8Array(16_000) } } }),
+    ],
+  ])('leave intents that are stored and finished: %s', (name, writeOf) =>
+    alone(`intent-${name}`, async (storage) => {
+      const writes = list(Math.floor((itemBytesMax - 400) / preparedBytes(writeOf(999))), writeOf);
+      const part = { attempt: 'a', part: 0 };
+      const terms = {
+        home: { groupId: 'g', key, deadline: 0 },
+        patienceMs: 3_600_000,
+        waits: false,
+        startedAt: 0,
+      };
+      const replica = boot(storage, { overlayOpsMax: 0 });
+      expect(await answerOf(replica, { type: 'prepare', ...part, ...terms, writes })).toBe('prepared');
+      expect(new SqliteStore(storage.sql).records('intent').size).toBe(1);
+      const booted = boot(storage);
+      expect(await answerOf(booted, { type: 'finish', ...part, committedOp: 1, keys: [] })).toBe('finished');
+      expect(booted.state.head.entries).toBe(writes.length);
+    }),
+  );
+
+  it('leave the result of the largest transaction at its home', () =>
+    alone('most-votes', async (storage) => {
+      const etag = 'zzzzzz-zzzzzzzzzzz-zz-zzzzzzz';
+      const results = list(
+        KEYS_MAX,
+        () => ({ type: 'incremented', value: -9e15, etag, generation: 99 }) as const,
+      );
+      const parts = list(1_024, (part) => ({ groupId: 'm'.repeat(40), part, op: 1e12 }));
+      const home = { groupId: IDENTITY.groupId, key, deadline: Date.now() + 3_600_000 };
+      const votes = { type: 'all-done', results } as const;
+      const commit = { attempt: 'a', home, reqId: 'r', digest: 'd', parts, votes, writes: [], places: [] };
+      expect(await answerOf(boot(storage, { overlayOpsMax: 0 }), { type: 'commit', ...commit })).toBe(
+        'decided',
+      );
+      expect(new SqliteStore(storage.sql).dedupe('r')?.result).toEqual(votes);
     }));
 
   it('fit the log with the hashes of their chunks', () =>

@@ -1,10 +1,12 @@
 // Intents in real objects: they survive hibernation, and the shards end them by alarm when no edge does.
+
 import { evictDurableObject, runInDurableObject } from 'cloudflare:test';
 import { expect, it } from 'vitest';
-import type { CommandResult, PairWrite } from '../../core/replication/state/commands.ts';
+import type { Command, CommandResult, PairWrite } from '../../core/replication/state/commands.ts';
 import { RESHARDING_PROTOCOL } from '../../core/replication/state/messages.ts';
 import type { CommandCall, Reply } from '../../core/transactions/actions.ts';
 import { transact } from '../../core/transactions/transact.ts';
+import { SqliteStore } from '../../durable-objects/storage/sqlite-store.ts';
 import { stageable } from '../../worker/shards/staging.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import {
@@ -58,22 +60,22 @@ async function dieAfter(rounds: number, keys: readonly string[]): Promise<void> 
 
 const MEMBERS = [0, 1].flatMap((shard) => [0, 1, 2].map((index) => [shard, index] as const));
 
-const storedRecords = async () =>
-  Promise.all(
-    MEMBERS.map(([shard, index]) =>
-      runInDurableObject(
-        memberStub(shard, index),
-        (_, { storage }) => storage.sql.exec('SELECT name FROM records').toArray().length,
-      ),
-    ),
-  );
+/** Looks at the storage, which wakes nothing. */
+const logged = (shard: number, type: string) =>
+  runInDurableObject(memberStub(shard, 0), (_, { storage }) => {
+    const items = new SqliteStore(storage.sql).logEntries(1, Infinity).flatMap((entry) => entry.items);
+    return new Set(items.flatMap(({ command }) => (command.type === type ? attemptsOf(command) : []))).size;
+  });
+
+const attemptsOf = (command: Command) =>
+  command.type === 'forget' ? command.attempts : command.type === 'finish' ? [command.attempt] : [];
 
 it('shards that have hibernated finish a committed transaction and abort an open one, by themselves', async () => {
   const [committed, open] = [0, 1].map((n) => [keyIn(0, n), keyIn(1, n)]) as [string[], string[]];
   await dieAfter(2, committed);
   await dieAfter(1, open);
-  await waitUntil(async () => (await storedRecords()).slice(3).every((count) => count > 0));
   await Promise.all(MEMBERS.map(([shard, index]) => evictDurableObject(memberStub(shard, index))));
-  await waitUntil(async () => (await storedRecords()).every((count) => count === 0), { pollMs: 500 });
+  await waitUntil(async () => (await logged(1, 'finish')) === 2, { pollMs: 500, timeoutMs: 45_000 });
+  await waitUntil(async () => (await logged(0, 'forget')) > 0, { pollMs: 500 });
   expect(await Promise.all([...committed, ...open].map(read))).toEqual(['new', 'new', null, null]);
 }, 120_000);

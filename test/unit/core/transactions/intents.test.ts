@@ -1,4 +1,5 @@
 // Everything else that meets an intent: writes, reads, listings, watches, the feed, purges, housekeeping and limits.
+
 import { describe, expect, it } from 'vitest';
 import { feedPage } from '../../../../core/replication/reads/feed.ts';
 import { withWholeLog } from '../../../../core/replication/reads/survivor.ts';
@@ -11,11 +12,12 @@ import { appliedPlace } from '../../../../core/replication/state/place.ts';
 import { beginStep } from '../../../../core/replication/state/step.ts';
 import { hasIntents } from '../../../../core/replication/transactions/intents.ts';
 import { ChangeLook } from '../../../../core/replication/watches/changes.ts';
+import { afterFailure, beginCall } from '../../../../core/sharding/group-call.ts';
 import { decodeItems, encodeItems } from '../../../../durable-objects/storage/item-codec.ts';
 import { Solo } from '../../../support/solo.ts';
 import { add, key, type Sent, SoloShards, set } from '../../../support/solo-shards.ts';
 
-const LOCKED = { type: 'not-ready', reason: 'locked' };
+const LOCKED = { type: 'not-ready', reason: 'locked' } as const;
 const readOf = (name: string, more: object = {}): ClientRequest => ({
   type: 'read',
   key: key(name),
@@ -68,6 +70,14 @@ describe('a write of a locked key', () => {
     expect(shards.command('b', add('b1'), 'once').value).toMatchObject({ result: { value: 2 } });
   });
 
+  it('is sent to the same member again, unless that try would time out', () => {
+    const call = beginCall({ view: 1, primary: 1 });
+    expect([3_000, 900].map((leftMs) => afterFailure(call, LOCKED, leftMs, 3))).toMatchObject([
+      { type: 'try', call: { target: 1, suspects: null } },
+      { type: 'give-up', maybeDone: false, detail: expect.stringContaining('transaction') },
+    ]);
+  });
+
   it('has no effect if it is logged all the same', () => {
     const backup = new Solo({ members: 3, member: 1 });
     const items = [prepareOf([add('b1')]), add('b1')].map((command, i) => ({
@@ -114,6 +124,23 @@ describe('a read of a locked key', () => {
     expect(told.map(({ value }) => value?.type)).toEqual(['rows', 'rows', 'rows']);
   });
 
+  it('is sent to the primary by a backup that could answer others', () => {
+    const backup = new Solo({ members: 3, member: 1 });
+    const entries = [
+      { op: 1, view: 0, t: backup.now, items: [{ reqId: '', digest: '', command: prepareOf([add('b1')]) }] },
+    ];
+    backup.store.write([
+      { type: 'append', entries },
+      { type: 'applied', ...backup.state.head, commit: 1 },
+    ]);
+    backup.boot().freshAsOf = backup.now;
+    const session = { level: 'session', bookmark: { view: 0, op: 1 } };
+    expect(['b1', 'b2'].map((name) => backup.ask(readOf(name, session))?.type)).toEqual([
+      'not-primary',
+      'rows',
+    ]);
+  });
+
   it('from a copy is not renewed once the key is prepared', () => {
     const { b } = committed([add('b1')]);
     expect(b.state.head.changedT).toBe(b.state.head.appliedT);
@@ -134,6 +161,31 @@ it('watches and the feed that have passed the prepare hear of the finish', () =>
     { name: 'b2', etag: null },
   ]);
   expect(page(cursor)?.items).toMatchObject([{ row: { key: key('b1') } }, { type: 'gone', key: key('b2') }]);
+});
+
+describe('a sealed group', () => {
+  const SEAL = { type: 'seal', attempt: 1 } as const;
+
+  it('finishes its intents, and takes no new ones', () => {
+    const { shards, b } = committed([add('b1')]);
+    for (const name of 'ab') shards.command(name, SEAL, '');
+    const told = shards.begin([add('c1'), add('b2')]);
+    shards.heal();
+    expect([told.value, hasIntents(b), b.state.head.entries]).toMatchObject([{ isMoved: true }, false, 1]);
+  });
+
+  it('commits nothing as the home, not even if the commit comes again after the seal', () => {
+    const shards = new SoloShards();
+    const told = shards.begin([add('a1'), add('b1')]);
+    shards.run('commit');
+    const [commit] = shards.sent as [Sent];
+    shards.command('a', SEAL, '');
+    shards.run();
+    expect([told.value, shards.records()]).toMatchObject([{ isMoved: true }, ['a outcome']]);
+    shards.command('a', { type: 'unseal', attempt: 1 }, '');
+    shards.deliver(commit);
+    expect(shards.values('a1', 'b1')).toEqual([null, null]);
+  });
 });
 
 describe('a purge', () => {
