@@ -12,6 +12,11 @@ import { visibleVersion } from '../../api/redaction.ts';
 import { changeConfig, changeHeaders, changeQuery, versionAnswers } from './change-config.ts';
 import { notModified, versionTag } from './version-tags.ts';
 
+const documentAnswers = {
+  ...versionAnswers,
+  409: { description: 'It would change the shards while a job runs.' },
+};
+
 /** The configuration in a body. The body may also be the answer of a GET, which names its version. */
 function contentOf(body: unknown): { readonly content: unknown; readonly version?: number } {
   const saved = asSavedVersion(body);
@@ -44,7 +49,7 @@ export const CONFIG_CALLS: readonly Operation[] = [
     query: changeQuery,
     headers: changeHeaders,
     body: { type: 'document', describedBy: 'Config', mergePatch: false },
-    answers: versionAnswers,
+    answers: documentAnswers,
     handle(call) {
       const { content, version } = contentOf(call.body);
       return changeConfig(call, { type: 'replace', document: content }, version);
@@ -59,7 +64,7 @@ export const CONFIG_CALLS: readonly Operation[] = [
     query: changeQuery,
     headers: changeHeaders,
     body: { type: 'document', describedBy: 'Config', mergePatch: true },
-    answers: versionAnswers,
+    answers: documentAnswers,
     handle(call) {
       const { content, version } = contentOf(call.body);
       return changeConfig(call, { type: 'merge', patch: content }, version);
