@@ -8,7 +8,7 @@ export const BYTES = 'application/octet-stream';
 /** Limits of Workers KV. */
 export const LARGE_VALUE_MAX_BYTES = 25 * 1024 * 1024;
 export const METADATA_MAX_BYTES = 1_024;
-const KEY_MAX_BYTES = 512;
+export const KEY_MAX_BYTES = 512;
 export const TTL_MAX_SECONDS = 3_153_600_000; // A century: an instant that every clock can still hold.
 
 export const utf8Bytes = (text: string): number => new TextEncoder().encode(text).byteLength;

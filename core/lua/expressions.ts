@@ -172,20 +172,14 @@ function table(c: Compilation, node: ast.TableConstructorExpression): One {
     return { key, value, site: siteOf(c, entry) };
   });
   return (frame) => {
+    const made = new Table();
     const elements: Value[] = [];
-    const keyed: [Value, Value, Site][] = [];
     for (const { key, value, site } of fields) {
-      if (key) keyed.push([key(frame), value(frame), site]);
+      if (key) rawSet(made, key(frame), value(frame), site);
       else elements.push(value(frame));
     }
     if (rest) for (const value of rest(frame)) elements.push(value);
-    const { length } = elements;
-    const made = new Table(elements);
-    for (const [key, value, site] of keyed) {
-      // An element wins over a field with its index.
-      const isElement = typeof key === 'number' && Number.isInteger(key) && key >= 1 && key <= length;
-      if (!isElement) rawSet(made, key, value, site);
-    }
+    made.setElements(elements);
     return made;
   };
 }

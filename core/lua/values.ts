@@ -75,6 +75,14 @@ export class Table {
     else this.#addField(key, value);
   }
 
+  /** As a constructor does: from 1, over fields with these indexes, and keeping the places of nils. */
+  setElements(elements: readonly Value[]): void {
+    for (let at = 0; at < elements.length; at++) {
+      if (at === this.#array.length) this.#append(false);
+      this.#array[at] = elements[at];
+    }
+  }
+
   /** A border, found as Lua finds it. */
   length(): number {
     const array = this.#array;

@@ -105,11 +105,13 @@ export const BASE: Library = {
     throw libraryError(stringAt(args, 1, 'assertion failed!'));
   },
   // Redis hands over the text of an error reply, not its table.
-  pcall: (args) =>
-    protectedCall(anyAt(args, 0), args.slice(1), (error) => {
-      const text = error instanceof Table ? error.get('err') : undefined;
-      return toText(text) === undefined ? error : text;
-    }),
+  pcall(args) {
+    const results = protectedCall(anyAt(args, 0), args.slice(1), (error) => error);
+    const [isDone, error] = results;
+    if (isDone || !(error instanceof Table)) return results;
+    const text = error.get('err');
+    return toText(text) === undefined ? [false, error, text] : [false, text];
+  },
   xpcall(args) {
     const handler = anyAt(args, 1);
     return protectedCall(args[0], NOTHING, (error) => {

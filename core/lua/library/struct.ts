@@ -64,9 +64,10 @@ function unpack(args: Args): Args {
   const [format, data] = [stringAt(args, 0), stringAt(args, 1)];
   let at = integerAt(args, 2, 1) - 1;
   if (at === -1) throw badArgument(2, 'offset must be 1 or greater');
+  if (at < 0 || at > data.length) throw badArgument(1, 'data string too short');
   const values: Value[] = [];
   const take = (size: number) => {
-    if (at < 0 || size < 0 || at + size > data.length) throw badArgument(1, 'data string too short');
+    if (size < 0 || at + size > data.length) throw badArgument(1, 'data string too short');
     at += size;
     return data.slice(at - size, at);
   };
@@ -95,7 +96,7 @@ export const STRUCT: Library = {
     let total = 0;
     for (const { letter, size } of itemsOf(stringAt(args, 0))) {
       if (letter === 's' || (letter === 'c' && size === 0))
-        throw badArgument(0, "options 'c0' - 's' have undefined sizes");
+        throw badArgument(0, `option '${letter === 's' ? 's' : 'c0'}' has no fixed size`);
       total += size;
     }
     return [total];

@@ -1,5 +1,6 @@
 // EVAL as a command, without the interpreter: core/redis/scripting is loaded and provided when a script first comes.
 // The edge turns EVALSHA into EVAL, so a request carries all that it needs.
+import { KEY_MAX_BYTES } from '../../pair-rules.ts';
 import { type Command, type Commands, MANY } from './command.ts';
 import type { Keyspace } from './keyspace.ts';
 import { integerOf, RedisError, type Reply } from './reply.ts';
@@ -35,10 +36,18 @@ function keyCountOf(args: readonly string[]): number {
 const keysIn = (args: readonly string[]) => args.slice(2, 2 + keyCountOf(args));
 
 /** Scripts pass "" for a key that they do not use, and patterns or long values as keys. */
-const keysOf = (args: readonly string[]) => keysIn(args).filter(isSurelyKey);
+const keysOf = (args: readonly string[]) => keysIn(args).filter(isValidKey);
 
-/** Others are loaded if the script turns out to use them, and refused then if they are invalid. */
-export const isSurelyKey = (key: string): boolean => /^[ -~]{1,512}$/.test(key);
+/** Of 1 to 512 bytes of UTF-8. Others are refused only if the script turns out to use them. */
+export function isValidKey(key: string): boolean {
+  if (key.length === 0 || key.length > KEY_MAX_BYTES) return false;
+  try {
+    decodeURIComponent(key.replace(/[%\x80-\xff]/g, (byte) => `%${byte.charCodeAt(0).toString(16)}`));
+    return true;
+  } catch {
+    return false;
+  }
+}
 
 function run(space: Keyspace, args: readonly string[], isReadOnly: boolean, listings: Listings): Reply {
   if (evaluate === undefined) throw new Error('The interpreter of scripts was not loaded');

@@ -58,9 +58,13 @@ export function integerOf(text: string | undefined): number {
   return value;
 }
 
+/** As in Redis. Exact sums of longer numbers would take long. */
+const FLOAT_LENGTH_MAX = 5 * 1024;
+
 export function floatOf(text: string | undefined, message = 'ERR value is not a valid float'): number {
+  if ((text ?? '').length > FLOAT_LENGTH_MAX) throw new RedisError(message);
   const [, sign] = /^([+-]?)inf(inity)?$/i.exec(text ?? '') ?? [];
   if (sign !== undefined) return sign === '-' ? Number.NEGATIVE_INFINITY : Number.POSITIVE_INFINITY;
-  if (!/^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i.test(text ?? '')) throw new RedisError(message);
+  if (!/^[+-]?(\d+(\.\d*)?|\.\d+)(e[+-]?\d+)?$/i.test(text ?? '')) throw new RedisError(message);
   return Number(text);
 }

@@ -2,7 +2,7 @@
 import { Abort, allocate, spend, spendOnBytes } from '../../lua/budget.ts';
 import { commandNamed, hasCommand, isRead } from '../command-table.ts';
 import type { Command } from '../commands/command.ts';
-import { isScript, isSurelyKey, type Listings, needsListing } from '../commands/eval.ts';
+import { isScript, isValidKey, type Listings, needsListing } from '../commands/eval.ts';
 import { KeysNotLoaded, Keyspace, type StoredValue } from '../commands/keyspace.ts';
 import { compilePattern } from '../commands/pattern.ts';
 import { RedisError, type Reply } from '../commands/reply.ts';
@@ -11,15 +11,20 @@ import { scanOptions } from '../commands/scan.ts';
 /** Of keys that one run finds missing before it stops. */
 const MISSING_MAX = 10_000;
 const COMMAND_STEPS = 40;
+/** Of a command that throws. */
+const FAILURE_STEPS = 400;
+const DECIMAL_SUM_STEPS = 400;
 const MEMBER_BYTES = 64;
 /** Commands copy, and for sorted sets sort, a whole collection. */
-const STEPS_PER_MEMBER = { list: 0.25, set: 1, hash: 2, zset: 6 };
+const STEPS_PER_MEMBER = { list: 1, set: 1, hash: 2, zset: 6 };
 
 const ALSO_READS = /^(PING|ECHO|TIME|TOUCH|SRANDMEMBER|HRANDFIELD)$/i;
 const NOT_IN_SCRIPTS = /^(EVALSHA|EVALSHA_RO|SCRIPT|MULTI|EXEC|DISCARD|WATCH|UNWATCH|AUTH|HELLO|QUIT)$/i;
 
 export const UNKNOWN_COMMAND = 'ERR Unknown Redis command called from script';
 const WRONG_ARGUMENTS = 'ERR Wrong number of args calling Redis command from script';
+
+const bytesIn = (args: readonly string[]): number => args.reduce((sum, { length }) => sum + length, 0);
 
 function membersOf(stored: StoredValue | null): number {
   if (stored === null || stored.kind === 'string') return 0;
@@ -45,7 +50,7 @@ export class ScriptCommands {
   /** A command that fails gives its error as the reply. */
   run([name = '', ...args]: readonly string[]): Reply {
     spend(COMMAND_STEPS + 4 * args.length);
-    spendOnBytes(args.reduce((sum, { length }) => sum + length, name.length));
+    spendOnBytes(name.length + bytesIn(args));
     if (/^(KEYS|SCAN)$/i.test(name)) return this.#list(name.toUpperCase(), args);
     return replyOrError(() => {
       const command = this.#allowed(name, args);
@@ -76,10 +81,10 @@ export class ScriptCommands {
       return true;
     } catch (error) {
       if (!(error instanceof KeysNotLoaded)) throw error;
-      spend(COMMAND_STEPS * 5);
+      spend(FAILURE_STEPS);
       // A key that was computed from a guess must not get the script refused.
       const isGuess = this.missing.size > 0;
-      for (const key of error.keys) if (!isGuess || isSurelyKey(key)) this.missing.add(key);
+      for (const key of error.keys) if (!isGuess || isValidKey(key)) this.missing.add(key);
       if (this.missing.size >= MISSING_MAX) throw new Abort('too many keys are missing');
       return false;
     }
@@ -90,11 +95,14 @@ export class ScriptCommands {
     const before = new Map(keys.map((key) => [key, space.value(key)]));
     const { addedStringBytes } = space;
     for (const key of keys) spend(stepsFor(name, args, before.get(key) ?? null));
+    if (/FLOAT$/i.test(name)) spend(DECIMAL_SUM_STEPS + bytesIn(args));
     const reply = command.run(space, args);
     allocate(Math.max(0, space.addedStringBytes - addedStringBytes));
     for (const [key, stored] of before) {
       const now = space.value(key);
       if (now !== stored) allocate(MEMBER_BYTES * (1 + Math.max(0, membersOf(now) - membersOf(stored))));
+      // One string may become many members, which share its memory only until they are encoded.
+      if (now !== stored && membersOf(now) > 0) allocate(bytesIn(args));
     }
     return reply;
   }
@@ -128,12 +136,11 @@ export class ScriptCommands {
 function stepsFor(name: string, args: readonly string[], stored: StoredValue | null): number {
   if (stored === null) return 0;
   if (stored.kind === 'string') return stored.value.length >> 6;
-  const steps = Math.ceil(STEPS_PER_MEMBER[stored.kind] * membersOf(stored));
-  if (stored.kind === 'list' || !/^[HSZ]SCAN$/i.test(name)) return steps;
-  // A pattern may be tried at each byte of each member.
   let bytes = 0;
-  for (const member of stored.value.keys()) bytes += member.length;
-  return steps + Math.ceil((bytes * args.slice(2).join('').length) / 8);
+  for (const member of stored.kind === 'list' ? stored.value : stored.value.keys()) bytes += member.length;
+  // A pattern may be tried at each byte of each member.
+  const passes = /^[HSZ]SCAN$/i.test(name) ? 1 + 8 * args.slice(2).join('').length : 1;
+  return STEPS_PER_MEMBER[stored.kind] * membersOf(stored) + Math.ceil((passes * bytes) / 64);
 }
 
 function replyOrError<T>(run: () => T): T | { readonly error: string } {
@@ -141,7 +148,7 @@ function replyOrError<T>(run: () => T): T | { readonly error: string } {
     return run();
   } catch (error) {
     if (!(error instanceof RedisError)) throw error;
-    spend(COMMAND_STEPS * 5);
+    spend(FAILURE_STEPS);
     return { error: error.message };
   }
 }
