@@ -1,0 +1,24 @@
+// A watch of absent keys that lasts longer than a shard keeps its tombstones.
+import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { isUnchanged } from '../../../core/transactions/unchanged.ts';
+import type { Database, Snapshot } from '../../../worker/kv/redis/database.ts';
+import { WatchedKeys } from '../../../worker/kv/redis/watched-keys.ts';
+
+beforeEach(() => void vi.useFakeTimers({ now: 0 }));
+afterEach(() => void vi.useRealTimers());
+
+/** One op a second. A pair "came" existed at op 30, and tombstones are kept for a minute. */
+function snapshotOf(key: string): Snapshot {
+  const op = Date.now() / 1_000;
+  const absentFrom = Math.max(0, op - 60, key === 'came' && op >= 30 ? 30 : 0);
+  return { type: 'absent', groupId: 'g', bookmark: { view: 0, op }, absentFrom };
+}
+
+it('aborts only for the key that came and went, and ends its timer', async () => {
+  const look = async (keys: readonly string[]) => new Map(keys.map((key) => [key, snapshotOf(key)]));
+  const watched = new WatchedKeys();
+  await watched.add({ look } as unknown as Database, ['stayed', 'came']);
+  await vi.advanceTimersByTimeAsync(300_000);
+  const verdicts = [...(watched.take() ?? [])].map(([key, before]) => isUnchanged(before, snapshotOf(key)));
+  expect([verdicts, vi.getTimerCount()]).toEqual([[true, false], 0]);
+});
