@@ -160,7 +160,7 @@ export class RandomLua {
     return this.#of(
       () => `${a()} .. ${a()}`,
       () => `${a()} .. (${this.#number(depth - 1)})`,
-      () => `tostring(${this.#number(depth - 1)})`,
+      () => `tostring(0 + ${this.#number(depth - 1)})`,
       () => `string.sub(${a()}, ${this.#several(1, 2, () => this.#small())})`,
       () => `(${a()}):${this.#word('upper lower reverse')}()`,
       () => `s:rep(${this.#small()}):sub(-20)`,
