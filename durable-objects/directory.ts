@@ -22,6 +22,7 @@ import { statedAs } from '../core/resharding/job/asked-layout.ts';
 import type { Progress } from '../core/resharding/job/calls.ts';
 import { describeJob } from '../core/resharding/job/describe-job.ts';
 import { costOf, type Sizes } from '../core/resharding/job/fullness.ts';
+import { withoutEndedBound } from '../core/resharding/job/groups.ts';
 import type { JobRequest, JobView } from '../core/resharding/job/job.ts';
 import { eventsOfJob } from '../core/resharding/job/job-events.ts';
 import { layoutText } from '../core/resharding/job/layout-text.ts';
@@ -269,7 +270,7 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
 
   async shardMap(): Promise<ShardMap> {
     await this.#witnesses.ready();
-    return this.#map();
+    return withoutEndedBound(this.#map(), Date.now());
   }
 
   async job(request: JobRequest, progress?: Progress): Promise<JobView> {

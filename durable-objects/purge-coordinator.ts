@@ -209,7 +209,7 @@ export class PurgeCoordinator
 
   /** True if a group answered `moved`. */
   async #askShards(purgeId: string, map: ShardMap, deadlineAt: number, counts: boolean): Promise<boolean> {
-    const round = this.#book.round(purgeId, map, Date.now());
+    const round = this.#book.round(purgeId, map);
     if (round === null) return false;
     let isMoved = false;
     const onlyCopies = new Map<ShardGroup, CommittedAt>();

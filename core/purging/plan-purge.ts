@@ -27,7 +27,7 @@ export interface PurgedMap<G extends PurgedGroup> extends SlotOwners {
 export interface FormerBound {
   /** The largest staleness bound with which those groups answered. */
   readonly limitMs: number;
-  /** By the Directory's clock, and so late that no other clock reaches it while such a copy lasts. */
+  /** By the Directory's clock. From then on it leaves the bound out of the maps that it gives the coordinator. */
   readonly endsAt: number;
 }
 

@@ -112,10 +112,10 @@ export class PurgeBook {
   }
 
   /** What is still to be asked, by the current map; null if the purge is done or forgotten. */
-  round<G extends PurgedGroup>(purgeId: string, map: PurgedMap<G>, nowMs = 0): PurgeRound<G> | null {
+  round<G extends PurgedGroup>(purgeId: string, map: PurgedMap<G>): PurgeRound<G> | null {
     const intent = this.#store.find(purgeId);
     if (intent === null || intent.doneAt !== null) return null;
-    return new PurgeRound(this.#store, intent, map, nowMs, (doneAt) => {
+    return new PurgeRound(this.#store, intent, map, (doneAt) => {
       if (this.#knownDoneAt.size < KNOWN_DONE_MAX) this.#knownDoneAt.set(purgeId, doneAt);
     });
   }
@@ -219,19 +219,13 @@ export class PurgeRound<G extends PurgedGroup> {
   readonly #isDone: (doneAt: number) => void;
   readonly #formerLimitMs: number;
 
-  constructor(
-    store: IntentStore,
-    intent: Intent,
-    map: PurgedMap<G>,
-    nowMs: number,
-    isDone: (doneAt: number) => void,
-  ) {
+  constructor(store: IntentStore, intent: Intent, map: PurgedMap<G>, isDone: (doneAt: number) => void) {
     this.#store = store;
     this.intent = intent;
     this.selection = store.selection(intent.purgeId);
     this.#isDone = isDone;
     const { ownersSince, formerBound } = map;
-    this.#formerLimitMs = formerBound !== undefined && nowMs < formerBound.endsAt ? formerBound.limitMs : 0;
+    this.#formerLimitMs = formerBound?.limitMs ?? 0;
     // A handover carries over a purge that all its sources had committed.
     const carried = purgedPairs(intent.targets).filter((target) => target.ownersSince !== ownersSince);
     const plan = planPurge(map, intent.purgeId, this.selection).filter(

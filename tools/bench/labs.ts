@@ -55,6 +55,7 @@ import { runTelemetry } from './telemetry/run-telemetry.ts';
 import { runTorture } from './torture/run-torture.ts';
 import { torturePlots, tortureTable } from './torture/torture-report.ts';
 import { runTransactions, transactionsTable } from './transactions/run-transactions.ts';
+import { runWarming, siteText, SITES as WARMED_SITES, warmingTable } from './warming/run-warming.ts';
 import { runWatches, watchesTable } from './watches/run-watches.ts';
 import { addWorldOptions, runWorld, type WorldFlags } from './world/run-world.ts';
 import { SCENARIOS as SITES } from './world/scenarios.ts';
@@ -291,6 +292,11 @@ export const LABS: Readonly<Record<string, Lab>> = {
       'RESP and REST with one process, REST with three',
     ],
     run: shown(runHotKeys, hotKeysTable, ({ numbers }) => [goalsPlot('Hot keys', numbers)]),
+  },
+  warming: {
+    summary: 'origin load while responses move to new cache shards, against normal, simulated',
+    workloads: Object.entries(WARMED_SITES).map(([name, site]) => `${name.padEnd(6)} ${siteText(site)}`),
+    run: shown(runWarming, warmingTable, ({ numbers }) => [goalsPlot('Warming, simulated', numbers)]),
   },
   resilience: {
     summary: 'what users notice when backends die, fail or slow down under load, on plain workerd',

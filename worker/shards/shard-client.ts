@@ -5,7 +5,7 @@ import { LINES_TRY_MS, type ShardLines } from '../../core/backup/shard-lines.ts'
 import type { ReusePolicy } from '../../core/cache/policy.ts';
 import type { SelectingFields } from '../../core/http/caching/vary.ts';
 import type { Fields } from '../../core/http/fields.ts';
-import { wishUnder } from '../../core/replication/client/bookmark-epoch.ts';
+import { isOlder, wishUnder } from '../../core/replication/client/bookmark-epoch.ts';
 import { createPurgesSeen } from '../../core/replication/client/purges-seen.ts';
 import {
   atLeast,
@@ -229,8 +229,8 @@ export class ShardClient {
   }
 
   /** True if copies from the groups of this map may lack a purge that this isolate requested. */
-  isBehindPurge({ epoch }: ShardMap): boolean {
-    return epoch < this.#purgedUnder;
+  isBehindPurge(map: ShardMap): boolean {
+    return isOlder(map, this.#purgedUnder);
   }
 
   /** The newest purge that this isolate requested; null if there is none. */

@@ -179,7 +179,7 @@ export const cacheShardsSchema = z.strictObject({
     .optional()
     .describe(
       'When these groups change, responses move to the new, empty ones in 16 steps over this time, which spreads the load ' +
-        'on the origin. Default: a second for every ten stored responses, at most 900.',
+        'on the origin. Default: a second for every ten stored responses, at most 3,600.',
     ),
 });
 

@@ -17,6 +17,11 @@ export function epochIn(bookmark: Bookmark): number {
   return bookmark[PSEUDO_GROUP]?.op ?? 0;
 }
 
+/** Whether slots have moved since the map. */
+export function isOlder({ epoch }: Pick<MapOfGroups, 'epoch'>, ownersSince: number): boolean {
+  return epoch < ownersSince;
+}
+
 /** Never lowers it. */
 export function withEpoch(bookmark: Bookmark, ownersSince = 0): Bookmark {
   if (ownersSince <= epochIn(bookmark)) return bookmark;
@@ -25,7 +30,7 @@ export function withEpoch(bookmark: Bookmark, ownersSince = 0): Bookmark {
 
 /** Drops the groups that are gone, or the bookmark would grow for ever. A map that is older cannot tell them. O(groups). */
 export function bookmarkUnder(bookmark: Bookmark, map: MapOfGroups): Bookmark {
-  if (epochIn(bookmark) > map.epoch) return bookmark;
+  if (isOlder(map, epochIn(bookmark))) return bookmark;
   const known = new Set([PSEUDO_GROUP, ...map.groups.map(({ groupId }) => groupId)]);
   const kept = Object.entries(bookmark).filter(([groupId]) => known.has(groupId));
   return withEpoch(Object.fromEntries(kept), map.ownersSince);
@@ -35,7 +40,7 @@ export function bookmarkUnder(bookmark: Bookmark, map: MapOfGroups): Bookmark {
  * A reader that has seen a newer map must ask a primary, which says `moved` if the edge needs that map. So a made-up epoch
  * costs the Directory nothing. `purgedUnder`: the newest `ownersSince` under which a purge was made through this edge.
  */
-export function wishUnder(wish: ReadWish, { epoch }: Pick<MapOfGroups, 'epoch'>, purgedUnder = 0): ReadWish {
-  const isAhead = Math.max(epochIn(wish.bookmark), purgedUnder) > epoch;
+export function wishUnder(wish: ReadWish, map: Pick<MapOfGroups, 'epoch'>, purgedUnder = 0): ReadWish {
+  const isAhead = isOlder(map, Math.max(epochIn(wish.bookmark), purgedUnder));
   return isAhead && wish.level !== 'any' ? LINEARIZABLE : wish;
 }

@@ -2,7 +2,7 @@
 import { CACHE_STEPS, type CachePart } from '../job/job.ts';
 
 /** The defaults are chosen by `npm run bench -- warming`. */
-const WARM_SECONDS_MAX = 1_800;
+const WARM_SECONDS_MAX = 3_600;
 const RESPONSES_PER_SECOND = 10;
 /** Steps that would be closer together are taken at once. */
 const STEP_MS_MIN = 100;

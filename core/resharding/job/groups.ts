@@ -87,6 +87,11 @@ export function nextMap(
   return { ...map, responseSlots };
 }
 
+export function withoutEndedBound(map: ShardMap, nowMs: number): ShardMap {
+  const { formerBound, ...rest } = map;
+  return formerBound !== undefined && nowMs >= formerBound.endsAt ? rest : map;
+}
+
 export function idsOfOwners({ groups }: ShardMap, slots: readonly number[]): string[] {
   return slots.map((shard) => groups[shard]?.groupId ?? '');
 }

@@ -14,6 +14,7 @@ import {
   equalRanges,
   idsOfOwners,
   nextMap,
+  withoutEndedBound,
 } from './groups.ts';
 import {
   type BeginRequest,
@@ -37,8 +38,6 @@ import type { ShardGroup, ShardMap } from './shard-map.ts';
 export const KEEPS_PAIRS_MS = 24 * 3_600_000;
 /** Time for downloads to end. */
 export const KEEPS_RESPONSES_MS = 3_600_000;
-/** Between the Directory and the purge coordinator. */
-const CLOCK_SKEW_MS_MAX = 600_000;
 
 /** Null: the request does not fit the state. */
 export function decide(state: JobState, request: JobRequest, around: Circumstances): JobState | null {
@@ -274,9 +273,8 @@ function afterCeding(map: ShardMap, ceded: readonly Ceded[], nowMs: number): Sha
 }
 
 function withFormerBound(map: ShardMap, ownMs: number, nowMs: number): ShardMap {
-  const { formerBound: before } = map;
-  const limitMs = Math.max(ownMs, before !== undefined && nowMs < before.endsAt ? before.limitMs : 0);
-  return { ...map, formerBound: { limitMs, endsAt: nowMs + strictAfterMs(limitMs) + CLOCK_SKEW_MS_MAX } };
+  const limitMs = Math.max(ownMs, withoutEndedBound(map, nowMs).formerBound?.limitMs ?? 0);
+  return { ...map, formerBound: { limitMs, endsAt: nowMs + strictAfterMs(limitMs) } };
 }
 
 /** Gives a shard a new, empty group in the same regions. What a job has copied from the old one is dropped. */

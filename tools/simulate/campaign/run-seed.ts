@@ -17,6 +17,7 @@ import { checkReplay } from '../checks/replay.ts';
 import { checkTogether } from '../checks/together.ts';
 import { WalkCheck } from '../checks/walks.ts';
 import { WatchCheck } from '../checks/watches.ts';
+import { CacheMove } from '../clients/cache-move.ts';
 import { COUNTERS, KV_KEYS } from '../clients/keys.ts';
 import { Origin } from '../clients/origin.ts';
 import { drawWatchers } from '../clients/watcher.ts';
@@ -106,6 +107,9 @@ function runWithRebirth(seed: number, options: RunOptions, clusters: Cluster[]):
 const BROWSED_EVERY = 4;
 const BROWSED_LIMITS = { boundMs: 300, httpBytesMax: Infinity };
 
+/** In such runs the responses move to one or two new groups. */
+const MOVED_EVERY = 3;
+
 interface Ran {
   readonly run: Run;
   readonly fences: Fences;
@@ -121,7 +125,9 @@ function run(seed: number, options: RunOptions, clusters: Cluster[], groupId = '
   const limits = { ...drawLimits(profile, chance, faults), ...(isBrowsed && BROWSED_LIMITS) };
   const scheduler = new Scheduler(START_AT);
   const coverage = new Coverage();
-  const stages = Array.from({ length: drawShards(profile, chance) }, (_, shard): Stage => {
+  const oldGroups = drawShards(profile, chance);
+  const newGroups = profile === 'invalidation' && seed % MOVED_EVERY === 0 ? drawShards(profile, chance) : 0;
+  const stages = Array.from({ length: oldGroups + newGroups }, (_, shard): Stage => {
     const members = options.members ?? drawMembers(chance, faults);
     const cluster = new Cluster({
       members,
@@ -148,6 +154,7 @@ function run(seed: number, options: RunOptions, clusters: Cluster[], groupId = '
     return { cluster, checker, nemesis };
   });
   const world = new World(stages.map(({ cluster }) => cluster));
+  const move = newGroups > 0 ? new CacheMove(world, oldGroups, EDGES) : null;
   const sometimes = (max: number): number => (chance.hits(0.5) ? chance.next() * max : 0);
   /** Counted for the primary's phase, whichever group is concerned. */
   const happened = (fault: FaultName): void => {
@@ -169,6 +176,8 @@ function run(seed: number, options: RunOptions, clusters: Cluster[], groupId = '
   workload.start(options.operations, chance.pick([10, 60, 300]));
   for (const { nemesis } of stages) nemesis.start();
   if (profile === 'invalidation') coordinator.start();
+  const movesFrom = move === null ? 0 : chance.between(0.1, 0.7) * options.operations;
+  move?.start(history, () => workload.operations >= movesFrom);
   const endAt = beganAt + RUN_MS_MIN + options.operations * OPERATION_MS_MAX;
   scheduler.run(() => workload.running === 0, endAt, 500 * options.operations + 1_000_000);
   must(workload.running === 0, 'liveness', () => 'clients have not come to an end in time');
@@ -177,6 +186,7 @@ function run(seed: number, options: RunOptions, clusters: Cluster[], groupId = '
   coordinator.heal();
   workload.bound.settle();
   world.print(() => 'everything heals');
+  move?.finish(history);
   const healedAt = scheduler.now;
   const { failoverMs, cutOffMs } = checkLiveness(world, workload, profile);
   const jumps = faults.clockJump > 0 ? Number.POSITIVE_INFINITY : 0;
@@ -205,7 +215,13 @@ function run(seed: number, options: RunOptions, clusters: Cluster[], groupId = '
       walks.look(op, model);
       for (const watch of watches) watch.look(op, model);
     };
-    const end = checkReplay(seen, checker.entries, { shard, variantsMax, look, stamped: checker.stamped });
+    const end = checkReplay(seen, checker.entries, {
+      shard,
+      groupId: cluster.groupId,
+      variantsMax,
+      look,
+      stamped: checker.stamped,
+    });
     checkLeftovers(cluster, end);
     for (const watch of watches) watch.finish(history, end, healedAt);
     lasting.check();
@@ -218,7 +234,9 @@ function run(seed: number, options: RunOptions, clusters: Cluster[], groupId = '
   }
   checkLinearizable(history, { ms: skewMs });
   const groups = stages.map(({ cluster: { shard }, checker: { entries } }) => ({ shard, entries }));
-  checkPurges(history.purges, groups, (key) => world.shardOf(key));
+  checkPurges(history.purges, groups, (key, purge) =>
+    move ? move.ownerDuring(key, purge) : world.shardOf(key),
+  );
 
   const stopped = stoppedIn(clusters);
   if (stopped !== null) throw stopped;

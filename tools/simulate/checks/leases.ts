@@ -12,6 +12,7 @@ import { DEFAULT_LIMITS, TOMBSTONE_LIFE_MS } from '../../../core/replication/sta
 import type { LogEntry } from '../../../core/replication/state/log-entry.ts';
 import type { ReplicaEvent } from '../../../core/replication/state/messages.ts';
 import { compareViewstamps } from '../../../core/replication/state/viewstamp.ts';
+import { slotOfKey } from '../../../core/sharding/slot-map.ts';
 import type { Cluster } from '../engine/cluster.ts';
 import type { Instance } from '../engine/instance.ts';
 import { must } from '../engine/violation.ts';
@@ -130,6 +131,7 @@ export class Leases {
       for (const { command } of entry?.items ?? []) {
         // The tags of a running fetch are not known yet, so only a purge by URL spares other fetches.
         if (command.type === 'purge' && isAbout(command.selector, key)) return true;
+        if (command.type === 'cede' && slotOfKey(key) < command.upTo) return true;
         if ((command.type === 'put' || command.type === 'delete') && command.key === key) return true;
         const isFill = command.type === 'fill' && command.key === key;
         if (isFill && (command.purges || isSame(command.token, token))) return true;

@@ -10,6 +10,7 @@ import { SOFT_LIFE_MS } from '../../../core/replication/state/limits.ts';
 import type { LogEntry } from '../../../core/replication/state/log-entry.ts';
 import { compareViewstamps, type Viewstamp } from '../../../core/replication/state/viewstamp.ts';
 import { isKvEntryKey } from '../../../core/sharding/entry-key.ts';
+import { slotOfKey } from '../../../core/sharding/slot-map.ts';
 import { covers } from '../clients/keys.ts';
 
 /** Where a command stands in the log. */
@@ -47,6 +48,8 @@ export type Expected =
   | { readonly type: 'exactly'; readonly result: CommandResult }
   /** A fill that must be refused, for whatever reason, or one that must be accepted unless its token is very old. */
   | { readonly type: 'fill'; readonly accepted: boolean }
+  /** The key was ceded: nothing happens, and the request id stays unused. */
+  | { readonly type: 'moved' }
   | null;
 
 const NOTHING: Viewstamp = { view: -1, op: -1 };
@@ -61,7 +64,12 @@ export class Model {
   private readonly purges: Purge[] = [];
   private readonly variantsMax: number;
 
-  constructor(variantsMax: number) {
+  private readonly groupId: string | undefined;
+  private cededUpTo = 0;
+
+  /** `groupId`: if fills may come with the tokens of other groups. */
+  constructor(variantsMax: number, groupId?: string) {
+    this.groupId = groupId;
     this.variantsMax = variantsMax;
   }
 
@@ -124,12 +132,16 @@ export class Model {
         return this.atomic(entry, item, command);
       case 'purge': {
         const { selector, soft = false } = command;
+        if (selector.type === 'url' && this.hasCeded(selector.key)) return { type: 'moved' };
         if (selector.type === 'url' && !soft) this.removeAll(selector.key, place);
         else this.purges.push({ selector, isSoft: soft, place, t: entry.t });
         return { type: 'exactly', result: { type: 'purged' } };
       }
       case 'fill':
-        return this.fill(entry, place, command, told);
+        return this.hasCeded(command.key) ? { type: 'moved' } : this.fill(entry, place, command, told);
+      case 'cede':
+        this.cededUpTo = Math.max(this.cededUpTo, command.upTo);
+        return null;
       case 'expire':
       case 'evict':
       case 'discard': {
@@ -142,6 +154,10 @@ export class Model {
       default:
         return null;
     }
+  }
+
+  hasCeded(key: string): boolean {
+    return !isKvEntryKey(key) && slotOfKey(key) < this.cededUpTo;
   }
 
   /** The live rows at logged time `t`, by variant. */
@@ -205,6 +221,7 @@ export class Model {
   }
 
   private acceptsFill(t: number, { key, token, tags }: Extract<Command, { type: 'fill' }>): boolean {
+    if (token.groupId !== (this.groupId ?? token.groupId)) return false;
     if (t < token.t || t - token.t > FILL_LIFE_MS) return false;
     if (compareViewstamps(token, this.newest.get(key) ?? NOTHING) < 0) return false;
     return !this.purges.some(

@@ -15,12 +15,13 @@ interface Group {
 export function checkPurges(
   purges: readonly ObservedPurge[],
   groups: readonly Group[],
-  shardOf: (key: string) => number,
+  shardOf: (key: string, purge: ObservedPurge) => number | null,
 ): void {
-  for (const { purgeId, selection, answeredAt, bookmarks } of purges) {
+  for (const purge of purges) {
+    const { purgeId, selection, answeredAt, bookmarks } = purge;
     if (answeredAt === null) continue;
     for (const { shard, entries } of groups) {
-      const own = URLS.filter((key) => shardOf(key) === shard && selects(selection, key, tagsOf(key)));
+      const own = URLS.filter((key) => shardOf(key, purge) === shard && selects(selection, key, tagsOf(key)));
       if (own.length === 0) continue;
       const bookmark = bookmarks.get(shard);
       must(bookmark !== undefined, 'I9', () => `purge ${purgeId} was done, but never in shard ${shard}`);

@@ -23,11 +23,13 @@ export function checkReplay(
   committed: readonly LogEntry[],
   {
     shard,
+    groupId,
     variantsMax,
     look = () => {},
     stamped = new Set(),
   }: {
     readonly shard: number;
+    readonly groupId?: string;
     readonly variantsMax: number;
     /** Gets the state after each op, and at 0 the state before any. */
     readonly look?: (op: number, model: Model) => void;
@@ -37,7 +39,7 @@ export function checkReplay(
 ): Model {
   const happened = new Map<string, Happened>();
   const told = new Map(history.writes.map((write) => [write.reqId, write.result]));
-  const model = new Model(variantsMax);
+  const model = new Model(variantsMax, groupId);
   const readsByOp = new Map<number, ObservedRead[]>();
   for (const read of history.reads) {
     const atOp = readsByOp.get(read.bookmark.op);
@@ -62,7 +64,8 @@ export function checkReplay(
       const purgesAgain = first && entry.t - first.t >= DEDUPE_LIFE_MS && stamped.has(`${entry.op}.${item}`);
       if (first && !purgesAgain) continue;
       const expected = model.apply(entry, item, command, told.get(reqId) ?? null);
-      if (reqId !== '' && !first) happened.set(reqId, { op: entry.op, t: entry.t, expected });
+      if (reqId !== '' && !first && expected?.type !== 'moved')
+        happened.set(reqId, { op: entry.op, t: entry.t, expected });
     }
     judge(entry.op);
   }
@@ -79,6 +82,7 @@ function expectedBy({ key, t, variant }: ObservedRead, model: Model): LiveModelR
 
 /** Whether the read saw exactly these rows. */
 export function showsState(read: ObservedRead, model: Model): boolean {
+  if (model.hasCeded(read.key)) return false;
   const expected = expectedBy(read, model);
   const { rows } = read;
   const isSame = (row: LiveRow, there: LiveModelRow | undefined): boolean =>
@@ -91,6 +95,11 @@ export function showsState(read: ObservedRead, model: Model): boolean {
 
 function checkRead(read: ObservedRead, model: Model): void {
   const { rows } = read;
+  must(
+    !model.hasCeded(read.key),
+    'I9',
+    () => `${read.key} was read at op ${read.bookmark.op} of a group that had ceded it`,
+  );
   must(showsState(read, model), 'I5', () => {
     const expected = expectedBy(read, model);
     const seen = rows.map(({ value, staleFrom }) => `${value.meta}${staleFrom === null ? '' : ' (stale)'}`);

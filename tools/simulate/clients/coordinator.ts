@@ -205,7 +205,7 @@ export class Coordinator {
         const requests = commands.map((named) => ({ type: 'command', ...named }) as const);
         const options = { deadlineMs, tryMs: TRY_MS, anyMember: false };
         after(() =>
-          life.links[shard]?.call(requests, options, (outcome) =>
+          life.links[this.world.clusterOf(group.groupId).shard]?.call(requests, options, (outcome) =>
             this.turn(life, (then) => {
               if (outcome.type === 'answered') {
                 const results = outcome.answers.flatMap((one) => (one.type === 'result' ? [one] : []));

@@ -3,8 +3,9 @@
 import { Flights } from '../../../core/cache/flights/flights.ts';
 import { createPurgesSeen } from '../../../core/replication/client/purges-seen.ts';
 import type { ClientAnswer, ClientRequest } from '../../../core/replication/state/client-requests.ts';
+import { afterLeg, type FailedLeg, MapPace, type Route } from '../../../core/sharding/rerouting.ts';
 import { START_AT } from '../engine/instance.ts';
-import type { World } from '../engine/world.ts';
+import type { World, WorldMap } from '../engine/world.ts';
 import type { ConfiguredBound } from './configured-bound.ts';
 import { type CallOptions, GroupLink, type LinkOutcome } from './group-link.ts';
 import { type CacheOptions, IsolateCache } from './isolate-cache.ts';
@@ -15,6 +16,8 @@ export type EdgeOutcome =
 
 /** Two waiting clients of an edge are many in a run with six. */
 const CROWD = 2;
+/** As with a long `staleness.configMs`. */
+const HEARS_OF_MAP_MS = 30_000;
 const UNCHANGED: Pick<ConfiguredBound, 'knownAt'> = { knownAt: () => null };
 
 export class Edge {
@@ -24,6 +27,11 @@ export class Edge {
   readonly flights = new Flights(CROWD);
   readonly purges = createPurgesSeen();
   readonly world: World;
+  /** It may be far older than the Directory's. */
+  map: WorldMap;
+  /** The newest `ownersSince` under which a purge was made through it. */
+  purgedUnder = 0;
+  private readonly pace = new MapPace();
   private readonly links: readonly GroupLink[];
   private readonly rate: number;
 
@@ -36,6 +44,8 @@ export class Edge {
     this.copies = new IsolateCache(cache);
     this.id = id;
     this.world = world;
+    this.map = world.map;
+    world.mapListeners.push(() => this.fetchMap(world.chance.between(0, HEARS_OF_MAP_MS)));
     this.rate = 1 + world.chance.between(-1, 1) * world.faults.clockDrift;
     this.links = world.clusters.map((cluster) => new GroupLink(id, cluster, () => bound.knownAt(id)));
   }
@@ -45,6 +55,29 @@ export class Edge {
     return (this.world.scheduler.now - START_AT) * this.rate + START_AT;
   }
 
+  shardOf(key: string): number {
+    return this.world.shardOf(key, this.map);
+  }
+
+  /** After a leg that went by `tried` has failed. False: the operation has failed. */
+  reroute(route: Route, failed: FailedLeg, tried: WorldMap, again: (route: Route) => void): boolean {
+    if (!failed.isMoved) return false;
+    const { chance, scheduler } = this.world;
+    const next = afterLeg(route, failed, tried.epoch, this.map.epoch, this.now, chance.next());
+    if (next.type === 'give-up') return false;
+    if (next.waitMs > 0 && this.pace.mayAsk(tried.epoch, this.now))
+      this.fetchMap(chance.heavyTailed(20, 1_000));
+    scheduler.after(next.waitMs, () => again(next.route));
+    return true;
+  }
+
+  private fetchMap(afterMs: number): void {
+    const { map, scheduler } = this.world;
+    scheduler.after(afterMs, () => {
+      if (map.epoch > this.map.epoch) this.map = map;
+    });
+  }
+
   /** Forgets what it has learnt about the group. */
   forget(shard: number): void {
     this.links[shard]?.forget();
@@ -52,7 +85,7 @@ export class Edge {
 
   /** Sends the request to its group. */
   call(request: ClientRequest, options: CallOptions, done: (outcome: EdgeOutcome) => void): void {
-    this.callAll(this.world.shardAsked(request), [request], options, (outcome) => {
+    this.callAll(this.world.shardAsked(request, this.map), [request], options, (outcome) => {
       if (outcome.type === 'failed') done(outcome);
       else done({ type: 'answered', answer: outcome.answers[0] as ClientAnswer });
     });

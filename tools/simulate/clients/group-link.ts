@@ -32,7 +32,7 @@ export type LinkOutcome =
       /** Another member passed the requests on, one by one. */
       readonly isRelayed: boolean;
     }
-  | { readonly type: 'failed'; readonly maybeDone: boolean };
+  | { readonly type: 'failed'; readonly maybeDone: boolean; readonly isMoved?: boolean | undefined };
 
 /** How the caller wants to be served. */
 export interface CallOptions {
@@ -87,7 +87,7 @@ export class GroupLink {
     const deadlineAt = scheduler.now + options.deadlineMs;
     const ticket = this.gate.enter(scheduler.now);
     const leave = (outcome: LinkOutcome): void => {
-      this.gate.leave(ticket, outcome.type === 'failed', scheduler.now);
+      this.gate.leave(ticket, outcome.type === 'failed' && !outcome.isMoved, scheduler.now);
       done(outcome);
     };
     this.tryOnce({ requests, options, ticket, deadlineAt, done: leave }, { ...call, target });
@@ -104,7 +104,7 @@ export class GroupLink {
       }
       if (asksRelay(call)) this.relays.forget(groupId);
       const move = afterFailure(call, failure, deadlineAt - scheduler.now, members.length, chance.next());
-      if (move.type === 'give-up') done({ type: 'failed', maybeDone: move.maybeDone });
+      if (move.type === 'give-up') done({ type: 'failed', maybeDone: move.maybeDone, isMoved: move.isMoved });
       else if (move.afterMs === 0) this.tryOnce(open, move.call);
       else scheduler.after(move.afterMs, () => this.tryOnce(open, move.call));
     };

@@ -12,6 +12,7 @@ import { isKvEntryKey } from '../../../core/sharding/entry-key.ts';
 import { freshMsOf } from './origin.ts';
 
 export interface Copy extends HeldAnswer {
+  readonly groupId: string;
   readonly rows: readonly LiveRow[];
   /** The variant that it shows; null = all. */
   readonly variant: string | null;
@@ -69,7 +70,7 @@ export class IsolateCache {
           renewedUntil: () => this.renewals.usableUntil(source),
         }
       : undefined;
-    this.held.keep(key, { rows, variant: null, bookmark, t, askedAt, usableUntil, lasting }, now);
+    this.held.keep(key, { groupId, rows, variant: null, bookmark, t, askedAt, usableUntil, lasting }, now);
     this.shared?.set(key, { rows, t, source });
   }
 
@@ -93,12 +94,18 @@ export class IsolateCache {
       staleUntil: 0,
       renewedUntil: () => this.renewals.usableUntil(source),
     };
-    this.held.keep(key, { rows: [row], variant, bookmark, t: 0, askedAt, usableUntil, lasting }, now);
+    this.held.keep(
+      key,
+      { groupId, rows: [row], variant, bookmark, t: 0, askedAt, usableUntil, lasting },
+      now,
+    );
   }
 
-  /** `purge`: the newest one that was made through this edge in the key's group. */
-  find(key: string, now: number, purge: Viewstamp | null): Copy | undefined {
-    const copy = this.held.usable(key, now)[0] ?? this.takeShared(key, now, purge);
+  /**
+   * `sharedBy`: the group whose shared copies count, if any. `purge`: the newest one that was made through this edge there.
+   */
+  find(key: string, now: number, sharedBy: string | null, purge: Viewstamp | null): Copy | undefined {
+    const copy = this.held.usable(key, now)[0] ?? this.takeShared(key, now, sharedBy, purge);
     // A copy that has expired by the group's time is useless, whatever its age.
     const isExpired =
       copy?.variant === null && copy.rows.some(({ expireAt }) => expireAt !== null && expireAt <= now);
@@ -114,9 +121,15 @@ export class IsolateCache {
   }
 
   /** It has no time of its own: only this edge's answers make it usable. */
-  private takeShared(key: string, now: number, purge: Viewstamp | null): Copy | undefined {
+  private takeShared(
+    key: string,
+    now: number,
+    groupId: string | null,
+    purge: Viewstamp | null,
+  ): Copy | undefined {
     const left = this.shared?.get(key);
-    if (left === undefined || now >= this.renewals.sharedUntil(left.source, purge)) return undefined;
+    if (left?.source.groupId !== groupId || now >= this.renewals.sharedUntil(left.source, purge))
+      return undefined;
     const { rows, t, source } = left;
     const lasting = {
       endsAt: Infinity,
@@ -124,6 +137,7 @@ export class IsolateCache {
       renewedUntil: () => this.renewals.sharedUntil(source, null),
     };
     const copy = {
+      groupId,
       rows,
       variant: null,
       bookmark: source.place,

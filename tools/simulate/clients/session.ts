@@ -5,6 +5,7 @@ import type { Confirmation } from '../../../core/cache/flights/flights.ts';
 import type { SharedAnswer } from '../../../core/cache/flights/local-fetch.ts';
 import { marksOfScopes } from '../../../core/purging/plan-purge.ts';
 import type { PurgeSelection } from '../../../core/purging/purge-selection.ts';
+import { isOlder, wishUnder } from '../../../core/replication/client/bookmark-epoch.ts';
 import { allowsCopies, atLeast, needOf, promiseOf } from '../../../core/replication/client/read-level.ts';
 import { marksOfPurge } from '../../../core/replication/state/change-marks.ts';
 import type {
@@ -16,6 +17,7 @@ import type {
 import type { Command } from '../../../core/replication/state/commands.ts';
 import { isNewer, type Viewstamp } from '../../../core/replication/state/viewstamp.ts';
 import { isKvEntryKey } from '../../../core/sharding/entry-key.ts';
+import { beginRoute, type Route } from '../../../core/sharding/rerouting.ts';
 import { START_AT } from '../engine/instance.ts';
 import { brief } from '../engine/trace-step.ts';
 import type { Coordinator } from './coordinator.ts';
@@ -70,11 +72,13 @@ export class Session {
   recall(key: string, level: ReadLevel): boolean {
     if (!allowsCopies(level)) return false;
     const { now } = this.edge;
-    const copy = this.edge.copies.find(key, now, this.purged(this.edge.world.shardOf(key)));
+    const shard = this.edge.shardOf(key);
+    const sharedBy = isOlder(this.edge.map, this.edge.purgedUnder) ? null : this.groupOf(shard);
+    const copy = this.edge.copies.find(key, now, sharedBy, this.purged(shard));
     if (copy === undefined) return false;
     const { rows, variant, bookmark, t, usableUntil } = copy;
     this.note({
-      ...this.asking(key, level),
+      ...this.asking(key, level, this.edge.world.clusterOf(copy.groupId).shard),
       rows,
       bookmark,
       boundMs: null,
@@ -88,14 +92,21 @@ export class Session {
   }
 
   /** `done` gets null if no member answered. */
-  read(key: string, { level, lease, copies }: ReadOptions, done: (answer: Rows | null) => void): void {
+  read(
+    key: string,
+    options: ReadOptions,
+    done: (answer: Rows | null) => void,
+    route = beginRoute(this.edge.now + LOOKUP.deadlineMs),
+  ): void {
+    const { level, lease, copies } = options;
     const { edge } = this;
+    const { map } = edge;
     // As in the product, the time before the first try counts, whichever try is answered. The question is made from
     // what is known now.
     const askedAt = edge.now;
     const asked = this.asking(key, level);
     const need = atLeast(
-      needOf({ level, bookmark: this.bookmark }, this.groupOf(asked.shard)),
+      needOf(wishUnder({ level, bookmark: this.bookmark }, map, edge.purgedUnder), this.groupOf(asked.shard)),
       this.purged(asked.shard),
     );
     this.reads += 1;
@@ -104,6 +115,8 @@ export class Session {
     const request = { type: 'read', key, lease, asker, seenT, ...promiseOf(need) } as const;
     const patience = isKvEntryKey(key) ? COMMAND : LOOKUP;
     edge.call(request, { ...patience, anyMember: need.level !== 'linearizable' }, (outcome) => {
+      const again = (next: Route) => this.read(key, options, done, next);
+      if (outcome.type === 'failed' && edge.reroute(route, outcome, map, again)) return;
       const answer = outcome.type === 'answered' && outcome.answer.type === 'rows' ? outcome.answer : null;
       if (outcome.type === 'answered' && answer !== null) {
         const { rows, bookmark, boundMs, t } = answer;
@@ -149,7 +162,7 @@ export class Session {
     const text = textOf(answer);
     this.history.joins.push({ session: this.id, edge: this.edge.id, key, level, ...since, text });
     this.tell(() => `joins a fetch of ${key} (${level}): ${text}`);
-    this.see(this.edge.world.shardOf(key), answer.bookmark);
+    this.see(this.edge.world.clusterOf(answer.groupId).shard, answer.bookmark);
   }
 
   /** A request arrives. */
@@ -157,8 +170,7 @@ export class Session {
     return { invokedAt: this.history.next(), invokedMs: this.edge.world.scheduler.now };
   }
 
-  private asking(key: string, level: ReadLevel): Asked {
-    const shard = this.edge.world.shardOf(key);
+  private asking(key: string, level: ReadLevel, shard = this.edge.shardOf(key)): Asked {
     return {
       type: 'read' as const,
       session: this.id,
@@ -212,7 +224,7 @@ export class Session {
       return {
         type: 'write',
         session: this.id,
-        shard: this.edge.world.shardAsked({ type: 'command', reqId, command }),
+        shard: this.edge.world.shardAsked({ type: 'command', reqId, command }, this.edge.map),
         reqId,
         command,
         invokedAt,
@@ -238,8 +250,10 @@ export class Session {
     batch: readonly ObservedWrite[],
     calls: number,
     done: (observed: readonly ObservedWrite[]) => void,
+    route = beginRoute(this.edge.now + COMMAND.deadlineMs),
   ): void {
     const { edge, history } = this;
+    const { map } = edge;
     const askedAt = edge.now;
     const shard = batch[0]?.shard ?? 0;
     const requests = batch.map(({ reqId, command }) => ({ type: 'command', reqId, command }) as const);
@@ -261,9 +275,26 @@ export class Session {
       }
       this.tell(() => `hears nothing of ${batch.map(({ reqId }) => reqId).join(', ')}`);
       if (outcome.maybeDone) for (const observed of batch) observed.isRefused = false;
+      const again = (next: Route) =>
+        this.tryWrite(
+          batch.map((one) => this.rerouted(one)),
+          calls,
+          done,
+          next,
+        );
+      if (edge.reroute(route, outcome, map, again)) return;
       if (calls > 1) edge.world.scheduler.after(50, () => this.tryWrite(batch, calls - 1, done));
       else done(batch);
     });
+  }
+
+  /** Each group has its own history, so in another one it is another write. */
+  private rerouted(write: ObservedWrite): ObservedWrite {
+    const shard = this.edge.world.shardAsked({ ...write, type: 'command' }, this.edge.map);
+    if (shard === write.shard) return write;
+    const again = { ...write, shard, isRefused: true };
+    this.history.writes.push(again);
+    return again;
   }
 
   private keepFilled(
@@ -319,21 +350,20 @@ export class Session {
         const marks = marksOfScopes(selection);
         if (marks.length > 0) edge.copies.forgetMarked(marks, edge.now);
         for (const key of selection.keys) edge.copies.forget(key, edge.now);
-        for (const [groupId, viewstamp] of Object.entries(answer.bookmarks)) {
+        edge.purgedUnder = Math.max(edge.purgedUnder, answer.ownersSince ?? 0);
+        for (const [id, viewstamp] of Object.entries(answer.bookmarks)) {
+          const { groupId, shard } = edge.world.clusterOf(id);
           edge.purges.saw(groupId, viewstamp);
-          this.see(
-            edge.world.clusters.findIndex((cluster) => cluster.groupId === groupId),
-            viewstamp,
-          );
+          this.see(shard, viewstamp);
         }
       }
       if (answer?.type === 'done') {
         observed.answeredAt = history.next();
         observed.bookmarks = new Map(
-          edge.world.clusters.flatMap(({ groupId, shard }) => {
-            const bookmark = answer.bookmarks[groupId];
-            return bookmark === undefined ? [] : [[shard, bookmark] as const];
-          }),
+          Object.entries(answer.bookmarks).map(([id, bookmark]) => [
+            edge.world.clusterOf(id).shard,
+            bookmark,
+          ]),
         );
         done(observed);
       } else if (calls > 1) {

@@ -2,20 +2,29 @@
 // and the links between edges and everything that is not a member.
 import type { PurgedGroup, PurgedMap } from '../../../core/purging/plan-purge.ts';
 import type { ClientRequest } from '../../../core/replication/state/client-requests.ts';
+import { isKvEntryKey } from '../../../core/sharding/entry-key.ts';
+import { shardOfKey } from '../../../core/sharding/key-owners.ts';
 import { slotOfKey, targetSlotMap } from '../../../core/sharding/slot-map.ts';
 import type { Chance } from './chance.ts';
 import type { Cluster } from './cluster.ts';
 import { Network } from './network.ts';
 import type { Scheduler } from './scheduler.ts';
 
+export type WorldMap = PurgedMap<PurgedGroup> & { readonly epoch: number };
+
 export class World {
   readonly clusters: readonly Cluster[];
   readonly scheduler: Scheduler;
   readonly chance: Chance;
-  readonly map: PurgedMap<PurgedGroup>;
+  /** The Directory's. Only a move of the cache changes it, and then numbers groups its own way. */
+  map: WorldMap;
+  /** Called when it has changed. */
+  readonly mapListeners: (() => void)[] = [];
   /** The links between edges and the coordinator. Their faults are those of the groups' networks. */
   readonly network: Network;
   private readonly first: Cluster;
+  /** Pairs never move, and lie in all clusters. */
+  private readonly pairSlots: readonly number[];
 
   /** By shard, at least one, all with the same scheduler. */
   constructor(clusters: readonly Cluster[]) {
@@ -26,8 +35,10 @@ export class World {
     this.scheduler = first.scheduler;
     this.chance = first.chance;
     this.network = new Network(first.chance, first.faults, () => {});
+    this.pairSlots = targetSlotMap(clusters.length);
     this.map = {
-      slots: targetSlotMap(clusters.length),
+      epoch: 1,
+      slots: this.pairSlots,
       groups: clusters.map(({ shard, groupId }) => ({ shard, groupId })),
     };
   }
@@ -42,14 +53,23 @@ export class World {
     return found;
   }
 
-  shardOf(key: string): number {
-    return this.map.slots[slotOfKey(key)] ?? 0;
+  /** The Directory puts a mark before the ids that it makes. */
+  clusterOf(groupId: string): Cluster {
+    const found = this.clusters.find((cluster) => groupId.endsWith(cluster.groupId));
+    if (found === undefined) throw new Error(`There is no group ${groupId}`);
+    return found;
+  }
+
+  /** The number of the key's cluster. */
+  shardOf(key: string, map = this.map): number {
+    if (isKvEntryKey(key)) return this.pairSlots[slotOfKey(key)] ?? 0;
+    return this.clusterOf(map.groups[shardOfKey(map, key)]?.groupId ?? '').shard;
   }
 
   /** A request without a key is only possible with one group. */
-  shardAsked(request: ClientRequest): number {
+  shardAsked(request: ClientRequest, map = this.map): number {
     const key = keyOf(request);
-    if (key !== null) return this.shardOf(key);
+    if (key !== null) return this.shardOf(key, map);
     if (this.clusters.length > 1) throw new Error(`A request of type "${request.type}" names no shard`);
     return 0;
   }

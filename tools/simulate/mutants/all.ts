@@ -1,5 +1,6 @@
 // All mutants.
 import { APPLY_MUTANTS } from './apply-mutants.ts';
+import { CEDE_MUTANTS } from './cede-mutants.ts';
 import { COPY_MUTANTS } from './copy-mutants.ts';
 import { FLIGHT_MUTANTS } from './flight-mutants.ts';
 import { LOCK_MUTANTS } from './lock-mutants.ts';
@@ -23,6 +24,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...COPY_MUTANTS,
   ...LOSS_MUTANTS,
   ...PURGE_MUTANTS,
+  ...CEDE_MUTANTS,
   ...LOCK_MUTANTS,
   ...WATCH_MUTANTS,
   ...WALK_MUTANTS,

@@ -2,7 +2,8 @@
 // the members become equal, and after a while none sends anything more.
 
 import type { Command, Value } from '../../../core/replication/state/commands.ts';
-import { KV_KEYS, URLS } from '../clients/keys.ts';
+import { kvEntryKey } from '../../../core/sharding/entry-key.ts';
+import { KV_KEYS, NAMESPACE, URLS } from '../clients/keys.ts';
 import type { Session } from '../clients/session.ts';
 import type { Workload } from '../clients/workload.ts';
 import { isAdmitted } from '../engine/admitted.ts';
@@ -19,6 +20,7 @@ const SERVES_WITHIN_MS = 10_000;
 /** A single crash of the primary may cost at most this. */
 const FAILS_OVER_WITHIN_MS = 6_000;
 const EXPIRES_AT_REST_MS = 60_000;
+const SPARE_KEYS = Array.from({ length: 32 }, (_, n) => kvEntryKey(NAMESPACE, `spare-${n}`));
 /** Writes that each client sends at once. */
 const BURST = 4;
 /** All work has ended by then. It is long because softly purged rows may be used for a day. */
@@ -117,7 +119,10 @@ function serve(
 }
 
 function keysOf({ shard }: Cluster, { world }: Workload, profile: ProfileName): readonly string[] {
-  return (profile === 'invalidation' ? URLS : KV_KEYS).filter((key) => world.shardOf(key) === shard);
+  const isOwn = (key: string): boolean => world.shardOf(key) === shard;
+  const keys = (profile === 'invalidation' ? URLS : KV_KEYS).filter(isOwn);
+  // After a move of the cache a group may have no URL.
+  return keys.length > 0 ? keys : SPARE_KEYS.filter(isOwn);
 }
 
 /** One member no longer hears the others, or is no longer heard by them. Clients still reach it. */

@@ -25,12 +25,12 @@ function bookWith(selection: PurgeSelection, store = new MemoryIntents()): Purge
 }
 
 /** Returns the groups that were asked. */
-function round(book: PurgeBook, map: PurgedMap<PurgedGroup>, silent = '', nowMs = 0): string {
-  const one = book.round('p', map, nowMs);
+function round(book: PurgeBook, map: PurgedMap<PurgedGroup>, silent = ''): string {
+  const one = book.round('p', map);
   for (const { group } of one?.open ?? []) {
     if (group.groupId !== silent) one?.committed(group.shard, { bookmark: { view: 0, op: 1 }, limitMs: 10 });
   }
-  one?.end(nowMs);
+  one?.end(0);
   return one?.open.map(({ group }) => group.groupId).join(' ') ?? '';
 }
 
@@ -53,17 +53,13 @@ describe('an open purge', () => {
   });
 });
 
-it.each([
-  [99, 60_000],
-  [100, 10],
-])(
-  'at %i a strict purge waits for a bound of %i ms, since ceded groups had another one',
-  (nowMs, limitMs) => {
-    const book = bookWith({ ...NOTHING, all: true });
-    round(book, mapOf('c1', { formerBound: { limitMs: 60_000, endsAt: 100 } }), '', nowMs);
-    expect(book.strictMs('p')).toBe(strictAfterMs(limitMs));
-  },
-);
+it('a strict purge outwaits the copies from ceded groups, also of slots that moved after its first round', () => {
+  const [plain, moved] = [bookWith({ ...NOTHING, all: true }), bookWith({ ...NOTHING, all: true })];
+  for (const book of [plain, moved]) round(book, mapOf('c1 c2'), 'c1');
+  round(plain, mapOf('c2'));
+  round(moved, mapOf('c2', { formerBound: { limitMs: 60_000, endsAt: 100 } }));
+  expect([plain.strictMs('p'), moved.strictMs('p')]).toEqual([10, 60_000].map(strictAfterMs));
+});
 
 describe('the barrier', () => {
   it('counts a purge of pairs as under way until all groups of pairs have committed it', () => {

@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import type { ShardsOfState } from '../../../../core/config/validate/shards-of-state.ts';
 import { generationOf } from '../../../../core/replication/state/fence.ts';
-import { firstMap, groupsOf } from '../../../../core/resharding/job/groups.ts';
+import { firstMap, groupsOf, withoutEndedBound } from '../../../../core/resharding/job/groups.ts';
 import {
   type CachePart,
   type Ceded,
@@ -190,7 +190,8 @@ it('moves response slots in steps, each only after its old group has ceded it', 
   ]);
   expect(new Set(directory.state.map.responseSlots?.slice(64, 128))).toEqual(new Set([2, 4, 5, 6]));
   expect([directory.cacheStep(2), directory.cacheStep(16)]).toEqual([true, true]);
-  expect(directory.state.map.formerBound?.limitMs).toBe(7_000);
+  const bounds = [8_000, 9_000].map((nowMs) => withoutEndedBound(directory.state.map, nowMs).formerBound);
+  expect(bounds.map((bound) => bound?.limitMs)).toEqual([7_000, undefined]);
   expect(directory.step({ type: 'end' })).toBe(true);
   const { map, retired } = directory.state;
   expect(map.groups.map(({ members }) => members[0]?.region)).toEqual(['enam', 'enam', 'oc', 'oc', 'oc']);

@@ -1,0 +1,220 @@
+// Moves the responses of a run to new groups while clients work, by the product's driver and the Directory's transitions.
+// A driver may end at any call, or stall and go on beside its successor. The Directory's answers may get lost.
+import { NEWEST_PROTOCOL } from '../../../core/replication/state/messages.ts';
+import { drive, type OwnCall } from '../../../core/resharding/driver/drive.ts';
+import type { FrameCall, Steps, Submitted } from '../../../core/resharding/job/calls.ts';
+import { createGroup, withoutEndedBound } from '../../../core/resharding/job/groups.ts';
+import {
+  EMPTY_BOOK,
+  type JobRequest,
+  type JobState,
+  type JobView,
+} from '../../../core/resharding/job/job.ts';
+import { decide } from '../../../core/resharding/job/transitions.ts';
+import { targetSlotMap } from '../../../core/sharding/slot-map.ts';
+import { must } from '../engine/violation.ts';
+import type { World } from '../engine/world.ts';
+import { GroupLink } from './group-link.ts';
+import type { History, ObservedPurge } from './history.ts';
+import { URLS } from './keys.ts';
+
+type Call = FrameCall<OwnCall> | OwnCall;
+
+const TRY_MS = 1_500;
+const ENDS_WITHIN_MS = 60_000;
+
+export class CacheMove {
+  private state: JobState;
+  private readonly world: World;
+  /** The driver's place in the groups' networks. */
+  private readonly place: number;
+  /** The first clusters are the old groups. */
+  private readonly oldGroups: number;
+  private readonly warmSeconds: number;
+  /** How often a call ends its driver, or stalls it. */
+  private troubled: number;
+  /** Counts drivers: only the newest one is started again. */
+  private drivers = 0;
+  private readonly moved = new Map<string, { readonly from: number; readonly at: number }>();
+  private history: History | null = null;
+
+  constructor(world: World, oldGroups: number, place: number) {
+    const { chance, clusters } = world;
+    this.world = world;
+    this.place = place;
+    this.oldGroups = oldGroups;
+    this.warmSeconds = chance.pick([0, 0, 1, 4, 12]);
+    this.troubled = chance.pick([0, 0.02, 0.1]);
+    // As in states of 0.1.0, or groups that leave the map, so that the new ones are renumbered.
+    const holds = chance.hits(0.4) ? undefined : 'responses';
+    const groups = clusters
+      .slice(0, oldGroups)
+      .map(({ shard, groupId }) => createGroup(shard, groupId, ['enam'], holds));
+    const slots = targetSlotMap(oldGroups);
+    const map = { epoch: 1, groups, ...(holds ? { slots: [], responseSlots: slots } : { slots }) };
+    this.state = {
+      ...EMPTY_BOOK,
+      map,
+      layout: { count: holds ? 0 : oldGroups, replicas: 1, regions: ['enam'] },
+    };
+    world.map = map;
+  }
+
+  /** Begins as soon as `isDue`. */
+  start(history: History, isDue: () => boolean): void {
+    this.history = history;
+    if (this.drivers > 0) return;
+    if (!isDue()) {
+      this.world.scheduler.after(50, () => this.start(history, isDue));
+      return;
+    }
+    const cache = {
+      count: this.world.clusters.length - this.oldGroups,
+      replicas: 1,
+      region: 'enam',
+    } as const;
+    this.decide({ type: 'begin', kind: 'resize', by: 'operator', layout: { ...this.state.layout, cache } });
+    this.startDriver();
+  }
+
+  /** Call it once everything has healed. */
+  finish(history: History): void {
+    const { scheduler } = this.world;
+    this.troubled = 0;
+    this.start(history, () => true);
+    scheduler.run(() => this.state.job === null, scheduler.now + ENDS_WITHIN_MS);
+    must(
+      this.state.job === null,
+      'liveness',
+      () => 'the move of the cache did not end within a minute of healing',
+    );
+  }
+
+  /** The shard that had the URL all through the purge; null if it moved meanwhile. */
+  ownerDuring(key: string, { invokedAt, answeredAt }: ObservedPurge): number | null {
+    const moved = this.moved.get(key);
+    if (moved === undefined || moved.at < invokedAt) return this.world.shardOf(key);
+    return answeredAt !== null && moved.at > answeredAt ? moved.from : null;
+  }
+
+  private decide(request: JobRequest): JobView {
+    const { world, warmSeconds } = this;
+    const nowMs = Math.floor(world.scheduler.now);
+    const ids = request.type === 'begin-cache' ? world.clusters.slice(this.oldGroups) : [];
+    const next = decide(this.state, request, {
+      nowMs,
+      boundMs: 0,
+      randomId: () => ids.shift()?.groupId ?? 'job',
+    });
+    if (next !== null && next.map !== this.state.map) this.publish(next.map);
+    this.state = next ?? this.state;
+    const isOriginInTrouble = world.chance.hits(this.troubled / 4);
+    return { ...this.state, isAccepted: next !== null, nowMs, settledAt: 0, warmSeconds, isOriginInTrouble };
+  }
+
+  private publish(map: JobState['map']): void {
+    const { world } = this;
+    for (const key of URLS) {
+      const from = world.shardOf(key);
+      if (world.shardOf(key, map) !== from) this.moved.set(key, { from, at: this.history?.next() ?? 0 });
+    }
+    world.print(
+      () =>
+        `the map of epoch ${map.epoch} has the URLs in shards ${URLS.map((key) => world.shardOf(key, map))}`,
+    );
+    world.map = map;
+    for (const hear of world.mapListeners) hear();
+    const { formerBound } = map;
+    if (formerBound === undefined) return;
+    world.scheduler.after(formerBound.endsAt - world.scheduler.now + 1, () => {
+      if (world.map === map) world.map = withoutEndedBound(map, world.scheduler.now);
+    });
+  }
+
+  private startDriver(): void {
+    const { clusters, scheduler } = this.world;
+    const own = ++this.drivers;
+    const links = clusters.map((cluster) => new GroupLink(this.place, cluster));
+    const turn = (): void => {
+      if (this.state.job === null || own !== this.drivers) return;
+      this.run(drive(), own, links, (pauseMs) => scheduler.after(pauseMs ?? 0, turn));
+    };
+    turn();
+  }
+
+  private run<Result>(
+    steps: Steps<Result, OwnCall>,
+    driver: number,
+    links: readonly GroupLink[],
+    done: (result: Result) => void,
+    answer?: unknown,
+  ): void {
+    const { chance, scheduler } = this.world;
+    const turn = steps.next(answer);
+    if (turn.done) {
+      done(turn.value);
+      return;
+    }
+    let delayMs = chance.between(1, 20);
+    if (driver === this.drivers && chance.hits(this.troubled)) {
+      this.world.print(() => '!  the driver is gone');
+      const successor = ++this.drivers;
+      scheduler.after(chance.heavyTailed(100, 5_000), () => successor === this.drivers && this.startDriver());
+      if (chance.hits(0.5)) return;
+      delayMs = chance.heavyTailed(500, 20_000);
+    }
+    scheduler.after(delayMs, () => {
+      // Retired groups are kept, so that the checks can read their logs.
+      if (this.state.job === null) return;
+      this.perform(turn.value, driver, links, (next) => this.run(steps, driver, links, done, next));
+    });
+  }
+
+  private perform(
+    call: Call,
+    driver: number,
+    links: readonly GroupLink[],
+    hear: (answer: unknown) => void,
+  ): void {
+    const { world } = this;
+    switch (call.type) {
+      case 'directory': {
+        const view = this.decide(call.request);
+        hear(world.chance.hits(this.troubled) ? null : view);
+        return;
+      }
+      case 'members':
+        hear([{ role: 'primary', state: 'normal', entries: 0, bytes: 0, protocol: NEWEST_PROTOCOL }]);
+        return;
+      case 'submit': {
+        const requests = call.requests.map((named) => ({ type: 'command', ...named }) as const);
+        const options = { deadlineMs: call.withinMs, tryMs: TRY_MS, anyMember: false };
+        links[world.clusterOf(call.group.groupId).shard]?.call(requests, options, (outcome) => {
+          const answers =
+            outcome.type === 'answered' ? outcome.answers.filter((one) => one.type === 'result') : [];
+          const [first] = answers;
+          const results = answers.map(({ result }) => result);
+          const submitted: Submitted = first
+            ? { ...first, type: 'results', results }
+            : { type: 'failed', detail: '' };
+          hear(submitted);
+        });
+        return;
+      }
+      case 'all': {
+        const results: unknown[] = [];
+        let left = call.branches.length;
+        if (left === 0) hear(results);
+        for (const [at, branch] of call.branches.entries()) {
+          this.run(branch, driver, links, (result) => {
+            results[at] = result;
+            if (--left === 0) hear(results);
+          });
+        }
+        return;
+      }
+      default:
+        throw new Error(`A move of the cache made the call "${call.type}"`);
+    }
+  }
+}
