@@ -513,7 +513,7 @@ export class ShardReplica
   }
 
   /** The abort would end the report, so it comes after it. No other event reaches the object meanwhile. */
-  #fail({ shard, memberId: member }: Identity, cause: string): void {
+  #fail({ shard, memberId: member, groupId: group }: Identity, cause: string): void {
     if (this.#isForgotten) return;
     console.error(`Member ${member} of shard ${shard} failed, and starts again: ${cause}`);
     const subject = `shard-${shard}/member-${member}`;
@@ -521,7 +521,7 @@ export class ShardReplica
       at: Date.now(),
       type: 'member-failed',
       subject,
-      detail: { shard, member, cause },
+      detail: { shard, member, group, cause },
     } as const;
     void this.ctx.blockConcurrencyWhile(async () => {
       await within(recordEvents(this.env, [event]), REPORT_WAIT_MS);

@@ -26,6 +26,7 @@ import { IncidentStore } from './telemetry/incident-store.ts';
 import { readMeasureKey } from './telemetry/measures.ts';
 import { Onlookers } from './telemetry/onlookers.ts';
 import { SecondRing } from './telemetry/second-ring.ts';
+import { isOfMember, withPresentShards } from './telemetry/shard-numbers.ts';
 import { buildStats } from './telemetry/stats.ts';
 
 interface TelemetryEnv {
@@ -100,7 +101,10 @@ export class Telemetry extends ResumableObject<TelemetryEnv> implements Telemetr
     }
   }
 
-  async record(events: readonly NewEvent[]): Promise<void> {
+  async record(told: readonly NewEvent[]): Promise<void> {
+    const events = told.some(isOfMember)
+      ? await withPresentShards(told, directoryOf(this.env).shardMap())
+      : told;
     this.ctx.storage.transactionSync(() => this.#store(events));
     this.alerts.take(events, Date.now());
   }

@@ -8,6 +8,7 @@ import { noteActivity, wake } from './primary/idle-group.ts';
 import { knownWrite } from './primary/known-writes.ts';
 import { hearBound } from './primary/staleness-bound.ts';
 import { grantLease, releaseLease, renewLease, tokenOf } from './reads/leases.ts';
+import { cededRefusal } from './reads/moved.ts';
 import { handlePage } from './reads/pages.ts';
 import { handleRead, notPrimary } from './reads/reads.ts';
 import { survivingState } from './reads/survivor.ts';
@@ -92,6 +93,11 @@ function handleClient(
     case 'token': {
       if (!isNormal(state)) {
         reply(step, id, { type: 'not-ready', reason: 'recovering' });
+        break;
+      }
+      const ceded = cededRefusal(step, request.key);
+      if (ceded !== null) {
+        reply(step, id, ceded);
         break;
       }
       const lease: Lease =

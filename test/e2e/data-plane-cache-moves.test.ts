@@ -15,7 +15,7 @@ const tagOf = (path: string) => path.replaceAll('/', '-');
 
 const origin = createServer(({ method, url = '' }, response) => {
   if (method === 'POST') response.writeHead(204);
-  else response.writeHead(200, { 'cache-control': 'max-age=3600', 'cache-tag': tagOf(url) });
+  else response.writeHead(200, { 'cache-control': 'max-age=3600', 'surrogate-key': tagOf(url) });
   response.end(method === 'POST' ? undefined : `${versions.get(url) ?? 0}`);
 });
 let product: Product;
@@ -134,12 +134,15 @@ it('serves no purged response while the cache grows, and then moves to a single 
 });
 
 it('keeps sessions, cursors, purges and an idle watch going while the pairs move and the cache is renumbered', async () => {
-  const watch = await openEvents((signal) =>
-    fetch(`${product.urls[1]}/_roundel/v1/kv/idle?watch=1`, {
-      headers: { authorization: `Bearer ${product.adminToken}` },
-      signal,
-    }),
-  );
+  const watchFrom = (id: string, edge: number) =>
+    openEvents((signal) =>
+      fetch(`${product.urls[edge]}/_roundel/v1/kv/idle?watch=1`, {
+        headers: { authorization: `Bearer ${product.adminToken}`, 'last-event-id': id },
+        signal,
+      }),
+    );
+  const watch = await watchFrom('', 1);
+  const oldId = await waitUntil(() => watch.lastId);
   let bookmark = 'b1';
   const call = async (
     path: string,
@@ -175,10 +178,13 @@ it('keeps sessions, cursors, purges and an idle watch going while the pairs move
   await during({ count: 2 }, [session, purgePairs, ...PUBLISHERS.slice(0, 3)]);
   expect(bookmark).toContain('.map~');
 
-  await waitUntil(() => watch.events.length > 0);
+  const resumed = await watchFrom(oldId, 0);
+  await waitUntil(() => watch.events.length > 0 && resumed.events.length > 0);
   const keys = ['a', 'b', 'c', 'd', 'e', 'f'];
   for (const key of keys) await call(`idle/${key}`, 0, { method: 'PUT', body: key });
-  await waitUntil(() => watch.events.length > keys.length);
-  expect(watch.events.map(({ type }) => type)).toEqual(['reset', ...keys.map(() => 'put')]);
-  watch.close();
+  for (const { events, close } of [watch, resumed]) {
+    await waitUntil(() => events.length > keys.length);
+    expect(events.map(({ type }) => type)).toEqual(['reset', ...keys.map(() => 'put')]);
+    close();
+  }
 });

@@ -326,7 +326,12 @@ describe('a member that cannot store a write', () => {
     const event = await waitUntil(async () =>
       (await telemetry().events(null, 100)).events.find(({ type }) => type === 'member-failed'),
     );
-    expect(event.detail).toEqual({ shard: 0, member: 0, cause: expect.stringContaining('Planted: no room') });
+    expect(event.detail).toEqual({
+      shard: 0,
+      member: 0,
+      group: expect.any(String),
+      cause: expect.stringContaining('Planted: no room'),
+    });
     await inPrimary('DROP TRIGGER IF EXISTS planted');
     await attempt;
     await write(key, put(key, 'after'), 'failing');

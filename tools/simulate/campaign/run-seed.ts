@@ -12,7 +12,7 @@ import { checkLinearizable } from '../checks/linearizable.ts';
 import { checkLocks, checkRebirth, type Fences } from '../checks/locks.ts';
 import type { Model } from '../checks/model.ts';
 import { checkBounds, checkJoins, checkPromises, checkSessions } from '../checks/promises.ts';
-import { checkPurges } from '../checks/purges.ts';
+import { checkCeded, checkPurges } from '../checks/purges.ts';
 import { checkReplay } from '../checks/replay.ts';
 import { checkTogether } from '../checks/together.ts';
 import { WalkCheck } from '../checks/walks.ts';
@@ -163,7 +163,19 @@ function run(seed: number, options: RunOptions, clusters: Cluster[], groupId = '
   };
   const origin = new Origin(chance, { failing: sometimes(0.3), crawling: sometimes(0.4) }, happened);
   const operate = operationsOf(profile, chance, origin);
-  const workload = new Workload(world, { edges: EDGES, clients: CLIENTS, operate, isBrowsed });
+  const workload = new Workload(world, {
+    edges: EDGES,
+    clients: CLIENTS,
+    operate,
+    isBrowsed,
+    isMoving: move !== null,
+  });
+  if (move !== null) {
+    move.onMoved = (key, shard) => {
+      checkCeded(key, { shard, entries: stages[shard]?.checker.entries ?? [] });
+      if (chance.hits(0.6)) workload.justMoved.push(key);
+    };
+  }
   const { coordinator, history } = workload;
   coordinator.onCrash = () => happened('coordinator-crash');
   for (const { cluster, nemesis } of stages) {

@@ -3,6 +3,7 @@
 import type { PurgeSelection } from '../../../core/purging/purge-selection.ts';
 import type { PurgeSelector } from '../../../core/replication/state/commands.ts';
 import type { LogEntry } from '../../../core/replication/state/log-entry.ts';
+import { slotOfKey } from '../../../core/sharding/slot-map.ts';
 import type { ObservedPurge } from '../clients/history.ts';
 import { covers, selects, tagsOf, URLS } from '../clients/keys.ts';
 import { must } from '../engine/violation.ts';
@@ -35,6 +36,14 @@ export function checkPurges(
       }
     }
   }
+}
+
+/** Call it when a map takes a URL from a group: from then on its purges go elsewhere. */
+export function checkCeded(key: string, { shard, entries }: Group): void {
+  const isCeded = entries.some(({ items }) =>
+    items.some(({ command }) => command.type === 'cede' && slotOfKey(key) < command.upTo),
+  );
+  must(isCeded, 'I9', () => `${key} has a new group, but shard ${shard} has not ceded it`);
 }
 
 /** What this purge purged there, and as hard as it was asked to. */

@@ -37,6 +37,8 @@ export class CacheMove {
   private drivers = 0;
   private readonly moved = new Map<string, { readonly from: number; readonly at: number }>();
   private history: History | null = null;
+  /** Called when the Directory gives a URL to another group. */
+  onMoved: (key: string, from: number) => void = () => {};
 
   constructor(world: World, oldGroups: number, place: number) {
     const { chance, clusters } = world;
@@ -116,7 +118,9 @@ export class CacheMove {
     const { world } = this;
     for (const key of URLS) {
       const from = world.shardOf(key);
-      if (world.shardOf(key, map) !== from) this.moved.set(key, { from, at: this.history?.next() ?? 0 });
+      if (world.shardOf(key, map) === from) continue;
+      this.moved.set(key, { from, at: this.history?.next() ?? 0 });
+      this.onMoved(key, from);
     }
     world.print(
       () =>

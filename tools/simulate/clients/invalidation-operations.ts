@@ -43,8 +43,14 @@ interface Flight {
 }
 
 export function invalidationOperations(chance: Chance, origin: Origin): Operate {
-  const visit = (session: Session, workload: Workload, done: () => void, onlyLooks = false): void => {
-    const key = onlyLooks ? chance.pick(URLS) : pickKey(chance, URLS, HOT_URLS);
+  const visit = (
+    session: Session,
+    workload: Workload,
+    done: () => void,
+    onlyLooks = false,
+    url?: string,
+  ): void => {
+    const key = url ?? (onlyLooks ? chance.pick(URLS) : pickKey(chance, URLS, HOT_URLS));
     const level = onlyLooks ? 'bounded' : chance.pick(LEVELS);
     const ifAbsent = onlyLooks && workload.isBrowsed && chance.hits(0.85) ? 'none' : 'when-absent';
     const lease = chance.hits(onlyLooks ? 0.03 : 0.3) ? 'always' : ifAbsent;
@@ -188,8 +194,11 @@ export function invalidationOperations(chance: Chance, origin: Origin): Operate 
     });
   };
 
-  const publish = (session: Session, done: () => void): void => {
-    const selection = drawSelection(chance, () => pickKey(chance, URLS, HOT_URLS));
+  const publish = (
+    session: Session,
+    done: () => void,
+    selection = drawSelection(chance, () => pickKey(chance, URLS, HOT_URLS)),
+  ): void => {
     const announce = change(session, selection.soft, (key) => selects(selection, key, tagsOf(key)));
     const isStrict = chance.hits(0.3);
     session.purge(selection, isStrict, ({ answeredAt }) => {
@@ -235,6 +244,13 @@ export function invalidationOperations(chance: Chance, origin: Origin): Operate 
   };
 
   return (session, workload, done) => {
+    // Few edges know yet where it is.
+    const moved = workload.justMoved.pop();
+    if (moved !== undefined) {
+      const selection = { keys: [moved], tags: [], prefixes: [], all: false, namespaces: [], soft: false };
+      publish(session, () => visit(session, workload, done, true, moved), selection);
+      return;
+    }
     if (workload.onlyLooks()) {
       visit(session, workload, done, true);
       return;

@@ -36,6 +36,8 @@ export class Workload {
   operations = 0;
   /** Clients mostly look, throughout the run, and seldom fetch what is missing. So no fill hides a missed purge. */
   readonly isBrowsed: boolean;
+  /** URLs that have just moved to another group. */
+  readonly justMoved: string[] = [];
   private readonly operate: Operate;
   /** All clients pause until then, now and then long enough for a group to rest. */
   private lullUntil = 0;
@@ -44,7 +46,7 @@ export class Workload {
 
   constructor(
     world: World,
-    options: { edges: number; clients: number; operate: Operate; isBrowsed?: boolean },
+    options: { edges: number; clients: number; operate: Operate; isBrowsed?: boolean; isMoving?: boolean },
   ) {
     this.isBrowsed = options.isBrowsed ?? false;
     this.world = world;
@@ -56,7 +58,7 @@ export class Workload {
     this.coordinator = new Coordinator(world, options.edges);
     // Edges may share a data center, and may remember so few changes that they forget some within a run.
     const cache = {
-      shared: chance.hits(0.4) ? new Map() : undefined,
+      shared: chance.hits(options.isMoving ? 0.8 : 0.4) ? new Map() : undefined,
       marksMax: chance.hits(0.3) ? 2 : undefined,
     };
     this.edges = Array.from({ length: options.edges }, (_, id) => new Edge(id, world, this.bound, cache));

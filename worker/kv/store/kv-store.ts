@@ -270,16 +270,27 @@ export class KvStore {
     const parts = { shards, room, prefix, newestPlace, map: () => shardMapOf(this.#caller), ...client };
     const first = await shards.mapOfEpoch(await this.#map(), epochIn(known ?? {}), MAP_WAIT_MS);
     const { map, since } = known === null ? await endOfLogs(parts, first) : { map: first, since: known };
+    const connected = async (firstMap: ShardMap): Promise<PairWatch> => {
+      const watch = new PairWatch({ ...parts, firstMap, since, isResumed: known !== null });
+      signal.addEventListener('abort', () => watch.end());
+      try {
+        await watch.connect();
+        return watch;
+      } catch (error) {
+        watch.end();
+        // A retired group refuses watchers. A read finds its successors, where the watch begins with a reset.
+        const later = await endOfLogs(parts, firstMap).catch(() => null);
+        if (later !== null && later.map !== firstMap) return connected(later.map);
+        const why = error instanceof AggregateError ? error.errors[0] : error;
+        throw failureProblem({
+          type: 'unavailable',
+          detail: why instanceof Error ? why.message : String(why),
+        });
+      }
+    };
     for (const { groupId } of holdersOf(map, room))
       if (since[groupId]) this.#sawGroup(groupId, since[groupId]);
-    const watch = new PairWatch({ ...parts, firstMap: map, since, isResumed: known !== null });
-    signal.addEventListener('abort', () => watch.end());
-    await watch.connect().catch((error) => {
-      watch.end();
-      const why = error instanceof AggregateError ? error.errors[0] : error;
-      throw failureProblem({ type: 'unavailable', detail: why instanceof Error ? why.message : String(why) });
-    });
-    return watch;
+    return connected(map);
   }
 
   async #submit(

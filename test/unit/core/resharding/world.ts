@@ -162,10 +162,10 @@ export class World {
       }
       case 'submit': {
         const answers = call.requests.map((request) => this.ask(call.group, { type: 'command', ...request }));
-        const results = answers.flatMap((answer) => (answer.type === 'result' ? [answer.result] : []));
-        return results.length < answers.length
+        const done = answers.filter((answer) => answer.type === 'result');
+        return done.length < answers.length
           ? { type: 'failed', detail: 'refused' }
-          : { type: 'results', results };
+          : { ...done.at(-1), type: 'results', results: done.map(({ result }) => result) };
       }
       default:
         return true;

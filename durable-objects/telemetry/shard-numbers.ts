@@ -1,0 +1,33 @@
+// A member knows the number that its shard had at its birth, but cache shards are renumbered when the counts change. An
+// operator who acts on an event must find the same shard under that number, so it is looked up by the group's id.
+import type { EventRecord } from '../../core/events/event.ts';
+import type { ShardMap } from '../interfaces/directory.ts';
+import { within } from '../shared/within.ts';
+
+const OF_MEMBERS: ReadonlySet<string> = new Set([
+  'state-differs',
+  'member-readmitted',
+  'member-rolled-back',
+  'member-lost',
+  'member-failed',
+  'majority-lost',
+]);
+
+const MAP_WAIT_MS = 500;
+
+export function isOfMember({ type }: EventRecord): boolean {
+  return OF_MEMBERS.has(type);
+}
+
+/** Without a map the events stay as they are. */
+export async function withPresentShards(
+  events: readonly EventRecord[],
+  asked: Promise<ShardMap>,
+): Promise<readonly EventRecord[]> {
+  const map = await within(asked, MAP_WAIT_MS).catch(() => null);
+  return events.map((event) => {
+    const named = `${event.detail.group ?? event.subject}`;
+    const group = map?.groups.find(({ groupId }) => named === groupId || named.endsWith(`/${groupId}`));
+    return isOfMember(event) && group ? { ...event, detail: { ...event.detail, shard: group.shard } } : event;
+  });
+}
