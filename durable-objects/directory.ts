@@ -264,7 +264,15 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
     if (answer.type !== 'reborn') return;
     const { before, after, epoch } = answer;
     const { shard } = before;
-    const detail = { shard, before: before.groupId, after: after.groupId, epoch, by, isForRestore };
+    const detail = {
+      shard,
+      before: before.groupId,
+      after: after.groupId,
+      epoch,
+      by,
+      isForRestore,
+      isKept: false,
+    };
     this.#record([{ at: Date.now(), type: 'shard-reborn', subject: `shard-${shard}`, detail }]);
   }
 
@@ -344,7 +352,7 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
     const { job } = this.#shards.book();
     if (progress !== undefined || job !== before) this.#desk.report(job, progress ?? {});
     this.#record(eventsOfJob(before, job, Date.now()));
-    if (isAccepted && (request.type === 'begin' || request.type === 'cancel')) this.#deliverSoon();
+    if (isAccepted && ['begin', 'loaded', 'cancel'].includes(request.type)) this.#deliverSoon();
     return isAccepted;
   }
 

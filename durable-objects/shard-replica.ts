@@ -13,7 +13,7 @@ import { isRetired } from '../core/replication/state/gate.ts';
 import { NEWEST_PROTOCOL, PROTOCOLS_UNDERSTOOD } from '../core/replication/state/messages.ts';
 import { beginStep } from '../core/replication/state/step.ts';
 import type { Identity } from '../core/replication/state/store.ts';
-import { replicaStatus } from '../core/replication/status.ts';
+import { logEndIn, replicaStatus } from '../core/replication/status.ts';
 import { RATE_COUNTER_NAMES } from '../core/site-rules/rate-counters.ts';
 import type {
   AwaitFillAnswer,
@@ -347,6 +347,7 @@ export class ShardReplica
       commit,
       applied,
       ...totals,
+      ...logEndIn(ready.replica.state),
       pairBytes: ready.replica.state.head.kvBytes,
       isCrowded: isCrowded(ready.replica.state),
       isMajorityLost,

@@ -75,7 +75,9 @@ command(program, 'health', 'Every backend: its state, since when, and why.', asy
   (await look()).showHealth(api, output),
 );
 
-const shards = program.command('shards').description('Where data is stored: look, resize, wait, cancel.');
+const shards = program
+  .command('shards')
+  .description('Where data is stored: look, resize, wait, cancel, rebirth.');
 const resizing = () => import('./admin/resize.ts');
 command(shards, 'list', 'Every member, and how far it is. The default.', async (api, output) =>
   (await look()).showShards(api, output),
@@ -102,6 +104,19 @@ command(shards, 'wait', 'Shows the progress of the change, and ends with it.', a
 );
 command(shards, 'cancel', 'Gives up the change, unless the new shards are in use.', async (api, output) =>
   (await resizing()).cancelJob(api, output),
+);
+
+command<{ keep?: true; loseData?: true; force?: true }>(
+  shards,
+  'rebirth <shard>',
+  'Gives a shard that has lost a majority of its storage new members.',
+  async (api, output, flags, [shard = '']) =>
+    (await import('./admin/rebirth.ts')).rebirth(api, output, shard, flags),
+  (made) =>
+    made
+      .option('--keep', "keep the survivor's pairs (recommended)")
+      .option('--lose-data', 'start empty')
+      .option('--force', 'also if members are only unreachable, or the shard still works'),
 );
 
 command(program, 'stats', 'Requests of the last minute, and how each backend does.', async (api, output) =>
@@ -285,14 +300,15 @@ command<{ consistency: string }>(
         .default('linearizable'),
     ),
 );
-command<{ config: boolean; dryRun?: boolean }>(
+command<{ config: boolean; dryRun?: boolean; replace?: boolean }>(
   program,
   'restore <file>',
   'Verifies an export, then fills a deployment without key-value data from it. Run it again if it was interrupted.',
-  async (api, output, { config, dryRun = false }, [file = '']) =>
-    (await import('./admin/restore.ts')).restoreFrom(api, output, file, { config, dryRun }),
+  async (api, output, { config, dryRun = false, replace = false }, [file = '']) =>
+    (await import('./admin/restore.ts')).restoreFrom(api, output, file, { config, dryRun, replace }),
   (made) =>
     made
+      .option('--replace', 'replace ALL key-value data by that of the file, at one instant')
       .option('--no-config', 'keep the configuration in use')
       .option('--dry-run', 'only verify the file and its configuration'),
 );

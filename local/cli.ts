@@ -19,7 +19,7 @@ Of an edge that runs here, or of another with --url and --token (ROUNDEL_URL, RO
   kv             get, put, delete, list, watch, namespaces, groups, import: key-value data
   config         get, check, diff, put, history, rollback
   export FILE    saves all key-value data and the configuration
-  restore FILE   fills an empty deployment from an export
+  restore FILE   fills an empty deployment from an export; --replace replaces its data
   api            any call of the API
 
 roundel <command> --help tells more; --version prints the version.

@@ -23,6 +23,8 @@ export interface ExportEnd {
   readonly endedAt: number;
   /** No fencing token given out before the end is higher. */
   readonly fence: number;
+  /** Of several shards: all show the same instant. */
+  readonly oneInstant?: true;
 }
 
 export interface PairAddress {
@@ -56,6 +58,8 @@ export type ExportLine =
   | ExportHeader
   /** The lines of this shard follow. If it comes again, its earlier lines are void. */
   | { readonly shard: number }
+  /** More lines of this shard follow. */
+  | { readonly resume: number }
   | PairLine
   | { readonly chunk: string }
   | GonePair

@@ -1,5 +1,5 @@
-// Puts an export together part by part: the header, then one shard after the other, then the end. A cursor is the whole
-// state between two parts, so a failed request is simply made again. The caller asks the shard and computes SHA-256.
+// The parts of an export and their cursors, and an export in which each shard has an instant of its own: the header, one
+// shard after the other, the end. A cursor is the whole state between two parts, so a failed request is simply made again.
 import { concat } from '../cache/flights/segments.ts';
 import { hexOf } from '../hex.ts';
 import type { FeedCursor } from '../replication/reads/feed.ts';
@@ -45,12 +45,12 @@ export interface NextLines<Group> {
   draft(lines: ShardLines, nowMs: number): DraftPart | ExportFailure;
 }
 
-interface ExportedGroup extends Holder {
+export interface ExportedGroup extends Holder {
   readonly shard: number;
   readonly groupId: string;
 }
 
-interface Chain {
+export interface Chain {
   /** Number and checksum of the last part. */
   readonly part: number;
   readonly sha256: string;
@@ -72,9 +72,9 @@ interface Progress {
 }
 
 const NOT_BEGUN: Progress['next'] = { feed: null, pairs: 0, starts: 0, stalled: 0 };
-const STARTS_MAX = 4;
+export const STARTS_MAX = 4;
 /** Room for a full shard of changes. */
-const STALLED_PARTS_MAX = 1_000;
+export const STALLED_PARTS_MAX = 1_000;
 
 export function firstDraft(
   all: readonly ExportedGroup[],
@@ -83,25 +83,35 @@ export function firstDraft(
   nowMs: number,
 ): DraftPart {
   const groups = withPairs(all);
-  const shards = groups.map(({ shard }) => shard);
-  const header = lineOf({ roundel: EXPORT_FORMAT, startedAt: nowMs, consistency, shards, config });
   const done = { groups: 0, pairs: 0, fence: 0 };
   const progress = { consistency, groups: digestOf(groups), done, next: NOT_BEGUN };
-  return draftOf({ part: 0, sha256: '' }, [encode(header)], progress, 0);
+  return draftOf(NO_PART, [headerOf(groups, config, consistency, nowMs)], progress, 0);
+}
+
+export const NO_PART: Chain = { part: 0, sha256: '' };
+
+export function headerOf(
+  groups: readonly ExportedGroup[],
+  config: object,
+  consistency: ExportConsistency,
+  nowMs: number,
+): Uint8Array {
+  const shards = groups.map(({ shard }) => shard);
+  return encode(lineOf({ roundel: EXPORT_FORMAT, startedAt: nowMs, consistency, shards, config }));
 }
 
 export function nextLines<Group extends ExportedGroup>(
   all: readonly Group[],
   cursor: string,
 ): NextLines<Group> | ExportFailure {
-  const read = readCursor(cursor);
+  const read = readCursor<Progress>(cursor);
   if (read === null) return final('the cursor is not that of an export');
   const [chain, progress] = read;
   const groups = withPairs(all);
   const group = groups[progress.done.groups];
   // Going on with a reborn group would export it as empty.
   if (group === undefined || digestOf(groups) !== progress.groups) {
-    return final('a shard was replaced during the export');
+    return final(REPLACED);
   }
   const draft = (lines: ShardLines, nowMs: number): DraftPart | ExportFailure => {
     const { done, next } = progress;
@@ -118,7 +128,7 @@ export function nextLines<Group extends ExportedGroup>(
     const starts = next.starts + lines.starts;
     const stalled = lines.cursor.scanned === next.feed?.scanned ? next.stalled + 1 : 0;
     if (starts > STARTS_MAX || stalled > STALLED_PARTS_MAX) {
-      return final(`shard ${group.shard} changes faster than the export can follow`);
+      return tooFast(group);
     }
     const further = { feed: lines.cursor, pairs, starts, stalled };
     return draftOf(chain, [lines.bytes], { ...progress, next: further }, total);
@@ -130,35 +140,45 @@ export function withPairs<Group extends Holder>(groups: readonly Group[]): Group
   return groups.filter((group) => mayHold(group, 'pairs'));
 }
 
-function draftOf(before: Chain, lines: Uint8Array[], progress: Progress | null, pairs: number): DraftPart {
+/** `kind`: only `readCursor` of the same kind accepts the part's cursor. */
+export function draftOf(
+  before: Chain,
+  lines: Uint8Array[],
+  progress: object | null,
+  pairs: number,
+  kind = EXPORT_FORMAT,
+): DraftPart {
   return {
     type: 'draft',
     hashed: concat([encode(before.sha256), ...lines]),
     sealed(digest) {
       const chain = { part: before.part + 1, sha256: hexOf(new Uint8Array(digest)) };
       const bytes = concat([...lines, encode(checksumLine(chain.part, chain.sha256))]);
-      return { type: 'part', bytes, cursor: progress && cursorOf(chain, progress), pairs };
+      return { type: 'part', bytes, cursor: progress && cursorOf(chain, progress, kind), pairs };
     },
   };
 }
 
-const encode = (text: string): Uint8Array => new TextEncoder().encode(text);
-const final = (detail: string): ExportFailure => ({ type: 'failed', isFinal: true, detail });
-const digestOf = (groups: readonly ExportedGroup[]): number =>
+export const encode = (text: string): Uint8Array => new TextEncoder().encode(text);
+export const final = (detail: string): ExportFailure => ({ type: 'failed', isFinal: true, detail });
+export const REPLACED = 'a shard was replaced during the export, by a resize, a restore or a rebirth';
+export const tooFast = ({ shard }: ExportedGroup) =>
+  final(`shard ${shard} changes faster than the export can follow`);
+export const digestOf = (groups: readonly ExportedGroup[]): number =>
   groups.reduce((hash, { groupId }) => mixHash(hash, groupId), 0);
 
 /** Base64url and a digest, which catches a damaged cursor. Only the admin can send one, so it needs no signature. */
-function cursorOf(chain: Chain, progress: Progress): string {
+function cursorOf(chain: Chain, progress: object, kind: number): string {
   const ascii = JSON.stringify([chain, progress]).replace(
     /[^ -~]/g,
     (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`,
   );
   const text = btoa(ascii).replaceAll('+', '-').replaceAll('/', '_').replaceAll('=', '');
-  return `${text}.${mixHash(EXPORT_FORMAT, text)}`;
+  return `${text}.${mixHash(kind, text)}`;
 }
 
-function readCursor(cursor: string): [Chain, Progress] | null {
+export function readCursor<Kept>(cursor: string, kind = EXPORT_FORMAT): [Chain, Kept] | null {
   const [text = ''] = cursor.split('.');
-  if (cursor !== `${text}.${mixHash(EXPORT_FORMAT, text)}`) return null;
+  if (cursor !== `${text}.${mixHash(kind, text)}`) return null;
   return JSON.parse(atob(text.replaceAll('-', '+').replaceAll('_', '/')));
 }

@@ -8,6 +8,7 @@ import { groupTime, ownTime } from '../replication/state/group-time.ts';
 import type { ReplicaState } from '../replication/state/replica-state.ts';
 import { beginStep } from '../replication/state/step.ts';
 import type { ReplicaStore } from '../replication/state/store.ts';
+import { hasIntents } from '../replication/transactions/intents.ts';
 import { type ExportConsistency, feedLine } from './export-lines.ts';
 import { MARKER } from './restore-marker.ts';
 
@@ -27,6 +28,8 @@ export interface ShardLines {
   readonly fence: number;
   /** The feed has passed the marker of an unfinished restore. */
   readonly isRestoring?: boolean;
+  /** A transaction may have been committed whose writes are not in these lines. */
+  readonly hasIntents?: boolean;
 }
 
 export interface LinesRoom {
@@ -117,6 +120,7 @@ export class ShardLinesCollector {
       pairs: this.#pairs,
       fence,
       isRestoring: this.#isRestoring,
+      hasIntents: hasIntents({ state, store }),
     };
   }
 

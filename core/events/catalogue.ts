@@ -38,6 +38,7 @@ export const DETAIL_DEFAULTS = {
   until: 0,
   version: 0,
   isForRestore: false,
+  isKept: false,
   isGivenUp: false,
 };
 
@@ -299,9 +300,11 @@ export const CATALOGUE = {
   },
   'shard-reborn': {
     severity: 'info',
-    when: 'a shard was reset (`rebirth`), or an empty one was prepared for a restore (`isForRestore`)',
-    message: ({ shard, isForRestore }: With<'shard' | 'isForRestore'>) =>
-      `shard ${shard} ${isForRestore ? 'had no pairs, and is prepared for a restore' : 'starts again, empty'}`,
+    when: "a shard got a `rebirth`, empty or with a survivor's pairs (`isKept`), or an empty one was prepared for a restore (`isForRestore`)",
+    message: ({ shard, isForRestore, isKept }: With<'shard' | 'isForRestore' | 'isKept'>) =>
+      isForRestore
+        ? `shard ${shard} had no pairs, and is prepared for a restore`
+        : `shard ${shard} starts again, ${isKept ? "with the survivor's pairs" : 'empty'}`,
   },
   'shards-changing': {
     severity: 'info',

@@ -5,11 +5,13 @@
 // rules of log and commit. docs/replication.md says where this differs.
 //
 // The folders: state (what a member knows), apply (what commands do), reads, primary, backup, view-change, recovery
-// (lost storage and snapshots), transactions (intents and who waits for them), and client (what callers of a group use).
+// (lost storage and snapshots), transactions (intents and who waits for them), handover (what a group gives
+// to those that replace it), and client (what callers of a group use).
 
 import { applyCommitted } from './apply/apply.ts';
 import { sweepYoungChunks } from './apply/sweep-chunks.ts';
 import { finishStep } from './finish-step.ts';
+import { handleFrozen, isFrozenAt } from './handover/frozen.ts';
 import { assertInvariants } from './invariants.ts';
 import { makeUpForStandstill, runLateTimers } from './late-timers.ts';
 import { advanceCommit, appendQueued } from './primary/commit.ts';
@@ -56,6 +58,10 @@ export function step(state: ReplicaState, store: ReplicaStore, event: ReplicaEve
   // An earlier life found out that this storage does not count, and ended before it had a new incarnation.
   if (state.loss.isForsaken) return event.type === 'boot' ? [{ type: 'lost' }] : [];
   const current = beginStep(state, store, nowMs);
+  if (isFrozenAt(state, event)) {
+    handleFrozen(current, event);
+    return finishStep(current);
+  }
   makeUpForStandstill(current);
   handleEvent(current, event);
   runLateTimers(current);

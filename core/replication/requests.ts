@@ -1,11 +1,12 @@
 // Requests of clients. Only the primary answers commands; other members say which one that is.
 
 import { boundMaxMsOf } from './apply/apply-bound.ts';
-import { isForClients } from './apply/apply-handover.ts';
+import { isForClients, isTurnedAway } from './apply/apply-handover.ts';
 import { leavesStamp } from './apply/apply-purge.ts';
 import { answerHandover } from './handover/requests.ts';
 import { noteActivity, wake } from './primary/idle-group.ts';
 import { knownWrite } from './primary/known-writes.ts';
+import { isPaused, setPause } from './primary/pace.ts';
 import { hearBound } from './primary/staleness-bound.ts';
 import { grantLease, releaseLease, renewLease, tokenOf } from './reads/leases.ts';
 import { cededRefusal } from './reads/moved.ts';
@@ -18,7 +19,6 @@ import type { BoundNews, ClientRequest, Lease, NotReady } from './state/client-r
 import { enqueue } from './state/command-queue.ts';
 import { storesTaggedPair } from './state/commands.ts';
 import { commandDigest } from './state/digest.ts';
-import { hasMoved } from './state/gate.ts';
 import { readTime } from './state/group-time.ts';
 import { isAdmitted } from './state/incarnations.ts';
 import { isDeaf, isMajorityLost, isNormal } from './state/member-condition.ts';
@@ -119,6 +119,15 @@ function handleClient(
     case 'stage':
       handleStage(step, primary, id, request);
       break;
+    case 'pause':
+      setPause(step, primary, request.ms);
+      reply(step, id, { type: 'heard' });
+      break;
+    case 'freeze':
+    case 'conclude':
+      // They are for a frozen member (handover/frozen), which this one is not.
+      reply(step, id, { type: 'not-ready', reason: 'recovering' });
+      break;
     case 'feed':
     case 'chunk':
     case 'intakes':
@@ -180,7 +189,9 @@ function handleCommand(
     return;
   }
   // Spares the log what would be refused when it is applied.
-  if (isForClients(command) && hasMoved(step) && isNormal(state) && !isDeaf(state, primary, step.nowMs)) {
+  const beginsWrite = isForClients(command) || command.type === 'prepare';
+  const isRefused = isTurnedAway(step, command) || (beginsWrite && isPaused(step, primary));
+  if (isRefused && isNormal(state) && !isDeaf(state, primary, step.nowMs)) {
     reply(step, id, { type: 'not-ready', reason: 'moved' });
     return;
   }

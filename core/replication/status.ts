@@ -1,9 +1,11 @@
 // What a replica reports about itself, for `status` and for operators. Nothing in the protocol depends on it.
 
+import { ownTime } from './state/group-time.ts';
 import { isAdmitted } from './state/incarnations.ts';
 import { isMajorityLost, isNormal } from './state/member-condition.ts';
 import { primaryOf } from './state/quorum.ts';
 import type { ReplicaState } from './state/replica-state.ts';
+import type { Viewstamp } from './state/viewstamp.ts';
 
 export interface ReplicaStatus {
   readonly member: number;
@@ -72,4 +74,12 @@ export function replicaStatus(state: ReplicaState): ReplicaStatus {
       return given(peer.incarnation === 0 ? 'unknown' : 'lagging');
     }),
   };
+}
+
+/** What a rebirth could keep of this member: the end of its log, at a time by its own clock. */
+export function logEndIn(state: ReplicaState): { readonly last?: Viewstamp & { readonly atMs: number } } {
+  const { last, lastT } = state.log;
+  return state.isInstalling
+    ? {}
+    : { last: { view: last.view, op: last.op, atMs: Math.round(ownTime(state, lastT)) } };
 }

@@ -101,7 +101,12 @@ export function afterFailure(
   const tries = call.tries + 1;
   const maybeDone = call.maybeDone || mayHaveRun(failure);
   const isShed = failure.type === 'overloaded' || (failure.type === 'threw' && failure.overloaded);
-  const giveUp: NextMove = { type: 'give-up', maybeDone, isShed, detail: describe(failure, call.target) };
+  const giveUp: NextMove = {
+    type: 'give-up',
+    maybeDone,
+    isShed,
+    detail: describeFailure(failure, call.target),
+  };
   if (isMoved(failure)) return { ...giveUp, isMoved: true };
   // Every member is asked twice: a survivor may learn of the loss only when the first round wakes the others.
   const isSeeking = seeksSurvivor && failure.type === 'not-ready' && members > 1 && tries < 2 * members;
@@ -185,11 +190,11 @@ const NEXT_STEP: Readonly<Record<string, string>> = {
   'storage-full': ': the shard has no room for more pairs with tags; delete or purge some',
   moved: ': the shards are changing, and no group serves these keys yet; see `roundel status`',
   'majority-lost':
-    ': most members have lost their storage; wait for those that are only unreachable, or save what "?consistency=any" ' +
-    'still shows and give the shard a rebirth',
+    ': most members have lost their storage; wait for those that are only unreachable, or give the shard a rebirth ' +
+    'with "keep": true, which keeps what "?consistency=any" still shows',
 };
 
-function describe(failure: FailedTry, member: number): string {
+export function describeFailure(failure: FailedTry, member: number): string {
   switch (failure.type) {
     case 'not-primary':
       return `member ${member} says that member ${failure.primary} is the primary (view ${failure.view})`;

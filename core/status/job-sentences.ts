@@ -18,7 +18,10 @@ export function jobProgress({
 }: ShardJobStatus): string {
   const doing = {
     preparing: 'preparing',
-    copying: `copying pairs, ${megabytes(copiedBytes)} of ${megabytes(totalBytes)}`,
+    copying:
+      totalBytes === 0
+        ? 'copying pairs'
+        : `copying pairs, ${megabytes(copiedBytes)} of ${megabytes(totalBytes)}`,
     switching: 'switching to the new key-value shards',
     'moving-cache': `moving the cache, ${Math.round(100 * (cacheRatio ?? 0))} %`,
     cancelling: 'cancelling',

@@ -91,14 +91,15 @@ function refusing(
   const all = members.length;
   const who = all === 1 ? 'its only member lost its storage' : `${lost} of ${all} members lost their storage`;
   const reborn = commands.post(['shards', id, 'rebirth'], { losesData: true });
+  const kept = commands.post(['shards', id, 'rebirth'], { losesData: true, keep: true });
   const rescue =
     lost < all
-      ? 'First save what must be kept: `roundel export rescued.jsonl --consistency any`. Then give the shard new, empty members'
-      : 'No member has its pairs. Give the shard new, empty members before you restore a backup';
+      ? `Give it new members that keep the survivor's pairs; only writes that never reached the survivor are lost: ${kept}`
+      : `No member has its pairs. Give the shard new, empty members before you restore a backup: ${reborn}`;
   const todo =
     holds === 'responses'
       ? `Give it new, empty members; what was cached there comes from the origins again: ${reborn}`
-      : `${rescue}: ${reborn}. ${MANUAL}, has every step`;
+      : `${rescue}. ${MANUAL}, has every step`;
   return {
     severity: 'error',
     since: told?.at ?? null,

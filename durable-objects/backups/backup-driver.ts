@@ -139,7 +139,7 @@ export class BackupDriver {
         };
       }
       case 'read': {
-        const part = await nextExportPart(this.#shards, setup.map, step.cursor, Date.now());
+        const part = await nextExportPart(this.#shards, setup.map, step.cursor);
         if (part.type === 'failed')
           return failed(schedule, this.#circumstances(setup), part.detail, part.isFinal);
         const { cursor, pairs } = part;

@@ -184,6 +184,8 @@ export interface KvExportRequest {
   readonly need: { readonly level: ExportConsistency };
   /** null: from the start. */
   readonly from: FeedCursor | null;
+  /** The primary refuses writes for this long from now on. Earlier releases ignore it. */
+  readonly pauseMs?: number | undefined;
 }
 
 export interface HandOverRequest {
@@ -421,6 +423,8 @@ export interface MemberStatus {
   readonly applied: number;
   readonly entries: number;
   readonly bytes: number;
+  /** The end of its log, by its own clock. Absent while it takes in a snapshot, and in earlier releases. */
+  readonly last?: Viewstamp & { readonly atMs: number };
   /** As far as this member knows. */
   readonly isMajorityLost?: boolean;
   /** Id of the unfinished restore. Only the primary of the marker's shard has it. */

@@ -57,6 +57,8 @@ export class Performer {
       case 'submit':
         return this.#shards.submit(call.group, this.#mapEpoch, call.requests, Date.now() + call.withinMs);
       case 'ask':
+        if (call.member !== undefined)
+          return this.#shards.askMember(call.group, call.member, call.request, call.withinMs);
         return this.#shards.ask(call.group, this.#mapEpoch, call.request, Date.now() + call.withinMs);
       case 'hold-purges':
         return (await this.#tellPurges((purges) => purges.holdPairPurges())) ?? false;

@@ -16,6 +16,8 @@ export async function answerDriver(
     case 'feed':
     case 'chunk':
     case 'intakes':
+    case 'frozen':
+    case 'conclude':
     case 'staged':
       return ask.answer;
     default:

@@ -11,8 +11,9 @@ import type { RunningReplica } from './run-effects.ts';
 export async function exportKv(
   replica: RunningReplica,
   store: ReplicaStore,
-  { need, from }: KvExportRequest,
+  { need, from, pauseMs }: KvExportRequest,
 ): Promise<ShardLines | MemberRefusal> {
+  if (pauseMs !== undefined) await replica.ask({ type: 'pause', ms: pauseMs });
   // The read of an unused key makes sure that this member may answer.
   const [refusal] = await askKvs(
     replica,

@@ -1,40 +1,45 @@
 // The parts of an export, for an object that writes one.
 
-import {
-  type DraftPart,
-  type ExportFailure,
-  type ExportPart,
-  firstDraft,
-  nextLines,
-} from '../../core/backup/export-parts.ts';
-import { inExportOrder, RESTORE_UNFINISHED } from '../../core/backup/restore-marker.ts';
-import type { ShardMap } from '../interfaces/directory.ts';
+import type { ExportCall, LinesAnswer } from '../../core/backup/export-calls.ts';
+import type { DraftPart, ExportFailure, ExportPart } from '../../core/backup/export-parts.ts';
+import { firstPart, nextPart } from '../../core/backup/make-export.ts';
+import { inExportOrder } from '../../core/backup/restore-marker.ts';
+import type { ShardGroup, ShardMap } from '../interfaces/directory.ts';
 import type { ShardCaller } from './shard-caller.ts';
+import { sleep } from './within.ts';
 
 /** Time for a failover. */
 const DEADLINE_MS = 9_000;
 
 /** `config`: the document as it was written. */
 export function firstExportPart(map: ShardMap, config: object, nowMs: number): Promise<ExportPart> {
-  return sealed(firstDraft(inExportOrder(map), config, 'linearizable', nowMs));
+  return sealed(firstPart(inExportOrder(map), config, 'linearizable', nowMs));
 }
 
 export async function nextExportPart(
   caller: Pick<ShardCaller, 'exportLines'>,
   map: ShardMap,
   cursor: string,
-  nowMs: number,
+  now: () => number = Date.now,
 ): Promise<ExportPart | ExportFailure> {
-  const next = nextLines(inExportOrder(map), cursor);
-  if (next.type === 'failed') return next;
-  const lines = await caller.exportLines(next.group, map.epoch, next.from, nowMs + DEADLINE_MS);
-  if (lines.type === 'failed') {
-    return { type: 'failed', isFinal: false, detail: `shard ${next.group.shard}: ${lines.detail}` };
-  }
+  const perform = async (call: ExportCall<ShardGroup>): Promise<LinesAnswer | undefined> => {
+    if (call.type === 'sleep') return void (await sleep(call.ms));
+    const deadlineAt = now() + DEADLINE_MS;
+    const answers = await Promise.all(
+      call.wishes.map(({ group, from, pauseMs }) =>
+        caller.exportLines(group, map.epoch, from, deadlineAt, pauseMs),
+      ),
+    );
+    return { answers, nowMs: now() };
+  };
+  const steps = nextPart(inExportOrder(map), cursor);
+  let turn = steps.next();
+  while (!turn.done) turn = steps.next(await perform(turn.value));
+  const draft = turn.value;
+  if (draft.type !== 'unanswered') return draft.type === 'failed' ? draft : sealed(draft);
   // Not final: a restore that brings `backup` with its configuration ends a moment later.
-  if (lines.isRestoring) return { type: 'failed', isFinal: false, detail: RESTORE_UNFINISHED };
-  const draft = next.draft(lines, nowMs);
-  return draft.type === 'failed' ? draft : sealed(draft);
+  const detail = draft.isRestoring ? draft.detail : `shard ${draft.shard}: ${draft.detail}`;
+  return { type: 'failed', isFinal: false, detail };
 }
 
 async function sealed(draft: DraftPart): Promise<ExportPart> {

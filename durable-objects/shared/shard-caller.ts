@@ -19,6 +19,7 @@ import {
   asksRelay,
   beginCall,
   betterHint,
+  describeFailure,
   type FailedTry,
   type GroupCall,
   isFailure,
@@ -141,9 +142,10 @@ export class ShardCaller {
     mapEpoch: number,
     from: FeedCursor | null,
     deadlineAt: number,
+    pauseMs?: number,
   ): Promise<ShardLines | Failed> {
     const called = await this.#call(group, mapEpoch, deadlineAt, LINES_TRY_MS, (stub, to, header) =>
-      stub.kvExport({ to, header, need: { level: 'linearizable' }, from }),
+      stub.kvExport({ to, header, need: { level: 'linearizable' }, from, pauseMs }),
     );
     return called.type === 'failed' ? called : called.answer;
   }
@@ -159,6 +161,20 @@ export class ShardCaller {
       stub.handOver({ to, header: { ...header, protocol: RESHARDING_PROTOCOL }, request }),
     );
     return called.type === 'failed' ? called : called.answer;
+  }
+
+  /** The same at a member that is frozen, or about to be. */
+  async askMember(
+    group: ShardGroup,
+    member: number,
+    request: PrimaryRequest,
+    withinMs: number,
+  ): Promise<PrimaryAnswer | Failed> {
+    const { stub, to } = memberAt<ShardReplicaRpc>(this.#namespace, group, member);
+    const header = { protocol: RESHARDING_PROTOCOL, mapEpoch: 0, configVersion: 0, healthEpoch: 0 };
+    const answer = await within(stub.handOver({ to, header, request }), withinMs).catch(thrown);
+    if (answer !== null && !isFailure(answer)) return answer;
+    return { type: 'failed', detail: describeFailure(answer ?? { type: 'timed-out' }, member) };
   }
 
   async #call<A extends Answer>(

@@ -24,6 +24,7 @@ export async function exportTo(
   keepHeapSmall();
   const progress = new Progress();
   const done = { file, pairs: 0, bytes: 0, shards: 0, consistency };
+  let isOneInstant = false;
   const megabytes = () => `${(done.bytes / 1e6).toFixed(1)} MB`;
   async function* content(): AsyncGenerator<Uint8Array> {
     const checker = new PartChecker();
@@ -34,8 +35,9 @@ export async function exportTo(
       throw error;
     });
     for (;;) {
-      const [first = ''] = checker.add(part.bytes)[0]?.lines ?? [];
-      if (done.bytes === 0) done.shards = JSON.parse(first).shards.length;
+      const lines = checker.add(part.bytes)[0]?.lines ?? [];
+      if (done.bytes === 0) done.shards = JSON.parse(lines[0] ?? '').shards.length;
+      if (part.cursor === null) isOneInstant = JSON.parse(lines.at(-1) ?? '').oneInstant === true;
       // Each part is a gzip member of its own.
       const bytes = file.endsWith('.gz') ? await promisify(gzip)(part.bytes) : part.bytes;
       yield bytes;
@@ -69,6 +71,7 @@ export async function exportTo(
     const notes = [
       `Exported ${pairsText(pairs)} and the configuration to ${plain(file)} (${megabytes()})`,
       shards > 1 &&
+        !isOneInstant &&
         `It is consistent per shard: each of the ${counted(shards, 'shard')} is at an instant of its own.`,
       consistency === 'any' && 'It was read at consistency "any", so the latest writes may be missing.',
     ];

@@ -1,6 +1,8 @@
 // `roundel restore`: verifies the file and its configuration, then writes the pairs, and the configuration last, so that
 // neither its routes nor its scheduled backups meet half of the data.
+
 import { resolve } from 'node:path';
+import { jobProgress } from '../../core/status/job-sentences.ts';
 import { plain } from '../../core/text/plain-text.ts';
 import { type ApiClient, ApiError } from '../../worker/api/client.ts';
 import { exportedWrites, type VerifiedExport, verifyExport } from '../backup/read-export.ts';
@@ -18,7 +20,7 @@ export async function restoreFrom(
   api: ApiClient,
   output: Output,
   file: string,
-  options: { readonly config: boolean; readonly dryRun: boolean },
+  options: { readonly config: boolean; readonly dryRun: boolean; readonly replace?: boolean },
 ): Promise<void> {
   keepHeapSmall();
   const path = resolve(callersFolder(), file);
@@ -36,7 +38,11 @@ export async function restoreFrom(
     show(output, { file, exportedAt, pairs }, () => text);
     return;
   }
-  const done = { file, exportedAt, ...(await write(api, path, verified, config)) };
+  const done = {
+    file,
+    exportedAt,
+    ...(await (options.replace ? replace : write)(api, path, verified, config)),
+  };
   show(output, done, ({ writes, configVersion }) => {
     const configured = configVersion === null ? '' : `; configuration ${configVersion} is in use`;
     return `Restored the export of ${exportedAt} in ${thousands(writes)} ${writes === 1 ? 'write' : 'writes'}${configured}\n`;
@@ -59,23 +65,73 @@ async function configOf(
 }
 
 async function write(api: ApiClient, path: string, verified: VerifiedExport, config: object | null) {
-  const { sha256: id, end, pairs } = verified;
+  const { sha256: id, end } = verified;
   const progress = new Progress();
   const { retrying } = progress;
   const { resumed } = await patiently((options) => api.beginRestore(id, end.fence, options), retrying);
-  let writes = 0;
-  try {
-    await sendWrites(exportedWrites(path, verified), async (body, count) => {
-      await patiently((options) => api.restorePairs(id, body, options), retrying);
-      writes += count;
-      progress.show(`Restoring: ${thousands(Math.min(writes, pairs))} of ${pairsText(pairs)}`);
-    });
+  return explaining('The restore is incomplete; run it again to complete it', progress, async () => {
+    const writes = await upload(api, id, path, verified, progress);
     const changed = config && (await patiently(() => api.putConfig(config), retrying));
     await patiently(() => api.finishRestore(id), retrying);
     return { resumed, writes, configVersion: changed?.version ?? null };
+  });
+}
+
+async function replace(api: ApiClient, path: string, verified: VerifiedExport, config: object | null) {
+  const progress = new Progress();
+  const { retrying } = progress;
+  const { id = '' } = await patiently(
+    () => api.beginReplacing(verified.sha256, verified.end.fence),
+    retrying,
+  );
+  const untouched = 'Nothing was replaced; run the restore again, or drop it with "roundel shards cancel"';
+  const writes = await explaining(untouched, progress, () => upload(api, id, path, verified, progress));
+  await explaining(
+    'The restore has not ended; "roundel shards" shows whether it still runs',
+    progress,
+    async () => {
+      while (!(await patiently(() => api.finishReplacing(id), retrying))) {
+        const { job } = await patiently((options) => api.shardJob(options), retrying);
+        if (job !== null) progress.show(`Restoring: ${jobProgress(job)}`);
+      }
+    },
+  );
+  const changed = await explaining(
+    'The pairs are restored, but not the configuration',
+    progress,
+    async () => config && patiently(() => api.putConfig(config), retrying),
+  );
+  return { resumed: false, writes, configVersion: changed?.version ?? null };
+}
+
+async function upload(
+  api: ApiClient,
+  id: string,
+  path: string,
+  verified: VerifiedExport,
+  progress: Progress,
+) {
+  const { pairs } = verified;
+  let writes = 0;
+  await sendWrites(exportedWrites(path, verified), async (body, count) => {
+    await patiently((options) => api.restorePairs(id, body, options), progress.retrying);
+    writes += count;
+    progress.show(`Restoring: ${thousands(Math.min(writes, pairs))} of ${pairsText(pairs)}`);
+  });
+  return writes;
+}
+
+/** `state`: what a failure of this step leaves. */
+async function explaining<Result>(
+  state: string,
+  progress: Progress,
+  step: () => Promise<Result>,
+): Promise<Result> {
+  try {
+    return await step();
   } catch (error) {
     if (!(error instanceof ApiError || error instanceof UnreadableFile)) throw error;
-    throw new StartError(`The restore is incomplete; run it again to complete it: ${plain(error.message)}`);
+    throw new StartError(`${state}: ${plain(error.message)}`);
   } finally {
     progress.clear();
   }

@@ -67,26 +67,33 @@ export async function* exportedWrites(
     [WHOLE_SHARD, `namespace:${namespace}`, ...tags.map((tag) => `tag:${tag}`)].some(
       (scope) => (voidedAt.get(`${reader.shard} ${scope}`) ?? 0) > reader.number,
     );
-  let large: { readonly write: PairFields & { readonly value: Buffer }; filled: number } | null = null;
+  /** By shard. */
+  const larges = new Map<
+    number,
+    { readonly write: PairFields & { readonly value: Buffer }; filled: number }
+  >();
   let last = '';
   for await (const part of partsOf(source)) {
     const writes: ExportedWrite[] = [];
     for (const text of part.lines) {
       const line = reader.read(text);
+      if ('resume' in line) continue;
       if ('chunk' in line) {
-        if (large === null) continue;
+        const large = larges.get(reader.shard);
+        if (large === undefined) continue;
         large.filled += large.write.value.write(line.chunk, large.filled, 'base64');
         if (large.filled < large.write.value.length) continue;
         writes.push(large.write);
       }
-      large = null;
+      larges.delete(reader.shard);
       if ('gone' in line) writes.push(line);
       if (!('meta' in line)) continue;
       const { changed, value, valueBase64, bytes, ...fields } = line as PairLine & Values;
       if (isVoid(fields)) {
         // An earlier value of the key may have been written.
         if (changed) writes.push(goneOf(fields));
-      } else if (bytes !== undefined) large = { write: { ...fields, value: Buffer.alloc(bytes) }, filled: 0 };
+      } else if (bytes !== undefined)
+        larges.set(reader.shard, { write: { ...fields, value: Buffer.alloc(bytes) }, filled: 0 });
       else
         writes.push({
           ...fields,
@@ -123,6 +130,8 @@ class LineReader {
   shard = -1;
   /** Of a large value. */
   #missingBytes = 0;
+  /** The same of the other shards that have begun. */
+  readonly #others = new Map<number, number>();
 
   read(text: string): ExportLine {
     this.number += 1;
@@ -145,14 +154,12 @@ class LineReader {
       this.#missingBytes -= Buffer.byteLength(line.chunk, 'base64');
       return this.#missingBytes < 0 ? 'it is a chunk of no value' : null;
     }
-    // A value that is replaced while it is being exported breaks off with one of these.
-    if (this.#missingBytes > 0 && !('gone' in line || 'shard' in line))
-      return 'the value before it is incomplete';
+    if ('shard' in line || 'resume' in line) return this.#turnTo(line, this.header);
+    if ('end' in line && [...this.#others.values()].some((bytes) => bytes > 0))
+      return 'a value before it is incomplete';
+    // A value that is replaced while it is being exported breaks off with this, or with a new start of its shard.
+    if (this.#missingBytes > 0 && !('gone' in line)) return 'the value before it is incomplete';
     this.#missingBytes = 0;
-    if ('shard' in line) {
-      this.shard = line.shard as number;
-      return this.header.shards.includes(this.shard) ? null : 'the header does not have this shard';
-    }
     if ('end' in line) {
       this.end = line as unknown as ExportEnd;
       return isCount(line.fence) && isCount(line.endedAt) ? null : 'it lacks "fence" or "endedAt"';
@@ -165,6 +172,16 @@ class LineReader {
       return typeof (line.value ?? line.valueBase64) === 'string' ? null : 'it has no value';
     this.#missingBytes = isCount(line.bytes) ? line.bytes : 0;
     return this.#missingBytes > 0 && this.#missingBytes < BATCH_BYTES_MAX ? null : '"bytes" is not a length';
+  }
+
+  #turnTo(line: Record<string, unknown>, { shards }: ExportHeader): string | null {
+    this.#others.set(this.shard, this.#missingBytes);
+    this.shard = (line.shard ?? line.resume) as number;
+    const missingBytes = 'shard' in line ? 0 : this.#others.get(this.shard);
+    this.#others.delete(this.shard);
+    if (!shards.includes(this.shard)) return 'the header does not have this shard';
+    this.#missingBytes = missingBytes ?? 0;
+    return missingBytes === undefined ? 'this shard has not begun' : null;
   }
 
   #takeHeader(line: Record<string, unknown>): string | null {

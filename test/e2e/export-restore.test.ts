@@ -113,7 +113,7 @@ describe('a deployment with every kind of data', () => {
     await fillUp(source, 'other', 200);
 
     const told = await succeeds(source, ['export', 'all.jsonl.gz']);
-    expect(told).toMatch(/^Exported 211 pairs and the configuration .*\nIt is consistent per shard/);
+    expect(told).toMatch(/^Exported 211 pairs and the configuration .*\n$/);
     const path = join(folder, 'all.jsonl.gz');
     expect(statSync(path).mode & 0o777).toBe(0o600);
     expect(gunzipSync(readFileSync(path)).toString('utf8', 0, 12)).toBe('{"roundel":1');
@@ -281,6 +281,39 @@ describe('an export of several parts', () => {
     );
   });
 
+  it('replaces the pairs of a deployment at one instant if it is told to, and leaves them if it is abandoned', async () => {
+    const target = await start({ config: { shards: { count: 2 } } });
+    const old = await put(target, 'own/key', 'old');
+    const seen = async () => [await get(target, 'own/key'), await get(target, 'many/k0')];
+    const abandon = async () => {
+      let batches = 0;
+      await roundel(target, ['restore', FILE, '--replace'], (url, command) => {
+        if (url.endsWith('/pairs') && ++batches === 4) command.kill('SIGKILL');
+      });
+      expect((await target.api.shardJob()).job).toMatchObject({ kind: 'restore', canCancel: true });
+    };
+    await abandon();
+    await succeeds(target, ['shards', 'cancel']);
+    expect([await seen(), (await target.api.shardJob()).job]).toEqual([['old', 404], null]);
+
+    await abandon();
+    const before: unknown[] = [];
+    let finish = '';
+    await succeeds(target, ['restore', FILE, '--replace', '--no-config'], async (url) => {
+      if (!url.endsWith('/finish') || finish !== '') return undefined;
+      finish = url;
+      before.push(await seen());
+      await target.restart();
+      return 'cut';
+    });
+    expect([before, await seen()]).toEqual([[['old', 404]], [404, '0']]);
+    expect([await totals(target, 'many'), await get(target, 'a/changed')]).toMatchObject([ALL, 'after']);
+    const fence = fenceOf(await put(target, 'own/key', 'new'));
+    expect(fence).toBeGreaterThan(Math.max(fenceOf(old), fenceOf(last)));
+    const late = target.api.restorePairs(finish.split('/').at(-2) ?? '', packWrites([]));
+    await expect(late).rejects.toMatchObject({ status: 409, code: 'restore-superseded' });
+  });
+
   it('leaves an earlier file as it is when it fails', async () => {
     const files = () => readdirSync(folder).filter((name) => name.startsWith('earlier'));
     writeFileSync(join(folder, 'earlier'), 'kept');
@@ -318,6 +351,7 @@ describe('a shard that has lost its majority', () => {
   it('is rescued from its last replica', async () => {
     const product = await start({ entry: 'test/support/faulty-worker.ts' });
     await fillUp(product, 'ns', 100);
+    const lock = await put(product, 'locks/one', 'mine');
     const pairShard = async () => (await product.api.shards()).find(({ holds }) => holds === 'pairs');
     const shard = 0;
     const { members } = await waitUntil(async () => {
@@ -340,12 +374,26 @@ describe('a shard that has lost its majority', () => {
     await waitUntil(async () => (await pairShard())?.refusesWrites === 'majority-lost');
 
     expect(await succeeds(product, ['export', 'rescued', '--consistency', 'any'])).toContain(
-      'Exported 100 pairs',
+      'Exported 101 pairs',
     );
-    await product.api.rebirth(shard);
+    const status = await product.api.status();
+    expect(status.problems.map(({ todo }) => todo).join()).toContain('"keep":true');
+    expect(await succeeds(product, ['shards', 'rebirth', '0', '--keep'])).toMatch(
+      /new members, with its pairs as of 20/,
+    );
+    await waitUntil(async () => (await product.api.shardJob()).job === null);
+    expect(await totals(product, 'ns')).toMatchObject([{ count: 100, sum: 4_950 }]);
+    const renewed = await put(product, 'locks/one', 'again', { 'if-match': lock.headers.get('etag') });
+    expect(fenceOf(renewed)).toBeGreaterThan(fenceOf(lock));
     await expect(product.api.exportPart({ cursor })).rejects.toThrow(
       'a shard was replaced during the export',
     );
+    expect((await product.api.status()).problems.map(({ subject }) => subject)).not.toContain('shard-0');
+    const reborn = async () =>
+      (await product.api.events({ limit: 200 })).events.find(({ type }) => type === 'shard-reborn');
+    expect(messageOf(await waitUntil(reborn))).toBe("shard 0 starts again, with the survivor's pairs");
+
+    await product.api.rebirth(shard, { force: true });
     await succeeds(product, ['restore', 'rescued', '--no-config']);
     expect(await totals(product, 'ns')).toMatchObject([{ count: 100, sum: 4_950 }]);
   });

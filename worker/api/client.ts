@@ -199,8 +199,12 @@ export class ApiClient<R extends Reply = Response> {
 
   readonly declareLost = (shard: number, member: number) =>
     this.#post<object>(`/v1/shards/${shard}/members/${member}/lost`, {});
-  readonly rebirth = (shard: number) =>
-    this.#post<object>(`/v1/shards/${shard}/rebirth`, { losesData: true });
+  /** `keptUntil`: with `keep`, the time of the last write that is kept. */
+  readonly rebirth = (shard: number, options: { keep?: true; force?: true } = {}) =>
+    this.#post<{ keptUntil?: number; isDone?: boolean }>(`/v1/shards/${shard}/rebirth`, {
+      losesData: true,
+      ...options,
+    });
 
   readonly namespaces = (query: { limit?: number; cursor?: string | null } = {}) =>
     this.json<NamespaceList>('/v1/namespaces', { query });
@@ -231,6 +235,12 @@ export class ApiClient<R extends Reply = Response> {
   /** `id`: the last checksum of the file. */
   readonly beginRestore = (id: string, fence: number, options: Pick<CallOptions, 'signal'> = {}) =>
     this.json<RestoreBegun>(`/v1/restores/${id}`, { method: 'PUT', json: { fence }, ...options });
+  /** The file is to replace all pairs. Further calls take the `id` of the answer. */
+  readonly beginReplacing = (id: string, fence: number) =>
+    this.json<RestoreBegun>(`/v1/restores/${id}`, { method: 'PUT', json: { fence, replacesData: true } });
+  /** False: not yet, so ask again. */
+  readonly finishReplacing = async (id: string) =>
+    (await this.request(`/v1/restores/${id}/finish`, { method: 'POST' })).status === 204;
   /** `body`: as core/backup/write-batch packs it. */
   readonly restorePairs = (id: string, body: FetchInit['body'], options: Pick<CallOptions, 'signal'> = {}) =>
     this.text(`/v1/restores/${id}/pairs`, { method: 'POST', body, ...options });

@@ -378,6 +378,15 @@ export class ShardClient {
     return { type: maybeDone ? 'outcome-unknown' : 'unavailable', detail, ...(isSplit ? { isSplit } : {}) };
   }
 
+  /** A write to the groups of a map that is not published, so without rerouting. */
+  async writeInto(map: ShardMap, key: string, command: UnstagedCommand): Promise<WriteOutcome | CallFailed> {
+    const staged = await stageable(command);
+    const deadlineMs = writeDeadlineMs(staged.chunks);
+    const until = this.#now() + deadlineMs;
+    const leg = { map, deadlineMs, turn: 0, leftMs: () => until - this.#now() };
+    return this.#send(leg, key, this.#newRequestId(), staged, false);
+  }
+
   async #send(
     { map, leftMs }: Leg,
     key: string,
@@ -459,11 +468,12 @@ export class ShardClient {
     group: ShardGroup,
     level: 'linearizable' | 'any',
     from: FeedCursor | null,
+    pauseMs?: number,
   ): Promise<ShardLines | ShardFailure> {
     const outcome = await this.#caller.call(
       group,
       LINES_TRY_MS + READ_DEADLINE_MS,
-      (member, to, header) => member.kvExport({ to, header, need: { level }, from }),
+      (member, to, header) => member.kvExport({ to, header, need: { level }, from, pauseMs }),
       { anyMember: level === 'any', isTypical: false, tryMs: LINES_TRY_MS },
     );
     return outcome.type === 'failed' ? unavailable(outcome.detail) : outcome.answer;

@@ -1,9 +1,10 @@
 // The commands of a handover: a closed group takes the pages of its sources and opens; the sources are sealed meanwhile.
 // A driver may repeat any of them, or send it long after another driver has taken its place.
+
 import type { CarriedPair, Command, CommandResult, HandoverCommand, Intake } from '../state/commands.ts';
 import { mixHash } from '../state/digest.ts';
 import { generationOf, leadToReach } from '../state/fence.ts';
-import { isClosed, OPEN, SEAL, type Seal, sealOf } from '../state/gate.ts';
+import { hasMoved, isClosed, OPEN, SEAL, type Seal, sealOf } from '../state/gate.ts';
 import type { ApplyPoint } from '../state/log-entry.ts';
 import { coverDedupe, coverInvalidation, readRowHead } from '../state/overlay.ts';
 import { carriedScope, EVERY_PAIR } from '../state/purge-scope.ts';
@@ -11,6 +12,8 @@ import { coverRecord, type RecordKind, readRecord, readRecords } from '../state/
 import { rowBytes } from '../state/sizes.ts';
 import type { Step } from '../state/step.ts';
 import { changeUpkeep } from '../state/upkeep-record.ts';
+import { OUTCOME, outcomeDueT } from '../transactions/outcomes.ts';
+import { expectOverdue } from '../transactions/overdue.ts';
 import { removeRow, storeRow } from './rows.ts';
 
 /** By the source's shard. */
@@ -19,6 +22,11 @@ export const INTAKE: RecordKind<Intake> = 'intake';
 export const NO_INTAKE: Intake = { pages: 0, cursor: null, final: 0, fence: 0 };
 
 const DONE: CommandResult = { type: 'done' };
+
+/** Whether the command is `moved` in the group as it is. */
+export function isTurnedAway(step: Step, command: Command): boolean {
+  return 'isLoaded' in command ? !isClosed(step) : isForClients(command) && hasMoved(step);
+}
 
 /** Whether a group that is sealed or closed refuses the command. */
 export function isForClients({ type }: Command): boolean {
@@ -99,6 +107,11 @@ function applyTake(
   for (const request of page.requests) {
     const result = isSameGeneration ? request.result : writtenIn(page.generation, request.result);
     coverDedupe(overlay, { ...request, result, op: point.stamp.op, t: point.t });
+  }
+  for (const { attempt, parts } of page.committed ?? []) {
+    const outcome = { parts, deadline: point.t, t: point.t };
+    coverRecord(step, OUTCOME, attempt, outcome);
+    expectOverdue(step, outcomeDueT(outcome));
   }
   const { cursor, final, fence } = page;
   const intake = { pages: after + 1, cursor, final, fence: Math.max(fence, before.fence) };

@@ -7,7 +7,6 @@ import { assert } from '../state/assert.ts';
 import type { Command, CommandResult } from '../state/commands.ts';
 import { noteClock } from '../state/copies.ts';
 import { mixHash } from '../state/digest.ts';
-import { hasMoved } from '../state/gate.ts';
 import { TOMBSTONE_LIFE_MS } from '../state/limits.ts';
 import type { ApplyPoint, LogEntry, LogItem } from '../state/log-entry.ts';
 import { readLog } from '../state/op-log.ts';
@@ -21,7 +20,7 @@ import { applyBound, applyBoundSettled } from './apply-bound.ts';
 import { applyCede, isForCededKey } from './apply-cede.ts';
 import { applyCommit, applyForget, applySettle } from './apply-commit.ts';
 import { applyFill } from './apply-fill.ts';
-import { applyHandover, isForClients } from './apply-handover.ts';
+import { applyHandover, isTurnedAway } from './apply-handover.ts';
 import { applyIncrement } from './apply-increment.ts';
 import { applyFinish, applyPrepare } from './apply-prepare.ts';
 import { applyFloor, applyPurge, leavesStamp } from './apply-purge.ts';
@@ -79,7 +78,7 @@ function applyItem(step: Step, point: ApplyPoint, item: LogItem): CommandResult 
   if (first !== undefined && stillRemembers(first, point.stamp.op, point.t)) {
     return first.digest === digest ? first.result : { type: 'request-mismatch' };
   }
-  if (isForClients(item.command) && hasMoved(step)) return { type: 'moved' };
+  if (isTurnedAway(step, item.command)) return { type: 'moved' };
   if (isForCededKey(step, item.command)) return { type: 'moved' };
   if (!('attempt' in item.command) && meetsIntent(step, item.command)) return { type: 'busy' };
   const result = applyCommand(step, point, item);

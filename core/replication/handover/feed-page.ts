@@ -4,15 +4,17 @@ import { isKvEntryKey } from '../../sharding/entry-key.ts';
 import { stillRemembers } from '../apply/forget.ts';
 import { type FeedCursor, feedPage } from '../reads/feed.ts';
 import type { FeedAnswer } from '../state/client-requests.ts';
-import type { CarriedPair, CarriedRequest, CommandResult } from '../state/commands.ts';
+import type { CarriedPair, CarriedRequest, CommandResult, HandoverPage } from '../state/commands.ts';
 import { etagOf } from '../state/etag.ts';
 import { fenceCeiling, generationOf } from '../state/fence.ts';
 import { sealOf } from '../state/gate.ts';
 import { readTime } from '../state/group-time.ts';
+import { readRecords } from '../state/records.ts';
 import { requestBytes } from '../state/sizes.ts';
 import type { Step } from '../state/step.ts';
 import type { DedupeRow, ExpiryPlace, Row } from '../state/store.ts';
 import { hasIntents } from '../transactions/intents.ts';
+import { OUTCOME } from '../transactions/outcomes.ts';
 
 /** What a page may tell besides the scan, in multiples of `feedRows`. It must be more than clients write meanwhile. */
 const CHANGES_PER_ROW = 8;
@@ -76,8 +78,9 @@ export function handoverPage(step: Step, cursorText: string | null): FedPage | n
       pairs,
       gone: [...gone, ...expired.keys],
       requests: requests.carried,
+      ...(isCurrent && state.upkeep.isFrozen && { committed: committedIn(step) }),
       cursor: JSON.stringify(cursor),
-      final: isCurrent && !hasIntents(step) ? attempt : 0,
+      final: isCurrent && !state.upkeep.isFrozen && !hasIntents(step) ? attempt : 0,
       lifted,
       generation: generationOf(identity.groupId),
       fence: fenceCeiling(identity.groupId, head.appliedT + (head.etagLeadMs ?? 0)),
@@ -88,6 +91,12 @@ export function handoverPage(step: Step, cursorText: string | null): FedPage | n
     totalBytes: head.kvBytes,
     paceMs: Math.max(0, strain - STRAIN_FREE) * PACE_MS_PER_STRAIN,
   };
+}
+
+function committedIn(step: Step): NonNullable<HandoverPage['committed']> {
+  return [...readRecords(step, OUTCOME)].flatMap(([attempt, { parts }]) =>
+    parts?.length ? [{ attempt, parts }] : [],
+  );
 }
 
 function carried({ state }: Step, row: Row, t: number): CarriedPair {

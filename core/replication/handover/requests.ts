@@ -10,7 +10,11 @@ import { readRecords } from '../state/records.ts';
 import type { Step } from '../state/step.ts';
 import { handoverPage } from './feed-page.ts';
 
-export function answerHandover(step: Step, primary: PrimaryState, request: HandoverRequest): ClientAnswer {
+export function answerHandover(
+  step: Step,
+  primary: PrimaryState,
+  request: Exclude<HandoverRequest, { type: 'freeze' | 'conclude' }>,
+): ClientAnswer {
   const { state, store, nowMs } = step;
   if (isMajorityLost(state)) return { type: 'not-ready', reason: 'majority-lost' };
   if (!isNormal(state) || isDeaf(state, primary, nowMs)) return { type: 'not-ready', reason: 'recovering' };

@@ -1,5 +1,5 @@
-// A handover that cannot keep up with a group's writes slows them down. Only the primary's timing is decided here, and
-// only in its memory: if the driver goes away, writes soon have their full speed again.
+// A handover that cannot keep up with a group's writes slows them down, and an export of several groups stops them for a
+// moment. Both are only in the primary's memory: if whoever asked goes away, writes soon have their full speed again.
 import { isSealed } from '../state/gate.ts';
 import type { PrimaryState } from '../state/primary-state.ts';
 import { type Step, setTimer } from '../state/step.ts';
@@ -22,4 +22,13 @@ export function waitsForPace(step: Step, { pace, gathering }: PrimaryState): boo
   if (waitMs <= 0 || waitMs > pace.everyMs) return false;
   if (!step.state.timers.has('batch')) setTimer(step, 'batch', waitMs);
   return true;
+}
+
+export function setPause({ nowMs }: Step, primary: PrimaryState, ms: number): void {
+  primary.pause = { since: nowMs, until: nowMs + ms };
+}
+
+/** Writes are refused as under a seal, not held: a transaction must be able to give up what it has locked elsewhere. */
+export function isPaused({ nowMs }: Step, { pause }: PrimaryState): boolean {
+  return pause !== null && nowMs >= pause.since && nowMs < pause.until;
 }

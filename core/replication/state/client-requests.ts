@@ -1,6 +1,14 @@
 // What clients can ask of one member, and what it answers.
 
-import type { Command, CommandResult, FillToken, HandoverPage, Intake } from './commands.ts';
+import type {
+  Command,
+  CommandResult,
+  FillToken,
+  HandoverPage,
+  Intake,
+  PartName,
+  TransactionHome,
+} from './commands.ts';
 import type { Place } from './place.ts';
 import type { PairWalk, Row, WalkedRow } from './store.ts';
 import type { Viewstamp } from './viewstamp.ts';
@@ -47,6 +55,8 @@ export type ClientRequest =
   /** A chunk of a large body. It comes before the command that names it, and the caller has checked the hash. */
   | { readonly type: 'stage'; readonly hash: string; readonly bytes: Uint8Array }
   | HandoverRequest
+  /** For an export: the primary refuses the writes of clients for this long from now on (primary/pace). */
+  | { readonly type: 'pause'; readonly ms: number }
   /** The staleness bound in the caller's configuration. */
   | ({ readonly type: 'bound' } & BoundNews)
   /** The caller got no answer from the primary of this view. */
@@ -57,7 +67,18 @@ export type HandoverRequest =
   /** `cursor` null: from the start. `paceMs`: for a while, the primary leaves so much time between its entries. */
   | { readonly type: 'feed'; readonly cursor: string | null; readonly paceMs: number }
   | { readonly type: 'chunk'; readonly hash: string }
-  | { readonly type: 'intakes' };
+  | { readonly type: 'intakes' }
+  /** To any member, for a rebirth (handover/frozen). */
+  | { readonly type: 'freeze' }
+  /** To a frozen member, which logs and applies it alone. */
+  | { readonly type: 'conclude'; readonly command: Extract<Command, { type: 'settle' | 'finish' }> };
+
+export interface Frozen {
+  readonly type: 'frozen';
+  /** The end of its log; null if its rows are an incomplete snapshot. */
+  readonly last: Viewstamp | null;
+  readonly intents: readonly (PartName & { readonly home: TransactionHome })[];
+}
 
 export interface FeedAnswer {
   readonly type: 'feed';
@@ -72,6 +93,8 @@ export interface FeedAnswer {
 
 export type HandoverAnswer =
   | FeedAnswer
+  | Frozen
+  | { readonly type: 'conclude'; readonly result: CommandResult }
   /** null: it has been swept. */
   | { readonly type: 'chunk'; readonly bytes: Uint8Array | null }
   /** By the source's shard. */
@@ -269,6 +292,8 @@ export function isRefusal(answer: ClientAnswer): answer is RefusedAnswer {
     case 'feed':
     case 'chunk':
     case 'intakes':
+    case 'frozen':
+    case 'conclude':
     case 'heard':
     case 'suspected':
       return false;

@@ -63,8 +63,15 @@ export type PairWrite =
       readonly tags: readonly string[];
       /** The pair is not evicted before its lifetime ends. Absent: it may be, unless it has no lifetime. */
       readonly hold?: true;
+      /** Of a restore: it counts only in a group that has not opened yet. */
+      readonly isLoaded?: true;
     }
-  | { readonly type: 'delete'; readonly key: string; readonly condition: Condition | null }
+  | {
+      readonly type: 'delete';
+      readonly key: string;
+      readonly condition: Condition | null;
+      readonly isLoaded?: true;
+    }
   /** A new lifetime from the op's logged time. Value and etag stay the same. */
   | {
       readonly type: 'touch';
@@ -304,6 +311,8 @@ export interface HandoverPage {
   readonly pairs: readonly CarriedPair[];
   readonly gone: readonly string[];
   readonly requests: readonly CarriedRequest[];
+  /** Of a survivor: transactions that it has committed, and that other groups may still ask about. */
+  readonly committed?: readonly { readonly attempt: string; readonly parts: readonly PreparedPart[] }[];
   /** Where the next page begins. Only the source reads it. */
   readonly cursor: string;
   /** The attempt whose seal holds, if nothing is left to send; otherwise 0. */

@@ -28,8 +28,9 @@ export function isSealed(group: Group): boolean {
   return sealOf(group).attempt > 0;
 }
 
+/** Whether the member will never apply anything for a client again. */
 export function isRetired(group: Group): boolean {
-  return sealOf(group).isRetired === true;
+  return sealOf(group).isRetired === true || group.state.upkeep.isFrozen === true;
 }
 
 /** The id decides, since a backup that has applied nothing yet must not call pairs absent either. */

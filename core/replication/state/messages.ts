@@ -62,6 +62,7 @@ export function protocolOfCommands(commands: readonly Command[]): number {
 }
 
 function protocolOfCommand(command: Command): number {
+  if ('isLoaded' in command) return RESHARDING_PROTOCOL;
   if ('condition' in command && command.condition?.type === 'absentSince') return RESHARDING_PROTOCOL;
   switch (command.type) {
     case 'take':

@@ -202,6 +202,8 @@ export interface PrimaryState {
   mayHaveLeftovers: boolean;
   /** Entries are `everyMs` apart until this time, so that a handover catches up (pace). */
   pace: { readonly everyMs: number; readonly until: number } | null;
+  /** Writes of clients are refused between these times, so that an export can end (pace). */
+  pause: { readonly since: number; readonly until: number } | null;
   readonly discards: DiscardState;
   readonly gathering: GatherState;
 }
@@ -270,6 +272,7 @@ export function primaryState(memberId: number, memberCount: number, lastOp: numb
     roomWantedAt: null,
     mayHaveLeftovers: false,
     pace: null,
+    pause: null,
     discards: { span: null, pass: null, isAtEnd: false },
     gathering: newGatherState(),
   };

@@ -99,12 +99,13 @@ export function commandBytes(command: Command): number {
   }
 }
 
-function pageBytes({ purged, pairs, gone, requests, cursor }: HandoverPage): number {
+function pageBytes({ purged, pairs, gone, requests, committed = [], cursor }: HandoverPage): number {
   let bytes = OVERHEAD_BYTES + cursor.length + tagsBytes(purged) + tagsBytes(gone);
   for (const { key, value, tags } of pairs) {
     const held = value.body.type === 'inline' ? value.body.bytes.byteLength : 64 * value.body.hashes.length;
     bytes += 2 * OVERHEAD_BYTES + key.length + value.meta.length + held + tagsBytes(tags);
   }
+  for (const { parts } of committed) bytes += OVERHEAD_BYTES * (1 + parts.length);
   for (const request of requests) bytes += requestBytes(request);
   return bytes;
 }

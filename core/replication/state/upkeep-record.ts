@@ -24,6 +24,8 @@ export interface Upkeep {
   /** The last complete pass: no row is left that a purge up to this op had made useless at this logged time. */
   readonly passedUpTo: Viewstamp;
   readonly passedT: number;
+  /** It takes no part in its group any more (handover/frozen). */
+  readonly isFrozen?: true;
 }
 
 /** For a storage without the record. Earlier versions did not store one, and may have left unused chunks. */

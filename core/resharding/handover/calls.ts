@@ -13,7 +13,13 @@ export type PrimaryAnswer = HandoverAnswer | Extract<ClientAnswer, { type: 'stag
 
 type AnswerTo<Request extends PrimaryRequest> = Extract<
   PrimaryAnswer,
-  { type: Request['type'] extends 'stage' ? 'staged' : Request['type'] }
+  {
+    type: Request['type'] extends 'stage'
+      ? 'staged'
+      : Request['type'] extends 'freeze'
+        ? 'frozen'
+        : Request['type'];
+  }
 >;
 
 export type HandoverCall =
@@ -22,6 +28,8 @@ export type HandoverCall =
       readonly group: ShardGroup;
       readonly request: PrimaryRequest;
       readonly withinMs: number;
+      /** Asks this frozen member once, and not the primary. */
+      readonly member?: number | undefined;
     }
   | { readonly type: 'hold-purges' }
   | { readonly type: 'release-purges' };
@@ -33,8 +41,9 @@ export function* ask<Request extends PrimaryRequest>(
   group: ShardGroup,
   request: Request,
   withinMs: number,
+  member?: number,
 ): HandoverSteps<AnswerTo<Request> | Failed> {
-  return (yield { type: 'ask', group, request, withinMs }) as AnswerTo<Request> | Failed;
+  return (yield { type: 'ask', group, request, withinMs, member }) as AnswerTo<Request> | Failed;
 }
 
 /** Makes new purges of pairs wait for some seconds. True if none is under way. */

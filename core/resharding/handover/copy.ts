@@ -46,9 +46,12 @@ const blame = (who: string, { detail }: Failed): Failed => ({ type: 'failed', de
 export class Copy {
   readonly #feeds: readonly Feed[];
   readonly #pairs: PairsPart;
+  readonly #survivor: number | undefined;
   #calls = 0;
 
-  constructor(map: ShardMap, pairs: PairsPart) {
+  /** `survivor`: the frozen member of the one source. */
+  constructor(map: ShardMap, pairs: PairsPart, survivor?: number) {
+    this.#survivor = survivor;
     this.#pairs = pairs;
     this.#feeds = pairs.sources.map((source) => {
       const groups = heirsOf(source, pairs.targets, map.slots, pairs.slots);
@@ -117,7 +120,12 @@ export class Copy {
   *#carryPage(feed: Feed, heirs: readonly Heir[], goal: Goal): HandoverSteps<Failed | null> {
     const { source } = feed;
     const { pages, cursor } = heirs[0]?.intake ?? NO_INTAKE;
-    const fed = yield* ask(source, { type: 'feed', cursor, paceMs: goal.paceMs }, yield* this.#timeFor(goal));
+    const fed = yield* ask(
+      source,
+      { type: 'feed', cursor, paceMs: goal.paceMs },
+      yield* this.#timeFor(goal),
+      this.#survivor,
+    );
     if (fed.type === 'failed') return blame(`shard ${source.shard}`, fed);
     feed.last = fed;
     const partOf = splitPage(fed.page, this.#pairs.slots);
@@ -138,7 +146,7 @@ export class Copy {
     const { group } = heir;
     const command: Command = { type: 'take', source: source.shard, after, page };
     for (const hash of new Set(chunksOf(command))) {
-      const chunk = yield* ask(source, { type: 'chunk', hash }, yield* this.#timeFor(goal));
+      const chunk = yield* ask(source, { type: 'chunk', hash }, yield* this.#timeFor(goal), this.#survivor);
       if (chunk.type === 'failed') return blame(`shard ${source.shard}`, chunk);
       // Its value has been replaced, which the page shows when it is read again.
       if (chunk.bytes === null) return null;

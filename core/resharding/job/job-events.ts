@@ -10,5 +10,21 @@ export function eventsOfJob(before: Job | null, after: Job | null, at: number): 
   const detail = { job: id, kind, by, to: layoutText(layout) };
   if (before === null) return [{ at, type: 'shards-changing', subject: 'shards', detail }];
   const type = job.isCancelled ? 'shards-change-cancelled' : 'shards-changed';
-  return [{ at, type, subject: 'shards', detail: { ...detail, tookMs: at - startedAt } }];
+  const ended: NewEvent = { at, type, subject: 'shards', detail: { ...detail, tookMs: at - startedAt } };
+  return [...rebornIn(job, at), ended];
+}
+
+/** It also ends the alert about the lost majority. */
+function rebornIn({ kind, isCancelled, pairs, by }: Job, at: number): NewEvent[] {
+  const [[source], [target]] = [pairs?.sources ?? [], pairs?.targets ?? []];
+  if (kind !== 'rebirth' || isCancelled || !source || !target) return [];
+  const detail = {
+    shard: source.shard,
+    before: source.groupId,
+    after: target.groupId,
+    by,
+    isForRestore: false,
+    isKept: true,
+  };
+  return [{ at, type: 'shard-reborn', subject: `shard-${source.shard}`, detail }];
 }

@@ -22,6 +22,10 @@ export interface PairsPart {
   /** When it began, by the Directory's clock. */
   readonly attemptAt: number;
   readonly failedAttempts: number;
+  /** Of a restore: the targets have all pairs of the file. */
+  readonly isLoaded?: true;
+  /** Of a rebirth: the members that answered the operator. The best of their logs is kept. */
+  readonly survivors?: readonly number[];
 }
 
 /** The response slots go to new, empty groups in steps. */
@@ -91,13 +95,15 @@ export interface BeginRequest {
   readonly layout?: ShardsOfState;
   /** For a rebirth: the id of the one group to replace. */
   readonly replaces?: string;
-  /** The new key-value groups have the highest generation of those that they replace, or this one if it is higher. */
+  readonly survivors?: readonly number[];
+  /** The least generation of the new key-value groups. */
   readonly leastGeneration?: number;
 }
 
 /** What the driver asks of the job `jobId`. `target`: the id of `pairs.targets[0]`, as the driver knows it. */
 export type JobStep =
   | { readonly type: 'clear' }
+  | { readonly type: 'loaded'; readonly target: string }
   | { readonly type: 'begin-attempt'; readonly target: string }
   | { readonly type: 'cancel-attempt'; readonly attempt: number }
   /** The commit point of a handover. */
@@ -148,7 +154,8 @@ export function partInTurn({ pairs, cache }: Job): 'pairs' | 'cache' | null {
 }
 
 /** False once the new groups have been given pairs or slots that the old ones cannot take back. */
-export function canCancel({ pairs, cache }: Job): boolean {
-  if (cache?.phase === 'moving') return false;
+export function canCancel({ kind, pairs, cache }: Job): boolean {
+  // Survivors that are frozen never serve again.
+  if (kind === 'rebirth' || cache?.phase === 'moving') return false;
   return pairs === null ? cache?.phase === 'pending' : pairs.phase === 'copying' || pairs.phase === 'sealing';
 }

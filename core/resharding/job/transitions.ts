@@ -85,7 +85,7 @@ function begin(state: JobState, request: BeginRequest, around: Circumstances): J
 function pairsPart(
   { map }: JobState,
   layout: ShardsOfState,
-  { kind, replaces, leastGeneration = 0 }: BeginRequest,
+  { kind, replaces, survivors, leastGeneration = 0 }: BeginRequest,
   around: Circumstances,
 ): PairsPart {
   const sources = map.groups.filter(
@@ -95,11 +95,21 @@ function pairsPart(
   const shards = isResize
     ? Array.from({ length: layout.count }, (_, n) => n)
     : sources.map(({ shard }) => shard);
-  const generation = Math.max(leastGeneration, highestGeneration(sources));
+  // Only a resize learns how far the old tokens have come.
+  const generation = Math.max(leastGeneration, highestGeneration(sources) + (isResize ? 0 : 1));
   const holds = layout.cache === undefined ? undefined : 'pairs';
   const targets = shards.map((shard) => newTarget(shard, generation, layout.regions, holds, around));
   const slots = isResize ? equalRanges(layout.count) : map.slots;
-  return { phase: 'copying', sources, targets, slots, attempt: 0, attemptAt: 0, failedAttempts: 0 };
+  return {
+    phase: 'copying',
+    sources,
+    targets,
+    slots,
+    attempt: 0,
+    attemptAt: 0,
+    failedAttempts: 0,
+    ...(survivors && { survivors }),
+  };
 }
 
 /** A fence has room for only about a hundred generations, so a resize spends none: its logged time carries on instead. */
@@ -127,6 +137,10 @@ function step(state: JobState, job: Job, request: JobStep, around: Circumstances
   switch (request.type) {
     case 'clear':
       return { ...state, job: { ...job, isCleared: true } };
+    case 'loaded':
+      if (job.kind !== 'restore' || job.isCancelled || pairs?.targets[0]?.groupId !== request.target)
+        return null;
+      return { ...state, job: { ...job, pairs: { ...pairs, isLoaded: true } } };
     case 'cancel':
       if (!canCancel(job)) return null;
       return { ...state, job: { ...job, isCancelled: true, pairs: pairs && { ...pairs, phase: 'copying' } } };
@@ -157,6 +171,7 @@ function step(state: JobState, job: Job, request: JobStep, around: Circumstances
   switch (request.type) {
     case 'begin-attempt': {
       if (pairs.phase !== 'copying' || !knowsTargets) return null;
+      if (job.kind === 'restore' && !pairs.isLoaded) return null;
       const attempt = state.attempts + 1;
       return { ...withPairs({ phase: 'sealing', attempt, attemptAt: around.nowMs }), attempts: attempt };
     }
@@ -300,5 +315,12 @@ export function rebirth(
     cache: cache && { ...cache, targets: cache.targets.map((id) => (id === before.groupId ? groupId : id)) },
   };
   if (!pairs?.sources.some((source) => source.groupId === before.groupId)) return { ...state, map, job };
-  return startOver({ ...state, map }, job, { ...pairs, sources: replace(pairs.sources) }, around);
+  const sources = replace(pairs.sources);
+  if (job.kind === 'resize') return startOver({ ...state, map }, job, { ...pairs, sources }, around);
+  // Nothing could fill new targets of these again.
+  return {
+    ...state,
+    map,
+    job: { ...job, isCancelled: true, pairs: { ...pairs, phase: 'copying', sources } },
+  };
 }

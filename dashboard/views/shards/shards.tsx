@@ -77,7 +77,9 @@ function Repairs({ shard, action }: { readonly shard: Shard; readonly action: Ac
   const { id, members, holds } = shard;
   const reborn = rebirth(shard);
   const lost =
-    holds === 'responses' ? 'The cache fills again from the origins.' : 'Save what must be kept first.';
+    holds === 'responses'
+      ? 'The cache fills again from the origins.'
+      : 'Keep its pairs instead, if a member has them.';
   return (
     <ul class="acts">
       {members.map(({ id: name, region }, index) => {
@@ -98,6 +100,20 @@ function Repairs({ shard, action }: { readonly shard: Shard; readonly action: Ac
           </TwoStep>
         );
       })}
+      {holds !== 'responses' && (
+        <TwoStep
+          name="Recover"
+          sure="Keep its pairs"
+          isDisabled={reborn.refusal !== null || action.isBlocked}
+          onSure={() => void action.run(() => api.rebirth(id, { keep: true }))}
+        >
+          <p>
+            Recommended: a rebirth that keeps the survivor's pairs. Only writes that never reached it are
+            lost.
+          </p>
+          {reborn.refusal !== null && <p class="soft">{reborn.refusal}</p>}
+        </TwoStep>
+      )}
       <TwoStep
         name="Rebirth"
         sure="Lose its data"

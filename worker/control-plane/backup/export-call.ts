@@ -1,18 +1,18 @@
-// The call that returns an export part by part. Each part takes one call to a shard, however much data there is.
+// The call that returns an export part by part. A part takes a few calls to each shard, however much data there is.
 
 import * as z from 'zod';
-import {
-  type DraftPart,
-  type ExportFailure,
-  firstDraft,
-  nextLines,
-} from '../../../core/backup/export-parts.ts';
-import { inExportOrder, RESTORE_UNFINISHED } from '../../../core/backup/restore-marker.ts';
+import type { ExportCall, LinesAnswer } from '../../../core/backup/export-calls.ts';
+import type { DraftPart, ExportFailure } from '../../../core/backup/export-parts.ts';
+import { firstPart, nextPart } from '../../../core/backup/make-export.ts';
+import { inExportOrder } from '../../../core/backup/restore-marker.ts';
+import type { ShardGroup } from '../../../durable-objects/interfaces/directory.ts';
 import { askDirectory, latestShardMap } from '../../api/call-object.ts';
 import { EXPORT_HEADERS } from '../../api/client.ts';
 import { type Call, type Operation, operation } from '../../api/operation.ts';
 import { Problem } from '../../api/problem.ts';
+import type { Edge } from '../../isolate/edge.ts';
 import { failureProblem } from '../../kv/store/kv-writes.ts';
+import { sleep } from '../../runtime/waiting.ts';
 
 const query = z.object({
   cursor: z
@@ -58,14 +58,25 @@ async function draftOf(call: Call<z.infer<typeof query>, unknown>): Promise<Draf
   const groups = inExportOrder(await latestShardMap(call));
   if (cursor === undefined) {
     const { config } = await askDirectory(call, 'read the configuration', (directory) => directory.current());
-    return firstDraft(groups, config as object, consistency, call.edge.now());
+    return firstPart(groups, config as object, consistency, call.edge.now());
   }
-  const next = nextLines(groups, cursor);
-  if (next.type === 'failed') return next;
-  const lines = await call.edge.shards.kvExport(next.group, next.consistency, next.from);
-  if (lines.type !== 'lines') throw failureProblem(lines);
-  if (lines.isRestoring) {
-    throw new Problem('export-broken', `Cannot export: ${RESTORE_UNFINISHED}. Let it end, or run it again`);
-  }
-  return next.draft(lines, call.edge.now());
+  const steps = nextPart(groups, cursor);
+  let turn = steps.next();
+  while (!turn.done) turn = steps.next(await perform(call.edge, turn.value));
+  const part = turn.value;
+  if (part.type !== 'unanswered') return part;
+  if (part.isRestoring)
+    throw new Problem('export-broken', `Cannot export: ${part.detail}. Let it end, or run it again`);
+  throw failureProblem({ type: 'unavailable', detail: part.detail });
+}
+
+async function perform(edge: Edge, call: ExportCall<ShardGroup>): Promise<LinesAnswer | undefined> {
+  if (call.type === 'sleep') return void (await sleep(call.ms));
+  const answers = await Promise.all(
+    call.wishes.map(async ({ group, level, from, pauseMs }) => {
+      const lines = await edge.shards.kvExport(group, level, from, pauseMs);
+      return lines.type === 'lines' ? lines : ({ type: 'failed', detail: lines.detail } as const);
+    }),
+  );
+  return { answers, nowMs: edge.now() };
 }

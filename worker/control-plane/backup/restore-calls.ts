@@ -1,4 +1,5 @@
-// The calls that fill an empty deployment from an export, which the client has verified.
+// The calls that restore an export, which the client has verified: into an empty deployment, or in place of its pairs.
+
 import * as z from 'zod';
 import { type RestoreBegun, restoreBegunSchema } from '../../../core/api/backup.ts';
 import { withPairs } from '../../../core/backup/export-parts.ts';
@@ -12,12 +13,17 @@ import { invalid, Problem } from '../../api/problem.ts';
 import { commandOf, failureProblem, type Write } from '../../kv/store/kv-writes.ts';
 import { loadPairs } from '../../kv/store/load-pairs.ts';
 import { raiseFences } from '../status/raise-fences.ts';
+import { beginReplacing, finishReplacing, isReplacingId, loadReplacing } from './replace-data.ts';
 
 type AnyCall = Call<unknown, unknown>;
 
 const beginSchema = z
   .strictObject({
     fence: z.int().min(0).meta({ description: 'From the end line. Later fencing tokens are higher.' }),
+    replacesData: z.boolean().default(false).meta({
+      description:
+        'Confirms that the file replaces all key-value data, at one instant when the restore finishes.',
+    }),
   })
   .meta({ id: 'BeginRestore' });
 
@@ -32,10 +38,14 @@ export const RESTORE_CALLS: readonly Operation[] = [
     body: { type: 'json', schema: beginSchema },
     answers: {
       200: { description: 'The pairs can be sent.', schema: restoreBegunSchema },
-      409: { description: 'The deployment has pairs.' },
+      409: {
+        description:
+          'The deployment has pairs and `replacesData` is not set, or a job is changing the shards.',
+      },
     },
     async handle(call) {
       const id = idOf(call);
+      if (call.body.replacesData) return json(await beginReplacing(call, call.body.fence));
       const before = await latestShardMap(call);
       const other = await markerOf(call, before);
       if (other?.id === id) return json<RestoreBegun>({ resumed: true });
@@ -63,9 +73,13 @@ export const RESTORE_CALLS: readonly Operation[] = [
     body: { type: 'bytes' },
     answers: { 204: { description: 'All are written.' }, 409: NOT_UNDER_WAY },
     async handle(call) {
-      const map = await latestShardMap(call);
-      await mustBeUnderWay(call, map);
-      await loadPairs(call, map);
+      const { id = '' } = call.path;
+      if (isReplacingId(id)) await loadReplacing(call, id);
+      else {
+        const map = await latestShardMap(call);
+        await mustBeUnderWay(call, map);
+        await loadPairs(call, map);
+      }
       return new Response(null, { status: 204 });
     },
   }),
@@ -74,8 +88,15 @@ export const RESTORE_CALLS: readonly Operation[] = [
     path: '/v1/restores/{id}/finish',
     allowed: [],
     summary: 'Ends a restore. It cannot be resumed afterwards.',
-    answers: { 204: { description: 'No restore is under way.' }, 409: NOT_UNDER_WAY },
+    answers: {
+      202: { description: 'With `replacesData`: the old pairs are still in use. Repeat the call.' },
+      204: { description: 'The restore has ended.' },
+      409: NOT_UNDER_WAY,
+    },
     async handle(call) {
+      const { id: named = '' } = call.path;
+      if (isReplacingId(named))
+        return new Response(null, { status: (await finishReplacing(call, named)) ? 204 : 202 });
       const id = idOf(call);
       const map = await latestShardMap(call);
       const marker = await markerOf(call, map);
@@ -125,7 +146,10 @@ function notEmpty({ shard }: ShardGroup, isHalfRestored: boolean): Problem {
   const found = isHalfRestored
     ? 'the restore of another file is unfinished. Run that one again'
     : `shard ${shard} has pairs. Restore into a new deployment`;
-  return new Problem('not-empty', `Nothing was written: ${found}, or purge every namespace first`);
+  return new Problem(
+    'not-empty',
+    `Nothing was written: ${found}, or purge every namespace first. To replace all pairs by those of the file, use --replace ("replacesData": true)`,
+  );
 }
 
 function notUnderWay(): Problem {

@@ -1,5 +1,6 @@
 // Calls for an operator to repair shards whose storage was lost or must not be used. The Directory records each
 // first.
+
 import * as z from 'zod';
 import type { ShardGroup } from '../../../durable-objects/interfaces/directory.ts';
 import { askDirectory, callObject, latestShardMap } from '../../api/call-object.ts';
@@ -7,6 +8,7 @@ import { type Call, json, type Operation, operation } from '../../api/operation.
 import { Problem } from '../../api/problem.ts';
 import type { ShardStatus } from '../../shards/shard-client.ts';
 import { isMajorityLost } from './describe-shard.ts';
+import { keepSurvivor } from './keep-survivor.ts';
 
 const STATUS_TIMEOUT_MS = 10_000;
 const FORGET_TIMEOUT_MS = 15_000;
@@ -24,8 +26,21 @@ const declaredSchema = z
 
 const rebirthSchema = z
   .strictObject({
-    losesData: z.literal(true).describe('Confirms that all data left in the shard will be lost.'),
+    losesData: z
+      .literal(true)
+      .optional()
+      .describe('Confirms that data will be lost: without `keep`, all that is left in the shard.'),
+    keep: z
+      .boolean()
+      .default(false)
+      .describe(
+        'Keeps the pairs of the member with the best log. Only writes that never reached it are lost.',
+      ),
     force,
+  })
+  .refine(({ losesData, keep }) => losesData || keep, {
+    path: ['losesData'],
+    message: 'must be true, unless `keep` is',
   })
   .meta({ id: 'Rebirth' });
 
@@ -38,6 +53,11 @@ const rebornSchema = z
     unreached: z
       .array(z.string())
       .describe('Former members that did not answer. Their storage remains, and is not used.'),
+    keptUntil: z
+      .number()
+      .optional()
+      .describe('With `keep`: the time of the last entry that is kept, epoch ms.'),
+    isDone: z.boolean().optional().describe('With `keep`: false while the pairs are still being copied.'),
   })
   .meta({ id: 'Reborn' });
 
@@ -83,10 +103,15 @@ export const REPAIR_CALLS: readonly Operation[] = [
     method: 'POST',
     path: '/v1/shards/{shard}/rebirth',
     allowed: [],
-    summary: 'Gives a shard that has lost a majority a new, empty group. All data of the old one is lost.',
+    summary:
+      'Gives a shard that has lost a majority a new group: with `keep`, one with the pairs of a survivor, otherwise an empty one.',
     body: { type: 'json', schema: rebirthSchema },
     answers: {
-      200: { description: 'The shard is empty and takes writes.', schema: rebornSchema },
+      200: { description: 'The shard takes writes.', schema: rebornSchema },
+      202: {
+        description: 'With `keep`: a job is copying the pairs (`GET shards/job`).',
+        schema: rebornSchema,
+      },
       404: { description: 'There is no such shard.' },
       409: { description: 'The shard has not lost a majority; `force` continues all the same.' },
     },
@@ -97,6 +122,8 @@ export const REPAIR_CALLS: readonly Operation[] = [
         const states = members.map(({ status }) => status?.state ?? 'unreachable').join(', ');
         throw new Problem('not-beyond-repair', `The members of shard ${before.shard} are: ${states}`);
       }
+      const kept = call.body.keep ? await keepSurvivor(call, before, members) : null;
+      if (kept !== null) return json(kept, {}, kept.isDone ? 200 : 202);
       const answer = await askDirectory(call, 'record a rebirth', (directory) =>
         directory.rebirth(before.shard, before.groupId, call.role ?? 'admin'),
       );

@@ -1,9 +1,11 @@
 // Writes a request's batch of pairs (core/backup/write-batch) to their shards, whatever their namespaces. It is not
 // atomic, and a repeat gives the same result.
+
 import type { ExportedWrite } from '../../../core/backup/export-lines.ts';
 import { importProblem } from '../../../core/backup/import-rules.ts';
 import { BATCH_BYTES_MAX, unpackWrites } from '../../../core/backup/write-batch.ts';
 import { LINEARIZABLE } from '../../../core/replication/client/read-level.ts';
+import type { CommandResult } from '../../../core/replication/state/commands.ts';
 import { kvRoom } from '../../../core/sharding/entry-key.ts';
 import type { ShardMap } from '../../../durable-objects/interfaces/directory.ts';
 import { shardMapOf } from '../../api/call-object.ts';
@@ -14,11 +16,52 @@ import type { Edge } from '../../isolate/edge.ts';
 import { commandOf, failureProblem, outcomeOf, type Write } from './kv-writes.ts';
 import { withValueMemory } from './value-memory.ts';
 
+interface Upload {
+  readonly request: Request;
+  readonly edge: Edge;
+}
+
+type Loaded = ReturnType<typeof commandOf>;
+
 /** Throws the problem of the first write that fails. If `problemOf` objects to one, none is made. */
 export function loadPairs(
-  { request, edge }: { request: Request; edge: Edge },
+  upload: Upload,
   map: ShardMap,
   problemOf: (write: ExportedWrite) => string | null = () => null,
+): Promise<void> {
+  const { edge } = upload;
+  return load(upload, problemOf, async (commands) => {
+    const ops = commands.map((command) => ({ type: 'write', reqId: edge.newRequestId(), command }) as const);
+    const { outcomes } = await edge.shards.kvBatch(map, ops, LINEARIZABLE);
+    return outcomes.map((outcome) => {
+      if (outcome.type === 'unavailable' || outcome.type === 'outcome-unknown') throw failureProblem(outcome);
+      return outcome.type === 'result' ? outcome.result : null;
+    });
+  });
+}
+
+/** The same into the groups of `map`, which have not opened yet and are in no edge's map. */
+export function loadClosedGroups(upload: Upload, map: ShardMap): Promise<void> {
+  const { edge } = upload;
+  const write = (command: Loaded) => {
+    const loaded = { ...command, isLoaded: true } as const;
+    return edge.shards.writeInto(map, command.key, loaded);
+  };
+  return load(
+    upload,
+    () => null,
+    async (commands) =>
+      (await Promise.all(commands.map(write))).map((outcome) => {
+        if (outcome.type === 'failed') throw failureProblem({ type: 'unavailable', detail: outcome.detail });
+        return outcome.result;
+      }),
+  );
+}
+
+function load(
+  { request, edge }: Upload,
+  problemOf: (write: ExportedWrite) => string | null,
+  send: (commands: readonly Loaded[]) => Promise<readonly (CommandResult | null)[]>,
 ): Promise<void> {
   return withValueMemory(edge, async (memory) => {
     const body = await readBytes(request, BATCH_BYTES_MAX, (bytes) => memory.hold('request', bytes));
@@ -32,19 +75,13 @@ export function loadPairs(
     const lastOfKeys = new Map(
       writes.map((write) => {
         const command = commandOf(kvRoom(write.namespace, write.group), writeOf(write, nowMs));
-        return [command.key, { type: 'write', reqId: edge.newRequestId(), command, key: write.key } as const];
+        return [command.key, { command, key: write.key }] as const;
       }),
     );
-    const ops = [...lastOfKeys.values()];
-    const { outcomes } = await edge.shards.kvBatch(
-      map,
-      ops.map(({ key: _, ...op }) => op),
-      LINEARIZABLE,
-    );
-    for (const [index, outcome] of outcomes.entries()) {
-      if (outcome.type === 'unavailable' || outcome.type === 'outcome-unknown') throw failureProblem(outcome);
-      if (outcome.type !== 'result' || outcome.result.type === 'stored') continue;
-      const written = outcomeOf(outcome.result, ops[index]?.key ?? '', '');
+    const lasts = [...lastOfKeys.values()];
+    for (const [index, result] of (await send(lasts.map(({ command }) => command))).entries()) {
+      if (result === null || result.type === 'stored') continue;
+      const written = outcomeOf(result, lasts[index]?.key ?? '', '');
       if (written.type === 'failed') throw written.problem;
     }
   });

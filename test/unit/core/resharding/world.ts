@@ -59,6 +59,11 @@ export class World {
     return solo;
   }
 
+  /** Takes the place of the group's one replica. */
+  replace({ groupId }: ShardGroup, solo: Solo): void {
+    this.#solos.set(groupId, solo);
+  }
+
   ownerOf(key: string): ShardGroup {
     return this.state.map.groups[shardOfKey(this.state.map, key)] as ShardGroup;
   }

@@ -185,9 +185,7 @@ describe('a newcomer reads what is wrong and what to do when', () => {
     const { summary, problems, shards } = lost('pairs');
     expect(summary).toBe('Shard 1 refuses writes: 2 of 3 members lost their storage');
     expect(problems).toMatchObject([{ severity: 'error', subject: 'shard-1', event: 5 }]);
-    expect(problems[0]?.todo).toMatch(
-      /^First save what must be kept: `roundel export .* Then give the shard new, empty members: /,
-    );
+    expect(problems[0]?.todo).toMatch(/^Give it new members that keep the survivor's pairs; .*"keep":true/);
     expect(callsIn(problems[0]?.todo ?? '')).toEqual(['POST /v1/shards/1/rebirth']);
     expect(shards).toEqual({ total: 1, working: 0 });
     const none = status({ shards: known([shard(['lost', 'lost', 'lost'], { ...change, holds: 'pairs' })]) });

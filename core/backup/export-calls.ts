@@ -1,0 +1,60 @@
+// The calls that the making of an export's part yields, to the edge, an object or the simulator.
+import type { FeedCursor } from '../replication/reads/feed.ts';
+import type { ExportConsistency } from './export-lines.ts';
+import { RESTORE_UNFINISHED } from './restore-marker.ts';
+import type { ShardLines } from './shard-lines.ts';
+
+export interface LinesWish<Group> {
+  readonly group: Group;
+  readonly level: ExportConsistency;
+  readonly from: FeedCursor | null;
+  /** The primary refuses writes for this long from now on. */
+  readonly pauseMs?: number | undefined;
+}
+
+export type ExportCall<Group> =
+  /** All at the same time. The answer is a `LinesAnswer`. */
+  | { readonly type: 'lines'; readonly wishes: readonly LinesWish<Group>[] }
+  | { readonly type: 'sleep'; readonly ms: number };
+
+export interface LinesAnswer {
+  /** One for each wish. */
+  readonly answers: readonly (ShardLines | { readonly type: 'failed'; readonly detail: string })[];
+  readonly nowMs: number;
+}
+
+export type ExportSteps<Group, Result> = Generator<ExportCall<Group>, Result, LinesAnswer | undefined>;
+
+export interface Answered {
+  readonly type: 'answered';
+  readonly lines: readonly ShardLines[];
+  readonly nowMs: number;
+}
+
+/** The same cursor may be tried again. */
+export interface Unanswered {
+  readonly type: 'unanswered';
+  readonly shard: number;
+  readonly detail: string;
+  readonly isRestoring: boolean;
+}
+
+export function* linesOf<Group extends { readonly shard: number }>(
+  wishes: readonly LinesWish<Group>[],
+): ExportSteps<Group, Answered | Unanswered> {
+  const { answers, nowMs } = (yield { type: 'lines', wishes }) as LinesAnswer;
+  const lines: ShardLines[] = [];
+  for (const [index, answer] of answers.entries()) {
+    const shard = wishes[index]?.group.shard ?? 0;
+    if (answer.type === 'failed')
+      return { type: 'unanswered', shard, detail: answer.detail, isRestoring: false };
+    if (answer.isRestoring)
+      return { type: 'unanswered', shard, detail: RESTORE_UNFINISHED, isRestoring: true };
+    lines.push(answer);
+  }
+  return { type: 'answered', lines, nowMs };
+}
+
+export function* pause<Group>(ms: number): ExportSteps<Group, void> {
+  yield { type: 'sleep', ms };
+}

@@ -1,0 +1,37 @@
+// Makes the parts of an export. Several shards show one instant, unless the export must do without majorities.
+import { type ExportSteps, linesOf, type Unanswered } from './export-calls.ts';
+import type { ExportConsistency } from './export-lines.ts';
+import {
+  type DraftPart,
+  type ExportedGroup,
+  type ExportFailure,
+  firstDraft,
+  nextLines,
+  withPairs,
+} from './export-parts.ts';
+import { firstOfOneInstant, isOfOneInstant, nextOfOneInstant } from './one-instant.ts';
+
+export function firstPart(
+  all: readonly ExportedGroup[],
+  config: object,
+  consistency: ExportConsistency,
+  nowMs: number,
+): DraftPart {
+  const groups = withPairs(all);
+  if (groups.length > 1 && consistency === 'linearizable') return firstOfOneInstant(groups, config, nowMs);
+  return firstDraft(groups, config, consistency, nowMs);
+}
+
+export function* nextPart<Group extends ExportedGroup>(
+  all: readonly Group[],
+  cursor: string,
+): ExportSteps<Group, DraftPart | ExportFailure | Unanswered> {
+  if (isOfOneInstant(cursor)) return yield* nextOfOneInstant(withPairs(all), cursor);
+  const next = nextLines(all, cursor);
+  if (next.type === 'failed') return next;
+  const answered = yield* linesOf([{ group: next.group, level: next.consistency, from: next.from }]);
+  if (answered.type === 'unanswered') return answered;
+  const [lines] = answered.lines;
+  if (lines === undefined) throw new Error('Cannot export: a shard was asked, and has no answer');
+  return next.draft(lines, answered.nowMs);
+}

@@ -1,0 +1,74 @@
+// Finds the member whose data a rebirth keeps. All that can be reached are frozen first, so their logs no longer change,
+// and every driver makes the same choice. The survivor's open transactions are ended before it is read.
+
+import type { Frozen } from '../../replication/state/client-requests.ts';
+import { compareViewstamps } from '../../replication/state/viewstamp.ts';
+import { shardOfKey } from '../../sharding/key-owners.ts';
+import { all, type Failed, submit } from '../job/calls.ts';
+import type { PairsPart } from '../job/job.ts';
+import type { ShardGroup, ShardMap } from '../job/shard-map.ts';
+import { ask, type HandoverSteps } from './calls.ts';
+import { CALL_MS } from './copy.ts';
+
+const FREEZE_MS = 2_000;
+
+/** The member with the best log, as in a view change; null if none has anything. */
+export function bestSurvivor(logs: readonly (Frozen['last'] | undefined)[]): number | null {
+  const usable = logs.flatMap((last, member) => (last && last.op > 0 ? [{ member, last }] : []));
+  return usable.sort((a, b) => compareViewstamps(b.last, a.last) || a.member - b.member)[0]?.member ?? null;
+}
+
+export function* chooseSurvivor(
+  map: ShardMap,
+  { sources: [group], survivors = [] }: PairsPart,
+): HandoverSteps<{ readonly type: 'chosen'; readonly member: number } | Failed> {
+  if (group === undefined) throw new Error('Cannot keep the data of a shard: the job names no group');
+  const answers = yield* all(
+    group.members.map((_, member) => ask(group, { type: 'freeze' }, FREEZE_MS, member)),
+  );
+  const silent = survivors.find((member) => answers[member]?.type !== 'frozen');
+  if (silent !== undefined) {
+    return {
+      type: 'failed',
+      detail: `member ${silent} of shard ${group.shard}, which does not answer any more`,
+    };
+  }
+  const logs = answers.map((answer, member) =>
+    answer.type === 'frozen' && survivors.includes(member) ? answer.last : null,
+  );
+  const member = bestSurvivor(logs);
+  if (member === null)
+    return {
+      type: 'failed',
+      detail: `a rebirth without "keep": no member of shard ${group.shard} has data left`,
+    };
+  const chosen = answers[member];
+  for (const intent of chosen?.type === 'frozen' ? chosen.intents : []) {
+    const stuck = yield* endIntent(map, group, member, intent);
+    if (stuck !== null) return stuck;
+  }
+  return { type: 'chosen', member };
+}
+
+/** Asks the transaction's home for its outcome, and has the survivor carry it out. */
+function* endIntent(
+  map: ShardMap,
+  group: ShardGroup,
+  member: number,
+  { attempt, part, home }: Frozen['intents'][number],
+): HandoverSteps<Failed | null> {
+  const owner = map.groups[shardOfKey(map, home.key)] ?? group;
+  const command = { type: 'settle', attempt, home } as const;
+  const asked =
+    owner.groupId === group.groupId
+      ? yield* ask(group, { type: 'conclude', command }, CALL_MS, member)
+      : yield* submit(owner, [{ reqId: '', command }], CALL_MS);
+  const result =
+    asked.type === 'conclude' ? asked.result : asked.type === 'results' ? asked.results[0] : undefined;
+  if (result?.type !== 'settled')
+    return { type: 'failed', detail: `shard ${owner.shard}, which decides an open transaction` };
+  const committedOp = result.parts?.find((one) => one.part === part)?.op ?? null;
+  const finish = { type: 'finish', attempt, part, committedOp, keys: [] } as const;
+  const finished = yield* ask(group, { type: 'conclude', command: finish }, CALL_MS, member);
+  return finished.type === 'failed' ? finished : null;
+}

@@ -1,0 +1,121 @@
+// From the old groups to the new ones: seal, publish, open. The Directory decides between `publish` and `cancel-attempt`,
+// and groups are told only what it has decided. So this may end between any two calls, or run beside its successor.
+import type { HandoverCommand } from '../../replication/state/commands.ts';
+import { all, askDirectory, type Failed, membersOf, now, type Pause, submit } from '../job/calls.ts';
+import type { Job, JobView, PairsPart } from '../job/job.ts';
+import type { ShardGroup } from '../job/shard-map.ts';
+import { type HandoverSteps, holdPurges } from './calls.ts';
+import { CALL_MS } from './copy.ts';
+
+/** Then an attempt is cancelled. Callers wait as long for a failover. */
+export const SEALED_MS_MAX = 3_000;
+/** From one attempt to the next. It doubles, so that clients are served most of the time. */
+const BETWEEN_ATTEMPTS_MS = 5_000;
+const BETWEEN_ATTEMPTS_MS_MAX = 60_000;
+const RETIRE_MS = 1_000;
+export const RETRY_MS = 1_000;
+/** While groups are sealed or closed. */
+const HURRY_MS = 100;
+
+export const GO_ON: Pause = { pauseMs: 0 };
+
+export const waitFor = ({ detail }: Failed, pauseMs = RETRY_MS): Pause => ({ pauseMs, waitsFor: detail });
+
+/** null: the next attempt is due. */
+export function restAfterFailure({ nowMs }: JobView, { failedAttempts, attemptAt }: PairsPart): Pause | null {
+  const betweenMs = Math.min(BETWEEN_ATTEMPTS_MS * 2 ** (failedAttempts - 1), BETWEEN_ATTEMPTS_MS_MAX);
+  // The Directory's clock may have been set back.
+  if (failedAttempts === 0 || Math.abs(nowMs - attemptAt) >= betweenMs) return null;
+  return {
+    pauseMs: RETRY_MS,
+    waitsFor: `the next attempt to switch over, after ${failedAttempts} that took too long`,
+  };
+}
+
+/** `isReady`: whether the attempt may be published. */
+export function* attemptToSwitch(
+  job: Job,
+  { targets }: PairsPart,
+  isReady: (attempt: number) => HandoverSteps<boolean>,
+): HandoverSteps<Pause> {
+  const target = targets[0]?.groupId ?? '';
+  const begun = yield* askDirectory({ type: 'begin-attempt', jobId: job.id, target });
+  const attempt = begun?.isAccepted ? begun.job?.pairs?.attempt : undefined;
+  if (attempt === undefined) return { pauseMs: HURRY_MS };
+  if (!(yield* isReady(attempt))) return yield* cancel(job, attempt);
+  const decided = yield* askDirectory({ type: 'publish', jobId: job.id, attempt });
+  return decided === null ? yield* cancel(job, attempt) : yield* follow(job, decided);
+}
+
+/** Seals the sources. True if `last` then succeeds by its deadline, and no purge is under way. */
+export function* underSeal(
+  { sources }: PairsPart,
+  attempt: number,
+  last?: (until: number) => HandoverSteps<boolean>,
+): HandoverSteps<boolean> {
+  const until = (yield* now()) + SEALED_MS_MAX;
+  if ((yield* tellAll(sources, { type: 'seal', attempt }, SEALED_MS_MAX)) !== null) return false;
+  // A purge that only some sources have applied would be repeated at the targets, and cover what was written since.
+  return (yield* all([holdPurges(), ...(last ? [last(until)] : [])])).every(Boolean);
+}
+
+/** Ends what an earlier driver or a cancel has left. null: nothing is left, and the sources serve. */
+export function* finishEarlier(view: JobView, job: Job, pairs: PairsPart): HandoverSteps<Pause | null> {
+  if (pairs.phase === 'published') return yield* open(view, job, pairs);
+  // Its driver is gone, and nobody knows for how long the groups have been sealed.
+  if (pairs.phase === 'sealing') return yield* cancel(job, pairs.attempt);
+  const stuck = yield* unseal(job, pairs);
+  if (stuck !== null) return waitFor(stuck, HURRY_MS);
+  if (!job.isCancelled) return null;
+  return (yield* askDirectory({ type: 'end', jobId: job.id })) === null ? { pauseMs: RETRY_MS } : GO_ON;
+}
+
+function* cancel(job: Job, attempt: number): HandoverSteps<Pause> {
+  return yield* follow(job, yield* askDirectory({ type: 'cancel-attempt', jobId: job.id, attempt }));
+}
+
+/** Tells the groups what the Directory has decided, whoever asked for it. */
+function* follow({ id }: Job, view: JobView | null): HandoverSteps<Pause> {
+  if (view === null) return { pauseMs: HURRY_MS, waitsFor: 'the directory, which does not answer' };
+  const { job } = view;
+  if (job?.id !== id || job.pairs === null) return GO_ON;
+  if (job.pairs.phase === 'published') return yield* open(view, job, job.pairs);
+  if (job.pairs.phase === 'copying') yield* unseal(job, job.pairs);
+  return GO_ON;
+}
+
+/** Only in the phase `copying`, in which every attempt so far is cancelled. */
+function* unseal({ kind }: Job, { sources, attempt }: PairsPart): HandoverSteps<Failed | null> {
+  if (attempt === 0 || kind === 'rebirth') return null;
+  const lift = function* (source: ShardGroup): HandoverSteps<Failed | null> {
+    const stuck = yield* tellAll([source], { type: 'unseal', attempt }, CALL_MS);
+    if (stuck === null) return null;
+    // Such a group never serves again, and its rebirth must not wait for this job.
+    const lost = (yield* membersOf(source)).filter((member) => member?.state === 'lost');
+    return 2 * lost.length > source.members.length ? null : stuck;
+  };
+  return (yield* all(sources.map(lift))).find((stuck) => stuck !== null) ?? null;
+}
+
+function* open({ map }: JobView, job: Job, { sources, targets }: PairsPart): HandoverSteps<Pause> {
+  // One that was reborn meanwhile has left the map.
+  const inMap = map.groups.filter((group) => targets.some(({ groupId }) => groupId === group.groupId));
+  const stuck = yield* tellAll(inMap, { type: 'open' }, CALL_MS);
+  if (stuck !== null) return waitFor(stuck, HURRY_MS);
+  // This only sends their watchers on sooner, and stops their alarms.
+  yield* tellAll(sources, { type: 'retire' }, RETIRE_MS);
+  return (yield* askDirectory({ type: 'opened', jobId: job.id })) === null ? { pauseMs: RETRY_MS } : GO_ON;
+}
+
+/** null: every group has committed it. */
+function* tellAll(
+  groups: readonly ShardGroup[],
+  command: HandoverCommand,
+  withinMs: number,
+): HandoverSteps<Failed | null> {
+  const ends = yield* all(groups.map((group) => submit(group, [{ reqId: '', command }], withinMs)));
+  for (const [i, end] of ends.entries()) {
+    if (end.type === 'failed') return { type: 'failed', detail: `shard ${groups[i]?.shard}: ${end.detail}` };
+  }
+  return null;
+}

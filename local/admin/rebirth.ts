@@ -1,0 +1,32 @@
+// `roundel shards rebirth`: new members for a shard that has lost a majority.
+import type { ApiClient } from '../../worker/api/client.ts';
+import { StartError } from '../support/start-error.ts';
+import { type Output, show } from './look.ts';
+
+interface Flags {
+  readonly keep?: true;
+  readonly loseData?: true;
+  readonly force?: true;
+}
+
+export async function rebirth(
+  api: ApiClient,
+  output: Output,
+  shard: string,
+  { loseData, ...options }: Flags,
+): Promise<void> {
+  if (!/^\d{1,6}$/.test(shard))
+    throw new StartError('Cannot give a rebirth: name the shard by its number, as "roundel shards" shows it');
+  if (options.keep === loseData) {
+    throw new StartError(
+      "Cannot give a rebirth: say either --keep, for the survivor's pairs, or --lose-data",
+    );
+  }
+  show(output, await api.rebirth(Number(shard), options), ({ keptUntil, isDone }) => {
+    if (keptUntil === undefined) return `Shard ${shard} has new, empty members\n`;
+    const kept = `its pairs as of ${new Date(keptUntil).toISOString()}`;
+    return isDone
+      ? `Shard ${shard} has new members, with ${kept}\n`
+      : `Shard ${shard} is getting new members, with ${kept}; "roundel shards wait" shows the progress\n`;
+  });
+}

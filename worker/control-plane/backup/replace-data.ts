@@ -1,0 +1,66 @@
+// A restore that replaces the deployment's pairs: a job whose new groups are filled from the file, while the old ones serve.
+// It is named by the id of its first new group, so that no call can add to, or finish, another restore than its own.
+import type { RestoreBegun } from '../../../core/api/backup.ts';
+import { generationAbove, isHeir } from '../../../core/replication/state/fence.ts';
+import type { Job, JobRequest, JobView, PairsPart } from '../../../core/resharding/job/job.ts';
+import { askDirectory } from '../../api/call-object.ts';
+import type { Call } from '../../api/operation.ts';
+import { Problem } from '../../api/problem.ts';
+import { loadClosedGroups } from '../../kv/store/load-pairs.ts';
+import { isInUse, jobRuns } from '../status/await-job.ts';
+
+type AnyCall = Call<unknown, unknown>;
+
+export const isReplacingId = (id: string): boolean => /^m[0-9a-z]+-[0-9a-z]+$/.test(id) && isHeir(id);
+
+const askJob = (call: AnyCall, request: JobRequest): Promise<JobView> =>
+  askDirectory(call, 'record the restore', (directory) => directory.job(request));
+
+/** A restore that still waits for its file gives way: its client may be gone, or may have lost this call's answer. */
+export async function beginReplacing(call: AnyCall, fence: number): Promise<RestoreBegun> {
+  const { job: before } = await askJob(call, { type: 'read' });
+  if (before?.kind === 'restore' && before.pairs?.attempt === 0 && !before.pairs.isLoaded) {
+    const { job } = await askJob(call, { type: 'cancel', jobId: before.id });
+    if (job?.id === before.id && job.pairs?.attempt === 0) await askJob(call, { type: 'end', jobId: job.id });
+  }
+  const leastGeneration = generationAbove(fence, call.edge.now());
+  const { job, isAccepted } = await askJob(call, {
+    type: 'begin',
+    kind: 'restore',
+    by: call.role ?? 'admin',
+    leastGeneration,
+  });
+  const id = job?.pairs?.targets[0]?.groupId;
+  if (!isAccepted || id === undefined) throw jobRuns(job);
+  return { resumed: false, id };
+}
+
+export async function loadReplacing(call: AnyCall, id: string): Promise<void> {
+  const view = await askJob(call, { type: 'read' });
+  const pairs = pairsOf(view.job, id);
+  if (pairs === null || pairs.isLoaded) throw notUnderWay();
+  await loadClosedGroups(call, { epoch: view.map.epoch, slots: pairs.slots, groups: pairs.targets });
+}
+
+/** False: the pairs are complete, and will replace the old ones; ask again. */
+export async function finishReplacing(call: AnyCall, id: string): Promise<boolean> {
+  const { job } = await askJob(call, { type: 'read' });
+  if (job !== null && pairsOf(job, id) !== null)
+    await askJob(call, { type: 'loaded', jobId: job.id, target: id });
+  const outcome = await isInUse(call, id);
+  if (outcome === 'dropped') throw notUnderWay();
+  return outcome === 'in-use';
+}
+
+function pairsOf(job: Job | null, id: string): PairsPart | null {
+  return job?.kind === 'restore' && !job.isCancelled && job.pairs?.targets[0]?.groupId === id
+    ? job.pairs
+    : null;
+}
+
+function notUnderWay(): Problem {
+  return new Problem(
+    'restore-superseded',
+    'It has ended, was cancelled, or another restore has taken its place',
+  );
+}

@@ -1,0 +1,35 @@
+// For calls that start a job, and answer with its end if that comes soon.
+import type { Job } from '../../../core/resharding/job/job.ts';
+import { askDirectory, shardMapOf } from '../../api/call-object.ts';
+import type { Call } from '../../api/operation.ts';
+import { Problem } from '../../api/problem.ts';
+import { sleep } from '../../runtime/waiting.ts';
+
+const WAIT_MS = 10_000;
+const POLL_MS = 100;
+
+/** What has become of one of a job's new groups. `in-use`: its job has ended, so the next one can start. */
+export async function isInUse(
+  call: Call<unknown, unknown>,
+  groupId: string,
+): Promise<'in-use' | 'pending' | 'dropped'> {
+  const until = call.edge.now() + WAIT_MS;
+  const isIt = (group: { readonly groupId: string }) => group.groupId === groupId;
+  for (;;) {
+    const { job, map } = await askDirectory(call, 'read the job', (directory) =>
+      directory.job({ type: 'read' }),
+    );
+    if (job === null || job.isCancelled || !job.pairs?.targets.some(isIt)) {
+      if (!map.groups.some(isIt)) return 'dropped';
+      await call.edge.shards.mapOfEpoch(await shardMapOf(call), map.epoch, WAIT_MS);
+      return 'in-use';
+    }
+    if (call.edge.now() >= until) return 'pending';
+    await sleep(POLL_MS);
+  }
+}
+
+export function jobRuns(job: Job | null): Problem {
+  const detail = `A ${job?.kind ?? 'job'} is changing the shards: wait for it, or cancel it with "roundel shards cancel"`;
+  return new Problem('job-running', detail);
+}

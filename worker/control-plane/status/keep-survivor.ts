@@ -1,0 +1,51 @@
+// Starts the job that gives a shard a new group with the pairs of a surviving member.
+import { bestSurvivor } from '../../../core/resharding/handover/survivor.ts';
+import { mayHold } from '../../../core/sharding/key-owners.ts';
+import type { ShardGroup } from '../../../durable-objects/interfaces/directory.ts';
+import { askDirectory, latestShardMap } from '../../api/call-object.ts';
+import type { Call } from '../../api/operation.ts';
+import { Problem } from '../../api/problem.ts';
+import type { ShardStatus } from '../../shards/shard-client.ts';
+import { isInUse, jobRuns } from './await-job.ts';
+
+/** null: there are no pairs to keep. A repeat joins the job of the first call. */
+export async function keepSurvivor(
+  call: Call<unknown, unknown>,
+  before: ShardGroup,
+  members: ShardStatus['members'],
+) {
+  if (!mayHold(before, 'pairs')) return null;
+  const logs = members.map(({ status }) => status?.last);
+  const best = bestSurvivor(logs);
+  const unreached = before.members.flatMap(({ name }, member) => (members[member]?.status ? [] : [name]));
+  if (best === null) {
+    if (logs.every((last) => last !== undefined)) return null;
+    const detail = `No member of shard ${before.shard} that answers has data. Wait for the others, or leave "keep" out`;
+    throw new Problem('not-beyond-repair', detail);
+  }
+  const survivors = logs.flatMap((last, member) => (last && last.op > 0 ? [member] : []));
+  const begin = {
+    type: 'begin',
+    kind: 'rebirth',
+    by: call.role ?? 'admin',
+    replaces: before.groupId,
+    survivors,
+  } as const;
+  const { job } = await askDirectory(call, 'record a rebirth', (directory) => directory.job(begin));
+  const isOwn = job?.kind === 'rebirth' && job.pairs?.sources[0]?.groupId === before.groupId;
+  const groupId = isOwn ? job.pairs?.targets[0]?.groupId : undefined;
+  if (job !== null && !isOwn) throw jobRuns(job);
+  const outcome = groupId === undefined ? 'dropped' : await isInUse(call, groupId);
+  if (outcome === 'dropped') throw new Problem('not-beyond-repair', 'The shard has just been reborn');
+  const { epoch } = await latestShardMap(call);
+  const keptUntil = logs[best]?.atMs;
+  return {
+    shard: before.shard,
+    before: before.groupId,
+    groupId,
+    epoch,
+    unreached,
+    keptUntil,
+    isDone: outcome === 'in-use',
+  };
+}
