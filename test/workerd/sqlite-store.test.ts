@@ -150,6 +150,84 @@ describe('the SQLite store', () => {
     });
   });
 
+  it('gives a handover the same request ids, expired pairs, carried pairs and pages as a store in memory', async () => {
+    await inFreshStorage((sql) => {
+      const value = { meta: 'm', body: { type: 'inline', bytes: Uint8Array.of(1, 2) } } as const;
+      const large = { meta: 'm', body: { type: 'chunks', hashes: ['h'], bytes: 9 } } as const;
+      const [stamp, key] = [{ view: 0, op: 1 }, kvEntryKey('a', '0')];
+      const pairs = [value, large, value].map((one) => ({
+        key,
+        value: one,
+        tags: [],
+        leftMs: 5,
+        writtenAt: 1,
+        etag: 'e',
+        generation: 0,
+      }));
+      const page = {
+        isFirst: true,
+        purged: [],
+        pairs,
+        gone: [],
+        requests: [],
+        cursor: '',
+        final: 0,
+        lifted: 0,
+        generation: 0,
+        fence: 0,
+      };
+      const items = [
+        { reqId: '', digest: '', command: { type: 'take', source: 1, after: 0, page } as const },
+      ];
+      const writes: Write[] = [{ type: 'append', entries: [{ ...stamp, t: 1, items }] }];
+      // Ops of 50 request ids lie across the runs.
+      for (let n = 0; n < 1_000; n++) {
+        const row = {
+          reqId: `r${n}`,
+          digest: 'd',
+          result: { type: 'done' },
+          op: 1 + Math.floor(n / 50),
+          t: n,
+        } as const;
+        writes.push({ type: 'dedupe', row });
+      }
+      for (let n = 0; n < 9; n++) {
+        const carried = { etag: '0-1-0-x', generation: 2, source: n };
+        const head = {
+          key: kvEntryKey('a', `${n}`),
+          variant: '',
+          viewstamp: stamp,
+          item: 0,
+          born: stamp,
+          writtenAt: 1,
+        };
+        const row = { ...head, expireAt: 10 + (n % 3), tags: n < 4 ? ['t'] : [], bytes: 1, value, carried };
+        writes.push({ type: 'putRow', row: n % 2 === 0 ? { ...row, isHeld: true } : row });
+      }
+      const memory = new MemoryStore(IDENTITY);
+      memory.write(writes);
+      new SqliteStore(sql).write([{ type: 'identity', identity: IDENTITY }, ...writes]);
+      const [stored, expected] = [new SqliteStore(sql), memory].map((store) => ({
+        ids: [0, 3, 6, 20, 21].flatMap((op) =>
+          [1, 60, 5_000].map((limit) =>
+            store
+              .dedupeFrom(op, limit)
+              .map(({ reqId }) => reqId)
+              .join(),
+          ),
+        ),
+        expired: store.expiredAfter({ expireAt: 10, key }, 11, 4),
+        rows: store.pairRowsAfter('', 9),
+        walked: store
+          .pairsByKey({ namespace: 'a', prefix: '', after: null, limit: 9, eagerBytes: 0 })
+          .map(({ carried }) => carried),
+        log: store.logEntries(1, 1),
+      }));
+      expect(stored).toEqual(expected);
+      expect(stored?.expired.map(({ key }) => key.at(-1))).toEqual(['3', '6', '1', '4']);
+    });
+  });
+
   it("results of many large transactions fit Cloudflare's 2 MB a row, and are all found", async () => {
     await inFreshStorage((sql) => {
       // As many writes as one command may have.
