@@ -44,6 +44,9 @@ export class Performer {
     const env = this.#env;
     if (call.type === 'now') return Date.now();
     this.calls += 1;
+    // Where all objects share one workerd, calls between them need no I/O, and it reads its sockets only when it has
+    // nothing else to do. Without a timer in between, no client would be served until the job pauses.
+    if (call.type !== 'sleep' && call.type !== 'all') await sleep(0);
     switch (call.type) {
       case 'directory':
         try {

@@ -1,0 +1,19 @@
+// The shard driver shares workerd's thread with the edge, whose sockets are read only when timers are looked at too.
+import { expect, it } from 'vitest';
+import { askDirectory } from '../../../core/resharding/job/calls.ts';
+import { type DriverEnv, Performer } from '../../../durable-objects/resharding/perform.ts';
+
+it('lets the event loop turn between calls, also if they are answered without I/O', async () => {
+  const order: string[] = [];
+  const job = async () => {
+    order.push('call');
+    setTimeout(() => order.push('turn'), 0);
+    return null;
+  };
+  const env = { DIRECTORY: { idFromName: () => ({}), get: () => ({ job }) } } as unknown as DriverEnv;
+  function* turn() {
+    for (let i = 0; i < 3; i++) yield* askDirectory({ type: 'read' });
+  }
+  await new Performer(env).run(turn());
+  expect(order).toEqual(['call', 'turn', 'call', 'turn', 'call']);
+});
