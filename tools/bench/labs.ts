@@ -45,6 +45,7 @@ import {
   runResilience,
   SCENARIOS,
 } from './resilience/run-resilience.ts';
+import { addResizeOptions, type ResizeFlags, resizeTable, runResize } from './resize/run-resize.ts';
 import { runShards, shardsPlots, shardsTable } from './shards/run-shards.ts';
 import { runStartup } from './startup/run-startup.ts';
 import { startupPlots, startupTable } from './startup/startup-report.ts';
@@ -52,7 +53,12 @@ import { runStored, storedTable } from './stored/run-stored.ts';
 import { runStreams } from './streams/run-streams.ts';
 import { streamsPlots, streamsTable } from './streams/streams-report.ts';
 import { runTelemetry } from './telemetry/run-telemetry.ts';
-import { runTorture } from './torture/run-torture.ts';
+import {
+  addTortureOptions,
+  runTorture,
+  SCENARIOS as TORTURES,
+  type TortureFlags,
+} from './torture/run-torture.ts';
 import { torturePlots, tortureTable } from './torture/torture-report.ts';
 import { runTransactions, transactionsTable } from './transactions/run-transactions.ts';
 import { runWarming, siteText, SITES as WARMED_SITES, warmingTable } from './warming/run-warming.ts';
@@ -263,13 +269,21 @@ export const LABS: Readonly<Record<string, Lab>> = {
     summary:
       'whether anything acknowledged is lost, or a lock held twice, when workerd is killed again and again',
     notInQuick: 'it waits for workerd to start again and again',
-    workloads: [
-      'ten clients of the key-value store, four of them with locks, and a watch of all pairs',
-      'three Redis clients: collections, counters, and values of up to 3 MB',
-      '100 kills (--quick: 10) at random moments; after every tenth, quiet until the replicas hibernate',
-      'at the end export, restore into a fresh deployment, and comparison',
-    ],
-    run: shown(runTorture, tortureTable, torturePlots),
+    addOptions: addTortureOptions,
+    workloads: TORTURES.map(({ name, summary }) => `${name.padEnd(9)} ${summary}`),
+    run: shown((flags, own: TortureFlags) => runTorture({ ...own, ...flags }), tortureTable, torturePlots),
+  },
+  resize: {
+    summary:
+      'client errors and the longest pause of writes while 100,000 pairs change shards, on plain workerd',
+    notInQuick: 'it fills its store first',
+    addOptions: addResizeOptions,
+    workloads: ['1 → 4 → 2 shards under reads and writes in an open loop; JSON values of 120 to 1,700 bytes'],
+    run: shown(
+      (flags, own: ResizeFlags) => runResize({ ...own, ...flags }),
+      resizeTable,
+      ({ numbers }) => [goalsPlot('Resize', numbers)],
+    ),
   },
   transactions: {
     summary: 'latency of an atomic batch over two shards beside one in a single shard, on plain workerd',

@@ -47,6 +47,8 @@ export async function startEdgeProcess(options: EdgeProcessOptions = {}): Promis
   writeFileSync(configFile, JSON.stringify(options.config ?? {}));
   // Without this, the product would believe that npm had started it, and would wait for the end of the lab's npm.
   const { npm_lifecycle_event: _, ...env } = process.env;
+  // The torture lab starts the product hundreds of times.
+  env.NODE_COMPILE_CACHE ??= join(repository, 'node_modules/.cache/node');
   const own = ['--port', '0', '--state', stateDir, '--config', configFile];
   if (options.redis) own.push('--redis-port', '0');
   if (options.processes !== 'as the product chooses') own.push('--processes', String(options.processes ?? 1));

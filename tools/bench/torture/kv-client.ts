@@ -12,6 +12,8 @@ export interface ClientParts {
   readonly isOver: () => boolean;
   /** Resolves a moment later. */
   readonly pause: () => Promise<void>;
+  /** Awaited before each operation. */
+  readonly rest?: () => Promise<void>;
   /** The keys that were written once and acknowledged, with their values. */
   readonly acknowledged: Map<string, string>;
 }
@@ -27,6 +29,7 @@ export async function runClient(name: string, parts: ClientParts): Promise<void>
   const { history, random, target, isOver, pause, acknowledged } = parts;
   let process = history.newProcess();
   for (let n = 0; !isOver(); n++) {
+    await parts.rest?.();
     const at = target();
     if (at === null) {
       await pause();

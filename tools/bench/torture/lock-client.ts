@@ -2,7 +2,7 @@
 // lock lasts, and goes on as if it still had it.
 import type { CallOptions } from '../../../worker/api/client.ts';
 import { type ClientParts, call } from './kv-client.ts';
-import type { LockRecord } from './lock-record.ts';
+import { type LockRecord, SURE_RATIO } from './lock-record.ts';
 
 const LOCKS = 3;
 export const LOCK_TTL_MS = 1_000;
@@ -34,10 +34,12 @@ export async function runLockClient(name: string, parts: LockParts): Promise<voi
       continue;
     }
     const fence = Number(taken.headers.get('roundel-fence') ?? Number.NaN);
-    record.granted({ lock, fence, askedAt, answeredAt: performance.now() });
+    const answeredAt = performance.now();
     record.use(lock, fence);
     await pause(random() < OVERSLEEPS ? 2 * LOCK_TTL_MS : 5 * random());
     record.use(lock, fence);
+    const heldUntil = Math.min(performance.now(), askedAt + SURE_RATIO * LOCK_TTL_MS);
+    record.granted({ lock, fence, askedAt, answeredAt, heldUntil });
     await ask(lock, { method: 'DELETE', headers: { 'If-Match': taken.headers.get('etag') ?? '' } });
   }
 }

@@ -4,10 +4,15 @@
 export interface Grant {
   readonly lock: string;
   readonly fence: number;
-  /** Both by one clock. */
+  /** All by one clock. */
   readonly askedAt: number;
   readonly answeredAt: number;
+  /** Until then the client had not asked to release it, and its TTL cannot have ended. */
+  readonly heldUntil: number;
 }
+
+/** The share of a TTL that a client relies on, since the shard's clock is not its own. */
+export const SURE_RATIO = 0.9;
 
 export class LockRecord {
   readonly grants: Grant[] = [];
@@ -37,6 +42,20 @@ export class LockRecord {
         before === undefined || (grant.fence > before.fence && grant.answeredAt > before.askedAt);
       if (!Number.isSafeInteger(grant.fence) || !isRight) count += 1;
       if (before === undefined || grant.askedAt > before.askedAt) latest.set(grant.lock, grant);
+    }
+    return count;
+  }
+
+  /** Grants that a client held while another one held the same lock. O(grants log grants). */
+  overlaps(): number {
+    const heldUntil = new Map<string, number>();
+    let count = 0;
+    for (const grant of [...this.grants].sort((a, b) => a.answeredAt - b.answeredAt)) {
+      // It may have expired before its answer arrived.
+      if (grant.heldUntil < grant.answeredAt) continue;
+      const until = heldUntil.get(grant.lock) ?? -Infinity;
+      if (grant.answeredAt < until) count += 1;
+      heldUntil.set(grant.lock, Math.max(until, grant.heldUntil));
     }
     return count;
   }

@@ -108,12 +108,12 @@ export class RedisClients {
 }
 
 /** It never sends a command twice. */
-async function connect({ redisPort, token }: EdgeProcess): Promise<Redis> {
+export async function connect({ redisPort, token }: EdgeProcess, namespace = NAMESPACE): Promise<Redis> {
   if (redisPort === null) throw new Error('The product has no Redis port');
   const redis = new Redis({
     host: '127.0.0.1',
     port: redisPort,
-    username: NAMESPACE,
+    username: namespace,
     password: token,
     lazyConnect: true,
     retryStrategy: null,

@@ -3,7 +3,28 @@ import { environmentText, numbersTable } from '../report/numbers-table.ts';
 import type { Plot } from '../report/plot.ts';
 import type { TortureReport } from './run-torture.ts';
 
-export function torturePlots({ kills, events, acknowledged, lostCount, verdict }: TortureReport): Plot[] {
+export const torturePlots = (report: TortureReport): Plot[] => [
+  ...storagePlots(report),
+  ...resizingPlots(report),
+];
+
+function resizingPlots({ resizing }: TortureReport): Plot[] {
+  if (resizing === undefined) return [];
+  const { resizes, killsByPhase, violations } = resizing;
+  return [
+    {
+      kind: 'dots',
+      title: 'Kills by the phase of the job',
+      sentence: `${resizes} resizes were completed, ${violations.length === 0 ? 'without a violation' : 'with violations'}.`,
+      axis: { label: 'kills', scale: 'linear' },
+      series: ['counted'],
+      rows: Object.entries(killsByPhase).map(([label, kills]) => ({ label, values: [kills] })),
+    },
+  ];
+}
+
+function storagePlots({ kills, events, acknowledged, lostCount, verdict }: TortureReport): Plot[] {
+  if (acknowledged === undefined || lostCount === undefined) return [];
   return [
     {
       kind: 'dots',
@@ -21,15 +42,23 @@ export function torturePlots({ kills, events, acknowledged, lostCount, verdict }
   ];
 }
 
-export function tortureTable({ environment, numbers, verdict, lost, wrong }: TortureReport): string {
+export function tortureTable({
+  environment,
+  numbers,
+  verdict,
+  lost = [],
+  wrong = [],
+  resizing,
+}: TortureReport): string {
   return [
     'Torture: workerd killed and started again on the same disk, under writes, reads and locks of HTTP and Redis clients.',
     environmentText(environment),
     '',
     numbersTable(numbers),
     '',
-    `The history of the shared keys is ${verdict}.`,
+    ...(verdict === undefined ? [] : [`The history of the shared keys is ${verdict}.`]),
     ...lost.map((key) => `lost: ${key}`),
     ...wrong.map((key) => `wrong: ${key}`),
+    ...(resizing?.violations ?? []).map((text) => `resizing: ${text}`),
   ].join('\n');
 }

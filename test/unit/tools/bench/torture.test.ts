@@ -33,7 +33,7 @@ it('locks are judged by their fences, in the order of real time', () => {
   const misplaced = (...grants: [fence: number, askedAt: number, answeredAt: number][]) => {
     const record = new LockRecord();
     for (const [fence, askedAt, answeredAt] of grants) {
-      record.granted({ lock: 'a', fence, askedAt, answeredAt } satisfies Grant);
+      record.granted({ lock: 'a', fence, askedAt, answeredAt, heldUntil: answeredAt } satisfies Grant);
     }
     return record.misplaced();
   };

@@ -1,0 +1,55 @@
+// What both scenarios of the torture lab check once their clients are quiet: the watch, the keys written once, the history.
+import { execFile } from 'node:child_process';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { repository } from '../../../local/support/repository.ts';
+import type { ApiClient } from '../../../worker/api/client.ts';
+import { PairMirror } from '../harness/pair-mirror.ts';
+import { pause } from '../support/until.ts';
+import { get } from './kv-client.ts';
+import type { RecordedHistory } from './recorded-history.ts';
+
+const WATCH_HEARS_WITHIN_MS = 10_000;
+const WATCH_POLL_MS = 100;
+
+/** How many pairs the mirror still has wrong after the time in which it must hear of everything. */
+export async function wronglyMirrored(
+  { pairs }: PairMirror,
+  namespace: string,
+  at: ApiClient,
+): Promise<number> {
+  const now = new PairMirror({ namespace, target: () => at });
+  await now.list();
+  for (let waitedMs = 0; ; waitedMs += WATCH_POLL_MS) {
+    const keys = new Set([...pairs.keys(), ...now.pairs.keys()]);
+    const wrong = [...keys].filter((key) => pairs.get(key) !== now.pairs.get(key)).length;
+    if (wrong === 0 || waitedMs >= WATCH_HEARS_WITHIN_MS) return wrong;
+    await pause(WATCH_POLL_MS);
+  }
+}
+
+export async function missing(at: ApiClient, acknowledged: ReadonlyMap<string, string>): Promise<string[]> {
+  const lost: string[] = [];
+  for (const [key, value] of acknowledged) {
+    const { outcome, value: found } = await get(at, key);
+    if (outcome !== 'ok' || found !== value) lost.push(key);
+  }
+  return lost;
+}
+
+/** Runs the checker as a command, because it must not share code with the product. */
+export function judged(history: RecordedHistory, folder: string): Promise<string> {
+  const file = join(folder, 'history.txt');
+  writeFileSync(file, history.text());
+  const args = ['tools/linearize/main.ts', '--json', file];
+  return new Promise((resolve, reject) => {
+    execFile(process.execPath, args, { cwd: repository, maxBuffer: 2 ** 26 }, (error, stdout) => {
+      try {
+        const { results } = JSON.parse(stdout) as { results: readonly { verdict: string }[] };
+        resolve(results[0]?.verdict ?? 'unknown');
+      } catch {
+        reject(error ?? new Error(`Cannot read the verdict: ${stdout.slice(0, 200)}`));
+      }
+    });
+  });
+}

@@ -1,0 +1,73 @@
+// The transfers between accounts, and the judge of what reads of all accounts show. Each client makes one transfer after
+// another, and counts them in the same transaction. So the counts in a read say exactly which balances it must have.
+
+export interface Transfer {
+  readonly from: number;
+  readonly to: number;
+  readonly amount: number;
+}
+
+/** One read of everything. */
+export interface Audit {
+  readonly balances: readonly number[];
+  /** Transfers of each client. */
+  readonly counts: readonly number[];
+}
+
+export const OPENING_BALANCE = 1_000;
+
+export class Ledger {
+  readonly accounts: number;
+  /** Of each client, the one under way included. */
+  readonly #transfers: Transfer[][];
+  /** How many of them a response has shown to be done, to their client or to a reader. */
+  readonly #done: number[];
+
+  constructor(accounts: number, clients: number) {
+    this.accounts = accounts;
+    this.#transfers = Array.from({ length: clients }, () => []);
+    this.#done = this.#transfers.map(() => 0);
+  }
+
+  /** Returns the client's count after the transfer. */
+  begin(client: number, transfer: Transfer): number {
+    return this.#transfers[client]?.push(transfer) ?? Number.NaN;
+  }
+
+  acknowledge(client: number): void {
+    this.#done[client] = this.#transfers[client]?.length ?? 0;
+  }
+
+  /** The least counts that a read may show which begins at this moment. */
+  done(): number[] {
+    return [...this.#done];
+  }
+
+  /** What is wrong with a read that has just ended; null if nothing. `atLeast`: `done()` at its start. O(transfers). */
+  judge({ balances, counts }: Audit, atLeast: readonly number[]): string | null {
+    const sum = balances.reduce((total, balance) => total + balance, 0);
+    const opening = this.accounts * OPENING_BALANCE;
+    if (sum !== opening) return `the accounts add up to ${sum} instead of ${opening}`;
+    const expected = Array.from({ length: this.accounts }, () => OPENING_BALANCE);
+    for (const [client, transfers] of this.#transfers.entries()) {
+      const [count = Number.NaN, least = 0] = [counts[client], atLeast[client]];
+      if (!(count >= least)) return `client ${client} has ${count} transfers, but ${least} were done before`;
+      if (count > transfers.length)
+        return `client ${client} has ${count} transfers, but made ${transfers.length}`;
+      for (const { from, to, amount } of transfers.slice(0, count)) {
+        expected[from] = (expected[from] ?? 0) - amount;
+        expected[to] = (expected[to] ?? 0) + amount;
+      }
+    }
+    const wrong = expected.findIndex((balance, account) => balance !== balances[account]);
+    if (wrong >= 0) return `account ${wrong} has ${balances[wrong]} instead of ${expected[wrong]}`;
+    for (const [client, done] of this.#done.entries())
+      this.#done[client] = Math.max(done, counts[client] ?? 0);
+    return null;
+  }
+}
+
+/** Whether increments by 1 took effect once each. `told`: what they returned. `stored`: the counter in the end. */
+export function isEachCountedOnce(told: readonly number[], stored: number): boolean {
+  return stored === told.length && [...told].sort((a, b) => a - b).every((value, i) => value === i + 1);
+}

@@ -1,0 +1,41 @@
+// A client that holds a lock for long enough to meet kills and resizes. Its ETag must still renew and release it then.
+import { type CallOptions, kvPath } from '../../../worker/api/client.ts';
+import { pause } from '../support/until.ts';
+import { type LockRecord, SURE_RATIO } from './lock-record.ts';
+import type { Clients } from './resizing-clients.ts';
+
+const LOCKS = 2;
+const TTL_MS = 60_000;
+const HOLD_MS_MAX = 600;
+
+/** Until the clients are over. */
+export function runLockHolder(name: string, clients: Clients, record: LockRecord): Promise<void> {
+  let requests = 0;
+  return clients.loop(100, async () => {
+    const lock = `long-${clients.below(LOCKS)}`;
+    const ask = (suffix: string, { headers, ...call }: CallOptions) =>
+      clients.answer(`${kvPath('locks', lock)}${suffix}`, {
+        ...call,
+        headers: { ...headers, 'Idempotency-Key': `${name}-${requests++}` },
+      });
+    const askedAt = performance.now();
+    const query = { ttlMs: TTL_MS, hold: 1 };
+    const taken = await ask('', { method: 'PUT', query, headers: { 'If-None-Match': '*' }, body: name });
+    if (taken.status === 412) return;
+    if (taken.status !== 201)
+      return clients.violated('responses', `PUT ${lock}: ${taken.status} ${taken.text}`);
+    const answeredAt = performance.now();
+    const fence = Number(taken.headers.get('roundel-fence') ?? Number.NaN);
+    const headers = { 'If-Match': taken.headers.get('etag') ?? '' };
+    await pause(HOLD_MS_MAX * clients.random());
+    const renewed = await ask('/touch', { method: 'POST', headers, json: { ttlMs: TTL_MS } });
+    const sureUntil = askedAt + SURE_RATIO * TTL_MS;
+    record.granted({ lock, fence, askedAt, answeredAt, heldUntil: Math.min(performance.now(), sureUntil) });
+    const released = await ask('', { method: 'DELETE', headers });
+    const fenceAfter = Number(renewed.headers.get('roundel-fence'));
+    const isKept = renewed.status === 204 && fenceAfter === fence && released.status === 204;
+    if (isKept || performance.now() > sureUntil) return;
+    const seen = `renewal ${renewed.status} with fence ${fenceAfter}, release ${released.status}`;
+    clients.violated('locks', `${lock} with fence ${fence} was lost early: ${seen}`);
+  });
+}

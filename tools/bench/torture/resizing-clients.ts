@@ -1,0 +1,111 @@
+// What the clients of the resizing scenario share: their loops, which can be held, requests that are repeated until their
+// outcome is known, and the list of violations.
+import type { CallOptions } from '../../../worker/api/client.ts';
+import type { EdgeProcess } from '../harness/edge-process.ts';
+import { pause } from '../support/until.ts';
+
+export interface Answer {
+  readonly status: number;
+  readonly headers: Headers;
+  readonly text: string;
+}
+
+export const KINDS = {
+  transfers: 'transfers lost, doubled or partly seen',
+  repeats: 'repeats with another result than the first',
+  counters: 'counters that lost or doubled an increment',
+  locks: 'locks with two holders, lost early, or without a higher fence',
+  watches: 'comparisons in which the watch was wrong',
+  pairs: 'other pairs lost or wrong',
+  histories: 'histories that are not linearizable',
+  responses: 'unexpected responses',
+  hangs: 'jobs and requests that did not end',
+} as const;
+
+const TIMEOUT_MS = 30_000;
+const RETRY_MS = 50;
+/** Well within the ten minutes of an idempotency key. */
+const GIVE_UP_MS = 180_000;
+
+export class Clients {
+  /** Null while the product is down. */
+  edge: EdgeProcess | null = null;
+  isOver = false;
+  /** Tries of writes that ended without a known outcome. */
+  unknown = 0;
+  readonly random: () => number;
+  readonly violations: { readonly kind: keyof typeof KINDS; readonly text: string }[] = [];
+  readonly #progress: (line: string) => void;
+  readonly #steps = new Set<Promise<void>>();
+  #isHeld = false;
+
+  constructor(random: () => number, progress: (line: string) => void) {
+    this.random = random;
+    this.#progress = progress;
+  }
+
+  below(count: number): number {
+    return Math.floor(this.random() * count);
+  }
+
+  violated(kind: keyof typeof KINDS, text: string): void {
+    if (this.violations.push({ kind, text }) <= 10) this.#progress(`VIOLATION: ${text}`);
+  }
+
+  /** Takes steps until the end, with pauses of about `pauseMs`. A step that throws is a hang, and ends the run. */
+  async loop(pauseMs: number, step: () => Promise<void>): Promise<void> {
+    for (; !this.isOver; await pause(2 * pauseMs * this.random())) {
+      if (this.#isHeld) continue;
+      const running = step().catch((error) => this.hung(error));
+      this.#steps.add(running);
+      await running;
+      this.#steps.delete(running);
+    }
+  }
+
+  hung(error: unknown): void {
+    if (!this.isOver) this.violated('hangs', String(error));
+    this.isOver = true;
+  }
+
+  /** Runs `look` while no loop has a step under way. */
+  async whileHeld(look: () => Promise<void>): Promise<void> {
+    this.#isHeld = true;
+    await Promise.all(this.#steps);
+    await look();
+    this.#isHeld = false;
+  }
+
+  /** Tries until `attempt` returns something. A try that throws has failed. */
+  async persist<T>(what: string, attempt: (edge: EdgeProcess) => Promise<T | null>): Promise<T> {
+    let why: unknown = 'no try succeeded';
+    for (const endsAt = performance.now() + GIVE_UP_MS; !this.isOver && performance.now() < endsAt; ) {
+      try {
+        const result = this.edge && (await attempt(this.edge));
+        if (result !== null) return result;
+      } catch (error) {
+        why = error;
+      }
+      await pause(RETRY_MS);
+    }
+    throw new Error(`${what} has not ended: ${String(why)}`);
+  }
+
+  /** The first response below 500. A write needs an `Idempotency-Key`. */
+  answer(path: string, options: CallOptions): Promise<Answer> {
+    const what = `${options.method ?? 'GET'} ${path}`;
+    return this.persist(what, async ({ api }) => {
+      let status = 0;
+      try {
+        const response = await api.send(path, { ...options, signal: AbortSignal.timeout(TIMEOUT_MS) });
+        const text = await response.text();
+        ({ status } = response);
+        if (status < 500) return { status, headers: response.headers, text };
+        if (status !== 503 && status !== 504) this.violated('responses', `${what}: ${status} ${text}`);
+        throw new Error(`${status} ${text}`);
+      } finally {
+        if (options.method !== undefined && (status === 0 || status === 504)) this.unknown += 1;
+      }
+    });
+  }
+}
