@@ -14,7 +14,7 @@ import { readInvalidation, readRows } from '../state/overlay.ts';
 import { scopeOf } from '../state/purge-scope.ts';
 import type { ReplicaState } from '../state/replica-state.ts';
 import { visibilityOf } from '../state/row-visibility.ts';
-import { tagsBytes } from '../state/sizes.ts';
+import { entryBytes, tagsBytes } from '../state/sizes.ts';
 import type { ReplicaStore, Row } from '../state/store.ts';
 import { sameViewstamp, type Viewstamp } from '../state/viewstamp.ts';
 
@@ -130,11 +130,13 @@ class PageMaker {
 
   #followLog(): void {
     while (!this.#isAtLogEnd && !this.#isFull) {
-      const bytesMax = this.#left.bytes;
-      for (const entry of readLog(this.#state, this.#store, this.#cursor.at.op + 1, bytesMax)) {
+      const entries = readLog(this.#state, this.#store, this.#cursor.at.op + 1, this.#left.bytes);
+      for (const entry of entries) {
         if (this.#isAtLogEnd || !this.#follow(entry)) return;
       }
-      if (!this.#isAtLogEnd) this.#left.bytes -= bytesMax;
+      if (this.#isAtLogEnd || entries.length === 0) return;
+      // A read also ends where the entries in memory begin. A page that ended there would never catch up with a busy group.
+      this.#left.bytes -= entries.reduce((sum, entry) => sum + entryBytes(entry), 0);
     }
   }
 

@@ -166,6 +166,21 @@ describe('a member that collects lines', () => {
 });
 
 describe('the feed', () => {
+  it.each([
+    [1_000_000, true],
+    [1_000, false],
+  ])(
+    'follows the log from the store into memory within one page, if %i bytes allow it',
+    (bytes, isCurrent) => {
+      const solo = new Solo();
+      const room = { rows: 1_000, bytes };
+      const { cursor = null } = feedPage(solo.state, solo.store, null, room, solo.now) ?? {};
+      for (let n = 0; n < 100; n++) solo.command(put(kvEntryKey('app', 'hot'), `${n}`));
+      expect(solo.state.log.tail.length).toBeLessThan(100);
+      expect(feedPage(solo.state, solo.store, cursor, room, solo.now)?.isCurrent).toBe(isCurrent);
+    },
+  );
+
   it('starts over at a purge whose stamp has been forgotten', () => {
     const solo = new Solo();
     const room = { rows: 10, bytes: 1_000 };
