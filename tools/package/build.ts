@@ -3,11 +3,14 @@
 import { spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join, posix } from 'node:path';
-import { build } from 'esbuild';
+import { build, transform } from 'esbuild';
 import { buildBundle } from '../../local/bundle/build-bundle.ts';
 import { buildScripts } from '../../local/bundle/build-scripts.ts';
 import { repository } from '../../local/support/repository.ts';
 import { librariesIn, licencesOf } from './licences.ts';
+
+/** Names stay, and lines are short, so that stack traces can still be read. */
+const COMPACT = { minifyWhitespace: true, minifySyntax: true, lineLimit: 200 };
 
 const dist = join(repository, 'dist');
 const unfinished = join(repository, `.roundel/dist-${process.pid}`);
@@ -42,7 +45,7 @@ async function makeWorker(folder: string): Promise<Set<string>> {
       continue;
     }
     const code = readFileSync(join(built, name), 'utf8');
-    writeFileSync(join(folder, name), code.replace(/\n\/\/# sourceMappingURL=.*\n?$/, '\n'));
+    writeFileSync(join(folder, name), (await transform(code, COMPACT)).code);
     for (const library of librariesIn(code)) libraries.add(library);
   }
   return libraries;
@@ -97,9 +100,7 @@ async function makePrograms(folder: string): Promise<Set<string>> {
     // The file that jsonc-parser names in `main` cannot be bundled.
     mainFields: ['module', 'main'],
     target: 'node20',
-    // Names stay, and lines are short, so that stack traces can still be read.
-    minifyWhitespace: true,
-    lineLimit: 200,
+    ...COMPACT,
     // The first two are only used in clones of the repository. The others are optional additions to ws.
     external: ['./build-bundle.ts', './build-scripts.ts', 'bufferutil', 'utf-8-validate'],
     // Libraries in CommonJS need `require`.
