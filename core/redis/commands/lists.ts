@@ -1,7 +1,16 @@
 // Commands on lists.
 import { type Command, type Commands, MANY, onKey, onTwoKeys } from './command.ts';
 import type { Keyspace } from './keyspace.ts';
-import { integerOf, NULL_ARRAY, notPositive, OK, RedisError, type Reply, syntaxError } from './reply.ts';
+import {
+  boundOf,
+  integerOf,
+  NULL_ARRAY,
+  notPositive,
+  OK,
+  RedisError,
+  type Reply,
+  syntaxError,
+} from './reply.ts';
 import { rangeOf } from './strings.ts';
 
 const listAt = (space: Keyspace, key: string) => [...(space.read('list', key) ?? [])];
@@ -89,12 +98,12 @@ export const LIST_COMMANDS: Commands = {
   RPOP: pop(false),
   LLEN: onKey(0, (space, [key = '']) => space.read('list', key)?.length ?? 0),
   LRANGE: onKey(2, (space, [key = '', from, to]) => {
-    const places = [integerOf(from), integerOf(to)] as const;
+    const places = [boundOf(from), boundOf(to)] as const;
     const list = listAt(space, key);
     return list.slice(...rangeOf(list.length, ...places));
   }),
   LTRIM: onKey(2, (space, [key = '', from, to]) => {
-    const places = [integerOf(from), integerOf(to)] as const;
+    const places = [boundOf(from), boundOf(to)] as const;
     const list = listAt(space, key);
     const value = list.slice(...rangeOf(list.length, ...places));
     if (value.length < list.length) store(space, key, value);

@@ -58,6 +58,14 @@ export function integerOf(text: string | undefined): number {
   return value;
 }
 
+/** An end or the length of a range. Clients say "all" with the largest integer of 64 bits, and so far out none need be exact. */
+export function boundOf(text: string | undefined): number {
+  if (!/^-?[1-9]\d{15,18}$/.test(text ?? '')) return integerOf(text);
+  const value = BigInt(text ?? '');
+  if (BigInt.asIntN(64, value) !== value) throw notAnInteger();
+  return Number(value);
+}
+
 /** As in Redis. Exact sums of longer numbers would take long. */
 const FLOAT_LENGTH_MAX = 5 * 1024;
 

@@ -1,7 +1,7 @@
 // Commands on ranges of sorted sets: by place, by score, or by the bytes of the members.
 import { type Command, type Commands, MANY, onKey, onTwoKeys } from './command.ts';
 import type { Keyspace } from './keyspace.ts';
-import { floatOf, integerOf, RedisError, type Reply, syntaxError } from './reply.ts';
+import { boundOf, floatOf, RedisError, type Reply, syntaxError } from './reply.ts';
 import { inOrder, membersReply, type Scored, scoresAt } from './sorted-sets.ts';
 import { rangeOf } from './strings.ts';
 
@@ -44,7 +44,7 @@ function bytesHold(from: string, to: string): Holds {
 /** Throws for bounds that are none before the key is read, as Redis does. */
 function selectorOf({ by, from, to, isReversed, limit }: Range): (ordered: Scored[]) => Scored[] {
   if (by === 'place') {
-    const places = [integerOf(from), integerOf(to)] as const;
+    const places = [boundOf(from), boundOf(to)] as const;
     return (ordered) =>
       (isReversed ? ordered.reverse() : ordered).slice(...rangeOf(ordered.length, ...places));
   }
@@ -76,7 +76,7 @@ function ranged(
     const word = words[i]?.toUpperCase();
     if (word === 'WITHSCORES' && !isStored) withScores = true;
     else if (word === 'LIMIT' && words.length > i + 2) {
-      range = { ...range, limit: [integerOf(words[i + 1]), integerOf(words[i + 2])] };
+      range = { ...range, limit: [boundOf(words[i + 1]), boundOf(words[i + 2])] };
       i += 2;
     } else if (!isGeneral) throw syntaxError();
     else if (word === 'REV') range = { ...range, isReversed: true };

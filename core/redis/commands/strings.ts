@@ -2,7 +2,16 @@
 import { type Commands, MANY, type Need, needing, onKey, onKeys } from './command.ts';
 import type { Keyspace } from './keyspace.ts';
 import { decimalSum } from './numbers.ts';
-import { floatOf, integerOf, OK, RedisError, type Reply, syntaxError, wrongArguments } from './reply.ts';
+import {
+  boundOf,
+  floatOf,
+  integerOf,
+  OK,
+  RedisError,
+  type Reply,
+  syntaxError,
+  wrongArguments,
+} from './reply.ts';
 
 /** Most bytes of a value. */
 export const VALUE_BYTES_MAX = 25 * 1024 * 1024;
@@ -156,7 +165,7 @@ export const STRING_COMMANDS: Commands = {
   }),
   STRLEN: onKey(0, (space, [key = '']) => space.read('string', key)?.length ?? 0),
   GETRANGE: onKey(2, (space, [key = '', from, to]) => {
-    const places = [integerOf(from), integerOf(to)] as const;
+    const places = [boundOf(from), boundOf(to)] as const;
     const value = space.read('string', key) ?? '';
     const [start, end] = rangeOf(value.length, ...places);
     // A last place before the first character counts as that one, unlike in lists.
