@@ -60,6 +60,32 @@ describe('one command', () => {
   });
 });
 
+describe('a pipeline of writes', () => {
+  const commits = async () =>
+    (await product.api.shards()).reduce((sum, { commit }) => sum + (commit ?? 0), 0);
+  const run = async (commands: string[][]) =>
+    (await io.pipeline(commands).exec())?.map(([error, reply]) => error?.message ?? reply);
+
+  it('shares its commits', async () => {
+    const keys = named('piped', 300);
+    const before = await commits();
+    expect(await run(keys.map((key) => ['setex', key, '1000', key]))).toEqual(keys.map(() => 'OK'));
+    expect((await commits()) - before).toSatisfy((count: number) => count > 0 && count < 150);
+    expect(await io.mget(keys)).toEqual(keys);
+    expect(await run(['none', ...keys].map((key) => ['del', key]))).toEqual([0, ...keys.map(() => 1)]);
+  });
+
+  it.each([
+    ['a condition that fails', ['set', 'text', 'other', 'NX'], null],
+    ['an error', ['incr', 'text'], 'ERR value is not an integer or out of range'],
+    ['a key that comes twice', ['incr', 'counted:0'], 2],
+  ])('runs each command once in spite of %s', async (_, odd, reply) => {
+    const keys = named('counted', 20);
+    await io.multi().del(keys).set('text', 'a').exec();
+    expect(await run([...keys.map((key) => ['incr', key]), odd])).toEqual([...keys.map(() => 1), reply]);
+  });
+});
+
 it('a transaction sets many values with their TTLs', async () => {
   const keys = named('fragment', 300);
   const replies = await io

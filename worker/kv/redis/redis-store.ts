@@ -9,7 +9,7 @@ import { Problem } from '../../api/problem.ts';
 import { discard } from '../../runtime/discard.ts';
 import type { Caller, KvStore } from '../store/kv-store.ts';
 import { valueStream } from '../store/kv-value.ts';
-import type { Write, Outcome as WriteOutcome } from '../store/kv-writes.ts';
+import type { Declined, Done, Write, Outcome as WriteOutcome } from '../store/kv-writes.ts';
 import type { ValueMemory } from '../store/value-memory.ts';
 import { binaryOf } from './binary-text.ts';
 import { Database, type Watched } from './database.ts';
@@ -19,6 +19,11 @@ import { keyOf, redisError, rethrow } from './redis-errors.ts';
 import { type AnyReply, StreamedReply } from './reply-chunks.ts';
 import { runJobs } from './run-jobs.ts';
 import { kindOf } from './stored-value.ts';
+
+/** Fewer writes to several shards go one by one: a two-phase commit costs as much as several, and locks its keys. */
+const ACROSS_SHARDS_MIN = 16;
+/** Refusals of a transaction that some of its writes may escape when they go alone. */
+const NOTHING_WRITTEN = ['full', 'too-large', 'shard-unavailable'];
 
 export class RedisStore {
   readonly caller: Caller;
@@ -76,14 +81,13 @@ export class RedisStore {
     return this.#transact(requests, true, watched);
   }
 
-  /** Writes that need not read first, as one entry of the log and in their order. Null if they cannot go together. */
+  /** Writes that need not read first, together and in their order. Null if they cannot go together. */
   async writeInTurn(requests: readonly Request[]): Promise<Reply[] | null> {
     const quick = requests.flatMap((request) => this.#quick(request) ?? []);
     const keys = quick.map(({ key }) => key);
     if (quick.length < requests.length) return null;
-    // Several shards would not keep their order.
-    if (!(await this.kv.isInOneShard(keys))) return null;
     const writes = await this.database.underPolicy(quick);
+    if (!(await this.kv.isInOneShard(keys))) return this.#writeAcrossShards(writes);
     return Promise.all(
       ((await this.kv.batch(writes)) as WriteOutcome[]).map(async (outcome, i) => {
         if (outcome.type !== 'failed') return quickReply(writes[i] as Write, outcome);
@@ -92,6 +96,21 @@ export class RedisStore {
         return { error: redisError(error).message };
       }),
     );
+  }
+
+  /** As a transaction, since separate shards would not keep the order. Null if nothing was written. */
+  async #writeAcrossShards(writes: readonly Write[]): Promise<Reply[] | null> {
+    const isRepeated = new Set(writes.map(({ key }) => key)).size < writes.length;
+    if (writes.length < ACROSS_SHARDS_MIN || isRepeated) return null;
+    try {
+      const result = await this.kv.atomic(writes);
+      if (!Array.isArray(result)) return null;
+      return result.map((outcome, i) => quickReply(writes[i] as Write, outcome as Done | Declined));
+    } catch (error) {
+      if (!(error instanceof Problem)) throw error;
+      if (NOTHING_WRITTEN.includes(error.code)) return null;
+      return writes.map(() => ({ error: redisError(error).message }));
+    }
   }
 
   #quick(request: Request): Write | null {
