@@ -1,9 +1,10 @@
 // External programs that some tests need. Without one its tests are skipped, except under CI, where they fail.
+import { spawnSync } from 'node:child_process';
 import type { TestOptions } from 'vitest';
 import { onPath } from '../../tools/bench/harness/neighbours/neighbour.ts';
 import { onlyIf } from './only-if.ts';
 
-/** .ci/run installs each of these. */
+/** .ci/run installs those that `npm test` needs. */
 const PROGRAMS = {
   chromium: {
     variable: 'ROUNDEL_TEST_BROWSER',
@@ -11,6 +12,8 @@ const PROGRAMS = {
   },
   nginx: { variable: 'ROUNDEL_TEST_NGINX', aliases: [] },
   promtool: { variable: 'ROUNDEL_TEST_PROMTOOL', aliases: [] },
+  // A Python that has redis-py. Debian installs it for its own, which need not be the first on PATH.
+  'python3-redis': { variable: 'ROUNDEL_TEST_PYTHON', aliases: ['python3'] },
   'redis-cli': { variable: 'ROUNDEL_TEST_REDIS_CLI', aliases: ['valkey-cli'] },
   'redis-server': { variable: 'ROUNDEL_TEST_REDIS_SERVER', aliases: ['valkey-server'] },
 } as const;
@@ -33,8 +36,12 @@ export function programPath(program: Program): string {
 function find(program: Program): string | null {
   const { variable, aliases } = PROGRAMS[program];
   const paths = [process.env[variable], ...[program, ...aliases].map((name) => onPath(name))];
+  if (program === 'python3-redis') return [...paths, '/usr/bin/python3'].find(hasRedisPy) ?? null;
   return paths.find((path) => path) ?? null;
 }
+
+const hasRedisPy = (python: string | null | undefined): boolean =>
+  !!python && spawnSync(python, ['-c', 'import redis']).status === 0;
 
 const missing = (program: Program): string =>
   `${program} is not on PATH: install it, or set ${PROGRAMS[program].variable} to its path`;
