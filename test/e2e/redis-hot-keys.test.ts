@@ -62,6 +62,16 @@ it('counts each script once, also on a key that it does not declare', async () =
   expect(await together(3, (edge) => ask(edge, ['EVAL', script, 0]))).toEqual(oneTo(90));
 });
 
+it('commits a script only if the keys that it merely read are unchanged', async () => {
+  const claim = "if redis.call('EXISTS', KEYS[2]) == 1 then return 0 end return redis.call('INCR', KEYS[1])";
+  const claims = range(15).map(async (i) => {
+    const keys = [`mine-${i}`, `yours-${i}`];
+    const rivals = [ask(0, ['EVAL', claim, 2, ...keys]), ask(1, ['EVAL', claim, 2, ...keys.toReversed()])];
+    return (await Promise.all(rivals)).sort();
+  });
+  expect(await Promise.all(claims)).toEqual(range(15).map(() => [0, 1]));
+});
+
 it('fails only the command that is wrong', async () => {
   let calls = 0;
   const replies = await together(3, (edge) =>

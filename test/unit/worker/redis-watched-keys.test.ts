@@ -22,3 +22,13 @@ it('aborts only for the key that came and went, and ends its timer', async () =>
   const verdicts = [...(watched.take() ?? [])].map(([key, before]) => isUnchanged(before, snapshotOf(key)));
   expect([verdicts, vi.getTimerCount()]).toEqual([[true, false], 0]);
 });
+
+it('does not forget a change when the key is watched again', async () => {
+  const look = async (keys: readonly string[]) => new Map(keys.map((key) => [key, snapshotOf(key)]));
+  const [watched, database] = [new WatchedKeys(), { look } as unknown as Database];
+  await watched.add(database, ['came']);
+  await vi.advanceTimersByTimeAsync(35_000);
+  await watched.add(database, ['came', 'stayed']);
+  const verdicts = [...(watched.take() ?? [])].map(([key, before]) => isUnchanged(before, snapshotOf(key)));
+  expect(verdicts).toEqual([false, true]);
+});

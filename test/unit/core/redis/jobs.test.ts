@@ -1,10 +1,12 @@
 // Jobs that share a Keyspace, what they must load, and the cursors and databases around them.
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../../core/random.ts';
+import { provideScripting } from '../../../../core/redis/commands/eval.ts';
 import { KeysNotLoaded, Keyspace } from '../../../../core/redis/commands/keyspace.ts';
 import { databaseOf, databasesOf, policyOf } from '../../../../core/redis/databases.ts';
 import { type Job, needsOf, runInOrder } from '../../../../core/redis/jobs.ts';
 import { longCursorOf, nameInLongCursor, ShortCursors } from '../../../../core/redis/scan-cursors.ts';
+import { evaluate } from '../../../../core/redis/scripting/evaluate.ts';
 
 const requestsOf = (text: string) => text.split('; ').map((line) => line.split(' '));
 const job = (text: string): Job => ({ requests: requestsOf(text), isTransaction: text.includes(';') });
@@ -41,6 +43,18 @@ describe('jobs of one batch', () => {
     expect(runInOrder(space, [job('INCR n'), other, job('INCR n')])).toEqual([{ replies: [1] }]);
     expect(space.read('string', 'n')).toBe('1');
     expect(() => runInOrder(space, [other])).toThrow(KeysNotLoaded);
+  });
+
+  it.each([
+    [10, 3],
+    [2_000_000, 1],
+  ])('end after a long script: of three with %i rounds, %i run', (rounds, count) => {
+    provideScripting(evaluate);
+    const script = {
+      requests: [['EVAL', `for i = 1, ${rounds} do end return 1`, '0']],
+      isTransaction: false,
+    };
+    expect(runInOrder(spaceWithout(), [script, script, script])).toEqual(Array(count).fill({ replies: [1] }));
   });
 
   it('never take a head for a value', () => {
