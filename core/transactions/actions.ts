@@ -41,6 +41,7 @@ export type Reply =
 export interface Surroundings {
   /** The id of the group that owns the key of an entry, by one shard map. */
   groupOf(key: string): string;
+  readonly mapEpoch: number;
   now(): number;
   /** Uniform in [0, 1). */
   random(): number;

@@ -122,13 +122,13 @@ export class Attempts {
   }
 
   begin(parts: readonly Part[], isOrdered: boolean): Attempt {
-    const { now, newId, groupOf } = this.#around;
+    const { now, newId, groupOf, mapEpoch } = this.#around;
     const needsMs = Math.max(PATIENCE_MS + PART_MS * parts.length, 2 * this.#last.ms);
     const patienceMs = Math.ceil(Math.min(needsMs, PATIENCE_MAX_MS));
     const deadline = Math.ceil(now() + this.#aheadMs + patienceMs + COMMIT_MS);
     this.#count += 1;
     this.#last = { at: now(), ms: 0, parts: parts.length };
-    const home = { groupId: groupOf(this.#homeKey), key: this.#homeKey, deadline };
+    const home = { groupId: groupOf(this.#homeKey), key: this.#homeKey, deadline, mapEpoch };
     return { id: newId(), home, parts, isOrdered, startedAt: this.#startedAt, patienceMs };
   }
 

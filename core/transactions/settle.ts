@@ -4,8 +4,9 @@ import type { Overdue } from '../replication/transactions/overdue.ts';
 import { send, type Work } from './actions.ts';
 import { finishCall } from './attempt.ts';
 
-/** By the Directory's present shard map. */
+/** By the Directory's shard map. A superseded Directory may tell an old one. */
 export interface Layout {
+  readonly mapEpoch: number;
   groupOf(key: string): string;
   has(groupId: string): boolean;
 }
@@ -17,7 +18,10 @@ const FORGET_MAX = 2_048;
  * Returns the keys of intents that were dropped because their home was reborn without a record of them. The home may have
  * committed, so other parts of these transactions may have taken effect.
  */
-export function* settleOverdue({ groupId, intents, outcomes }: Overdue, layout: Layout): Work<string[]> {
+export function* settleOverdue(overdue: Overdue, layout: Layout): Work<string[]> {
+  const { groupId } = overdue;
+  const intents = overdue.intents.filter(({ home }) => home.mapEpoch <= layout.mapEpoch);
+  const outcomes = overdue.outcomes.filter(({ mapEpoch }) => mapEpoch <= layout.mapEpoch);
   const verdicts = yield* send(
     intents.map(({ attempt, home }) => ({
       groupId: layout.groupOf(home.key),

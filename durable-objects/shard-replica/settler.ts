@@ -47,6 +47,7 @@ export class Settler {
 
   async #run(overdue: Overdue, map: ShardMap): Promise<string[]> {
     const work = settleOverdue(overdue, {
+      mapEpoch: map.epoch,
       groupOf: (key) => map.groups[shardOfKey(map, key)]?.groupId ?? '',
       has: (id) => map.groups.some(({ groupId }) => groupId === id),
     });

@@ -11,7 +11,7 @@ import { beginStep } from '../../core/replication/state/step.ts';
 import { overdueOf } from '../../core/replication/transactions/overdue.ts';
 import { kvEntryKey, nameOf } from '../../core/sharding/entry-key.ts';
 import type { CommandCall, ReadCall, Surroundings, Work } from '../../core/transactions/actions.ts';
-import { settleOverdue } from '../../core/transactions/settle.ts';
+import { type Layout, settleOverdue } from '../../core/transactions/settle.ts';
 import { transact } from '../../core/transactions/transact.ts';
 import { Solo } from './solo.ts';
 
@@ -57,6 +57,8 @@ export class SoloShards {
   /** What settling has reported. */
   readonly doubtful: string[] = [];
   readonly around: Surroundings;
+  /** Where the Directory's map differs from the edge's. */
+  toldLayout: Partial<Layout> = {};
   readonly #waiting = new Map<number, (answer: ClientAnswer) => void>();
   readonly #alarms = new Map<Solo, number | null>();
   #ids = 0;
@@ -65,6 +67,7 @@ export class SoloShards {
     for (const groupId of 'abc') this.groups.set(groupId, new Solo({ groupId, limits }));
     const random = seededRandom(seed);
     this.around = {
+      mapEpoch: 1,
       groupOf: (entryKey) => this.group(nameOf(entryKey)).state.identity.groupId,
       now: () => this.group('a').now,
       random: () => random.next(),
@@ -197,7 +200,7 @@ export class SoloShards {
 
   *#settle(overdue: Parameters<typeof settleOverdue>[0]): Work<void> {
     const has = (id: string) => this.group(id).state.identity.groupId === id;
-    this.doubtful.push(...(yield* settleOverdue(overdue, { groupOf: this.around.groupOf, has })));
+    this.doubtful.push(...(yield* settleOverdue(overdue, { ...this.around, has, ...this.toldLayout })));
   }
 
   #ask(solo: Solo, request: ClientRequest, then: (answer: ClientAnswer) => void): void {

@@ -197,7 +197,7 @@ describe('the largest commands', () => {
       const writes = list(Math.floor((itemBytesMax - 400) / preparedBytes(writeOf(999))), writeOf);
       const part = { attempt: 'a', part: 0 };
       const terms = {
-        home: { groupId: 'g', key, deadline: 0 },
+        home: { groupId: 'g', key, mapEpoch: 1, deadline: 0 },
         patienceMs: 3_600_000,
         waits: false,
         startedAt: 0,
@@ -219,7 +219,7 @@ describe('the largest commands', () => {
         () => ({ type: 'incremented', value: -9e15, etag, generation: 99 }) as const,
       );
       const parts = list(1_024, (part) => ({ groupId: 'm'.repeat(40), part, op: 1e12 }));
-      const home = { groupId: IDENTITY.groupId, key, deadline: Date.now() + 3_600_000 };
+      const home = { groupId: IDENTITY.groupId, key, mapEpoch: 1, deadline: Date.now() + 3_600_000 };
       const votes = { type: 'all-done', results } as const;
       const commit = { attempt: 'a', home, reqId: 'r', digest: 'd', parts, votes, writes: [], places: [] };
       expect(await answerOf(boot(storage, { overlayOpsMax: 0 }), { type: 'commit', ...commit })).toBe(

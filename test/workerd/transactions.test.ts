@@ -48,7 +48,7 @@ async function dieAfter(rounds: number, keys: readonly string[]): Promise<void> 
   const groupOf = (key: string) => client.groupOf(map, key).groupId;
   const work = transact(
     { reqId: newRequestId(), writes },
-    { groupOf, now: Date.now, random: () => 0, newId: newRequestId },
+    { groupOf, mapEpoch: map.epoch, now: Date.now, random: () => 0, newId: newRequestId },
   );
   let replies: Reply[] = [];
   for (let round = 0; round < rounds; round++) {

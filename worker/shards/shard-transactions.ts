@@ -87,6 +87,7 @@ class TransactionLeg {
     this.#parts = parts;
     this.#map = map;
     this.around = {
+      mapEpoch: map.epoch,
       groupOf: (key) => groupOfKey(map, key).groupId,
       now: () => parts.now(),
       random: () => parts.random.next(),

@@ -92,7 +92,7 @@ function decide(
   { attempt, home }: Pick<Commit, 'attempt' | 'home'>,
   parts: readonly PreparedPart[] | null,
 ): void {
-  const outcome: Outcome = { parts, deadline: home.deadline, t };
+  const outcome: Outcome = { parts, deadline: home.deadline, mapEpoch: home.mapEpoch, t };
   coverRecord(step, OUTCOME, attempt, outcome);
   expectOverdue(step, outcomeDueT(outcome));
 }

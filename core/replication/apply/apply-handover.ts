@@ -108,8 +108,8 @@ function applyTake(
     const result = isSameGeneration ? request.result : writtenIn(page.generation, request.result);
     coverDedupe(overlay, { ...request, result, op: point.stamp.op, t: point.t });
   }
-  for (const { attempt, parts } of page.committed ?? []) {
-    const outcome = { parts, deadline: point.t, t: point.t };
+  for (const { attempt, mapEpoch, parts } of page.committed ?? []) {
+    const outcome = { parts, mapEpoch, deadline: point.t, t: point.t };
     coverRecord(step, OUTCOME, attempt, outcome);
     expectOverdue(step, outcomeDueT(outcome));
   }

@@ -94,8 +94,8 @@ export function handoverPage(step: Step, cursorText: string | null): FedPage | n
 }
 
 function committedIn(step: Step): NonNullable<HandoverPage['committed']> {
-  return [...readRecords(step, OUTCOME)].flatMap(([attempt, { parts }]) =>
-    parts?.length ? [{ attempt, parts }] : [],
+  return [...readRecords(step, OUTCOME)].flatMap(([attempt, { parts, mapEpoch }]) =>
+    parts?.length ? [{ attempt, mapEpoch, parts }] : [],
   );
 }
 

@@ -98,6 +98,8 @@ export interface TransactionHome {
   readonly key: string;
   /** By the home's logged time. It commits nothing later, so it need not keep an abort for longer. Any value is safe. */
   readonly deadline: number;
+  /** Of the edge's shard map. An older one would name other groups for the attempt. */
+  readonly mapEpoch: number;
 }
 
 export interface PartName {
@@ -312,7 +314,11 @@ export interface HandoverPage {
   readonly gone: readonly string[];
   readonly requests: readonly CarriedRequest[];
   /** Of a survivor: transactions that it has committed, and that other groups may still ask about. */
-  readonly committed?: readonly { readonly attempt: string; readonly parts: readonly PreparedPart[] }[];
+  readonly committed?: readonly {
+    readonly attempt: string;
+    readonly mapEpoch: number;
+    readonly parts: readonly PreparedPart[];
+  }[];
   /** Where the next page begins. Only the source reads it. */
   readonly cursor: string;
   /** The attempt whose seal holds, if nothing is left to send; otherwise 0. */

@@ -7,6 +7,7 @@ export interface Outcome {
   /** Of a committed attempt: the parts that may not be finished yet. null: it is aborted. */
   readonly parts: readonly PreparedPart[] | null;
   readonly deadline: number;
+  readonly mapEpoch: number;
   /** Logged time of the decision. */
   readonly t: number;
 }

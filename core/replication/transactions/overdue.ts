@@ -14,7 +14,11 @@ export interface Overdue {
     readonly home: TransactionHome;
     readonly keys: readonly string[];
   })[];
-  readonly outcomes: readonly { readonly attempt: string; readonly parts: readonly PreparedPart[] }[];
+  readonly outcomes: readonly {
+    readonly attempt: string;
+    readonly mapEpoch: number;
+    readonly parts: readonly PreparedPart[];
+  }[];
 }
 
 const RETRY_MIN_MS = 1_000;
@@ -41,7 +45,7 @@ export function overdueOf(step: Step): Overdue | null {
   const outcomes = [...readRecords(step, OUTCOME)]
     .filter(([, outcome]) => outcomeDueT(outcome) <= t)
     .sort(([, a], [, b]) => outcomeDueT(b) - outcomeDueT(a))
-    .map(([attempt, { parts }]) => ({ attempt, parts: parts ?? [] }));
+    .map(([attempt, { parts, mapEpoch }]) => ({ attempt, mapEpoch, parts: parts ?? [] }));
   const unfinished = outcomes.filter(({ parts }) => parts.length > 0).slice(0, OVERDUE_MAX);
   const finished = outcomes.filter(({ parts }) => parts.length === 0);
   if (intents.length + outcomes.length === 0) return null;

@@ -52,7 +52,10 @@ async function exportBesideWriters(seed: number, isPauseKept: boolean, busyRatio
     } else if (kind < 0.6 || world.ownerOf(other).groupId === groupId) {
       if (resultOf(key, write(key)) !== null) model.set(nameOf(key), version);
     } else {
-      const named = { attempt: `t${version}`, home: { groupId, key, deadline: Number.MAX_SAFE_INTEGER } };
+      const named = {
+        attempt: `t${version}`,
+        home: { groupId, key, mapEpoch: 1, deadline: Number.MAX_SAFE_INTEGER },
+      };
       const vote = resultOf(other, {
         type: 'prepare',
         ...named,

@@ -93,6 +93,7 @@ describe('a rebirth that keeps the data', () => {
       groupId: world.ownerOf(key).groupId,
       key,
       deadline: world.now + 60_000,
+      mapEpoch: 1,
     });
     const prepare = (key: string): Command => ({
       type: 'prepare',

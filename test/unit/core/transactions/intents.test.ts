@@ -39,7 +39,7 @@ const prepareOf = (writes: PairWrite[], attempt = 'x'): Command => ({
   type: 'prepare',
   attempt,
   part: 0,
-  home: { groupId: 'a', key: key('a1'), deadline: 0 },
+  home: { groupId: 'a', key: key('a1'), mapEpoch: 1, deadline: 0 },
   writes,
   patienceMs: 1_500,
   waits: true,

@@ -160,6 +160,16 @@ describe('if the edge dies', () => {
     expect([shards.values('a1', 'b1'), shards.records(), shards.doubtful]).toEqual([['1', '1'], [], []]);
   });
 
+  it("the groups settle nothing by a map that is older than the edge's", () => {
+    const { shards } = stoppedAt('finish');
+    shards.toldLayout = { mapEpoch: 0, groupOf: () => 'c', has: (groupId) => groupId === 'c' };
+    shards.heal();
+    expect(shards.records()).toEqual(['a outcome', 'b intent']);
+    shards.toldLayout = {};
+    shards.heal();
+    expect([shards.values('a1', 'b1'), shards.records()]).toEqual([['1', '1'], []]);
+  });
+
   it('and the home is reborn, the intents are dropped and their keys reported', () => {
     const { shards } = stoppedAt('finish');
     const reborn = new Solo({ groupId: 'a-2' });
@@ -188,8 +198,10 @@ describe('a call that arrives late', () => {
     shards.begin([add('c1'), add('a1', 10)]);
     shards.run('commit');
     shards.deliver(call);
-    shards.run();
+    shards.run('prepare');
     shards.deliver(call);
+    expect(shards.values('a1', 'b1')).toEqual(['10', null]);
+    shards.run();
     expect(shards.values('a1', 'b1')).toEqual(['11', '1']);
   });
 
