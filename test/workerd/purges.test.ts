@@ -3,6 +3,7 @@ import { abortAllDurableObjects, runDurableObjectAlarm, runInDurableObject } fro
 import { describe, expect, it } from 'vitest';
 import { httpEntryKey, kvEntryKey } from '../../core/sharding/entry-key.ts';
 import type { TelemetryRpc } from '../../durable-objects/interfaces/telemetry.ts';
+import type { PurgeCoordinator } from '../../durable-objects/purge-coordinator.ts';
 import type { UnstagedCommand } from '../../worker/shards/staging.ts';
 import { clearFault, clearFaults, setFault } from '../support/faults/fault-table.ts';
 import { waitUntil } from '../support/wait-until.ts';
@@ -239,6 +240,27 @@ describe('the purge coordinator', () => {
     const more = (await purgesOf()).map((op, shard) => op - (before[shard] ?? 0));
     expect(more.slice(0, 3)).toEqual([0, 0, 0]);
     expect(more[3]).toBeGreaterThanOrEqual(1);
+  });
+
+  it('a handover is held back while only some shards have committed a purge of pairs', async () => {
+    const coordinator = purges() as unknown as PurgeCoordinator;
+    cutOff(3, 0, 1, 2);
+    const open = purgeOf('partial', { tags: ['red'] });
+    await waitUntil(() =>
+      runInDurableObject(purges(), (_, { storage }) => {
+        const [row] = storage.sql
+          .exec<{ targets: string }>("SELECT targets FROM purges WHERE purgeId = 'partial'")
+          .toArray();
+        return JSON.parse(row?.targets ?? '[]').some(
+          ({ bookmark }: { bookmark: unknown }) => bookmark !== null,
+        );
+      }),
+    );
+    expect(await coordinator.holdPairPurges()).toBe(false);
+    clearFaults();
+    await open;
+    expect(await coordinator.holdPairPurges()).toBe(true);
+    await coordinator.releasePairPurges();
   });
 
   it('a purge is remembered while the Directory is unreachable', async () => {

@@ -2,7 +2,8 @@
 // moves only as far as the test moves it.
 import { evictDurableObject, runInDurableObject } from 'cloudflare:test';
 import { expect, it } from 'vitest';
-import { directoryStub, freshDirectory, replace, web } from './stubs.ts';
+import { breakMethod, directoryStub, freshDirectory, replace, stubOf, web } from './stubs.ts';
+import { env } from './use-shards.ts';
 
 /** With one shard of each kind that has been used. */
 async function inUse() {
@@ -85,4 +86,23 @@ it('knows members by their names: those of a job, and those of a cache group wit
   expect(published.map.groups[3]?.groupId).toBe(cache?.groupId);
   expect(await birth(1, cache?.members[0]?.name)).toMatchObject({ groupId: cache?.groupId });
   expect(await birth(0, pairs?.members[0]?.name)).toEqual({ type: 'unknown-member' });
+});
+
+it('lets automatic growth rest after a cancel, until countMax changes', async ({ onTestFinished }) => {
+  const { directory } = await inUse();
+  const { failing: status, restore } = await breakMethod(stubOf(env.SHARD_REPLICA, 'any'), 'status');
+  onTestFinished(restore);
+  status.mockResolvedValue({ applied: 1, entries: 1, bytes: 7e8, pairBytes: 7e8, isCrowded: true } as never);
+  const jobAfterReport = async () => {
+    await directory.reportCrowded((await directory.shardMap()).groups[0]?.groupId ?? '');
+    return (await directory.shardJob()).job;
+  };
+  await directory.change(patch({ countMax: 2 }));
+  const job = await jobAfterReport();
+  expect(job).toMatchObject({ by: 'growth' });
+  await directory.cancelJob();
+  await directory.job({ type: 'end', jobId: job?.id ?? '' });
+  expect(await jobAfterReport()).toBeNull();
+  await directory.change(patch({ countMax: 4 }));
+  expect(await jobAfterReport()).toMatchObject({ by: 'growth' });
 });

@@ -22,7 +22,7 @@ import { MemoryStore } from '../../tools/simulate/engine/memory-store.ts';
 import { DEFAULT_CACHE_POLICY } from '../support/default-cache-policy.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { RELEASES } from './old-row-tables.ts';
-import { allOf, everythingOf, IDENTITY, inFreshStorage, writer } from './sqlite-stores.ts';
+import { allOf, everythingOf, IDENTITY, inFreshStorage, RECORD_KINDS, writer } from './sqlite-stores.ts';
 import { env, fill, newRequestId, pattern, stubOf } from './use-shards.ts';
 
 describe('the SQLite store', () => {
@@ -88,6 +88,8 @@ describe('the SQLite store', () => {
           expect(now?.stateHash).toBe(head.stateHash);
           expect(allOf(store)).toEqual(parts.flatMap((part) => part.writes));
           expect(allOf(new SqliteStore(sql))).toEqual(allOf(store));
+          for (const kind of RECORD_KINDS)
+            expect(store.records(kind)).toEqual(new SqliteStore(sql).records(kind));
           const entry: LogEntry = { op: 1_001, view: 9, t: 1, items: [] };
           store.write([{ type: 'append', entries: [entry] }]);
           expect(new SqliteStore(sql).head()?.lastLogged).toEqual({ view: 9, op: 1_001 });
@@ -147,6 +149,17 @@ describe('the SQLite store', () => {
       store.write([forget(2 * many)]);
       // Results that share a run with later ones stay with them.
       expect(opsOf([0, 7, many - 200, many, many + 9])).toEqual(all([null, many + 9, null, many, many + 9]));
+    });
+  });
+
+  it('keeps what a group that has taken pairs over adds to its fences', async () => {
+    await inFreshStorage((sql) => {
+      const store = new SqliteStore(sql);
+      store.write([{ type: 'identity', identity: IDENTITY }]);
+      const head = store.head();
+      if (head === null) throw new Error('There is no head');
+      store.write([{ type: 'applied', ...head, etagLeadMs: 7_000 }]);
+      expect(new SqliteStore(sql).head()?.etagLeadMs).toBe(7_000);
     });
   });
 

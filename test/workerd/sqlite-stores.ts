@@ -40,7 +40,7 @@ const SCOPES = ['all:', 'tag:a', 'tag:"', 'prefix:http://a/', 'url:http://a/', '
 
 const HASHES = ['aa', 'bb', 'cc'];
 
-const RECORD_KINDS = ['seal', 'sealed'];
+export const RECORD_KINDS = ['seal', 'sealed'];
 
 const SIZES = [0, 1, 1_000, 40_000];
 
