@@ -158,6 +158,11 @@ export const pruned = (schedule: Schedule): Outcome => ({
   schedule: { ...schedule, mustPrune: false, failure: null, tries: 0 },
 });
 
+/** A shard was replaced under the run. That is no fault, so the next run begins at once; `backup-overdue` still watches. */
+export const startedOver = (schedule: Schedule): Outcome => ({
+  schedule: { ...schedule, run: null, tries: 0 },
+});
+
 /** `isFinal`: repeating the step cannot help. An attempt that has failed is abandoned, and a later one starts over. */
 export function failed(
   schedule: Schedule,

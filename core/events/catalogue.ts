@@ -23,6 +23,7 @@ export const DETAIL_DEFAULTS = {
   cause: NO_REASON,
   clientIp: NO_REASON,
   detail: NO_REASON,
+  kind: '',
   message: NO_REASON,
   path: '',
   peer: NO_REASON,
@@ -309,17 +310,25 @@ export const CATALOGUE = {
   'shards-changing': {
     severity: 'info',
     when: 'a [job](resharding.md) that replaces shards has begun; `detail.kind` tells which',
-    message: ({ to }: With<'to'>) => `the shards are being replaced by ${plain(to)}`,
+    message: ({ kind, to }: With<'kind' | 'to'>) => {
+      if (kind === 'restore') return 'a restore has begun that will replace all key-value data';
+      if (kind === 'rebirth') return "a shard is getting new members, with the survivor's pairs";
+      return `the shards are being replaced by ${plain(to)}`;
+    },
   },
   'shards-changed': {
     severity: 'info',
     when: 'that job is done',
-    message: ({ to }: With<'to'>) => `the shards are replaced: ${plain(to)}`,
+    message: ({ kind, to }: With<'kind' | 'to'>) => {
+      if (kind === 'restore') return 'a restore has replaced all key-value data';
+      return kind === 'rebirth' ? 'the rebirth is complete' : `the shards are replaced: ${plain(to)}`;
+    },
   },
   'shards-change-cancelled': {
     severity: 'info',
     when: 'that job was cancelled',
-    message: () => 'the change of the shards is cancelled',
+    message: ({ kind }: With<'kind'>) =>
+      `the ${kind === 'restore' ? 'restore' : 'change of the shards'} is cancelled`,
   },
   'directory-recovered': {
     severity: 'warning',

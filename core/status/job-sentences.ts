@@ -8,6 +8,12 @@ const many = (count: number | null, noun: string): string =>
     ? `an unknown number of ${noun}s`
     : `${count.toLocaleString('en-US')} ${noun}${count === 1 ? '' : 's'}`;
 
+export const JOB_TITLES = {
+  resize: 'Changing the shards',
+  restore: 'Restoring over the key-value data',
+  rebirth: 'Giving a shard new members',
+} as const;
+
 /** Starts in lower case: "copying pairs, 1.0 MB of 4.2 MB". */
 export function jobProgress({
   phase,

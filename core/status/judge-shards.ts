@@ -4,6 +4,7 @@ import type { Status } from '../api/status.ts';
 import { detailOf } from '../events/event.ts';
 import { CROWDED_RATIO, DEFAULT_LIMITS } from '../replication/state/limits.ts';
 import { isLopsided } from '../resharding/job/fullness.ts';
+import { REST_OF_FILE } from '../resharding/job/job.ts';
 import { counted, listed, plain } from '../text/plain-text.ts';
 import { majorityLost, memberLost, sentence } from '../text/sentences.ts';
 import type { Commands } from './commands.ts';
@@ -133,8 +134,11 @@ function pairBytesOf({ holds, bytes, pairBytes }: ShardSeen): number {
 
 export function judgeJob({ job }: Known, commands: Commands): Problem[] {
   if (!job?.waitsFor) return [];
-  const what = `The change of the shards waits for ${plain(job.waitsFor)}`;
+  const what = `The ${job.kind === 'resize' ? 'change of the shards' : job.kind} waits for ${plain(job.waitsFor)}`;
   const cancel = job.canCancel ? `. To give it up: ${commands.delete('shards', 'job')}` : '';
-  const todo = `Nothing if that passes: the job goes on by itself. Look at the members: ${commands.get('shards')}${cancel}`;
+  const todo =
+    job.waitsFor === REST_OF_FILE
+      ? `Nothing while that command runs. If it was interrupted, run it again: no other job can start meanwhile, nor automatic growth${cancel}`
+      : `Nothing if that passes: the job goes on by itself. Look at the members: ${commands.get('shards')}${cancel}`;
   return [{ severity: 'warning', subject: 'shards', since: null, event: null, what, todo }];
 }

@@ -2,7 +2,7 @@
 
 import { counted, plain } from '../text/plain-text.ts';
 import { lasting } from '../text/sentences.ts';
-import { jobProgress } from './job-sentences.ts';
+import { JOB_TITLES, jobProgress } from './job-sentences.ts';
 import type { Judgement } from './judge.ts';
 
 /** How the reader calls the command line: "npm run -s roundel --", and what names the same edge again: " --state s". */
@@ -33,7 +33,7 @@ function figures({ traffic, pools, shards, config, backup, job }: Judgement, now
       `${Math.round(10 * traffic.requestsPerSecond) / 10} requests/s, ${percent(traffic.errorRatio)} failed, ${percent(traffic.hitRatio)} hits, p99 ${traffic.p99Ms ?? '–'} ms`,
     usable.length > 0 && usable.join(', '),
     shards && `${shards.working} of ${shards.total} shards take writes`,
-    job && `changing the shards: ${jobProgress(job)}`,
+    job && `${JOB_TITLES[job.kind].toLowerCase()}: ${jobProgress(job)}`,
     config && `configuration ${config.version} by ${plain(config.createdBy)}`,
     backup &&
       (backup.last === null

@@ -2,6 +2,7 @@
 // an export with each part compressed by itself, which gzip reads as one stream.
 import type { BackupStatus } from '../../core/api/status.ts';
 import { backupFile, backupPrefix, obsoleteFiles } from '../../core/backup/backup-files.ts';
+import { REPLACED } from '../../core/backup/export-parts.ts';
 import {
   advanced,
   type Circumstances,
@@ -14,6 +15,7 @@ import {
   pruned,
   type Schedule,
   type Step,
+  startedOver,
   statusOf,
   stopped,
 } from '../../core/backup/schedule.ts';
@@ -140,6 +142,7 @@ export class BackupDriver {
       }
       case 'read': {
         const part = await nextExportPart(this.#shards, setup.map, step.cursor);
+        if (part.type === 'failed' && part.detail === REPLACED) return startedOver(schedule);
         if (part.type === 'failed')
           return failed(schedule, this.#circumstances(setup), part.detail, part.isFinal);
         const { cursor, pairs } = part;

@@ -3,7 +3,7 @@
 import type { Explained } from '../../core/api/explain.ts';
 import type { ApiEvent, Demand, Stats } from '../../core/api/telemetry.ts';
 import { isAnswer, passedOverRows, removedInWords } from '../../core/status/explained-words.ts';
-import { jobProgress } from '../../core/status/job-sentences.ts';
+import { JOB_TITLES, jobProgress } from '../../core/status/job-sentences.ts';
 import { type Caller, statusText } from '../../core/status/status-text.ts';
 import { plain } from '../../core/text/plain-text.ts';
 import type { ApiClient } from '../../worker/api/client.ts';
@@ -44,7 +44,9 @@ export async function showShards(api: ApiClient, output: Output): Promise<void> 
     output,
     await api.shardsAndJob(),
     ({ shards, job }) =>
-      (job ? `Changing to ${plain(job.toText)}: ${jobProgress(job)}\n\n` : '') +
+      (job
+        ? `${job.kind === 'resize' ? `Changing to ${plain(job.toText)}` : JOB_TITLES[job.kind]}: ${jobProgress(job)}\n\n`
+        : '') +
       table(
         ['shard', 'holds', 'member', 'role', 'state', 'behind', 'entries', 'bytes'],
         shards.flatMap(({ id, holds, entries, bytes, members }) =>

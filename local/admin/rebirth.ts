@@ -13,15 +13,16 @@ export async function rebirth(
   api: ApiClient,
   output: Output,
   shard: string,
-  { loseData, ...options }: Flags,
+  { keep, loseData, force }: Flags,
 ): Promise<void> {
   if (!/^\d{1,6}$/.test(shard))
     throw new StartError('Cannot give a rebirth: name the shard by its number, as "roundel shards" shows it');
-  if (options.keep === loseData) {
+  if (keep === loseData) {
     throw new StartError(
       "Cannot give a rebirth: say either --keep, for the survivor's pairs, or --lose-data",
     );
   }
+  const options = { ...(keep && { keep }), ...(force && { force }) };
   show(output, await api.rebirth(Number(shard), options), ({ keptUntil, isDone }) => {
     if (keptUntil === undefined) return `Shard ${shard} has new, empty members\n`;
     const kept = `its pairs as of ${new Date(keptUntil).toISOString()}`;

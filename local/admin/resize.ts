@@ -1,6 +1,6 @@
 // `roundel shards resize`, `wait` and `cancel`: commands for the job that changes the shards.
 import { setTimeout as pause } from 'node:timers/promises';
-import { jobProgress, resizeSentence } from '../../core/status/job-sentences.ts';
+import { JOB_TITLES, jobProgress, resizeSentence } from '../../core/status/job-sentences.ts';
 import { plain } from '../../core/text/plain-text.ts';
 import type { ApiClient } from '../../worker/api/client.ts';
 import { patiently } from '../backup/with-retries.ts';
@@ -26,6 +26,12 @@ const POLL_MS = 500;
 export async function resize(api: ApiClient, output: Output, flags: ResizeFlags): Promise<void> {
   const { count, countMax, cacheCount, cacheReplicas, cacheRegion, warmSeconds } = flags;
   const named = flags.regions?.split(',').map((region) => region.trim());
+  if (named?.length === 1 && flags.replicas === undefined) {
+    throw new StartError(
+      'Cannot resize: --regions names one region for each replica, so this would leave a single copy of the data. ' +
+        'Name three regions, which may be the same, or confirm it with --replicas 1',
+    );
+  }
   const cache = { count: cacheCount, replicas: cacheReplicas, region: cacheRegion, warmSeconds };
   const shards = {
     count,
@@ -57,7 +63,7 @@ export async function waitForJob(api: ApiClient, output: Output): Promise<void> 
   for (;;) {
     const { job } = await patiently((options) => api.shardJob(options), progress.retrying);
     if (job === null) break;
-    progress.show(`Changing the shards: ${jobProgress(job)}`);
+    progress.show(`${JOB_TITLES[job.kind]}: ${jobProgress(job)}`);
     await pause(POLL_MS);
   }
   progress.clear();

@@ -30,7 +30,8 @@ export async function restoreFrom(
     if (!(error instanceof UnreadableFile)) throw error;
     throw new StartError(`Cannot restore ${file}, nothing was written: ${error.message}`);
   });
-  const config = options.config ? await configOf(api, verified, current.config as object, file) : null;
+  const config = options.config ? verified.header.config : null;
+  if (config) await checkConfig(api, withShardsOf(current.config as object, config), file);
   const exportedAt = new Date(verified.end.endedAt).toISOString();
   const { pairs } = verified;
   if (options.dryRun) {
@@ -50,15 +51,18 @@ export async function restoreFrom(
 }
 
 /** The deployment keeps its own shards. */
-async function configOf(
-  api: ApiClient,
-  { header }: VerifiedExport,
-  current: object,
-  file: string,
-): Promise<object> {
-  const config = { ...header.config, shards: 'shards' in current ? current.shards : undefined };
+const withShardsOf = (current: object, config: object): object => ({
+  ...config,
+  shards: 'shards' in current ? current.shards : undefined,
+});
+
+/** The shards are read again: an older section would undo a resize that was made during the restore. */
+const putConfig = async (api: ApiClient, config: object) =>
+  api.putConfig(withShardsOf((await api.config()).config as object, config));
+
+async function checkConfig(api: ApiClient, config: object, file: string): Promise<void> {
   const { valid, errors } = await api.putConfig(config, { dryRun: true });
-  if (valid) return config;
+  if (valid) return;
   throw new StartError(
     `Cannot use the configuration in ${file}, nothing was written (--no-config restores only the pairs):${faultLines(errors)}`,
   );
@@ -71,7 +75,7 @@ async function write(api: ApiClient, path: string, verified: VerifiedExport, con
   const { resumed } = await patiently((options) => api.beginRestore(id, end.fence, options), retrying);
   return explaining('The restore is incomplete; run it again to complete it', progress, async () => {
     const writes = await upload(api, id, path, verified, progress);
-    const changed = config && (await patiently(() => api.putConfig(config), retrying));
+    const changed = config && (await patiently(() => putConfig(api, config), retrying));
     await patiently(() => api.finishRestore(id), retrying);
     return { resumed, writes, configVersion: changed?.version ?? null };
   });
@@ -99,7 +103,7 @@ async function replace(api: ApiClient, path: string, verified: VerifiedExport, c
   const changed = await explaining(
     'The pairs are restored, but not the configuration',
     progress,
-    async () => config && patiently(() => api.putConfig(config), retrying),
+    async () => config && patiently(() => putConfig(api, config), retrying),
   );
   return { resumed: false, writes, configVersion: changed?.version ?? null };
 }

@@ -293,6 +293,15 @@ describe('an export of several parts', () => {
       expect((await target.api.shardJob()).job).toMatchObject({ kind: 'restore', canCancel: true });
     };
     await abandon();
+    await expect(target.api.finishRestore('0'.repeat(64))).rejects.toMatchObject({ status: 409 });
+    expect(
+      await waitUntil(async () =>
+        (await target.api.status()).problems.find(({ subject }) => subject === 'shards'),
+      ),
+    ).toMatchObject({
+      what: expect.stringContaining('The restore waits for the rest of the file'),
+      todo: expect.stringContaining('If it was interrupted, run it again'),
+    });
     await succeeds(target, ['shards', 'cancel']);
     expect([await seen(), (await target.api.shardJob()).job]).toEqual([['old', 404], null]);
 
@@ -312,6 +321,28 @@ describe('an export of several parts', () => {
     expect(fence).toBeGreaterThan(Math.max(fenceOf(old), fenceOf(last)));
     const late = target.api.restorePairs(finish.split('/').at(-2) ?? '', packWrites([]));
     await expect(late).rejects.toMatchObject({ status: 409, code: 'restore-superseded' });
+    const told = async () =>
+      (await target.api.events({ limit: 200 })).events.find(({ type }) => type === 'shards-changed');
+    expect(messageOf(await waitUntil(told))).toBe('a restore has replaced all key-value data');
+  });
+
+  it('undoes no resize that was made after the command began', async () => {
+    const target = await start({ config: { shards: { count: 1, replicas: 1, regions: ['weur'] } } });
+    await succeeds(target, ['export', 'empty.jsonl']);
+    await succeeds(target, ['restore', 'empty.jsonl'], async (url) => {
+      if (!url.includes('dryRun')) return;
+      await target.api.patchConfig({ shards: { count: 2 } });
+      await waitUntil(async () => (await target.api.shardJob()).job === null);
+    });
+    expect(await target.api.shardJob()).toMatchObject({ job: null, layout: { count: 2 } });
+  });
+
+  it("raises the fences above the file's when it replaces the pairs, also after many rebirths of the source", async () => {
+    const target = await start({ config: { shards: { replicas: 1, regions: ['weur'] } } });
+    const fence = 2 ** 52;
+    const { id = '' } = await target.api.beginReplacing('0'.repeat(64), fence);
+    await waitUntil(() => target.api.finishReplacing(id));
+    expect(fenceOf(await put(target, 'a/lock', 'mine'))).toBeGreaterThan(fence);
   });
 
   it('leaves an earlier file as it is when it fails', async () => {
@@ -378,7 +409,8 @@ describe('a shard that has lost its majority', () => {
     );
     const status = await product.api.status();
     expect(status.problems.map(({ todo }) => todo).join()).toContain('"keep":true');
-    expect(await succeeds(product, ['shards', 'rebirth', '0', '--keep'])).toMatch(
+    const connection = ['--url', product.url, '--token', product.adminToken];
+    expect(await succeeds(product, ['shards', 'rebirth', '0', '--keep', ...connection])).toMatch(
       /new members, with its pairs as of 20/,
     );
     await waitUntil(async () => (await product.api.shardJob()).job === null);

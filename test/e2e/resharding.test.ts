@@ -97,6 +97,8 @@ it('tells what a change would copy, refuses a second one, and starts again after
   expect(preview.shards?.bytes).toBeGreaterThan(LARGE.length);
   await expect(product.api.cancelShardJob()).rejects.toMatchObject({ status: 404 });
 
+  expect((await roundel('shards', 'resize', '--regions', 'eeur')).stderr).toContain('a single copy');
+
   await holdDriver();
   const { job } = await product.api.putConfig(document);
   expect(job).toMatchObject({

@@ -155,6 +155,33 @@ describe('to a folder', () => {
     await waitUntil(() => !existsSync(join(folder, first.file)), PATIENT);
   });
 
+  it('starts over, and reports no failure, if the shards are resized meanwhile', async (context) => {
+    const { expect } = context;
+    const { api, faults } = await started(context, {
+      backupsFolder: temporary(context),
+      entry: 'test/support/faulty-worker.ts',
+    });
+    await store(api, pairsOf(0));
+    const name = (await api.shards())[0]?.members[0]?.id ?? '';
+    await faults('POST', {
+      binding: 'SHARD_REPLICA',
+      name,
+      fault: { type: 'unreachable' },
+      methods: ['kvExport'],
+    });
+    await api.patchConfig({ backup: {} });
+    await waitUntil(async () => (await api.status()).backup?.isRunning, PATIENT);
+    await api.patchConfig({ shards: { count: 1, cache: { count: 2 } } });
+    await waitUntil(async () => (await api.shardJob()).job === null, PATIENT);
+    await faults('DELETE');
+    const first = await waitUntil(
+      async () =>
+        (await api.events({ limit: 200 })).events.findLast(({ type }) => type.startsWith('backup-')),
+      PATIENT,
+    );
+    expect(first).toMatchObject({ type: 'backup-completed', detail: { pairs: 1 } });
+  });
+
   it('keeps the newest, leaves other files alone, and loses none while it fails', async (context) => {
     const { expect } = context;
     const root = temporary(context);

@@ -39,7 +39,8 @@ export function shardsAsked(asked: Asked, state: ShardsOfState, stated = asked):
   const places = (asked?.replicas ?? asked?.regions) === undefined ? undefined : stated;
   const replicas =
     places?.replicas ?? (places?.regions?.length as ShardsConfig['replicas']) ?? state.replicas;
-  const more = REGIONS.filter((region) => !state.regions.includes(region));
+  const nearFirst = new Set([...defaultRegions(state.regions[0] ?? REGIONS[0]), ...REGIONS]);
+  const more = [...nearFirst].filter((region) => !state.regions.includes(region));
   const regions = places?.regions ?? [...state.regions, ...more].slice(0, replicas);
   const shards = { count: asked?.count ?? state.count, replicas, regions };
   const { cache: known, ...others } = state;

@@ -1,7 +1,7 @@
 // One turn of replacing key-value groups. The new groups get their pairs from the old ones while these serve (resize), from a
 // file (restore), or from the survivor of a lost majority (rebirth).
 import { askDirectory, now, type Pause } from '../job/calls.ts';
-import type { Job, JobView, PairsPart } from '../job/job.ts';
+import { type Job, type JobView, type PairsPart, REST_OF_FILE } from '../job/job.ts';
 import { type HandoverSteps, holdPurges, releasePurges } from './calls.ts';
 import { Copy } from './copy.ts';
 import { chooseSurvivor } from './survivor.ts';
@@ -24,7 +24,7 @@ const TURN_CALLS = 300;
 
 const FOR_A_PURGE: Pause = { pauseMs: RETRY_MS, waitsFor: 'a purge to end' };
 /** The Directory calls when the file is complete. */
-const FOR_THE_FILE: Pause = { pauseMs: 60_000, waitsFor: 'the rest of the file from `roundel restore`' };
+const FOR_THE_FILE: Pause = { pauseMs: 60_000, waitsFor: REST_OF_FILE };
 
 export function* handOver(view: JobView, job: Job, pairs: PairsPart): HandoverSteps<Pause> {
   const earlier = yield* finishEarlier(view, job, pairs);

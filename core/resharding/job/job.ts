@@ -137,6 +137,9 @@ export interface JobView extends JobState {
   readonly isOriginInTrouble: boolean;
 }
 
+/** What a restore waits for until it is loaded. Only its client can end that. */
+export const REST_OF_FILE = 'the rest of the file from `roundel restore`';
+
 export const CACHE_STEPS = 16;
 
 export const slotsMovedBy = (step: number): number => (step * SLOT_COUNT) / CACHE_STEPS;

@@ -52,6 +52,16 @@ export async function finishReplacing(call: AnyCall, id: string): Promise<boolea
   return outcome === 'in-use';
 }
 
+/** Without this, the file's checksum would pass for a restore that has ended already. */
+export async function mustNotBeReplacing(call: AnyCall): Promise<void> {
+  const { job } = await askJob(call, { type: 'read' });
+  if (job?.kind !== 'restore' || job.isCancelled) return;
+  throw new Problem(
+    'restore-superseded',
+    'The restore under way replaces the data: name it by the `id` that its PUT has answered',
+  );
+}
+
 function pairsOf(job: Job | null, id: string): PairsPart | null {
   return job?.kind === 'restore' && !job.isCancelled && job.pairs?.targets[0]?.groupId === id
     ? job.pairs

@@ -13,7 +13,13 @@ import { invalid, Problem } from '../../api/problem.ts';
 import { commandOf, failureProblem, type Write } from '../../kv/store/kv-writes.ts';
 import { loadPairs } from '../../kv/store/load-pairs.ts';
 import { raiseFences } from '../status/raise-fences.ts';
-import { beginReplacing, finishReplacing, isReplacingId, loadReplacing } from './replace-data.ts';
+import {
+  beginReplacing,
+  finishReplacing,
+  isReplacingId,
+  loadReplacing,
+  mustNotBeReplacing,
+} from './replace-data.ts';
 
 type AnyCall = Call<unknown, unknown>;
 
@@ -100,7 +106,8 @@ export const RESTORE_CALLS: readonly Operation[] = [
       const id = idOf(call);
       const map = await latestShardMap(call);
       const marker = await markerOf(call, map);
-      if (marker !== null) {
+      if (marker === null) await mustNotBeReplacing(call);
+      else {
         if (marker.id !== id) throw notUnderWay();
         const condition = { type: 'etag', etags: [marker.etag] } as const;
         await writeMarker(call, map, { op: 'delete', key: MARKER_KEY, condition });

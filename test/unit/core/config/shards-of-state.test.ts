@@ -17,7 +17,7 @@ it.each([
   [{}, ONE, ONE],
   [{ count: 2 }, ONE, { ...ONE, count: 2 }],
   [{ replicas: 1 as const }, FOUR, { count: 4, replicas: 1, regions: ['enam'] }],
-  [{ replicas: 3 as const }, ONE, { count: 1, replicas: 3, regions: ['oc', 'enam', 'wnam'] }],
+  [{ replicas: 3 as const }, ONE, { count: 1, replicas: 3, regions: ['oc', 'apac-se', 'apac-ne'] }],
   [
     { regions: ['weur' as const, 'eeur' as const, 'oc' as const] },
     ONE,
