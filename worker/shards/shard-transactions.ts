@@ -126,7 +126,8 @@ class TransactionLeg {
           await hold?.(action.bytes);
           break;
         case 'background':
-          this.#parts.waitUntil(this.run(action.work));
+          // Where the shards share this thread, the work would otherwise be done before the response is sent.
+          this.#parts.waitUntil(sleep(1).then(() => this.run(action.work)));
           break;
         default:
           action satisfies never;
