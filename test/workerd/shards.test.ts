@@ -68,7 +68,9 @@ describe('a shard', () => {
         const status = await statusOf(0, index);
         return status.applied === primary.op && status;
       });
-      expect(backup).toEqual({ ...primary, member: index, role: 'backup' });
+      // Each member tells the time by its own clock.
+      const last = { ...primary.last, atMs: expect.any(Number) };
+      expect(backup).toEqual({ ...primary, last, member: index, role: 'backup' });
     }
   });
 
