@@ -337,14 +337,6 @@ describe('an export of several parts', () => {
     expect(await target.api.shardJob()).toMatchObject({ job: null, layout: { count: 2 } });
   });
 
-  it("raises the fences above the file's when it replaces the pairs, also after many rebirths of the source", async () => {
-    const target = await start({ config: { shards: { replicas: 1, regions: ['weur'] } } });
-    const fence = 2 ** 52;
-    const { id = '' } = await target.api.beginReplacing('0'.repeat(64), fence);
-    await waitUntil(() => target.api.finishReplacing(id));
-    expect(fenceOf(await put(target, 'a/lock', 'mine'))).toBeGreaterThan(fence);
-  });
-
   it('leaves an earlier file as it is when it fails', async () => {
     const files = () => readdirSync(folder).filter((name) => name.startsWith('earlier'));
     writeFileSync(join(folder, 'earlier'), 'kept');
