@@ -62,9 +62,7 @@ export class RecordStore implements WitnessedRecord {
   /** Purges change the map's epoch and `newestPurge`, and are not worth a copy. A version's number stands for it. */
   fingerprint(): string {
     const { config, ...rest } = this.#record();
-    const text = JSON.stringify([config.version, rest], (name, value) =>
-      name === 'epoch' || name === 'newestPurge' ? undefined : value,
-    );
+    const text = JSON.stringify([config.version, withoutPurges(rest)]);
     return `${hashKey(text, 1)}-${hashKey(text, 2)}`;
   }
 
@@ -103,4 +101,12 @@ export class RecordStore implements WitnessedRecord {
     const { meta, shards, versions } = this.#parts;
     return { meta: meta.all(LOCAL_NAMES), ...shards.births(), config: versions.current() };
   }
+}
+
+/** Unlike a replacer of `JSON.stringify`, it is not called for each of the map's thousands of slots. */
+function withoutPurges(value: unknown): unknown {
+  if (typeof value !== 'object' || value === null) return value;
+  if (Array.isArray(value)) return typeof value[0] === 'number' ? value : value.map(withoutPurges);
+  const kept = Object.entries(value).filter(([name]) => name !== 'epoch' && name !== 'newestPurge');
+  return Object.fromEntries(kept.map(([name, part]) => [name, withoutPurges(part)]));
 }

@@ -3,7 +3,7 @@ import type { Invariant } from '../engine/violation.ts';
 import { MUTANTS } from '../mutants/all.ts';
 import type { Mutant } from '../mutants/mutant.ts';
 import { checkMutant } from '../mutants/plant.ts';
-import type { ProfileName } from '../run/profiles.ts';
+import { isSharded, type ProfileName } from '../run/profiles.ts';
 import { JobThread } from './worker-pool.ts';
 
 export interface MutantsOptions {
@@ -36,7 +36,11 @@ const SEEDS_PER_TURN = 20;
 
 /** Throws before anything runs if a mutant no longer fits the code. */
 export async function killMutants(options: MutantsOptions): Promise<Kill[]> {
-  const mutants = MUTANTS.filter(({ name }) => options.only.length === 0 || options.only.includes(name));
+  const mutants = MUTANTS.filter((mutant) =>
+    options.only.length === 0
+      ? profilesFor(mutant, options.profiles).length > 0
+      : options.only.includes(mutant.name),
+  );
   for (const mutant of mutants) checkMutant(mutant);
   const kills: Kill[] = [];
   let next = 0;
@@ -58,6 +62,10 @@ export function describe({ caughtBy, seeds }: Kill): string {
   return caughtBy === null ? `not caught in ${seeds} seeds` : `${caughtBy.invariant} after ${seeds} seeds`;
 }
 
+function profilesFor({ profile }: Mutant, chosen: readonly ProfileName[]): ProfileName[] {
+  return chosen.filter((one) => (profile === undefined ? !isSharded(one) : one === profile));
+}
+
 async function hunt(
   mutant: Mutant,
   { profiles, seeds, firstSeed, operations }: MutantsOptions,
@@ -66,7 +74,7 @@ async function hunt(
   let ran = 0;
   try {
     for (let done = 0; done < seeds; done += SEEDS_PER_TURN) {
-      for (const profile of profiles) {
+      for (const profile of profilesFor(mutant, profiles)) {
         const size = Math.min(SEEDS_PER_TURN, seeds - done);
         const job = { profile, firstSeed: firstSeed + done, seeds: size, operations, stopAtFirst: true };
         const result = await thread.run(job);

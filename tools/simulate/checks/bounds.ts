@@ -74,12 +74,13 @@ export class Bounds {
 
   /**
    * A command that could be logged must not stay queued. Only responses may wait, for a moment, for more responses, and
-   * writes for space in a full shard.
+   * writes for space in a full shard, or for a handover that slows them down.
    */
   private checkQueue(id: number, state: ReplicaState, primary: PrimaryState): void {
     const { queue, batchArmed, roomWantedAt } = primary;
     if (!isNormal(state) || state.log.last.op > state.head.commit || queue.length === 0 || batchArmed) return;
     must(state.timers.has('batch'), 'I13', () => `member ${id} leaves ${queue.length} commands waiting`);
+    if (primary.pace !== null) return;
     if (roomWantedAt !== null && state.head.kvKeptBytes + primary.queueBytes > this.limits.kvBytesMax) return;
     const other = queue.find(({ item: { command } }) => !GATHERED.has(command.type));
     must(

@@ -3,6 +3,7 @@ import { APPLY_MUTANTS } from './apply-mutants.ts';
 import { CEDE_MUTANTS } from './cede-mutants.ts';
 import { COPY_MUTANTS } from './copy-mutants.ts';
 import { FLIGHT_MUTANTS } from './flight-mutants.ts';
+import { GROWTH_MUTANTS } from './growth-mutants.ts';
 import { LOCK_MUTANTS } from './lock-mutants.ts';
 import { LOG_MUTANTS } from './log-mutants.ts';
 import { LOSS_MUTANTS } from './loss-mutants.ts';
@@ -10,6 +11,7 @@ import type { Mutant } from './mutant.ts';
 import { OVERLOAD_MUTANTS } from './overload-mutants.ts';
 import { PURGE_MUTANTS } from './purge-mutants.ts';
 import { SNAPSHOT_MUTANTS } from './snapshot-mutants.ts';
+import { TRANSACTION_MUTANTS } from './transaction-mutants.ts';
 import { UPKEEP_MUTANTS } from './upkeep-mutants.ts';
 import { VIEW_MUTANTS } from './view-mutants.ts';
 import { WALK_MUTANTS } from './walk-mutants.ts';
@@ -30,4 +32,6 @@ export const MUTANTS: readonly Mutant[] = [
   ...WALK_MUTANTS,
   ...UPKEEP_MUTANTS,
   ...OVERLOAD_MUTANTS,
+  ...GROWTH_MUTANTS,
+  ...TRANSACTION_MUTANTS,
 ];

@@ -13,4 +13,6 @@ export interface Mutant {
   /** What is wrong, in a few words. */
   readonly name: string;
   readonly edits: readonly Edit[];
+  /** For a bug that only the sharded world can meet. The others are left to the other profiles. */
+  readonly profile?: 'growth' | 'transactions';
 }

@@ -8,8 +8,9 @@ const OF_BOTH = [
   'purge logged',
   'expire logged',
   'write answered by a repeat',
+  'export complete',
   'edge ended',
-  'call late',
+  'call overtaken',
   'call answer-lost',
 ];
 
@@ -17,6 +18,8 @@ export const REQUIRED: Readonly<Partial<Record<string, readonly string[]>>> = {
   growth: [
     ...OF_BOTH,
     'resize published',
+    'restore published',
+    'rebirth published',
     'attempt cancelled',
     'job cancelled',
     'unseal logged',

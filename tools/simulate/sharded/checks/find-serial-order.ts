@@ -19,6 +19,9 @@ interface Node {
   readonly isRead: boolean;
   after: readonly Node[];
   isDone: boolean;
+  readonly isPurge: boolean;
+  /** A purge has had a moment at which it covered nothing. That is noted, since trying each would double the orders. */
+  mayBeVoid: boolean;
 }
 
 type Pairs = readonly (Pair | null)[];
@@ -57,6 +60,8 @@ class Search {
         isRead: steps.every(({ type }) => type === 'get'),
         after: [],
         isDone: false,
+        isPurge: steps[0]?.type === 'purge',
+        mayBeVoid: false,
       });
     }
     if (this.#keys.length > KEYS_MAX) throw new Error(`A history may have ${KEYS_MAX} keys`);
@@ -77,6 +82,7 @@ class Search {
   #goOn(pairs: Pairs, first: number): boolean {
     const nodes = this.#nodes;
     const reads: Node[] = [];
+    const voids: Node[] = [];
     let open: Node[] = [];
     // A read that fits changes nothing, so nothing is lost by doing it at once.
     for (let known = -1; known < reads.length; ) {
@@ -86,6 +92,11 @@ class Search {
       if (until === Infinity) return true;
       open = nodes.filter(({ isDone, operation }) => !isDone && operation.from <= until);
       for (const node of open) {
+        if (!node.isPurge || node.mayBeVoid || this.#apply(pairs, node) !== pairs) continue;
+        node.mayBeVoid = true;
+        voids.push(node);
+      }
+      for (const node of open) {
         if (!node.isRead || this.#apply(pairs, node) === null) continue;
         node.isDone = true;
         reads.push(node);
@@ -94,13 +105,21 @@ class Search {
     this.#furthest = Math.max(this.#furthest, first);
     if (this.#branch(pairs, first, open)) return true;
     for (const node of reads) node.isDone = false;
+    for (const node of voids) node.mayBeVoid = false;
     return false;
   }
 
   #branch(pairs: Pairs, first: number, open: readonly Node[]): boolean {
-    const state = () => `${open.map((node) => this.#nodes.indexOf(node, first))}${JSON.stringify(pairs)}`;
+    const state = () =>
+      `${open.map((node) => this.#nodes.indexOf(node, first) + (node.mayBeVoid ? 'v' : ''))}${JSON.stringify(pairs)}`;
     if (this.#failed.size > STATES_MAX || (this.#failed.size > 0 && this.#failed.has(state()))) return false;
-    const { until, keys: own } = this.#nodes[first] as Node;
+    const due = this.#nodes[first] as Node;
+    if (due.mayBeVoid) {
+      due.isDone = true;
+      if (this.#goOn(pairs, first)) return true;
+      due.isDone = false;
+    }
+    const { until, keys: own } = due;
     let keys = own;
     for (let known = 0; known !== keys; ) {
       known = keys;
@@ -108,7 +127,7 @@ class Search {
     }
     for (const node of open) {
       const next = node.keys & keys && !node.isRead ? this.#apply(pairs, node) : null;
-      if (next === null) continue;
+      if (next === null || (node.isPurge && next === pairs)) continue;
       node.isDone = true;
       if (this.#goOn(next, first)) return true;
       node.isDone = false;
@@ -122,7 +141,7 @@ class Search {
   }
 
   #apply(pairs: Pairs, { operation, places, after }: Node): Pairs | null {
-    if (after.some(({ isDone }) => !isDone)) return null;
+    if (after.some(({ isDone, mayBeVoid }) => !isDone && !mayBeVoid)) return null;
     let next = pairs;
     for (const [index, step] of operation.steps.entries()) {
       const place = places[index] as number;

@@ -1,8 +1,8 @@
-// Calls between actors. Besides the faults of the network, each run draws a few kinds of calls that are hunted: they come
-// late, lose their answers, or end their sender. The kinds are read from the calls, so a new command is hunted too.
-import type { Faults } from '../../engine/faults.ts';
+// Calls between actors, over a network that loses and delays them.
+import { type Faults, NO_FAULTS } from '../../engine/faults.ts';
 import type { Network } from '../../engine/network.ts';
 import { brief } from '../../engine/trace-step.ts';
+import { Hunts, kindsOf } from './hunts.ts';
 import type { Actor, Platform } from './platform.ts';
 
 export interface Callee {
@@ -13,39 +13,29 @@ export interface Callee {
   link?(): { readonly network: Network; readonly place: number } | null;
 }
 
-const FATES = [
-  'late',
-  'late-and-failed',
-  'lost',
-  'answer-late',
-  'answer-lost',
-  'ends-caller',
-  'ends-callee',
-] as const;
-type Fate = (typeof FATES)[number];
-
-interface Hunt {
-  readonly fates: readonly Fate[];
-  readonly probability: number;
-  /** So that the run makes progress. */
-  left: number;
-}
-
 export class Calls {
-  faults: Faults;
-  /** The share of kinds that are hunted. */
-  huntedShare: number;
+  faults: Faults = NO_FAULTS;
+  readonly hunts: Hunts;
+  /** Places that do not reach the Directory. */
+  readonly stale = new Set<number>();
   /** When the slowest call so far arrives. */
   lastArrivesAt = 0;
   /** Hears of each call as it leaves. */
   onCall: (caller: Actor, kinds: readonly string[]) => void = () => {};
   readonly #platform: Platform;
-  readonly #hunts = new Map<string, Hunt | null>();
+  /** By the object's name. */
+  readonly #silentUntil = new Map<string, number>();
 
-  constructor(platform: Platform, faults: Faults, huntedShare: number) {
+  constructor(platform: Platform) {
     this.#platform = platform;
-    this.faults = faults;
-    this.huntedShare = huntedShare;
+    this.hunts = new Hunts(platform.chance);
+  }
+
+  heal(): void {
+    this.faults = NO_FAULTS;
+    this.stale.clear();
+    this.#silentUntil.clear();
+    for (const arrive of this.hunts.end()) this.#platform.scheduler.after(this.#delayMs(), arrive);
   }
 
   /** A Durable Object namespace. Ids differ between runs, since the product remembers some things by id. */
@@ -77,7 +67,8 @@ export class Calls {
     return new Promise((resolve, reject) => {
       if (caller.isGone) return;
       const kinds = kindsOf(method, args);
-      const fate = this.#fateOf(kinds);
+      const fate = this.hunts.fateOf(kinds);
+      if (fate !== null) platform.count(`call ${fate}`);
       this.onCall(caller, kinds);
       platform.print(
         () =>
@@ -93,7 +84,9 @@ export class Calls {
         if (!chance.hits(this.faults.silent / 2)) fail();
       };
       const arrive = (): void => {
-        const life = callee.reach(caller);
+        for (const next of this.hunts.release(name, kinds[0] ?? method))
+          scheduler.after(chance.next() * chance.pick([10, 100, 400]), next);
+        const life = (this.#silentUntil.get(name) ?? 0) > platform.now ? null : callee.reach(caller);
         if (life === null) return void fail();
         const answer = (told: unknown, settle: () => void): void => {
           if (life.isGone) return;
@@ -104,7 +97,13 @@ export class Calls {
                 `${life.name} answers ${caller.name}'s ${kinds[0]}: ${told instanceof Error ? told : brief(told)}`,
             );
             if (fate === 'ends-callee') scheduler.after(0, () => life.strike?.());
-            if (fate === 'answer-lost' || this.#isLost(callee, caller, false)) lose();
+            if (fate === 'silences-callee')
+              this.#silentUntil.set(name, platform.now + chance.between(2_000, 12_000));
+            const losesAnswer =
+              fate === 'answer-lost' ||
+              fate === 'silences-callee' ||
+              (fate === 'ends-callee' && chance.hits(0.5));
+            if (losesAnswer || this.#isLost(callee, caller, false)) lose();
             else tell(fate === 'answer-late' ? this.#lateMs() : this.#delayMs(), settle);
           });
         };
@@ -120,32 +119,18 @@ export class Calls {
       };
       caller.behindGate(() => {
         if (fate === 'ends-caller') scheduler.after(chance.between(0, 40), () => caller.strike?.());
-        if (fate === 'late-and-failed') fail();
+        if (fate === 'overtaken' || fate === 'orphaned') {
+          this.hunts.hold(name, kinds[0] ?? method, arrive);
+          if (fate === 'orphaned') scheduler.after(0, () => caller.strike?.());
+          return fail();
+        }
+        if (name === 'directory' && this.stale.has(caller.place)) return fail();
         if (fate === 'lost' || this.#isLost(callee, caller, true)) return lose();
-        const delayMs = fate === 'late' || fate === 'late-and-failed' ? this.#lateMs() : this.#delayMs();
+        const delayMs = fate === 'late' ? this.#lateMs() : this.#delayMs();
         this.lastArrivesAt = Math.max(this.lastArrivesAt, platform.now + delayMs);
         scheduler.after(delayMs, arrive);
       });
     });
-  }
-
-  #fateOf(kinds: readonly string[]): Fate | null {
-    const { chance } = this.#platform;
-    if (this.huntedShare === 0) return null;
-    for (const kind of kinds) {
-      if (!this.#hunts.has(kind)) {
-        const fates = [chance.pick(FATES), chance.pick(FATES)];
-        const hunt = { fates, probability: chance.pick([0.3, 0.6, 1]), left: chance.pick([1, 3, 8, 16]) };
-        this.#hunts.set(kind, chance.hits(this.huntedShare) ? hunt : null);
-      }
-      const hunt = this.#hunts.get(kind);
-      if (!hunt || hunt.left === 0 || !chance.hits(hunt.probability)) continue;
-      hunt.left -= 1;
-      const fate = chance.pick(hunt.fates);
-      this.#platform.count(`call ${fate}`);
-      return fate;
-    }
-    return null;
   }
 
   #isLost(callee: Callee, { place }: Actor, isOnItsWayThere: boolean): boolean {
@@ -174,21 +159,6 @@ interface Id {
   readonly name: string;
   equals(other: Id): boolean;
   toString(): string;
-}
-
-interface Typed {
-  readonly type?: string;
-  readonly command?: Typed;
-  readonly request?: Typed;
-  readonly requests?: readonly Typed[];
-  readonly ops?: readonly Typed[];
-}
-
-/** The types of the commands or requests in a call, or else its method. */
-function kindsOf(method: string, [first]: readonly unknown[]): string[] {
-  const call = (typeof first === 'object' && first !== null ? first : {}) as Typed;
-  const parts = call.requests ?? call.ops ?? [call.request ?? call];
-  return parts.map((part) => part.command?.type ?? part.type ?? method);
 }
 
 function withoutAddress(args: readonly unknown[]): unknown[] {

@@ -97,8 +97,7 @@ export class Platform {
   }
 
   /** Runs `main` outside, and events until it has ended. */
-  async run(main: () => Promise<void>, globals: Readonly<Record<string, unknown>>): Promise<void> {
-    const restore = this.#replaceGlobals(globals);
+  async run(main: () => Promise<void>): Promise<void> {
     let isOver = false;
     this.after(this.outside, 0, () =>
       main().then(
@@ -124,47 +123,6 @@ export class Platform {
       };
       goOn();
     });
-    restore();
     if (this.#failure !== null) throw this.#failure.error;
   }
-
-  #replaceGlobals(globals: Readonly<Record<string, unknown>>): () => void {
-    const { chance, host, scheduler } = this;
-    const log = (...parts: unknown[]): void => {
-      for (const part of parts) this.failIfBug(part);
-      this.print(() => `${this.current.name} logs: ${parts.join(' ')}`);
-    };
-    const hex = (): string => (0x1_0000_0000 + chance.below(0x1_0000_0000)).toString(16).slice(1);
-    const undo = [
-      replace(globalThis, {
-        ...globals,
-        setTimeout: (run: (...args: unknown[]) => void, ms = 0, ...args: unknown[]) =>
-          // Timers count in whole ms, so a loop of them lets time pass.
-          this.after(this.current, Math.max(1, Math.ceil(ms)), () => run(...args)),
-        clearTimeout(timer: Scheduled | null | undefined) {
-          if (timer) timer.run = null;
-        },
-      }),
-      replace(Date, { now: () => this.current.clock(scheduler.now) }),
-      replace(Math, { random: () => chance.next() }),
-      replace(console, { log, warn: log, error: log }),
-      replace(crypto, {
-        randomUUID: () => `${hex()}-${hex()}`,
-        getRandomValues: (array: Uint32Array) => array.map(() => chance.below(2 ** 32)),
-      }),
-      replace(crypto.subtle, {
-        digest: async (_: string, bytes: Uint8Array | ArrayBuffer) =>
-          Uint8Array.from(host.sha256(ArrayBuffer.isView(bytes) ? bytes : new Uint8Array(bytes))).buffer,
-      }),
-    ];
-    return () => {
-      for (const restore of undo) restore();
-    };
-  }
-}
-
-function replace(owner: object, values: Readonly<Record<string, unknown>>): () => void {
-  const before = Object.fromEntries(Object.keys(values).map((name) => [name, Reflect.get(owner, name)]));
-  Object.assign(owner, values);
-  return () => Object.assign(owner, before);
 }

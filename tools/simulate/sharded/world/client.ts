@@ -27,6 +27,8 @@ export interface Scene {
   readonly edges: Edges;
   readonly keys: readonly string[];
   readonly history: Operation[];
+  /** When each restore took effect. */
+  readonly restoredAt: readonly number[];
 }
 
 type Level = 'linearizable' | 'session' | 'bounded';
@@ -36,6 +38,7 @@ interface Repeatable {
   readonly writes: readonly Write[];
   readonly id: string;
   readonly answer: string;
+  readonly from: number;
 }
 
 export class Client {
@@ -66,11 +69,13 @@ export class Client {
     const mayLeaveOpen = (): boolean => history.filter(({ until }) => until === null).length < UNKNOWN_MAX;
     const id = chance.hits(0.25) && mayLeaveOpen() ? undefined : this.newId();
     let from = platform.now;
-    for (let maybeDone = false; ; ) {
+    for (let maybeDone = false, triedAt = from; ; ) {
       const answer = await this.#send(writes, id);
+      this.#mayRunAgain(writes, triedAt, from);
+      triedAt = platform.now;
       if (typeof answer !== 'string') {
         this.#record(toldSteps(writes, answer), from);
-        if (id !== undefined) this.repeatable.push({ writes, id, answer: JSON.stringify(answer) });
+        if (id !== undefined) this.repeatable.push({ writes, id, answer: JSON.stringify(answer), from });
         if (maybeDone) platform.count('write answered by a repeat');
         return true;
       }
@@ -85,9 +90,10 @@ export class Client {
   }
 
   /** I6. That a repeat has no effect is judged by the history, which does not have it. */
-  async repeat({ writes, id, answer }: Repeatable): Promise<void> {
+  async repeat({ writes, id, answer, from }: Repeatable): Promise<void> {
+    if (this.#scene.restoredAt.some((at) => at >= from)) return;
     const again = await this.#send(writes, id);
-    if (typeof again === 'string') return;
+    if (this.#mayRunAgain(writes, from) || typeof again === 'string') return;
     must(
       JSON.stringify(again) === answer,
       'I6',
@@ -168,6 +174,13 @@ export class Client {
       platform.print(() => `>  ${this.name} is told: ${error instanceof EdgeGone ? 'nothing' : error}`);
       return failureOf(error);
     }
+  }
+
+  /** A restore forgets request ids. So a write that was under way may take effect before it, and again after it. */
+  #mayRunAgain(steps: readonly Write[], since: number, from = since): boolean {
+    if (!this.#scene.restoredAt.some((at) => at >= since)) return false;
+    this.#note({ kind: 'strict', by: this.name, steps, from, until: null });
+    return true;
   }
 
   #send(writes: readonly Write[], id: string | undefined): Promise<Written | Failure> {

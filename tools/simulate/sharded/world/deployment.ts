@@ -37,6 +37,8 @@ export class Deployment {
   /** By id. */
   readonly groups = new Map<string, Group>();
   readonly objects = new Map<string, SingleObject>();
+  /** When each restore took effect. */
+  readonly restoredAt: number[] = [];
   map: ShardMap | null = null;
   job: Job | null = null;
   readonly #parts: DeploymentParts;
@@ -122,6 +124,8 @@ export class Deployment {
     const [was, is] = [before?.pairs?.phase, job?.pairs?.phase];
     if (was === 'sealing' && is === 'copying') platform.count('attempt cancelled');
     if (was === 'sealing' && is === 'published') platform.count(`${job?.kind} published`);
+    if (was === 'sealing' && is === 'published' && job?.kind === 'restore')
+      this.restoredAt.push(platform.now);
     if (before?.isCancelled && job?.id !== before.id) platform.count('job cancelled');
     platform.print(() => `!  job: ${job === null ? 'none' : `${job.kind} ${is} #${job.pairs?.attempt}`}`);
   }

@@ -26,7 +26,7 @@ export interface Answer {
 }
 
 export interface Sent {
-  readonly body?: string | object;
+  readonly body?: object;
   readonly headers?: Readonly<Record<string, string>>;
 }
 
@@ -76,7 +76,7 @@ export class Edges {
       const request = new Request(`https://edge.test/_roundel/v1/${target}`, {
         method,
         headers: { authorization: `Bearer ${ADMIN_TOKEN}`, 'content-type': 'application/json', ...headers },
-        body: typeof body === 'object' ? JSON.stringify(body) : (body ?? null),
+        body: body instanceof Uint8Array ? body : body === undefined ? null : JSON.stringify(body),
       });
       const rawPath = `/v1/${target.split('?')[0]}`;
       const response = await api.fetch(

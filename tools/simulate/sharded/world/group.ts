@@ -5,13 +5,15 @@ import type { ReplicaLimits } from '../../../../core/replication/state/limits.ts
 import type { ReplicaEvent } from '../../../../core/replication/state/messages.ts';
 import type { ShardGroup } from '../../../../durable-objects/interfaces/directory.ts';
 import { ShardReplica } from '../../../../durable-objects/shard-replica.ts';
-import { GroupChecker } from '../../checks/group-checker.ts';
+import { GroupChecker, sameEntry } from '../../checks/group-checker.ts';
+import { isAdmitted } from '../../engine/admitted.ts';
 import { Cluster } from '../../engine/cluster.ts';
 import { type Faults, NO_FAULTS } from '../../engine/faults.ts';
 import { hibernate } from '../../engine/hibernation.ts';
 import type { Instance } from '../../engine/instance.ts';
 import type { Member } from '../../engine/member.ts';
 import { Nemesis } from '../../engine/nemesis.ts';
+import { loseStorage } from '../../engine/storage-loss.ts';
 import type { Owners } from '../checks/owners.ts';
 import type { Callee } from '../platform/calls.ts';
 import type { Platform } from '../platform/platform.ts';
@@ -35,6 +37,8 @@ export class Group {
   readonly described: ShardGroup;
   readonly cluster: Cluster;
   readonly checker: GroupChecker;
+  /** Its survivor may apply what no majority has. */
+  isBeyondRepair = false;
   readonly #parts: GroupParts;
   readonly #nemesis: Nemesis;
   readonly #lives = new WeakMap<Instance, MemberLife>();
@@ -57,7 +61,7 @@ export class Group {
     this.#nemesis = new Nemesis(this.cluster, CALLERS);
     this.cluster.observer = {
       step: (member, instance, event, effects) => {
-        this.checker.step(member, instance, event, effects);
+        if (!this.isBeyondRepair) this.checker.step(member, instance, event, effects);
         this.#nemesis.look(member, instance);
         this.#stepped(member, instance, event, effects);
       },
@@ -71,6 +75,40 @@ export class Group {
   heal(): void {
     this.#nemesis.heal(NO_FAULTS);
     for (const member of this.#emptied.keys()) member.downUntil = Infinity;
+  }
+
+  /** The one that would be the next primary. */
+  cutBackupOff(forMs: number): void {
+    const { members, network, scheduler } = this.cluster;
+    const id = (this.#nemesis.primary.id + 1) % members.length;
+    for (const other of members.filter((member) => member.id !== id)) {
+      network.cut(other.id, id);
+      scheduler.after(forMs, () => network.mend(other.id, id));
+    }
+  }
+
+  crashPrimary(forMs: number): void {
+    if (this.cluster.members.length > 1) this.cluster.crash(this.#nemesis.primary, forMs);
+  }
+
+  /** All members lose their storage but one that has logged all that is committed, if possible a backup. */
+  loseMajority(): boolean {
+    const { cluster } = this;
+    const last = this.checker.entries.at(-1);
+    const whole = cluster.members.filter(
+      ({ disk: { durable }, isSetBack }) =>
+        last !== undefined &&
+        isAdmitted(durable) &&
+        !isSetBack &&
+        sameEntry(durable.entryAt(last.op), last) &&
+        !durable.head().isInstalling,
+    );
+    const survivor = whole.find((member) => member !== this.#nemesis.primary) ?? whole[0];
+    if (survivor === undefined) return false;
+    this.heal();
+    this.isBeyondRepair = true;
+    for (const member of cluster.members) if (member !== survivor) loseStorage(cluster, member);
+    return true;
   }
 
   callee(id: number): Callee {
@@ -118,7 +156,7 @@ export class Group {
     life.strike = () => {
       if (member.instance !== instance) return;
       if (chance.hits(0.3)) cluster.replace(member, chance.between(500, 8_000));
-      else cluster.crash(member, chance.pick([0, 300, 4_000]) * chance.next());
+      else cluster.crash(member, chance.pick([0, 300, 9_000]) * chance.next());
     };
     life.onStep = this.#judgeServed();
     this.#lives.set(instance, life);
@@ -210,6 +248,8 @@ function keysServedBy(request: ClientRequest): string[] {
   }
   if (request.type !== 'command') return [];
   const { command } = request;
+  // A restore fills groups that are in no map yet.
+  if ('isLoaded' in command) return [];
   if (command.type === 'atomic') return command.writes.map(({ key }) => key);
   return 'key' in command && 'condition' in command ? [command.key] : [];
 }

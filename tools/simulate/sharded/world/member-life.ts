@@ -5,6 +5,7 @@ import type { ReplicaEvent } from '../../../../core/replication/state/messages.t
 import type { Cluster } from '../../engine/cluster.ts';
 import type { Instance } from '../../engine/instance.ts';
 import type { Member } from '../../engine/member.ts';
+import { playingNow } from '../platform/globals.ts';
 import { Actor, type Platform } from '../platform/platform.ts';
 
 /** The members' end of other groups' networks. */
@@ -28,11 +29,9 @@ export interface MemberPlace {
 }
 
 export class MemberLife extends Actor {
-  static #platformNow: Platform;
-
   /** The one whose code runs. */
   static get current(): MemberLife {
-    return MemberLife.#platformNow.current as MemberLife;
+    return playingNow().current as MemberLife;
   }
 
   readonly at: MemberPlace;
@@ -47,7 +46,6 @@ export class MemberLife extends Actor {
   constructor(platform: Platform, at: MemberPlace) {
     const { cluster, member, instance } = at;
     super(`${cluster.nameOf(member.id)}.${instance?.life ?? 'emptied'}`, PLACE);
-    MemberLife.#platformNow = platform;
     this.#platform = platform;
     this.at = at;
     if (instance === null) return;

@@ -1,7 +1,11 @@
-// The operator of a sharded world, who changes the shards through the admin API while the clients work.
-import type { Scene } from './client.ts';
+// The operator of a sharded world, who resizes, exports, restores and repairs through the admin API while the clients work.
+import { packWrites } from '../../../../core/backup/write-batch.ts';
+import { EXPORT_HEADERS } from '../../../../worker/api/client.ts';
+import type { Write } from '../checks/history.ts';
+import { NAMESPACE, type Scene } from './client.ts';
 import type { Deployment } from './deployment.ts';
 import { type Answer, EDGES, type Sent } from './edges.ts';
+import { readsIn } from './export-file.ts';
 
 const REGIONS = ['enam', 'wnam', 'weur'];
 const LOOK_EVERY_MS = 100;
@@ -11,11 +15,13 @@ export class Operator {
   readonly #deployment: Deployment;
   /** Groups of one member are much cheaper to simulate. */
   readonly #replicatedShare: number;
+  #isRestoring = false;
+  #restores = 0;
 
   constructor(scene: Scene, deployment: Deployment) {
     this.#scene = scene;
     this.#deployment = deployment;
-    this.#replicatedShare = scene.platform.chance.pick([0, 0, 0.5, 1]);
+    this.#replicatedShare = scene.platform.chance.pick([0, 0, 0, 0.7, 1]);
   }
 
   /** Chooses the first layout, or starts a change. The answer may be lost. */
@@ -27,23 +33,106 @@ export class Operator {
   }
 
   /** Resolves when the job has ended. */
-  async act(): Promise<void> {
-    await this.#resize();
-    await this.jobEnded();
+  async change(): Promise<void> {
+    const { platform } = this.#scene;
+    const drawn = platform.chance.next();
+    const isReplicated = this.#deployment.serving[0]?.cluster.members.length === 3;
+    if (drawn < 0.08) await this.#restore();
+    else if (drawn < 0.3 && isReplicated) await this.#repair();
+    else await this.#resize();
+    while (this.#deployment.job !== null) await platform.sleep(LOOK_EVERY_MS);
   }
 
-  async jobEnded(): Promise<void> {
-    while (this.#deployment.job !== null) await this.#scene.platform.sleep(LOOK_EVERY_MS);
+  /** An export that fails promises nothing. */
+  async export(): Promise<void> {
+    const { platform, keys, history } = this.#scene;
+    const from = platform.now;
+    let file = '';
+    for (let cursor: string | null = ''; cursor !== null; ) {
+      const answer: Answer = await this.#insist('GET', cursor === '' ? 'export' : `export?cursor=${cursor}`);
+      if (answer.status !== 200) return;
+      file += answer.text;
+      cursor = answer.headers.get(EXPORT_HEADERS.cursor);
+    }
+    platform.count('export complete');
+    history.push({ kind: 'export', by: 'operator', steps: readsIn(file, keys), from, until: platform.now });
+  }
+
+  /** Never ends. A request to begin a restore that arrives late leaves a job that waits for its file. */
+  async cancelStrayRestores(): Promise<never> {
+    for (;;) {
+      await this.#scene.platform.sleep(2_000);
+      const { job } = this.#deployment;
+      const isStray = job?.kind === 'restore' && !job.pairs?.isLoaded && !this.#isRestoring;
+      if (isStray) await this.#call('DELETE', 'shards/job');
+    }
   }
 
   async #resize(): Promise<void> {
     const { platform } = this.#scene;
     const { chance } = platform;
-    const others = [1, 2, 2, 3, 4].filter((count) => count !== this.#deployment.serving.length);
-    await this.configure(chance.pick(others), chance.hits(0.05) ? 2 : 1);
-    if (!chance.hits(0.2)) return;
-    await platform.sleep(chance.heavyTailed(150, 4_000));
+    const others = [1, 1, 2, 2, 3, 4].filter((count) => count !== this.#deployment.serving.length);
+    await this.configure(chance.pick(others), chance.hits(0.03) ? 2 : 1);
+    if (!chance.hits(0.25)) return;
+    if (chance.hits(0.3)) await platform.sleep(chance.between(0, 1_000));
+    else while (this.#deployment.job?.pairs?.attempt === 0) await platform.sleep(20);
     await this.#call('DELETE', 'shards/job');
+  }
+
+  /** Replaces all pairs by those of a file that it makes up. */
+  async #restore(): Promise<void> {
+    const { platform, keys, history, restoredAt } = this.#scene;
+    const value = String(-++this.#restores * 1e9);
+    const steps = keys.map(
+      (key): Write =>
+        platform.chance.hits(0.7)
+          ? { type: 'put', key, value, ttlMs: null, tags: [] }
+          : { type: 'delete', key },
+    );
+    const pair = {
+      namespace: NAMESPACE,
+      meta: { contentType: 'text/plain' },
+      value: new TextEncoder().encode(value),
+    };
+    const body = packWrites(steps.flatMap(({ type, key }) => (type === 'put' ? [{ ...pair, key }] : [])));
+    const before = restoredAt.length;
+    this.#isRestoring = true;
+    const begun = await this.#insist('PUT', `restores/${'0'.repeat(64)}`, {
+      body: { fence: 0, replacesData: true },
+    });
+    const target = `restores/${JSON.parse(begun.text).id}`;
+    if (begun.status === 200 && (await this.#insist('POST', `${target}/pairs`, { body })).status === 204) {
+      const from = platform.now;
+      await this.#insist('POST', `${target}/finish`);
+      if (restoredAt.length > before)
+        history.push({ kind: 'strict', by: 'operator', steps, from, until: platform.now });
+    }
+    this.#isRestoring = false;
+  }
+
+  /** A group loses its majority. The survivor has all that was confirmed, so a rebirth that keeps its data may lose nothing. */
+  async #repair(): Promise<void> {
+    const { platform } = this.#scene;
+    const group = platform.chance.pick(this.#deployment.serving);
+    const { job } = this.#deployment;
+    if (job !== null || !group.loseMajority()) return;
+    const body = { losesData: true, keep: true, force: true };
+    while (this.#deployment.serving.includes(group)) {
+      const isUnderWay = this.#deployment.job?.kind === 'rebirth';
+      const answer = isUnderWay
+        ? null
+        : await this.#call('POST', `shards/${group.described.shard}/rebirth`, { body });
+      if (answer?.text.includes('job-running')) await this.#call('DELETE', 'shards/job');
+      await platform.sleep(500);
+    }
+  }
+
+  async #insist(method: string, target: string, sent?: Sent): Promise<Answer> {
+    for (;;) {
+      const answer = await this.#call(method, target, sent);
+      if (answer !== null && answer.status < 500 && answer.status !== 202) return answer;
+      await this.#scene.platform.sleep(500);
+    }
   }
 
   async #call(method: string, target: string, sent?: Sent): Promise<Answer | null> {

@@ -2,7 +2,6 @@
 // what the clients were told is judged.
 import { seededRandom } from '../../../../core/random.ts';
 import { Chance } from '../../engine/chance.ts';
-import { NO_FAULTS } from '../../engine/faults.ts';
 import { START_AT } from '../../engine/instance.ts';
 import { Scheduler } from '../../engine/scheduler.ts';
 import { Trace } from '../../engine/trace.ts';
@@ -13,17 +12,26 @@ import { isWrite } from '../checks/history.ts';
 import { checkSerializable } from '../checks/serializable.ts';
 import type { Play } from '../host.ts';
 import { Calls } from '../platform/calls.ts';
+import { withGlobalsOf } from '../platform/globals.ts';
 import { Platform } from '../platform/platform.ts';
 import { Client, type Scene } from './client.ts';
 import { Deployment } from './deployment.ts';
 import { leftover, within } from './healed.ts';
 import { Operator } from './operator.ts';
-import { socketGlobals } from './sockets.ts';
+import { SOCKET_GLOBALS } from './sockets.ts';
 import { drawLimits, Troubles } from './troubles.ts';
 import { Watcher } from './watcher.ts';
 import { SHORT_TTL_MS_MAX, Workload } from './workload.ts';
 
 const CLIENTS = 4;
+/** Calls of the driver around which most can go wrong. */
+const TURNING_POINTS: ReadonlySet<string> = new Set([
+  'holdPairPurges',
+  'begin-attempt',
+  'seal',
+  'publish',
+  'open',
+]);
 /** An operation costs several times as much here as in the other profiles. */
 const OPERATIONS_SHARE = 1 / 4;
 /** Alarms may be a minute late, and their pauses grow to a minute. */
@@ -31,12 +39,14 @@ const RECOVERY_MS = 180_000;
 /** A watch finds a replaced group at its next keep-alive at the latest. */
 const WATCH_MS = 30_000;
 
+Object.assign(globalThis, SOCKET_GLOBALS);
+
 export const play: Play = async (seed, options, host) => {
   const chance = new Chance(seededRandom(seed));
   const platform = new Platform(new Scheduler(START_AT), chance, host, new Trace(options.print ?? null));
   const run = new ShardedRun(platform, options);
   try {
-    await platform.run(() => run.play(), socketGlobals(platform));
+    await withGlobalsOf(platform, () => platform.run(() => run.play()));
   } finally {
     run.close();
   }
@@ -56,14 +66,18 @@ class ShardedRun {
   readonly #pausing = new Set<() => void>();
   readonly #operationsMax: number;
   #operations = 0;
+  #isChanging: boolean;
+  /** Writes would hide what a handover has lost, so in some runs they end with it. */
+  #isReadOnly = false;
   #calmAt = Infinity;
 
   constructor(platform: Platform, { profile, operations }: RunOptions) {
     const { chance } = platform;
     this.#platform = platform;
     this.#isGrowing = profile === 'growth';
+    this.#isChanging = this.#isGrowing;
     this.#operationsMax = Math.ceil(operations * OPERATIONS_SHARE);
-    this.#calls = new Calls(platform, NO_FAULTS, 0);
+    this.#calls = new Calls(platform);
     this.#troubles = new Troubles(platform, this.#calls);
     const { drawFaults, drawAheadMs } = this.#troubles;
     this.#deployment = new Deployment({
@@ -74,7 +88,8 @@ class ShardedRun {
       drawAheadMs,
     });
     this.#workload = new Workload(this.#isGrowing ? 'growth' : 'transactions', chance);
-    this.#scene = { platform, edges: this.#deployment.edges, keys: this.#workload.keys, history: [] };
+    const { edges, restoredAt } = this.#deployment;
+    this.#scene = { platform, edges, restoredAt, keys: this.#workload.keys, history: [] };
     this.#clients = Array.from({ length: CLIENTS }, (_, index) => new Client(`c${index}`, this.#scene));
   }
 
@@ -90,13 +105,14 @@ class ShardedRun {
     const work = Promise.all([
       ...this.#clients.map((client) => this.#work(client)),
       this.#isGrowing && this.#change(operator),
+      chance.hits(this.#isGrowing ? 0.15 : 0.3) && this.#export(operator),
     ]).then(
       () => {
         isDone = true;
       },
       (error) => platform.fail(error),
     );
-    await Promise.race([work, platform.sleep(chance.between(4_000, 20_000))]);
+    await Promise.race([work, platform.sleep(chance.between(6_000, 22_000))]);
     this.#troubles.heal(this.#deployment);
     await within(platform, RECOVERY_MS, 'I21', () =>
       isDone ? null : (leftover(this.#deployment) ?? 'clients get no answers'),
@@ -109,10 +125,16 @@ class ShardedRun {
 
   async #work(client: Client): Promise<void> {
     const platform = this.#platform;
-    const pauseMs = platform.chance.pick(this.#isGrowing ? [100, 400, 1_500] : [5, 60, 300]);
-    while (this.#operations < this.#operationsMax) {
+    const usualMs = platform.chance.pick(this.#isGrowing ? [60, 200, 800] : [5, 60, 300]);
+    const share = (): number => this.#operations / this.#operationsMax;
+    // A long job needs clients to its end, so they go on at a lower rate.
+    while (
+      !(this.#isReadOnly && !this.#isChanging) &&
+      share() < (this.#isChanging ? 2.5 : this.#isGrowing ? 0.7 : 1)
+    ) {
+      const pauseMs = this.#isChanging && share() > 0.7 ? 3_000 : usualMs;
       this.#operations += 1;
-      await this.#workload.operate(client);
+      await (this.#isReadOnly ? client.read(this.#scene.keys) : this.#workload.operate(client));
       await new Promise<void>((resolve) => {
         const end = (): void => {
           if (this.#pausing.delete(end)) platform.after(platform.outside, 0, resolve);
@@ -123,18 +145,33 @@ class ShardedRun {
     }
   }
 
+  async #export(operator: Operator): Promise<void> {
+    for (let left = 3; left > 0; left--) {
+      await this.#platform.sleep(this.#platform.chance.between(100, 1_000));
+      await operator.export();
+    }
+  }
+
   async #change(operator: Operator): Promise<void> {
     const platform = this.#platform;
     const { chance } = platform;
     // Clients are busiest while the driver is.
-    const wakes = chance.pick([0.1, 0.3, 0.6]);
-    this.#calls.onCall = ({ name }) => {
-      if (name.startsWith('shard-driver') && chance.hits(wakes)) this.#pausing.values().next().value?.();
+    let left = chance.pick([1, 1, 1, 2]);
+    const endsWrites = chance.hits(0.6);
+    const wakes = chance.pick([0.05, 0.2]);
+    this.#calls.onCall = ({ name }, [kind = '']) => {
+      if (!name.startsWith('shard-driver')) return;
+      this.#isReadOnly ||= endsWrites && left === 1 && kind === 'open';
+      this.#troubles.aim(this.#deployment, kind);
+      for (const end of [...this.#pausing]) if (chance.hits(TURNING_POINTS.has(kind) ? 0.6 : wakes)) end();
     };
-    for (let left = chance.pick([1, 1, 2]); left > 0; left--) {
-      await platform.sleep(chance.between(100, 1_200));
-      await operator.act();
+    operator.cancelStrayRestores().catch((error) => platform.fail(error));
+    for (; left > 0; left--) {
+      await platform.sleep(chance.between(100, 1_000));
+      await operator.change();
     }
+    await platform.sleep(500);
+    this.#isChanging = false;
   }
 
   /** Every key is served again, and shows what the history explains. */
@@ -182,8 +219,8 @@ class ShardedRun {
     const groups = [...this.#deployment.groups.values()];
     checkSerializable({ operations: history, calmAt: this.#calmAt });
     checkFences(history);
-    for (const { cluster, checker } of groups) {
-      platform.host.checkEqual(cluster);
+    for (const { cluster, checker, isBeyondRepair } of groups) {
+      if (!isBeyondRepair) platform.host.checkEqual(cluster);
       for (const { items } of checker.entries)
         for (const { command } of items) platform.count(`${command.type} logged`);
     }

@@ -1,5 +1,6 @@
 // WebSockets between an edge and a member. They deliver in order, and outlast the member's hibernation.
 import type { Connection } from '../../engine/instance.ts';
+import { playingNow } from '../platform/globals.ts';
 import type { Actor, Platform } from '../platform/platform.ts';
 
 type Listener = (event: { readonly data: string }) => void;
@@ -113,13 +114,9 @@ export class MemberEnd implements Connection {
   sleep(): void {}
 }
 
-/** The globals with which workerd opens a WebSocket. */
-export function socketGlobals(platform: Platform): Record<string, unknown> {
-  function WebSocketPair(): object {
-    const edge = new EdgeEnd(platform);
-    return { 0: edge, 1: edge.other };
-  }
-  return { WebSocketPair, Response: UpgradingResponse };
+function WebSocketPair(): object {
+  const edge = new EdgeEnd(playingNow());
+  return { 0: edge, 1: edge.other };
 }
 
 class UpgradingResponse extends Response {
@@ -129,3 +126,6 @@ class UpgradingResponse extends Response {
     if (init.status === 101) Object.defineProperty(this, 'status', { value: 101 });
   }
 }
+
+/** The globals with which workerd opens a WebSocket. */
+export const SOCKET_GLOBALS = { WebSocketPair, Response: UpgradingResponse };

@@ -1,21 +1,23 @@
 // What ShardReplica imports in place of its parts that use SQL: the engine has the member's disk.
+import { Birth as RealBirth } from '../../../../durable-objects/shard-replica/birth.ts';
 import { RunningReplica as Running } from '../../../../durable-objects/shard-replica/run-effects.ts';
 import { MemoryStore } from '../../engine/memory-store.ts';
 import { MemberLife } from './member-life.ts';
 import { TAKEN } from './replica-stand-in.ts';
 
-export { Birth } from '../../../../durable-objects/shard-replica/birth.ts';
-
 export function createTables(): void {}
 
-/** Called with `new`. Callers may free the chunks that they read. The disk has its identity already. */
+/** Called with `new`. */
 export function SqliteStore(): MemoryStore {
   const { instance, member } = MemberLife.current.at;
-  const store = instance?.store ?? new MemoryStore(member.disk.durable.identity);
-  return Object.create(store, {
-    chunk: { value: (hash: string) => store.chunk(hash)?.slice() },
-    write: { value() {} },
-  });
+  return instance?.store ?? new MemoryStore(member.disk.durable.identity);
+}
+
+/** The engine's disk has its identity already. */
+export class Birth extends RealBirth {
+  constructor(...[record, , around]: ConstructorParameters<typeof RealBirth>) {
+    super(record, { write() {}, head: () => null } as never, around);
+  }
 }
 
 export class MigratingStorage {

@@ -3,6 +3,7 @@ import { freshMsOf } from '../../../../core/cache/stored-response.ts';
 import type { ReplicaLimits } from '../../../../core/replication/state/limits.ts';
 import type { Chance } from '../../engine/chance.ts';
 import { drawFaults, type Faults, NO_FAULTS } from '../../engine/faults.ts';
+import { EDGES_FROM } from '../../engine/network.ts';
 import type { Calls } from '../platform/calls.ts';
 import type { Platform } from '../platform/platform.ts';
 import type { Deployment } from './deployment.ts';
@@ -16,7 +17,8 @@ export function drawLimits(chance: Chance): Partial<ReplicaLimits> {
     windowMax: chance.pick([1, 2]),
     hashEveryOps: 10,
     // Copies take many pages.
-    ...(chance.hits(0.7) && { feedRows: 1 + chance.below(4) }),
+    ...(chance.hits(0.4) && { feedRows: 1 + chance.below(4) }),
+    ...(chance.hits(0.25) && { feedBytes: chance.pick([150, 600]) }),
     ...(chance.hits(0.5) && { overlayRowsMax: 2 }),
     ...(chance.hits(0.7) && { idleMs: 2_500 }),
     // A member that was away needs a snapshot, and a feed may lose its place.
@@ -28,6 +30,7 @@ export class Troubles {
   readonly #platform: Platform;
   readonly #calls: Calls;
   readonly #hasSkew: boolean;
+  readonly #aimsAtSources: boolean;
   /** The share of groups that have the faults of the engine. */
   #troubledShare: number;
   #isOver = false;
@@ -36,6 +39,7 @@ export class Troubles {
     this.#platform = platform;
     this.#calls = calls;
     this.#hasSkew = platform.chance.hits(0.7);
+    this.#aimsAtSources = platform.chance.hits(0.5);
     this.#troubledShare = platform.chance.pick([0, 0, 0.3, 0.7]);
   }
 
@@ -52,7 +56,11 @@ export class Troubles {
   start({ objects, edges }: Deployment): void {
     const { chance } = this.#platform;
     if (chance.hits(0.3)) this.#calls.faults = drawFaults(chance);
-    this.#calls.huntedShare = chance.pick([0, 0.1, 0.2, 0.3, 0.4]);
+    this.#calls.hunts.share = chance.pick([0, 0.2, 0.3, 0.4, 0.4, 0.6, 0.6]);
+    this.#repeat(0.4, 500, 3_000, () => {
+      const { stale } = this.#calls;
+      if (!stale.delete(EDGES_FROM)) stale.add(EDGES_FROM);
+    });
     for (const name of ['shard-driver', 'purge-coordinator', 'directory']) {
       this.#repeat(0.2, 300, 4_000, () => objects.get(name)?.strike());
     }
@@ -63,12 +71,21 @@ export class Troubles {
     });
   }
 
+  /** Hears of the driver's calls. A backup misses the seal, and perhaps its primary is gone when the map changes. */
+  aim({ serving }: Deployment, kind: string): void {
+    if (this.#isOver || !this.#aimsAtSources) return;
+    const { chance } = this.#platform;
+    for (const group of serving) {
+      if (kind === 'intakes' && chance.hits(0.5)) group.cutBackupOff(chance.between(500, 4_000));
+      if (kind === 'publish' && chance.hits(0.5)) group.crashPrimary(chance.between(2_000, 8_000));
+    }
+  }
+
   heal({ objects, groups }: Deployment): void {
     this.#platform.print(() => 'everything heals');
     this.#isOver = true;
     this.#troubledShare = 0;
-    this.#calls.faults = NO_FAULTS;
-    this.#calls.huntedShare = 0;
+    this.#calls.heal();
     for (const group of groups.values()) group.heal();
     for (const object of objects.values()) object.endSuperseded();
   }

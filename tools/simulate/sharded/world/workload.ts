@@ -19,7 +19,7 @@ const WEIGHTS = {
     purge: 1,
     repeat: 2,
     together: 2,
-    blind: 2,
+    blind: 3,
     checked: 2,
   },
   transactions: {
@@ -42,6 +42,7 @@ export class Workload {
   readonly #chance: Chance;
   readonly #kinds: readonly Kind[];
   readonly #shares: { readonly ttl: number; readonly tags: number; readonly large: number };
+  readonly #touchShare: number;
   #counted = 0;
 
   constructor(profile: keyof typeof WEIGHTS, chance: Chance) {
@@ -53,10 +54,11 @@ export class Workload {
       (_, index) => `${index % 4 === 2 ? 'n' : 'k'}${index}.${chance.below(1_000)}`,
     );
     this.#kinds = Object.entries(WEIGHTS[profile]).flatMap(([kind, weight]) =>
-      Array<Kind>(weight * (weight >= 7 || kind === 'read' ? 1 : chance.pick([0, 1, 1, 2]))).fill(
+      Array<Kind>(weight * (weight >= 7 || kind === 'read' ? 1 : chance.pick([0, 1, 1, 4]))).fill(
         kind as Kind,
       ),
     );
+    this.#touchShare = chance.pick([0.05, 0.15, 0.45]);
     const large = chance.hits(0.1) ? 0.1 : 0;
     this.#shares = { ttl: chance.pick([0, 0.3, 0.6]), tags: chance.pick([0.3, 0.9]), large };
   }
@@ -98,7 +100,7 @@ export class Workload {
     const target = { key, ...(condition && { condition }) };
     const drawn = chance.next();
     if (drawn < 0.08) return { ...target, type: 'delete' };
-    if (drawn < 0.1 + this.#shares.ttl / 3) return { ...target, type: 'touch', ttlMs: this.#ttlMs(0.8) };
+    if (drawn < 0.08 + this.#touchShare) return { ...target, type: 'touch', ttlMs: this.#ttlMs(0.8) };
     if (key.startsWith('n')) return { ...target, type: 'increment', by: (++this.#counted) ** 3 };
     const value = client.newId() + (chance.hits(this.#shares.large) ? LARGE : '');
     const tags = chance.hits(this.#shares.tags) ? [chance.pick(TAGS)] : [];

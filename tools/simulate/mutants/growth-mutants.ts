@@ -1,0 +1,212 @@
+// Deliberate bugs in handovers, restores and rebirths.
+import type { Mutant } from './mutant.ts';
+
+const APPLY = 'core/replication/apply/apply.ts';
+const HANDOVER = 'core/replication/apply/apply-handover.ts';
+const REQUESTS = 'core/replication/requests.ts';
+const GATE = 'core/replication/state/gate.ts';
+const SCOPE = 'core/replication/state/purge-scope.ts';
+const FEED = 'core/replication/reads/feed.ts';
+const READS = 'core/replication/reads/reads.ts';
+const PAGE = 'core/replication/handover/feed-page.ts';
+const FROZEN = 'core/replication/handover/frozen.ts';
+const SNAPSHOT = 'core/replication/recovery/snapshot-source.ts';
+const DRIVER = 'core/resharding/handover/hand-over.ts';
+const SWITCH = 'core/resharding/handover/switch-over.ts';
+const COPY = 'core/resharding/handover/copy.ts';
+const JOB = 'core/resharding/job/transitions.ts';
+const ROUTE = 'core/sharding/rerouting.ts';
+
+const BUGS: readonly Mutant[] = [
+  {
+    name: 'seal judged on arrival',
+    edits: [
+      { file: APPLY, find: "if (isTurnedAway(step, item.command)) return { type: 'moved' };", replace: '' },
+    ],
+  },
+  {
+    name: 'seal lapses',
+    edits: [
+      {
+        file: HANDOVER,
+        find: '{ attempt, lifted: attempt - 1 }',
+        replace: '{ attempt, lifted: attempt - 1, t: point.t }',
+      },
+      {
+        file: GATE,
+        find: 'return isSealed(group) || isClosed(group);',
+        replace: 'return (isSealed(group) && !(group.t > sealOf(group).t + 500)) || isClosed(group);',
+      },
+      {
+        file: APPLY,
+        find: 'isTurnedAway(step, item.command)',
+        replace: 'isTurnedAway({ ...step, t: point.t }, item.command)',
+      },
+      { file: REQUESTS, find: 'isTurnedAway(step, command) || ', replace: '' },
+    ],
+  },
+  {
+    name: 'late seal accepted',
+    edits: [
+      {
+        file: HANDOVER,
+        find: 'attempt <= seal.lifted || attempt <= seal.attempt',
+        replace: 'attempt <= seal.attempt',
+      },
+    ],
+  },
+  {
+    name: 'late unseal accepted',
+    edits: [{ file: HANDOVER, find: 'seal.attempt > lifted ? DONE : setSeal', replace: 'setSeal' }],
+  },
+  {
+    name: 'publish after cancel',
+    edits: [
+      {
+        file: JOB,
+        find: 'return stands ? publish(',
+        replace: "return stands || pairs.phase === 'copying' ? publish(",
+      },
+    ],
+  },
+  {
+    name: 'open before publish',
+    edits: [
+      {
+        file: SWITCH,
+        find: "const decided = yield* askDirectory({ type: 'publish'",
+        replace:
+          "yield* tellAll(targets, { type: 'open' }, CALL_MS);\n  const decided = yield* askDirectory({ type: 'publish'",
+      },
+    ],
+  },
+  {
+    name: 'final page too early',
+    edits: [{ file: PAGE, find: 'final: isCurrent && ', replace: 'final: ' }],
+  },
+  {
+    name: 'final page of an older attempt',
+    edits: [
+      { file: COPY, find: 'intake.final === goal.final', replace: 'intake.final > 0' },
+      {
+        file: HANDOVER,
+        find: 'cursor, final, fence: Math.max(',
+        replace: 'cursor, final: final || before.final, fence: Math.max(',
+      },
+    ],
+  },
+  {
+    name: 'take ignores the cursor',
+    edits: [{ file: HANDOVER, find: ' || after !== before.pages', replace: '' }],
+  },
+  {
+    name: 'feed skips touch',
+    edits: [
+      {
+        file: FEED,
+        find: "command.ttlMs === 'keep' ? [] : [{ type: 'touch', key: command.key }]",
+        replace: '[]',
+      },
+    ],
+  },
+  {
+    name: 'feed skips purges',
+    edits: [{ file: PAGE, find: "if (item.type === 'purge') purged.push(item.scope);", replace: '' }],
+  },
+  {
+    name: 'feed replays the purge command',
+    edits: [{ file: FEED, find: 'if (stamp.op === op && stamp.item === item) {', replace: '{' }],
+  },
+  {
+    name: 'carried stamp covers all sources',
+    edits: [
+      {
+        file: SCOPE,
+        find: 'scope: string, source: number): string {',
+        replace: 'scope: string, _: number, source = 0): string {',
+      },
+    ],
+  },
+  {
+    name: 'request ids left behind',
+    edits: [{ file: PAGE, find: 'requests: requests.carried,', replace: 'requests: [],' }],
+  },
+  {
+    name: 'seal during a purge',
+    edits: [
+      {
+        file: DRIVER,
+        find: 'if (!(yield* holdPurges())) return FOR_A_PURGE;\n  // The first',
+        replace: '// The first',
+      },
+      { file: SWITCH, find: '[holdPurges(), ...(last', replace: '[...(last' },
+    ],
+  },
+  {
+    name: 'final page with an intent',
+    edits: [{ file: PAGE, find: ' && !hasIntents(step)', replace: '' }],
+  },
+  {
+    name: 'read checked on arrival',
+    edits: [
+      {
+        file: READS,
+        find: 'movedRefusal(step) ?? cededRefusal(step, key)',
+        replace: 'cededRefusal(step, key)',
+      },
+      {
+        file: READS,
+        find: '  const span = request.level',
+        replace:
+          '  if (movedRefusal(step)) return reply(step, id, movedRefusal(step));\n  const span = request.level',
+      },
+    ],
+  },
+  {
+    name: 'seal missing from snapshots',
+    edits: [
+      {
+        file: SNAPSHOT,
+        find: 'after, to, writes, end }',
+        replace: "after, to, writes: writes.filter((one) => one.record?.kind !== 'seal'), end }",
+      },
+    ],
+  },
+  {
+    name: 'restore leaves the old groups serving',
+    edits: [
+      { file: DRIVER, find: '(attempt) => underSeal(pairs, attempt))', replace: '() => holdPurges())' },
+    ],
+  },
+  {
+    name: 'restore keeps the generation of fences',
+    edits: [
+      {
+        file: JOB,
+        find: 'Math.max(leastGeneration, highestGeneration(sources) + (isResize ? 0 : 1))',
+        replace: "highestGeneration(sources) + (kind === 'rebirth' ? 1 : 0)",
+      },
+    ],
+  },
+  {
+    name: 'survivor stops at its commit',
+    edits: [{ file: FROZEN, find: '  state.head.commit = state.log.last.op;\n', replace: '' }],
+  },
+  {
+    name: 'fences start again in a new group',
+    edits: [{ file: HANDOVER, find: 'if (leadMs > 0) head.etagLeadMs = leadMs;', replace: '' }],
+  },
+  {
+    name: 'lifetimes travel as instants',
+    edits: [
+      { file: PAGE, find: 'expireAt === null ? null : expireAt - t', replace: 'expireAt' },
+      { file: HANDOVER, find: 'point.t + leftMs', replace: 'leftMs' },
+    ],
+  },
+  {
+    name: 'rerouting forgets that a write may be done',
+    edits: [{ file: ROUTE, find: 'route.maybeDone || failed.maybeDone', replace: 'failed.maybeDone' }],
+  },
+];
+
+export const GROWTH_MUTANTS = BUGS.map((bug): Mutant => ({ ...bug, profile: 'growth' }));

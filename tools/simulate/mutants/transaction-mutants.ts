@@ -1,0 +1,120 @@
+// Deliberate bugs in transactions across shards, and in exports beside them.
+import type { Mutant } from './mutant.ts';
+
+const APPLY = 'core/replication/apply/apply.ts';
+const COMMIT = 'core/replication/apply/apply-commit.ts';
+const PREPARE = 'core/replication/apply/apply-prepare.ts';
+const REMOVAL = 'core/replication/apply/apply-removal.ts';
+const HELD = 'core/replication/transactions/held.ts';
+const INTENTS = 'core/replication/transactions/intents.ts';
+const EDGE = 'core/transactions/transact.ts';
+const SETTLE = 'core/transactions/settle.ts';
+const TOGETHER = 'core/transactions/read-together.ts';
+const EXPORT = 'core/backup/one-instant.ts';
+
+const BUGS: readonly Mutant[] = [
+  {
+    name: 'outcome forgotten by time',
+    edits: [
+      { file: SETTLE, find: '.filter((part) => layout.has(part.groupId))', replace: '.filter(() => false)' },
+    ],
+  },
+  {
+    name: 'commit after the deadline',
+    edits: [
+      {
+        file: COMMIT,
+        find: 'const isOpen = decided === undefined && point.t <= home.deadline;',
+        replace: 'const isOpen = decided === undefined;',
+      },
+    ],
+  },
+  {
+    name: 'settle before the deadline leaves no record',
+    edits: [
+      {
+        file: COMMIT,
+        find: 'if (decided === undefined && point.t <= command.home.deadline) decide(step, point, command, null);',
+        replace: '',
+      },
+    ],
+  },
+  {
+    name: 'refusal not recorded',
+    edits: [
+      {
+        file: COMMIT,
+        find: 'if (isOpen) decide(step, point, command, null);\n    return { ...told, result: null',
+        replace: 'return { ...told, result: null',
+      },
+    ],
+  },
+  {
+    name: 'edge aborts after a timeout',
+    edits: [{ file: EDGE, find: 'work: settle(attempt, prepared)', replace: 'work: abort(id, prepared)' }],
+  },
+  {
+    name: 'read past an intent',
+    edits: [{ file: INTENTS, find: 'if (keys.has(key)) return true;', replace: '' }],
+  },
+  {
+    name: 'write past an intent',
+    edits: [
+      { file: APPLY, find: 'meetsIntent(step, item.command)', replace: 'false' },
+      {
+        file: HELD,
+        find: "['put', 'delete', 'touch', 'increment', 'atomic', 'purge', 'prepare']",
+        replace: "['purge', 'prepare']",
+      },
+    ],
+  },
+  {
+    name: 'finish names no op',
+    edits: [{ file: PREPARE, find: 'command.committedOp === op', replace: 'command.committedOp !== null' }],
+  },
+  {
+    name: 'commit ignores the request id',
+    edits: [
+      {
+        file: COMMIT,
+        find: 'if (first !== undefined && stillRemembers(first, point.stamp.op, point.t)) {',
+        replace: 'if (decided?.parts != null && first !== undefined) {',
+      },
+    ],
+  },
+  {
+    name: 'failure told without the home',
+    edits: [
+      {
+        file: EDGE,
+        find: '      // A refusal goes to the home too',
+        replace:
+          "      if (tally(voted.votes).type === 'none-done') {\n        yield* abort(id, prepared);\n        return { type: 'transacted', result: tally(voted.votes), isRepeat: false, bookmarks: {} };\n      }\n      // A refusal goes to the home too",
+      },
+    ],
+  },
+  {
+    name: 'purge past an intent',
+    edits: [{ file: INTENTS, find: 'if (soft) return false;', replace: 'return false;' }],
+  },
+  {
+    name: 'expiry past an intent',
+    edits: [
+      {
+        file: REMOVAL,
+        find: 'const intent = intentOn(step, row.key);',
+        replace: 'const intent = undefined;',
+      },
+    ],
+  },
+  {
+    name: 'keys read together are read once',
+    edits: [{ file: TOGETHER, find: "found.type !== 'read' || calls.length === 1", replace: 'true' }],
+  },
+  {
+    name: 'export ends beside an open transaction',
+    edits: [{ file: EXPORT, find: ' && !hasChanged && !hasIntents)', replace: ' && !hasChanged)' }],
+  },
+];
+
+export const TRANSACTION_MUTANTS = BUGS.map((bug): Mutant => ({ ...bug, profile: 'transactions' }));
