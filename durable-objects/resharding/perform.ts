@@ -1,7 +1,9 @@
 // Performs the calls that a driver yields (core/resharding/job/calls.ts). A call that fails has an answer too.
 import { homeOf, singleObject } from '../../core/config/named-objects.ts';
 import type { OwnCall } from '../../core/resharding/driver/drive.ts';
+import { giveWay, mayWait } from '../../core/resharding/driver/give-way.ts';
 import type { FrameCall, Steps } from '../../core/resharding/job/calls.ts';
+import type { JobView } from '../../core/resharding/job/job.ts';
 import { directoryOf, retire } from '../shared/other-objects.ts';
 import { ShardCaller, statusOfMembers } from '../shared/shard-caller.ts';
 import { sleep, within } from '../shared/within.ts';
@@ -27,6 +29,9 @@ export class Performer {
   readonly #shards: ShardCaller;
   /** Of the newest map that the Directory has shown. */
   #mapEpoch = 0;
+  #view: JobView | null = null;
+  /** Calls that may wait begin one by one, so that clients are served between them. */
+  #lastInLine = Promise.resolve();
   calls = 0;
 
   constructor(env: DriverEnv) {
@@ -43,15 +48,20 @@ export class Performer {
   async #perform(call: FrameCall<OwnCall> | OwnCall): Promise<unknown> {
     const env = this.#env;
     if (call.type === 'now') return Date.now();
-    this.calls += 1;
-    // Where all objects share one workerd, calls between them need no I/O, and it reads its sockets only when it has
-    // nothing else to do. Without a timer in between, no client would be served until the job pauses.
-    if (call.type !== 'sleep' && call.type !== 'all') await sleep(0);
+    if (call.type !== 'sleep') this.calls += 1;
+    if (mayWait(call, this.#view)) {
+      this.#lastInLine = this.#lastInLine.then(() => this.run(giveWay()));
+      await this.#lastInLine;
+    } else if (call.type === 'ask') {
+      // Final pages must not keep a shared thread from its sockets: other clients do not wait for the seal.
+      await sleep(0);
+    }
     switch (call.type) {
       case 'directory':
         try {
           const view = await within(directoryOf(env).job(call.request, call.progress), DIRECTORY_TIMEOUT_MS);
           this.#mapEpoch = view?.map.epoch ?? this.#mapEpoch;
+          this.#view = view;
           return view;
         } catch (error) {
           console.warn(`Cannot ask the directory about the change of the shards: ${String(error)}`);
