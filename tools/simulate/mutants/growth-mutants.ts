@@ -182,6 +182,11 @@ const BUGS: readonly Mutant[] = [
     name: 'restore keeps the generation of fences',
     edits: [
       {
+        file: 'worker/control-plane/backup/replace-data.ts',
+        find: '/^m[0-9a-z]+-[0-9a-z]+$/.test(id) && ',
+        replace: '',
+      },
+      {
         file: JOB,
         find: 'Math.max(leastGeneration, highestGeneration(sources) + (isResize ? 0 : 1))',
         replace: "highestGeneration(sources) + (kind === 'rebirth' ? 1 : 0)",

@@ -108,6 +108,8 @@ export class Group {
     this.heal();
     this.isBeyondRepair = true;
     for (const member of cluster.members) if (member !== survivor) loseStorage(cluster, member);
+    // The commit on its disk may lie before confirmed writes.
+    cluster.crash(survivor, 0);
     return true;
   }
 
