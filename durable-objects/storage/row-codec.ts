@@ -64,7 +64,8 @@ export function tagsIn(text: string | null): Marked {
 
 function carriedIn(tags: readonly string[]): Marked {
   const last = tags.at(-1);
-  if (!last?.startsWith(',')) return { tags };
+  // The purge marks of responses begin with a comma too, and then a letter.
+  if (last === undefined || !/^,\d/.test(last)) return { tags };
   const [, source, generation, etag = ''] = last.split(',');
   return {
     tags: tags.slice(0, -1),

@@ -1,6 +1,7 @@
 // Stores of members in fresh storages, with random writes, and all that can be read from one.
 
 import { runInDurableObject } from 'cloudflare:test';
+import { anyCaseMark } from '../../core/cache/purging/purge-marks.ts';
 import type { Value } from '../../core/replication/state/commands.ts';
 import type { LogEntry } from '../../core/replication/state/log-entry.ts';
 import { rowBytes } from '../../core/replication/state/sizes.ts';
@@ -86,7 +87,7 @@ export function writer(choose: (below: number) => number) {
       born: stamp(),
       writtenAt: ++t,
       expireAt: choose(2) === 0 ? null : choose(5_000),
-      tags: choose(2) === 0 ? [] : ['x', 'y"z'],
+      tags: choose(2) === 0 ? [] : ['x', key.startsWith('k') ? 'y"z' : anyCaseMark('Y"z')],
       bytes: rowBytes({ key, variant }, content),
       value: content,
       ...(key.startsWith('k') && choose(4) === 0 && { isHeld: true }),

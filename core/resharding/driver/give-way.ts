@@ -1,5 +1,5 @@
 // Lets clients go first where the driver shares a thread with them and with the members. There calls between objects need no
-// I/O, and workerd reads its sockets, and accepts one connection, only between them. A late timer shows that the thread is
+// I/O, and workerd reads its sockets only between them. A late timer shows that the thread is
 // busy. Where it is not shared, timers are on time, and this costs a call some milliseconds.
 import type { HandoverCall } from '../handover/calls.ts';
 import { type FrameCall, now, type Steps, sleep } from '../job/calls.ts';
