@@ -14,3 +14,9 @@ export interface KvPutOptions {
   readonly expirationTtl?: number;
   readonly metadata?: unknown;
 }
+
+export interface KvListOptions {
+  readonly prefix?: string | null;
+  readonly limit?: number;
+  readonly cursor?: string | null;
+}

@@ -4,7 +4,7 @@
 import { BYTES, TEXT } from '../../../core/pair-rules.ts';
 import { edgeOf } from '../../isolate/compose.ts';
 import type { Env } from '../../types/env.ts';
-import type { GetOptions, KvPutOptions, ValueType } from '../../types/kv-namespace-options.ts';
+import type { GetOptions, KvListOptions, KvPutOptions, ValueType } from '../../types/kv-namespace-options.ts';
 import { encodeCursor } from '../store/kv-cursor.ts';
 import { KvStore, type StoreOptions } from '../store/kv-store.ts';
 import { metaOf, type Pair, type Reading, type Streamable, valueAs } from '../store/kv-value.ts';
@@ -18,7 +18,6 @@ import {
   checkedType,
   checkedValue,
   checkMetadata,
-  type KvListOptions,
 } from './kv-namespace-checks.ts';
 
 /** The runtime's limit for an RPC message, which carries the result of a bulk read. */

@@ -3,7 +3,7 @@
 
 import { LARGE_VALUE_MAX_BYTES, METADATA_MAX_BYTES } from '../../../core/pair-rules.ts';
 import { API_IDLE_MS, readStream, StreamTooLong } from '../../runtime/read-stream.ts';
-import type { GetOptions, KvPutOptions, ValueType } from '../../types/kv-namespace-options.ts';
+import type { GetOptions, KvListOptions, KvPutOptions, ValueType } from '../../types/kv-namespace-options.ts';
 import { bytesIn } from '../store/kv-value.ts';
 import type { ValueMemory } from '../store/value-memory.ts';
 
@@ -134,12 +134,6 @@ export async function checkedValue(value: unknown, memory: ValueMemory): Promise
 
 const tooLong = (bytes: number) =>
   new Error(`KV PUT failed: 413 Value length of ${bytes} exceeds limit of ${LARGE_VALUE_MAX_BYTES}.`);
-
-export interface KvListOptions {
-  readonly prefix?: string | null;
-  readonly limit?: number;
-  readonly cursor?: string | null;
-}
 
 /** A limit below 1 stands for the default. */
 export function checkedList({ prefix: given, limit: wanted, cursor }: KvListOptions): {

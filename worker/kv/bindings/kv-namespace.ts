@@ -2,9 +2,8 @@
 // on it unchanged. What it needs is loaded with the first call, since most deployments have no such binding.
 import { WorkerEntrypoint } from 'cloudflare:workers';
 import type { Env } from '../../types/env.ts';
-import type { GetOptions, KvPutOptions, ValueType } from '../../types/kv-namespace-options.ts';
+import type { GetOptions, KvListOptions, KvPutOptions, ValueType } from '../../types/kv-namespace-options.ts';
 import type { KvNamespaceCalls } from './kv-namespace-calls.ts';
-import type { KvListOptions } from './kv-namespace-checks.ts';
 
 /** Bound with `entrypoint = "KeyValue"` and `props = { namespace = "…" }`. */
 export class KeyValue extends WorkerEntrypoint<Env, { readonly namespace: string }> {
