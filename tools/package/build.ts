@@ -3,7 +3,7 @@
 import { spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join, posix } from 'node:path';
-import { build, transform } from 'esbuild';
+import { build, type Plugin, transform } from 'esbuild';
 import { buildBundle } from '../../local/bundle/build-bundle.ts';
 import { buildScripts } from '../../local/bundle/build-scripts.ts';
 import { repository } from '../../local/support/repository.ts';
@@ -11,6 +11,15 @@ import { librariesIn, licencesOf } from './licences.ts';
 
 /** Names stay, and lines are short, so that stack traces can still be read. */
 const COMPACT = { minifyWhitespace: true, minifySyntax: true, lineLimit: 200 };
+
+/** As the alias in wrangler.toml does for the Worker. */
+const WITHOUT_TRANSLATIONS: Plugin = {
+  name: 'without-translations',
+  setup(builder) {
+    const path = join(repository, 'worker/no-translations.ts');
+    builder.onResolve({ filter: /^\.\.\/locales\/index\.js$/ }, () => ({ path }));
+  },
+};
 
 const dist = join(repository, 'dist');
 const unfinished = join(repository, `.roundel/dist-${process.pid}`);
@@ -101,6 +110,7 @@ async function makePrograms(folder: string): Promise<Set<string>> {
     mainFields: ['module', 'main'],
     target: 'node20',
     ...COMPACT,
+    plugins: [WITHOUT_TRANSLATIONS],
     // The first two are only used in clones of the repository. The others are optional additions to ws.
     external: ['./build-bundle.ts', './build-scripts.ts', 'bufferutil', 'utf-8-validate'],
     // Libraries in CommonJS need `require`.
