@@ -47,5 +47,5 @@ export function checkTransactionSteps(steps: number): void {
 
 export function checkKeyCount(count: number): void {
   if (count <= KEYS_MAX) return;
-  throw new RedisError(`ERR too many keys: a command or transaction has at most ${KEYS_MAX}`);
+  throw new RedisError(`ERR too many keys: a command or transaction has at most ${KEYS_MAX} keys`);
 }
