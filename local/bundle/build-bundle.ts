@@ -1,6 +1,6 @@
 // Makes the Worker one module with wrangler, as a deployment would, and keeps it until a source changes.
 import { spawn } from 'node:child_process';
-import { createHash } from 'node:crypto';
+import { createHash, randomUUID } from 'node:crypto';
 import { existsSync, globSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
@@ -27,7 +27,7 @@ export interface BuildOptions {
   readonly onBuild?: () => void;
 }
 
-/** About 3 s when something changed, else milliseconds. Several processes may build at once. */
+/** About 3 s when something changed, else milliseconds. Several callers may build at once. */
 export async function buildBundle({
   entry,
   config = 'wrangler.toml',
@@ -45,7 +45,7 @@ export async function buildBundle({
   if (built) {
     onBuild?.();
     mkdirSync(builds, { recursive: true });
-    const unfinished = `${folder}.${process.pid}`;
+    const unfinished = `${folder}.${randomUUID()}`;
     const scratch = `${unfinished}.scratch`;
     const project = isOwnProject ? repository : scratch;
     try {
