@@ -134,6 +134,7 @@ describe('a Directory whose storage is lost', () => {
     const birth = (nonce: string) => directory.registerBirth(0, 0, nonce, target?.members[0]?.name);
     await birth('first');
     await directory.job({ type: 'clear', jobId });
+    await directory.job({ type: 'loaded', jobId, target: target?.groupId ?? '' });
     const { job } = await directory.job({ type: 'begin-attempt', jobId, target: target?.groupId ?? '' });
     await setBack(stub);
     expect(await directory.job({ type: 'read' })).toMatchObject({ job, attempts: 1 });

@@ -68,7 +68,8 @@ it('neither repeats nor strands a job that a dead leader had taken', async () =>
   const ofFollower = timers.mock.results.at(-1);
   await vi.advanceTimersByTimeAsync(10);
   for (const timer of timers.mock.results) if (timer !== ofFollower) clearTimeout(timer.value);
-  timers.mockRestore();
+  // After `mockRestore`, vitest would leave the fake timer to the next file.
+  vi.restoreAllMocks();
   await vi.advanceTimersByTimeAsync(21_000);
   expect([await outcome, commits]).toMatchObject([{ thrown: { code: 'outcome-unknown' } }, []]);
 });
