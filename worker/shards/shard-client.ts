@@ -1,5 +1,6 @@
-// The edge's access to the shards: finds the group of a key, and calls it. A write is repeated with the same id. A
-// group that has given the key up sends it on to another (router.ts). A value that is absent differs from one that could not be read.
+// The edge's access to the shards: finds the group of a key, and calls it. A write is repeated with the same id.
+// If the group answers `moved`, the call is routed again by a newer map (router.ts). A value that is absent differs from one
+// that could not be read.
 
 import { LINES_TRY_MS, type ShardLines } from '../../core/backup/shard-lines.ts';
 import type { ReusePolicy } from '../../core/cache/policy.ts';

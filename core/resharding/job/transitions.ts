@@ -3,7 +3,7 @@
 import { jsonEquals } from '../../config/schema/json.ts';
 import type { ShardsOfState } from '../../config/validate/shards-of-state.ts';
 import { isOnlyCopyOfResponses } from '../../purging/only-copy.ts';
-import { generationOf, newGroupId } from '../../replication/state/fence.ts';
+import { generationOf, heirGroupId, newGroupId } from '../../replication/state/fence.ts';
 import { strictAfterMs } from '../../replication/state/strict-purge.ts';
 import { isNewer } from '../../replication/state/viewstamp.ts';
 import { mayHold } from '../../sharding/key-owners.ts';
@@ -125,7 +125,8 @@ function newTarget(
   { randomId, boundMs }: Circumstances,
 ): ShardGroup {
   // The id of a group that takes over pairs tells its members to serve nobody until they are opened.
-  const groupId = newGroupId(randomId() + (holds === 'responses' ? '' : 'h'), null, generation);
+  const groupId =
+    holds === 'responses' ? newGroupId(randomId(), null, generation) : heirGroupId(randomId(), generation);
   return {
     ...createGroup(shard, groupId, regions, holds),
     firstBoundMs: boundMs,
