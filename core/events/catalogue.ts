@@ -254,7 +254,7 @@ export const CATALOGUE = {
 
   'member-lost': {
     severity: 'warning',
-    when: 'a replica [lost its storage](operations.md#when-storage-is-lost)',
+    when: 'a replica [lost its storage](disaster-recovery.md#lost-storage)',
     message: ({ shard }: OfMember) => memberLost(shard),
     resolvedBy: 'member-readmitted',
   },
@@ -332,7 +332,7 @@ export const CATALOGUE = {
   },
   'directory-recovered': {
     severity: 'warning',
-    when: "the Directory's storage was lost or rolled back, and it [recovered](operations.md#the-directory)",
+    when: "the Directory's storage was lost or rolled back, and it [recovered](disaster-recovery.md#the-directory)",
     message: ({ cause, version }: With<'cause' | 'version'>) =>
       `the Directory's storage was ${cause === 'lost' ? 'lost' : 'rolled back'}: it recovered the shard map and configuration ${version}`,
   },
@@ -423,7 +423,7 @@ export const CATALOGUE = {
   },
   'file-replaced': {
     severity: 'warning',
-    when: 'a [damaged database file](operations.md#damaged-files) was set aside, and its object is rebuilt',
+    when: 'a [damaged database file](disaster-recovery.md#damaged-files) was set aside, and its object is rebuilt',
     message: ({ subject, reason, path }: With<'reason' | 'path'>) =>
       `the file of ${plain(subject)} was damaged and is replaced: ${plain(reason)} (${plain(path)})`,
     isFromHost: true,
@@ -435,7 +435,7 @@ export const CATALOGUE = {
   },
   'file-damaged': {
     severity: 'error',
-    when: 'a [damaged database file](operations.md#damaged-files) stays in use, since too few intact copies are left',
+    when: 'a [damaged database file](disaster-recovery.md#damaged-files) stays in use, since too few intact copies are left',
     message: ({ subject, reason, path }: With<'reason' | 'path'>) =>
       `the file of ${plain(subject)} is damaged and stays in use, since too few intact copies are left to rebuild it: ${plain(reason)} (${plain(path)})`,
     repeats: 'by-subject',
@@ -464,7 +464,7 @@ export const CATALOGUE = {
 
   'alert-failed': {
     severity: 'warning',
-    when: 'a [webhook](operations.md#alerts) refused an alert or did not answer',
+    when: 'a [webhook](monitoring.md#alerts) refused an alert or did not answer',
     message: ({ subject, reason, isGivenUp }: With<'reason' | 'isGivenUp'>) =>
       `an alert to ${plain(subject)} ${isGivenUp ? 'was given up after' : 'failed, and is tried again for'} an hour: ${plain(reason)}`,
     isOptIn: true,

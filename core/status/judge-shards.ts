@@ -14,7 +14,7 @@ import { type Known, newestEvent, type Problem, type ShardSeen } from './known.t
 const LAG_OPS_MAX = 1_000;
 /** As the schema allows. */
 const SHARDS_MAX = 256;
-const MANUAL = 'docs/operations.md, "When storage is lost"';
+const MANUAL = 'docs/disaster-recovery.md';
 
 type ShardsSummary = NonNullable<Status['shards']>;
 

@@ -34,7 +34,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "Shard {{ $labels.shard }} takes no writes"
-          description: "`roundel status` says which members are missing. If storage was lost: docs/operations.md."
+          description: "`roundel status` says which members are missing. If storage was lost: docs/disaster-recovery.md."
 
       - alert: RoundelCacheBypassed
         expr: increase(roundel_cache_bypassed_total[5m]) > 0
