@@ -6,6 +6,7 @@ import { LongestFirst } from './test/support/longest-first.ts';
 import type { World } from './test/support/product.ts';
 import { ShortReporter } from './test/support/short-reporter.ts';
 import { testWorkers as maxWorkers } from './test/support/test-workers.ts';
+import { TIERS } from './test/support/tiers.ts';
 
 // A busy machine is no failure: these limits only end what hangs.
 const patience = { testTimeout: 600_000, hookTimeout: 600_000 };
@@ -52,6 +53,7 @@ const endToEnd = (name: string, files: readonly string[], world: World): TestPro
 export default defineConfig(({ mode }) => ({
   test: {
     reporters: [new ShortReporter()],
+    tags: TIERS,
     sequence: { sequencer: LongestFirst },
     // Tests that plant faults have the product warn of them: that is of interest where they fail.
     silent: 'passed-only',

@@ -1,5 +1,6 @@
 // The test report: failures in full, skipped tests grouped by reason, and a closing line of totals.
 import { DefaultReporter, type TestCase, type TestModule, type TestSuite } from 'vitest/node';
+import { TIERS } from './tiers.ts';
 
 export class ShortReporter extends DefaultReporter {
   protected override printTestModule(module: TestModule): void {
@@ -22,6 +23,12 @@ export class ShortReporter extends DefaultReporter {
     } = Object.groupBy(tests, (test) => test.result().state);
     const notRun = [...skipped, ...pending];
     for (const [reason, group] of Map.groupBy(notRun, skipReason)) {
+      if (reason === undefined) {
+        for (const [tier, { length }] of Map.groupBy(group, (test) => this.whyNotSelected(test))) {
+          this.log(`Skipped: ${tier}: ${length} ${length === 1 ? 'test' : 'tests'}`);
+        }
+        continue;
+      }
       this.log(`Skipped: ${reason}`);
       for (const [file, inFile] of Map.groupBy(group, (test) => this.relative(test.module.moduleId))) {
         this.log(`  ${file}: ${inFile.length === 1 ? inFile[0]?.name : `${inFile.length} tests`}`);
@@ -35,14 +42,23 @@ export class ShortReporter extends DefaultReporter {
     this.log(`\nFinished in ${Math.round((this.end - this.start) / 1_000)} s`);
     this.log(`${passed.length} passed, ${failures} failed, ${notRun.length} skipped`);
   }
+
+  private whyNotSelected({ tags }: TestCase): string {
+    const { tagsFilter = [] } = this.ctx.config;
+    const excludedBy = TIERS.find(
+      ({ name }) => tags.includes(name) && tagsFilter.join().includes(`!${name}`),
+    );
+    return excludedBy?.description ?? 'not selected';
+  }
 }
 
 const isBroken = (suite: TestSuite | TestModule): boolean => suite.errors().length > 0;
 
-function skipReason(test: TestCase): string {
+/** Undefined for a test that a filter left out. */
+function skipReason(test: TestCase): string | undefined {
   const result = test.result();
   if (result.state !== 'skipped') return 'the run ended early';
-  return result.note ?? inheritedReason(test) ?? 'not selected';
+  return result.note ?? inheritedReason(test);
 }
 
 function inheritedReason(task: TestCase | TestSuite | TestModule): string | undefined {

@@ -3,6 +3,7 @@ import { cloudflareTest } from '@cloudflare/vitest-plugin';
 import { defineConfig } from 'vitest/config';
 import { hideExpectedReports } from '../support/expected-reports.ts';
 import { testWorkers } from '../support/test-workers.ts';
+import { TIERS } from '../support/tiers.ts';
 
 for (const output of [process.stdout, process.stderr]) hideExpectedReports(output);
 
@@ -16,6 +17,7 @@ export default defineConfig({
   test: {
     name: 'workerd',
     include: ['*.test.ts'],
+    tags: TIERS,
     setupFiles: ['./no-network.ts'],
     maxWorkers: testWorkers,
     // A busy machine is no failure: these limits only end what hangs.

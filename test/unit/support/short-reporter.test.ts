@@ -10,7 +10,8 @@ const support = (name: string): string => JSON.stringify(join(repository, 'test/
 
 const CONFIG = `
 import { ShortReporter } from ${support('short-reporter.ts')};
-export default { test: { globals: true, maxWorkers: 1, reporters: [new ShortReporter()] } };`;
+import { TIERS } from ${support('tiers.ts')};
+export default { test: { globals: true, tags: TIERS, maxWorkers: 1, reporters: [new ShortReporter()] } };`;
 
 const NEEDS_NGINX = `
 import { needs, programPath } from ${support('program-path.ts')};
@@ -18,13 +19,14 @@ it('adds', () => {});
 describe('nginx', needs('nginx'), () => it('starts', () => programPath('nginx')));`;
 
 /** Runs with an empty PATH. */
-function run(sources: readonly string[], env: NodeJS.ProcessEnv = {}) {
+function run(sources: readonly string[], env: NodeJS.ProcessEnv = {}, flags: readonly string[] = []) {
   const folder = mkdtempSync(join(tmpdir(), 'roundel-report-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   writeFileSync(join(folder, 'vitest.config.mjs'), CONFIG);
   for (const [i, source] of sources.entries()) writeFileSync(join(folder, `${i}.test.mjs`), source);
   const vitest = join(repository, 'node_modules/vitest/vitest.mjs');
-  const { status, stdout, stderr } = spawnSync(process.execPath, [vitest, 'run', '--configLoader=native'], {
+  const args = [vitest, 'run', '--configLoader=native', ...flags];
+  const { status, stdout, stderr } = spawnSync(process.execPath, args, {
     cwd: folder,
     encoding: 'utf8',
     env: { PATH: '', NO_COLOR: '1', ...env },
@@ -48,6 +50,17 @@ it('fails that test under CI', () => {
     stderr: expect.stringContaining('Error: nginx is not on PATH'),
     totals: '1 passed, 1 failed, 0 skipped',
   });
+});
+
+it('counts the tests that are left to other commands as skipped, and names the command', () => {
+  const tagged = `
+it('adds', () => {});
+it('installs', { tags: 'registry' }, () => {});
+describe('campaign', { tags: 'slow' }, () => it.each([1, 2])('plays seed %i', () => {}));`;
+  const { stdout, totals } = run([tagged], {}, ['--tags-filter=!slow && !registry']);
+  expect(stdout).toContain('Skipped: slow, left to `npm run test:whole`: 2 tests\n');
+  expect(stdout).toContain('left to `npm run test:release`: 1 test\n');
+  expect(totals).toBe('1 passed, 0 failed, 3 skipped');
 });
 
 it('shows and counts failures of assertions, imports and hooks, and unhandled errors', () => {
