@@ -14,5 +14,5 @@ it('has the rules in the order in which the edge applies them', () => {
     ({ rule, fields, refusal }) =>
       `| \`${rule}\` | ${fields.map((field) => `\`${field}\``).join(', ')} | ${refusal ?? ''} |`,
   );
-  expect(tableAfter('## Order').map((row) => row.replace('| |', '|  |'))).toEqual(rows);
+  expect(tableAfter('## Rule order').map((row) => row.replace('| |', '|  |'))).toEqual(rows);
 });
