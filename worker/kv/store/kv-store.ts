@@ -196,7 +196,14 @@ export class KvStore {
   ): Promise<Snapshot[]> {
     const [map, entryKeys] = [await this.#map(), keys.map((key) => this.#entryKey(key))];
     const read = (within: ValueMemory) =>
-      snapshotsOf(this.#shards, map, entryKeys, withBodies, (bytes) => within.hold('value', bytes));
+      snapshotsOf(
+        this.#shards,
+        map,
+        entryKeys,
+        withBodies,
+        (bytes) => within.hold('value', bytes),
+        (bookmark) => this.#saw(bookmark),
+      );
     return memory ? read(memory) : withValueMemory(this.#caller.edge, read);
   }
 

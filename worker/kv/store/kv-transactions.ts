@@ -92,6 +92,7 @@ export async function snapshotsOf(
   keys: readonly string[],
   withBodies: boolean,
   hold: (bytes: number) => Promise<void>,
+  saw: (bookmark: Bookmark) => void,
 ): Promise<Snapshot[]> {
   const distinct = [...new Set(keys)];
   if (distinct.length > KEYS_MAX) throw tooLarge(`At most ${KEYS_MAX} keys can be read together`);
@@ -105,6 +106,7 @@ export async function snapshotsOf(
   return keys.map((key) => {
     const pair = found.pairs.get(key);
     if (pair === undefined) throw new Error('A key that was read has no result');
+    saw({ [pair.groupId]: pair.bookmark });
     return pair.type === 'absent' ? pair : (readingOf(pair) as Pair);
   });
 }
