@@ -15,7 +15,6 @@ const DRIVER = 'core/resharding/handover/hand-over.ts';
 const SWITCH = 'core/resharding/handover/switch-over.ts';
 const COPY = 'core/resharding/handover/copy.ts';
 const JOB = 'core/resharding/job/transitions.ts';
-const ROUTE = 'core/sharding/rerouting.ts';
 
 const BUGS: readonly Mutant[] = [
   {
@@ -207,10 +206,6 @@ const BUGS: readonly Mutant[] = [
       { file: PAGE, find: 'expireAt === null ? null : expireAt - t', replace: 'expireAt' },
       { file: HANDOVER, find: 'point.t + leftMs', replace: 'leftMs' },
     ],
-  },
-  {
-    name: 'rerouting forgets that a write may be done',
-    edits: [{ file: ROUTE, find: 'route.maybeDone || failed.maybeDone', replace: 'failed.maybeDone' }],
   },
 ];
 

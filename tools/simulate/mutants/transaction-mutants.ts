@@ -5,12 +5,14 @@ const APPLY = 'core/replication/apply/apply.ts';
 const COMMIT = 'core/replication/apply/apply-commit.ts';
 const PREPARE = 'core/replication/apply/apply-prepare.ts';
 const REMOVAL = 'core/replication/apply/apply-removal.ts';
+const UPKEEP = 'core/replication/primary/upkeep.ts';
 const HELD = 'core/replication/transactions/held.ts';
 const INTENTS = 'core/replication/transactions/intents.ts';
 const EDGE = 'core/transactions/transact.ts';
 const SETTLE = 'core/transactions/settle.ts';
 const TOGETHER = 'core/transactions/read-together.ts';
 const EXPORT = 'core/backup/one-instant.ts';
+const EXPORT_READ = 'durable-objects/shard-replica/kv-export.ts';
 
 const BUGS: readonly Mutant[] = [
   {
@@ -105,6 +107,11 @@ const BUGS: readonly Mutant[] = [
         find: 'const intent = intentOn(step, row.key);',
         replace: 'const intent = undefined;',
       },
+      {
+        file: UPKEEP,
+        find: 'rows.filter(({ key }) => intentOn(step, key) === undefined)',
+        replace: '[...rows]',
+      },
     ],
   },
   {
@@ -113,7 +120,10 @@ const BUGS: readonly Mutant[] = [
   },
   {
     name: 'export ends beside an open transaction',
-    edits: [{ file: EXPORT, find: ' && !hasChanged && !hasIntents)', replace: ' && !hasChanged)' }],
+    edits: [
+      { file: EXPORT, find: ' && !hasChanged && !hasIntents)', replace: ' && !hasChanged)' },
+      { file: EXPORT_READ, find: "{ type: 'all' }", replace: 'undefined' },
+    ],
   },
 ];
 

@@ -12,6 +12,7 @@ const OF_BOTH = [
   'edge ended',
   'call overtaken',
   'call answer-lost',
+  'call isolates-callee',
 ];
 
 export const REQUIRED: Readonly<Partial<Record<string, readonly string[]>>> = {
@@ -23,6 +24,8 @@ export const REQUIRED: Readonly<Partial<Record<string, readonly string[]>>> = {
     'attempt cancelled',
     'job cancelled',
     'unseal logged',
+    'call echoed',
+    'read at a new primary',
     'member emptied',
     'watch reset',
     'shard-driver crashed',

@@ -2,6 +2,7 @@
 import { type Faults, NO_FAULTS } from '../../engine/faults.ts';
 import type { Network } from '../../engine/network.ts';
 import { brief } from '../../engine/trace-step.ts';
+import { Echoes } from './echoes.ts';
 import { Hunts, kindsOf } from './hunts.ts';
 import type { Actor, Platform } from './platform.ts';
 
@@ -25,16 +26,20 @@ export class Calls {
   readonly #platform: Platform;
   /** By the object's name. */
   readonly #silentUntil = new Map<string, number>();
+  readonly #isolatedUntil = new Map<Actor, number>();
+  readonly #echoes: Echoes;
 
   constructor(platform: Platform) {
     this.#platform = platform;
     this.hunts = new Hunts(platform.chance);
+    this.#echoes = new Echoes(platform.chance);
   }
 
   heal(): void {
     this.faults = NO_FAULTS;
     this.stale.clear();
     this.#silentUntil.clear();
+    this.#isolatedUntil.clear();
     for (const arrive of this.hunts.end()) this.#platform.scheduler.after(this.#delayMs(), arrive);
   }
 
@@ -88,6 +93,9 @@ export class Calls {
           scheduler.after(chance.next() * chance.pick([10, 100, 400]), next);
         const life = (this.#silentUntil.get(name) ?? 0) > platform.now ? null : callee.reach(caller);
         if (life === null) return void fail();
+        const again = (): void => this.#echo(name, callee, caller, method, args);
+        for (const echo of this.#echoes.after(kinds[0] ?? method, again))
+          this.#arriveIn(this.#delayMs(), echo);
         const answer = (told: unknown, settle: () => void): void => {
           if (life.isGone) return;
           life.behindGate(() => {
@@ -97,12 +105,14 @@ export class Calls {
                 `${life.name} answers ${caller.name}'s ${kinds[0]}: ${told instanceof Error ? told : brief(told)}`,
             );
             if (fate === 'ends-callee') scheduler.after(0, () => life.strike?.());
-            if (fate === 'silences-callee')
-              this.#silentUntil.set(name, platform.now + chance.between(2_000, 12_000));
+            const fallsSilent = fate === 'silences-callee' || fate === 'isolates-callee';
+            if (fallsSilent) {
+              const until = platform.now + chance.between(2_000, 12_000);
+              this.#silentUntil.set(name, until);
+              if (fate === 'isolates-callee') this.#isolatedUntil.set(life, until);
+            }
             const losesAnswer =
-              fate === 'answer-lost' ||
-              fate === 'silences-callee' ||
-              (fate === 'ends-callee' && chance.hits(0.5));
+              fate === 'answer-lost' || fallsSilent || (fate === 'ends-callee' && chance.hits(0.5));
             if (losesAnswer || this.#isLost(callee, caller, false)) lose();
             else tell(fate === 'answer-late' ? this.#lateMs() : this.#delayMs(), settle);
           });
@@ -125,12 +135,27 @@ export class Calls {
           return fail();
         }
         if (name === 'directory' && this.stale.has(caller.place)) return fail();
+        if ((this.#isolatedUntil.get(caller) ?? 0) > platform.now) return fail();
         if (fate === 'lost' || this.#isLost(callee, caller, true)) return lose();
-        const delayMs = fate === 'late' ? this.#lateMs() : this.#delayMs();
-        this.lastArrivesAt = Math.max(this.lastArrivesAt, platform.now + delayMs);
-        scheduler.after(delayMs, arrive);
+        this.#arriveIn(fate === 'late' ? this.#lateMs() : this.#delayMs(), arrive);
       });
     });
+  }
+
+  #arriveIn(delayMs: number, arrive: () => void): void {
+    this.lastArrivesAt = Math.max(this.lastArrivesAt, this.#platform.now + delayMs);
+    this.#platform.scheduler.after(delayMs, arrive);
+  }
+
+  /** Nobody waits for the answer. */
+  #echo(name: string, callee: Callee, caller: Actor, method: string, args: readonly unknown[]): void {
+    const platform = this.#platform;
+    const life = callee.reach(caller);
+    if (life === null) return;
+    platform.count('call echoed');
+    platform.print(() => `!  ${name} is called again: ${method} ${brief(withoutAddress(args))}`);
+    platform.enter(life);
+    (async () => callee.invoke(life, method, args))().catch((error) => platform.failIfBug(error));
   }
 
   #isLost(callee: Callee, { place }: Actor, isOnItsWayThere: boolean): boolean {

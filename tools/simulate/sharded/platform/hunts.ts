@@ -11,7 +11,9 @@ const FATES = [
   'ends-callee',
   /** Its answer is lost, and no call reaches that object for some seconds. */
   'silences-callee',
-  'silences-callee',
+  /** The same, and its own calls fail too. */
+  'isolates-callee',
+  'isolates-callee',
   /** The caller is told that it failed. It arrives all the same, just after a later call to the same object. */
   'overtaken',
   /** The same, and the caller ends instead of repeating it. */

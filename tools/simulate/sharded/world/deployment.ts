@@ -1,7 +1,7 @@
 // One deployment of the product on the simulated platform: its objects, its edges, and the groups that the Directory's disk
 // names. What the checks know of maps and jobs, they read from that disk.
 import type { ReplicaLimits } from '../../../../core/replication/state/limits.ts';
-import type { Job, JobBook } from '../../../../core/resharding/job/job.ts';
+import { EMPTY_BOOK, type Job, type JobBook } from '../../../../core/resharding/job/job.ts';
 import { shardOfKey } from '../../../../core/sharding/key-owners.ts';
 import { Directory } from '../../../../durable-objects/directory.ts';
 import type { ShardGroup, ShardMap } from '../../../../durable-objects/interfaces/directory.ts';
@@ -9,6 +9,7 @@ import { PurgeCoordinator } from '../../../../durable-objects/purge-coordinator.
 import { testify } from '../../../../durable-objects/shard-replica/witness.ts';
 import type { Env } from '../../../../worker/types/env.ts';
 import type { Faults } from '../../engine/faults.ts';
+import { must } from '../../engine/violation.ts';
 import { Owners } from '../checks/owners.ts';
 import type { Callee, Calls } from '../platform/calls.ts';
 import type { Platform } from '../platform/platform.ts';
@@ -24,6 +25,7 @@ export interface DeploymentParts {
   /** For each new group. */
   drawFaults(): Faults;
   drawAheadMs(): number;
+  sealed(group: Group): void;
 }
 
 const PLACES: Readonly<Record<string, number>> = {
@@ -39,6 +41,8 @@ export class Deployment {
   readonly objects = new Map<string, SingleObject>();
   /** When each restore took effect. */
   readonly restoredAt: number[] = [];
+  /** The ids of jobs whose start the operator has seen confirmed. */
+  readonly confirmedJobs = new Set<string>();
   map: ShardMap | null = null;
   job: Job | null = null;
   readonly #parts: DeploymentParts;
@@ -102,6 +106,8 @@ export class Deployment {
 
   #look(disk: Storage): void {
     const rows = disk.query("SELECT name, value FROM meta WHERE name IN ('shardMap', 'jobBook')");
+    // A Directory that has recovered may know of no job, if no witness had heard of it.
+    if (rows.length === 1) rows.push({ name: 'jobBook', value: JSON.stringify(EMPTY_BOOK) });
     for (const { name, value } of rows) {
       if (this.#read.get(String(name)) === value) continue;
       this.#read.set(String(name), value);
@@ -122,6 +128,8 @@ export class Deployment {
     this.job = job;
     for (const group of job?.pairs?.targets ?? []) this.#add(group);
     const [was, is] = [before?.pairs?.phase, job?.pairs?.phase];
+    const hasVanished = before !== null && job?.id !== before.id && !before.isCancelled && was === 'copying';
+    must(!hasVanished || !this.confirmedJobs.has(before.id), 'I21', () => 'a confirmed job has vanished');
     if (was === 'sealing' && is === 'copying') platform.count('attempt cancelled');
     if (was === 'sealing' && is === 'published') platform.count(`${job?.kind} published`);
     if (was === 'sealing' && is === 'published' && job?.kind === 'restore')
@@ -132,7 +140,7 @@ export class Deployment {
 
   #add(described: ShardGroup): void {
     if (this.groups.has(described.groupId)) return;
-    const { platform, limits, drawFaults, drawAheadMs } = this.#parts;
+    const { platform, limits, drawFaults, drawAheadMs, sealed } = this.#parts;
     const name = `g${this.groups.size + 1}`;
     const drawn = { faults: drawFaults(), aheadMs: drawAheadMs() };
     platform.print(
@@ -144,6 +152,7 @@ export class Deployment {
       owners: this.#owners,
       name,
       limits,
+      sealed,
       ...drawn,
     });
     this.groups.set(described.groupId, group);

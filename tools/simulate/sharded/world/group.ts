@@ -1,6 +1,7 @@
 // One replica group of a sharded world: the engine's cluster with its checks and faults, and the objects that callers reach.
 import type { ClientRequest } from '../../../../core/replication/state/client-requests.ts';
 import type { Effect } from '../../../../core/replication/state/effects.ts';
+import { isSealed } from '../../../../core/replication/state/gate.ts';
 import type { ReplicaLimits } from '../../../../core/replication/state/limits.ts';
 import type { ReplicaEvent } from '../../../../core/replication/state/messages.ts';
 import type { ShardGroup } from '../../../../durable-objects/interfaces/directory.ts';
@@ -13,7 +14,7 @@ import { hibernate } from '../../engine/hibernation.ts';
 import type { Instance } from '../../engine/instance.ts';
 import type { Member } from '../../engine/member.ts';
 import { Nemesis } from '../../engine/nemesis.ts';
-import { loseStorage } from '../../engine/storage-loss.ts';
+import { loseStorage, mayLose } from '../../engine/storage-loss.ts';
 import type { Owners } from '../checks/owners.ts';
 import type { Callee } from '../platform/calls.ts';
 import type { Platform } from '../platform/platform.ts';
@@ -28,6 +29,8 @@ export interface GroupParts {
   readonly faults: Faults;
   readonly limits: Partial<ReplicaLimits>;
   readonly aheadMs: number;
+  /** The primary of a replicated group has applied a seal. Its backups do not know yet that it is committed. */
+  sealed(group: Group): void;
 }
 
 /** Edges, the single objects, and other groups. */
@@ -45,6 +48,10 @@ export class Group {
   readonly #objects = new WeakMap<MemberLife, ShardReplica>();
   readonly #birth: MemberPlace['birth'] = { members: null };
   readonly #emptied = new Map<Member, MemberLife>();
+  readonly #primaries = new WeakMap<object, { isSealed: boolean }>();
+  #lastRead: ClientRequest | null = null;
+  /** The objects' own ids are positive. */
+  #lateReadId = 0;
 
   constructor(described: ShardGroup, parts: GroupParts) {
     const { platform, name, faults, limits, aheadMs } = parts;
@@ -64,6 +71,7 @@ export class Group {
         if (!this.isBeyondRepair) this.checker.step(member, instance, event, effects);
         this.#nemesis.look(member, instance);
         this.#stepped(member, instance, event, effects);
+        if (members.length > 1) this.#lookAtPrimary(member, instance);
       },
       replaced: (member) => this.checker.replaced(member),
       escaped: (member, instance, effect) => this.checker.escaped(member, instance, effect),
@@ -79,12 +87,30 @@ export class Group {
 
   /** The one that would be the next primary. */
   cutBackupOff(forMs: number): void {
-    const { members, network, scheduler } = this.cluster;
-    const id = (this.#nemesis.primary.id + 1) % members.length;
-    for (const other of members.filter((member) => member.id !== id)) {
-      network.cut(other.id, id);
-      scheduler.after(forMs, () => network.mend(other.id, id));
-    }
+    const { id } = this.#nextPrimary;
+    for (const other of this.cluster.members) if (other.id !== id) this.#cut(other.id, id, forMs);
+  }
+
+  /** Callers still reach it. */
+  mutePrimary(forMs: number): void {
+    const { id } = this.#nemesis.primary;
+    for (const other of this.cluster.members) if (other.id !== id) this.#cut(id, other.id, forMs);
+  }
+
+  loseBackup(): void {
+    const { cluster } = this;
+    const backup = this.#nextPrimary;
+    if (!this.#emptied.has(backup) && mayLose(cluster, backup)) loseStorage(cluster, backup);
+  }
+
+  get #nextPrimary(): Member {
+    return this.cluster.member((this.#nemesis.primary.id + 1) % this.cluster.members.length);
+  }
+
+  #cut(from: number, to: number, forMs: number): void {
+    const { network, scheduler } = this.cluster;
+    network.cut(from, to);
+    scheduler.after(forMs, () => network.mend(from, to));
   }
 
   crashPrimary(forMs: number): void {
@@ -146,6 +172,24 @@ export class Group {
     else life.wake();
   }
 
+  #lookAtPrimary(member: Member, instance: Instance): void {
+    const { primary } = instance.state;
+    if (primary === null) return;
+    const before = this.#primaries.get(primary);
+    const now = { isSealed: isSealed(instance) };
+    this.#primaries.set(primary, now);
+    const { scheduler } = this.cluster;
+    if (before === undefined) scheduler.after(0, () => this.#readLate(member, instance));
+    else if (now.isSealed && !before.isSealed) scheduler.after(0, () => this.#parts.sealed(this));
+  }
+
+  /** An edge's read reaches a new primary before that has applied its log. */
+  #readLate(member: Member, instance: Instance): void {
+    if (this.#lastRead === null || member.instance !== instance) return;
+    this.#parts.platform.count('read at a new primary');
+    this.cluster.run(instance, { type: 'client', id: --this.#lateReadId, request: this.#lastRead }, null);
+  }
+
   #begin(member: Member, instance: Instance): MemberLife {
     const { cluster } = this;
     const { chance } = cluster;
@@ -170,7 +214,11 @@ export class Group {
     const asked = new Map<number, { readonly keys: readonly string[]; readonly at: number }>();
     return (event, effects) => {
       const clients = event.type === 'clients' ? event.clients : event.type === 'client' ? [event] : [];
-      for (const { id, request } of clients) asked.set(id, { keys: keysServedBy(request), at: platform.now });
+      for (const { id, request } of clients) {
+        const keys = keysServedBy(request);
+        asked.set(id, { keys, at: platform.now });
+        if (request.type === 'read' && keys.length > 0) this.#lastRead = request;
+      }
       for (const effect of effects) {
         if (effect.type !== 'reply') continue;
         const { answer } = effect;

@@ -72,7 +72,9 @@ export class Operator {
     const { platform } = this.#scene;
     const { chance } = platform;
     const others = [1, 1, 2, 2, 3, 4].filter((count) => count !== this.#deployment.serving.length);
-    await this.configure(chance.pick(others), chance.hits(0.03) ? 2 : 1);
+    const answer = await this.configure(chance.pick(others), chance.hits(0.03) ? 2 : 1);
+    const job = answer?.status === 200 ? JSON.parse(answer.text).job : undefined;
+    if (job !== undefined) this.#deployment.confirmedJobs.add(job.id);
     if (!chance.hits(0.25)) return;
     if (chance.hits(0.3)) await platform.sleep(chance.between(0, 1_000));
     else while (this.#deployment.job?.pairs?.attempt === 0) await platform.sleep(20);

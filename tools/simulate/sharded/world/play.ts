@@ -79,13 +79,14 @@ class ShardedRun {
     this.#operationsMax = Math.ceil(operations * OPERATIONS_SHARE);
     this.#calls = new Calls(platform);
     this.#troubles = new Troubles(platform, this.#calls);
-    const { drawFaults, drawAheadMs } = this.#troubles;
+    const { drawFaults, drawAheadMs, sealed } = this.#troubles;
     this.#deployment = new Deployment({
       platform,
       calls: this.#calls,
       limits: drawLimits(chance),
       drawFaults,
       drawAheadMs,
+      sealed,
     });
     this.#workload = new Workload(this.#isGrowing ? 'growth' : 'transactions', chance);
     const { edges, restoredAt } = this.#deployment;

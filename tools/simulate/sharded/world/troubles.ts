@@ -8,6 +8,7 @@ import type { Calls } from '../platform/calls.ts';
 import type { Platform } from '../platform/platform.ts';
 import type { Deployment } from './deployment.ts';
 import { EDGES } from './edges.ts';
+import type { Group } from './group.ts';
 
 const HOUR_MS = 3_600_000;
 
@@ -80,6 +81,14 @@ export class Troubles {
       if (kind === 'publish' && chance.hits(0.5)) group.crashPrimary(chance.between(2_000, 8_000));
     }
   }
+
+  /** The backups get the seal only with a new primary, or one of them only by a snapshot. */
+  readonly sealed = (group: Group): void => {
+    if (this.#isOver || this.#aimsAtSources) return;
+    const { chance } = this.#platform;
+    if (chance.hits(0.4)) group.mutePrimary(chance.between(3_000, 8_000));
+    else if (chance.hits(0.6)) group.loseBackup();
+  };
 
   heal({ objects, groups }: Deployment): void {
     this.#platform.print(() => 'everything heals');

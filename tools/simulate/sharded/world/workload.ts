@@ -21,6 +21,7 @@ const WEIGHTS = {
     together: 2,
     blind: 3,
     checked: 2,
+    renewal: 0,
   },
   transactions: {
     write: 3,
@@ -33,6 +34,7 @@ const WEIGHTS = {
     together: 4,
     blind: 7,
     checked: 6,
+    renewal: 2,
   },
 };
 type Kind = keyof typeof WEIGHTS.growth;
@@ -91,6 +93,8 @@ export class Workload {
         );
       case 'checked':
         return this.#checked(client);
+      case 'renewal':
+        return this.#renewal(client);
     }
   }
 
@@ -137,6 +141,14 @@ export class Workload {
         : this.write(client, key, condition);
     });
     await client.write(writes);
+  }
+
+  /** A transaction renews a pair that may expire between its two phases. */
+  async #renewal(client: Client): Promise<void> {
+    const [other = '', key = ''] = this.#some(2);
+    const ttlMs = Math.round(this.#chance.between(100, 400));
+    await client.write([{ type: 'touch', key, ttlMs }]);
+    await client.write([this.write(client, other), { type: 'touch', key, ttlMs: null }]);
   }
 
   #condition(client: Client, key: string, share: number): Condition | undefined {
