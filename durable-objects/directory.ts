@@ -10,7 +10,7 @@ import { homeOf, homeProblem } from '../core/config/named-objects.ts';
 import { previewConfig } from '../core/config/preview.ts';
 import type { FieldError } from '../core/config/schema/field-error.ts';
 import { jsonEquals } from '../core/config/schema/json.ts';
-import type { ConfigDocument } from '../core/config/schema/schema.ts';
+import { sizeErrors } from '../core/config/validate/document-size.ts';
 import { defaultShards, shardsAsked } from '../core/config/validate/shards-of-state.ts';
 import { QuestionRate } from '../core/directory/shared-checks.ts';
 import { knowsMore, type RunningNumbers } from '../core/directory/witnesses.ts';
@@ -75,9 +75,6 @@ interface DirectoryEnv extends ReminderEnv {
   /** Set by the local start, whose processes all run the same release. */
   readonly ROUNDEL_ONE_RELEASE?: string;
 }
-
-/** Limit for a document as JSON text. It must fit into a row (2 MB). */
-export const DOCUMENT_BYTES_MAX = 1_048_576;
 
 const DOUBTS_TOLD_MAX = 20;
 
@@ -481,8 +478,8 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
     if (!parsed.ok) return { type: 'invalid', errors: parsed.errors };
     const unsigned = this.env.ROUNDEL_AFFINITY_SECRET ? [] : this.#rules.unsignedAffinities(parsed.config);
     if (unsigned.length > 0) return { type: 'invalid', errors: unsigned };
-    const tooLong = tooLarge(parsed.document);
-    if (tooLong !== null) return tooLong;
+    const tooLong = sizeErrors(parsed.document);
+    if (tooLong.length > 0) return { type: 'invalid', errors: tooLong };
     const stated = parsed.document.shards;
     const plan: ResizePlan =
       source.type === 'cancel'
@@ -620,11 +617,4 @@ function summaryOf({ version, createdAt, createdBy }: ConfigVersion): VersionSum
 function newDoubts(doubts: readonly FieldError[], known: readonly FieldError[]): readonly FieldError[] {
   const texts = new Set(known.map(({ path, message }) => `${path} ${message}`));
   return doubts.filter(({ path, message }) => !texts.has(`${path} ${message}`)).slice(0, DOUBTS_TOLD_MAX);
-}
-
-function tooLarge(document: ConfigDocument): ChangeAnswer | null {
-  const bytes = new TextEncoder().encode(JSON.stringify(document)).byteLength;
-  if (bytes <= DOCUMENT_BYTES_MAX) return null;
-  const message = `must have at most ${DOCUMENT_BYTES_MAX} bytes as JSON, not ${bytes}`;
-  return { type: 'invalid', errors: [{ path: '', message }] };
 }

@@ -5,24 +5,25 @@ export {};
 
 const HELP = `Usage: roundel <command>
 
-  start          the edge on this machine, with a demo, until Ctrl-C
-  init [folder]  begins a Worker of your own around the edge
-  hash-password  the hash of a password, for \`basicAuth\` of a route
+  start          runs the edge on this machine, with a demo, until Ctrl-C
+  init [folder]  creates a project with your own Worker around the edge
+  hash-password  hashes a password for basic auth
 
-Of an edge that runs here, or of another with --url and --token (ROUNDEL_URL, ROUNDEL_TOKEN):
+Admin commands, for the local edge or the one at --url with --token (ROUNDEL_URL, ROUNDEL_TOKEN):
 
-  status         is all well, and if not, what is wrong and what to do?
+  status         current problems and their remedies
   health, shards, stats, top, cache, events, metrics
-  explain URL    what would happen to a request
-  purge URL      removes cached responses; also --tag, --prefix, --all
+  explain URL    route, cache decision and backend for a request
+  purge URL      purges cached responses; also --tag, --prefix, --all
+  backend        add POOL/BACKEND URL, remove POOL/BACKEND
   drain, disable, enable POOL/BACKEND
   kv             get, put, delete, list, watch, namespaces, groups, import: key-value data
-  config         get, check, diff, put, history, rollback
+  config         get, check (also offline), diff, put, history, rollback
   export FILE    saves all key-value data and the configuration
   restore FILE   fills an empty deployment from an export; --replace replaces its data
-  api            any call of the API
+  api            calls any endpoint of the admin API
 
-roundel <command> --help tells more; --version prints the version.
+roundel <command> --help shows its flags; --version prints the version.
 `;
 
 const PROGRAMS: Readonly<Record<string, () => Promise<unknown>>> = {
@@ -32,7 +33,7 @@ const PROGRAMS: Readonly<Record<string, () => Promise<unknown>>> = {
 };
 
 const OF_AN_EDGE = new Set(
-  'status health shards stats top cache events metrics explain purge drain disable enable kv config export restore api'.split(
+  'status health shards stats top cache events metrics explain purge backend drain disable enable kv config export restore api'.split(
     ' ',
   ),
 );

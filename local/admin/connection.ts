@@ -1,10 +1,11 @@
-// Which edge the command line talks to, and with which token: given, from the environment, or those of an edge that runs here.
+// Which edge the command line talks to, and with which token: from flags, the environment, or a local state directory.
 import { readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { plain } from '../../core/text/plain-text.ts';
-import { ApiClient, ApiError } from '../../worker/api/client.ts';
+import { ApiClient, ApiError, type CallOptions, type FetchInit } from '../../worker/api/client.ts';
 import { callersFolder, isPackage, repository } from '../support/repository.ts';
-import { StartError } from '../support/start-error.ts';
+import { sentenceOf } from '../support/start-error.ts';
+import { Failure, type FieldErrors } from './failure.ts';
 
 export interface Named {
   readonly url?: string;
@@ -18,45 +19,117 @@ export interface Connection {
   readonly token: string;
 }
 
+export type Warn = (path: string, message: string) => void;
+
 /** Longer than the slowest call, a purge. */
 const TIMEOUT_MS = 30_000;
 
-/** The file of a state folder that says where its edge listens. */
+/** The file of a state directory that says where its edge listens. */
 export const ADDRESS_FILE = 'control-url';
 
-/** Throws a StartError that says what is missing. A token that was found here goes to the edge of its folder only. */
+/** Whether the user has said which edge is meant. */
+export const isNamed = ({ url, state }: Named, env: NodeJS.ProcessEnv): boolean =>
+  Boolean(url ?? env.ROUNDEL_URL) || state !== undefined;
+
+/** Throws a Failure that says what is missing. A token from a state directory goes only to that directory's edge. */
 export function connectionOf({ url, token, state }: Named, env: NodeJS.ProcessEnv): Connection {
   const given = url ?? (state === undefined ? env.ROUNDEL_URL : undefined);
   const secret = token ?? env.ROUNDEL_TOKEN;
   if (given !== undefined && given !== '') {
-    if (secret) return { control: controlOf(given), token: secret };
-    throw new StartError(`Cannot ask ${given} without a token: give --token, or set ROUNDEL_TOKEN`);
+    if (secret) return { control: controlOf(given), token: sendable(secret) };
+    throw new Failure('usage', `No token for ${plain(given)}: give --token, or set ROUNDEL_TOKEN`);
   }
   const folder = resolve(callersFolder(), state ?? join(isPackage ? '.' : repository, '.roundel/state'));
   const control = textOf(join(folder, ADDRESS_FILE));
-  const kept = secret ?? env.ROUNDEL_ADMIN_TOKEN ?? textOf(join(folder, 'admin-token'));
-  if (control !== null && kept !== null) return { control, token: kept };
-  throw new StartError(
-    `Cannot tell which edge is meant: none was started with the state folder ${folder}; give --url and --token, or set ROUNDEL_URL and ROUNDEL_TOKEN`,
+  if (control === null) {
+    throw new Failure(
+      'no-edge',
+      `Cannot tell which edge is meant: none was started with the state directory ${folder}, or you may not read it; give --url and --token, or set ROUNDEL_URL and ROUNDEL_TOKEN`,
+    );
+  }
+  const kept = secret || env.ROUNDEL_ADMIN_TOKEN || textOf(join(folder, 'admin-token'));
+  if (kept) return { control, token: sendable(kept) };
+  throw new Failure(
+    'no-edge',
+    `No token for the edge at ${plain(control)}: ${folder} has no readable admin-token; give --token, or set ROUNDEL_TOKEN`,
   );
 }
 
-export const clientFor = ({ control, token }: Connection): ApiClient =>
-  new ApiClient({
-    baseUrl: control,
-    token,
-    // No redirects: the token is for this address only.
-    fetch: (url, init) => fetch(url, { redirect: 'error', signal: AbortSignal.timeout(TIMEOUT_MS), ...init }),
-  });
+// No redirects: the token is for this address only.
+const send = (url: string, init: FetchInit) =>
+  fetch(url, { redirect: 'manual', signal: AbortSignal.timeout(TIMEOUT_MS), ...init });
 
-/** A failed call becomes the StartError that ends the command; other errors stay as they are. */
+/** Passes on the warnings of every response, so that no command can drop them. */
+class WarningClient extends ApiClient {
+  readonly #warn: Warn;
+
+  constructor({ control, token }: Connection, warn: Warn) {
+    super({ baseUrl: control, token, fetch: send });
+    this.#warn = warn;
+  }
+
+  override async json<T>(path: string, options?: CallOptions): Promise<T> {
+    const body = await super.json<T>(path, options);
+    passWarnings(body, this.#warn);
+    return body;
+  }
+}
+
+export function passWarnings(body: unknown, warn: Warn): void {
+  const warnings = (body as { warnings?: unknown } | null)?.warnings;
+  if (Array.isArray(warnings)) for (const { path, message } of warnings as FieldErrors) warn(path, message);
+}
+
+/**
+ * First sends a request without the token, which an edge refuses with a problem document. So a mistyped URL gets
+ * neither the token nor a write, and its 200 is not taken for success.
+ */
+export async function connect(connection: Connection, warn: Warn): Promise<ApiClient> {
+  const anonymous = new ApiClient({ baseUrl: connection.control, fetch: send });
+  try {
+    const response = await anonymous.request('/v1/status');
+    await response.body?.cancel();
+    throw new ApiError(response.status, 'Not from the admin API');
+  } catch (error) {
+    if (!(error instanceof ApiError)) throw error;
+    // An edge that is restarting: some commands retry.
+    const mayPass = error.status === 0 ? !isTimeout(error) : error.status >= 500;
+    if (error.problem === null && !mayPass) throw error;
+  }
+  return new WarningClient(connection, warn);
+}
+
+const isTimeout = ({ cause }: ApiError): boolean => cause instanceof Error && cause.name === 'TimeoutError';
+
+/** A failed call becomes the Failure that ends the command; other errors stay as they are. */
 export function explained(error: unknown, { control }: Connection): unknown {
   if (!(error instanceof ApiError)) return error;
   const { status, problem } = error;
-  if (problem) return new StartError(`${plain(problem.title)}: ${plain(problem.detail)}`);
-  if (status !== 0) return new StartError(`The edge answered ${status}: is the address right?`);
-  const code = (error.cause as { cause?: { code?: string } } | undefined)?.cause?.code;
-  return new StartError(`No edge answers at ${control}${code ? ` (${code})` : ''}: is it running?`);
+  if (problem)
+    return new Failure(error.code, `${plain(problem.title)}: ${plain(problem.detail)}`, problem.errors);
+  if (status >= 500)
+    return new Failure('unreachable', `Status ${status} from ${control}, not from an edge: is it running?`);
+  if (status !== 0) {
+    const kind = status >= 300 && status < 400 ? 'redirect' : 'response';
+    return new Failure(
+      'not-an-edge',
+      `${control} is not an edge's admin API (${kind} with status ${status}): check the scheme, host and path of the URL`,
+    );
+  }
+  if (isTimeout(error))
+    return new Failure(
+      'unreachable',
+      `The request to ${control} timed out; a change may still have been applied`,
+    );
+  const cause = (error.cause as { cause?: { code?: string } } | undefined)?.cause;
+  const reason = cause?.code ?? plain(sentenceOf(cause ?? error.cause));
+  const advice = reason.startsWith('ERR_SSL') ? 'without TLS, write http:// in the URL' : 'is it running?';
+  return new Failure('unreachable', `No edge responds at ${control} (${reason}): ${advice}`);
+}
+
+function sendable(token: string): string {
+  if (/^[\t -~\x80-\xff]+$/.test(token.trim())) return token.trim();
+  throw new Failure('usage', 'Invalid token: it contains a character that an HTTP header cannot carry');
 }
 
 function textOf(file: string): string | null {
@@ -69,9 +142,11 @@ function textOf(file: string): string | null {
 
 /** People give the address of the site, or that of the control plane. */
 function controlOf(text: string): string {
-  const withScheme = /^https?:\/\//i.test(text) ? text : `https://${text}`;
-  if (!URL.canParse(withScheme)) throw new StartError(`Cannot ask ${JSON.stringify(text)}: it is no URL`);
-  const { origin, pathname } = new URL(withScheme);
+  const hasScheme = /^[a-z][a-z\d+.-]*:\/\//i.test(text);
+  const url = hasScheme ? text : `https://${text}`;
+  if (!/^https?:/i.test(url) || !URL.canParse(url))
+    throw new Failure('usage', `${plain(JSON.stringify(text))} is not an http or https URL`);
+  const { origin, pathname } = new URL(url);
   const path = pathname.replace(/\/+$/, '').replace(/\/v1$/, '');
   return `${origin}${path || '/_roundel'}`;
 }

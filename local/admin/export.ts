@@ -72,7 +72,7 @@ export async function exportTo(
       `Exported ${pairsText(pairs)} and the configuration to ${plain(file)} (${megabytes()})`,
       shards > 1 &&
         !isOneInstant &&
-        `It is consistent per shard: each of the ${counted(shards, 'shard')} is at an instant of its own.`,
+        `It is consistent per shard: each of the ${counted(shards, 'shard')} was read at its own point in time.`,
       consistency === 'any' && 'It was read at consistency "any", so the latest writes may be missing.',
     ];
     return `${notes.filter(Boolean).join('\n')}\n`;

@@ -1,12 +1,14 @@
-// `roundel kv`: reads, writes and watches key-value pairs from the command line.
+// `roundel kv`: reads, writes and watches key-value data from the command line.
 import { Buffer } from 'node:buffer';
 import { readFileSync } from 'node:fs';
 import type { BatchResult, GroupList, KeyList, NamespaceList } from '../../core/api/kv.ts';
 import { plain, visible } from '../../core/text/plain-text.ts';
 import { valueText } from '../../core/value-text.ts';
 import { type ApiClient, ApiError, kvPath } from '../../worker/api/client.ts';
+import { causeOf } from '../support/named-file.ts';
 import { StartError, sentenceOf } from '../support/start-error.ts';
 import { eventsIn } from './event-stream.ts';
+import { Failure, refuseDotSegments } from './failure.ts';
 import { type Output, show } from './look.ts';
 import { table } from './tables.ts';
 
@@ -47,24 +49,52 @@ async function readPair(
 /** `value`: null = standard input. */
 export async function putPair(
   api: ApiClient,
+  output: Output,
   [namespace, key]: readonly [string, string],
   value: string | null,
   ttl: number | undefined,
 ): Promise<void> {
-  const body = value ?? readFileSync(0);
+  refuseDotSegments(namespace, key);
+  const body = value ?? standardInput();
   const headers: Record<string, string> =
     value === null ? {} : { 'content-type': 'text/plain; charset=utf-8' };
-  await api.text(kvPath(namespace, key), { method: 'PUT', query: { ttl }, body, headers });
+  const response = await api.request(kvPath(namespace, key), {
+    method: 'PUT',
+    query: { ttl },
+    body,
+    headers,
+  });
+  await response.body?.cancel();
+  const stored = { key, etag: response.headers.get('etag'), created: response.status === 201 };
+  show(output, stored, () => '');
 }
 
-export async function deletePair(api: ApiClient, namespace: string, key: string): Promise<void> {
+function standardInput() {
+  try {
+    return readFileSync(0);
+  } catch (error) {
+    throw new StartError(`Cannot read standard input: ${causeOf(error)}`);
+  }
+}
+
+export async function deletePair(
+  api: ApiClient,
+  output: Output,
+  namespace: string,
+  key: string,
+): Promise<void> {
+  refuseDotSegments(namespace, key);
   await api.text(kvPath(namespace, key), { method: 'DELETE' }).catch((error: unknown) => {
     throw error instanceof ApiError && error.code === 'not-found' ? noSuchPair(namespace, key) : error;
   });
+  show(output, { key, deleted: true }, () => '');
 }
 
 const noSuchPair = (namespace: string, key: string) =>
-  new StartError(`There is no key ${JSON.stringify(key)} in the namespace ${JSON.stringify(namespace)}`);
+  new Failure(
+    'not-found',
+    `There is no key ${JSON.stringify(key)} in the namespace ${JSON.stringify(namespace)}`,
+  );
 
 export async function listPairs(
   api: ApiClient,

@@ -1,17 +1,20 @@
-// Commands that look: status, health, shards, events, figures, and what would happen to a request.
+// Read-only commands: status, health, shards, events, statistics and explain.
 
 import type { Explained } from '../../core/api/explain.ts';
 import type { ApiEvent, Demand, Stats } from '../../core/api/telemetry.ts';
 import { isAnswer, passedOverRows, removedInWords } from '../../core/status/explained-words.ts';
 import { JOB_TITLES, jobProgress } from '../../core/status/job-sentences.ts';
 import { type Caller, statusText } from '../../core/status/status-text.ts';
-import { plain } from '../../core/text/plain-text.ts';
+import { counted, plain } from '../../core/text/plain-text.ts';
 import type { ApiClient } from '../../worker/api/client.ts';
+import type { Warn } from './connection.ts';
 import { clockTime, percent, table } from './tables.ts';
 
 export interface Output extends Caller {
   readonly json: boolean;
   write(text: string): void;
+  /** Printed on standard error when the command ends. `path`: of a configuration field, or empty. */
+  readonly warn: Warn;
 }
 
 /** `text` is made only for people. */
@@ -48,7 +51,7 @@ export async function showShards(api: ApiClient, output: Output): Promise<void> 
         ? `${job.kind === 'resize' ? `Changing to ${plain(job.toText)}` : JOB_TITLES[job.kind]}: ${jobProgress(job)}\n\n`
         : '') +
       table(
-        ['shard', 'holds', 'member', 'role', 'state', 'behind', 'entries', 'bytes'],
+        ['shard', 'holds', 'replica', 'role', 'state', 'replication lag', 'entries', 'bytes'],
         shards.flatMap(({ id, holds, entries, bytes, members }) =>
           members.map(({ region, role, state, lagOps }, i) =>
             i === 0
@@ -78,8 +81,9 @@ export async function showEvents(
     // Events that a full disk has kept from being stored have negative ids.
     const held = events.filter(({ id, at }) => id < 0 && at > heldAt).reverse();
     heldAt = held.at(-1)?.at ?? heldAt;
-    for (const event of [...fresh, ...held]) show(output, event, lineOf);
-    if (!follow) return;
+    const all = [...fresh, ...held];
+    if (!follow) return show(output, { events: all }, () => all.map(lineOf).join(''));
+    for (const event of all) show(output, event, lineOf);
     await new Promise((resolve) => setTimeout(resolve, FOLLOW_EVERY_MS));
   }
 }
@@ -88,6 +92,8 @@ const lineOf = ({ at, type, subject, words }: ApiEvent): string =>
   `${clockTime(at, Date.now())}  ${plain(words ?? `${type} ${subject}`)}\n`;
 
 const MINUTE_SECONDS = 60;
+
+const ratio = (part: number, whole: number): string => (whole === 0 ? '–' : percent(part / whole));
 
 export async function showStats(api: ApiClient, output: Output): Promise<void> {
   show(output, await api.stats(), statsText);
@@ -103,7 +109,9 @@ function statsText({ at, seconds, tens, inFlight }: Stats): string {
     Object.entries(statuses).reduce((all, [status, count]) => all + (status >= '500' ? count : 0), 0),
   );
   const hits = sum(({ cache }) => cache.hit ?? 0);
-  const share = (part: number) => (requests === 0 ? '–' : percent(part / requests));
+  const lookups = sum(({ cache }) =>
+    Object.entries(cache).reduce((all, [outcome, count]) => all + (outcome === 'none' ? 0 : count), 0),
+  );
   const last = tens.filter(({ second }) => second >= since).at(-1);
   const rows = Object.entries(last?.backends ?? {}).flatMap(([pool, backends]) =>
     Object.entries(backends).map(([id, figures]) => [
@@ -115,7 +123,7 @@ function statsText({ at, seconds, tens, inFlight }: Stats): string {
       inFlight[pool]?.[id] ?? 0,
     ]),
   );
-  const head = `Last minute: ${requests} requests, ${share(failed)} failed, ${share(hits)} from the cache\n`;
+  const head = `Last minute: ${counted(requests, 'request')}, ${ratio(failed, requests)} failed, hit ratio ${ratio(hits, lookups)} (${hits} of ${counted(lookups, 'request')} on cached routes)\n`;
   if (rows.length === 0) return head;
   return `${head}\n${table(['last ten seconds', 'requests', 'failed', 'p50 ms', 'p99 ms', 'in flight'], rows)}`;
 }
@@ -123,9 +131,9 @@ function statsText({ at, seconds, tens, inFlight }: Stats): string {
 export async function showCacheUse(api: ApiClient, output: Output, limit: number): Promise<void> {
   const shares = ({ requests, hits }: Demand) => [requests, percent(hits / requests)];
   const text = (head: string, rows: readonly (readonly (string | number)[])[]) =>
-    table([head, 'requests', 'from the cache'], rows);
+    table([head, 'requests', 'hit ratio'], rows);
   show(output, await api.cacheUse(limit), ({ urls, tags }) => {
-    if (urls.length === 0) return 'No request for a route with a cache has come within the last half hour.\n';
+    if (urls.length === 0) return 'No requests on cached routes in the last 30 minutes.\n';
     const ofUrls = text(
       'URL',
       urls.map((one) => [one.url, ...shares(one)]),
@@ -169,7 +177,7 @@ export function explanationText(explained: Explained): string {
   const passedOver = passedOverRows(explained);
   return [
     `${lines.join('\n')}\n`,
-    ...(backends.length === 0 ? [] : [table(['backend', 'may be tried', 'reason'], backends)]),
-    ...(passedOver.length === 0 ? [] : [table(['route passed over', 'because of'], passedOver)]),
+    ...(backends.length === 0 ? [] : [table(['backend', 'eligible', 'reason'], backends)]),
+    ...(passedOver.length === 0 ? [] : [table(['skipped route', 'mismatch'], passedOver)]),
   ].join('\n');
 }

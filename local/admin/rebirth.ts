@@ -1,4 +1,4 @@
-// `roundel shards rebirth`: new members for a shard that has lost a majority.
+// `roundel shards rebirth`: resets a shard that has lost a majority.
 import type { ApiClient } from '../../worker/api/client.ts';
 import { StartError } from '../support/start-error.ts';
 import { type Output, show } from './look.ts';
@@ -16,18 +16,18 @@ export async function rebirth(
   { keep, loseData, force }: Flags,
 ): Promise<void> {
   if (!/^\d{1,6}$/.test(shard))
-    throw new StartError('Cannot give a rebirth: name the shard by its number, as "roundel shards" shows it');
+    throw new StartError('Cannot reset the shard: name it by its number, as "roundel shards" shows it');
   if (keep === loseData) {
     throw new StartError(
-      "Cannot give a rebirth: say either --keep, for the survivor's pairs, or --lose-data",
+      "Cannot reset the shard: give either --keep, for the surviving replica's data, or --lose-data",
     );
   }
   const options = { ...(keep && { keep }), ...(force && { force }) };
   show(output, await api.rebirth(Number(shard), options), ({ keptUntil, isDone }) => {
-    if (keptUntil === undefined) return `Shard ${shard} has new, empty members\n`;
-    const kept = `its pairs as of ${new Date(keptUntil).toISOString()}`;
+    if (keptUntil === undefined) return `Shard ${shard} has new, empty replicas\n`;
+    const kept = `its data as of ${new Date(keptUntil).toISOString()}`;
     return isDone
-      ? `Shard ${shard} has new members, with ${kept}\n`
-      : `Shard ${shard} is getting new members, with ${kept}; "roundel shards wait" shows the progress\n`;
+      ? `Shard ${shard} has new replicas, with ${kept}\n`
+      : `Shard ${shard} is getting new replicas, with ${kept}; "roundel shards wait" shows the progress\n`;
   });
 }

@@ -5,7 +5,8 @@ import { plain } from '../../core/text/plain-text.ts';
 import type { ApiClient } from '../../worker/api/client.ts';
 import { patiently } from '../backup/with-retries.ts';
 import { StartError } from '../support/start-error.ts';
-import { changedText, faultLines } from './change.ts';
+import { changedText, faultLines } from './config.ts';
+import { Failure } from './failure.ts';
 import { type Output, show } from './look.ts';
 import { Progress } from './progress.ts';
 
@@ -47,7 +48,7 @@ export async function resize(api: ApiClient, output: Output, flags: ResizeFlags)
     return;
   }
   const trial = await api.patchConfig({ shards }, { dryRun: true });
-  if (!trial.valid) throw new StartError(`Cannot resize:${faultLines(trial.errors)}`);
+  if (!trial.valid) throw new Failure('invalid', `Cannot resize:${faultLines(trial.errors)}`, trial.errors);
   show(
     output,
     trial,
@@ -68,7 +69,7 @@ export async function waitForJob(api: ApiClient, output: Output): Promise<void> 
   }
   progress.clear();
   const { job, layout, layoutText } = await api.shardJob();
-  show(output, { job, layout }, () => `No job runs. The deployment has ${plain(layoutText)}\n`);
+  show(output, { job, layout }, () => `No job is running. The deployment has ${plain(layoutText)}\n`);
 }
 
 export async function cancelJob(api: ApiClient, output: Output): Promise<void> {

@@ -12,7 +12,7 @@ import { keepHeapSmall } from '../support/keep-heap-small.ts';
 import { UnreadableFile } from '../support/named-file.ts';
 import { callersFolder } from '../support/repository.ts';
 import { StartError } from '../support/start-error.ts';
-import { faultLines } from './change.ts';
+import { faultLines } from './config.ts';
 import { type Output, show } from './look.ts';
 import { Progress, pairsText, thousands } from './progress.ts';
 
@@ -64,7 +64,7 @@ async function checkConfig(api: ApiClient, config: object, file: string): Promis
   const { valid, errors } = await api.putConfig(config, { dryRun: true });
   if (valid) return;
   throw new StartError(
-    `Cannot use the configuration in ${file}, nothing was written (--no-config restores only the pairs):${faultLines(errors)}`,
+    `Cannot use the configuration in ${file}, nothing was written (--no-config restores only the data):${faultLines(errors)}`,
   );
 }
 
@@ -101,7 +101,7 @@ async function replace(api: ApiClient, path: string, verified: VerifiedExport, c
     },
   );
   const changed = await explaining(
-    'The pairs are restored, but not the configuration',
+    'The data is restored, but not the configuration',
     progress,
     async () => config && patiently(() => putConfig(api, config), retrying),
   );

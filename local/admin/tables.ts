@@ -1,4 +1,4 @@
-// Answers of the control plane as tables and lines for a terminal. Names and reasons come from others: they stay text.
+// Responses of the control plane as tables and lines for a terminal. Names and reasons come from others: they stay text.
 import Table from 'cli-table3';
 import { plain } from '../../core/text/plain-text.ts';
 

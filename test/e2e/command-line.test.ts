@@ -69,7 +69,7 @@ describe('the roundel command', () => {
     expect(roundel('health').stdout).toMatch(/^backend +state +set to +since +reason\nweb\/a +unknown/);
     expect(roundel('shards').stdout).toMatch(/^shard +holds .*\n0 .*primary/);
     expect(roundel('stats').stdout).toMatch(/^Last minute: [1-9]\d* requests?, /);
-    expect(roundel('cache').stdout).toMatch(/^URL +requests +from the cache\nhttp:.*\/cache\/60 +1 +0 %\n/);
+    expect(roundel('cache').stdout).toMatch(/^URL +requests +hit ratio\nhttp:.*\/cache\/60 +1 +0 %\n/);
     expect(roundel('events').stdout).toMatch(/configuration \d+ is in use/);
     expect(roundel('metrics').stdout).toContain('# TYPE roundel_requests_total counter');
   });
@@ -158,7 +158,7 @@ describe('the roundel command', () => {
     config.pools.web.backends[1].weight = 3;
     writeFileSync(join(folder, 'good.json'), JSON.stringify(config));
     expect(roundel('config', 'diff', 'good.json').stdout).toMatch(/weight\n {2}- .*\n {2}\+ 3\n/);
-    expect(roundel('config', 'put', 'good.json').stdout).toMatch(/^Configuration \d+ is in use\n$/);
+    expect(roundel('config', 'put', 'good.json').stdout).toMatch(/\+ 3\nConfiguration \d+ is in use\n$/);
     expect(roundel('config', 'check', 'good.json').stdout).toContain('the same as the configuration in use');
   });
 
@@ -169,7 +169,7 @@ describe('the roundel command', () => {
       [['drain', 'web/none'], /none/],
       [['config', 'put', 'missing.json'], /missing\.json/],
       [['status', '--token', 'wrong'], /token/i],
-      [['status', '--url', 'http://127.0.0.1:1'], /No edge answers at/],
+      [['status', '--url', 'http://127.0.0.1:1'], /No edge responds at/],
       [['status', '--url', '', '--state', folder], /Cannot tell which edge is meant/],
     ];
     for (const [args, message] of cases) {

@@ -113,7 +113,7 @@ describe('a deployment with every kind of data', () => {
     await fillUp(source, 'other', 200);
 
     const told = await succeeds(source, ['export', 'all.jsonl.gz']);
-    expect(told).toMatch(/^Exported 211 pairs and the configuration .*\n$/);
+    expect(told).toMatch(/^Exported 211 keys and the configuration .*\n$/);
     const path = join(folder, 'all.jsonl.gz');
     expect(statSync(path).mode & 0o777).toBe(0o600);
     expect(gunzipSync(readFileSync(path)).toString('utf8', 0, 12)).toBe('{"roundel":1');
@@ -176,9 +176,9 @@ describe('an export of several parts', () => {
       await put(source, path, 'before');
     }
     let requests = 0;
-    exported = await roundel(source, ['export', FILE], async () => {
+    exported = await roundel(source, ['export', FILE], async (url) => {
       // The header and the beginning of the scan have been sent.
-      if (++requests !== 3) return;
+      if (!url.includes('/export') || ++requests !== 3) return;
       await put(source, 'a/changed', 'after');
       await put(source, 'a/brief?ttlMs=1', 'after');
       await source.admin('/v1/kv/a/deleted', { method: 'DELETE' });
@@ -397,7 +397,7 @@ describe('a shard that has lost its majority', () => {
     await waitUntil(async () => (await pairShard())?.refusesWrites === 'majority-lost');
 
     expect(await succeeds(product, ['export', 'rescued', '--consistency', 'any'])).toContain(
-      'Exported 101 pairs',
+      'Exported 101 keys',
     );
     const status = await product.api.status();
     expect(status.problems.map(({ todo }) => todo).join()).toContain('"keep":true');

@@ -56,7 +56,7 @@ it('stores values, metadata and expirations, and the same when it is run again',
   for (const _ of [1, 2]) {
     expect(await imported(entries)).toMatchObject({
       status: 0,
-      stdout: 'Imported 1,204 pairs into shop; skipped 1 expired\n',
+      stdout: 'Imported 1,204 keys into shop; skipped 1 expired\n',
       stderr: expect.stringContaining('warning: the field "colour" is ignored\n'),
     });
     expect(await Promise.all(['größe/1', 'bytes', 'over', 'twice'].map(application.ask))).toEqual([

@@ -1,9 +1,9 @@
 // The Directory and its witnesses when one of their storages is lost, set back or unreachable.
 import { evictDurableObject, runDurableObjectAlarm, runInDurableObject } from 'cloudflare:test';
 import { afterEach, describe, expect, it, vi } from 'vitest';
+import { DOCUMENT_BYTES_MAX } from '../../core/config/validate/document-size.ts';
 import { RECOVERY_LEAP } from '../../core/directory/witnesses.ts';
 import { LOOK_EVERY_MS } from '../../durable-objects/directory/witness-link.ts';
-import { DOCUMENT_BYTES_MAX } from '../../durable-objects/directory.ts';
 import type { DirectoryRpc } from '../../durable-objects/interfaces/directory.ts';
 import type { WitnessRpc } from '../../durable-objects/interfaces/witness.ts';
 import { eventually } from '../support/eventually.ts';

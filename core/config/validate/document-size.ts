@@ -1,0 +1,12 @@
+// The size limit of a configuration document.
+import { utf8Bytes } from '../../pair-rules.ts';
+import type { FieldError } from '../schema/field-error.ts';
+
+/** As JSON text. It must fit into a row (2 MB). */
+export const DOCUMENT_BYTES_MAX = 1_048_576;
+
+export function sizeErrors(document: unknown): FieldError[] {
+  const bytes = utf8Bytes(JSON.stringify(document));
+  if (bytes <= DOCUMENT_BYTES_MAX) return [];
+  return [{ path: '', message: `must have at most ${DOCUMENT_BYTES_MAX} bytes as JSON, not ${bytes}` }];
+}

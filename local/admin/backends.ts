@@ -1,0 +1,98 @@
+// Commands for one backend. The edge applies each to the current configuration, so none undoes another change.
+import type { ConfigChanged, DryRun } from '../../core/api/config.ts';
+import { jsonEquals } from '../../core/config/schema/json.ts';
+import { plain } from '../../core/text/plain-text.ts';
+import { type ApiClient, ApiError, type BackendAction } from '../../worker/api/client.ts';
+import { faultLines, ifVersion, previewText, refused } from './config.ts';
+import { Failure, refuseDotSegments } from './failure.ts';
+import { type Output, show } from './look.ts';
+
+export interface BackendFlags {
+  readonly weight?: number;
+  readonly priority?: number;
+  readonly region?: string;
+  readonly hostHeader?: string;
+  readonly dryRun?: boolean;
+}
+
+/** Each conflict means that another change has succeeded. */
+const ATTEMPTS_MAX = 100;
+
+function backendNamed(name: string, verb: string) {
+  const [pool, id, ...rest] = name.split('/');
+  if (!pool || !id || rest.length > 0)
+    throw new Failure('usage', `Cannot ${verb} ${JSON.stringify(name)}: name a backend as POOL/BACKEND`);
+  refuseDotSegments(pool, id);
+  return { pool, id, path: `/v1/pools/${encodeURIComponent(pool)}/backends/${encodeURIComponent(id)}` };
+}
+
+export async function setBackend(
+  api: ApiClient,
+  output: Output,
+  name: string,
+  action: BackendAction,
+): Promise<void> {
+  const { pool, id } = backendNamed(name, action);
+  const effect = {
+    drain: 'gets no new requests except those of sticky sessions',
+    disable: 'gets no requests',
+    enable: 'takes requests again',
+  }[action];
+  show(
+    output,
+    await api.setBackend(pool, id, action),
+    ({ version }) => `${plain(name)} ${effect} (configuration ${version})\n`,
+  );
+}
+
+/** The API's PUT also replaces, so it is sent on condition that the version without this id is still current. */
+export async function addBackend(
+  api: ApiClient,
+  output: Output,
+  [name, url]: readonly [string, string],
+  { weight, priority, region, hostHeader, dryRun }: BackendFlags,
+): Promise<void> {
+  const { pool, id, path } = backendNamed(name, 'add');
+  const settings = Object.entries({ id, url, weight, priority, region, hostHeader });
+  const json = Object.fromEntries(settings.filter(([, value]) => value !== undefined));
+  const what = `Cannot add ${plain(name)}`;
+  for (let attempt = 1; ; attempt++) {
+    const { version, config } = await api.config();
+    const existing = config.pools?.[pool]?.backends?.find((backend) => backend.id === id);
+    if (existing && !jsonEquals(existing, json))
+      throw new Failure(
+        'exists',
+        `${what}: it exists with other settings: ${plain(JSON.stringify(existing))}`,
+      );
+    try {
+      const call = { method: 'PUT', json, query: { dryRun: dryRun ? 1 : null }, ...ifVersion(version) };
+      const done = existing ? `No changes. ${plain(name)} exists` : `Added ${plain(name)}`;
+      return showResult(output, await api.json(path, call), what, done);
+    } catch (error) {
+      const isConflict = error instanceof ApiError && error.code === 'version-conflict';
+      if (!isConflict || attempt === ATTEMPTS_MAX) refused(error, what, output);
+    }
+  }
+}
+
+export async function removeBackend(
+  api: ApiClient,
+  output: Output,
+  name: string,
+  dryRun = false,
+): Promise<void> {
+  const { path } = backendNamed(name, 'remove');
+  const what = `Cannot remove ${plain(name)}`;
+  const result = await api
+    .json<ConfigChanged | DryRun>(path, { method: 'DELETE', query: { dryRun: dryRun ? 1 : null } })
+    .catch((error: unknown) => refused(error, what, output));
+  showResult(output, result, what, `Removed ${plain(name)}`);
+}
+
+function showResult(output: Output, result: ConfigChanged | DryRun, what: string, done: string): void {
+  if ('valid' in result && !result.valid)
+    throw new Failure('invalid', `${what}:${faultLines(result.errors)}`, result.errors);
+  show(output, result, () =>
+    'valid' in result ? previewText(result) || 'No changes\n' : `${done} (configuration ${result.version})\n`,
+  );
+}

@@ -1,0 +1,64 @@
+// `roundel config check` without an edge: the edge's own rules, and a list of those that need the deployment.
+import { asSavedVersion, readDocument } from '../../core/config/read-document.ts';
+import { unsignedAffinities } from '../../core/config/schema/affinity-schema.ts';
+import { redactionErrors } from '../../core/config/secrets.ts';
+import { DOCUMENT_BYTES_MAX, sizeErrors } from '../../core/config/validate/document-size.ts';
+import { doubtsAbout } from '../../core/config/validate/doubts.ts';
+import { parseConfig } from '../../core/config/validate/parse-config.ts';
+import { listed, plain } from '../../core/text/plain-text.ts';
+import { contentOf, faultLines } from './config.ts';
+import { passWarnings } from './connection.ts';
+import type { FieldErrors } from './failure.ts';
+import { type Output, show } from './look.ts';
+
+interface Checked {
+  readonly errors: FieldErrors;
+  readonly warnings?: FieldErrors;
+  readonly notChecked?: readonly string[];
+}
+
+/** Whether the file is valid. */
+export function checkOffline(output: Output, file: string): boolean {
+  const { errors, warnings, notChecked = [] } = check(contentOf(file));
+  const valid = errors.length === 0;
+  const result = { valid, errors, warnings, offline: true, notChecked };
+  passWarnings(result, output.warn);
+  show(output, result, () =>
+    valid
+      ? `${plain(file)} is valid\nNot checked without an edge:${notChecked.map((what) => `\n  ${what}`).join('')}\n`
+      : `${plain(file)} is not valid:${faultLines(errors)}\n`,
+  );
+  return valid;
+}
+
+function check(bytes: Uint8Array): Checked {
+  const whole = (message: string) => ({ errors: [{ path: '', message }] });
+  if (bytes.byteLength > DOCUMENT_BYTES_MAX)
+    return whole(`the file has ${bytes.byteLength} bytes, the limit is ${DOCUMENT_BYTES_MAX}`);
+  const read = readDocument(bytes);
+  if (read.type === 'unreadable') return whole(`the file ${read.why}`);
+  if (read.type === 'invalid') return { errors: read.errors };
+  const saved = asSavedVersion(read.value);
+  const document = saved?.config ?? read.value;
+  const redacted = redactionErrors(document);
+  if (redacted.length > 0) return { errors: redacted };
+  const parsed = parseConfig(document);
+  if (!parsed.ok) return { errors: parsed.errors };
+  const errors = sizeErrors(document);
+  if (errors.length > 0) return { errors };
+
+  const backends = Object.values(parsed.config.pools).flatMap((pool) => pool.backends);
+  const bindings = [...new Set(backends.flatMap(({ binding }) => binding ?? []))];
+  // Whether they exist is not known here.
+  const env = Object.fromEntries(bindings.map((name) => [name, { fetch() {} }]));
+  const warnings = doubtsAbout(parsed, env);
+  const notChecked = [
+    'the differences from the configuration in use',
+    saved && `whether version ${saved.version} is still in use`,
+    bindings.length > 0 && `whether the Worker has the bindings ${listed(bindings)}`,
+    unsignedAffinities(parsed.config).length > 0 &&
+      'whether ROUNDEL_AFFINITY_SECRET is set, which sticky sessions need',
+    parsed.document.shards && 'whether `shards` starts a resize, and whether the data fits',
+  ].filter((what) => typeof what === 'string');
+  return { errors, ...(warnings.length > 0 && { warnings }), notChecked };
+}

@@ -1,0 +1,352 @@
+// The admin commands with their flags and help. Each loads its action when it is called.
+import { Command, InvalidArgumentError, Option } from 'commander';
+import { ROUNDEL } from '../support/repository.ts';
+import type { BackendFlags } from './backends.ts';
+import { Failure } from './failure.ts';
+import type { ResizeFlags } from './resize.ts';
+import { command } from './run.ts';
+
+const TOP_EVERY_MS = 2_000;
+
+export const program = new Command(ROUNDEL).description('Manages an edge, local or deployed.').exitOverride();
+
+const look = () => import('./look.ts');
+
+const POSITIVE = /^[1-9]\d{0,14}$/;
+
+function whole(text: string): number {
+  if (!POSITIVE.test(text)) throw new InvalidArgumentError('It must be a positive integer.');
+  return Number(text);
+}
+function number(text: string): number {
+  if (!/^\d+(\.\d+)?$/.test(text)) throw new InvalidArgumentError('It must be a number, 0 or more.');
+  return Number(text);
+}
+function versionIn(text: string): number {
+  if (POSITIVE.test(text)) return Number(text);
+  throw new Failure('usage', `Invalid version ${JSON.stringify(text)}: it must be a positive integer`);
+}
+const several = (text: string, before: readonly string[] = []): string[] => [...before, text];
+
+command(
+  program,
+  'status',
+  'Lists current problems and their remedies. Exit status 1 if one is an error.',
+  async (api, output) => (await look()).showStatus(api, output),
+);
+command(program, 'health', 'Shows the health of every backend.', async (api, output) =>
+  (await look()).showHealth(api, output),
+);
+
+const shards = program.command('shards').description('Lists, resizes or resets the shards.');
+const resizing = () => import('./resize.ts');
+command(
+  shards,
+  'list',
+  'Lists every replica with its role and replication lag. The default.',
+  async (api, output) => (await look()).showShards(api, output),
+);
+command<ResizeFlags>(
+  shards,
+  'resize',
+  'Changes shard count, replicas or regions online.',
+  async (api, output, flags) => (await resizing()).resize(api, output, flags),
+  (made) =>
+    made
+      .option('--count <n>', 'number of key-value shards', whole)
+      .option('--count-max <n>', 'limit of automatic growth', whole)
+      .option('--replicas <n>', 'replicas per key-value shard: 1, 3 or 5', whole)
+      .option('--regions <list>', 'one for each replica, such as weur,eeur,enam')
+      .option('--cache-count <n>', 'number of cache shards', whole)
+      .option('--cache-replicas <n>', 'replicas per cache shard: 1, 3 or 5', whole)
+      .option('--cache-region <region>', "region of a cache shard's first replica")
+      .option('--warm-seconds <n>', 'duration of the move to new cache shards', (text) =>
+        text === '0' ? 0 : whole(text),
+      )
+      .option('--dry-run', 'only show what would be copied'),
+);
+command(shards, 'wait', 'Waits for the running shard job, and shows its progress.', async (api, output) =>
+  (await resizing()).waitForJob(api, output),
+);
+command(
+  shards,
+  'cancel',
+  'Cancels the running shard job, unless the new shards are in use.',
+  async (api, output) => (await resizing()).cancelJob(api, output),
+);
+
+command<{ keep?: true; loseData?: true; force?: true }>(
+  shards,
+  'rebirth <shard>',
+  'Disaster recovery: resets a shard that has lost a majority of its replicas.',
+  async (api, output, flags, [shard = '']) =>
+    (await import('./rebirth.ts')).rebirth(api, output, shard, flags),
+  (made) =>
+    made
+      .option('--keep', "keep the surviving replica's data (recommended)")
+      .option('--lose-data', 'start empty')
+      .option('--force', 'also if replicas are only unreachable, or the shard still works'),
+);
+
+command(
+  program,
+  'stats',
+  'Shows requests, errors and cache hits of the last minute, and latency by backend.',
+  async (api, output) => (await look()).showStats(api, output),
+);
+command(
+  program,
+  'top',
+  'Repeats stats every two seconds; with --json, one value per line.',
+  async (api, output) => {
+    for (;;) {
+      if (process.stdout.isTTY && !output.json) output.write('\u001b[H\u001b[2J');
+      await (await look()).showStats(api, output);
+      await new Promise((resolve) => setTimeout(resolve, TOP_EVERY_MS));
+    }
+  },
+);
+command<{ limit: number }>(
+  program,
+  'cache',
+  'Lists the most requested URLs and tags of the last 30 to 60 minutes, with their hit ratios.',
+  async (api, output, { limit }) => (await look()).showCacheUse(api, output, limit),
+  (made) => made.option('--limit <n>', 'number of URLs, and of tags', whole, 20),
+);
+command<{ limit: number; follow?: boolean }>(
+  program,
+  'events',
+  'Lists recent events, oldest first.',
+  async (api, output, { limit, follow = false }) => (await look()).showEvents(api, output, limit, follow),
+  (made) =>
+    made
+      .option('--limit <n>', 'number of events', whole, 20)
+      .option('--follow', 'keep printing new events; with --json, one value per line'),
+);
+command<{ method: string; header?: string[]; clientIp?: string }>(
+  program,
+  'explain <url>',
+  'Shows the route, cache decision and backend for a request, without sending it.',
+  async (api, output, { method, header = [], clientIp }, [url = '']) => {
+    const headers = Object.fromEntries(
+      header.map((line) => [line.replace(/:.*/s, ''), line.replace(/^[^:]*:\s*/, '')]),
+    );
+    return (await look()).showExplanation(api, output, {
+      url,
+      method,
+      headers,
+      ...(clientIp ? { clientIp } : {}),
+    });
+  },
+  (made) =>
+    made
+      .option('--method <method>', 'request method', 'GET')
+      .option('--header <line>', 'request header, such as "Accept: text/html"; repeatable', several)
+      .option('--client-ip <address>', 'client IP address'),
+);
+interface PurgeFlags {
+  readonly tag?: string[];
+  readonly prefix?: string[];
+  readonly namespace?: string[];
+  readonly all?: boolean;
+  readonly soft?: boolean;
+  readonly dryRun?: boolean;
+}
+command<PurgeFlags>(
+  program,
+  'purge [urls...]',
+  'Purges cached responses everywhere. Exit status 1 until every shard has confirmed.',
+  async (api, output, { tag = [], prefix = [], namespace = [], all = false, soft = false, dryRun }, urls) => {
+    const { previewPurge, purge } = await import('./purge.ts');
+    const selection = { urls, tags: tag, prefixes: prefix, namespaces: namespace, all, soft };
+    return dryRun ? previewPurge(api, output, selection) : purge(api, output, selection);
+  },
+  (made) =>
+    made
+      .option('--tag <tag>', 'entries with this tag; repeatable', several)
+      .option('--prefix <url>', 'URLs with this prefix; repeatable', several)
+      .option('--namespace <name>', 'all keys of this key-value namespace; repeatable', several)
+      .option('--all', 'all cached responses')
+      .option('--soft', 'mark responses stale instead')
+      .option('--dry-run', 'only count the entries'),
+);
+
+const backends = () => import('./backends.ts');
+for (const [action, description] of [
+  ['drain', 'Stops new requests to a backend, except those of sticky sessions.'],
+  ['disable', 'Stops all requests to a backend.'],
+  ['enable', 'Puts a drained or disabled backend back into service.'],
+] as const) {
+  command(program, `${action} <pool/backend>`, description, async (api, output, _, [name = '']) =>
+    (await backends()).setBackend(api, output, name, action),
+  );
+}
+const backend = program.command('backend').description('Adds or removes a backend.');
+const dryRunOption = (made: Command) => made.option('--dry-run', 'only show the change');
+command<BackendFlags>(
+  backend,
+  'add <pool/backend> <url>',
+  'Adds a backend to a pool. Fails if its id exists with other settings.',
+  async (api, output, flags, [name = '', url = '']) =>
+    (await backends()).addBackend(api, output, [name, url], flags),
+  (made) =>
+    dryRunOption(made)
+      .option('--weight <n>', 'relative share of the traffic (default: 1)', number)
+      .option('--priority <n>', 'failover tier; the lowest is used first (default: 0)', number)
+      .option('--region <region>', 'location, for preferRegion')
+      .option('--host-header <host>', 'Host header of requests to it'),
+);
+command<{ dryRun?: true }>(
+  backend,
+  'remove <pool/backend>',
+  'Removes a backend from its pool.',
+  async (api, output, { dryRun }, [name = '']) => (await backends()).removeBackend(api, output, name, dryRun),
+  dryRunOption,
+);
+
+const kv = program.command('kv').description('Reads, writes and watches key-value data.');
+const pairs = () => import('./key-value.ts');
+const prefixOption = (made: Command) => made.option('--prefix <text>', 'only keys with this prefix', '');
+command(kv, 'get <namespace> <key>', 'Prints a value.', async (api, output, _, [namespace = '', key = '']) =>
+  (await pairs()).getPair(api, output, namespace, key),
+);
+command<{ ttl?: number }>(
+  kv,
+  'put <namespace> <key> [value]',
+  'Stores a value; without one, standard input.',
+  async (api, output, { ttl }, [namespace = '', key = '', value = null]) =>
+    (await pairs()).putPair(api, output, [namespace, key], value, ttl),
+  (made) => made.option('--ttl <seconds>', 'TTL (default: no expiry)', whole),
+);
+command(
+  kv,
+  'delete <namespace> <key>',
+  'Deletes a key.',
+  async (api, output, _, [namespace = '', key = '']) =>
+    (await pairs()).deletePair(api, output, namespace, key),
+);
+command<{ prefix: string }>(
+  kv,
+  'list <namespace>',
+  'Lists the keys, sorted.',
+  async (api, output, { prefix }, [namespace = '']) =>
+    (await pairs()).listPairs(api, output, namespace, prefix),
+  prefixOption,
+);
+command(
+  kv,
+  'import <namespace> <file>',
+  'Imports the entries of a file for `wrangler kv bulk put`, or from `wrangler kv bulk get`. Safe to run again.',
+  async (api, output, _, [namespace = '', file = '']) =>
+    (await import('./import.ts')).importPairs(api, output, namespace, file),
+);
+command(kv, 'namespaces', 'Lists the namespaces that have keys.', async (api, output) =>
+  (await pairs()).listNames(api, output, null),
+);
+command(
+  kv,
+  'groups <namespace>',
+  'Lists the groups of a namespace that have keys.',
+  async (api, output, _, [namespace = '']) => (await pairs()).listNames(api, output, namespace),
+);
+command<{ prefix: string }>(
+  kv,
+  'watch <namespace>',
+  'Prints a line for each change of a key; with --json, one value per line.',
+  async (api, output, { prefix }, [namespace = '']) =>
+    (await pairs()).watchPairs(api, output, namespace, prefix),
+  prefixOption,
+);
+
+const config = program
+  .command('config')
+  .description('Reads, checks, changes or rolls back the configuration.');
+const configuring = () => import('./config.ts');
+const ifVersionOption = (made: Command) =>
+  made.option('--if-version <n>', 'fail unless this version is in use', whole);
+command<{ withVersion?: true }>(
+  config,
+  'get [version]',
+  'Prints the current or an earlier configuration, and its version on standard error.',
+  async (api, output, { withVersion = false }, [version]) =>
+    (await configuring()).getConfig(
+      api,
+      output,
+      version === undefined ? version : versionIn(version),
+      withVersion,
+    ),
+  (made) =>
+    made.option(
+      '--with-version',
+      'print {version, config}, which put accepts only while that version is in use',
+    ),
+);
+command(
+  config,
+  'check <file>',
+  'Validates a file; offline if no edge is named or running. Exit status 1 if it is invalid.',
+  async (api, output, _, [file = '']) => (await configuring()).tryConfig(api, output, file, false),
+  () => {},
+  async (output, [file = '']) => (await import('./check-offline.ts')).checkOffline(output, file),
+);
+command(
+  config,
+  'diff <file>',
+  'Shows what a file would change, and how many keys would move to other backends.',
+  async (api, output, _, [file = '']) => (await configuring()).tryConfig(api, output, file, true),
+);
+command<{ ifVersion?: number }>(
+  config,
+  'put <file>',
+  'Replaces the configuration and prints the changes; - reads standard input.',
+  async (api, output, { ifVersion }, [file = '']) =>
+    (await configuring()).putConfig(api, output, file, ifVersion),
+  ifVersionOption,
+);
+command(config, 'history', 'Lists the versions, newest first.', async (api, output) =>
+  (await configuring()).showHistory(api, output),
+);
+command<{ ifVersion?: number }>(
+  config,
+  'rollback <version>',
+  'Makes a new version with the content of an earlier one, and prints the changes.',
+  async (api, output, { ifVersion }, [version = '']) =>
+    (await configuring()).rollBack(api, output, versionIn(version), ifVersion),
+  ifVersionOption,
+);
+
+command<{ consistency: string }>(
+  program,
+  'export <file>',
+  'Saves all key-value data and the configuration, secrets included. A name ending in .gz is compressed.',
+  async (api, output, { consistency }, [file = '']) =>
+    (await import('./export.ts')).exportTo(api, output, file, consistency),
+  (made) =>
+    made.addOption(
+      new Option('--consistency <level>', 'any: from whichever replica responds, also without a majority')
+        .choices(['linearizable', 'any'])
+        .default('linearizable'),
+    ),
+);
+command<{ config: boolean; dryRun?: boolean; replace?: boolean }>(
+  program,
+  'restore <file>',
+  'Verifies an export, then fills a deployment without key-value data from it. Run it again if it was interrupted.',
+  async (api, output, { config, dryRun = false, replace = false }, [file = '']) =>
+    (await import('./restore.ts')).restoreFrom(api, output, file, { config, dryRun, replace }),
+  (made) =>
+    made
+      .option('--replace', 'replace ALL key-value data by that of the file, atomically')
+      .option('--no-config', 'keep the configuration in use')
+      .option('--dry-run', 'only verify the file and its configuration'),
+);
+
+command(program, 'metrics', "Prints all metrics in Prometheus's text format.", async (api, output) =>
+  (await import('./raw.ts')).showMetrics(api, output),
+);
+command(
+  program,
+  'api <method> <path> [body]',
+  'Calls any endpoint of the admin API: api GET pools/web',
+  async (api, output, _, words) => (await import('./raw.ts')).callApi(api, output, words),
+);

@@ -1,0 +1,174 @@
+// `roundel config`: reads, checks and changes the configuration.
+import { readFileSync } from 'node:fs';
+import { resolve } from 'node:path';
+import type { ConfigChanged, ConfigVersion, DryRun } from '../../core/api/config.ts';
+import { type ConfigDiff, diffConfigs } from '../../core/config/diff.ts';
+import { REDACTED, redactConfig } from '../../core/config/secrets.ts';
+import { resizeSentence } from '../../core/status/job-sentences.ts';
+import { counted, plain, visible } from '../../core/text/plain-text.ts';
+import { type ApiClient, ApiError, versionTag } from '../../worker/api/client.ts';
+import { causeOf } from '../support/named-file.ts';
+import { callersFolder } from '../support/repository.ts';
+import { StartError } from '../support/start-error.ts';
+import { Failure, type FieldErrors } from './failure.ts';
+import { type Output, show } from './look.ts';
+import { clockTime, percent, table } from './tables.ts';
+
+/** Whether the edge would accept the file. Changes nothing. */
+export async function tryConfig(
+  api: ApiClient,
+  output: Output,
+  file: string,
+  withDiff: boolean,
+): Promise<boolean> {
+  const trial = await api
+    .putConfig(contentOf(file), { dryRun: true })
+    .catch((error: unknown) => refused(error, `Cannot use ${plain(file)}`, output));
+  show(output, trial, () => trialText(trial, file, withDiff));
+  return trial.valid;
+}
+
+export const faultLines = (errors: FieldErrors): string =>
+  errors.map(({ path, message }) => `\n  ${visible(path === '' ? message : `${path}: ${message}`)}`).join('');
+
+function trialText(trial: DryRun, file: string, withDiff: boolean): string {
+  const { valid, errors, diff, preview } = trial;
+  if (!valid) return `${plain(file)} is not valid:${faultLines(errors)}\n`;
+  if (diff.length === 0) return `${plain(file)} is valid, and the same as the configuration in use\n`;
+  if (withDiff) return previewText(trial);
+  return `${plain(file)} is valid, with ${counted(diff.length, 'change')}\n${resizeText(preview)}`;
+}
+
+const resizeText = ({ shards }: DryRun['preview']): string => (shards ? `${resizeSentence(shards)}\n` : '');
+
+export function previewText({ diff, preview }: DryRun): string {
+  const moved = Object.entries(preview.pools)
+    .filter(([, { keysMovedRatio }]) => keysMovedRatio > 0)
+    .map(
+      ([pool, { keysMovedRatio }]) =>
+        `${plain(pool)}: ${percent(keysMovedRatio)} of the keys get another backend\n`,
+    );
+  return [diffText(diff), ...moved, resizeText(preview)].join('');
+}
+
+function diffText(diff: ConfigDiff): string {
+  const text = (value: unknown) => (value === undefined ? '(none)' : visible(JSON.stringify(value)));
+  return diff
+    .map(({ path, before, after }) => `${plain(path)}\n  - ${text(before)}\n  + ${text(after)}\n`)
+    .join('');
+}
+
+export const ifVersion = (version: number | undefined) =>
+  version === undefined ? {} : { headers: { 'if-match': versionTag(version) } };
+
+export async function putConfig(
+  api: ApiClient,
+  output: Output,
+  file: string,
+  expected: number | undefined,
+): Promise<void> {
+  const content = contentOf(file);
+  const changed = await withDiff(api, output, () => api.putConfig(content, ifVersion(expected))).catch(
+    (error: unknown) => refused(error, `Cannot use ${plain(file)}`, output),
+  );
+  show(output, changed, () => changesText(changed.diff) + changedText(changed, output));
+}
+
+export async function rollBack(
+  api: ApiClient,
+  output: Output,
+  version: number,
+  expected: number | undefined,
+): Promise<void> {
+  const changed = await withDiff(api, output, () => api.rollBack(version, ifVersion(expected))).catch(
+    (error: unknown) => refused(error, `Cannot roll back to version ${version}`, output),
+  );
+  const content = `, with the content of ${version}`;
+  show(output, changed, () => changesText(changed.diff) + changedText(changed, output, content));
+}
+
+const changesText = (diff: ConfigDiff | null): string =>
+  diff === null ? '' : diffText(diff) || 'No changes. ';
+
+export function changedText({ version, job }: ConfigChanged, { roundel, flags }: Output, more = ''): string {
+  const head = `Configuration ${version} is in use${more}\n`;
+  if (job === undefined) return head;
+  return `${head}The shards are changing to ${plain(job.toText)}. To follow that: \`${roundel} shards wait${flags}\`\n`;
+}
+
+/** Rethrows, with all field errors or the way out of a version conflict. `what`: "Cannot …". */
+export function refused(error: unknown, what: string, { roundel, flags }: Output): never {
+  if (!(error instanceof ApiError) || error.problem === null) throw error;
+  const { errors = [], version } = error.problem;
+  const head = `${what}, nothing was changed:`;
+  if (error.code === 'invalid')
+    throw new Failure(error.code, `${head}${faultLines(errors) || ` ${plain(error.message)}`}`, errors);
+  if (error.code !== 'version-conflict') throw error;
+  throw new Failure(
+    error.code,
+    `${head} version ${version} is in use, not the expected one. Start again from \`${roundel} config get${flags}\``,
+  );
+}
+
+/** The diff is that of the stored versions, so it is right also if somebody else has just made a change. */
+async function withDiff(api: ApiClient, { warn }: Output, change: () => Promise<ConfigChanged>) {
+  const known = await api.config();
+  const changed = await change();
+  const { version } = changed;
+  if (version === known.version) return { ...changed, diff: [] };
+  try {
+    const before = version - 1 === known.version ? known : await api.config(version - 1);
+    return { ...changed, diff: redactedDiff(before, await api.config(version)) };
+  } catch (error) {
+    if (!(error instanceof ApiError)) throw error;
+    warn('', `the change was applied, but its diff could not be read: ${error.message}`);
+    return { ...changed, diff: null };
+  }
+}
+
+/** Deployments print this into CI logs. A changed secret is listed without its values. */
+function redactedDiff(before: ConfigVersion, after: ConfigVersion): ConfigDiff {
+  const shown = diffConfigs(redactConfig(before.config), redactConfig(after.config));
+  const byPath = new Map(shown.map((change) => [change.path, change]));
+  return diffConfigs(before.config, after.config).map(
+    ({ path }) => byPath.get(path) ?? { path, before: REDACTED, after: REDACTED },
+  );
+}
+
+export async function getConfig(
+  api: ApiClient,
+  output: Output,
+  version: number | undefined,
+  withVersion: boolean,
+): Promise<void> {
+  const read = await api.config(version);
+  show(output, withVersion ? read : read.config, (value) => `${JSON.stringify(value, null, 2)}\n`);
+  if (!withVersion && !output.json) process.stderr.write(`Configuration version ${read.version}\n`);
+}
+
+export async function showHistory(api: ApiClient, output: Output): Promise<void> {
+  show(output, await api.history(), ({ versions }) =>
+    table(
+      ['version', 'since', 'by'],
+      versions.map(({ version, createdAt, createdBy }) => [
+        version,
+        clockTime(createdAt, Date.now()),
+        createdBy,
+      ]),
+    ),
+  );
+}
+
+/** `config check` needs it a second time if the local edge turns out not to run. */
+let standardInput: Uint8Array | undefined;
+
+/** Unparsed: the edge reads comments, and reports syntax errors. */
+export function contentOf(file: string): Uint8Array {
+  try {
+    if (file !== '-') return readFileSync(resolve(callersFolder(), file));
+    standardInput ??= readFileSync(0);
+    return standardInput;
+  } catch (error) {
+    throw new StartError(`Cannot read ${plain(file)}: ${causeOf(error)}`);
+  }
+}
