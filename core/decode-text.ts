@@ -75,5 +75,5 @@ function whyNotUtf8(bytes: Uint8Array): { readonly why: string; readonly isNearl
     }
     from = end + 1;
   }
-  return { why: 'is too long for one text' };
+  return { why: 'is too long for a string' };
 }

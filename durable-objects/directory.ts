@@ -570,7 +570,7 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
     try {
       return this.ctx.storage.transactionSync(body);
     } catch (error) {
-      this.ctx.abort(`Cannot write to the directory's storage: ${String(error)}`);
+      this.ctx.abort(`Cannot write to the Directory's storage: ${String(error)}`);
       throw error;
     }
   }

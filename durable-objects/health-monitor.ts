@@ -154,7 +154,9 @@ export class HealthMonitor extends ResumableObject<HealthMonitorEnv> implements 
       await this.#probeDue();
       await this.#report();
     } catch (error) {
-      console.error(`Cannot finish a round of probes of pool "${this.#assignment?.pool}": ${String(error)}`);
+      console.error(
+        `Cannot finish a round of health checks of pool "${this.#assignment?.pool}": ${String(error)}`,
+      );
     } finally {
       await this.#arm();
     }
@@ -195,7 +197,7 @@ export class HealthMonitor extends ResumableObject<HealthMonitorEnv> implements 
     try {
       ages = new Map(await within(directoryOf(this.env).proofsOf(pool), PROOFS_WAIT_MS));
     } catch (error) {
-      console.warn(`Cannot hear what traffic proved of pool "${pool}": ${String(error)}`);
+      console.warn(`Cannot read the traffic results of pool "${pool}": ${String(error)}`);
       return;
     }
     // The definition may have changed in the meantime.

@@ -96,10 +96,10 @@ export class PurgeCoordinator
     // There is no `await` from here to the round, so that of two equal calls the second finds the first one's purge.
     const taken = this.#book.take({ purgeId, by, digest }, selection, Date.now());
     if (taken === 'mismatch') return mismatch(purgeId);
-    if (taken === 'full') throw new Error(`${OPEN_MAX} purges are waiting for shards already`);
+    if (taken === 'full') throw new Error(`${OPEN_MAX} purges are already waiting for shards`);
     if (taken !== 'done') await within(this.#round(purgeId, counts), ROUND_MS);
     const report = this.#book.report(purgeId, Date.now());
-    if (report === null) throw new Error(`Cannot report on purge "${purgeId}": it was given up meanwhile`);
+    if (report === null) throw new Error(`Cannot report on purge "${purgeId}": it was abandoned`);
     if (guarantee !== 'strict' || report.type !== 'done') return report;
     const { waitMs, answer } = this.#book.strictly(report, Date.now());
     if (waitMs > 0) await sleep(waitMs);
@@ -141,7 +141,7 @@ export class PurgeCoordinator
   }
 
   async backupStatus(everyHours: number, version: number): Promise<BackupStatus> {
-    if (this.#backups === null) throw new Error('Cannot tell of backups: this object is not their driver');
+    if (this.#backups === null) throw new Error('Cannot report on backups: this object is not their driver');
     return this.#backups.status(everyHours, version);
   }
 
@@ -154,7 +154,7 @@ export class PurgeCoordinator
       await Promise.all(open.map((purgeId) => this.#round(purgeId)));
       this.#forget(Date.now());
     } catch (error) {
-      console.error(`Cannot go on with the purges: ${String(error)}`);
+      console.error(`Cannot continue the purges: ${String(error)}`);
     }
     const { hasOpen, forgetsAt } = this.#book;
     this.#retryMs = hasOpen ? Math.min(2 * this.#retryMs, RETRY_MS_MAX) : RETRY_MS_MIN;
@@ -203,7 +203,7 @@ export class PurgeCoordinator
 
   async #map(): Promise<ShardMap> {
     const map = await within(directoryOf(this.env).shardMap(), DIRECTORY_TIMEOUT_MS);
-    if (map === null) throw new Error(`the directory did not answer within ${DIRECTORY_TIMEOUT_MS} ms`);
+    if (map === null) throw new Error(`the Directory did not respond within ${DIRECTORY_TIMEOUT_MS} ms`);
     return map;
   }
 

@@ -183,7 +183,7 @@ export class ShardReplica
     const message = unpack(sent);
     const ready = this.#booted() ?? (await this.#bear(to));
     if (ready.type !== 'ready')
-      throw new Error(`Cannot take a message: this member is not ready (${ready.type})`);
+      throw new Error(`Cannot accept a message: this replica is not ready (${ready.type})`);
     const { body } = message;
     const answer = ready.replica.receive(body.type === 'chunk' ? await checked(message) : message);
     if (body.type === 'chunk') free(body.bytes);
@@ -398,7 +398,7 @@ export class ShardReplica
       replica?.alarm();
       if (replica) await this.#settler.settle(replica, this.#store);
     } catch (error) {
-      console.error(`Cannot do what the alarm was set for: ${String(error)}`);
+      console.error(`The alarm handler failed: ${String(error)}`);
       await this.ctx.storage.setAlarm(Date.now() + ALARM_RETRY_MS);
     }
   }
@@ -406,12 +406,12 @@ export class ShardReplica
   override async fetch(request: Request): Promise<Response> {
     const to = new URL(request.url).searchParams.get('to');
     if (to === null || request.headers.get('upgrade') !== 'websocket') {
-      return new Response('Only watchers of key-value pairs connect here', { status: 426 });
+      return new Response('Only watchers of key-value data connect here', { status: 426 });
     }
     const ready = this.#booted() ?? (await this.#bear(JSON.parse(to)));
-    if (ready.type !== 'ready') return new Response('This member is not ready', { status: 503 });
+    if (ready.type !== 'ready') return new Response('This replica is not ready', { status: 503 });
     if (isRetired({ state: ready.replica.state, store: this.#store }))
-      return new Response('This group has been replaced', { status: 503 });
+      return new Response('This shard has been replaced', { status: 503 });
     const response = this.#watchers.accept();
     if (response.status === 101) ready.replica.hasWatchers();
     return response;
@@ -420,7 +420,7 @@ export class ShardReplica
   override async webSocketMessage(socket: WebSocket, message: string | ArrayBuffer): Promise<void> {
     const ready = this.#booted();
     // The watcher connects again, and finds out what has become of the member.
-    if (ready === null) socket.close(1012, 'This member is not ready');
+    if (ready === null) socket.close(1012, 'This replica is not ready');
     else this.#watchers.ask(socket, String(message), ready.replica.state);
   }
 
@@ -508,15 +508,14 @@ export class ShardReplica
    */
   #lose(): void {
     this.ctx.storage.transactionSync(() => this.#birthRecord.renew());
-    const abort = (): void =>
-      this.ctx.abort('This storage is not the one that its member votes with: it must be readmitted');
+    const abort = (): void => this.ctx.abort("This replica's storage was replaced: it must be readmitted");
     this.ctx.storage.sync().then(abort, abort);
   }
 
   /** The abort would end the report, so it comes after it. No other event reaches the object meanwhile. */
   #fail({ shard, memberId: member, groupId: group }: Identity, cause: string): void {
     if (this.#isForgotten) return;
-    console.error(`Member ${member} of shard ${shard} failed, and starts again: ${cause}`);
+    console.error(`Replica ${member} of shard ${shard} failed and is restarting: ${cause}`);
     const subject = `shard-${shard}/member-${member}`;
     const event = {
       at: Date.now(),
@@ -526,7 +525,7 @@ export class ShardReplica
     } as const;
     void this.ctx.blockConcurrencyWhile(async () => {
       await within(recordEvents(this.env, [event]), REPORT_WAIT_MS);
-      this.ctx.abort(`A replica must start again: ${cause}`);
+      this.ctx.abort(`A replica must restart: ${cause}`);
     });
   }
 

@@ -92,10 +92,10 @@ export function parseAnswer(answer: string | readonly string[]): Answer {
   const [, head = '', body = ''] = /^([\s\S]*?)(?:\r?\n\r?\n([\s\S]*))?$/.exec(text) ?? [];
   const [first = '', ...lines] = head.split(/\r?\n/).filter((line) => line !== '');
   const status = /^(?:HTTP\/1\.[01] )?([1-9]\d\d)(?: .*)?$/.exec(first)?.[1];
-  if (!status) throw new Error(`Cannot use the answer: its first line is "${first}", not a status`);
+  if (!status) throw new Error(`Cannot use the response: its first line is "${first}", not a status`);
   const fields = lines.map((line): FieldLine => {
     const colon = line.indexOf(':');
-    if (colon < 1) throw new Error(`Cannot use the answer: "${line}" is no field line`);
+    if (colon < 1) throw new Error(`Cannot use the response: "${line}" is not a header line`);
     return [line.slice(0, colon), line.slice(colon + 1).trim()];
   });
   return { status: Number(status), fields, body };

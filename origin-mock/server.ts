@@ -10,10 +10,14 @@ function portNumber(text: string): number {
 
 const program = new Command('origin-mock')
   .description('A scripted HTTP origin. Scripts and ledger: see /__origin/scripts and /__origin/ledger.')
-  .option('--port <n>', 'port to listen on, 0 = any free one', portNumber, 9001)
-  .option('--control-port <n>', 'port of its own for /__origin, which is an ordinary path then', portNumber)
+  .option('--port <n>', 'port to listen on, 0 = any free port', portNumber, 9001)
+  .option(
+    '--control-port <n>',
+    'separate port for /__origin, which is then an ordinary path on the main port',
+    portNumber,
+  )
   .option('--host <address>', 'address to listen on', '127.0.0.1')
-  .option('--name <name>', 'name in its answers', 'a')
+  .option('--name <name>', 'name in its responses', 'a')
   .option('--seed <n>', 'seed of latencies and error ratios', Number, 1)
   .parse();
 

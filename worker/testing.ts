@@ -26,7 +26,7 @@ export function checkReducer<Result>(
     const other = reduced(reducer, pairs, () => drawn.next());
     const [expected, found] = [sortedJson(first), sortedJson(other)];
     if (expected !== found) {
-      throw new Error(`The result depends on the order of the pairs: it is ${expected}, or ${found}`);
+      throw new Error(`The result depends on the order of the entries: it is ${expected}, or ${found}`);
     }
   }
   return first;

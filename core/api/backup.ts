@@ -4,11 +4,11 @@ import type { Infer } from './common.ts';
 
 export const restoreBegunSchema = z
   .object({
-    resumed: z.boolean().meta({ description: 'A restore of this file was under way already.' }),
+    resumed: z.boolean().meta({ description: 'A restore of this file was already in progress.' }),
     id: z
       .string()
       .optional()
-      .meta({ description: 'With `replacesData`: takes the place of the checksum in further calls.' }),
+      .meta({ description: 'With `replacesData`: replaces the checksum in later requests.' }),
   })
   .meta({ id: 'RestoreBegun' });
 

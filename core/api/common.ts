@@ -19,8 +19,8 @@ export const problemSchema = z
     detail: z.string(),
     requestId: z.string(),
     errors: fieldErrors.optional(),
-    version: z.int().optional().describe('Of `version-conflict`: the current version.'),
-    purgeId: z.string().optional().describe('Of `purge-pending`: send it to ask again.'),
+    version: z.int().optional().describe('For `version-conflict`: the current version.'),
+    purgeId: z.string().optional().describe('For `purge-pending`: send it to poll the purge.'),
   })
   .meta({ id: 'Problem' });
 

@@ -47,10 +47,10 @@ export const dryRunSchema = z
         z.string(),
         z.object({
           keysMovedRatio: z.number().describe('0–1: share of the keys that would move to another backend.'),
-          maxShareBefore: maxShare.describe('The same as `maxShareAfter`, for the current configuration.'),
+          maxShareBefore: maxShare.describe('Like `maxShareAfter`, for the current configuration.'),
           maxShareAfter: maxShare.describe(
-            "How far the strategy misses the weights: the largest ratio of a backend's real share to its share by weight. 1.04 = " +
-              'some backend gets 4 % more than its share. null: no backend takes requests.',
+            "Imbalance: the largest ratio of a backend's actual share to its weighted share. 1.04 = " +
+              'some backend gets 4 % more than its share. null: no backend accepts requests.',
           ),
         }),
       ),

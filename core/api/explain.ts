@@ -21,11 +21,12 @@ const explained = {
   passedOver: z
     .array(z.object({ route: z.string(), because: z.string() }))
     .describe(
-      'Routes before it, and why each was passed over: `host`, `path`, `method`, `scheme`, `client`, a condition, or `redirect to itself`.',
+      'Earlier routes, and why each did not match: `host`, `path`, `method`, ' +
+        '`scheme`, `client`, a condition, or `redirect to itself`.',
     ),
   rules: z
     .array(z.object({ rule: z.string(), passes: z.boolean(), reason: z.string() }))
-    .describe('The rules of the route, in the order in which they apply, as far as the request came.'),
+    .describe("The route's rules in evaluation order, up to the one that ended the request."),
   removed: z
     .object({ cookies: z.array(z.string()), query: z.array(z.string()) })
     .optional()
@@ -35,7 +36,7 @@ const explained = {
   location: z
     .string()
     .optional()
-    .describe('The Location of a fixed answer. Only in a dry run, and only for the admin.'),
+    .describe('The Location of a static response. Only in a dry run, and only for the admin.'),
   cacheKey: z.string().nullable(),
   slot: z.int().nullable(),
   shard: z.int().nullable(),
@@ -49,13 +50,13 @@ const explained = {
         distanceKm: z
           .number()
           .nullable()
-          .describe('From the client; null if unknown, or if the pool does not use distance.'),
+          .describe('Distance from the client; null if unknown, or if the pool does not use distance.'),
         backends: z.array(z.string()),
         healthyRatio: z
           .number()
           .describe('Share of healthy backends by weight, among those that may take traffic.'),
         load: z.number().describe('Share of the traffic, 0–1.'),
-        isHome: z.boolean().describe('Whether this request begins there.'),
+        isHome: z.boolean().describe('Whether this request starts in this tier.'),
         reason: z.string(),
       }),
     )
@@ -65,12 +66,9 @@ const explained = {
   plan: z
     .object({
       attemptsMax: z.int(),
-      notRepeatable: z
-        .string()
-        .nullable()
-        .describe('Why the request is sent only once; null if it may be repeated.'),
-      on: z.array(z.union([z.string(), z.int()])).describe('Failures after which it is repeated.'),
-      pausesMaxMs: z.array(z.number()).describe('Longest pause before each retry.'),
+      notRepeatable: z.string().nullable().describe('Why the request cannot be retried; null if it can.'),
+      on: z.array(z.union([z.string(), z.int()])).describe('Failures that trigger a retry.'),
+      pausesMaxMs: z.array(z.number()).describe('Maximum backoff before each retry.'),
       hedgeAfterMs: z
         .number()
         .nullable()
@@ -79,7 +77,7 @@ const explained = {
       timeouts: z
         .object({ totalMs: z.int(), attemptMs: z.int(), firstByteMs: z.int(), idleMs: z.int() })
         .optional()
-        .describe("The pool's timeouts, with those that are not set filled in."),
+        .describe("The pool's timeouts, including defaults."),
       backends: z
         .array(z.string())
         .optional()
@@ -88,7 +86,7 @@ const explained = {
         ),
     })
     .nullable()
-    .describe('What may follow the first attempt.'),
+    .describe('Retries and hedges that may follow the first attempt.'),
 };
 
 /** Fields are null or empty if an earlier step ended the request. */
@@ -109,19 +107,19 @@ const attemptSchema = z
     backend: z.string(),
     kind: z.string(),
     startedAt: z.int().describe('Epoch ms.'),
-    endedAt: z.int().describe('When the response headers came, or the attempt failed; epoch ms.'),
+    endedAt: z.int().describe('When the response headers arrived, or the attempt failed; epoch ms.'),
     outcome: z.string(),
     status: z.int().nullable(),
     next: z
       .object({ type: z.string(), because: z.string(), waitMs: z.number().optional() })
-      .describe('What followed, and why.'),
+      .describe('The next step, and why.'),
   })
   .meta({ id: 'Attempt' });
 
 export const explanationSchema = z
   .object({
     id: z.string(),
-    at: z.int().describe('When the request came, epoch ms.'),
+    at: z.int().describe('When the request arrived, epoch ms.'),
     source: z.enum(['token', 'sample']),
     request: z.object({
       method: z.string(),
@@ -139,15 +137,15 @@ export const explanationSchema = z
           chosen: z.string().nullable(),
         }),
       )
-      .describe('Choices of a backend after the first.'),
+      .describe('Backend selections after the first.'),
     waited: z
       .object({
-        ahead: z.int().describe('Requests that were in the queue before it.'),
+        ahead: z.int().describe('Requests ahead of it in the queue.'),
         ms: z.number(),
         end: z.enum(['got-place', 'no-backend', 'queue-full', 'waited-in-vain']),
       })
       .nullable()
-      .describe('Its wait in the queue of a full pool; null if there was none.'),
+      .describe("Time spent in the pool's queue; null if it was not queued."),
     attempts: z.array(attemptSchema).describe('In the order in which they ended.'),
     hedgeHeldBack: z
       .string()
@@ -157,9 +155,11 @@ export const explanationSchema = z
     error: z
       .string()
       .nullable()
-      .describe("Code of the edge's own error; null if an origin or the cache answered."),
+      .describe(
+        'Code of the error that the edge generated; null if the response came from an origin or the cache.',
+      ),
     cacheStatus: z.string().nullable(),
-    tookMs: z.number().describe('Time until the response began.'),
+    tookMs: z.number().describe('Latency until the response headers.'),
   })
   .meta({ id: 'Explanation' });
 

@@ -8,10 +8,10 @@ export const resultsSchema = z
       z.object({
         status: z.int(),
         etag: z.string().nullable().optional(),
-        fence: z.int().optional().describe('As Roundel-Fence of a single write.'),
+        fence: z.int().optional().describe('The fencing token, like `Roundel-Fence` of a single write.'),
         value: z.union([z.string(), z.number()]).optional(),
         valueBase64: z.string().optional(),
-        problem: z.string().optional().describe('Code of the problem if the operation failed.'),
+        problem: z.string().optional().describe('Error code if the operation failed.'),
       }),
     ),
   })

@@ -11,8 +11,8 @@ export const purgedSchema = z
       .int()
       .nullable()
       .describe(
-        'How many stored responses and key-value pairs were covered. null if unknown: a shard has ' +
-          'too many to count at once, or was asked again.',
+        'Number of cached responses and keys purged. null if unknown: a shard ' +
+          'has too many to count at once, or its request was retried.',
       ),
     tookMs: z.number(),
   })
@@ -24,8 +24,8 @@ export const previewSchema = z
       .int()
       .nullable()
       .describe(
-        'How many stored responses and key-value pairs it would cover. null if unknown: a shard has too many to count ' +
-          'at once, or does not answer.',
+        'Number of cached responses and keys that would be purged. null if unknown: ' +
+          'a shard has too many to count at once, or is not responding.',
       ),
   })
   .meta({ id: 'PurgePreview' });

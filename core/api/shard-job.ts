@@ -14,7 +14,7 @@ const layoutSchema = z
 
 const target = {
   to: layoutSchema,
-  toText: z.string().describe('The same in words.'),
+  toText: z.string().describe('Human-readable description.'),
 };
 
 export const shardJobSchema = z
@@ -26,11 +26,11 @@ export const shardJobSchema = z
     ...target,
     phase: z
       .enum(['preparing', 'copying', 'switching', 'moving-cache', 'cancelling'])
-      .describe('Key-value calls wait while it is `switching`.'),
+      .describe('Key-value requests wait while it is `switching`.'),
     copiedBytes: z.int(),
-    totalBytes: z.int().describe('An estimate: writes go on meanwhile.'),
+    totalBytes: z.int().describe('An estimate, since writes continue.'),
     cacheRatio: z.number().nullable().describe('0–1: share of the cache that has moved; null if it stays.'),
-    waitsFor: z.string().nullable().describe('What holds it up.'),
+    waitsFor: z.string().nullable().describe('What blocks the job.'),
     canCancel: z.boolean(),
   })
   .meta({ id: 'ShardJob' });
@@ -38,7 +38,7 @@ export const shardJobSchema = z
 export const shardJobStateSchema = z.object({
   job: z.union([shardJobSchema, z.null()]),
   layout: layoutSchema.meta({ description: 'The shards in use when no job runs.' }),
-  layoutText: z.string().describe('The same in words.'),
+  layoutText: z.string().describe('Human-readable description.'),
 });
 
 const amount = z.int().nullable();
@@ -46,9 +46,7 @@ const amount = z.int().nullable();
 export const resizePreviewSchema = z
   .object({
     ...target,
-    pairs: amount.describe(
-      'Key-value pairs to copy. Here and below, null means that a shard did not answer.',
-    ),
+    pairs: amount.describe('Keys to copy. Here and below, null means that a shard did not respond.'),
     bytes: amount.describe('Their size.'),
     responses: amount.describe('Cached responses that would be dropped, and fetched again on demand.'),
   })

@@ -13,7 +13,7 @@ const backupStatusSchema = z
       .object({ file: z.string(), startedAt: z.int(), completedAt: z.int(), bytes: z.int(), pairs: z.int() })
       .nullable()
       .meta({ description: 'The newest complete backup. Times are epoch ms.' }),
-    dueAt: z.int().meta({ description: 'Of the next one, epoch ms.' }),
+    dueAt: z.int().meta({ description: 'When the next backup is due, epoch ms.' }),
     isRunning: z.boolean(),
     isOverdue: z.boolean(),
     failure: z.object({ since: z.int(), reason: z.string() }).nullable(),
@@ -31,7 +31,7 @@ export const statusSchema = z
           subject: z.string().describe('`POOL/BACKEND`, `POOL`, `shard-N`, `config` …'),
           since: z.int().nullable().describe('Epoch ms; null if unknown.'),
           sinceTime: timeForPeople.nullable(),
-          what: z.string().describe('What is wrong, and why.'),
+          what: z.string().describe('The problem and its cause.'),
           todo: z.string().describe('The next step. Commands expect the token in `$TOKEN`.'),
           event: z.int().nullable().describe('Id of the event that reported it.'),
         }),
@@ -40,13 +40,15 @@ export const statusSchema = z
     traffic: z
       .object({
         requestsPerSecond: z.number(),
-        errorRatio: ratio.describe('Share of requests with a status from 500 on.'),
-        hitRatio: ratio.describe('Share of hits among requests that asked the cache.'),
-        p50Ms: z.number().nullable().describe('Of the last five minutes.'),
+        errorRatio: ratio.describe('5xx responses divided by all requests.'),
+        hitRatio: ratio.describe(
+          'Cache hits divided by cache lookups. Requests that never look in the cache are not counted.',
+        ),
+        p50Ms: z.number().nullable().describe('Over the last five minutes.'),
         p99Ms: z.number().nullable(),
       })
       .nullable()
-      .describe('Of the last minute. Here and below, null means that the object did not answer.'),
+      .describe('Over the last minute. Here and below, null means that the Durable Object did not respond.'),
     pools: z
       .record(
         z.string(),
@@ -56,10 +58,10 @@ export const statusSchema = z
         }),
       )
       .nullable(),
-    shards: z.object({ total: z.int(), working: z.int().describe('Those that take writes.') }).nullable(),
+    shards: z.object({ total: z.int(), working: z.int().describe('Shards that accept writes.') }).nullable(),
     config: z.union([versionSummarySchema, z.null()]),
     backup: backupStatusSchema.nullable().optional(),
-    job: shardJobSchema.optional().meta({ description: 'Absent unless a job changes the shards.' }),
+    job: shardJobSchema.optional().meta({ description: 'Absent unless a resharding job is running.' }),
   })
   .meta({ id: 'Status' });
 
@@ -79,9 +81,9 @@ export const healthSchema = z
             since: z
               .int()
               .nullable()
-              .describe('When the verdict was reached, epoch ms; null before the first.'),
+              .describe('When the health status was determined, epoch ms; null before the first result.'),
             sinceTime: timeForPeople.nullable(),
-            epoch: z.int().describe('Epoch of the verdict; 0 before the first.'),
+            epoch: z.int().describe('Epoch of the health status; 0 before the first result.'),
             vantages: z.record(
               z.string().describe('A region, or "default" if the pool names none.'),
               z.object({
@@ -91,14 +93,16 @@ export const healthSchema = z
                 lastProofAt: z
                   .int()
                   .nullable()
-                  .describe("When a user's request last replaced a probe, epoch ms; null if none has."),
+                  .describe(
+                    'When a client request last replaced a health check, epoch ms; null if none has.',
+                  ),
               }),
             ),
             ejectedUntil: z
               .int()
               .nullable()
               .describe(
-                'The edge that answers does not use the backend until then, after failures of its own; epoch ms.',
+                "End of the backend's ejection by outlier detection in the responding isolate; epoch ms.",
               ),
             reason: z.string(),
           }),
@@ -110,8 +114,8 @@ export const healthSchema = z
 
 const result = {
   ok: z.boolean(),
-  status: z.int().nullable().describe('Status of the last answer; null if there was none.'),
-  error: z.string().nullable().describe('What went wrong; null if the backend is ok.'),
+  status: z.int().nullable().describe('Status of the last response; null if there was none.'),
+  error: z.string().nullable().describe('The error; null if the check passed.'),
   tookMs: z.number(),
 };
 
@@ -126,12 +130,12 @@ export const probedSchema = z
         vantages: z
           .record(z.string(), z.object(result))
           .describe(
-            "What each vantage saw. The result above is the majority's, or in a tie the first vantage's.",
+            "Results by vantage point. The result above is the majority's, or in a tie the first vantage point's.",
           ),
       }),
     ),
-    unprobed: z.array(z.string()).describe('Backends that were not probed in time.'),
-    silent: z.record(z.string(), z.string()).describe('Vantages that did not answer, and why.'),
+    unprobed: z.array(z.string()).describe('Backends that were not checked in time.'),
+    silent: z.record(z.string(), z.string()).describe('Vantage points that did not respond, and why.'),
   })
   .meta({ id: 'Probed' });
 
@@ -139,9 +143,9 @@ export const shardSchema = z
   .object({
     id: z.int(),
     groupId: z.string(),
-    holds: z.enum(['responses', 'pairs', 'both']).describe('Cached responses, key-value pairs, or both.'),
+    holds: z.enum(['responses', 'pairs', 'both']).describe('Cached responses, key-value data, or both.'),
     view: z.int().nullable(),
-    primary: z.string().nullable().describe('Id of the member; null if it did not answer.'),
+    primary: z.string().nullable().describe('Id of the replica; null if it did not respond.'),
     op: z.int().nullable().describe("Last position of the primary's log."),
     commit: z.int().nullable(),
     members: z.array(
@@ -155,14 +159,16 @@ export const shardSchema = z
         lagOps: z
           .int()
           .nullable()
-          .describe('Committed operations that it does not know to be committed yet.'),
+          .describe(
+            'Replication lag: committed operations that the replica does not yet know to be committed.',
+          ),
       }),
     ),
     refusesWrites: z
       .enum(['majority-lost'])
       .nullable()
       .describe(
-        '`majority-lost`: so many members have lost their storage that the others are not a majority; see `rebirth`.',
+        '`majority-lost`: a majority of the replicas lost their storage, and the shard needs a reset (`rebirth`).',
       ),
     entries: z.int().nullable(),
     bytes: z.int().nullable(),

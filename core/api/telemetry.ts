@@ -7,14 +7,11 @@ const eventSchema = z
     id: z.int().describe('Negative for an event that comes from memory because storage is unavailable.'),
     at: z.int().describe('Epoch ms.'),
     time: timeForPeople,
-    type: z.string().describe('Of the catalogue, or of another release.'),
+    type: z.string().describe('A type from the event catalogue, or from another release.'),
     subject: z.string(),
     detail: z.record(z.string(), z.unknown()),
-    words: z
-      .string()
-      .nullable()
-      .describe('A clause for people; null where nothing needs to be known or done.'),
-    isTrouble: z.boolean().describe('False where things got better, or are as they should be.'),
+    words: z.string().nullable().describe('Human-readable message; null for routine events.'),
+    isTrouble: z.boolean().describe('False for recoveries and normal operation.'),
   })
   .meta({ id: 'Event' });
 
@@ -40,12 +37,12 @@ const quantilesSchema = z
     p99Ms: z.number().nullable(),
     maxMs: z.number().nullable(),
   })
-  .describe('From samples, at most 5 % off; null if nothing was measured.')
+  .describe('Sampled, accurate to 5 %; null if nothing was measured.')
   .meta({ id: 'DurationQuantiles' });
 
 const figuresSchema = z.object({
-  attempts: z.number().describe('Requests to it, retries included.'),
-  failed: z.number().describe('Without a response, or with a status from 500 on.'),
+  attempts: z.number().describe('Requests to the backend, including retries.'),
+  failed: z.number().describe('Requests with no response or a 5xx response.'),
   p50Ms: z.number().nullable(),
   p99Ms: z.number().nullable(),
 });
@@ -53,7 +50,7 @@ const figuresSchema = z.object({
 export const statsSchema = z
   .object({
     at: z.int().describe('Epoch ms.'),
-    since: z.int().describe('When the totals begin, epoch ms.'),
+    since: z.int().describe('When counting began, epoch ms.'),
     totals: countsSchema.extend({
       routes: z.record(z.string(), countsSchema),
       pools: z.record(z.string(), countsSchema.extend({ backends: z.record(z.string(), countsSchema) })),
@@ -61,15 +58,15 @@ export const statsSchema = z
     shards: z
       .object({
         operations: z.number().describe('Lookups, reads and writes, each counted once.'),
-        objectCalls: z.number().describe('By edges and between members.'),
-        rowsWritten: z.number().describe('On all members, including rows of indexes.'),
+        objectCalls: z.number().describe('From isolates and between replicas.'),
+        rowsWritten: z.number().describe('On all replicas, including index rows.'),
         objectCallsPerOperation: z.number().nullable(),
         rowsWrittenPerOperation: z.number().nullable(),
       })
       .describe('Operations on shards, and what they cost.'),
     durations: z
       .object({ all: quantilesSchema, pools: z.record(z.string(), quantilesSchema) })
-      .describe('Of the last five minutes.'),
+      .describe('Over the last five minutes.'),
     seconds: z
       .array(
         countsSchema.extend({
@@ -79,49 +76,42 @@ export const statsSchema = z
           p99Ms: z.number().nullable(),
         }),
       )
-      .describe('Seconds of the last five minutes in which something was counted, in order.'),
+      .describe('Per-second counts for the last five minutes, in order. Idle seconds are omitted.'),
     tens: z
       .array(
         z.object({
-          second: z.int().describe('The first of ten, epoch s.'),
+          second: z.int().describe('Start of the ten-second interval, epoch s.'),
           backends: z.record(z.string(), z.record(z.string(), figuresSchema)).describe('By pool and id.'),
         }),
       )
-      .describe('Figures of the backends for the last five minutes, in order.'),
+      .describe('Backend statistics for the last five minutes, in order.'),
     inFlight: z
       .record(z.string(), z.record(z.string(), z.number()))
-      .describe('Requests of all edges that backends are working on now, by pool and id.'),
+      .describe('Requests in flight from all isolates, by pool and backend id.'),
   })
   .meta({ id: 'Stats' });
 
 const demandSchema = z.object({
-  requests: z.int().describe('On routes with a cache, but for methods that are never cached.'),
-  hits: z.int().describe('Those that the cache answered.'),
-  missedMax: z
-    .int()
-    .describe('At most so many requests more may have come. 0 unless there are very many different names.'),
+  requests: z.int().describe('Requests on routes with a cache, except methods that are never cached.'),
+  hits: z.int().describe('Those served from the cache.'),
+  missedMax: z.int().describe('Upper bound of the undercount. 0 unless there are very many distinct names.'),
 });
 
 export const cacheUseSchema = z
   .object({
-    since: z
-      .int()
-      .nullable()
-      .describe('When the first of it was counted, epoch ms; null if there is nothing.'),
+    since: z.int().nullable().describe('When counting began, epoch ms; null if nothing was counted.'),
     urls: z
       .array(
         demandSchema.extend({
           url: z
             .string()
             .describe(
-              'As in the key of the cache, without values of the query, but for those that `accessLog.query` names.',
+              'As in the cache key, without query values other than those that `accessLog.query` lists.',
             ),
         }),
       )
       .describe('The most requested first.'),
-    tags: z
-      .array(demandSchema.extend({ tag: z.string() }))
-      .describe('Tags of the responses, in the same way.'),
+    tags: z.array(demandSchema.extend({ tag: z.string() })).describe('The same for cache tags.'),
   })
   .meta({ id: 'CacheUse' });
 

@@ -105,7 +105,7 @@ export function nextLines<Group extends ExportedGroup>(
   cursor: string,
 ): NextLines<Group> | ExportFailure {
   const read = readCursor<Progress>(cursor);
-  if (read === null) return final('the cursor is not that of an export');
+  if (read === null) return final('the cursor is not an export cursor');
   const [chain, progress] = read;
   const groups = withPairs(all);
   const group = groups[progress.done.groups];
@@ -161,7 +161,7 @@ export function draftOf(
 
 export const encode = (text: string): Uint8Array => new TextEncoder().encode(text);
 export const final = (detail: string): ExportFailure => ({ type: 'failed', isFinal: true, detail });
-export const REPLACED = 'a shard was replaced during the export, by a resize, a restore or a rebirth';
+export const REPLACED = 'a shard was replaced during the export, by a resize, a restore or a shard reset';
 export const tooFast = ({ shard }: ExportedGroup) =>
   final(`shard ${shard} changes faster than the export can follow`);
 export const digestOf = (groups: readonly ExportedGroup[]): number =>

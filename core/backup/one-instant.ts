@@ -96,7 +96,7 @@ export function* nextOfOneInstant<Group extends ExportedGroup>(
     part.attempts += 1;
     if (part.attempts >= ATTEMPTS_MAX) {
       return final(
-        'the shards did not come to rest at one instant: writes or transactions went on for too long',
+        'no consistent snapshot of the shards could be taken: writes or transactions ran for too long',
       );
     }
     yield* pause(BETWEEN_ATTEMPTS_MS);

@@ -11,7 +11,7 @@ export const MARKER_ROOM = '.restore';
 export const MARKER_KEY = 'id';
 export const MARKER = kvEntryKey(MARKER_ROOM, MARKER_KEY);
 
-export const RESTORE_UNFINISHED = 'a restore is unfinished, so pairs may be missing';
+export const RESTORE_UNFINISHED = 'a restore is unfinished, so keys may be missing';
 
 /** The marker's shard first: a restore could end between the export of another shard and that one. */
 export function inExportOrder<Group extends { readonly shard: number }>(

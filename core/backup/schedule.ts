@@ -77,7 +77,7 @@ export const NO_SCHEDULE: Schedule = {
 /** R2 needs equal pieces of at least 5 MiB, but for the last, and takes 10,000. */
 export const PIECE_BYTES = 8 * 1024 * 1024;
 export const NO_DESTINATION =
-  'there is no destination: neither the R2 binding ROUNDEL_BACKUPS nor --backups FOLDER';
+  'no destination is configured: neither the R2 binding ROUNDEL_BACKUPS nor --backups FOLDER';
 
 const HOUR_MS = 3_600_000;
 const SUBJECT = 'backup';

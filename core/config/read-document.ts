@@ -107,12 +107,12 @@ const EXPECTED: Readonly<Record<number, string>> = {
 };
 const IN_STRINGS: Readonly<Record<number, string>> = {
   10: 'a comment is not allowed here',
-  11: 'the comment does not end',
-  12: 'the text in double quotes does not end',
-  13: 'the number is not complete',
+  11: 'unterminated comment',
+  12: 'unterminated string',
+  13: 'incomplete number',
   14: 'an escape "\\u" needs four hexadecimal digits',
-  15: 'the text has an escape that JSON does not know ("\\" is written "\\\\")',
-  16: 'the text has a control character, which must be escaped',
+  15: 'invalid escape in a string ("\\" is written "\\\\")',
+  16: 'unescaped control character in a string',
 };
 
 function wordsFor(code: number, found: string): string {

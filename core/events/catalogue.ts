@@ -94,73 +94,73 @@ const ATTEMPT_FAILED = {
 const PROCESS_LOST = {
   severity: 'warning',
   todo: () =>
-    'It is restarted automatically; its connections were lost. If this repeats, read the log of the service, ' +
-    'and check the memory and CPU of the machine',
+    'It restarts automatically; its connections were dropped. If this ' +
+    "repeats, check the service log and the machine's memory and CPU",
 } as const;
 
 type OfMember = With<'shard' | 'member'>;
-const ofMember = ({ shard, member }: OfMember, what: string) => `shard ${shard}: member ${member} ${what}`;
+const ofMember = ({ shard, member }: OfMember, what: string) => `shard ${shard}: replica ${member} ${what}`;
 const diskOf = ({ subject, path }: With<'path'>) => `the disk that holds ${plain(path || subject)}`;
 
 export const CATALOGUE = {
   'config-changed': {
     severity: 'info',
-    when: 'a new version of the configuration is in use',
+    when: 'a new configuration version is active',
     message: ({ version, by }: With<'version' | 'by'>) =>
-      `configuration ${version} is in use, sent by ${plain(by)}`,
+      `configuration ${version} is active, applied by ${plain(by)}`,
   },
   'config-doubtful': {
     severity: 'warning',
     when: 'a new version has a warning',
     message: ({ subject, message }: With<'message'>) =>
-      `the configuration may not do what it says: ${plain(subject)}: ${plain(message)}`,
+      `configuration warning: ${plain(subject)}: ${plain(message)}`,
     isOptIn: true,
   },
   'setting-ignored': {
     severity: 'warning',
-    when: 'a variable has an invalid value',
+    when: 'an environment variable has an invalid value',
     message: ({ subject, problem }: With<'problem'>) =>
       `the setting ${plain(subject)} is ignored: ${plain(problem)}`,
   },
 
   'backend-unhealthy': {
     severity: 'error',
-    when: 'active health checks found the backend down',
+    when: 'active health checks marked the backend unhealthy',
     message: ({ subject, reason }: With<'reason'>) => backendUnhealthy(subject, reason),
     resolvedBy: 'backend-healthy',
   },
   'backend-healthy': {
     severity: 'info',
-    when: 'active health checks found the backend up',
+    when: 'active health checks marked the backend healthy',
     // A backend that was just added is expected to work.
     message: ({ subject, before, reason }: With<'before' | 'reason'>) =>
       before === 'unknown' ? null : `backend ${plain(subject)} is healthy again: ${plain(reason)}`,
   },
   'backend-down-from-some': {
     severity: 'warning',
-    when: 'only some vantages find the backend down',
+    when: 'the backend is down from some vantage points only',
     message: ({ subject, reason }: With<'reason'>) =>
-      `backend ${plain(subject)} cannot be reached from everywhere: ${plain(reason)}`,
+      `backend ${plain(subject)} is unreachable from some regions: ${plain(reason)}`,
     resolvedBy: 'backend-up-from-all',
   },
   'backend-up-from-all': {
     severity: 'info',
-    when: 'all vantages find the backend up again',
-    message: ({ subject }: With) => `backend ${plain(subject)} can be reached from everywhere again`,
+    when: 'the backend is up from all vantage points again',
+    message: ({ subject }: With) => `backend ${plain(subject)} is reachable from all regions again`,
   },
-  'origin-unreachable': { ...ATTEMPT_FAILED, when: 'an attempt got no connection, or lost it' },
-  'origin-protocol': { ...ATTEMPT_FAILED, when: 'an attempt got a response that is not valid HTTP' },
-  'origin-timeout': { ...ATTEMPT_FAILED, when: 'an attempt timed out' },
+  'origin-unreachable': { ...ATTEMPT_FAILED, when: 'a connection to a backend failed or was lost' },
+  'origin-protocol': { ...ATTEMPT_FAILED, when: 'a backend sent an invalid HTTP response' },
+  'origin-timeout': { ...ATTEMPT_FAILED, when: 'a request to a backend timed out' },
   'request-failed': {
     severity: 'error',
-    when: 'clients got an error of the edge; `detail` has the cause and the request ids',
+    when: 'the edge returned an error to clients; `detail` has the cause and the request ids',
     message: ({ subject, detail }: With<'detail'>) =>
-      `clients of route ${plain(subject)} get errors: ${plain(detail)}`,
+      `requests on route ${plain(subject)} are failing: ${plain(detail)}`,
     repeats: 'by-subject',
   },
   'backend-ejected': {
     severity: 'warning',
-    when: "an edge's outlier detection took the backend out",
+    when: 'outlier detection ejected the backend in an isolate',
     message: ({ subject, cause }: With<'cause'>) => backendEjected(subject, cause),
     isOptIn: true,
     isSymptom: true,
@@ -168,9 +168,9 @@ export const CATALOGUE = {
   },
   'circuit-opened': {
     severity: 'warning',
-    when: "an edge's circuit breaker took the backend out",
+    when: "the backend's circuit breaker opened in an isolate",
     message: ({ subject, at, until }: With<'until'>) =>
-      `backend ${plain(subject)} gets no requests for ${lasting(until - at)}: too many failed`,
+      `the circuit breaker of backend ${plain(subject)} is open for ${lasting(until - at)}: too many requests failed`,
     resolvedBy: 'circuit-closed',
     isOptIn: true,
     isSymptom: true,
@@ -180,61 +180,62 @@ export const CATALOGUE = {
   'circuit-closed': {
     severity: 'info',
     when: 'the trial requests succeeded',
-    message: ({ subject }: With) => `backend ${plain(subject)} gets requests again`,
+    message: ({ subject }: With) => `the circuit breaker of backend ${plain(subject)} is closed again`,
   },
 
   panic: {
     severity: 'error',
-    when: 'so few backends are healthy that unhealthy ones are tried too',
+    when: 'the pool is in panic mode: so few backends are healthy that unhealthy ones are tried too',
     message: ({ subject, healthy, eligible }: With<'healthy' | 'eligible'>) =>
       poolInPanic(subject, healthy, eligible),
     repeats: 'by-subject',
   },
   'pool-fell-back': {
     severity: 'warning',
-    when: 'a fallback pool takes the requests',
+    when: 'the pool failed over to its fallback pool',
     message: ({ subject, to }: With<'to'>) => poolFellBack(subject, to),
     repeats: 'by-subject',
   },
   'pool-overloaded': {
     severity: 'error',
-    when: 'the pool is full and refuses requests',
+    when: 'the pool is at its concurrency limit and rejects requests',
     message: ({ subject, reason }: With<'reason'>) =>
-      `pool ${plain(subject)} is full and refuses requests: ${plain(reason)}`,
+      `pool ${plain(subject)} is overloaded and rejects requests: ${plain(reason)}`,
     repeats: 'by-subject',
   },
   'backend-takes-everything': {
     severity: 'warning',
-    when: 'it refuses nothing while others of its pool [refuse](failures.md#backends-that-refuse-when-they-are-busy)',
+    when: 'a backend never sheds load while others in its pool [do](failures.md#load-shedding)',
     message: ({ subject, reason }: With<'reason'>) =>
-      `backend ${plain(subject)} may get too much: ${plain(reason)}`,
+      `backend ${plain(subject)} may be overloaded: ${plain(reason)}`,
     repeats: 'by-subject',
   },
   'rate-limit-unchecked': {
     severity: 'warning',
-    when: 'each edge counts a global rate limit by itself, because its counter does not answer',
+    when: 'a global rate limit is enforced per isolate, because its counter is not responding',
     message: ({ subject }: With) =>
-      `each edge counts the requests of route ${plain(subject)} by itself: the object that counts them for all does not answer`,
+      `the rate limit of route ${plain(subject)} is enforced per isolate: its global counter is not responding`,
     repeats: 'by-subject',
   },
   'client-address-ignored': {
     severity: 'warning',
-    when: 'a `CF-Connecting-IP` header was [ignored](http.md#the-clients-address); the subject is the route',
+    when: 'a `CF-Connecting-IP` header was [ignored](http.md#client-ip-address); the subject is the route',
     message: ({ subject, peer, clientIp }: With<'peer' | 'clientIp'>) =>
-      `route ${plain(subject)} ignored CF-Connecting-IP from ${plain(peer)} and took ${plain(clientIp)} as the client: if that is your proxy, add it to request.trustedProxies`,
+      `route ${plain(subject)} ignored CF-Connecting-IP from ${plain(peer)} and used ` +
+      `${plain(clientIp)} as the client IP: if that is your proxy, add it to request.trustedProxies`,
     repeats: 'by-subject',
   },
   'affinity-off': {
     severity: 'warning',
     when: 'the secret for sticky sessions is missing',
     message: ({ subject, reason }: With<'reason'>) =>
-      `pool ${plain(subject)} does not keep clients with their backends: ${plain(reason)}`,
+      `sticky sessions are off for pool ${plain(subject)}: ${plain(reason)}`,
     repeats: 'by-subject',
   },
   'mirror-skipped': { severity: 'info', when: 'a request was not mirrored' },
   'answered-by-platform-cache': {
     severity: 'info',
-    when: "Cloudflare's cache answered instead of the backend; `detail` names the cache rule that helps",
+    when: "Cloudflare's cache responded instead of the backend; `detail` names the cache rule to add",
   },
 
   purged: { severity: 'info', when: 'a purge is complete' },
@@ -242,13 +243,13 @@ export const CATALOGUE = {
     severity: 'error',
     when: 'not all shards confirmed a purge within a day',
     message: ({ subject }: With) =>
-      `purge ${plain(subject)} was given up: not all shards confirmed it in a day`,
+      `purge ${plain(subject)} was abandoned: not all shards confirmed it within a day`,
   },
   'invalidation-not-confirmed': {
     severity: 'warning',
     when: 'a shard did not confirm an invalidation in time',
     message: ({ subject }: With) =>
-      `the cache may show an old response of ${plain(subject)}: a shard did not confirm a change in time`,
+      `the cache may serve an outdated response for ${plain(subject)}: a shard did not confirm the invalidation in time`,
     repeats: 'by-type',
   },
 
@@ -260,25 +261,27 @@ export const CATALOGUE = {
   },
   'member-readmitted': {
     severity: 'info',
-    when: 'the replica has its data again',
-    message: (event: OfMember) => ofMember(event, 'has its data again'),
+    when: 'the replica has resynchronized',
+    message: (event: OfMember) => ofMember(event, 'has resynchronized'),
   },
   'member-rolled-back': {
     severity: 'warning',
     when: "a replica's storage was rolled back",
-    message: (event: OfMember) => ofMember(event, 'had old data, and is copying it again from the others'),
+    message: (event: OfMember) =>
+      ofMember(event, 'was rolled back, and is resynchronizing from the other replicas'),
   },
   'transaction-in-doubt': {
     severity: 'error',
-    when: 'a shard dropped its part of a transaction (`detail.keys`), because the shard that decided it was reborn',
+    when: 'a shard dropped its part of a transaction (`detail.keys`), because the coordinating shard was reset',
     message: (event: With<'shard' | 'count'>) =>
-      `Shard ${event.shard} dropped ${event.count} writes of transactions whose outcome was lost: their other writes may have taken effect`,
+      `shard ${event.shard} dropped ${event.count} writes of transactions whose ` +
+      'outcome was lost: their other writes may have taken effect',
   },
   'member-failed': {
     severity: 'error',
     when: 'a replica could not apply or store a write (`detail.cause`), and restarts',
     message: (event: With<'shard' | 'member' | 'cause'>) =>
-      ofMember(event, `failed, and starts again: ${plain(event.cause)}`),
+      ofMember(event, `failed and is restarting: ${plain(event.cause)}`),
     repeats: 'by-subject',
   },
   'member-declared-lost': {
@@ -288,47 +291,47 @@ export const CATALOGUE = {
   },
   'state-differs': {
     severity: 'warning',
-    when: "a replica's data differed from the majority's; it copies the data again",
-    message: (event: OfMember) =>
-      ofMember(event, 'had data that differs from the majority, and is copying it again'),
+    when: "a replica's data diverged from the majority; it resynchronizes",
+    message: (event: OfMember) => ofMember(event, 'diverged from the majority, and is resynchronizing'),
   },
   'majority-lost': {
     severity: 'error',
     when: "a majority of a shard's replicas lost their storage",
     message: ({ shard }: With<'shard'>) =>
-      majorityLost(shard, 'a majority of its members lost their storage'),
+      majorityLost(shard, 'a majority of its replicas lost their storage'),
     resolvedBy: 'shard-reborn',
   },
   'shard-reborn': {
     severity: 'info',
-    when: "a shard got a `rebirth`, empty or with a survivor's pairs (`isKept`), or an empty one was prepared for a restore (`isForRestore`)",
+    when:
+      "a shard was reset (`rebirth`), empty or with a surviving replica's keys " +
+      '(`isKept`), or an empty one was prepared for a restore (`isForRestore`)',
     message: ({ shard, isForRestore, isKept }: With<'shard' | 'isForRestore' | 'isKept'>) =>
       isForRestore
-        ? `shard ${shard} had no pairs, and is prepared for a restore`
-        : `shard ${shard} starts again, ${isKept ? "with the survivor's pairs" : 'empty'}`,
+        ? `shard ${shard} had no keys, and is prepared for a restore`
+        : `shard ${shard} was reset, ${isKept ? "with the surviving replica's keys" : 'empty'}`,
   },
   'shards-changing': {
     severity: 'info',
-    when: 'a [job](resharding.md) that replaces shards has begun; `detail.kind` tells which',
+    when: 'a [resharding job](resharding.md) has started; `detail.kind` is its kind',
     message: ({ kind, to }: With<'kind' | 'to'>) => {
-      if (kind === 'restore') return 'a restore has begun that will replace all key-value data';
-      if (kind === 'rebirth') return "a shard is getting new members, with the survivor's pairs";
-      return `the shards are being replaced by ${plain(to)}`;
+      if (kind === 'restore') return 'a restore has started that will replace all key-value data';
+      if (kind === 'rebirth') return "a shard reset has started, keeping the surviving replica's keys";
+      return `resharding to ${plain(to)} has started`;
     },
   },
   'shards-changed': {
     severity: 'info',
-    when: 'that job is done',
+    when: 'the job is complete',
     message: ({ kind, to }: With<'kind' | 'to'>) => {
       if (kind === 'restore') return 'a restore has replaced all key-value data';
-      return kind === 'rebirth' ? 'the rebirth is complete' : `the shards are replaced: ${plain(to)}`;
+      return kind === 'rebirth' ? 'the shard reset is complete' : `resharding is complete: ${plain(to)}`;
     },
   },
   'shards-change-cancelled': {
     severity: 'info',
-    when: 'that job was cancelled',
-    message: ({ kind }: With<'kind'>) =>
-      `the ${kind === 'restore' ? 'restore' : 'change of the shards'} is cancelled`,
+    when: 'the job was cancelled',
+    message: ({ kind }: With<'kind'>) => `the ${kind === 'restore' ? 'restore' : 'resharding'} is cancelled`,
   },
   'directory-recovered': {
     severity: 'warning',
@@ -336,7 +339,10 @@ export const CATALOGUE = {
     message: ({ cause, version }: With<'cause' | 'version'>) =>
       `the Directory's storage was ${cause === 'lost' ? 'lost' : 'rolled back'}: it recovered the shard map and configuration ${version}`,
   },
-  'calls-too-deep': { severity: 'info', when: 'a chain of calls between objects grew too long' },
+  'calls-too-deep': {
+    severity: 'info',
+    when: 'a chain of calls between Durable Objects reached the subrequest depth limit',
+  },
   'load-shed': {
     severity: 'error',
     when: '`detail.count` requests got 503 because a shard was [overloaded](status.md)',
@@ -359,7 +365,7 @@ export const CATALOGUE = {
       subject: 'cache',
       requests: { effect: 'bypassed the cache', cause: 'unavailable' },
       todo: () =>
-        'Watch the load on your origins. Caching resumes when the shards answer and the memory budget has room',
+        'Watch the load on your origins. Caching resumes when the shards respond and the memory budget has room',
     },
   },
 
@@ -370,7 +376,7 @@ export const CATALOGUE = {
   },
   'backup-failed': {
     severity: 'warning',
-    when: 'a scheduled backup failed, or has no destination; it is tried again',
+    when: 'a scheduled backup failed, or has no destination; it is retried',
     message: ({ reason }: With<'reason'>) => backupFailed(reason),
     endedBy: ['backup-completed', 'backup-stopped'],
     repeats: 'by-type',
@@ -430,7 +436,7 @@ export const CATALOGUE = {
     incident: {
       subject: 'files',
       todo: () =>
-        'Check the disk. Once the status shows no other problem, you may delete `damaged` in the state folder',
+        'Check the disk. Once the status shows no other problem, you may delete `damaged` in the state directory',
     },
   },
   'file-damaged': {
@@ -443,13 +449,13 @@ export const CATALOGUE = {
     incident: {
       subject: 'files',
       todo: () =>
-        'Wait if another member is being readmitted. Otherwise restore a backup, or save what `roundel export FILE --consistency any` ' +
-        'still finds and give the shard a rebirth with `force`',
+        'Wait if another replica is being readmitted. Otherwise restore a backup, or save what `roundel ' +
+        'export FILE --consistency any` can still read and reset the shard (`rebirth` with `force`)',
     },
   },
   'reload-failed': {
     severity: 'warning',
-    when: 'the configuration file was refused',
+    when: 'the configuration file was rejected',
     message: ({ subject, path, reason }: With<'path' | 'reason'>) =>
       `reloading ${plain(path || subject)} failed, so the configuration is unchanged: ${plain(reason)}`,
     resolvedBy: 'reload-succeeded',
@@ -464,10 +470,10 @@ export const CATALOGUE = {
 
   'alert-failed': {
     severity: 'warning',
-    when: 'a [webhook](monitoring.md#alerts) refused an alert or did not answer',
+    when: 'a [webhook](monitoring.md#alerts) rejected an alert or did not respond',
     message: ({ subject, reason, isGivenUp }: With<'reason' | 'isGivenUp'>) =>
-      `an alert to ${plain(subject)} ${isGivenUp ? 'was given up after' : 'failed, and is tried again for'} an hour: ${plain(reason)}`,
+      `an alert to ${plain(subject)} ${isGivenUp ? 'was dropped after' : 'failed, and is retried for'} an hour: ${plain(reason)}`,
     isOptIn: true,
   },
-  'events-dropped': { severity: 'info', when: 'an edge had more events than it could keep' },
+  'events-dropped': { severity: 'info', when: "an isolate's event buffer overflowed" },
 } as const satisfies Record<string, EventDefinition>;

@@ -13,20 +13,21 @@ const NOT_OPENED = /^proxy request failed/;
  * `said`: the message of fetch's error; `origin`: scheme://host[:port] of the backend. Null if nothing more is known.
  */
 export function failureCause(said: string, look: Look, origin: string): string | null {
-  if (look === 'silent') return 'nothing answers at its address';
+  if (look === 'silent') return 'connection timed out';
   if (look === 'closed') {
-    if (BROKEN.test(said)) return 'it refuses connections';
+    if (BROKEN.test(said)) return 'connection refused';
     if (!INTERNAL.test(said)) return null;
-    return isAddress(hostnameOf(origin)) ? 'its address cannot be reached' : 'its name does not resolve';
+    return isAddress(hostnameOf(origin)) ? 'host unreachable' : 'DNS lookup failed';
   }
-  if (BROKEN.test(said)) return 'it closed the connection before it sent a valid HTTP response';
+  if (BROKEN.test(said)) return 'connection closed before a valid HTTP response';
   const isUnopened = INTERNAL.test(said) || NOT_OPENED.test(said);
   return isUnopened && origin.startsWith('https:') ? TLS_FAILED : null;
 }
 
 /** workerd writes the exact reason only into its own log. */
 const TLS_FAILED =
-  'the TLS handshake with it failed: its certificate is not trusted, has expired or is for another name, or it does not speak TLS (the log of workerd says which)';
+  'TLS handshake failed: the certificate is untrusted, expired or for another ' +
+  'name, or the server does not speak TLS (see the workerd log)';
 
 export interface Found {
   readonly look: Look;

@@ -24,5 +24,5 @@ export function isFromPlatformCache(cacheStatus: string | undefined): cacheStatu
 
 /** Tells the operator what happened and what to do. */
 export function cacheAdvice(cacheStatus: string, host: string): string {
-  return `Cloudflare answered for ${host} from its own cache (CF-Cache-Status: ${cacheStatus}): add a cache rule "Bypass cache" for that name in its zone`;
+  return `Cloudflare served ${host} from its own cache (CF-Cache-Status: ${cacheStatus}): add a cache rule "Bypass cache" for that name in its zone`;
 }

@@ -35,14 +35,14 @@ export interface AnswerHead {
  * origin.
  */
 const BY_STATUS: Readonly<Record<number, string>> = {
-  520: 'it sent no valid response',
-  521: 'it refused the connection',
-  522: 'no connection could be made in time (this also happens if a Worker with a custom domain requests its own name)',
-  523: 'its address cannot be reached',
-  524: 'it did not answer in the time that Cloudflare allows',
-  525: 'the TLS handshake with it failed',
-  526: 'its certificate is not valid',
-  530: 'Cloudflare cannot find it',
+  520: 'empty or invalid response',
+  521: 'connection refused',
+  522: 'connection timed out (this also happens if a Worker with a custom domain requests its own host name)',
+  523: 'host unreachable',
+  524: "no response within Cloudflare's timeout",
+  525: 'TLS handshake failed',
+  526: 'invalid TLS certificate',
+  530: 'Cloudflare cannot resolve the origin',
 };
 
 /**
@@ -57,17 +57,17 @@ const BEFORE_SENDING: ReadonlySet<number> = new Set([521, 523, 525, 526, 530]);
  */
 const BY_ERROR_CODE: Readonly<Record<number, string>> = {
   1000: 'its DNS record points to a prohibited address: point it to the origin itself',
-  1001: 'its name does not resolve on Cloudflare: check its DNS record',
+  1001: 'DNS lookup failed on Cloudflare: check the DNS record',
   1002: 'its DNS record points to a prohibited address: point it to the origin itself',
   1003: 'fetch does not accept IP addresses on Cloudflare: create a DNS record for it and use that name',
   1004: 'its name is not set up to serve requests on Cloudflare: check its zone',
   1013: 'its Host differs from the name used for TLS: check "hostHeader"',
   1014: 'its name is a CNAME into the zone of another Cloudflare account: use the name of the origin itself',
-  1016: 'its name does not resolve: check its DNS record',
+  1016: 'DNS lookup failed: check the DNS record',
   1018: 'its zone is not active on Cloudflare: check it there',
-  1019: 'the request returned to the Worker again and again: use the name of the origin itself for the backend',
+  1019: "request loop through the Worker: use the origin's own host name for the backend",
   1023: 'its zone is not active on Cloudflare: check it there',
-  1033: 'its tunnel has no connection: check cloudflared',
+  1033: 'its tunnel is not connected: check cloudflared',
   1034: 'its DNS record points to an address of Cloudflare that is not meant for it: check the record',
   1042: 'it is another Worker in the same zone, which fetch cannot reach: use a "binding", or give that Worker a custom domain',
 };

@@ -113,10 +113,10 @@ function isAddressedToCache({ host }: Target, { received }: Asker, routes: reado
 
 /** For error messages and `explain`. */
 export function addressReason({ clientIp, address, isForAnySite }: JudgedPurge): string {
-  const sender = `the address ${clientIp || '(unknown)'}`;
+  const sender = `the IP address ${clientIp || '(unknown)'}`;
   if (address.type === 'allowed') return `${sender} is in cache.purgeAllow`;
   if (address.type === 'unlisted') return `${sender} is not in cache.purgeAllow`;
-  const reason = `route "${address.route.id}" may have cached what is selected, and ${sender} is not in its cache.purgeAllow`;
+  const reason = `route "${address.route.id}" may have cached the selected responses, and ${sender} is not in its cache.purgeAllow`;
   if (!isForAnySite) return reason;
   return `${reason}. The Host names no site: add the address there or, if that route serves only other sites, give it a cache.purgeAllow of its own, which may be empty`;
 }

@@ -73,7 +73,7 @@ export function readPurge(
       OTHER_SELECTOR.test(name) || (name === 'x-host' && value.toLowerCase() !== target.host),
   );
   if (other)
-    return unreadable(other[0], 'is not understood: purge by URL, by a prefix such as "/blog/*", or by tags');
+    return unreadable(other[0], 'is not supported: purge by URL, by a prefix such as "/blog/*", or by tags');
   const [modeField = '', modeText] = fields.find(([name]) => name.endsWith('purge-method')) ?? [];
   const mode = modeText?.toLowerCase();
   if (mode !== undefined && !MODES.includes(mode)) {
@@ -90,7 +90,7 @@ export function readPurge(
   if (unknown)
     return unreadable(
       unknown[0],
-      'may select more than "/". For this very URL, send "X-Purge-Method: exact"',
+      'may select more than "/". For this exact URL, send "X-Purge-Method: exact"',
     );
   const isSoftXkey = tagFields.length > 0 && tagFields.every(([name]) => name === 'xkey-softpurge');
   return { ...selected, soft: isSoftXkey || fieldValue(fields, 'fastly-soft-purge') === '1' };
@@ -104,10 +104,7 @@ function byTags(tagFields: Fields): Selected | Unreadable {
     const read = TAG_LISTS.includes(name) ? ({ type: 'tags', tags: listed } as const) : readTagPattern(value);
     if (read.type === 'everything') return read;
     if (read.type === 'unreadable') {
-      return unreadable(
-        name,
-        `is not understood from character ${read.at + 1} on: list whole tags, or send ".*"`,
-      );
+      return unreadable(name, `cannot be parsed at character ${read.at + 1}: list whole tags, or send ".*"`);
     }
     for (const tag of read.tags) tags.add(tag);
   }
@@ -135,7 +132,8 @@ function byTarget(method: string, target: Target, fields: Fields, mode?: string)
   if (!isPattern) return { type: 'url' };
   return unreadable(
     'target',
-    'is a pattern that is not understood: only a directory followed by "*" or ".*" is, such as "/blog/*". For this very URL, send "X-Purge-Method: exact"',
+    'is an unsupported pattern: use a directory followed by "*" or ".*", such ' +
+      'as "/blog/*". For this exact URL, send "X-Purge-Method: exact"',
   );
 }
 

@@ -186,32 +186,32 @@ function isFinal(failure: FailedTry): boolean {
 
 /** Advice for failures that do not end by themselves. */
 const NEXT_STEP: Readonly<Record<string, string>> = {
-  locked: ': a transaction across shards holds the key until the shard of its first key answers',
-  'storage-full': ': the shard has no room for more pairs with tags; delete or purge some',
-  moved: ': the shards are changing, and no group serves these keys yet; see `roundel status`',
+  locked: ': a cross-shard transaction locks the key until the shard of its first key responds',
+  'storage-full': ': the shard has no room for more tagged keys; delete or purge some',
+  moved: ': resharding is in progress, and no shard serves these keys yet; see `roundel status`',
   'majority-lost':
-    ': most members have lost their storage; wait for those that are only unreachable, or give the shard a rebirth ' +
-    'with "keep": true, which keeps what "?consistency=any" still shows',
+    ': most replicas have lost their storage; wait for those that are only unreachable, or reset the ' +
+    'shard (`rebirth`) with "keep": true, which keeps what "?consistency=any" still shows',
 };
 
 export function describeFailure(failure: FailedTry, member: number): string {
   switch (failure.type) {
     case 'not-primary':
-      return `member ${member} says that member ${failure.primary} is the primary (view ${failure.view})`;
+      return `replica ${member} reports that replica ${failure.primary} is the primary (view ${failure.view})`;
     case 'deposed':
-      return `member ${member} was deposed by member ${failure.primary} (view ${failure.view})`;
+      return `replica ${member} was replaced as primary by replica ${failure.primary} (view ${failure.view})`;
     case 'not-ready':
-      return `member ${member} is not ready (${failure.reason})${NEXT_STEP[failure.reason] ?? ''}`;
+      return `replica ${member} is not ready (${failure.reason})${NEXT_STEP[failure.reason] ?? ''}`;
     case 'overloaded':
-      return `member ${member} is overloaded`;
+      return `replica ${member} is overloaded`;
     case 'unknown-protocol':
-      return `member ${member} speaks another protocol version`;
+      return `replica ${member} uses another protocol version`;
     case 'timed-out':
-      return `member ${member} did not answer in time`;
+      return `replica ${member} timed out`;
     case 'too-large':
-      return `${failure.bytes} bytes are more than the ${failure.bytesMax} that a shard takes`;
+      return `${failure.bytes} bytes exceed the shard's limit of ${failure.bytesMax}`;
     case 'threw':
-      return `member ${member} could not be reached: ${failure.message}`;
+      return `replica ${member} is unreachable: ${failure.message}`;
   }
 }
 

@@ -8,13 +8,15 @@ const many = (count: number | null, noun: string): string =>
     ? `an unknown number of ${noun}s`
     : `${count.toLocaleString('en-US')} ${noun}${count === 1 ? '' : 's'}`;
 
+export const JOB_NAMES = { resize: 'resharding job', restore: 'restore', rebirth: 'shard reset' } as const;
+
 export const JOB_TITLES = {
-  resize: 'Changing the shards',
+  resize: 'Resharding',
   restore: 'Restoring over the key-value data',
-  rebirth: 'Giving a shard new members',
+  rebirth: 'Resetting a shard',
 } as const;
 
-/** Starts in lower case: "copying pairs, 1.0 MB of 4.2 MB". */
+/** Starts in lower case: "copying keys, 1.0 MB of 4.2 MB". */
 export function jobProgress({
   phase,
   copiedBytes,
@@ -26,16 +28,16 @@ export function jobProgress({
     preparing: 'preparing',
     copying:
       totalBytes === 0
-        ? 'copying pairs'
-        : `copying pairs, ${megabytes(copiedBytes)} of ${megabytes(totalBytes)}`,
+        ? 'copying keys'
+        : `copying keys, ${megabytes(copiedBytes)} of ${megabytes(totalBytes)}`,
     switching: 'switching to the new key-value shards',
     'moving-cache': `moving the cache, ${Math.round(100 * (cacheRatio ?? 0))} %`,
     cancelling: 'cancelling',
   }[phase];
-  return waitsFor === null ? doing : `${doing}; waits for ${plain(waitsFor)}`;
+  return waitsFor === null ? doing : `${doing}; waiting for ${plain(waitsFor)}`;
 }
 
 export function resizeSentence({ toText, pairs, bytes, responses }: ResizePreview): string {
-  const copied = `${many(pairs, 'pair')} to copy${bytes ? ` (${megabytes(bytes)})` : ''}`;
-  return `The shards change to ${plain(toText)}: ${copied}, ${many(responses, 'cached response')} to fetch again.`;
+  const copied = `${many(pairs, 'key')} to copy${bytes ? ` (${megabytes(bytes)})` : ''}`;
+  return `Resharding to ${plain(toText)}: ${copied}, ${many(responses, 'cached response')} to fetch again.`;
 }

@@ -15,8 +15,9 @@ export function judgeRestore({ restore }: Known, commands: Commands): Problem[] 
       since: null,
       what: sentence(RESTORE_UNFINISHED),
       todo:
-        'Unless `roundel restore` is still running, run it again with the same file. Exports and backups fail until ' +
-        `then. To keep the pairs as they are instead: ${commands.post(['restores', restore, 'finish'])}`,
+        'Unless `roundel restore` is still running, run it again with the same ' +
+        'file. Exports and backups fail until then. To keep the keys as they are ' +
+        `instead: ${commands.post(['restores', restore, 'finish'])}`,
       event: null,
     },
   ];
@@ -35,10 +36,10 @@ export function judgeBackup({ backup, events, nowMs }: Known): Problem[] {
     destination === null
       ? 'Bind an R2 bucket as ROUNDEL_BACKUPS in wrangler.toml and deploy, or start with `--backups FOLDER`'
       : failure !== null
-        ? 'Remove the cause. It is tried again within an hour, and at once when the configuration changes'
+        ? 'Fix the cause. The backup is retried within an hour, and immediately when the configuration changes'
         : isRunning
           ? 'It is being written. If backups often take this long, raise `backup.everyHours`'
-          : 'It should begin within seconds. If it cannot, the status names the cause within a minute';
+          : 'It should start within seconds. If it cannot, the status shows the cause within a minute';
   return [
     {
       severity: isOverdue ? 'error' : 'warning',

@@ -19,7 +19,7 @@ export function judgeConfig({ pools, version }: Known, commands: Commands): Prob
   const back = goingBack(current?.version ?? 1, commands);
   if (config.routes.length === 0) {
     const send = commands.put(['config'], 'my.json');
-    return [problem('config', noRoute, `Write a configuration with a route and send it: ${send}${back}`)];
+    return [problem('config', noRoute, `Write a configuration with a route and apply it: ${send}${back}`)];
   }
   const hasTaker = findTakers(config.pools);
   const asked = new Set(
@@ -39,18 +39,17 @@ const whyNot = ({ id, state }: Backend): string =>
 
 function remedy(pool: string, backends: readonly Backend[], commands: Commands): string {
   const off = backends.find(({ state, weight }) => state !== 'active' && weight > 0);
-  if (off)
-    return `Let one take requests again: ${commands.post(['pools', pool, 'backends', off.id, 'enable'])}`;
+  if (off) return `Enable a backend: ${commands.post(['pools', pool, 'backends', off.id, 'enable'])}`;
   const [idle] = backends;
   if (idle) {
     const change = { weight: 1, state: 'active' };
-    return `Give one a weight: ${commands.patch(['pools', pool, 'backends', idle.id], change)}`;
+    return `Give a backend a weight: ${commands.patch(['pools', pool, 'backends', idle.id], change)}`;
   }
-  return `Add a backend to the pool in your configuration and send it: ${commands.put(['config'], 'my.json')}`;
+  return `Add a backend to the pool in your configuration and apply it: ${commands.put(['config'], 'my.json')}`;
 }
 
 /** Version 1 is the empty configuration of a new state. */
 function goingBack(version: number, commands: Commands): string {
   if (version <= 2) return '';
-  return `. Or go back to the version before: ${commands.post(['config', 'rollback'], { version: version - 1 })}`;
+  return `. Or roll back to the previous version: ${commands.post(['config', 'rollback'], { version: version - 1 })}`;
 }

@@ -34,7 +34,7 @@ export function judgeOverload({ incidents }: Known, commands: Commands): Problem
       subject,
       since: Math.min(...own.map(({ since }) => since)),
       what: `${counted(affected, 'request')} ${requests.effect}, because ${shards} ${own.length === 1 ? 'was' : 'were'} ${requests.cause}`,
-      todo: `${todo(subject)}. See the shards: ${commands.get('shards')}`,
+      todo: `${todo(subject)}. Check the shards: ${commands.get('shards')}`,
       event: Math.max(...own.map(({ event }) => event.id)),
     };
   });

@@ -84,7 +84,7 @@ function troubleOf(
   const ejected = told('backend-ejected', 'backend-healthy');
   const until = ejected?.type === 'backend-ejected' ? Number(ejected.detail.until) : 0;
   if (Math.max(seen?.ejectedUntil ?? 0, until) > nowMs) {
-    const cause = ejected?.type === 'backend-ejected' ? detailOf(ejected).cause : 'too many failed';
+    const cause = ejected?.type === 'backend-ejected' ? detailOf(ejected).cause : 'too many requests failed';
     return {
       backend,
       type: 'ejected',
@@ -108,9 +108,10 @@ function problemOf(name: string, pool: Pool, trouble: Trouble, commands: Command
     backend.binding === undefined ? `at ${plain(backend.url)}` : `behind binding ${plain(backend.binding)}`;
   const start = `Start or repair the server ${place}`;
   const todo = pool.health
-    ? `${start}. If it runs, see what the health check finds there: ${commands.post(['pools', name, 'probe'])}. ` +
-      'Requests come back to it by themselves'
-    : `${start}. Give the pool a \`health\` check, so that requests avoid a server that is down: ` +
+    ? `${start}. If it is running, run the health check: ` +
+      `${commands.post(['pools', name, 'probe'])}. Traffic returns automatically once ` +
+      'it is healthy'
+    : `${start}. Add an active health check, so that requests avoid a server that is down: ` +
       commands.patch(['pools', name], { health: { path: '/' } });
   return {
     severity,
@@ -141,21 +142,21 @@ function judgePool(
     return [{ ...problem, what: sentence(poolInPanic(name, usable, takers)), todo }];
   }
   const then = whatFollows(fallbackPool, panic.threshold > 0);
-  const what = `Pool ${plain(name)} has no healthy backend (0 of ${takers}): ${then}`;
+  const what = `Pool ${plain(name)} has no healthy backends (0 of ${takers}): ${then}`;
   const start =
     takers === 1
-      ? 'Start the server. If it runs, the health check may request the wrong path'
-      : 'Start the servers. If they run, look for what they have in common: the network, a deployment, or a health check that requests ' +
-        'the wrong path';
-  const todo = `${start}. See what it finds${probe || ' in the events'}`;
+      ? "Start the server. If it is running, check the health check's path"
+      : 'Start the servers. If they are running, look for a common cause: ' +
+        'the network, a deployment, or a wrong health check path';
+  const todo = `${start}. See the results${probe || ' in the events'}`;
   return [{ ...problem, what, todo }];
 }
 
 function whatFollows(fallbackPool: string | undefined, triesUnhealthy: boolean): string {
-  if (fallbackPool !== undefined) return `its requests go to pool ${plain(fallbackPool)}`;
+  if (fallbackPool !== undefined) return `its requests fail over to pool ${plain(fallbackPool)}`;
   return triesUnhealthy
-    ? 'requests are tried at the unhealthy ones, and fail if those are really down'
-    : 'clients get errors, unless a stored response can answer';
+    ? 'requests are sent to the unhealthy ones (panic mode), and fail if those are down'
+    : 'clients get errors, unless a cached response can be served';
 }
 
 function others(name: string, troubles: readonly Trouble[], commands: Commands): Problem {
@@ -164,8 +165,10 @@ function others(name: string, troubles: readonly Trouble[], commands: Commands):
     severity: more.some(isError) ? 'error' : 'warning',
     subject: name,
     since: null,
-    what: `${counted(more.length, 'more backend')} of pool ${plain(name)} are in trouble: ${listed(more.map(({ backend }) => backend.id))}`,
-    todo: `See all of them: ${commands.get('health')}`,
+    what:
+      `${counted(more.length, 'more backend')} of pool ${plain(name)} are ` +
+      `failing: ${listed(more.map(({ backend }) => backend.id))}`,
+    todo: `List all backends: ${commands.get('health')}`,
     event: null,
   };
 }
@@ -182,8 +185,8 @@ function judgeMonitors(name: string, seen: Readonly<Record<string, BackendSeen>>
     severity: 'warning',
     subject: name,
     since: null,
-    what: `The health monitor of pool ${plain(name)} does not answer (vantage ${plain(vantage)}): ${plain(why)}`,
-    todo: 'Ask again in a minute. Until it answers, the reported state of the backends may be old',
+    what: `The health monitor of pool ${plain(name)} is not responding (vantage point ${plain(vantage)}): ${plain(why)}`,
+    todo: 'Check again in a minute. Until it responds, the health status of the backends may be out of date',
     event: null,
   }));
 }

@@ -15,22 +15,23 @@ export function judgePurges({ purges, nowMs }: Known, commands: Commands): Probl
   const problems = late.map(({ purgeId, createdAt, missing }): Problem => {
     const holder =
       missing.length === 0
-        ? 'the directory answers'
-        : `${shards(missing)} ${missing.length === 1 ? 'answers' : 'answer'}`;
+        ? 'the Directory responds'
+        : `${shards(missing)} ${missing.length === 1 ? 'responds' : 'respond'}`;
     return {
       severity: 'error',
       subject: purgeId,
       since: createdAt,
       what: sentence(purgeWaits(purgeId, missing, nowMs - createdAt)),
       todo:
-        `Do not send it again: it is tried at least once a minute, for a day, and completes as soon as ${holder}. ` +
-        `See its members: ${commands.get('shards')}. If all of them answer, they cannot reach one another: read the log`,
+        'Do not resend it: it is retried at least once a minute for a day, and completes ' +
+        `as soon as ${holder}. Check the replicas: ${commands.get('shards')}. If all of ` +
+        'them respond, they cannot reach one another: check the log',
       event: null,
     };
   });
   const more = total - oldest.length;
   if (late.length < oldest.length || more <= 0) return problems;
   const what = `${counted(more, 'more purge')} ${more === 1 ? 'is' : 'are'} not complete`;
-  const todo = 'They wait for the same shards as the purges above';
+  const todo = 'They are waiting for the same shards as the purges above';
   return [...problems, { severity: 'error', subject: 'purges', since: null, what, todo, event: null }];
 }

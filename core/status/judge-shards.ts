@@ -8,6 +8,7 @@ import { REST_OF_FILE } from '../resharding/job/job.ts';
 import { counted, listed, plain } from '../text/plain-text.ts';
 import { majorityLost, memberLost, sentence } from '../text/sentences.ts';
 import type { Commands } from './commands.ts';
+import { JOB_NAMES } from './job-sentences.ts';
 import { type Known, newestEvent, type Problem, type ShardSeen } from './known.ts';
 
 /** Backups normally lag by a moment, and after a burst by some seconds. */
@@ -49,36 +50,36 @@ function judge(shard: ShardSeen, known: Known, commands: Commands): Judgement | 
   const look = commands.get('shards');
   if (2 * (all - lost.length - silent.length) <= all) {
     const gone = [
-      ...(silent.length > 0 ? [`${silent.length} of ${counted(all, 'member')} did not answer`] : []),
-      ...(lost.length > 0 ? [`${lost.length} lost the storage`] : []),
+      ...(silent.length > 0 ? [`${silent.length} of ${counted(all, 'replica')} did not respond`] : []),
+      ...(lost.length > 0 ? [`${lost.length} lost storage`] : []),
     ].join(', and ');
-    const what = `Shard ${id} has no majority and takes no writes: ${gone}`;
+    const what = `Shard ${id} has no majority and rejects writes: ${gone}`;
     const todo =
-      `Wait a minute, then look whether they are back: ${look}. They may still have all their data, so repair nothing ` +
-      `before you know that they are gone for good: ${MANUAL}`;
+      `Wait a minute, then check whether they are back: ${look}. They may still have all their data, ` +
+      `so do not repair anything until you know that they are permanently lost: ${MANUAL}`;
     return { severity: 'error', ...unknown, what, todo, isWorking: false };
   }
   // If no member is born, the shard has not been used yet. The first request starts it.
   if (primary === null && inState('unborn').length < all) {
-    const what = `Shard ${id} has no primary and takes no writes: its members are choosing one`;
-    const todo = `Nothing yet: it takes two to three seconds. Look again: ${look}`;
+    const what = `Shard ${id} has no primary and rejects writes: a leader election is in progress`;
+    const todo = `No action needed yet: failover takes two to three seconds. Check again: ${look}`;
     return { severity: 'warning', ...unknown, what, todo, isWorking: false };
   }
   const isWorking = true;
   if (lost.length > 0) {
-    const todo = `Nothing: it takes some seconds. If it lasts longer than a minute, look at the members: ${look}`;
+    const todo = `No action needed: it takes a few seconds. If it takes more than a minute, check the replicas: ${look}`;
     return { severity: 'warning', ...unknown, what: sentence(memberLost(id)), todo, isWorking };
   }
   if (silent.length > 0) {
     const where = listed([...new Set(silent.map(({ region }) => region))]);
-    const what = `Shard ${id} works with ${counted(silent.length, 'member')} less: no answer from ${where}`;
-    const todo = `Nothing yet: it catches up by itself once it answers. See whether it is back: ${look}`;
+    const what = `Shard ${id} is degraded: ${counted(silent.length, 'replica')} not responding (${where})`;
+    const todo = `No action needed yet: it catches up automatically once it responds. Check whether it is back: ${look}`;
     return { severity: 'warning', ...unknown, what, todo, isWorking };
   }
   const behind = members.filter(({ state, lagOps }) => state === 'recovering' || (lagOps ?? 0) > LAG_OPS_MAX);
   if (behind.length === 0) return crowded(shard, known, commands);
-  const what = `Shard ${id} has ${counted(behind.length, 'member')} that is behind the others (${plain(behind[0]?.region ?? '')})`;
-  const todo = `Nothing yet: it catches up by itself. If it lasts longer than some minutes, look at the members: ${look}`;
+  const what = `Shard ${id} has replication lag on ${counted(behind.length, 'replica')} (${plain(behind[0]?.region ?? '')})`;
+  const todo = `No action needed yet: it catches up automatically. If it takes more than a few minutes, check the replicas: ${look}`;
   return { severity: 'warning', ...unknown, what, todo, isWorking };
 }
 
@@ -90,17 +91,18 @@ function refusing(
 ): Judgement {
   const told = newestEvent(known.events, ['majority-lost'], (event) => detailOf(event).shard === id);
   const all = members.length;
-  const who = all === 1 ? 'its only member lost its storage' : `${lost} of ${all} members lost their storage`;
+  const who =
+    all === 1 ? 'its only replica lost its storage' : `${lost} of ${all} replicas lost their storage`;
   const reborn = commands.post(['shards', id, 'rebirth'], { losesData: true });
   const kept = commands.post(['shards', id, 'rebirth'], { losesData: true, keep: true });
   const rescue =
     lost < all
-      ? `Give it new members that keep the survivor's pairs; only writes that never reached the survivor are lost: ${kept}`
-      : `No member has its pairs. Give the shard new, empty members before you restore a backup: ${reborn}`;
+      ? `Reset the shard, keeping the surviving replica's keys; only writes that never reached that replica are lost: ${kept}`
+      : `No replica has its data. Reset the shard to empty before you restore a backup: ${reborn}`;
   const todo =
     holds === 'responses'
-      ? `Give it new, empty members; what was cached there comes from the origins again: ${reborn}`
-      : `${rescue}. ${MANUAL}, has every step`;
+      ? `Reset the shard to empty; its cached responses are fetched from the origins again: ${reborn}`
+      : `${rescue}. For the full procedure, see ${MANUAL}`;
   return {
     severity: 'error',
     since: told?.at ?? null,
@@ -117,14 +119,15 @@ function crowded(shard: ShardSeen, { shards, job }: Known, commands: Commands): 
   if (ratio <= CROWDED_RATIO || shards.type === 'silent') return null;
   const others = shards.value.filter((one) => one !== shard && one.holds !== 'responses').map(pairBytesOf);
   const count = others.length + 1;
-  const what = `Shard ${shard.id} is ${Math.round(100 * ratio)} % full: at 100 %, new key-value pairs are refused or older ones go`;
-  const free = 'delete pairs that you no longer need, or write them with a `ttl`';
+  const what = `Shard ${shard.id} is ${Math.round(100 * ratio)} % full: at 100 %, new keys are rejected or older ones evicted`;
+  const free = 'delete keys that you no longer need, or write them with a `ttl`';
   const grow = commands.patch(['config'], { shards: { count: Math.min(2 * count, SHARDS_MAX) } });
-  let todo = `Spread the pairs over more shards, while they serve: ${grow}. Or ${free}`;
+  let todo = `Add shards, without downtime: ${grow}. Or ${free}`;
   if (isLopsided(pairBytesOf(shard), others)) {
-    todo = `The other shards have far less, so look for a large \`group\`, which more shards would not split. Divide it, or ${free}`;
+    todo = `The other shards hold far less, so look for a large \`group\`, which more shards would not split. Split it, or ${free}`;
   } else if (count === SHARDS_MAX) todo = sentence(free);
-  if (job && job.to.count > count) todo = `Nothing: a job is spreading the pairs over ${job.to.count} shards`;
+  if (job && job.to.count > count)
+    todo = `No action needed: resharding to ${job.to.count} shards is in progress`;
   return { severity: 'warning', since: null, event: null, what, todo, isWorking: true };
 }
 
@@ -134,11 +137,13 @@ function pairBytesOf({ holds, bytes, pairBytes }: ShardSeen): number {
 
 export function judgeJob({ job }: Known, commands: Commands): Problem[] {
   if (!job?.waitsFor) return [];
-  const what = `The ${job.kind === 'resize' ? 'change of the shards' : job.kind} waits for ${plain(job.waitsFor)}`;
-  const cancel = job.canCancel ? `. To give it up: ${commands.delete('shards', 'job')}` : '';
+  const what = `The ${JOB_NAMES[job.kind]} is waiting for ${plain(job.waitsFor)}`;
+  const cancel = job.canCancel ? `. To cancel it: ${commands.delete('shards', 'job')}` : '';
   const todo =
     job.waitsFor === REST_OF_FILE
-      ? `Nothing while that command runs. If it was interrupted, run it again: no other job can start meanwhile, nor automatic growth${cancel}`
-      : `Nothing if that passes: the job goes on by itself. Look at the members: ${commands.get('shards')}${cancel}`;
+      ? 'No action needed while that command runs. If it was interrupted, run it again: ' +
+        `until then, other jobs and automatic growth are blocked${cancel}`
+      : 'No action needed if that is temporary: the job continues ' +
+        `automatically. Check the replicas: ${commands.get('shards')}${cancel}`;
   return [{ severity: 'warning', subject: 'shards', since: null, event: null, what, todo }];
 }

@@ -44,10 +44,10 @@ export function judgeTraffic(
   const told = newestEvent(events, ['request-failed'], ({ at }) => at >= since);
   const shed = incidents.find(({ event }) => event.type === 'load-shed')?.event;
   const ownCause = told ? plain(detailOf(told).detail) : shed && messageOf(shed);
-  const cause = ownCause ?? 'the backends answered with errors of their own';
+  const cause = ownCause ?? 'the backends returned 5xx responses';
   const todo = !ownCause
-    ? `Read the logs of your servers. See which backend answers so: ${commands.get('stats')}`
-    : `Repair what the message names. See all failures: ${commands.get('events')}`;
+    ? `Check the logs of your servers. Find the failing backend: ${commands.get('stats')}`
+    : `Fix the cause in the message. List all failures: ${commands.get('events')}`;
   const what = `${sentence(failedShare(failed, requests))}: ${cause}`;
   const problem: Problem = {
     severity: 'error',
@@ -71,9 +71,10 @@ function withoutRoute(lost: number, requests: number, commands: Commands): Probl
     severity: isAll ? 'error' : 'warning',
     subject: 'config',
     since: null,
-    what: `No route matched ${which} of the last minute: ${isAll ? 'all' : 'they'} got 404`,
+    what: `No route matched ${which} in the last minute: ${isAll ? 'all' : 'they'} got 404`,
     todo:
-      'Compare `match` of your routes with the host and path that clients ask for. This tells the route of a URL, null for none: ' +
+      'Compare `match` of your routes with the host and path that clients ' +
+      'request. This shows the route of a URL, or null for none: ' +
       commands.post(['explain'], { url: commands.example }),
     event: null,
   };

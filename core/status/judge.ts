@@ -60,17 +60,17 @@ function summaryOf(errors: readonly Problem[], warnings: readonly Problem[]): st
   const [warning] = warnings;
   if (!warning) return 'All is well';
   const more = warnings.length === 1 ? '' : ` (and ${counted(warnings.length - 1, 'more warning')})`;
-  return `Requests are served, with a warning: ${warning.what}${more}`;
+  return `Serving, with a warning: ${warning.what}${more}`;
 }
 
 const OBJECTS = {
-  version: ['directory', 'error', 'the configuration and the state of the backends are not known'],
-  pools: ['directory', 'error', 'the configuration and the state of the backends are not known'],
-  shards: ['shards', 'error', 'it is not known whether they take writes'],
+  version: ['directory', 'error', 'the configuration and backend health are unknown'],
+  pools: ['directory', 'error', 'the configuration and backend health are unknown'],
+  shards: ['shards', 'error', 'it is unknown whether they accept writes'],
   purges: ['purge coordinator', 'error', 'purges fail'],
-  backup: ['backup driver', 'warning', 'it is not known whether backups are made'],
-  stats: ['telemetry', 'warning', 'requests and failures of the last minutes are not known'],
-  events: ['telemetry', 'warning', 'requests and failures of the last minutes are not known'],
+  backup: ['backup driver', 'warning', 'the backup status is unknown'],
+  stats: ['telemetry', 'warning', 'recent requests and errors are unknown'],
+  events: ['telemetry', 'warning', 'recent requests and errors are unknown'],
 } as const;
 
 /** One problem for each object that does not answer, since the rest of the status lacks its information. */
@@ -83,10 +83,10 @@ function judgeSilence(known: Known): Problem[] {
       severity,
       subject,
       since: null,
-      what: `No answer from the ${subject}, so ${effect}: ${plain(answer.why)}`,
+      what: `No response from the ${subject}, so ${effect}: ${plain(answer.why)}`,
       todo:
-        'Ask again in a minute: during a start or a deployment this passes. If it lasts, read the log: the terminal of ' +
-        '`npm start`, or `npx wrangler tail` for a deployment',
+        'Check again in a minute: this is temporary during a start or a deployment. If it persists, check the ' +
+        'log: the output of `roundel start` or `npm start`, or `npx wrangler tail` on Cloudflare',
       event: null,
     });
   }

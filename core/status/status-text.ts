@@ -14,8 +14,7 @@ export interface Caller {
 /** O(length). */
 export function statusText(status: Judgement, nowMs: number, caller: Caller): string {
   const { problems, ok } = status;
-  const verdict =
-    problems.length === 0 ? 'All is well.' : ok ? 'All is served, with a warning:' : 'Something is wrong:';
+  const verdict = problems.length === 0 ? 'All is well.' : ok ? 'Serving, with warnings:' : 'Problems found:';
   const told = problems.map(({ severity, what, since, todo }) => {
     const age = since === null ? '' : ` (for ${lasting(nowMs - since)})`;
     return `\n${severity === 'error' ? 'ERROR  ' : 'warning'}  ${plain(what)}${age}\n  to do  ${byRoundel(todo, caller)}`;
@@ -30,15 +29,17 @@ function figures({ traffic, pools, shards, config, backup, job }: Judgement, now
   const percent = (ratio: number | null) => (ratio === null ? '–' : `${Math.round(1_000 * ratio) / 10} %`);
   return [
     traffic &&
-      `${Math.round(10 * traffic.requestsPerSecond) / 10} requests/s, ${percent(traffic.errorRatio)} failed, ${percent(traffic.hitRatio)} hits, p99 ${traffic.p99Ms ?? '–'} ms`,
+      `${Math.round(10 * traffic.requestsPerSecond) / 10} requests/s, ` +
+        `${percent(traffic.errorRatio)} failed, ${percent(traffic.hitRatio)} ` +
+        `cache hit ratio (of cache lookups), p99 ${traffic.p99Ms ?? '–'} ms`,
     usable.length > 0 && usable.join(', '),
-    shards && `${shards.working} of ${shards.total} shards take writes`,
+    shards && `${shards.working} of ${shards.total} shards accept writes`,
     job && `${JOB_TITLES[job.kind].toLowerCase()}: ${jobProgress(job)}`,
     config && `configuration ${config.version} by ${plain(config.createdBy)}`,
     backup &&
       (backup.last === null
         ? 'no backup yet'
-        : `last backup ${lasting(nowMs - backup.last.completedAt)} ago: ${plain(backup.last.file)}, ${counted(backup.last.pairs, 'pair')}`),
+        : `last backup ${lasting(nowMs - backup.last.completedAt)} ago: ${plain(backup.last.file)}, ${counted(backup.last.pairs, 'key')}`),
   ]
     .filter((line) => line)
     .join('\n');

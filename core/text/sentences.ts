@@ -6,7 +6,7 @@ export const backendUnhealthy = (backend: string, reason: string): string =>
   `backend ${plain(backend)} is unhealthy: ${plain(reason)}`;
 
 export const backendEjected = (backend: string, cause: string): string =>
-  `backend ${plain(backend)} gets no requests for a while, because earlier ones failed: ${plain(cause)}`;
+  `backend ${plain(backend)} is ejected by outlier detection: ${plain(cause)}`;
 
 /** `detail`: from the event, after the backend's name. */
 export function backendFails(backend: string, detail: string): string {
@@ -19,13 +19,13 @@ export const poolInPanic = (pool: string, healthy: number, eligible: number): st
   `pool ${plain(pool)} has too few healthy backends (${healthy} of ${eligible}): unhealthy ones are tried too`;
 
 export const poolFellBack = (pool: string, to: string): string =>
-  `pool ${plain(pool)} has no healthy backend with room: its requests go to pool ${plain(to)}`;
+  `pool ${plain(pool)} has no healthy backend with spare capacity: its requests fail over to pool ${plain(to)}`;
 
-/** `lost`: "2 of 3 members lost their storage". */
-export const majorityLost = (shard: number, lost: string): string => `shard ${shard} refuses writes: ${lost}`;
+/** `lost`: "2 of 3 replicas lost their storage". */
+export const majorityLost = (shard: number, lost: string): string => `shard ${shard} rejects writes: ${lost}`;
 
 export const memberLost = (shard: number): string =>
-  `shard ${shard} has one member less for now: that member lost its storage and copies the data from the others`;
+  `shard ${shard} is degraded: a replica lost its storage and is resynchronizing from the others`;
 
 export function purgeWaits(purgeId: string, missing: readonly number[], ageMs: number): string {
   const why =
@@ -49,13 +49,14 @@ export function lasting(ms: number): string {
   return minutes < 120 ? `${minutes} min` : `${Math.round(minutes / 60)} h`;
 }
 
-export const noRoute = 'no request can be answered: the configuration has no route, so all get 404';
+export const noRoute = 'the configuration has no routes, so every request gets 404';
 
 export const noTaker = (pool: string, why: string): string =>
-  `pool ${plain(pool)} gets requests but has no backend to take them: ${why}`;
+  `pool ${plain(pool)} has no available backend: ${why}`;
 
 export const failedShare = (failed: number, requests: number): string =>
-  `${Math.round((100 * failed) / requests)} % of the requests of the last minute failed (${failed} of ${counted(requests, 'request')})`;
+  `${Math.round((100 * failed) / requests)} % of requests failed in the ` +
+  `last minute (${failed} of ${counted(requests, 'request')})`;
 
 /** To follow a time. */
 export const clause = (text: string): string => text.charAt(0).toLowerCase() + text.slice(1);

@@ -81,7 +81,7 @@ export class BackupDriver {
   async alarm(): Promise<void> {
     this.#isReminded = false;
     const atMs = await this.#work().catch((error: unknown) => {
-      console.error(`Cannot go on with the backups: ${String(error)}`);
+      console.error(`Cannot continue the backups: ${String(error)}`);
       return Date.now() + ALARM_RETRY_MS;
     });
     // A reminder that came meanwhile may be about a newer configuration.
@@ -114,7 +114,7 @@ export class BackupDriver {
   async #setup(): Promise<Setup | null> {
     const asking = directoryOf(this.#env).snapshot({ version: 0, healthEpoch: -1, mapEpoch: -1 });
     const { config, shardMap: map, version, deployment } = (await within(asking, DIRECTORY_TIMEOUT_MS)) ?? {};
-    if (!config || !map || !version || !deployment) throw new Error('the directory did not answer');
+    if (!config || !map || !version || !deployment) throw new Error('the Directory did not respond');
     return config.backup === undefined ? null : { ...config.backup, version, map, deployment };
   }
 

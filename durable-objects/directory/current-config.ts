@@ -46,7 +46,7 @@ export class CurrentConfig {
     if (!parsed.ok) {
       const first = parsed.errors[0];
       throw new Error(
-        `Cannot use configuration version ${version}: ${first?.path} ${first?.message}; put or roll back to another`,
+        `Cannot use configuration version ${version}: ${first?.path} ${first?.message}; apply another or roll back`,
       );
     }
     return this.keep(version, parsed.config);

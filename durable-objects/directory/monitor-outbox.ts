@@ -90,7 +90,7 @@ export class MonitorOutbox {
             );
           } catch (error) {
             console.warn(
-              `Cannot tell the health monitor "${pool}/${vantage}" version ${version}: ${String(error)}`,
+              `Cannot notify the health monitor "${pool}/${vantage}" of version ${version}: ${String(error)}`,
             );
           }
         }),

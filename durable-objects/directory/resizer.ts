@@ -50,7 +50,7 @@ export class Resizer {
     const layout = layoutAsked(edit, before, stated, from);
     if (jsonEquals(layout, from)) return { type: 'none', warnings: unusedShards(stated, from) };
     if (job !== null) {
-      const message = `cannot change while job ${job.id} runs, which leads to ${layoutText(job.layout)}`;
+      const message = `cannot change while job ${job.id} is resharding to ${layoutText(job.layout)}`;
       // A start that failed for this would keep the job from ever ending.
       if (isFile)
         return { type: 'none', warnings: [{ path: 'shards', message }, ...unusedShards(stated, from)] };

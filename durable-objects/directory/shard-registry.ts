@@ -74,7 +74,7 @@ export class ShardRegistry {
 
   /** Allowed only before any member is born. If the map was given out already, it gets a new epoch and new groups. */
   recreateWith(settings: ShardsOfState): void {
-    if (this.hasBirths()) throw new Error('Cannot change the shards: members of them live already');
+    if (this.hasBirths()) throw new Error('Cannot change the shards: their replicas already exist');
     this.#settings = settings;
     this.#writeSettings(settings);
     if (this.#map !== null) this.#keep(firstMap(settings, this.#map.epoch + 1, randomId));

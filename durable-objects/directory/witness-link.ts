@@ -115,7 +115,9 @@ export class WitnessLink {
     const confirmed = this.#standing?.confirmed ?? null;
     // A state of an earlier release goes on as before until a witness answers: they may still run that release.
     if (confirmed === null || (offered !== null && continues(confirmed, offered))) return;
-    throw new Error('no witness answers, so the change is in effect but would be lost with the Directory');
+    throw new Error(
+      'no witness is responding, so the change is in effect but would be lost with the Directory',
+    );
   }
 
   /** Brings both witnesses up to date, as far as they answer. Never rejects. */
@@ -242,7 +244,7 @@ export class WitnessLink {
     const { ask, within, warn } = this.#parts;
     try {
       const answer = await within(ask(witness, offer), ANSWER_TIMEOUT_MS);
-      if (answer === null) throw new Error(`no answer within ${ANSWER_TIMEOUT_MS} ms`);
+      if (answer === null) throw new Error(`no response within ${ANSWER_TIMEOUT_MS} ms`);
       this.#warnedOf.delete(witness);
       return answer;
     } catch (error) {

@@ -33,7 +33,7 @@ export async function askBackend(
   met: WaysMet,
 ): Promise<ProbeAnswer> {
   const parsed = parseOriginUrl(backend.url);
-  if (!parsed.ok) throw new Error(`Cannot probe ${backend.url}: it ${parsed.message}`);
+  if (!parsed.ok) throw new Error(`Cannot check ${backend.url}: it ${parsed.message}`);
   const origin = parsed.url;
   const headers = new Map([
     ['user-agent', 'roundel-health/1'],

@@ -17,7 +17,7 @@ export function askVantages(asked: readonly Promise<SuspicionAnswer>[]): Promise
     };
     for (const answer of asked) {
       within(answer, ANSWER_WAIT_MS).then(hear, (error: unknown) => {
-        console.warn(`Cannot have a suspicion verified from another vantage: ${String(error)}`);
+        console.warn(`Cannot confirm a failure from another vantage point: ${String(error)}`);
         hear(null);
       });
     }

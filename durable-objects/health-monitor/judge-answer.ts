@@ -14,14 +14,14 @@ export interface ProbeAnswer {
 /** What is wrong with the response, or null. O(length of the body). */
 export function problemOfAnswer(answer: ProbeAnswer, expect: ProbeCheck['expect']): string | null {
   if (!isExpected(answer.status, expect.status)) {
-    return `status ${answer.status} instead of ${expect.status.join(', ')}`;
+    return `status ${answer.status}, expected ${expect.status.join(', ')}`;
   }
   for (const [name, wanted] of Object.entries(expect.header ?? {})) {
     const matches = compileGlob(name.toLowerCase());
     const values = [...answer.fields].flatMap(([header, text]) => (matches(header) ? [text.trim()] : []));
     const [value] = values;
-    if (value === undefined) return `no header ${name}`;
-    if (!values.includes(wanted)) return `header ${name} is "${shown(value)}" instead of "${shown(wanted)}"`;
+    if (value === undefined) return `missing header ${name}`;
+    if (!values.includes(wanted)) return `header ${name} is "${shown(value)}", expected "${shown(wanted)}"`;
   }
   if (expect.body !== undefined && !answer.body.includes(expect.body)) {
     return `the body does not contain "${shown(expect.body)}"`;

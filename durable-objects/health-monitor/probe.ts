@@ -64,15 +64,17 @@ async function askOnce(
     const isRefused = refusals !== undefined && isRefusal(refusals, answer.status, answer.fields);
     return { status: answer.status, error: isRefused ? null : problemOfAnswer(answer, check.expect) };
   } catch (error) {
-    if (aborter.signal.aborted) return { status: null, error: `no answer within ${limitMs} ms` };
+    if (aborter.signal.aborted) return { status: null, error: `no response within ${limitMs} ms` };
     const why = error instanceof Error ? error.message : String(error);
     if (error instanceof AnswerOfCache) return { status: null, error: why, unknownBecause: 'cache' };
     // "Too many subrequests" is a limit of the platform, not a failure of the backend.
     if (/subrequest/i.test(why)) return { status: null, error: why, unknownBecause: 'limit' };
     if (error instanceof RefusedRedirect || backend.binding !== undefined)
       return { status: null, error: why };
-    const cause = error instanceof FailedByPlatform ? why : await causeOf(why, backend.url, limitMs);
-    return { status: null, error: `connection failed: ${cause}` };
+    if (error instanceof FailedByPlatform) return { status: null, error: why };
+    const cause = await causeOf(why, backend.url, limitMs);
+    // If no cause was found, this is the runtime's own message, which need not mention a connection.
+    return { status: null, error: why.startsWith(cause) ? `connection failed: ${cause}` : cause };
   } finally {
     clearTimeout(timer);
   }

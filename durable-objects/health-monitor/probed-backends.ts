@@ -54,7 +54,7 @@ export function redefine(state: MonitorState, definition: Pool | null, nowMs: nu
     const known = own(state.backends, backend.id) ?? {
       health: newBackendHealth(nowMs),
       epoch: 0,
-      reason: 'not probed yet',
+      reason: 'not checked yet',
       lastProbeAt: null,
       lastError: null,
       unreported: false,
@@ -142,7 +142,7 @@ export function takeProbe(
     reason:
       suspicion === undefined || step.verdict.state === 'healthy'
         ? step.verdict.reason
-        : `an edge met ${suspicion}, and a probe confirmed it: ${result.error ?? 'no reason given'}`,
+        : `${result.error ?? 'no reason given'} (checked after a failed request)`,
     unreported: true,
   });
 }

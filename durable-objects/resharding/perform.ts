@@ -64,7 +64,7 @@ export class Performer {
           this.#view = view;
           return view;
         } catch (error) {
-          console.warn(`Cannot ask the directory about the change of the shards: ${String(error)}`);
+          console.warn(`Cannot read the resharding job from the Directory: ${String(error)}`);
           return null;
         }
       case 'submit':
@@ -94,7 +94,7 @@ export class Performer {
       const purges = singleObject<PurgeBarrier>(PURGE_COORDINATOR, 'purge-coordinator', homeOf(ROUNDEL_HOME));
       return await within(call(purges), PURGES_TIMEOUT_MS);
     } catch (error) {
-      console.warn(`Cannot ask which purges are under way: ${String(error)}`);
+      console.warn(`Cannot list the pending purges: ${String(error)}`);
       return null;
     }
   }

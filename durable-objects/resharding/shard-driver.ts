@@ -20,7 +20,7 @@ export async function driveShards(env: DriverEnv): Promise<number | null> {
       if (pauseMs > 0 || isSpent) return Date.now() + pauseMs;
     }
   } catch (error) {
-    console.error(`Cannot go on with the change of the shards: ${String(error)}`);
+    console.error(`Cannot continue resharding: ${String(error)}`);
     return Date.now() + RETRY_MS;
   }
 }

@@ -82,7 +82,7 @@ export class Birth {
       const answer = this.#around.directory().registerBirth(shard, member, nonce, name, true);
       return await within(answer, ANSWER_TIMEOUT_MS);
     } catch (error) {
-      console.warn(`Cannot register the birth of "${name}": ${String(error)}`);
+      console.warn(`Cannot register the new replica "${name}": ${String(error)}`);
       return null;
     }
   }

@@ -57,7 +57,7 @@ export class PeerCalls {
 
   #member(member: number): ShardMember {
     const found = this.#members[member];
-    if (found === undefined) throw new Error(`Cannot reach member ${member} of ${this.#members.length}`);
+    if (found === undefined) throw new Error(`Cannot reach replica ${member} of ${this.#members.length}`);
     return found;
   }
 }

@@ -200,7 +200,7 @@ export class RunningReplica {
 
   /** Steps never nest: if a reply's receiver asks something, that is the next event in the same turn. */
   #dispatch(event: ReplicaEvent): void {
-    if (this.#hasFailed) throw new Error('This replica has failed, and is about to start again');
+    if (this.#hasFailed) throw new Error('This replica has failed, and is about to restart');
     this.#events.push(event);
     if (this.#isRunning) return;
     this.#isRunning = true;

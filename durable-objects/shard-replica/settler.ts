@@ -80,7 +80,9 @@ export class Settler {
         }
       }),
     );
-    return calls.map((call) => replies.get(call) ?? { type: 'failed', maybeDone: true, detail: 'no answer' });
+    return calls.map(
+      (call) => replies.get(call) ?? { type: 'failed', maybeDone: true, detail: 'no response' },
+    );
   }
 
   #report(shard: number, keys: readonly string[]): Promise<void> {

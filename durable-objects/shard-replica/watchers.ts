@@ -38,7 +38,7 @@ export class Watchers {
 
   accept(): Response {
     if (this.#context.getWebSockets().length >= WATCHERS_MAX) {
-      return new Response(`This shard has ${WATCHERS_MAX} watches already`, { status: 429 });
+      return new Response(`This shard is at its limit of ${WATCHERS_MAX} watches`, { status: 429 });
     }
     const [client, server] = Object.values(new WebSocketPair()) as [WebSocket, WebSocket];
     this.#context.acceptWebSocket(server);
@@ -91,7 +91,7 @@ export class Watchers {
   #answer(asked: Iterable<[WebSocket, OpenQuestion]>, state: ReplicaState): void {
     if (isRetired({ state, store: this.#store })) {
       // They connect again, and so find the new groups.
-      for (const socket of this.#context.getWebSockets()) socket.close(1012, 'This group has been replaced');
+      for (const socket of this.#context.getWebSockets()) socket.close(1012, 'This shard has been replaced');
       this.#waiting = new Map();
       return;
     }

@@ -82,7 +82,7 @@ export function memberAt<Rpc>(
   options: object = {},
 ): { readonly stub: Rpc; readonly to: MemberAddress } {
   const found = members[member];
-  if (found === undefined) throw new Error(`Cannot call member ${member} of ${members.length}`);
+  if (found === undefined) throw new Error(`Cannot call replica ${member} of ${members.length}`);
   const { name, region } = found;
   const locationHint = region as DurableObjectLocationHint;
   const stub = namespace.get(namespace.idFromName(name), { locationHint, ...options }) as unknown as Rpc;

@@ -56,7 +56,7 @@ export class AlertSender {
       try {
         book.know(await this.#parts.receivers());
       } catch (error) {
-        console.warn(`Cannot read who gets alerts: ${String(error)}`);
+        console.warn(`Cannot read the alert webhooks: ${String(error)}`);
         this.#keep(Date.now() + ASK_AGAIN_MS);
         return;
       }
@@ -117,11 +117,11 @@ async function postAlert(
       signal: AbortSignal.timeout(WEBHOOK_TIMEOUT_MS),
     });
     await response.body?.cancel();
-    return response.ok ? null : `it answered ${response.status}`;
+    return response.ok ? null : `status ${response.status}`;
   } catch (error) {
     return error instanceof Error && error.name === 'TimeoutError'
-      ? `no answer within ${WEBHOOK_TIMEOUT_MS / 1_000} s`
-      : 'no connection';
+      ? `no response within ${WEBHOOK_TIMEOUT_MS / 1_000} s`
+      : 'connection failed';
   }
 }
 

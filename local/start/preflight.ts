@@ -25,7 +25,7 @@ export async function checkPorts(wanted: readonly WantedPort[]): Promise<void> {
     const other = fixed.slice(0, i).find((earlier) => earlier.port === port);
     if (other)
       throw new StartError(
-        `Cannot give port ${port} to ${what}: ${other.what} has it; choose another with ${flag}`,
+        `Cannot use port ${port} for ${what}: ${other.what} has it; choose another with ${flag}`,
       );
   }
   for (const { host, port, what, flag } of fixed) {

@@ -28,7 +28,7 @@ export async function processesToRun(
   const processes = wanted ?? suitable(machine);
   if (processes === 1 || (await machine.canSharePorts())) return processes;
   const instead = wanted === null ? `, on one of ${machine.cores} cores` : ` instead of ${processes}`;
-  say(`one process serves${instead}: several on one port need Linux or FreeBSD, and Node 22.12 or newer`);
+  say(`running one process${instead}: sharing a port needs Linux or FreeBSD, and Node 22.12 or newer`);
   return 1;
 }
 

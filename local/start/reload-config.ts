@@ -22,7 +22,7 @@ export async function reloadConfig({ path, statePath, control, events, say }: Re
   let reason = 'the file is unreadable or invalid';
   try {
     const adopt = adoptionOf(readConfigFile(path, '/'), statePath, say);
-    reason = 'the edge did not accept it';
+    reason = 'the edge rejected it';
     await adopt?.(patiently(control, say));
     say(`reloaded ${path}${adopt ? '' : ', which is unchanged'}`);
     events.post('reload-succeeded', 'config');
@@ -39,7 +39,7 @@ function patiently(control: Control, say: (line: string) => void): Control {
       try {
         return await control(path, call);
       } catch (error) {
-        if (isFirst) say(`the reload waits for the edge, which does not answer: ${sentenceOf(error)}`);
+        if (isFirst) say(`the reload is waiting for the edge, which is not responding: ${sentenceOf(error)}`);
         await pause(RETRY_MS);
       }
     }

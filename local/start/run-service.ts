@@ -59,9 +59,9 @@ async function drain(supervisor: Supervisor, seconds: number): Promise<void> {
   const notice = setTimeout(
     say,
     QUIET_DRAIN_MS,
-    `draining: requests in flight have up to ${seconds} s; a second signal stops at once`,
+    `draining: requests in flight have up to ${seconds} s; a second signal stops immediately`,
   );
-  const limit = pause(seconds * 1_000, `the drain limit of ${seconds} s has passed`, {
+  const limit = pause(seconds * 1_000, `the drain timeout of ${seconds} s has expired`, {
     signal: stopAtOnce.signal,
   });
   const reason = await Promise.race([supervisor.drain(), limit.catch(() => 'second signal')]);
@@ -118,7 +118,7 @@ async function start(options: StartOptions): Promise<void> {
       firstPort: options.mockPort,
       onEnd: (name) => {
         // A service manager may signal them as well.
-        if (!ending) say(`mock origin ${name} has ended`);
+        if (!ending) say(`mock origin ${name} has exited`);
       },
     });
     undo.push(mocks.stop);
@@ -151,7 +151,8 @@ async function start(options: StartOptions): Promise<void> {
   let edge = await serveEdge(serving);
   if (options.processes === null && processes > 1 && (await limitsInFlight(edge))) {
     say(
-      'one process serves: the configuration limits requests in flight (maxInFlight), and several would each count their own',
+      'running one process: the configuration sets a concurrency limit ' +
+        '(maxInFlight), which each process would count separately',
     );
     await edge.workerd.stop();
     edge = await serveEdge({ ...serving, roles: rolesOf(1), prepare: null });
@@ -176,13 +177,13 @@ async function start(options: StartOptions): Promise<void> {
   };
   if (!options.mocks && !file && (await servesDemo(edge))) {
     say(
-      'this state has the demo configuration, whose four origins --no-mocks leaves out: every page will fail; ' +
-        'bring your own with --config, or start without --no-mocks',
+      'this state directory has the demo configuration, but --no-mocks disables its four origins: ' +
+        'every request will fail; pass your own with --config, or start without --no-mocks',
     );
   }
   if (backups && (await lacksBackup(edge))) {
     say(
-      '--backups stays empty until the configuration asks for backups: add "backup": {"everyHours": 24, "keep": 7}',
+      '--backups stays empty until the configuration enables backups: add "backup": {"everyHours": 24, "keep": 7}',
     );
   }
   const url = publicUrl(edge, options.host);
@@ -197,7 +198,7 @@ async function start(options: StartOptions): Promise<void> {
     log: (line) => {
       if (!ending) log(line);
     },
-    hint: `roundel: what to do: ${ROUNDEL} status${options.state === null ? '' : ` --state ${shellQuoted(options.state)}`}`,
+    hint: `roundel: for details and next steps, run ${ROUNDEL} status${options.state === null ? '' : ` --state ${shellQuoted(options.state)}`}`,
   }).start();
 }
 

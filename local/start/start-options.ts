@@ -47,56 +47,56 @@ function notEmpty(text: string): string {
 export function parseStartOptions(args: readonly string[]): StartOptions | { readonly help: string } {
   let said = '';
   const command = new Command(COMMAND)
-    .description('Serves the edge on this machine, on plain workerd, until Ctrl-C.')
+    .description('Runs the edge on this machine, on workerd, until Ctrl-C.')
     .usage('[options]')
-    .option('--port <n>', 'port of the edge, 0 = any free one', integerUpTo(PORT_MAX), 8787)
+    .option('--port <n>', 'HTTP port, 0 = any free port', integerUpTo(PORT_MAX), 8787)
     .option('--host <address>', 'address to listen on', notEmpty, '127.0.0.1')
     .option(
       '--config <file>',
-      'a configuration; a new version if it differs from the file last given so',
+      'configuration file; applied as a new version if it changed since it was last loaded',
       notEmpty,
     )
     .option(
       '--state <folder>',
-      `what survives restarts (default: .roundel/state of ${isPackage ? 'this folder' : 'the repository'})`,
+      `state directory (default: .roundel/state in ${isPackage ? 'the current directory' : 'the repository'})`,
       notEmpty,
     )
     .option(
       '--redis-port <n>',
-      'port for Redis clients, 0 = any free one (default: none)',
+      'port for Redis clients, 0 = any free port (default: none)',
       integerUpTo(PORT_MAX),
     )
     .option(
       '--processes <n>',
-      'workerd processes that share the work (default: one for each core, 3 on two cores, at most 8)',
+      'number of workerd processes (default: one per core, 3 on two cores, at most 8)',
       processCount,
     )
     .option(
       '--backups <folder>',
-      'receives the backups that `backup` in the configuration asks for',
+      'destination of the scheduled backups (`backup` in the configuration)',
       notEmpty,
     )
-    .option('--access-log <file>', 'a JSON line for each request; - for stdout', notEmpty)
+    .option('--access-log <file>', 'write one JSON line per request; - for stdout', notEmpty)
     .option(
       '--drain-seconds <n>',
-      'how long requests in flight may take after a stop signal',
+      'graceful shutdown timeout for requests in flight',
       integerUpTo(DRAIN_SECONDS_MAX),
       30,
     )
-    .option('--no-mocks', 'without the four mock origins and their demo configuration')
+    .option('--no-mocks', 'do not start the four mock origins or load the demo configuration')
     .option(
       '--mock-port <n>',
-      'port of the first mock origin, 0 = any free ones',
+      'port of the first mock origin, 0 = any free ports',
       integerUpTo(PORT_MAX - 3),
       9001,
     )
     .version(versionOfPackage(), '--version', 'print the version')
     .addHelpText(
       'after',
-      '\nSIGTERM, SIGINT and SIGHUP drain and stop. SIGUSR2 reloads --config and reopens the access log.\n' +
-        '\nROUNDEL_ADMIN_TOKEN sets the admin token; without it one is kept in the state folder.' +
-        '\nROUNDEL_AFFINITY_SECRET signs affinity cookies; the same one at every start keeps them good.' +
-        '\nROUNDEL_REGION (weur, EU, …) says where this edge stands, for pools with preferRegion.',
+      '\nSIGTERM, SIGINT and SIGHUP drain and stop. SIGUSR2 reloads --config and reopens the access log.\n\n' +
+        'ROUNDEL_ADMIN_TOKEN sets the admin token; without it one is generated and kept in the state ' +
+        'directory.\nROUNDEL_AFFINITY_SECRET signs sticky session cookies; keep it the same across restarts.\n' +
+        'ROUNDEL_REGION (weur, EU, …) sets the location of this edge, for pools with preferRegion.',
     )
     .exitOverride()
     .configureOutput({

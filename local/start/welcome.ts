@@ -30,7 +30,7 @@ export function welcome({ edge, url, adminToken, settings, mocks, file }: Welcom
     '',
     `  edge           ${url}`,
     `  dashboard      ${control}/`,
-    `  control plane  ${control}/v1`,
+    `  admin API      ${control}/v1`,
     `  admin token    ${token}`,
     ...(edge.redisPort === null
       ? []

@@ -44,7 +44,7 @@ export class HangDetector {
     this.#silent++;
     this.#inactive = activity === null || activity.isActive || hasUsedCpu ? 0 : this.#inactive + 1;
     this.#replaceable = hasStandIn && this.#inactive > 0 ? this.#replaceable + 1 : 0;
-    if (this.#refused >= REFUSED_CHECKS_MAX) return 'it refuses connections';
+    if (this.#refused >= REFUSED_CHECKS_MAX) return 'connection refused';
     if (this.#inactive >= INACTIVE_CHECKS_MAX || this.#replaceable >= REPLACEABLE_CHECKS_MAX)
       return `no response and no CPU use for ${this.#inactive} s`;
     return this.#silent >= SILENT_CHECKS_MAX ? `no response for ${this.#silent} s` : null;

@@ -34,18 +34,18 @@ export async function keepRunning<T extends Lasting>(options: KeepOptions<T>): P
     const since = now();
     const reason = inOneLine(await running.exited);
     options.onExit?.(reason);
-    let why = `workerd has ended: ${reason}`;
+    let why = `workerd exited: ${reason}`;
     if (now() - since >= LASTING_MS) pauseMs = FIRST_PAUSE_MS;
     for (let isRunning = false; !isRunning; ) {
       if (isOver()) return;
-      say(`${why}; it starts again in ${pauseMs / 1_000} s, with all that it stored`);
+      say(`${why}; restarting in ${pauseMs / 1_000} s, with its stored data`);
       await pause(pauseMs);
       pauseMs = Math.min(2 * pauseMs, PAUSE_MAX_MS);
       if (isOver()) return;
       try {
         running = await startAgain();
         isRunning = true;
-        say('workerd runs again');
+        say('workerd has restarted');
       } catch (error) {
         why = sentenceOf(error);
       }

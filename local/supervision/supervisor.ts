@@ -101,7 +101,7 @@ export class Supervisor {
     const backMs = this.#clock.setBackMs();
     if (backMs > 0) {
       say(
-        `the clock was set back by ${Math.round(backMs / 1_000)} s: workerd must start anew, or its time stands still`,
+        `the clock was set back by ${Math.round(backMs / 1_000)} s: workerd must restart, or its clock would stand still`,
       );
       for (const { heartbeat } of this.#watched.values()) heartbeat.announceDrain();
       this.#watched.clear();

@@ -11,18 +11,21 @@ export class UnreadableFile extends Error {
 }
 
 const CAUSES: Readonly<Record<string, string>> = {
-  ENOENT: 'there is no such file',
-  ENOTDIR: 'there is no such file',
-  EISDIR: 'it is a folder, not a file',
-  EACCES: 'it may not be read',
+  ENOENT: 'no such file',
+  ENOTDIR: 'no such file',
+  EISDIR: 'it is a directory, not a file',
+  EACCES: 'permission denied',
   ERR_FS_FILE_TOO_LARGE: 'it is too large',
 };
 
 /** How files begin that hold no text, in hexadecimal, what they are, and the way to one. */
 const OTHER_FORMATS: readonly (readonly [start: RegExp, advice: string])[] = [
-  [/^28b52ffd/, 'it is packed with zstd: unpack it first (zstd -d)'],
-  [/^425a683[1-9](?:314159265359|177245385090)/, 'it is packed with bzip2: unpack it first (bunzip2)'],
-  [/^fd377a585a00/, 'it is packed with xz: unpack it first (unxz)'],
+  [/^28b52ffd/, 'it is compressed with zstd: decompress it first (zstd -d)'],
+  [
+    /^425a683[1-9](?:314159265359|177245385090)/,
+    'it is compressed with bzip2: decompress it first (bunzip2)',
+  ],
+  [/^fd377a585a00/, 'it is compressed with xz: decompress it first (unxz)'],
   [/^504b0304/, 'it is a ZIP archive or a spreadsheet: unpack it first, or save it as text'],
 ];
 const GZIP = /^1f8b/;

@@ -66,7 +66,7 @@ export async function checkIntegrity(
       const [logged = '', , verdict] = parts.slice(3 * i);
       if (verdict === 'intact' || verdict === 'corrupt') return verdict;
       if (verdict !== undefined && CORRUPTION.test(logged + verdict)) return 'unreadable';
-      throw new Error(`${path}: ${logged.trim().split('\n')[0] || verdict || 'workerd ended early'}`);
+      throw new Error(`${path}: ${logged.trim().split('\n')[0] || verdict || 'workerd exited early'}`);
     });
   } finally {
     rmSync(scratch, { recursive: true, force: true });

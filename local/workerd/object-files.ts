@@ -69,12 +69,12 @@ export function ownerOf(
     return name === undefined ? 'a HealthMonitor' : `HealthMonitor ${name}`;
   }
   if (className !== 'ShardReplica') return `the ${className}`;
-  if (isRateCounter(file)) return 'the counts of rate limits';
+  if (isRateCounter(file)) return 'the rate limit counters';
   const witness = WITNESS_NAMES.find((name) => memberFile(name) === file);
   if (witness !== undefined) return `the Directory's ${witness}`;
   for (const { id: shard, members } of shards) {
     const member = members.findIndex(({ id }) => memberFile(id) === file);
-    if (member >= 0) return `member ${member} of shard ${shard}`;
+    if (member >= 0) return `replica ${member} of shard ${shard}`;
   }
-  return 'a member of a shard';
+  return 'a replica of a shard';
 }

@@ -230,11 +230,11 @@ async function untilReady(
 ): Promise<void> {
   const deadlineAt = Date.now() + READY_TIMEOUT_MS;
   const ended = workerd.exited.then((why) => {
-    throw new StartError(`workerd ended while starting: ${why.replaceAll(/\s*\n\s*/g, ' ')}`);
+    throw new StartError(`workerd exited during startup: ${why.replaceAll(/\s*\n\s*/g, ' ')}`);
   });
   // Only looked at while waiting.
   ended.catch(() => {});
-  let last = 'no answer';
+  let last = 'no response';
   let suspectedAt = Number.POSITIVE_INFINITY;
   while (Date.now() < deadlineAt) {
     const answer = await Promise.race([ask().catch(sentenceOf), ended]);

@@ -61,7 +61,7 @@ function openSocket(host: string, port: number, reusePort: boolean): Promise<Sha
       const fd = descriptorOf(server);
       if (fd === null || address === null || typeof address === 'string') {
         server.close();
-        reject(new Error('This version of Node does not tell the descriptor of a socket'));
+        reject(new Error('This version of Node does not expose the descriptor of a socket'));
         return;
       }
       resolve({ port: address.port, fd, close: () => closed(server) });

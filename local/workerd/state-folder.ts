@@ -77,7 +77,7 @@ export async function openStateFolder(
     unlock();
     if (error instanceof StartError) throw error;
     throw new StartError(
-      `Cannot write the state folder ${path}: ${sentenceOf(error)}; choose another with --state`,
+      `Cannot write the state directory ${path}: ${sentenceOf(error)}; choose another with --state`,
     );
   }
   return {
@@ -132,7 +132,7 @@ async function acquire(noteFile: string, configFile: string): Promise<Exclude<Lo
     if (Date.now() > deadlineAt) {
       const user = owner === null ? 'another process (perhaps in another container)' : `the process ${owner}`;
       throw new StartError(
-        `The state folder is in use by ${user}, which serves it already: stop that one, or choose another folder with --state`,
+        `The state directory is in use by ${user}: stop it, or choose another directory with --state`,
       );
     }
     await new Promise((resolve) => setTimeout(resolve, HANDOVER_POLL_MS));

@@ -24,7 +24,7 @@ export function workerSettings(
 export function checkToken(token: string, where: string): string {
   const unfit = UNFIT_FOR_A_TOKEN.exec(token)?.[0];
   if (unfit === undefined) return token;
-  const what = /\s/.test(unfit) ? 'a blank or line end' : `"${unfit}"`;
+  const what = /\s/.test(unfit) ? 'a space or line break' : `"${unfit}"`;
   throw new StartError(
     `Cannot use the token in ${where}: HTTP cannot carry ${what} in it; choose one of letters, digits, "-" and "_"`,
   );

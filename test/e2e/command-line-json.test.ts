@@ -176,7 +176,7 @@ describe('--json', () => {
     [['backend', 'remove', 'web/..'], 'usage', 'Cannot use ".."'],
     [['backend', 'add', 'web/c', 'http://c.test', '--weight', 'heavy'], 'usage', 'must be a number'],
     [['config', 'get', 'latest'], 'usage', 'Invalid version "latest"'],
-    [['config', 'put', folder], 'failed', 'it is a folder'],
+    [['config', 'put', folder], 'failed', 'it is a directory'],
     [['api', 'FETCH', 'status'], 'usage', '"FETCH" is not one of'],
     [['api', 'GET', 'status', '{}'], 'usage', 'cannot have a body'],
     [['status', '--token', 'wrong'], 'unauthorized', 'token'],

@@ -59,7 +59,7 @@ describe('the roundel command', () => {
     const { status, stdout } = roundel('status');
     expect([status, stdout]).toEqual([
       0,
-      expect.stringMatching(/^(All is well\.|All is served, with a warning:)\n/),
+      expect.stringMatching(/^(All is well\.|Serving, with warnings:)\n/),
     ]);
     expect(JSON.parse(roundel('status', '--json').stdout)).toMatchObject({ ok: true });
   });
@@ -70,7 +70,7 @@ describe('the roundel command', () => {
     expect(roundel('shards').stdout).toMatch(/^shard +holds .*\n0 .*primary/);
     expect(roundel('stats').stdout).toMatch(/^Last minute: [1-9]\d* requests?, /);
     expect(roundel('cache').stdout).toMatch(/^URL +requests +hit ratio\nhttp:.*\/cache\/60 +1 +0 %\n/);
-    expect(roundel('events').stdout).toMatch(/configuration \d+ is in use/);
+    expect(roundel('events').stdout).toMatch(/configuration \d+ is active/);
     expect(roundel('metrics').stdout).toContain('# TYPE roundel_requests_total counter');
   });
 

@@ -77,7 +77,7 @@ describe('without the Directory', () => {
       expect([answer.status, expectProblem(answer)], path).toEqual([503, 'directory-unavailable']);
       expect(Number(answer.headers.get('retry-after'))).toBeGreaterThan(0);
     }
-    expect(await problemsOf('directory')).toEqual([expect.stringMatching(/^No answer from the directory/)]);
+    expect(await problemsOf('directory')).toEqual([expect.stringMatching(/^No response from the directory/)]);
     expect((await fetch(`${product.url}/_roundel/ready`)).status).toBe(200);
     expect((await fetch(`${product.url}/data`)).status).toBe(200);
     expect((await ask<string>('/v1/kv/ns/kept')).body).toBe('x');
@@ -281,7 +281,7 @@ describe('a shard whose members lose their storage', () => {
     await heal();
     await waitUntil(async () => (await shardsNow())[shard]?.refusesWrites === 'majority-lost');
     expect(await problemsOf(`shard-${shard}`)).toEqual([
-      `Shard ${shard} refuses writes: 2 of 3 members lost their storage`,
+      `Shard ${shard} rejects writes: 2 of 3 replicas lost their storage`,
     ]);
     const refused = await waitUntil(async () => {
       const answer = await put(name, 'not now');

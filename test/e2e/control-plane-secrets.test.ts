@@ -89,7 +89,7 @@ it('no GET call shows a secret to the read role', async () => {
   expect(withSecrets.sort().join(' ')).toBe(
     'cache config config/versions/{version} events explain explain/{id} export health pools pools/{pool} status',
   );
-  expect(await textOf('/v1/health', READER)).toContain('): status 500 instead of 2xx');
+  expect(await textOf('/v1/health', READER)).toContain('): status 500, expected 2xx');
   expect(await textOf('/v1/events', READER)).toContain('sends [redacted-by-roundel] literally');
 });
 

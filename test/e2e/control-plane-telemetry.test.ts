@@ -216,13 +216,13 @@ describe('alerts', () => {
         subject: 'dead',
         severity: 'error',
       });
-      expect(JSON.parse(body).text).toMatch(/^Roundel: clients of route dead get errors: .*connect/);
+      expect(JSON.parse(body).text).toMatch(/^Roundel: requests on route dead are failing: .*connect/);
       const [, seconds = '', mac = ''] = /^t=(\d+),v1=(\w+)$/.exec(signature) ?? [];
       expect(mac).toBe(createHmac('sha256', 'shared').update(`${seconds}.${body}`).digest('hex'));
     }
     const { events } = await read<{ events: { type: string; words: string }[] }>('/v1/events');
     const told = events.filter(({ type }) => type === 'alert-failed').map(({ words }) => words);
-    expect(told).toEqual([expect.stringMatching(/^an alert to 127.0.0.1:\d+ failed.*: it answered 503$/)]);
+    expect(told).toEqual([expect.stringMatching(/^an alert to 127.0.0.1:\d+ failed.*: status 503$/)]);
     expect(messages).toHaveLength(2);
   });
 });

@@ -1,5 +1,6 @@
 // The admin API over HTTP on plain workerd: which tokens may call what, what each call answers, and that no invalid
 // request changes anything.
+
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -10,6 +11,7 @@ import { adminCalls, badFields, expectProblem } from '../support/admin-calls.ts'
 import { closedUrl } from '../support/closed-url.ts';
 import { type AdminInit, defaultWorld, type Product, startProduct } from '../support/product.ts';
 import { openRaw } from '../support/raw-http.ts';
+import { descriptionsIn, paraphrasesIn } from '../support/vocabulary.ts';
 import { waitUntil } from '../support/wait-until.ts';
 
 const TOKENS = {
@@ -645,7 +647,7 @@ describe('shards', () => {
     expect(await code('/v1/shards/0/rebirth', {})).toEqual([422, 'invalid']);
     const refused = await post('/v1/shards/0/rebirth', { losesData: true });
     expect([refused.status, expectProblem(refused)]).toEqual([409, 'not-beyond-repair']);
-    expect(refused.body.detail).toBe('The members of shard 0 are: normal, normal, normal');
+    expect(refused.body.detail).toBe('The replicas of shard 0 are: normal, normal, normal');
   });
 });
 
@@ -835,6 +837,12 @@ describe('telemetry', () => {
 });
 
 describe('openapi.json', () => {
+  it('uses standard terms', async () => {
+    const texts = new Set(descriptionsIn(await read<object>('/openapi.json')));
+    expect(texts.size).toBeGreaterThan(100);
+    expect([...texts].flatMap(paraphrasesIn)).toEqual([]);
+  });
+
   interface OpenApi {
     openapi: string;
     paths: Record<string, Record<string, { responses: object; security: object[] }>>;

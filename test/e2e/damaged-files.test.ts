@@ -113,14 +113,14 @@ describe.concurrent('the start command', () => {
     writeFileSync(`${member(1)}-shm`, Buffer.alloc(32_768, 0x55));
 
     const { api, command, read, told, events, isWhole } = await serve(test, stateDir);
-    const { detail } = await told('file-replaced', 'member 0 of shard 0');
+    const { detail } = await told('file-replaced', 'replica 0 of shard 0');
     expect(detail.reason).toMatch(/^it is truncated to 20000 of \d+ bytes$/);
     expect(readFileSync(String(detail.path)).equals(truncated)).toBe(true);
     expect(command.stderr()).toContain(`is damaged: ${detail.reason}; moved to ${detail.path}`);
-    await waitUntil(() => command.stderr().includes(`${detail.path} was the file of member 0 of shard 0`));
+    await waitUntil(() => command.stderr().includes(`${detail.path} was the file of replica 0 of shard 0`));
     for (const owner of ['the PurgeCoordinator', 'the Telemetry']) await told('file-replaced', owner);
     expect((await events('file-replaced')).map(({ subject }) => subject).sort()).toEqual([
-      'member 0 of shard 0',
+      'replica 0 of shard 0',
       'the PurgeCoordinator',
       'the Telemetry',
     ]);
@@ -133,7 +133,7 @@ describe.concurrent('the start command', () => {
     const { stateDir, member } = await crashedState(test);
     corrupt(member(0), 'smallRows');
     const { read, told, events, isWhole } = await serve(test, stateDir);
-    await told('file-replaced', 'member 0 of shard 0');
+    await told('file-replaced', 'replica 0 of shard 0');
     await isWhole();
     expect(await waitUntil(() => read(FIRST))).toBe(FIRST);
     expect([(await events('file-replaced')).length, (await events('process-crashed')).length]).toEqual([
@@ -149,7 +149,7 @@ describe.concurrent('the start command', () => {
     }
     corrupt(pathOf('roundel-Telemetry/metadata.sqlite'), '_cf_ALARM');
     const { read, told, isWhole } = await serve(test, stateDir);
-    for (const owner of ['the Directory', 'member 2 of shard 0', 'the alarms of Telemetry'])
+    for (const owner of ['the Directory', 'replica 2 of shard 0', 'the alarms of Telemetry'])
       await told('file-replaced', owner);
     await isWhole();
     expect(await waitUntil(() => read(LAST))).toBe(LAST);
@@ -162,7 +162,7 @@ describe.concurrent('the start command', () => {
     const { stateDir, member } = await crashedState(test, config);
     for (const number of corrupted) corrupt(member(number), 'smallRows');
     const { api, read, told, events } = await serve(test, stateDir);
-    expect((await told('file-damaged', 'member 0 of shard 0')).detail.path).toBe(member(0));
+    expect((await told('file-damaged', 'replica 0 of shard 0')).detail.path).toBe(member(0));
     await expect(read(FIRST)).rejects.not.toMatchObject({ status: 404 });
     expect(await waitUntil(() => read(MIDDLE, '?consistency=any'))).toBe(MIDDLE);
     expect((await waitUntil(() => api.status())).ok).toBe(false);
@@ -179,7 +179,7 @@ describe.concurrent('the start command', () => {
     expect(await exporting.ended, exporting.stderr()).toBe(0);
     const keys = readFileSync(file, 'utf8').match(/(?<="key":")k\d+/g);
     expect(keys?.filter((key) => key !== LAST)).toEqual(KEYS);
-    await told('file-damaged', 'member 0 of shard 0');
+    await told('file-damaged', 'replica 0 of shard 0');
   });
 
   it('shows all that the survivor of a crash has logged, if two members are unreadable', async (test) => {

@@ -226,7 +226,7 @@ describe('an export of several parts', () => {
     expect(await succeeds(target, ['restore', FILE, '--dry-run'])).toContain('is intact: 4,505 pairs');
     await put(target, 'own/key?group=g', 'kept');
     const { status, stderr } = await roundel(target, ['restore', FILE]);
-    expect([status, stderr]).toEqual([1, expect.stringMatching(/Nothing was written: shard \d has pairs/)]);
+    expect([status, stderr]).toEqual([1, expect.stringMatching(/Nothing was written: shard \d has keys/)]);
     expect([await get(target, 'own/key?group=g'), await get(target, 'many/k0')]).toEqual(['kept', 404]);
     expect([await target.api.config(), (await target.api.shards()).map(({ groupId }) => groupId)]).toEqual(
       before,
@@ -272,12 +272,12 @@ describe('an export of several parts', () => {
       resumed: true,
     });
     expect([await totals(target, 'many'), await get(target, 'a/changed')]).toMatchObject([ALL, 'after']);
-    expect((await roundel(target, ['restore', FILE])).stderr).toContain('has pairs');
+    expect((await roundel(target, ['restore', FILE])).stderr).toContain('has keys');
     expect(await problems()).toEqual([]);
     const reborn = async () =>
       (await target.api.events({ limit: 200 })).events.find(({ type }) => type === 'shard-reborn');
     expect(messageOf(await waitUntil(reborn))).toMatch(
-      /^shard \d had no pairs, and is prepared for a restore$/,
+      /^shard \d had no keys, and is prepared for a restore$/,
     );
   });
 
@@ -299,7 +299,7 @@ describe('an export of several parts', () => {
         (await target.api.status()).problems.find(({ subject }) => subject === 'shards'),
       ),
     ).toMatchObject({
-      what: expect.stringContaining('The restore waits for the rest of the file'),
+      what: expect.stringContaining('The restore is waiting for the rest of the file'),
       todo: expect.stringContaining('If it was interrupted, run it again'),
     });
     await succeeds(target, ['shards', 'cancel']);
@@ -415,7 +415,7 @@ describe('a shard that has lost its majority', () => {
     expect((await product.api.status()).problems.map(({ subject }) => subject)).not.toContain('shard-0');
     const reborn = async () =>
       (await product.api.events({ limit: 200 })).events.find(({ type }) => type === 'shard-reborn');
-    expect(messageOf(await waitUntil(reborn))).toBe("shard 0 starts again, with the survivor's pairs");
+    expect(messageOf(await waitUntil(reborn))).toBe("shard 0 was reset, with the surviving replica's keys");
 
     await product.api.rebirth(shard, { force: true });
     await succeeds(product, ['restore', 'rescued', '--no-config']);

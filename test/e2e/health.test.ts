@@ -117,7 +117,7 @@ describe('a probe on demand', () => {
       wordless: { ok: false, status: 200, error: 'the body does not contain "Hello"' },
       huge: { ok: false, status: 200, error: 'the body does not contain "Hello"' },
       away: { ok: false, status: null, error: `redirected to another origin: ${a?.url}/up2` },
-      closed: { ok: false, status: null, error: expect.stringContaining('connection failed') },
+      closed: { ok: false, status: null, error: expect.stringContaining('connection refused') },
     });
     // The origin had far more to send.
     await waitUntil(() => c?.ledger.entries().at(-1)?.outcome === 'client-left');
@@ -303,10 +303,10 @@ describe(
     const post = () => fetch(product.url, { method: 'POST', body: 'x'.repeat(1_000) });
 
     it.each([
-      ['refuses connections', /refuses connections/, known(closed)],
-      ['has a name that does not resolve', /name does not resolve/, known('http://nobody.invalid')],
-      ['has a certificate of an unknown authority', /certificate is not trusted/, () => secured('untrusted')],
-      ['is off', /nothing answers at its address/, silentHost],
+      ['refuses connections', /connection refused/, known(closed)],
+      ['has a name that does not resolve', /DNS lookup failed/, known('http://nobody.invalid')],
+      ['has a certificate of an unknown authority', /TLS handshake failed/, () => secured('untrusted')],
+      ['is off', /connection timed out/, silentHost],
     ])('is reported with the cause if it %s', async (_, cause, start) => {
       const { url, stop } = await start();
       const timeouts = { attemptMs: 2_000 };
@@ -395,7 +395,9 @@ describe('traffic that proves a backend healthy', () => {
     const { vantages } = await waitUntil(async () => {
       await get();
       const shown = probes(b) - probes(a) >= 3 ? await shownOf('busy') : null;
-      return shown?.reason === 'a probe succeeded; proved by traffic since the last probe' ? shown : null;
+      return shown?.reason === '1 health check passed; confirmed by traffic since the last check'
+        ? shown
+        : null;
     });
     expect(vantages.default?.lastProofAt).toBeGreaterThan(vantages.default?.lastProbeAt ?? Infinity);
     expect((await shownOf('idle'))?.vantages.default?.lastProofAt).toBeNull();
@@ -407,7 +409,7 @@ describe('traffic that proves a backend healthy', () => {
       return (await shownOf('busy'))?.state === 'unhealthy';
     });
     // The verdict does not wait for the interval.
-    expect((await shownOf('busy'))?.reason).toMatch(/^an edge met .*, and a probe confirmed it/);
+    expect((await shownOf('busy'))?.reason).toMatch(/\(checked after a failed request\)$/);
     expect(probes(a)).toBeGreaterThan(before);
   });
 });
@@ -440,7 +442,7 @@ describe('a pool that is probed from three regions', () => {
       ],
       health,
     });
-    await waitUntil(async () => (await shownOf('a'))?.reason === 'up from all 3 vantages');
+    await waitUntil(async () => (await shownOf('a'))?.reason === 'up from all 3 vantage points');
     a?.script({ on: '* /up', when: ['Roundel-Vantage: weur'], answer: '500' });
     const patch = { health: { ...health, fall: 1 } };
     await ask(`/v1/pools/${pool}`, { method: 'PATCH', json: patch });
@@ -450,8 +452,8 @@ describe('a pool that is probed from three regions', () => {
     });
     expect(one).toMatchObject({
       state: 'healthy',
-      reason: 'down from weur only (1 of 3 vantages): a probe failed, the last: status 500 instead of 2xx',
-      vantages: { weur: { lastError: 'status 500 instead of 2xx' }, enam: { state: 'healthy' } },
+      reason: 'down from weur only (1 of 3 vantage points): status 500, expected 2xx (1 health check failed)',
+      vantages: { weur: { lastError: 'status 500, expected 2xx' }, enam: { state: 'healthy' } },
     });
     expect((await eventOf('backend-down-from-some')).detail).toMatchObject({ vantages: ['weur'], of: 3 });
     const probed = await ask<{ backends: Record<string, object>; silent: object }>(
@@ -474,7 +476,7 @@ describe('a pool that is probed from three regions', () => {
       return (await shownOf('a'))?.state === 'unhealthy';
     });
     expect((await shownOf('a'))?.reason).toMatch(
-      /^down from (all 3 vantages|\w+, \w+ \(2 of 3 vantages\)): /,
+      /^down from (all 3 vantage points|\w+, \w+ \(2 of 3 vantage points\)): /,
     );
     await waitUntil(async () => {
       const before = a?.ledger.entries({ on: 'GET /' }).length;
@@ -580,7 +582,7 @@ describe('the panic mode of a pool', () => {
     expect(answer.headers.get('retry-after')).toBe('1');
     expect(await answer.json()).toMatchObject({
       type: 'urn:roundel:problem:no-backend',
-      detail: `Cannot choose a backend in pool "${pool}": 0 of 1 backends may be used (dead is unhealthy)`,
+      detail: `Cannot choose a backend in pool "${pool}": 0 of 1 backends are available (dead is unhealthy)`,
     });
   });
 });

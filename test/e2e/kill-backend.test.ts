@@ -76,7 +76,7 @@ describe('kill -9 of one of four backends under 200 requests/s', () => {
     const health = await ask<{ pools: Record<string, { backends: Record<string, { reason: string }> }> }>(
       '/v1/health',
     );
-    expect(health.body.pools.web?.backends.a?.reason).toMatch(/^an edge met .*, and a probe confirmed it/);
+    expect(health.body.pools.web?.backends.a?.reason).toMatch(/\(checked after a failed request\)$/);
     console.info(
       `${requests.length} requests, last request to the dead backend after ${Math.max(0, ...afterMs)} ms`,
     );

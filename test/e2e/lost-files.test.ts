@@ -118,8 +118,8 @@ const HARMS: Record<string, (path: string, earlier: string) => void> = {
 it('the state has a file of every kind', () => {
   expect(files.map(({ owner }) => owner)).toEqual(
     expect.arrayContaining([
-      ...[0, 1, 2].map((member) => `member ${member} of shard 0`),
-      'member 0 of shard 1',
+      ...[0, 1, 2].map((member) => `replica ${member} of shard 0`),
+      'replica 0 of shard 1',
       'a HealthMonitor',
       ...['Directory', "Directory's witness-0", 'PurgeCoordinator', 'Telemetry'].map((name) => `the ${name}`),
       'the alarms of HealthMonitor',

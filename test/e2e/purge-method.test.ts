@@ -248,7 +248,7 @@ describe('a purge from an address in purgeAllow', () => {
     const refused = await ask('PURGE', 'cms.test/.*.css', { ...from(CMS), 'x-purge-method': 'regex' });
     expect([refused.status, JSON.parse(`${refused.body}`).detail]).toEqual([
       422,
-      expect.stringMatching(/^target: is a pattern/),
+      expect.stringMatching(/^target: is an unsupported pattern/),
     ]);
   });
 

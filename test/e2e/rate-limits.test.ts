@@ -52,7 +52,7 @@ it('counts outside the shards: in many objects on Cloudflare, in one on plain wo
   else expect(files).toHaveLength(1);
   const [file = ''] = files;
   expect([ownerOf(file), sourcesOf(file, null)]).toEqual([
-    'the counts of rate limits',
+    'the rate limit counters',
     { files: [], needed: 0 },
   ]);
 });
@@ -106,7 +106,7 @@ it('throttles wrong passwords by /64 and in explain, while the right one passes'
     const headers = basic(`staff:${++guesses}`);
     const json = { url: 'http://site.test/', clientIp: `2001:db8:${guesses}::1`, headers };
     return (await (await product.admin('/v1/explain', { method: 'POST', json })).text()).includes(
-      'too many wrong passwords',
+      'too many failed login attempts',
     );
   });
   // Fewer than the isolate's budget, so it was the clients' that ran out.

@@ -92,7 +92,7 @@ it('answers in the wire format of Redis where that is asked for', async () => {
 it.each<[string, string, Parameters<Product['admin']>[1], number, RegExp]>([
   ['a method that it does not have', '', { method: 'DELETE' }, 405, /GET, HEAD, POST, PUT/],
   ['a body that is no JSON', '', { method: 'POST', body: '{' }, 400, /parse/],
-  ['an argument that is none', '', post(['GET', {}]), 400, /list of texts/],
+  ['an argument that is none', '', post(['GET', {}]), 400, /list of strings/],
   ['a script that fails', '', post(['EVAL', 'error("no")', 0]), 400, /^ERR user_script:1: no script: /],
   [
     'an unknown hash',

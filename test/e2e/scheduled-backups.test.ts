@@ -87,7 +87,7 @@ describe('to a folder', () => {
     const { api, admin, command, call, token, port } = await startService(context, {
       args: ['--backups', folder],
     });
-    expect(command.stderr()).toContain('--backups stays empty until the configuration asks for backups');
+    expect(command.stderr()).toContain('--backups stays empty until the configuration enables backups');
     expect(await api.status()).not.toHaveProperty('backup');
     await admin('kv/shop/text', 'PUT', 'two apples');
     await admin('config', 'PATCH', '{"backup": {}}');
@@ -95,7 +95,7 @@ describe('to a folder', () => {
     const { file, bytes, pairs } = await lastBackup(api as ApiClient);
     expect([readdirSync(folder), statSync(join(folder, file)).size, pairs]).toEqual([[file], bytes, 1]);
     const status = await roundelAt({ url: `http://127.0.0.1:${port}`, adminToken: token })('status');
-    expect(status.stdout).toContain(`ago: ${file}, 1 pair`);
+    expect(status.stdout).toContain(`ago: ${file}, 1 key`);
     const metrics = async () =>
       (await call('/_roundel/metrics', 'GET', '', { Authorization: `Bearer ${token}` })).body;
     await waitUntil(async () => (await metrics()).includes(`roundel_backup_last_size_bytes ${bytes}\n`));
@@ -268,7 +268,7 @@ it('without a destination, the status, events, metrics and alerts say so', async
   const { ok, backup, problems } = await api.status();
   expect([ok, backup]).toMatchObject([false, { destination: null, last: null, isOverdue: true }]);
   expect(problems.find(({ subject }) => subject === 'backup')).toMatchObject({
-    what: expect.stringContaining('there is no destination'),
+    what: expect.stringContaining('no destination is configured'),
     todo: expect.stringContaining('--backups FOLDER'),
     event: expect.any(Number),
   });

@@ -199,8 +199,8 @@ describe('responses', () => {
 it.each([
   ['OPTIONS', '/secret/y', APP, false, 'the edge answers 204'],
   ['OPTIONS', '/secret/y', OTHER, false, `The origin "${OTHER}" is not allowed`],
-  ['GET', '/api/y', APP, true, 'the response is shared'],
-  ['GET', '/api/y', OTHER, true, `the response is not shared. The origin "${OTHER}" is not allowed`],
+  ['GET', '/api/y', APP, true, 'CORS headers are added'],
+  ['GET', '/api/y', OTHER, true, `CORS headers are not added. The origin "${OTHER}" is not allowed`],
 ])('explain tells what cors does with %s %s from %s', async (method, path, from, passes, reason) => {
   const headers = { origin: from, ...announcing('PUT') };
   const json = { url: `http://api.test${path}`, method, headers };

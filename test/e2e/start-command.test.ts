@@ -69,7 +69,7 @@ describe('the command line', () => {
       () => ['--host', '192.0.2.1', '--mock-port', '0'],
       /192\.0\.2\.1 .*with --host/,
     ],
-    ['a missing configuration', () => ['--config', 'none.json'], /none\.json: there is no such file/],
+    ['a missing configuration', () => ['--config', 'none.json'], /none\.json: no such file/],
     [
       'a configuration that is no JSON',
       () => ['--config', 'text.json'],
@@ -80,7 +80,11 @@ describe('the command line', () => {
       () => ['--config', 'bad.json'],
       /pools\.w\.backends\[0\]\.weight: .*; routes\[0\]\.pool: /,
     ],
-    ['a state folder that cannot be', () => ['--state', 'text.json/state'], /Cannot write the state folder/],
+    [
+      'a state folder that cannot be',
+      () => ['--state', 'text.json/state'],
+      /Cannot write the state directory/,
+    ],
   ];
   it.each(wrong)('refuses %s in one line', async (_, args, message) => {
     write('text.json', 'text');
@@ -176,7 +180,7 @@ describe('a run', () => {
     expect(first.stderr()).toContain('roundel: warning: routes: is empty: every request gets 404\n');
     const printed = first.stdout();
     await put(at, onePool('from-api'));
-    const told = /^\d\d:\d\d:\d\d configuration 3 is in use, sent by admin$/m;
+    const told = /^\d\d:\d\d:\d\d configuration 3 is active, applied by admin$/m;
     await waitUntil(() => told.test(first.stderr()), { what: 'the terminal tells of the change' });
     expect(first.stdout()).toBe(printed);
     first.child.kill('SIGINT');
@@ -214,7 +218,7 @@ describe('a run', () => {
     await put(at, onePool('mine'));
     expect(await beside.ended).toBe(1);
     expect(beside.stderr()).toMatch(
-      new RegExp(`^roundel: The state folder is in use by the process ${first.pid}.*\n$`),
+      new RegExp(`^roundel: The state directory is in use by the process ${first.pid}.*\n$`),
     );
     first.child.kill('SIGTERM');
     await first.ended;
@@ -232,7 +236,7 @@ describe('a run', () => {
     expect(bare.stderr()).not.toContain('demo configuration');
     const gone = runStart({ args: ['--port', '0', '--no-mocks', ...state()] });
     const atGone = await gone.ready();
-    expect(gone.stderr()).toContain('the demo configuration, whose four origins --no-mocks leaves out');
+    expect(gone.stderr()).toContain('the demo configuration, but --no-mocks disables its four origins');
     await put(atGone, onePool('mine'));
     gone.child.kill('SIGTERM');
     await gone.ended;
@@ -256,8 +260,8 @@ describe('a run', () => {
 
     const bereft = await start();
     process.kill(processesOfGroup(bereft.pid).find(isWorkerd) ?? 0, 'SIGKILL');
-    await waitUntil(() => bereft.stderr().includes('workerd runs again'));
-    expect(bereft.stderr()).toContain('workerd has ended: it ended with SIGKILL; it starts again');
+    await waitUntil(() => bereft.stderr().includes('workerd has restarted'));
+    expect(bereft.stderr()).toContain('workerd exited: it exited with SIGKILL; restarting');
     const { url } = await bereft.ready();
     expect(await (await fetch(`${url}/hello`)).text()).toMatch(/^Hello from origin/);
     bereft.child.kill('SIGTERM');

@@ -28,7 +28,7 @@ describe.concurrent('the service', () => {
     const { command, workerd, admin, events } = await startService(test, { args: ['--processes', '3'] });
     expect((await admin('kv/n/key', 'PUT', 'kept')).status).toBe(201);
     const healthy = workerd(1);
-    const restarts = () => command.stderr().match(/workerd runs again/g)?.length;
+    const restarts = () => command.stderr().match(/workerd has restarted/g)?.length;
     process.kill(workerd(0), 'SIGSTOP');
     await waitUntil(() => restarts() === 1);
     process.kill(workerd(0), 'SIGTERM');
@@ -72,7 +72,7 @@ describe.concurrent('the service', () => {
       const { command, state } = await startService(test);
       const args = ['--port', '0', '--no-mocks', '--processes', '1', '--state', state];
       const inContainer = () => runStart({ command: ['unshare', ...CONTAINER, ...START], args });
-      await expect(inContainer().ready()).rejects.toThrow(/ended with 1: .*in use by another process/);
+      await expect(inContainer().ready()).rejects.toThrow(/exited with 1: .*in use by another process/);
       command.signalGroup('SIGKILL');
       const successor = inContainer();
       await successor.ready();
@@ -111,7 +111,7 @@ describe.concurrent('the service', () => {
 
     expect(() => writeFileSync(`${disk}/filler`, Buffer.alloc(32 << 20))).toThrow('ENOSPC');
     process.kill(workerd(0), 'SIGKILL');
-    await waitUntil(() => command.stderr().includes('workerd has ended'));
+    await waitUntil(() => command.stderr().includes('workerd exited'));
     await waitUntil(() => call('/version'));
     rmSync(`${disk}/filler`);
     await waitUntil(async () => (await admin('kv/n/other', 'PUT', 'x')).status < 300);

@@ -179,7 +179,7 @@ describe(
       expect(await pairAt(await alone.ready())).toBe('the starter');
       expect(workerds(alone)).toHaveLength(1);
       const usual = await processesToRun(null, () => {});
-      expect(alone.stderr().includes('roundel: one process serves: ')).toBe(usual > 1);
+      expect(alone.stderr().includes('roundel: running one process: ')).toBe(usual > 1);
     });
   },
 );

@@ -171,7 +171,7 @@ describe('a stop', () => {
 
   it.for([
     ['second signal', '3600'],
-    ['the drain limit of 1 s has passed', '1'],
+    ['the drain timeout of 1 s has expired', '1'],
   ] as const)('cuts requests: %s', async ([reason, seconds], test) => {
     const { command, call, held } = await startService(test, { args: ['--drain-seconds', seconds] });
     const response = call('/held').catch(() => 'cut');
@@ -250,7 +250,7 @@ it('SIGUSR2 while the process restarts waits for it', async (test) => {
   command.child.kill('SIGUSR2');
   process.kill(pid, 'SIGKILL');
   await waitUntil(() => /reloaded|reload failed/.test(command.stderr()));
-  expect(command.stderr()).toMatch(/reload waits[\s\S]*reloaded/);
+  expect(command.stderr()).toMatch(/reload is waiting[\s\S]*reloaded/);
   await waitUntil(async () => (await call('/version')).body === 'two');
   expect(await events('reload-failed')).toEqual([]);
 });

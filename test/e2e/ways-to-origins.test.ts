@@ -163,7 +163,7 @@ describe('a health check', () => {
   it("fails if users' requests would fail", async () => {
     expect(await probe('closed')).toMatchObject({
       ok: false,
-      error: expect.stringContaining('connection failed'),
+      error: expect.stringContaining('connection refused'),
     });
     expect((await probe('foreign')).error).toContain('"DNS only"');
   });

@@ -151,11 +151,11 @@ describe('a Directory whose storage is lost', () => {
     cutOff(1);
     await setBack(stub);
     expect(await failureOf((own) => own.shardMap())).toMatch(
-      /empty.*no answer from witness-0 and witness-1$/,
+      /empty.*no response from witness-0 and witness-1$/,
     );
     clearFaults();
     cutOff(1);
-    expect(await failureOf((own) => own.current())).toMatch(/empty.*no answer from witness-1$/);
+    expect(await failureOf((own) => own.current())).toMatch(/empty.*no response from witness-1$/);
     clearFaults();
     expect((await directory.current()).config).toEqual(named('new'));
   });
@@ -311,7 +311,7 @@ describe('the witnesses', () => {
       (own) => own.declareLost(0, 0, 'admin'),
       async (own) => own.rebirth(1, (await own.shardMap()).groups[1]?.groupId ?? '', 'admin'),
     ];
-    for (const call of calls) expect(await failureOf(call)).toContain('no witness answers');
+    for (const call of calls) expect(await failureOf(call)).toContain('no witness is responding');
     expect((await directory.snapshot(KNOWS_NOTHING)).config?.pools).toHaveProperty('during');
     clearFaults();
     expect((await replace(directory, named('during'))).type).toBe('unchanged');

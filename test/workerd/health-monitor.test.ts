@@ -46,7 +46,7 @@ describe('a health monitor', () => {
     await eventually(async () => {
       const { a, b, c } = await monitor.status();
       expect([a?.state, b?.state, c?.state]).toEqual(['healthy', 'unhealthy', 'unknown']);
-      expect([a?.lastError, b?.lastError, c?.lastProbeAt]).toEqual([null, 'status 503 instead of 2xx', null]);
+      expect([a?.lastError, b?.lastError, c?.lastProbeAt]).toEqual([null, 'status 503, expected 2xx', null]);
     });
     const before = await monitor.status();
     await eventually(async () => expect((await readState('first')).backends.b?.unreported).toBe(false));
@@ -77,7 +77,7 @@ describe('a health monitor', () => {
     ]);
     const round = await monitorOf('on-demand').probeOnce(definition, 'default');
     expect(round).toMatchObject({
-      results: { a: { ok: true, status: 200 }, b: { ok: false, error: 'status 503 instead of 2xx' } },
+      results: { a: { ok: true, status: 200 }, b: { ok: false, error: 'status 503, expected 2xx' } },
       unprobed: [],
     });
     expect(requests).toHaveLength(2);
@@ -198,7 +198,7 @@ describe('a health monitor', () => {
     expect((await monitorOf('hanging').status()).a?.lastProbeAt).toBeNull();
     await eventually(async () => {
       expect((await snapshot()).health?.hanging?.a?.reason).toBe(
-        'a probe failed, the last: no answer within 500 ms',
+        'no response within 500 ms (1 health check failed)',
       );
     });
   });
@@ -218,7 +218,7 @@ describe('from a configuration to health verdicts', () => {
     await eventually(async () => {
       expect((await snapshot()).health?.journey?.a).toMatchObject({
         state: 'unhealthy',
-        reason: 'a probe failed, the last: status 503 instead of 2xx',
+        reason: 'status 503, expected 2xx (1 health check failed)',
       });
     });
     const { healthEpoch } = await snapshot();
@@ -319,7 +319,7 @@ describe('from a configuration to health verdicts', () => {
     expect(after.healthEpoch).toBeGreaterThan(healthEpoch);
     expect(after.health?.suspected?.a).toMatchObject({
       state: 'unhealthy',
-      reason: 'an edge met status 503, and a probe confirmed it: status 503 instead of 2xx',
+      reason: 'status 503, expected 2xx (checked after a failed request)',
     });
     const probes = requests.length;
     expect(await monitor.suspect('suspected', 'a', 'status 503')).toBe('confirmed');
@@ -335,7 +335,7 @@ describe('from a configuration to health verdicts', () => {
     const health = { ...HEALTH, fall: 3, vantages };
     await replace(directoryOf('directory'), { pools: { seen: pool(health) } });
     const verdict = async () => (await snapshot()).health?.seen?.a;
-    await eventually(async () => expect((await verdict())?.reason).toBe('up from all 3 vantages'));
+    await eventually(async () => expect((await verdict())?.reason).toBe('up from all 3 vantage points'));
     const suspect = (from: string) => monitorOf('seen', from).suspect('seen', 'a', 'status 503');
     broken.add('enam');
     const probes = requests.length;
@@ -344,7 +344,7 @@ describe('from a configuration to health verdicts', () => {
       expect(await verdict()).toMatchObject({
         state: 'healthy',
         reason:
-          'down from enam only (1 of 3 vantages): an edge met status 503, and a probe confirmed it: status 503 instead of 2xx',
+          'down from enam only (1 of 3 vantage points): status 503, expected 2xx (checked after a failed request)',
       });
     });
     expect(requests.length).toBe(probes + 3);
@@ -363,7 +363,7 @@ describe('from a configuration to health verdicts', () => {
     const over = (vantages: string[]) => ({ pools: { roving: pool({ ...HEALTH, vantages }) } });
     await replace(directoryOf('directory'), over(['weur', 'enam']));
     await eventually(async () => {
-      expect((await snapshot()).health?.roving?.a?.reason).toBe('up from all 2 vantages');
+      expect((await snapshot()).health?.roving?.a?.reason).toBe('up from all 2 vantage points');
     });
     const before = (await monitorOf('roving', 'enam').status()).a?.epoch;
     await replace(directoryOf('directory'), over(['enam']));

@@ -35,7 +35,7 @@ describe('a probe', () => {
     expect(await probe({ url: 'http://a.example' }, check())).toMatchObject({
       ok: false,
       status: 503,
-      error: 'status 503 instead of 2xx',
+      error: 'status 503, expected 2xx',
     });
     expect(await probe({ url: 'http://b.example' }, check())).toMatchObject({
       ok: false,
@@ -59,7 +59,7 @@ describe('a probe', () => {
 
   it('ends after its timeout, whether the headers or the body are late', async () => {
     vi.stubGlobal('fetch', (_: string, init: { signal: AbortSignal }) => untilAborted(init.signal));
-    const noAnswer = { ok: false, status: null, error: 'no answer within 20 ms' };
+    const noAnswer = { ok: false, status: null, error: 'no response within 20 ms' };
     expect(await probe({ url: 'http://a.example' }, check({ timeoutMs: 20 }))).toMatchObject(noAnswer);
     vi.stubGlobal('fetch', async (_: string, init: { signal: AbortSignal }) => {
       const body = new ReadableStream({ pull: () => untilAborted(init.signal) });
@@ -75,7 +75,7 @@ describe('a probe', () => {
       const slow = check({ intervalMs: 3_600_000, timeoutMs: 3_600_000 });
       const probed = probe({ url: 'http://a.example' }, slow);
       await vi.advanceTimersByTimeAsync(60_000);
-      expect(await probed).toMatchObject({ ok: false, error: 'no answer within 60000 ms' });
+      expect(await probed).toMatchObject({ ok: false, error: 'no response within 60000 ms' });
     } finally {
       vi.useRealTimers();
     }
@@ -97,7 +97,7 @@ describe('a probe', () => {
     expect(await outcome('down', any)).toMatchObject({
       ok: false,
       status: null,
-      error: "connection failed: it refused the connection (Cloudflare's status 521)",
+      error: "connection refused (Cloudflare's status 521)",
     });
     expect((await outcome('worker', any)).error).toContain('custom domain');
     expect(await outcome('own', any)).toMatchObject({ ok: true, status: 521 });
@@ -175,7 +175,7 @@ describe('a probe', () => {
     [['HTTP/1.1 2000 OK\r\n\r\n'], 'The response is not HTTP/1.1'],
     [['HTTP/1.1 200 OK\r\nx: y\r\n'], 'The connection ended before the response was complete'],
     [[], 'The connection ended before the response was complete'],
-    [['HTTP/1.1 200 OK\r\n', 'x'.repeat(600_000)], 'The head of the response is over 524288 bytes'],
+    [['HTTP/1.1 200 OK\r\n', 'x'.repeat(600_000)], 'The head of the response exceeds 524288 bytes'],
     [
       ['HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\nshort'],
       'The connection ended before the response was complete',
@@ -213,8 +213,8 @@ describe('a probe', () => {
     const errorOf = async (expected: object) =>
       (await probe({ url: 'http://a.example' }, check({ expect: expected }))).error;
     expect(await errorOf({ header: { 'x-ready': 'yes' }, body: 'xxend' })).toBeNull();
-    expect(await errorOf({ header: { 'X-Ready': 'no' } })).toBe('header X-Ready is "yes" instead of "no"');
-    expect(await errorOf({ header: { 'X-Role': 'api' } })).toBe('no header X-Role');
+    expect(await errorOf({ header: { 'X-Ready': 'no' } })).toBe('header X-Ready is "yes", expected "no"');
+    expect(await errorOf({ header: { 'X-Role': 'api' } })).toBe('missing header X-Role');
     expect(await errorOf({ body: 'up' })).toBe('the body does not contain "up"');
     // The text is there, but beyond the first 64 KiB.
     expect(await errorOf({ body: 'end,' })).toBe('the body does not contain "end,"');
@@ -228,7 +228,7 @@ describe('a probe', () => {
     expect(await probe({ url: 'http://a.example' }, check({ path: '/up', monitors }))).toMatchObject({
       ok: false,
       status: 503,
-      error: 'monitor 2 (/db): status 503 instead of 2xx',
+      error: 'monitor 2 (/db): status 503, expected 2xx',
     });
     expect(requests.map(({ method, url }) => `${method} ${new URL(url).pathname}`)).toEqual([
       'GET /up',
@@ -262,7 +262,7 @@ describe('a probe', () => {
       'http://a.example/moved?x=1',
       'http://a.example/last',
     ]);
-    expect((await outcome('/up', false)).error).toBe('status 302 instead of 2xx');
+    expect((await outcome('/up', false)).error).toBe('status 302, expected 2xx');
     for (const path of ['/out', '/scheme', '/odd']) {
       expect((await outcome(path)).error).toBe(`redirected to another origin: ${locations[path]}`);
     }

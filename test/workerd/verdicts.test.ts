@@ -121,13 +121,13 @@ describe('health verdicts from several vantages', () => {
       expect(say('weur', 'healthy', 1)).toEqual(['backend-healthy']);
       expect(say('enam', 'healthy', 1)).toEqual([]);
       expect(say('oc', 'healthy', 1)).toEqual([]);
-      expect(shown()).toBe('healthy: up from all 3 vantages');
+      expect(shown()).toBe('healthy: up from all 3 vantage points');
       const before = store.epoch();
       expect(say('weur', 'unhealthy', 2)).toEqual(['backend-down-from-some']);
-      expect(shown()).toBe('healthy: down from weur only (1 of 3 vantages): as weur says');
+      expect(shown()).toBe('healthy: down from weur only (1 of 3 vantage points): as weur says');
       expect(store.epoch()).toBe(before + 1);
       expect(say('oc', 'unhealthy', 2)).toEqual(['backend-unhealthy']);
-      expect(shown()).toBe('unhealthy: down from weur, oc (2 of 3 vantages): as weur says');
+      expect(shown()).toBe('unhealthy: down from weur, oc (2 of 3 vantage points): as weur says');
       expect(say('oc', 'healthy', 3)).toEqual(['backend-healthy']);
       expect(say('weur', 'healthy', 3)).toEqual(['backend-up-from-all']);
     });
@@ -139,7 +139,10 @@ describe('health verdicts from several vantages', () => {
       for (const vantage of ['weur', 'enam', 'oc']) say(vantage, 'unhealthy', 7);
       const epoch = store.epoch();
       for (const vantage of ['weur', 'enam', 'oc']) expect(say(vantage, 'healthy', 6)).toEqual([]);
-      expect([shown(), store.epoch()]).toEqual(['unhealthy: down from all 3 vantages: as weur says', epoch]);
+      expect([shown(), store.epoch()]).toEqual([
+        'unhealthy: down from all 3 vantage points: as weur says',
+        epoch,
+      ]);
       // The numbers of one vantage say nothing about those of another.
       say('weur', 'healthy', 8);
       expect(say('oc', 'healthy', 100)).toEqual(['backend-healthy']);
@@ -160,7 +163,7 @@ describe('health verdicts from several vantages', () => {
         for (const { message } of order) {
           say(message.vantage, message.up ? 'healthy' : 'unhealthy', message.epoch);
         }
-        expect(shown()).toBe('unhealthy: down from weur, oc (2 of 3 vantages): as weur says');
+        expect(shown()).toBe('unhealthy: down from weur, oc (2 of 3 vantage points): as weur says');
       });
     }
   });
@@ -177,11 +180,11 @@ describe('health verdicts from several vantages', () => {
       }
       // In a tie, the previous verdict stays.
       expect(say('oc', null, 0, 90_000)).toEqual([]);
-      expect(shown()).toBe('unhealthy: down from weur (1 of 3 vantages): as weur says');
+      expect(shown()).toBe('unhealthy: down from weur (1 of 3 vantage points): as weur says');
       expect(say('weur', 'healthy', 2, 91_000)).toEqual(['backend-healthy']);
-      expect(shown()).toBe('healthy: up from 2 of 3 vantages');
+      expect(shown()).toBe('healthy: up from 2 of 3 vantage points');
       expect(say('enam', null, 0, 92_000)).toEqual(['backend-down-from-some']);
-      expect(shown()).toBe('healthy: down from enam only (1 of 3 vantages): as enam says');
+      expect(shown()).toBe('healthy: down from enam only (1 of 3 vantage points): as enam says');
     });
   });
 
@@ -193,7 +196,7 @@ describe('health verdicts from several vantages', () => {
       expect(shown()).toBe('unhealthy: as default says');
       expect(say('default', 'healthy', 2, 2_000)).toEqual([]);
       say('weur', 'healthy', 1, 500_000);
-      expect(shown()).toBe('healthy: up from 1 of 2 vantages');
+      expect(shown()).toBe('healthy: up from 1 of 2 vantage points');
     });
   });
 
@@ -204,7 +207,7 @@ describe('health verdicts from several vantages', () => {
       say('oc', 'healthy', 4);
       const epoch = store.epoch();
       configure(joint(['a'], ['weur', 'oc', 'me']));
-      expect(shown()).toBe('unhealthy: down from weur (1 of 3 vantages): as weur says');
+      expect(shown()).toBe('unhealthy: down from weur (1 of 3 vantage points): as weur says');
       expect(store.epoch()).toBe(epoch + 1);
       configure(joint(['a'], ['oc']));
       expect(shown()).toBe('healthy: as oc says');

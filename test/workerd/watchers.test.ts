@@ -79,6 +79,6 @@ it('a client that leaves a watch leaves no connection behind', async () => {
 it('a member refuses more watchers than it can serve, and calls of others', async () => {
   const context = { getWebSockets: () => Array.from({ length: 1_000 }) } as unknown as DurableObjectState;
   const refusal = new Watchers(context, {} as ReplicaStore).accept();
-  expect([refusal.status, await refusal.text()]).toEqual([429, 'This shard has 1000 watches already']);
+  expect([refusal.status, await refusal.text()]).toEqual([429, 'This shard is at its limit of 1000 watches']);
   expect((await memberStub(1, 0).fetch('https://member/')).status).toBe(426);
 });

@@ -87,21 +87,17 @@ export async function rolesOf(
   if (!secrets.ROUNDEL_ADMIN_TOKEN?.trimEnd()) {
     throw new Problem(
       'control-plane-closed',
-      'Cannot answer: the secret ROUNDEL_ADMIN_TOKEN is not set, and the control plane is never open without it',
+      'The admin API is disabled: the secret ROUNDEL_ADMIN_TOKEN is not set',
     );
   }
   const token = bearerToken(request.headers.get('authorization'));
   const roles = token === null ? NOBODY : await rolesOfToken(token, secrets);
   if (roles.size > 0) return roles;
-  throw new Problem(
-    'unauthorized',
-    token === null ? 'Send "Authorization: Bearer TOKEN"' : 'The bearer token is not known',
-    {
-      headers: {
-        'www-authenticate': `Bearer realm="roundel"${token === null ? '' : ', error="invalid_token"'}`,
-      },
+  throw new Problem('unauthorized', token === null ? 'Send "Authorization: Bearer TOKEN"' : 'Invalid token', {
+    headers: {
+      'www-authenticate': `Bearer realm="roundel"${token === null ? '' : ', error="invalid_token"'}`,
     },
-  );
+  });
 }
 
 /** The role for the call. Throws 403 if none of the roles may make it. */
@@ -116,5 +112,5 @@ export function roleFor(
   }
   const needed = ['admin', ...allowed].map((role) => `"${role}"`).join(' or ');
   const has = [...roles].map((role) => `"${role}"`).join(' and ');
-  throw new Problem('forbidden', `Cannot ${what}: needs a token of the role ${needed}, this one has ${has}`);
+  throw new Problem('forbidden', `Cannot ${what}: requires the role ${needed}, but the token has ${has}`);
 }

@@ -119,8 +119,9 @@ function checkOrigin(request: Request): void {
   if (origin.replace(/^https?:\/\//i, '').toLowerCase() === host.toLowerCase() && origin !== '') return;
   throw new Problem(
     'forbidden',
-    `Cannot change anything by a session from ${origin === '' ? 'a request without an Origin field' : `the origin ${origin}`}: ` +
-      `only a page of ${host} may`,
+    'Cross-origin write rejected for ' +
+      `${origin === '' ? 'a request without an Origin header' : `the origin ${origin}`}: a session ` +
+      `can make changes only from a page on ${host}`,
   );
 }
 

@@ -20,7 +20,7 @@ export async function callObject<T>(
 ): Promise<T> {
   let timer: ReturnType<typeof setTimeout> | null = null;
   const timeout = new Promise<never>((_resolve, reject) => {
-    timer = setTimeout(() => reject(new Error(`no answer within ${timeoutMs} ms`)), timeoutMs);
+    timer = setTimeout(() => reject(new Error(`no response within ${timeoutMs} ms`)), timeoutMs);
   });
   try {
     return await Promise.race([ask(), timeout]);
@@ -53,8 +53,8 @@ interface Caller {
 export async function snapshotOf(call: Caller): Promise<EdgeSnapshot> {
   const snapshot = await call.edge.snapshots.current(call.context);
   if (snapshot) return snapshot;
-  const why = call.edge.snapshots.refusal() ?? 'this edge has not reached the directory yet';
-  throw new Problem('no-config', `Cannot answer: ${why}`, { headers: RETRY_AFTER });
+  const why = call.edge.snapshots.refusal() ?? 'this isolate has not reached the Directory yet';
+  throw new Problem('no-config', `Cannot respond: ${why}`, { headers: RETRY_AFTER });
 }
 
 export async function shardMapOf(call: Caller): Promise<ShardMap> {

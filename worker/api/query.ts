@@ -43,7 +43,7 @@ function problemOfUnknown(
 ): string | null {
   const meant = meantBy(name, known);
   if (meant !== undefined) return `unknown parameter: did you mean "${meant}"?`;
-  return unsupported.some((real) => isSameName(name, real)) ? 'is not supported by this call' : null;
+  return unsupported.some((real) => isSameName(name, real)) ? 'is not supported by this endpoint' : null;
 }
 
 /** A "%" without two hex digits stands for itself, as in URLSearchParams. */

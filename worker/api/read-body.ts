@@ -39,7 +39,7 @@ export async function readBytes(
   } catch (error) {
     if (isTooLarge || error instanceof StreamTooLong) {
       const size = isTooLarge ? expectedBytes : `more than ${maxBytes}`;
-      throw new Problem('too-large', `Cannot take the body: it has ${size} bytes, the limit is ${maxBytes}`);
+      throw new Problem('too-large', `The body is too large: it has ${size} bytes, the limit is ${maxBytes}`);
     }
     if (error instanceof StreamStalled)
       throw new Problem('request-timeout', `Cannot read the body: ${error.message}`);

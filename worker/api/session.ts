@@ -78,8 +78,8 @@ function sentBookmark(request: Request): Bookmark {
   if (reading.type === 'bookmark') return reading.bookmark;
   const message =
     reading.reason === 'unknown-version'
-      ? 'must be a bookmark of this version: leave out one of another version'
-      : 'must be a bookmark from an answer';
+      ? 'must be a bookmark of this version: omit one of another version'
+      : 'must be a bookmark from a response';
   throw new Problem('bad-header', `Roundel-Bookmark: ${message}`, {
     errors: [{ path: 'Roundel-Bookmark', message }],
   });

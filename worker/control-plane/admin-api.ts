@@ -77,9 +77,13 @@ function createRouter(operations: readonly Operation[]): Hono<{ Bindings: Contro
     api.all(honoPath(path), async (context) => {
       await rolesOfCaller(context.req.raw, context.env.edge);
       const allow = methods.flatMap((method) => (method === 'GET' ? ['GET', 'HEAD'] : [method])).join(', ');
-      throw new Problem('method-not-allowed', `Cannot ${context.req.method} this resource: it has ${allow}`, {
-        headers: { allow },
-      });
+      throw new Problem(
+        'method-not-allowed',
+        `Method ${context.req.method} is not allowed: this resource supports ${allow}`,
+        {
+          headers: { allow },
+        },
+      );
     });
   }
   api.notFound(async (context) => {
@@ -88,8 +92,8 @@ function createRouter(operations: readonly Operation[]): Hono<{ Bindings: Contro
       const { prefix, rawPath } = context.env;
       const hint = isKeyWithSlash(rawPath)
         ? 'write a "/" within a key as %2F'
-        : `${prefix}/openapi.json lists what there is`;
-      throw new Problem('not-found', `There is nothing at ${prefix}${rawPath}: ${hint}`);
+        : `${prefix}/openapi.json lists the endpoints`;
+      throw new Problem('not-found', `No endpoint at ${prefix}${rawPath}: ${hint}`);
     } catch (error) {
       return failure(error, context.env.requestId);
     }
@@ -169,9 +173,9 @@ async function bodyOf(definition: BodyDefinition<unknown> | undefined, request: 
 
 function failure(error: unknown, requestId: string): Response {
   if (error instanceof Problem) return problemResponse(error, requestId);
-  console.error(`Request ${requestId} to the control plane failed:`, error);
+  console.error(`Request ${requestId} to the admin API failed:`, error);
   return problemResponse(
-    new Problem('internal', "Internal error: the edge's log names this request"),
+    new Problem('internal', 'Internal error: search the log for this request id'),
     requestId,
   );
 }

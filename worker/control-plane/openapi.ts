@@ -52,7 +52,7 @@ function routeConfig(operation: Operation): RouteConfig {
         ]),
       ),
       default: {
-        description: 'What went wrong.',
+        description: 'Error details.',
         content: { 'application/problem+json': { schema: problemSchema } },
       },
     },

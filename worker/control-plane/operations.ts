@@ -27,10 +27,10 @@ const READY_CALL = operation({
   method: 'GET',
   path: '/ready',
   allowed: 'anyone',
-  summary: 'Whether the edge can serve requests.',
+  summary: 'Readiness probe: whether the edge can serve requests.',
   answers: {
-    200: { description: 'They can.', schema: z.object({ ready: z.literal(true) }) },
-    503: { description: 'Not yet.' },
+    200: { description: 'Ready.', schema: z.object({ ready: z.literal(true) }) },
+    503: { description: 'Not ready.' },
   },
   async handle(call) {
     await snapshotOf(call);
@@ -45,7 +45,7 @@ const OPENAPI_CALL: Operation = operation({
   method: 'GET',
   path: '/openapi.json',
   allowed: 'any-token',
-  summary: 'This description.',
+  summary: 'This OpenAPI document.',
   answers: { 200: { description: 'OpenAPI 3.1.', schema: z.unknown() } },
   async handle(call) {
     // Loaded only here, since it needs the schema of the whole configuration.

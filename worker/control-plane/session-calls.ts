@@ -13,10 +13,10 @@ export const SESSION_CALLS: readonly Operation[] = [
     method: 'POST',
     path: '/session',
     allowed: 'any-token',
-    summary: 'Opens a session for a browser, or a new one in the place of its old one.',
+    summary: 'Creates a browser session, replacing any previous one.',
     answers: {
       200: {
-        description: 'With the cookie that stands for the token from now on.',
+        description: 'Sets the session cookie, which replaces the token in later requests.',
         schema: sessionSchema,
       },
     },
@@ -36,8 +36,7 @@ export const SESSION_CALLS: readonly Operation[] = [
     summary: 'Ends the session of this browser.',
     answers: {
       204: {
-        description:
-          'The browser forgets its cookie, and copies of it are worth nothing. Its open watches end.',
+        description: "The cookie is cleared and revoked. The session's open watches end.",
       },
     },
     async handle({ request, edge }) {

@@ -85,6 +85,6 @@ async function staleInstead(
 }
 
 function cannotRevalidate(cause: EdgeError): OriginOutcome {
-  const detail = `Cannot answer from the stored response, which must be validated first: ${cause.detail}`;
+  const detail = `Cannot serve the cached response, which must be revalidated first: ${cause.detail}`;
   return { type: 'failed', error: { code: 'cannot-revalidate', detail } };
 }

@@ -118,7 +118,7 @@ function accept(arrival: Arrival): Answer | Promise<Answer> {
 
 const noConfig = (refusal: string | null): EdgeError => ({
   code: 'no-config',
-  detail: `Cannot route: ${refusal ?? 'the directory has not answered yet'}`,
+  detail: `Cannot route: ${refusal ?? 'the Directory has not responded yet'}`,
 });
 
 function takeRoute(arrival: Arrival, asked: Target, snapshot: EdgeSnapshot): Answer | Promise<Answer> {
@@ -161,7 +161,7 @@ function takeRoute(arrival: Arrival, asked: Target, snapshot: EdgeSnapshot): Ans
   tally.record?.follow(visit);
   tally.record?.filtered(removedNames(target, received, route.request));
   if (hasOwnCdnId(received, snapshot.deployment ?? null)) {
-    return { code: 'loop', detail: 'Cannot forward: the request has passed this edge before' };
+    return { code: 'loop', detail: 'Loop detected: the request has already passed through this edge' };
   }
   if (guards === null) return TOO_AMBIGUOUS;
   // `cors` alone keeps a hit synchronous.
@@ -232,7 +232,7 @@ async function answerFromOrigin(visit: Visit, cached: Miss): Promise<Answer> {
 
 function internalError(cause: unknown): EdgeError {
   console.error('roundel: a request failed in the edge', cause);
-  return { code: 'internal', detail: "Internal error: the edge's log has the details" };
+  return { code: 'internal', detail: 'Internal error: see the log for details' };
 }
 
 /** Turns an error into a response, puts the route's headers on it, and counts the request. */

@@ -67,7 +67,7 @@ async function upgrade(
     await new Promise((resolve, reject) => {
       const timer = setTimeout(() => {
         stage = 'timeout';
-        reject(new Error('nothing answers at its address'));
+        reject(new Error('connection timed out'));
       }, openMs);
       socket.opened.then(resolve, reject).finally(() => clearTimeout(timer));
     });

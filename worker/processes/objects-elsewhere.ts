@@ -115,7 +115,7 @@ async function carry(door: ObjectsDoor, all: readonly Waiting[]): Promise<void> 
       answers = await more().finally(() => more[Symbol.dispose]?.());
     }
   } catch (error) {
-    const message = `The process with the objects cannot be reached: ${String(error)}`;
+    const message = `The Durable Object process is unreachable: ${String(error)}`;
     // Those that have their answer keep it.
     for (const { settle } of all) settle({ error: { message, overloaded: false } });
   }

@@ -12,19 +12,20 @@ export const PURGE_CALL: Operation = operation({
   method: 'POST',
   path: '/v1/purge',
   allowed: ['purge', 'cache-purge'],
-  summary: 'Purges cached responses everywhere, and answers when that is done.',
+  summary: 'Purges cached responses everywhere, and responds when the purge is complete.',
   query: z.strictObject({
-    dryRun: flag.optional().meta({ description: '1: only count what the purge would cover.' }),
+    dryRun: flag.optional().meta({ description: '1: only count what would be purged.' }),
   }),
   body: { type: 'json', schema: purgeSchema },
   answers: {
     200: {
-      description: 'The guarantee holds; with dryRun, what the purge would cover.',
+      description: 'The purge is complete; with dryRun, what would be purged.',
       schema: z.union([purgedSchema, previewSchema]),
     },
     504: {
       description:
-        'Some shards have not confirmed yet, and the purge goes on; or it is not strict yet. Ask again with its purgeId.',
+        'Some shards have not confirmed yet, and the purge continues; or it ' +
+        'is not strict yet. Repeat the request with its purgeId.',
     },
   },
   handle: async (call) =>

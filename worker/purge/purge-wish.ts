@@ -40,26 +40,29 @@ export const purgeSchema = z
   .strictObject({
     urls: listOf(z.string()).describe('Absolute URLs. All their variants are purged.'),
     tags: listOf(tag).describe(
-      'Purges every response and key-value pair that has one of these tags. With the role cache-purge, only responses.',
+      'Purges every response and key that has one of these tags. With the role cache-purge, only responses.',
     ),
     prefixes: listOf(z.string()).describe(
-      'Beginnings of absolute URLs, up to the "/" after a path segment. Only for responses.',
+      'Absolute URL prefixes, up to the "/" after a path segment. Only for responses.',
     ),
     all: z.boolean().default(false).describe('All cached responses.'),
     namespaces: listOf(namespace).describe('Namespaces of key-value data to empty.'),
-    soft: z.boolean().default(false).describe('Responses become stale, and can still be confirmed.'),
+    soft: z
+      .boolean()
+      .default(false)
+      .describe('Soft purge: responses are marked stale, and can still be revalidated.'),
     dryRun: z
       .boolean()
       .optional()
       .describe(
-        'Only count what the purge would cover. The same as in the query, but version 0.1.0 refuses this one, and ' +
-          'would carry out the other.',
+        'Only count what would be purged. Safer than the query parameter: the first ' +
+          'release rejects this field, but ignores the parameter and purges.',
       ),
     purgeId: z
       .string()
       .regex(/^[A-Za-z0-9._-]{1,128}$/, 'must be 1–128 of A–Z, a–z, 0–9, ".", "_" and "-"')
       .optional()
-      .describe('If sent again, the call reports on the same purge.'),
+      .describe('Idempotency key: repeating it reports on the same purge.'),
     guarantee: z
       .enum(['committed', 'strict'])
       .default('committed')
@@ -78,7 +81,7 @@ export function selectionOf(body: PurgeWish, config: Config, role: Role): PurgeS
   if (isCacheOnly && namespaces.length > 0) {
     throw new Problem(
       'forbidden',
-      'Cannot purge key-value namespaces: needs a token of the role "admin" or "purge", this one has "cache-purge"',
+      'Cannot purge key-value namespaces: requires the role "admin" or "purge", but the token has "cache-purge"',
     );
   }
   if (!all && [urls, tags, prefixes, namespaces].every((list) => list.length === 0)) {

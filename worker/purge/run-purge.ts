@@ -61,7 +61,7 @@ export async function purgeSelection(
   if (answer.type !== 'pending') edge.telemetry.measure('purges', kindOf(selection), tookMs);
   const members = { purgeId, guarantee, shards, missing, tookMs };
   if (answer.type === 'pending' && strictInMs !== undefined) {
-    const detail = `Every shard has confirmed, but older copies may be used for another ${strictInMs} ms: ask again`;
+    const detail = `Every shard has confirmed, but older copies may be used for another ${strictInMs} ms: repeat the request`;
     throw new Problem('purge-pending', detail, { members: { ...members, strictInMs } });
   }
   if (answer.type === 'pending') {
@@ -76,7 +76,7 @@ export async function previewPurge(caller: Caller, by: Role, wish: PurgeWish): P
   const selection = selectionOf(wish, (await snapshotOf(caller)).config, by);
   const matched = await callObject(
     'purge-unavailable',
-    'count what the purge would cover',
+    'count what would be purged',
     PREVIEW_TIMEOUT_MS,
     () => caller.edge.purgeCoordinator().preview(selection),
   );

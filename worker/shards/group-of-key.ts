@@ -6,5 +6,5 @@ export function groupOfKey(map: ShardMap, key: string): ShardGroup {
   const shard = shardOfKey(map, key);
   const group = map.groups[shard];
   if (group?.shard === shard) return group;
-  throw new Error(`Cannot find the members of shard ${shard}: it is not in the map`);
+  throw new Error(`Cannot find the replicas of shard ${shard}: it is not in the map`);
 }

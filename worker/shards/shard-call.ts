@@ -201,7 +201,7 @@ export class ShardCaller {
   ): Promise<A> {
     const { stub, to, told } = this.#reach(group, member);
     const answer = await within(attempt(stub, to, told), deadlineMs);
-    if (answer === null) throw new Error(`member ${member} did not answer within ${deadlineMs} ms`);
+    if (answer === null) throw new Error(`replica ${member} did not respond within ${deadlineMs} ms`);
     return answer;
   }
 
@@ -408,7 +408,7 @@ export class ShardCaller {
   /** Makes a stub, and counts one call. */
   #reach(group: ShardGroup, member: number, { suspects, relay } = NOTHING_TOLD): Reached {
     const found = group.members[member];
-    if (found === undefined) throw new Error(`shard ${group.shard} has no member ${member}`);
+    if (found === undefined) throw new Error(`shard ${group.shard} has no replica ${member}`);
     const { name, region } = found;
     const { namespace, header, worked } = this.#parts;
     const own = header();

@@ -119,6 +119,6 @@ function limitsOf(lane: Lane): GateLimits {
 
 function refusal(shard: number, { state }: Ticket): CallFailed {
   const isShed = state === 'shed';
-  const detail = `shard ${shard} ${isShed ? 'is overloaded' : 'does not answer'}`;
+  const detail = `shard ${shard} ${isShed ? 'is overloaded' : 'is not responding'}`;
   return { type: 'failed', maybeDone: false, isShed, detail };
 }

@@ -9,7 +9,10 @@ export const affinitySchema = z.strictObject({
     .enum(['none', 'cookie'])
     .default('none')
     .describe(
-      '`cookie`: a signed cookie keeps each client at its backend. Needs the secret `ROUNDEL_AFFINITY_SECRET`; without it the configuration is refused. Responses that set the cookie are marked `private`. Cached responses never set it, and backends do not receive it.',
+      '`cookie`: sticky sessions, by a signed cookie. Requires the secret ' +
+        '`ROUNDEL_AFFINITY_SECRET`; without it the configuration is rejected. Responses that set ' +
+        'the cookie are marked `private`. Cached responses never set it, and backends do not ' +
+        'receive it.',
     ),
   name: checkedString(
     cookieNameProblem,
@@ -20,9 +23,7 @@ export const affinitySchema = z.strictObject({
     .min(1)
     .max(31_536_000)
     .default(3_600)
-    .describe(
-      'Lifetime of the cookie in seconds. It is renewed by requests in the second half of that time.',
-    ),
+    .describe('`Max-Age` of the cookie in seconds. Requests in the second half of that time renew it.'),
   sameSite: z
     .string()
     .regex(/^(?:[Ll]ax|[Ss]trict|[Nn]one)$/, 'must be "Lax", "Strict" or "None"')
@@ -39,13 +40,15 @@ export const affinitySchema = z.strictObject({
     )
     .optional()
     .describe(
-      '`Domain` of the cookie, so that it holds for all hosts below it. On other hosts, and by default, the cookie is for one host.',
+      '`Domain` of the cookie, so that it applies to all subdomains. On other hosts, and by default, the cookie is host-only.',
     ),
   onUnavailable: z
     .enum(['temporary', 'sticky', 'none'])
     .default('temporary')
     .describe(
-      'What a client gets while its backend is unavailable. `temporary`: another backend until its own one is back. `sticky`: another backend, for good. `none`: an error. Clients of a backend that was removed always get another one.',
+      "Failover while a client's backend is unavailable. `temporary`: use another backend " +
+        'until it is back. `sticky`: move to another backend permanently. `none`: return an ' +
+        'error. Clients of a removed backend always get another one.',
     ),
   epoch: z.int().min(0).default(0).describe('Change this number to invalidate all cookies issued so far.'),
 });

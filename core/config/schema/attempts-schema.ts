@@ -17,12 +17,16 @@ export const timeoutsSchema = z.strictObject({
   totalMs: milliseconds
     .default(TIMEOUTS_DEFAULT.totalMs)
     .describe(
-      'Milliseconds for all attempts and pauses of a request, until the response headers arrive. The time that a client takes to send a long body is not counted, here and in the next two fields. If set, it raises `attemptMs`, `firstByteMs` and `idleMs` to the share of one attempt, unless one of the first two is set.',
+      'Timeout in milliseconds for the whole request, including retries and backoff, until the ' +
+        'response headers arrive. Time that a client spends uploading a large body is not counted, ' +
+        'here and in the next two fields. If set, it raises `attemptMs`, `firstByteMs` and `idleMs` ' +
+        "to one attempt's share of it, unless one of the first two is set.",
     ),
   attemptMs: milliseconds
     .default(TIMEOUTS_DEFAULT.attemptMs)
     .describe(
-      'Milliseconds for one attempt, from sending the request until the response headers arrive. Raising it raises the other timeouts that are not set.',
+      'Per-attempt timeout in milliseconds, from sending the request until the response ' +
+        'headers arrive. Raising it raises the other timeouts that are not set.',
     ),
   firstByteMs: milliseconds
     .default(TIMEOUTS_DEFAULT.firstByteMs)
@@ -33,7 +37,10 @@ export const timeoutsSchema = z.strictObject({
     .max(3_600_000)
     .default(TIMEOUTS_DEFAULT.idleMs)
     .describe(
-      'Longest pause, in milliseconds, between two parts of a response body or of a request body. A whole body may take any time. A download whose client reads nothing is aborted after up to 16 times as long, since socket buffers hide slow progress. 0: response bodies that are not stored have no limit and [cost less CPU](failures.md#timeouts); all other transfers keep the default.',
+      'Idle timeout in milliseconds between two chunks of a request or response body. A whole body may ' +
+        'take any time. A download whose client reads nothing is aborted after up to 16 times as long, ' +
+        'since socket buffers hide slow progress. 0: response bodies that are not cached have no limit and ' +
+        '[cost less CPU](failures.md#timeouts); all other transfers keep the default.',
     ),
 });
 
@@ -49,7 +56,7 @@ export const retrySchema = z
       .min(1)
       .max(10)
       .default(2)
-      .describe('Most attempts for one client request, counting the first one and hedges. 1 = no retries.'),
+      .describe('Maximum attempts per request, including the first one and hedges. 1 = no retries.'),
     on: z
       .array(z.enum(RETRY_ON))
       .max(RETRY_ON.length)
@@ -61,34 +68,36 @@ export const retrySchema = z
       .array(z.int().min(400).max(599))
       .max(32)
       .default([])
-      .describe('Statuses that are retried too, whatever `on` says.'),
+      .describe('Additional statuses to retry, regardless of `on`.'),
     bodyBytesMax: z
       .int()
       .min(0)
       .max(1_048_576)
       .default(65_536)
       .describe(
-        'Request bodies up to this many bytes are read completely before the first attempt, so that they can be sent again. A request with a longer body, or one of unknown length, is sent only once.',
+        'Request bodies up to this many bytes are buffered before the first attempt, so that they can be ' +
+          'retried. A request with a larger body, or one of unknown length, is sent only once.',
       ),
     backoffMs: pauseMs
       .default(BACKOFF_DEFAULT.backoffMs)
       .describe(
-        'Longest pause in milliseconds before the first retry; it doubles with each further retry. The actual pause is random, between 0 and this.',
+        'Base of the exponential backoff in milliseconds: the maximum delay before the first retry, doubled for ' +
+          'each further retry. The actual delay is random between 0 and that maximum (full jitter).',
       ),
-    backoffMaxMs: pauseMs
-      .default(BACKOFF_DEFAULT.backoffMaxMs)
-      .describe('Longest pause in milliseconds that the doubling can reach.'),
+    backoffMaxMs: pauseMs.default(BACKOFF_DEFAULT.backoffMaxMs).describe('Maximum backoff in milliseconds.'),
     retryAfterMaxMs: z
       .int()
       .min(0)
       .max(3_600_000)
       .default(10_000)
       .describe(
-        'Longest `Retry-After` that is waited for, in milliseconds. If a backend asks for more, the request is not retried.',
+        'Maximum `Retry-After` to wait for, in milliseconds. If a backend asks for more, the request is not retried.',
       ),
   })
   .describe(
-    'When a failed attempt is repeated. Only idempotent methods and requests with an `Idempotency-Key` are.',
+    'Retry policy. A request that may have reached a backend is retried only if ' +
+      'its method is idempotent or it has an `Idempotency-Key`. A request that is ' +
+      'known not to have been sent is retried whatever its method.',
   );
 
 export const retryBudgetSchema = z
@@ -98,13 +107,13 @@ export const retryBudgetSchema = z
       .min(0)
       .max(1)
       .default(0.2)
-      .describe('Most retries and hedges in the window, as a share of its requests.'),
+      .describe('Maximum retries and hedges in the window, as a fraction of its requests.'),
     min: z
       .int()
       .min(0)
       .max(1_000_000)
       .default(3)
-      .describe('Retries and hedges that are allowed in every window, whatever the share.'),
+      .describe('Retries and hedges allowed in every window, regardless of `ratio`.'),
     windowMs: z
       .int()
       .min(100)
@@ -112,60 +121,54 @@ export const retryBudgetSchema = z
       .default(10_000)
       .describe('Length of the sliding window in milliseconds.'),
   })
-  .describe('Limits the retries and hedges of all requests to the pool together. Each edge counts its own.');
+  .describe('Retry budget: limits retries and hedges across all requests to the pool. Counted per isolate.');
 
 export const HEDGES_MAX = 4;
 
 export const hedgeSchema = z
   .strictObject({
-    enabled: z.boolean().default(false).describe('Turns hedging on.'),
+    enabled: z.boolean().default(false).describe('Enables request hedging.'),
     afterMs: z
       .int()
       .min(0)
       .max(60_000)
       .default(0)
       .describe(
-        'Send a hedge after this many milliseconds without response headers. 0 = after the time in which the median backend sends 95 % of its responses.',
+        'Send a hedge after this many milliseconds without response headers. 0 = after the p95 latency of the median backend.',
       ),
     max: z
       .int()
       .min(1)
       .max(HEDGES_MAX)
       .default(1)
-      .describe(
-        'Most hedges for one request. They also count towards `retry.attemptsMax` and `retryBudget`.',
-      ),
+      .describe('Maximum hedges per request. They also count towards `retry.attemptsMax` and `retryBudget`.'),
   })
   .describe(
-    'If a response is late, sends the same request to another backend as well. The first good response wins.',
+    'Request hedging: if a response is slow, the same request is also ' +
+      'sent to another backend. The first good response wins.',
   );
 
 export const queueSchema = z
   .strictObject({
-    max: z
-      .int()
-      .min(0)
-      .max(1_000)
-      .default(0)
-      .describe('Most requests that may wait at one edge. 0 = no waiting.'),
+    max: z.int().min(0).max(1_000).default(0).describe('Maximum queued requests per isolate. 0 = no queue.'),
     timeoutMs: z
       .int()
       .min(1)
       .max(60_000)
       .default(1_000)
-      .describe('Longest wait in milliseconds. After it, the client gets 503 `overloaded`.'),
+      .describe('Queue timeout in milliseconds. After it, the client gets 503 `overloaded`.'),
   })
-  .describe('Lets requests wait while all backends are at their `maxInFlight`.');
+  .describe('Queues requests while all backends are at their concurrency limit (`maxInFlight`).');
 
 export const circuitBreakerSchema = z
   .strictObject({
-    enabled: z.boolean().default(false).describe('Turns the circuit breaker on.'),
+    enabled: z.boolean().default(false).describe('Enables the circuit breaker.'),
     failureRatio: z
       .number()
       .min(0.01)
       .max(1)
       .default(0.5)
-      .describe('The circuit opens if at least this share of the requests in the window fails.'),
+      .describe('The circuit opens if at least this fraction of the requests in the window fails.'),
     minRequests: z
       .int()
       .min(1)
@@ -183,14 +186,17 @@ export const circuitBreakerSchema = z
       .min(1)
       .max(3_600_000)
       .default(5_000)
-      .describe('Milliseconds for which an open circuit sends the backend no requests.'),
+      .describe('Milliseconds for which the circuit stays open, and the backend gets no requests.'),
     halfOpenMax: z
       .int()
       .min(1)
       .max(1_000)
       .default(3)
       .describe(
-        'Trial requests after `openMs`. If all succeed, the circuit closes; if one fails, it opens again.',
+        'Trial requests in the half-open state, after `openMs`. If all ' +
+          'succeed, the circuit closes; if one fails, it opens again.',
       ),
   })
-  .describe('Stops sending requests to a backend when too many of them fail. Each edge decides for itself.');
+  .describe(
+    'Circuit breaker: stops sending requests to a backend when too many of them fail. Each isolate has its own.',
+  );

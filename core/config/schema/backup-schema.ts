@@ -14,7 +14,7 @@ export const backupSchema = z
       .min(1)
       .max(1_000)
       .default(7)
-      .meta({ description: 'How many backups are kept. Older ones are deleted once a new one is complete.' }),
+      .meta({ description: 'Number of backups to keep. Older ones are deleted once a new one is complete.' }),
   })
   .meta({
     description:

@@ -8,45 +8,53 @@ const parameter = z.string().min(1).max(128);
 const seconds = z.int().min(0).max(31_536_000);
 
 export const cacheSchema = z.strictObject({
-  enabled: z.boolean().default(false).describe('Store responses, and answer requests from them.'),
+  enabled: z.boolean().default(false).describe('Enables caching.'),
   maxObjectBytes: z
     .int()
     .min(1)
     .max(26_214_400)
     .default(2_097_152)
-    .describe('Longest body in bytes that is stored.'),
+    .describe('Maximum body size to cache, in bytes.'),
   storeOnSecondRequest: z
     .boolean()
     .default(false)
     .describe(
-      'Store a response only when its URL is requested for the second time. Cheaper if crawlers request many URLs that nobody else does; each URL costs the origin one more request. Shards remember first requests in memory, until they have been idle for ten seconds.',
+      'Cache a response only on the second request for its URL. Cheaper if crawlers request ' +
+        'many URLs that nobody else does; each URL costs one more origin request. Shards ' +
+        'remember first requests in memory, until they have been idle for ten seconds.',
     ),
   heuristics: z
     .boolean()
     .default(true)
     .describe(
-      'If a response has `Last-Modified` and states no lifetime, keep it for a tenth of the time since then, at most a day; an error at most 5 s.',
+      'Heuristic freshness: if a response has `Last-Modified` but no explicit TTL, cache it ' +
+        'for a tenth of the time since then, at most a day; errors for at most 5 s.',
     ),
   defaultTtlSeconds: seconds
     .default(0)
     .describe(
-      'Lifetime in seconds for responses that state none and whose status is cacheable by default. Errors among them, such as 404, get at most 5 s. 0 = none.',
+      'TTL in seconds for responses without an explicit one whose status is cacheable by ' +
+        'default. Errors among them, such as 404, get at most 5 s. 0 = none.',
     ),
   statusTtlSeconds: z
     .record(checkedString(rules.finalStatusProblem, 'A final status.'), seconds)
     .default({})
     .describe(
-      'Lifetime in seconds by status, such as {"404": 10}, for responses that state none. Works for every final status, also those that are not cacheable by default. 0 = stale at once.',
+      'TTL in seconds by status, such as {"404": 10}, for responses without an explicit one. Works for every ' +
+        'final status, including those that are not cacheable by default. 0 = immediately stale.',
     ),
   minTtlSeconds: seconds
     .optional()
     .describe(
-      'Shortest TTL in seconds, counted from the arrival of a response. Raises the TTL that the origin states, also `max-age=0`, or a heuristic one. Does not apply to `no-cache`, errors, temporary redirects or requests with `Authorization`, and makes no private response storable.',
+      "Minimum TTL in seconds, counted from the arrival of a response. Raises the origin's TTL, " +
+        'including `max-age=0`, or a heuristic one. Does not apply to `no-cache`, errors, temporary ' +
+        'redirects or requests with `Authorization`, and never makes a private response cacheable.',
     ),
   maxTtlSeconds: seconds
     .optional()
     .describe(
-      'Longest TTL in seconds, counted from the arrival of a response. Also applies to responses that are stored already. Clients still get the `Cache-Control` of the origin.',
+      'Maximum TTL in seconds, counted from the arrival of a response. Also applies to responses ' +
+        'that are already cached. Clients still get the `Cache-Control` of the origin.',
     ),
   shareWithCookies: z
     .boolean()
@@ -57,20 +65,25 @@ export const cacheSchema = z.strictObject({
   staleWhileRevalidateSeconds: seconds
     .default(0)
     .describe(
-      'Seconds after its lifetime in which a response is still served while a new one is fetched. Applies if the response has no `stale-while-revalidate` and is not an error.',
+      'Seconds after expiry during which a stale response is served while it is revalidated in the ' +
+        'background. Applies if the response has no `stale-while-revalidate` and is not an error.',
     ),
   staleIfErrorSeconds: seconds
     .optional()
     .describe(
-      'Seconds after its lifetime in which a response is served if the origin fails. Applies if the response has no `stale-if-error`. Default: a day, or 0 for responses with `s-maxage`.',
+      'Seconds after expiry during which a stale response is served if the origin fails. Applies if the ' +
+        'response has no `stale-if-error`. Default: a day, or 0 for responses with `s-maxage`.',
     ),
   setCookie: z
     .enum(['keep', 'strip', 'bypass'])
     .optional()
     .describe(
-      'What happens to responses with `Set-Cookie`. Default: a response that states its lifetime is stored without the cookies, others are not stored; only the client whose request was forwarded gets the cookies. `keep`: as by default, but cookies are stored too and every client gets them. `strip`: every response is stored, without its cookies. `bypass`: no such response is stored.',
+      'How responses with `Set-Cookie` are cached. Default: a response with an explicit TTL is cached ' +
+        'without its cookies, and others are not cached; only the client whose request was forwarded gets the ' +
+        'cookies. `keep`: like the default, but cookies are cached too and every client gets them. `strip`: ' +
+        'every response is cached, without its cookies. `bypass`: no such response is cached.',
     ),
-  requestDirectives: z.boolean().default(true).describe('Obey `Cache-Control` and `Pragma` in requests.'),
+  requestDirectives: z.boolean().default(true).describe('Honor `Cache-Control` and `Pragma` in requests.'),
   targetedFields: z
     .array(checkedString(rules.responseHeaderNameProblem, 'Header name.'))
     .max(8)
@@ -88,52 +101,65 @@ export const cacheSchema = z.strictObject({
         ])
         .default('all')
         .describe(
-          'Query parameters that make a difference: `all`, `none`, {"include": […]} or {"exclude": […]}, with decoded names. Requests that differ only in others share one response. Backends always get the whole query. A parameter with a ";" in it always makes a difference.',
+          'Query parameters in the cache key: `all`, `none`, {"include": […]} or {"exclude": […]}, with ' +
+            'decoded names. Requests that differ only in other parameters share one response. Backends ' +
+            'always get the whole query. A parameter that contains ";" is always in the key.',
         ),
       sortQuery: z.boolean().default(false).describe('Ignore the order of parameters with different names.'),
       headers: z
         .array(checkedString(rules.requestHeaderNameProblem, 'Header name.'))
         .max(16)
         .default([])
-        .describe(
-          'Request headers whose values make a difference, even if the response does not name them in `Vary`.',
-        ),
+        .describe('Request headers in the cache key, even if the response does not list them in `Vary`.'),
       cookies: z
         .array(checkedString(rules.cookieNameProblem, 'Cookie name.'))
         .max(16)
         .default([])
-        .describe('Cookies whose values make a difference.'),
+        .describe('Cookies in the cache key.'),
       device: z
         .boolean()
         .default(false)
-        .describe('Keep separate responses for mobile, tablet and desktop, recognized by `User-Agent`.'),
+        .describe('Cache separate responses for mobile, tablet and desktop, detected by `User-Agent`.'),
     })
     .prefault({}),
   tagsHeader: checkedString(rules.responseHeaderNameProblem, 'Header name.')
     .default('Cache-Tag')
     .describe(
-      'Response header with the tags by which a response can be purged, separated by commas or spaces. The default stands for `Roundel-Cache-Tag`, `Cache-Tag`, `Surrogate-Key`, `xkey`, `Cache-Tags`, `Purge-Cache-Tags`, `X-Cache-Tags`, `X-Drupal-Cache-Tags` and `X-Magento-Tags` together; any other name stands for itself only. On Cloudflare use `Roundel-Cache-Tag`, because Cloudflare removes `Cache-Tag` before Roundel sees it. Responses with more than 8,192 tags are not stored. Clients receive the header too.',
+      'Response header with the cache tags (surrogate keys) for purging, separated by commas or ' +
+        'spaces. The default reads `Roundel-Cache-Tag`, `Cache-Tag`, `Surrogate-Key`, `xkey`, ' +
+        '`Cache-Tags`, `Purge-Cache-Tags`, `X-Cache-Tags`, `X-Drupal-Cache-Tags` and ' +
+        '`X-Magento-Tags`; any other name reads only that header. On Cloudflare use ' +
+        '`Roundel-Cache-Tag`, because Cloudflare removes `Cache-Tag` before Roundel sees it. ' +
+        'Responses with more than 8,192 tags are not cached. Clients receive the header too.',
     ),
   cacheGroups: z
     .boolean()
     .default(true)
     .describe(
-      'Obey the response headers `Cache-Groups` and `Cache-Group-Invalidation` (RFC 9875). Each origin has its own groups. To purge one yourself, use the tag `ORIGIN GROUP`, such as `https://example.com news`.',
+      'Honor the response headers `Cache-Groups` and `Cache-Group-Invalidation` ' +
+        '(RFC 9875). Each origin has its own groups. To purge one yourself, use the ' +
+        'tag `ORIGIN GROUP`, such as `https://example.com news`.',
     ),
   consistency: z
     .enum(['linearizable', 'session', 'bounded', 'any'])
     .default('bounded')
     .describe(
-      'How up to date a cached response must be. `linearizable`: it reflects all purges and changes that were confirmed before the request. `session`: those that the `Roundel-Bookmark` of the request covers. `bounded`: those older than `staleness.boundMs`. `any`: no guarantee.',
+      'Consistency level of cached responses. `linearizable`: reflects all purges and changes ' +
+        "acknowledged before the request. `session`: those that the request's `Roundel-Bookmark` " +
+        'covers. `bounded`: those older than `staleness.boundMs`. `any`: no guarantee.',
     ),
   purgeMethod: z
     .boolean()
     .default(false)
     .describe(
-      'Clients with a purge token may purge by the methods `PURGE` and `BAN`, as plugins for Varnish, nginx and Fastly do. Otherwise these go to the backends, without the token.',
+      'Accept `PURGE` and `BAN` requests with a purge token, as sent by plugins for Varnish, nginx ' +
+        'and Fastly. Otherwise they are forwarded to the backends, without the token.',
     ),
   purgeAllow: addresses(
-    'Clients with these addresses may purge the responses of this route by `PURGE` and `BAN` without a token. Implies `purgeMethod`. Behind a trusted proxy, the address that it reports counts. The route keeps what it stores with and without this field apart, and a purge by address may miss the latter: purge with a token when you remove the field.',
+    'IP allowlist for `PURGE` and `BAN` requests without a token, for the responses of this ' +
+      'route. Implies `purgeMethod`. Behind a trusted proxy, the forwarded client IP is used. ' +
+      'Responses cached with and without this field are kept separate, and a purge authorized by ' +
+      'IP may miss the latter: purge with a token when you remove the field.',
   ),
   exposeKey: z
     .boolean()

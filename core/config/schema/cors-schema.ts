@@ -32,27 +32,28 @@ export const corsSchema = z
       .array(checkedString(rules.methodGlobProblem, 'Method or pattern.').toUpperCase())
       .max(100)
       .default(['GET', 'HEAD', 'POST', 'PUT', 'PATCH', 'DELETE'])
-      .describe('Methods that preflights may ask for. `*` stands for any characters.'),
+      .describe('Methods allowed in preflight requests. `*` matches any characters.'),
     headers: z
       .array(checkedString(rules.headerNameInRequestProblem, 'Header name or pattern.').toLowerCase())
       .max(100)
       .default(['*'])
-      .describe('Request headers that preflights may ask for. `*` stands for any characters.'),
+      .describe('Request headers allowed in preflight requests. `*` matches any characters.'),
     credentials: z
       .boolean()
       .default(false)
       .describe(
-        'Scripts may also read responses to requests with cookies or a stored password. Not with the origins `*` and `null`.',
+        'Allow requests with credentials (cookies or HTTP authentication). Not allowed with the origins `*` and `null`.',
       ),
     maxAgeSeconds: z
       .int()
       .min(0)
       .max(86_400)
       .default(600)
-      .describe('How long browsers may keep the answer to a preflight.'),
+      .describe('How long browsers may cache a preflight response.'),
   })
   .describe(
-    "Cross-origin access for browsers. The edge answers preflights, before rate limits and passwords, and replaces the origin's `Access-Control-*` headers in all responses.",
+    'Cross-origin resource sharing (CORS). The edge responds to preflight requests, before rate limits ' +
+      "and basic auth, and replaces the origin's `Access-Control-*` headers in all responses.",
   );
 
 /** `path` leads to `cors`. Any page can send `Origin: null`, from a sandboxed frame. */
@@ -63,7 +64,7 @@ export function checkCors(cors: unknown, path: Path, refuse: Refuse): void {
     if (origin !== '*' && origin !== 'null') continue;
     refuse(
       [...path, 'origins', index],
-      `must not be "${origin}" beside \`credentials\`: every site could read the pages of signed-in users`,
+      `must not be "${origin}" together with \`credentials\`: every site could read the pages of signed-in users`,
     );
   }
 }

@@ -12,7 +12,7 @@ function headerNameProblem(name: string, reserved: ReadonlySet<string>): string 
   if (!isToken(name) || name.length > 128)
     return 'must be a header name (an RFC 9110 token of at most 128 characters)';
   const lower = name.toLowerCase();
-  if (isHopByHop(lower)) return `must not be ${lower}: it only concerns a single connection`;
+  if (isHopByHop(lower)) return `must not be ${lower}: it is a hop-by-hop header`;
   if (reserved.has(lower)) return `must not be ${lower}: the edge sets it`;
   return null;
 }

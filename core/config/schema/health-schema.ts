@@ -11,13 +11,17 @@ export const INTERVAL_MS_DEFAULT = 10_000;
 
 const path = checkedString(
   rules.requestPathProblem,
-  'Path of the request, below the base path of the backend. It may have a query.',
+  "Request path, relative to the backend's base path. It may have a query.",
 );
-const method = z.enum(PROBE_METHODS).describe('Method of the request.');
-const timeoutMs = z.int().min(1).max(3_600_000).describe('Milliseconds for the check, body included.');
+const method = z.enum(PROBE_METHODS).describe('Request method.');
+const timeoutMs = z
+  .int()
+  .min(1)
+  .max(3_600_000)
+  .describe('Timeout of the check in milliseconds, including the body.');
 const headerName = checkedString(rules.probeHeaderNameProblem, 'Header name.');
 const headerValue = checkedString(rules.headerValueProblem, 'Header value.');
-const headers = z.record(headerName, headerValue).describe('Headers of the request. `Host` is allowed.');
+const headers = z.record(headerName, headerValue).describe('Request headers. `Host` is allowed.');
 const followRedirects = z
   .boolean()
   .describe(
@@ -53,7 +57,7 @@ export const monitorSchema = z
     followRedirects: followRedirects.optional(),
   })
   .describe(
-    'A further check. Fields left out are as in `health`; `expect` replaces the whole of `health.expect`.',
+    'An additional check. Omitted fields are inherited from `health`; `expect` replaces the whole of `health.expect`.',
   );
 
 export const healthSchema = z.strictObject({
@@ -73,57 +77,66 @@ export const healthSchema = z.strictObject({
     .min(50)
     .max(3_600_000)
     .default(INTERVAL_MS_DEFAULT)
-    .describe('Milliseconds from one probe to the next.'),
+    .describe('Interval between health checks in milliseconds.'),
   timeoutMs: timeoutMs
     .default(TIMEOUT_MS_DEFAULT)
     .describe(
-      'Milliseconds for one check, body included. At most `intervalMs`; more than 60,000 counts as 60,000.',
+      'Timeout of one check in milliseconds, including the body. At most `intervalMs`; more than 60,000 counts as 60,000.',
     ),
   rise: z
     .int()
     .min(1)
     .max(100)
     .default(2)
-    .describe('Successful probes in a row that make a backend healthy.'),
-  fall: z.int().min(1).max(100).default(3).describe('Failed probes in a row that make a backend unhealthy.'),
+    .describe('Healthy threshold: consecutive passed checks that mark a backend healthy.'),
+  fall: z
+    .int()
+    .min(1)
+    .max(100)
+    .default(3)
+    .describe('Unhealthy threshold: consecutive failed checks that mark a backend unhealthy.'),
   expect: expectation.prefault({}),
   followRedirects: followRedirects.default(false),
   monitors: z
     .array(monitorSchema)
     .max(8)
     .default([])
-    .describe('Further checks. A probe succeeds only if `health` itself and all of these do.'),
+    .describe('Additional checks. A backend passes only if `health` itself and all of these pass.'),
   fastIntervalMs: z
     .int()
     .min(50)
     .max(3_600_000)
     .optional()
     .describe(
-      'Milliseconds between probes while the state of a backend may be changing or an edge has reported a failure. Default: 1,000, or `intervalMs` if that is shorter.',
+      "Interval in milliseconds while a backend's health may be changing, or after a " +
+        'failed request. Default: 1,000, or `intervalMs` if that is shorter.',
     ),
   vantages: z
     .array(z.enum(REGIONS))
     .max(8)
     .default([])
     .describe(
-      `Regions to probe from. Each has one vote, and the majority decides. Default: one monitor in no particular region. ${PLACES_TEXT}`,
+      'Vantage points: regions to run health checks from. Each has one vote, and the ' +
+        `majority decides. Default: one monitor in no particular region. ${PLACES_TEXT}`,
     ),
   jitterRatio: z
     .number()
     .min(0)
     .max(0.5)
     .default(0.1)
-    .describe('Probes come early by a random part of the interval, up to this share.'),
+    .describe('Jitter: checks run early by a random part of the interval, up to this fraction.'),
   skipWhenTrafficProves: z
     .boolean()
     .default(false)
     .describe(
-      'Skip up to nine probes in a row of a healthy backend that answered a client with a status below 400 within the interval. Leave this off if you take backends out of use by making their health check fail: edges would notice it later. Not possible with several `vantages`.',
+      'Skip up to nine consecutive checks of a healthy backend that returned a status below 400 to ' +
+        'a client within the interval. Leave this off if you drain backends by failing their health ' +
+        'check: that would be detected later. Not allowed with several `vantages`.',
     ),
   initial: z
     .enum(['healthy', 'unhealthy'])
     .default('healthy')
-    .describe('State of a backend before its first probes have decided.'),
+    .describe('Health status of a backend until its first checks have determined one.'),
 });
 
 export type HealthCheck = z.output<typeof healthSchema>;

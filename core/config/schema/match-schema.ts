@@ -3,7 +3,7 @@ import * as z from 'zod';
 import { checkedString } from './checked-string.ts';
 import * as rules from './field-rules.ts';
 
-const valueGlob = checkedString(rules.valueGlobProblem, 'Value. `*` stands for any characters.');
+const valueGlob = checkedString(rules.valueGlobProblem, 'Value. `*` matches any characters.');
 
 const conditionsOn = (what: string, nameProblem: (name: string) => string | null) =>
   z
@@ -13,7 +13,9 @@ const conditionsOn = (what: string, nameProblem: (name: string) => string | null
     )
     .optional()
     .describe(
-      `Conditions on each named ${what}: a value, or a list of values of which one must match. \`*\` stands for any characters, in names too, so \`"*"\` asks only that it is there. \`null\`: it must not be there.`,
+      `Conditions on each named ${what}: a value, or a list of values of which ` +
+        'one must match. `*` matches any characters, in names too, so `"*"` only ' +
+        'requires it to be present. `null`: it must be absent.',
     );
 
 export const matchSchema = z.strictObject({
@@ -28,14 +30,15 @@ export const matchSchema = z.strictObject({
     .min(1)
     .max(2)
     .optional()
-    .describe('Schemes by which the client came. Behind a trusted proxy, the scheme that it reports counts.'),
+    .describe("Schemes of the client's request. Behind a trusted proxy, the forwarded scheme is used."),
   clients: z
     .array(checkedString(rules.addressRangeProblem, 'IPv4 or IPv6 address, or CIDR range.'))
     .min(1)
     .max(10_000)
     .optional()
     .describe(
-      'Addresses of clients. Others go on to the next route; to refuse them, use `allow`. Behind a trusted proxy, the address that it reports counts.',
+      'Client IP addresses. Other clients fall through to the next route; to reject them, ' +
+        'use `allow`. Behind a trusted proxy, the forwarded client IP is used.',
     ),
   headers: conditionsOn('header', rules.headerNameInRequestProblem),
   cookies: conditionsOn('cookie', rules.cookieNameProblem),

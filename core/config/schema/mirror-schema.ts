@@ -4,18 +4,15 @@ import { poolName } from './names.ts';
 
 export const mirrorSchema = z
   .strictObject({
-    pool: poolName.describe('Pool that receives the copies.'),
-    ratio: z
-      .number()
-      .min(0)
-      .max(1)
-      .default(1)
-      .describe('Share of the requests that is copied, chosen at random.'),
+    pool: poolName.describe('Pool that receives the mirrored requests.'),
+    ratio: z.number().min(0).max(1).default(1).describe('Fraction of requests to mirror, sampled at random.'),
     unsafeMethods: z
       .boolean()
       .default(false)
-      .describe('Also copy requests that may change something, such as POST, PUT and DELETE.'),
+      .describe('Also mirror unsafe methods, such as POST, PUT and DELETE.'),
   })
   .describe(
-    'Sends copies of requests to another pool, marked `Roundel-Mirror: 1`. Clients do not wait for the responses, which are discarded. Not copied: requests answered from the cache, WebSockets, and requests with a body over 64 KiB or of unknown length.',
+    'Shadow traffic: mirrors requests to another pool, marked `Roundel-Mirror: 1`. Clients do ' +
+      'not wait for the responses, which are discarded. Not mirrored: requests served from the ' +
+      'cache, WebSockets, and requests with a body over 64 KiB or of unknown length.',
   );

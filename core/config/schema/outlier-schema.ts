@@ -11,19 +11,19 @@ export const outlierSchema = z.strictObject({
   consecutiveGatewayErrors: inARow
     .default(5)
     .describe(
-      'Eject a backend after this many responses in a row that have status 502, 503 or 504 or come too late. 0 = off.',
+      'Eject a backend after this many consecutive timeouts or responses with status 502, 503 or 504. 0 = off.',
     ),
   consecutiveLocalErrors: inARow
     .default(5)
     .describe(
-      'Eject a backend after this many connections in a row that fail or do not speak HTTP. 0 = off.',
+      'Eject a backend after this many consecutive connection failures or invalid HTTP responses. 0 = off.',
     ),
   failureRatio: z
     .number()
     .min(0)
     .max(1)
     .default(0.85)
-    .describe('Eject a backend if at least this share of its requests in an interval fails. 0 = off.'),
+    .describe('Eject a backend if at least this fraction of its requests in an interval fails. 0 = off.'),
   deviation: z
     .number()
     .min(0)
@@ -37,7 +37,7 @@ export const outlierSchema = z.strictObject({
     .min(1)
     .max(1_000_000)
     .default(100)
-    .describe('Fewest requests to a backend in an interval for `failureRatio` and `deviation` to apply.'),
+    .describe('Minimum requests to a backend in an interval for `failureRatio` and `deviation` to apply.'),
   intervalMs: z
     .int()
     .min(50)
@@ -50,21 +50,23 @@ export const outlierSchema = z.strictObject({
     .max(EJECTION_MS_MAX)
     .default(30_000)
     .describe(
-      'Length of the first ejection in milliseconds. The second takes twice as long, the third three times, and so on. Up to a tenth is added at random.',
+      'Base ejection time in milliseconds. The second ejection lasts twice as ' +
+        'long, the third three times, and so on, with up to 10 % jitter.',
     ),
   maxEjectionMs: z
     .int()
     .min(1)
     .max(EJECTION_MS_MAX)
     .default(MAX_EJECTION_MS_DEFAULT)
-    .describe('Longest ejection in milliseconds.'),
+    .describe('Maximum ejection time in milliseconds.'),
   maxEjectedRatio: z
     .number()
     .min(0)
     .max(1)
     .default(0.1)
     .describe(
-      'Largest share of the pool that may be ejected at the same time. One backend always may, unless it is the last; with a `fallbackPool`, all may. 0 = no ejections.',
+      'Maximum fraction of the pool that may be ejected at the same time. One backend always ' +
+        'may, unless it is the last; with a `fallbackPool`, all may. 0 = no ejections.',
     ),
 });
 

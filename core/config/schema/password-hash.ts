@@ -25,6 +25,6 @@ export function passwordHashProblem(text: string): string | null {
     return 'must be a hash that `roundel hash-password` prints: $pbkdf2-sha256$ROUNDS$SALT$HASH';
   const { iterations } = parsed;
   if (iterations > ITERATIONS_MAX)
-    return `must have at most ${ITERATIONS_MAX} rounds: Workers compute no more`;
+    return `must have at most ${ITERATIONS_MAX} rounds: that is the limit of Workers`;
   return iterations < ITERATIONS_MIN ? `must have at least ${ITERATIONS_MIN} rounds` : null;
 }

@@ -10,29 +10,32 @@ export const refusalsSchema = z
       .max(32)
       .default([])
       .describe(
-        'Statuses by which a backend refuses a request that it has not begun, such as 529. Empty = no status means that.',
+        'Statuses with which a backend sheds a request that it has not started to process, such as 529. Empty = none.',
       ),
-    field: checkedString(rules.headerNameInRequestProblem, 'Name of a header.')
+    field: checkedString(rules.headerNameInRequestProblem, 'Header name.')
       .nullable()
       .default(null)
       .describe(
-        'Only responses with this header are refusals. Needed if the application sends these statuses too.',
+        'Only responses with this header count as load shedding. Needed if the application also returns these statuses.',
       ),
     othersMax: z
       .int()
       .min(0)
       .max(10)
       .default(3)
-      .describe('Most other backends that are asked at once after a refusal.'),
+      .describe('Maximum number of other backends to try immediately after a backend sheds a request.'),
     pausesMax: z
       .int()
       .min(0)
       .max(5)
       .default(3)
       .describe(
-        'Most pauses, if these refuse too. After each, the pool is asked anew. The first pause takes about as long as one request, and each further one twice as long. Then the client gets 503 `overloaded`.',
+        'Maximum number of backoffs if those shed it too. After each, the pool is ' +
+          'tried again. The first lasts about as long as one request, and each further ' +
+          'one twice as long. Then the client gets 503 `overloaded`.',
       ),
   })
   .describe(
-    'For backends that refuse requests when they have enough to do: the request goes to another at once, and the refusal does not count as a failure.',
+    'Load shedding: a request that a busy backend rejects goes to another ' +
+      'backend immediately, and does not count as a failure.',
   );

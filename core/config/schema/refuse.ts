@@ -4,7 +4,7 @@ import { isJsonObject } from './json.ts';
 export type Path = readonly PropertyKey[];
 export type Refuse = (path: Path, message: string) => void;
 
-const LISTED_TWICE = 'must be listed once: upper and lower case are the same name';
+const LISTED_TWICE = 'must be listed once: names are case-insensitive';
 
 /** Refuses a name that a list has twice, in whatever case. */
 export function refuseRepeatedNames(names: unknown, path: Path, refuse: Refuse): void {

@@ -53,8 +53,8 @@ export function hostRegionOf(hint: string): string {
 }
 
 export const PLACES_TEXT =
-  'Cloudflare has no objects in `sam`, `afr` and `me`. Those for `sam` run in `enam`, those for the other two in a region nearby ' +
-  'such as `weur`. `apac` may be `apac-ne` or `apac-se`.';
+  'Cloudflare has no Durable Objects in `sam`, `afr` and `me`. Those for `sam` run in `enam`, those for ' +
+  'the other two in a region nearby such as `weur`. `apac` may be `apac-ne` or `apac-se`.';
 
 /** Regions of the list that may be the same place, if an outage there would leave no majority of the list. */
 export function crowdedRegions(regions: readonly Region[]): readonly Region[] {

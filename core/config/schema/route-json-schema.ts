@@ -5,7 +5,8 @@ import { routeSchema } from './route-schema.ts';
 export type JsonSchema = z.core.JSONSchema.BaseSchema;
 
 export const ROUTE_DEFAULTS_DESCRIPTION =
-  'Any fields of a route but `id`. They are merged under every route: objects by key, lists replaced, and `null` in a route removes an inherited value.';
+  'Any route fields except `id`. Every route inherits them: objects are merged by key, ' +
+  'lists are replaced, and `null` in a route removes an inherited value.';
 
 const NULL: JsonSchema = { type: 'null' };
 

@@ -20,7 +20,7 @@ import { splitSchema } from './split-schema.ts';
 
 const headerValue = (placeholders: readonly string[]) =>
   z.union([
-    checkedString(rules.headerValueProblem, 'Header value, sent as it is.'),
+    checkedString(rules.headerValueProblem, 'Literal header value.'),
     z.strictObject({
       template: checkedString(
         rules.headerValueProblem,
@@ -34,18 +34,19 @@ const cookieNames = (does: string) =>
     .array(checkedString(rules.cookieNameProblem, 'Cookie name.'))
     .max(1_000)
     .optional()
-    .describe(`${does} \`*\` stands for any characters.`);
+    .describe(`${does} \`*\` matches any characters.`);
 
 export const routeSchema = z.strictObject({
-  id: z.string().min(1).max(128).describe('Unique name of the route, used in counters and explanations.'),
+  id: z.string().min(1).max(128).describe('Unique name of the route, used in metrics and by `explain`.'),
   match: matchSchema
     .prefault({})
     .describe(
-      'The requests that the route takes. All lists and conditions must match; an empty list matches everything. `*` stands for any characters.',
+      'Request matcher of the route. All lists and conditions must match; an ' +
+        'empty list matches everything. `*` matches any characters.',
     ),
   pool: poolName
     .optional()
-    .describe('Pool that gets the requests. Required if there is no `split` or `respond`.'),
+    .describe('Pool that receives the requests. Required if there is no `split` or `respond`.'),
   split: splitSchema.optional(),
   mirror: mirrorSchema.optional(),
   allow: allowSchema,
@@ -61,7 +62,8 @@ export const routeSchema = z.strictObject({
         .array(
           checkedString(
             rules.addressRangeProblem,
-            "IP addresses and CIDR ranges of proxies in front of the edge that you trust. Their `X-Forwarded-*` headers, or else `Forwarded`, then tell the client's address and the URL it asked for.",
+            'IP addresses and CIDR ranges of trusted proxies in front of the edge. The client IP and the ' +
+              'original URL are taken from their `X-Forwarded-*` headers, or else from `Forwarded`.',
           ),
         )
         .max(1_000)
@@ -73,36 +75,43 @@ export const routeSchema = z.strictObject({
         )
         .default({})
         .describe(
-          'Headers that are set in requests to backends. They replace headers of the same name. A string is sent as it is; `{ "template": "{id}" }` has placeholders.',
+          'Headers to set on requests to backends. They replace headers of the same name. A ' +
+            'string is sent literally; `{ "template": "{id}" }` has placeholders.',
         ),
       removeHeaders: z
         .array(checkedString(rules.requestHeaderNameProblem, 'Header name.'))
         .max(100)
         .default([])
-        .describe('Headers that are removed from requests to backends. `*` stands for any characters.'),
+        .describe('Headers to remove from requests to backends. `*` matches any characters.'),
       removeCookies: cookieNames(
-        'Cookies that neither the cache nor backends see. A request with no others counts as one without cookies.',
+        'Cookies to remove before the cache lookup and forwarding. A request ' +
+          'with no other cookies counts as one without cookies.',
       ),
       keepCookies: cookieNames(
-        'The only cookies that the cache and backends see, unless `removeCookies` has them. An empty list removes all.',
+        'Cookie allowlist: all other cookies, and those in `removeCookies`, are removed ' +
+          'before the cache lookup and forwarding. An empty list removes all.',
       ),
       removeQuery: z
         .array(checkedString(rules.parameterNameProblem, 'Decoded name of a query parameter.'))
         .max(1_000)
         .optional()
-        .describe('Query parameters that neither the cache nor backends see. `*` stands for any characters.'),
+        .describe(
+          'Query parameters to remove before the cache lookup and forwarding. `*` matches any characters.',
+        ),
       bodyBytesMax: z
         .int()
         .min(0)
         .optional()
-        .describe('Largest request body. A larger one gets 413, also if it is chunked. Default: no limit.'),
+        .describe(
+          'Maximum request body size. A larger body gets 413, even if it is chunked. Default: no limit.',
+        ),
       stripPathPrefix: checkedString(
         rules.pathPrefixProblem,
-        'Removed from the beginning of the path before the request goes to a backend.',
+        'Prefix to strip from the path before forwarding.',
       ).default(''),
       addPathPrefix: checkedString(
         rules.pathPrefixProblem,
-        'Put in front of the path, after `stripPathPrefix`.',
+        'Prefix to add to the path, after `stripPathPrefix`.',
       ).default(''),
     })
     .prefault({}),
@@ -115,17 +124,21 @@ export const routeSchema = z.strictObject({
         )
         .default({})
         .describe(
-          'Headers that are set in all responses of the route, errors too. They replace headers of the same name. A string is sent as it is; `{ "template": "{cache}" }` has placeholders. Errors and responses of a fallback pool get no TTL from them.',
+          'Headers to set on all responses of the route, including errors. They replace headers ' +
+            'of the same name. A string is sent literally; `{ "template": "{cache}" }` has ' +
+            'placeholders. Errors and responses of a fallback pool get no TTL from them.',
         ),
       removeHeaders: z
         .array(checkedString(rules.responseHeaderNameProblem, 'Header name.'))
         .max(100)
         .default([])
-        .describe('Headers that are removed from responses to clients. `*` stands for any characters.'),
+        .describe('Headers to remove from responses to clients. `*` matches any characters.'),
       exposeBackend: z
         .boolean()
         .default(false)
-        .describe('Add `Roundel-Backend: POOL/BACKEND` to responses, and tell clients the cause of errors.'),
+        .describe(
+          'Add `Roundel-Backend: POOL/BACKEND` to responses, and include the cause in error responses.',
+        ),
     })
     .prefault({}),
   cache: cacheSchema.prefault({}),
@@ -137,7 +150,7 @@ export const routeSchema = z.strictObject({
         .max(1)
         .default(0)
         .describe(
-          'Share of the requests whose decisions are recorded for `GET explain`, at most ten a second from each edge. 0 = none.',
+          'Fraction of requests whose decisions are recorded for `GET explain`, at most ten per second and isolate. 0 = none.',
         ),
     })
     .prefault({}),

@@ -28,7 +28,7 @@ import { accessLogSchema, alertsSchema } from './telemetry-schema.ts';
 export const BACKEND_STATES = ['active', 'draining', 'disabled'] as const;
 export const backendSchema = z.strictObject({
   id: backendId.describe(
-    'Name by which hashing, health and statistics know the backend. Keep it when the URL changes.',
+    'Identifies the backend for hashing, health and statistics. Keep it when the URL changes.',
   ),
   url: checkedString(
     originUrlProblem,
@@ -39,7 +39,8 @@ export const backendSchema = z.strictObject({
     .regex(/^[A-Za-z_$][\w$-]{0,127}$/, 'must be the name of a binding, such as "SHOP"')
     .optional()
     .describe(
-      'Name of a service binding or Workers VPC service of the Worker. Requests and probes go through it, never over the network; `url` only gives their scheme, host and base path.',
+      'Name of a service binding or Workers VPC service of the Worker. Requests and health checks go ' +
+        'through it, never over the network; `url` only gives their scheme, host and base path.',
     ),
   weight: z
     .number()
@@ -52,9 +53,7 @@ export const backendSchema = z.strictObject({
   state: z
     .enum(BACKEND_STATES)
     .default('active')
-    .describe(
-      '`active`: in use. `draining`: only clients that an affinity cookie binds to it. `disabled`: no traffic.',
-    ),
+    .describe('`active`: in use. `draining`: only existing sticky sessions. `disabled`: no traffic.'),
   hostHeader: checkedString(
     rules.hostProblem,
     '`Host` header of requests to the backend. Default: the host of `url`.',
@@ -64,12 +63,14 @@ export const backendSchema = z.strictObject({
     .min(0)
     .default(0)
     .describe(
-      'The backends with the lowest number are the first tier of the pool. The next tier is used when too few backends of the first one are healthy: see `overprovisioning`.',
+      'Failover priority. The backends with the lowest number are the first tier of the pool. The next ' +
+        'tier is used when too few backends of the first one are healthy: see `overprovisioning`.',
     ),
   region: regionName
     .optional()
     .describe(
-      'Place of the backend, for `preferRegion`: a region such as `weur`, a continent such as `EU`, or a name of your own that an edge has as its `ROUNDEL_REGION`.',
+      'Location of the backend, for `preferRegion`: a region such as `weur`, a continent ' +
+        "such as `EU`, or a custom name that matches the edge's `ROUNDEL_REGION`.",
     ),
   maxInFlight: z
     .int()
@@ -77,13 +78,14 @@ export const backendSchema = z.strictObject({
     .max(1_000_000)
     .default(0)
     .describe(
-      'Most requests in flight from one edge to the backend. At the limit, other backends are used. 0 = no limit.',
+      'Concurrency limit: maximum requests in flight to the backend, per ' +
+        'isolate. At the limit, other backends are used. 0 = no limit.',
     ),
   refuses: z
     .boolean()
     .default(true)
     .describe(
-      'For pools with `refusals`: false for a backend that takes every request, however much it has to do. It does not get the requests that others refuse.',
+      'For pools with `refusals`: false for a backend that never sheds load. It does not get the requests that others shed.',
     ),
 });
 
@@ -102,7 +104,9 @@ export const poolSchema = z.strictObject({
     .boolean()
     .default(false)
     .describe(
-      'Among backends of one priority, prefer those nearest to the client. Cloudflare tells where the client is; elsewhere `ROUNDEL_REGION` counts. If neither is known, regions have no effect.',
+      'Locality-aware routing: among backends of one priority, prefer those nearest ' +
+        "to the client. On Cloudflare the client's location is used, elsewhere " +
+        '`ROUNDEL_REGION`. If neither is known, regions have no effect.',
     ),
   slowStart: slowStartSchema.prefault({}),
   affinity: affinitySchema.prefault({}),
@@ -116,12 +120,14 @@ export const poolSchema = z.strictObject({
     .boolean()
     .default(true)
     .describe(
-      "If a response names the backend's own address, replace it by the one that the client asked for: in `Location`, `Content-Location`, `Refresh`, and the domains and paths of cookies. Addresses of other hosts stay.",
+      "Rewrite the backend's own address in responses to the one that the client " +
+        'requested: in `Location`, `Content-Location`, `Refresh`, and the domains and ' +
+        'paths of cookies. Addresses of other hosts are unchanged.',
     ),
   fallbackPool: poolName
     .optional()
     .describe(
-      'Pool that takes the requests while this one has no healthy backend with room. It may have a fallback pool too.',
+      'Failover pool, used while this one has no healthy backend with spare capacity. It may have a fallback pool of its own.',
     ),
   timeouts: timeoutsSchema.prefault({}),
   retry: retrySchema.prefault({}),
@@ -130,13 +136,12 @@ export const poolSchema = z.strictObject({
   queue: queueSchema.prefault({}),
   refusals: refusalsSchema.prefault({}),
   circuitBreaker: circuitBreakerSchema.prefault({}),
-  health: healthSchema
-    .optional()
-    .describe('How the backends are probed. Without `health` they are not probed.'),
+  health: healthSchema.optional().describe('Active health checks. Without `health` there are none.'),
   outlier: outlierSchema
     .prefault({})
     .describe(
-      "When an edge stops using a backend for a while because clients' requests to it fail. On by default.",
+      'Passive health checks (outlier detection): each isolate ' +
+        'temporarily ejects backends whose requests fail. On by default.',
     ),
   panic: z
     .strictObject({
@@ -146,7 +151,8 @@ export const poolSchema = z.strictObject({
         .max(1)
         .default(0.5)
         .describe(
-          'If the healthy share of the backends is smaller than this, unhealthy ones are tried too, after the healthy ones. 0 = never.',
+          'Panic threshold: if the healthy fraction of the backends is below this, ' +
+            'unhealthy ones are tried too, after the healthy ones. 0 = never.',
         ),
     })
     .prefault({}),
@@ -156,14 +162,12 @@ const shardCount = z.int().min(1).max(256);
 const shardReplicas = z.literal([1, 3, 5]);
 
 export const cacheShardsSchema = z.strictObject({
-  count: shardCount
-    .optional()
-    .describe('Number of replica groups that store cached responses. Default: `shards.count`.'),
+  count: shardCount.optional().describe('Number of cache shards. Default: `shards.count`.'),
   replicas: shardReplicas
     .optional()
     .describe(
-      'Members of each of these groups. Default: `shards.replicas`. 1 costs least and suits a small site: while that ' +
-        'member cannot be reached, requests go to the origin and purges wait.',
+      'Replicas per cache shard. Default: `shards.replicas`. 1 costs least and suits a small site: ' +
+        'while that replica is unreachable, requests go to the origin and purges wait.',
     ),
   region: z
     .enum(REGIONS)
@@ -178,8 +182,9 @@ export const cacheShardsSchema = z.strictObject({
     .max(86_400)
     .optional()
     .describe(
-      'When these groups change, responses move to the new, empty ones in 16 steps over this time, which spreads the load ' +
-        'on the origin. Default: a second for every ten stored responses, at most 3,600.',
+      'Warm-up time: when the cache shards change, traffic moves to the new, empty ' +
+        'ones in 16 steps over this time, which spreads the load on the origin. ' +
+        'Default: one second per ten cached responses, at most 3,600.',
     ),
 });
 
@@ -188,16 +193,17 @@ export const shardsSchema = z
     count: shardCount
       .default(1)
       .describe(
-        'Number of replica groups that store key-value data. One group handles about 1,000 calls a second, and each group costs money while it is in use.',
+        'Number of key-value shards. Each has a [throughput limit](architecture.md#limits), and costs money while it is in use.',
       ),
     countMax: shardCount
       .optional()
       .describe(
-        'Turns on automatic growth: `count` doubles, up to this number, when a group is 60 % full of pairs that are never evicted.',
+        'Enables automatic growth: `count` doubles, up to this number, when ' +
+          'a shard is 60 % full of keys that cannot be evicted.',
       ),
     replicas: shardReplicas
       .default(3)
-      .describe('Members of each group. Data is safe while a majority of them keeps its storage.'),
+      .describe('Replicas per shard. Data is safe while a majority of them keep their storage.'),
     regions: z
       .array(z.enum(REGIONS))
       .min(1)
@@ -209,11 +215,13 @@ export const shardsSchema = z
     cache: cacheShardsSchema
       .optional()
       .describe(
-        'The groups that store cached responses. In states created by version 0.1.0 the groups above store them, until the first change.',
+        'The cache shards. In deployments created by the first release, the ' +
+          'key-value shards also hold the cache until the first change.',
       ),
   })
   .describe(
-    'Where data is stored. Changing a field [changes the shards](resharding.md) while they serve. A document that leaves fields out keeps what the state has; the defaults are for new states.',
+    'Where data is stored. Changing a field starts [online resharding](resharding.md). ' +
+      'Omitted fields keep their current values; the defaults apply to new deployments.',
   );
 
 export const stalenessSchema = z.strictObject({
@@ -223,12 +231,20 @@ export const stalenessSchema = z.strictObject({
     .max(60_000)
     .default(5_000)
     .describe(
-      'Greatest age in milliseconds of the data that `bounded` and `session` reads return, including copies in the memory of isolates. A lower value takes effect once everything read under the old one has expired.',
+      'Maximum staleness in milliseconds of `bounded` and `session` reads, including those served from ' +
+        'isolate memory. A lower value takes effect once everything read under the old one has expired.',
     ),
-  configMs: z.int().min(2_000).max(60_000).default(2_000).meta({
-    description:
-      'Greatest age in milliseconds of the configuration and the health verdicts by which requests are routed. A higher value spares idle isolates a round trip to the Directory, but new passwords, denials, routes and verdicts can take that long to apply. So can a lower value of this field.',
-  }),
+  configMs: z
+    .int()
+    .min(2_000)
+    .max(60_000)
+    .default(2_000)
+    .meta({
+      description:
+        'Maximum age in milliseconds of the configuration and health status used for routing. A higher ' +
+        'value saves idle isolates a round trip to the Directory, but changes to passwords, access rules, ' +
+        'routes and health can take that long to apply. So can a lower value of this field.',
+    }),
 });
 
 /**
@@ -242,7 +258,8 @@ const cacheSizeSchema = z.strictObject({
     .max(4_294_967_296)
     .default(2_147_483_648)
     .describe(
-      'Bytes of cached responses that each shard stores, in each of its replicas. Beyond it responses are evicted. A change takes effect with the next request to the shard.',
+      'Cache size in bytes per shard, on each of its replicas. Beyond it responses are ' +
+        'evicted. A change takes effect with the next request to the shard.',
     ),
 });
 
@@ -254,7 +271,8 @@ export const l1Schema = z.strictObject({
     .max(100_663_296)
     .default(33_554_432)
     .describe(
-      'Bytes of memory that each isolate uses for cached responses. They stay there no longer than `staleness.boundMs`. 0 = none.',
+      "Size in bytes of each isolate's in-memory cache. A response can stay there while it is fresh, " +
+        'but is served only if its shard confirmed it within `staleness.boundMs`. 0 = off.',
     ),
 });
 

@@ -11,7 +11,9 @@ import { refuseRepeatedHeaders } from './refuse.ts';
 
 const BODY_MAX = 65_536;
 const FILLED =
-  '`{host}`, `{hostname}` (without the port), `{path}`, `{query}` (with its `?`), `{url}`, `{scheme}`, `{id}` of the request, `{status}`, and `{path.1}` or `{host.1}` for what the first `*` of the matching pattern stands for';
+  '`{host}`, `{hostname}` (without the port), `{path}`, `{query}` (with its `?`), ' +
+  '`{url}`, `{scheme}`, `{id}` of the request, `{status}`, and `{path.1}` or ' +
+  '`{host.1}` for what the first `*` of the matching pattern matched';
 
 const headers = z
   .record(
@@ -19,14 +21,16 @@ const headers = z
     checkedString(rules.headerValueProblem, 'Header value.'),
   )
   .default({})
-  .describe(`Headers of the answer. They may have placeholders: ${FILLED}.`);
+  .describe(`Response headers. They may have placeholders: ${FILLED}.`);
 
 const body = z
   .string()
   .max(BODY_MAX)
   .default('')
   .describe(
-    'Body of the answer, with the same placeholders except `{hostname}`. They are encoded for HTML, XML, JSON, JavaScript and plain text, and not filled in other types. Without a `Content-Type`, a body that begins with `<` is HTML, any other plain text.',
+    'Response body, with the same placeholders except `{hostname}`. They are escaped for ' +
+      'HTML, XML, JSON, JavaScript and plain text, and not expanded in other types. Without a ' +
+      '`Content-Type`, a body that begins with `<` is HTML, any other plain text.',
   );
 
 export const respondSchema = z
@@ -36,19 +40,19 @@ export const respondSchema = z
       .min(200)
       .max(599)
       .optional()
-      .describe('Status of the answer. Default: 302 with a `Location`, else 200.'),
+      .describe('Response status. Default: 302 with a `Location`, else 200.'),
     headers,
     body,
   })
   .describe(
-    'The edge answers by itself, without a pool: redirects, a maintenance page, `robots.txt`, blocked paths.',
+    'Static response, sent without a pool: redirects, a maintenance page, `robots.txt`, blocked paths.',
   );
 
 const errorPageSchema = z.strictObject({
   status: z.int().min(200).max(599).optional().describe('Replaces the status of the error.'),
   headers,
   body,
-  origin: z.boolean().optional().describe('Also replace this error if an origin answers with it.'),
+  origin: z.boolean().optional().describe('Also replace this error if an origin returns it.'),
 });
 
 export const errorPagesSchema = z
@@ -57,7 +61,8 @@ export const errorPagesSchema = z
     z.union([errorPageSchema, z.boolean()]),
   )
   .describe(
-    'Pages that replace errors of the edge, by status (`502`) or class (`5xx`). With `"origin": true` beside or in the pages they replace errors of origins too.',
+    'Custom error pages for errors that the edge generates, by status (`502`) or class (`5xx`). With ' +
+      '`"origin": true` next to or in the pages, they also replace errors from origins.',
   );
 
 export const addresses = (does: string) =>
@@ -68,13 +73,14 @@ export const addresses = (does: string) =>
     .describe(does);
 
 export const allowSchema = addresses(
-  'Only clients with these addresses are served. Others get 403, so an empty list serves nobody. Behind a trusted proxy, the address that it reports counts.',
+  'IP allowlist. Other clients get 403, so an empty list rejects all. ' +
+    'Behind a trusted proxy, the forwarded client IP is used.',
 );
-export const denySchema = addresses('Clients with these addresses get 403, even if `allow` has them.');
+export const denySchema = addresses('IP denylist. These clients get 403, even if they are in `allow`.');
 
 export const rateLimitSchema = z
   .strictObject({
-    requests: z.int().min(1).max(1_000_000_000).describe('Most requests with the same key in a window.'),
+    requests: z.int().min(1).max(1_000_000_000).describe('Maximum requests per key and window.'),
     windowSeconds: z
       .int()
       .min(1)
@@ -92,18 +98,22 @@ export const rateLimitSchema = z
       .max(8)
       .default(['client-ip'])
       .describe(
-        'What is counted apart: the first of these that the request has, as in `strategy.key`. IPv6 clients count by their /64 network, and all spellings of a path or URL count together.',
+        'Rate limit key: the first of these that the request has, as in `strategy.key`. IPv6 clients are ' +
+          'counted by their /64 network, and equivalent forms of a path or URL count together.',
       ),
     scope: z
       .enum(['edge', 'global'])
       .default('edge')
       .describe(
-        '`edge`: each isolate of the edge counts its own requests, which costs nothing and lets more through where there are several. `global`: all edges share one count, which survives restarts, is never exceeded while its counter is reachable, and costs object calls and rows written.',
+        '`edge`: counted per isolate, which is free but lets more requests through if there are ' +
+          'several. `global`: one shared counter, which survives restarts, is never exceeded while ' +
+          'it is reachable, and costs Durable Object requests and rows written.',
       ),
-    status: z.int().min(400).max(599).default(429).describe('Status of the refusal.'),
+    status: z.int().min(400).max(599).default(429).describe('Status for rate-limited requests.'),
   })
   .describe(
-    'Limits the requests of a client. Refusals have `Retry-After`, and all responses the `RateLimit` headers, in addition to those of the origin.',
+    'Rate limiting. Rejected requests get `Retry-After`, and all responses ' +
+      'the `RateLimit` headers, in addition to those of the origin.',
   );
 
 export const basicAuthSchema = z
@@ -112,16 +122,17 @@ export const basicAuthSchema = z
       .string()
       .regex(/^[\x20-\x7e]{0,128}$/, 'must be printable ASCII, at most 128 characters')
       .default('Restricted')
-      .describe('Name of the protected area. Browsers show it.'),
+      .describe('Realm, which browsers show.'),
     users: z
       .record(
         z.string().regex(/^[^:\p{Cc}]{1,128}$/u, 'must be 1–128 characters without ":"'),
         checkedString(passwordHashProblem, 'Hash that `roundel hash-password` prints.'),
       )
-      .describe('Hash of the password by user name, from `roundel hash-password`.'),
+      .describe('Password hashes by user name, from `roundel hash-password`.'),
   })
   .describe(
-    'Asks for a user name and password. The edge removes them from the request, so that the cache and the origin do not see them. Too many wrong passwords get 429.',
+    'HTTP basic auth. The edge removes the credentials from the request, so that the ' +
+      'cache and the origin do not see them. Too many failed attempts get 429.',
   );
 
 /** `path` leads to the route. */
@@ -129,7 +140,7 @@ export function checkSiteRules(route: unknown, path: Path, refuse: Refuse): void
   const respond = member(route, 'respond');
   if (isJsonObject(respond)) {
     for (const field of ['pool', 'split', 'mirror']) {
-      if (member(route, field) !== undefined) refuse([...path, field], 'must not be there beside `respond`');
+      if (member(route, field) !== undefined) refuse([...path, field], 'cannot be combined with `respond`');
     }
     checkAnswer(respond, [...path, 'respond'], refuse);
   }

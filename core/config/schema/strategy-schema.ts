@@ -23,7 +23,7 @@ const BOUND_MIN = 1.05;
 const BOUND_MAX = 4;
 
 export const strategySchema = z.strictObject({
-  type: z.enum(STRATEGY_TYPES).default('round-robin').describe('How the backend for a request is chosen.'),
+  type: z.enum(STRATEGY_TYPES).default('round-robin').describe('Load-balancing strategy.'),
   key: z
     .array(
       checkedString(
@@ -35,7 +35,8 @@ export const strategySchema = z.strictObject({
     .max(8)
     .default(['client-ip'])
     .describe(
-      'What strategies that hash use as the key: the first of these that the request has. `client-ip`, `path`, `url`, `query:NAME`, `header:NAME` or `cookie:NAME`; `*` in a name stands for any characters.',
+      'Hash key of hashing strategies: the first of these that the request has. `client-ip`, `path`, ' +
+        '`url`, `query:NAME`, `header:NAME` or `cookie:NAME`; `*` in a name matches any characters.',
     ),
   maxShare: z
     .number()
@@ -43,7 +44,8 @@ export const strategySchema = z.strictObject({
     .max(2)
     .default(1.1)
     .describe(
-      'Only for `consistent-hash`: the largest share of the keys that a backend may get, relative to the average. 1.1 = 10 % more.',
+      'Only for `consistent-hash`: the maximum share of the keys that a ' +
+        'backend may get, relative to the average. 1.1 = 10 % more.',
     ),
   boundedLoad: z
     .number()
@@ -52,7 +54,9 @@ export const strategySchema = z.strictObject({
     })
     .default(0)
     .describe(
-      `Only for strategies that hash: most requests in flight at a backend, relative to the average by weight, counted at each edge. Further requests go to the next backends in the order for their key. 0 = no limit, else ${BOUND_MIN}–${BOUND_MAX}; 1.25 = 25 % above the average.`,
+      'Bounded load, for hashing strategies only: maximum requests in flight at a backend, relative ' +
+        'to the weighted average, per isolate. Further requests go to the next backends for their key. ' +
+        `0 = no limit, else ${BOUND_MIN}–${BOUND_MAX}; 1.25 = 25 % above the average.`,
     ),
   hotKeys: z
     .strictObject({
@@ -63,7 +67,9 @@ export const strategySchema = z.strictObject({
         })
         .default(0)
         .describe(
-          `Only for strategies that hash: the largest share of recent requests that a backend may get, relative to the average by weight, counted at each edge. Above it, the most requested keys are spread over several backends. 0 = off, else ${BOUND_MIN}–${BOUND_MAX}; 1.25 = 25 % above the average.`,
+          "For hashing strategies only: a backend's maximum share of recent requests, relative to " +
+            'the weighted average, per isolate. Above it, hot keys are spread over several backends. 0 ' +
+            `= off, else ${BOUND_MIN}–${BOUND_MAX}; 1.25 = 25 % above the average.`,
         ),
     })
     .prefault({}),
@@ -77,14 +83,17 @@ export const slowStartSchema = z.strictObject({
     .max(3_600_000)
     .default(0)
     .describe(
-      'Milliseconds in which a backend takes less than its share after it was added, enabled or became healthy again. 0 = off.',
+      'Slow start: milliseconds over which traffic to a backend ramps up ' +
+        'after it was added, enabled or became healthy again. 0 = off.',
     ),
   fromRatio: z
     .number()
     .min(0.01)
     .max(1)
     .default(0.1)
-    .describe('Part of its share that the backend takes at first. It grows evenly until the window ends.'),
+    .describe(
+      'Fraction of its share that the backend gets at first. It grows linearly until the window ends.',
+    ),
 });
 
 /** `path` leads to `strategy`. */
@@ -99,7 +108,7 @@ export function checkStrategy(strategy: unknown, path: Path, refuse: Refuse): vo
     if (typeof bound !== 'number' || bound === 0) continue;
     refuse(
       [...path, ...field],
-      `needs a strategy that hashes (${HASHING.join(', ')}), not ${String(type).slice(0, 64)}`,
+      `needs a hashing strategy (${HASHING.join(', ')}), not ${String(type).slice(0, 64)}`,
     );
   }
 }

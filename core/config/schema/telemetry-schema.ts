@@ -13,14 +13,16 @@ export const accessLogSchema = z
       .max(1)
       .default(0)
       .describe(
-        'Share of the requests that is logged, chosen at random. Above 0, up to ten failed requests a second of each route and status are logged in any case.',
+        'Fraction of requests to log, sampled at random. Above 0, up to ten ' +
+          'failed requests per second, route and status are always logged.',
       ),
     query: z
       .array(name)
       .max(100)
       .default([])
       .describe(
-        'Query parameters that are logged with their values; `*` for all. Of others only the name is. The list of top URLs shows the same.',
+        'Query parameters that are logged with their values; `*` for all. Others ' +
+          'are logged by name only. Also applies to the list of top URLs.',
       ),
     headers: z
       .array(name)
@@ -30,7 +32,7 @@ export const accessLogSchema = z
         'Request headers that are logged. Patterns with `*` skip `Authorization`, `Proxy-Authorization`, `Cookie`, `Fastly-Key` and `Roundel-Explain`, which are logged only by name.',
       ),
   })
-  .describe('One JSON object for each request, in the log of the Worker.');
+  .describe("Access log: one JSON object per request, in the Worker's log.");
 
 const headerNames = checkedString(rules.requestHeaderNameProblem, 'Header name.');
 
@@ -40,18 +42,18 @@ export const alertsSchema = z
       url: z
         .url({ protocol: /^https?$/, error: 'must be an http or https URL' })
         .max(2_048)
-        .describe('Receives a POST with JSON, whose `text` is a sentence, as chats expect it.'),
+        .describe('Webhook URL. Receives a JSON POST with the message in `text`.'),
       events: z
         .array(name)
         .max(100)
         .default([])
         .describe('Event types; an unknown one gets a warning. Default: all actionable events.'),
-      minSeverity: z.enum(['warning', 'error']).default('warning').describe('`error`: only the severe ones.'),
+      minSeverity: z.enum(['warning', 'error']).default('warning').describe('`error`: send only errors.'),
       headers: z
         .record(headerNames, checkedString(rules.headerValueProblem, 'Header value.'))
         .default({})
-        .describe('Sent along, for instance `Authorization`.'),
+        .describe('Extra request headers, such as `Authorization`.'),
     }),
   )
   .max(10)
-  .describe('Who is told of troubles: once when each begins, and once when it is over.');
+  .describe('Alert webhooks, called once when a problem begins and once when it is resolved.');

@@ -7,11 +7,14 @@ import { doubtKeySources } from './name-doubts.ts';
 /** `path` leads to the route. O(n log n) for n addresses. */
 export function doubtAccess({ allow, deny, basicAuth, rateLimit }: Route, path: Path, doubt: Refuse): void {
   if (allow?.length === 0) {
-    doubt([...path, 'allow'], 'is empty, so the route serves nobody: every request gets 403');
+    doubt([...path, 'allow'], 'is empty, so the route rejects all clients: every request gets 403');
   }
   if (allow && deny) doubtDenied(allow, deny, [...path, 'allow'], doubt);
   if (basicAuth && Object.keys(basicAuth.users).length === 0) {
-    doubt([...path, 'basicAuth', 'users'], 'is empty, so the route serves nobody: every request gets 401');
+    doubt(
+      [...path, 'basicAuth', 'users'],
+      'is empty, so the route rejects all clients: every request gets 401',
+    );
   }
   if (!rateLimit) return;
   doubtKeySources(rateLimit.key, [...path, 'rateLimit', 'key'], doubt);

@@ -69,7 +69,8 @@ function doubtSplits({ pools, routes }: Config, doubt: Refuse): void {
     if (sticky === undefined || loose === undefined) return;
     doubt(
       ['routes', index, 'split'],
-      `keeps the clients of pool "${sticky}" by a cookie, but not those of "${loose}", which drift to "${sticky}": give both \`affinity\``,
+      `has sticky sessions for pool "${sticky}" but not for "${loose}", ` +
+        `whose clients drift to "${sticky}": give both \`affinity\``,
     );
   });
 }

@@ -18,7 +18,7 @@ export function doubtBindings({ pools }: Config, env: object, doubt: Refuse): vo
     if (health?.port !== undefined && backends.some(({ binding }) => binding !== undefined)) {
       doubt(
         ['pools', name, 'health', 'port'],
-        'only changes the URL for backends with a `binding`: a VPC service is always probed at its own port',
+        'only changes the URL for backends with a `binding`: a VPC service is always checked on its own port',
       );
     }
   }

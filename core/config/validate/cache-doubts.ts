@@ -40,7 +40,7 @@ export function doubtCache(
   const { maxTtlSeconds = Infinity, defaultTtlSeconds } = route.cache;
   const doubtTtl = (ttlSeconds: number, ...field: Path): void => {
     if (ttlSeconds > maxTtlSeconds)
-      doubt([...path, 'cache', ...field], `is cut to \`maxTtlSeconds\`, ${maxTtlSeconds} s`);
+      doubt([...path, 'cache', ...field], `is capped at \`maxTtlSeconds\`, ${maxTtlSeconds} s`);
   };
   doubtTtl(defaultTtlSeconds, 'defaultTtlSeconds');
   for (const [status, ttlSeconds] of Object.entries(statusTtlSeconds))
@@ -63,7 +63,7 @@ function doubtKeyedHeaders({ cache: { key }, request, basicAuth }: Route, path: 
     const name = header.toLowerCase();
     const value = set.get(name);
     if (typeof value === 'object' && value.template.includes('{id}')) {
-      doubt([...path, ...field], `prevents all hits: ${header} has the id of the request`);
+      doubt([...path, ...field], `prevents all hits: ${header} contains the request id`);
     }
     if (isPerRequest(value)) return;
     const cause =
@@ -71,7 +71,7 @@ function doubtKeyedHeaders({ cache: { key }, request, basicAuth }: Route, path: 
       (isListed(removed, name) && '`request.removeHeaders` removes') ||
       (basicAuth && name === 'authorization' && '`basicAuth` removes');
     if (cause)
-      doubt([...path, ...field], `does not tell clients apart: ${cause} ${header} before the cache lookup`);
+      doubt([...path, ...field], `does not distinguish clients: ${cause} ${header} before the cache lookup`);
   };
   for (const [index, name] of key.headers.entries()) check(name, 'headers', index);
   if (key.cookies.length > 0) check('Cookie', 'cookies');

@@ -11,7 +11,7 @@ export function doubtCors({ cors, match, response }: Route, path: Path, doubt: R
     doubt([...path, 'cors', 'origins', index], 'allows every site of a top-level domain');
   }
   if (match.methods.length > 0 && match.methods.every((method) => method.toUpperCase() === 'OPTIONS')) {
-    doubt([...path, 'cors'], 'has no effect: set it on the routes of the requests that preflights announce');
+    doubt([...path, 'cors'], 'has no effect: set it on the routes of the actual requests');
   }
   for (const name of Object.keys(response.setHeaders)) {
     if (!CORS_HEADERS.includes(name.toLowerCase())) continue;

@@ -94,7 +94,7 @@ function refuseRepeatedIds(items: readonly unknown[], path: Path, refuse: Refuse
     if (typeof id !== 'string') return;
     const first = firstPlace.get(id);
     if (first === undefined) firstPlace.set(id, index);
-    else refuse([...path, index, 'id'], `must be unique: ${formatPath([...path, first])} has the same`);
+    else refuse([...path, index, 'id'], `must be unique: ${formatPath([...path, first])} has the same value`);
   });
 }
 
@@ -115,7 +115,8 @@ function checkHost(pool: unknown, path: Path, refuse: Refuse): void {
     if (!parsed?.ok || !OWN_NAME_ONLY.test(parsed.url.host)) return;
     refuse(
       [...path, 'backends', index, 'url'],
-      `cannot receive the client's Host ("passHost"), because ${parsed.url.host} answers only to its own name: use a custom domain, or remove "passHost" and let the application read X-Forwarded-Host`,
+      `cannot receive the client's Host ("passHost"), because ${parsed.url.host} accepts only its own host ` +
+        'name: use a custom domain, or remove "passHost" and let the application read X-Forwarded-Host',
     );
   });
 }

@@ -51,7 +51,7 @@ function findDoubts(config: Config, document: MergedDocument, doubt: Refuse): vo
   const doubtRegions = (path: readonly string[], regions: Parameters<typeof crowdedRegions>[0]) => {
     const crowded = crowdedRegions(regions);
     if (crowded.length === 0) return;
-    doubt(path, `${crowded.join(' and ')} may be the same place: an outage there would leave no majority`);
+    doubt(path, `${crowded.join(' and ')} may be the same location: an outage there would leave no majority`);
   };
   doubtRoutes(config, doubt);
   doubtBackends(config, doubt);

@@ -28,7 +28,7 @@ export function doubtFilters({ request, cache }: Route, path: Path, doubt: Refus
   const doubtKeyed = (field: string, ...place: Path): void =>
     doubt(
       [...path, 'cache', 'key', ...place],
-      `does not tell clients apart: \`request.${field}\` removes it before the cache lookup`,
+      `does not distinguish clients: \`request.${field}\` removes it before the cache lookup`,
     );
   for (const [index, name] of cookies.entries()) {
     if (isListed(removeCookies, name)) doubtKeyed('removeCookies', 'cookies', index);

@@ -54,7 +54,7 @@ function pathDoubt(glob: string, others: ReadonlySet<string>): string | null {
   if (target.type !== 'target') return 'never matches: requests with such a path get 400';
   if (target.path !== sample) return 'never matches: "." and ".." segments are resolved before routing';
   if (/^\/_roundel[/*]/.test(glob)) {
-    return 'does not cover the admin API and the dashboard, which come before all routes: see ROUNDEL_ADMIN_HOST';
+    return 'does not cover the admin API and the dashboard, which take precedence over all routes: see ROUNDEL_ADMIN_HOST';
   }
   const syntax = FOREIGN_SYNTAX.exec(glob)?.[0];
   if (syntax) return `matches "${syntax}" literally: the only wildcard is "*"`;

@@ -5,7 +5,7 @@ import type { Path, Refuse } from '../schema/refuse.ts';
 /** The schema refuses names that are not text. */
 export function refuseMissingPool(pools: unknown, name: unknown, path: Path, refuse: Refuse): void {
   if (typeof name === 'string' && member(pools, name) === undefined) {
-    refuse(path, `there is no pool "${name.slice(0, 64)}"`);
+    refuse(path, `unknown pool "${name.slice(0, 64)}"`);
   }
 }
 
@@ -17,7 +17,7 @@ export function checkFallbacks(pools: JsonObject, refuse: Refuse): void {
   }
   for (const circle of circlesOf(Object.keys(pools), next)) {
     const message =
-      circle.length === 1 ? 'must be another pool' : `must not form a circle: ${circleText(circle)}`;
+      circle.length === 1 ? 'must be another pool' : `must not form a cycle: ${circleText(circle)}`;
     for (const name of circle) refuse(['pools', name, 'fallbackPool'], message);
   }
 }

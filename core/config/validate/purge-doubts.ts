@@ -15,7 +15,7 @@ export function doubtPurgeAllow(routes: readonly Route[], doubt: Refuse): void {
     const { enabled, purgeAllow } = route.cache;
     const path = ['routes', index, 'cache', 'purgeAllow'];
     const everybody = purgeAllow?.findIndex((range) => range.endsWith('/0')) ?? -1;
-    if (everybody !== -1) doubt([...path, everybody], 'lets everybody empty the cache');
+    if (everybody !== -1) doubt([...path, everybody], 'lets anyone purge the cache');
     if (!enabled || route.respond || purgeAllow !== undefined) continue;
     const other = hostsOf(route)
       .map((host) => listingByHost.get(host))

@@ -62,7 +62,7 @@ function unionText({ input, discriminator, options }: z.core.$ZodRawIssue): stri
 function expectedText(expected: string): string {
   switch (expected) {
     case 'int':
-      return 'a whole number';
+      return 'an integer';
     case 'boolean':
       return 'true or false';
     case 'array':

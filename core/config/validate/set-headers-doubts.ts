@@ -7,7 +7,7 @@ import { doubtWildcard, variableIn } from './name-doubts.ts';
 
 /** Headers to which an author more likely wants to add, and what replacing them does. */
 const IF_REPLACED = new Map([
-  ['set-cookie', "replaces the origin's cookies, those of sessions too"],
+  ['set-cookie', "replaces the origin's cookies, including session cookies"],
   ['vary', "replaces the origin's Vary, so caches in front of the edge may mix up variants"],
 ]);
 
@@ -21,7 +21,7 @@ export function doubtSetHeaders(route: Route, side: 'request' | 'response', path
     doubtWildcard(name, ofHeader, doubt);
     const loss = side === 'response' && !route.respond && IF_REPLACED.get(name.toLowerCase());
     if (loss && !isListed(removed, name.toLowerCase()))
-      doubt(ofHeader, `${loss}: if that is meant, name it in \`removeHeaders\` too`);
+      doubt(ofHeader, `${loss}: if that is intended, list it in \`removeHeaders\` too`);
     if (typeof value === 'string') {
       const variable = variableIn(value) ?? known.find((text) => value === text);
       if (variable)

@@ -34,7 +34,7 @@ function problemOfListed(type: string, listed: readonly string[], minSeverity: s
   }
   const resolved = resolves(type);
   if (resolved !== undefined && !listed.includes(resolved))
-    return `never matches: list "${resolved}", which includes its end`;
+    return `never matches: list "${resolved}", which includes its resolution`;
   const { severity } = definitionOf(resolved ?? type);
   if (severity === 'info') return 'is never sent: its severity is `info`';
   if (minSeverity === 'error' && severity !== 'error')

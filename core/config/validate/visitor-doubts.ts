@@ -26,7 +26,8 @@ export function doubtVisitors(routes: readonly Route[], doubt: Refuse): void {
     ) {
       doubt(
         ['routes', index, 'request', 'trustedProxies'],
-        `is empty, unlike that of "${proxied.id}": behind a proxy, this route goes by the proxy's ${clients ? 'address' : 'scheme'}`,
+        `is empty, unlike that of "${proxied.id}": behind a proxy, this route ` +
+          `matches on the proxy's ${clients ? 'address' : 'scheme'}`,
       );
     }
   }

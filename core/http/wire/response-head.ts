@@ -78,7 +78,7 @@ export function framingOf(
   if (lengths.length === 0) return { type: 'until-close' };
   const [bytes = null, ...others] = lengths.map((length) => lengthOf(length.trim()));
   if (bytes === null || others.some((other) => other !== bytes)) {
-    throw new Http1ProtocolError('The Content-Length is not one number');
+    throw new Http1ProtocolError('The Content-Length is invalid');
   }
   return { type: 'length', bytes: Number(bytes) };
 }

@@ -145,7 +145,7 @@ export class ResponseReader {
     const [before, max] = isOfHead ? [this.#headBytes, HEAD_BYTES_MAX] : [this.#asideBytes, ASIDE_BYTES_MAX];
     if (before + lineBytes > max) {
       throw new Http1ProtocolError(
-        `The ${isOfHead ? 'head' : 'framing'} of the response is over ${max} bytes`,
+        `The ${isOfHead ? 'head' : 'framing'} of the response exceeds ${max} bytes`,
       );
     }
     if (lineEnd === -1) {
@@ -181,7 +181,7 @@ export class ResponseReader {
 
   #takeHead(parts: ResponsePart[]): void {
     const statusLine = this.#statusLine;
-    if (statusLine === null) throw new Error('A head has no status line');
+    if (statusLine === null) throw new Error('The response has no status line');
     const { status } = statusLine;
     const lines: Fields = this.#fields;
     this.#fields = [];

@@ -79,7 +79,7 @@ export class FrameReader {
     const opcode = first & 0x0f;
     const isLast = (first & 0x80) !== 0;
     if (opcode >= 8 && (length > CONTROL_BYTES_MAX || !isLast)) {
-      throw new WebSocketError(1002, 'A control frame is too long or in parts');
+      throw new WebSocketError(1002, 'A control frame is too long or fragmented');
     }
     if (this.#begunBytes + length > MESSAGE_BYTES_MAX) {
       throw new WebSocketError(1009, `A message is over ${MESSAGE_BYTES_MAX} bytes`);
@@ -174,6 +174,6 @@ function utf8(bytes: Uint8Array): string {
   try {
     return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes);
   } catch {
-    throw new WebSocketError(1007, `A text is not UTF-8: "${wireText(bytes.subarray(0, 20))}"`);
+    throw new WebSocketError(1007, `A text message is not UTF-8: "${wireText(bytes.subarray(0, 20))}"`);
   }
 }

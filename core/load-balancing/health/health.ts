@@ -58,7 +58,7 @@ export function stepHealth(
   if (probe.ok && successes === thresholds.rise && health.state !== 'healthy') {
     return {
       health: { state: 'healthy', since: nowMs, successes, failures },
-      verdict: { state: 'healthy', reason: `${inARow(successes)} succeeded` },
+      verdict: { state: 'healthy', reason: `${inARow(successes)} passed` },
     };
   }
   if (!probe.ok && failures === thresholds.fall && health.state !== 'unhealthy') {
@@ -66,7 +66,7 @@ export function stepHealth(
       health: { state: 'unhealthy', since: nowMs, successes, failures },
       verdict: {
         state: 'unhealthy',
-        reason: `${inARow(failures)} failed, the last: ${probe.error ?? 'no reason given'}`,
+        reason: `${probe.error ?? 'no reason given'} (${inARow(failures)} failed)`,
       },
     };
   }
@@ -116,5 +116,5 @@ export function probeDelayMs(
 }
 
 function inARow(count: number): string {
-  return count === 1 ? 'a probe' : `${count} probes in a row`;
+  return count === 1 ? '1 health check' : `${count} consecutive health checks`;
 }

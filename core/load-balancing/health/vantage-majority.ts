@@ -47,7 +47,7 @@ function named(down: readonly Witness[], of: number, only: string): string {
 }
 
 function shareOf(count: number, of: number): string {
-  return count === of ? `all ${of} vantages` : `${count} of ${of} vantages`;
+  return count === of ? `all ${of} vantage points` : `${count} of ${of} vantage points`;
 }
 
 /** The vantages that find the backend down, in alphabetical order, for events. O(n log n). */

@@ -30,7 +30,7 @@ export function* moveCache(view: JobView, { id: jobId }: Job, cache: CachePart):
   const published = yield* askDirectory({ type: 'cache-step', jobId, step, ceded });
   const silent = sources.find((_, index) => answers[index] === null);
   if (silent === undefined) return { pauseMs: published === null ? RETRY_MS : 0 };
-  const waitsFor = `shard ${silent.shard}, which does not answer; if it is lost, give it a rebirth`;
+  const waitsFor = `shard ${silent.shard}, which is not responding; if it is lost, reset it (\`rebirth\`)`;
   return { pauseMs: RETRY_MS, waitsFor };
 }
 
@@ -42,7 +42,7 @@ function* beginStep(view: JobView, jobId: string, cache: CachePart): Steps<numbe
   // Moved URLs have no stale response to stand in for a failing origin.
   if (view.isOriginInTrouble && warmSeconds !== 0) {
     const waitsFor =
-      'a pool with too few healthy backends; set shards.cache.warmSeconds to 0 to go on anyway';
+      'a pool with too few healthy backends; set shards.cache.warmSeconds to 0 to continue anyway';
     return { pauseMs: PAUSE_MS_MAX, waitsFor };
   }
   const targets = map.groups.filter(({ groupId }) => cache.targets.includes(groupId));

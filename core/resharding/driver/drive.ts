@@ -66,7 +66,8 @@ function* clear({ map, nowMs, settledAt }: JobView, { id: jobId }: Job): Steps<P
   const old = groups.findIndex((members) =>
     members.some((member) => member !== null && (member.protocol ?? 0) < RESHARDING_PROTOCOL),
   );
-  if (old >= 0) return { pauseMs: WAIT_MS, waitsFor: `shard ${old}, where a member runs an earlier release` };
+  if (old >= 0)
+    return { pauseMs: WAIT_MS, waitsFor: `shard ${old}, where a replica runs an earlier release` };
   return goOnAfter(yield* askDirectory({ type: 'clear', jobId }));
 }
 

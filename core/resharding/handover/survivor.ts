@@ -30,7 +30,7 @@ export function* chooseSurvivor(
   if (silent !== undefined) {
     return {
       type: 'failed',
-      detail: `member ${silent} of shard ${group.shard}, which does not answer any more`,
+      detail: `replica ${silent} of shard ${group.shard}, which has stopped responding`,
     };
   }
   const logs = answers.map((answer, member) =>
@@ -40,7 +40,7 @@ export function* chooseSurvivor(
   if (member === null)
     return {
       type: 'failed',
-      detail: `a rebirth without "keep": no member of shard ${group.shard} has data left`,
+      detail: `a shard reset (\`rebirth\`) without "keep": no replica of shard ${group.shard} has data left`,
     };
   const chosen = answers[member];
   for (const intent of chosen?.type === 'frozen' ? chosen.intents : []) {
@@ -66,7 +66,7 @@ function* endIntent(
   const result =
     asked.type === 'conclude' ? asked.result : asked.type === 'results' ? asked.results[0] : undefined;
   if (result?.type !== 'settled')
-    return { type: 'failed', detail: `shard ${owner.shard}, which decides an open transaction` };
+    return { type: 'failed', detail: `shard ${owner.shard}, which coordinates an open transaction` };
   const committedOp = result.parts?.find((one) => one.part === part)?.op ?? null;
   const finish = { type: 'finish', attempt, part, committedOp, keys: [] } as const;
   const finished = yield* ask(group, { type: 'conclude', command: finish }, CALL_MS, member);

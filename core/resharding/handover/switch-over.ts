@@ -28,7 +28,7 @@ export function restAfterFailure({ nowMs }: JobView, { failedAttempts, attemptAt
   if (failedAttempts === 0 || Math.abs(nowMs - attemptAt) >= betweenMs) return null;
   return {
     pauseMs: RETRY_MS,
-    waitsFor: `the next attempt to switch over, after ${failedAttempts} that took too long`,
+    waitsFor: `the next cutover attempt, after ${failedAttempts} that timed out`,
   };
 }
 
@@ -76,7 +76,7 @@ function* cancel(job: Job, attempt: number): HandoverSteps<Pause> {
 
 /** Tells the groups what the Directory has decided, whoever asked for it. */
 function* follow({ id }: Job, view: JobView | null): HandoverSteps<Pause> {
-  if (view === null) return { pauseMs: HURRY_MS, waitsFor: 'the directory, which does not answer' };
+  if (view === null) return { pauseMs: HURRY_MS, waitsFor: 'the Directory, which is not responding' };
   const { job } = view;
   if (job?.id !== id || job.pairs === null) return GO_ON;
   if (job.pairs.phase === 'published') return yield* open(view, job, job.pairs);

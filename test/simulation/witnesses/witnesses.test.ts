@@ -52,5 +52,5 @@ it.each([
   ['no alarm for a lagging witness', LINK, 'if (!this.isSettled()) this.#parts.unsettled();', ''],
 ])('catches the mutant: %s', async (name, file, find, replace) => {
   const { failure } = await play({ name, edits: [{ file, find, replace }] });
-  expect(failure).toMatch(/^seed \d+: .*(confirmed|After healing|forked|no witness answers)/);
+  expect(failure).toMatch(/^seed \d+: .*(confirmed|After healing|forked|no witness is responding)/);
 });

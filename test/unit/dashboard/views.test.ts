@@ -72,7 +72,7 @@ describe('an explanation', () => {
     route: 'api',
     cacheKey: null,
     shard: null,
-    cache: { decision: 'off', reason: 'the route does not cache' },
+    cache: { decision: 'off', reason: 'caching is off for this route' },
     pool: 'api',
     poolPath: [{ pool: 'api', reason: 'route' }],
     candidates: [candidate('a', 1, 'unhealthy'), candidate('b', 2, 'healthy'), candidate('c', 3, 'disabled')],

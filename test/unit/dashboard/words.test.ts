@@ -67,8 +67,8 @@ describe('the sentences of the status', () => {
       headlineOf('Backend demo/b is unhealthy: 2 probes failed, the last: refused (and 3 more problems)'),
     ).toBe('Backend demo/b is unhealthy, and 3 more problems');
     expect(headlineOf('All is well')).toBe('All is well');
-    expect(headlineOf('Requests are served, with a warning: a request to backend x failed: timeout')).toBe(
-      'Requests are served, with a warning',
+    expect(headlineOf('Serving, with a warning: a request to backend x failed: timeout')).toBe(
+      'Serving, with a warning',
     );
   });
 

@@ -74,8 +74,8 @@ describe('the reader of exports', () => {
   });
 
   it('says what a file is that it cannot read', async () => {
-    await expect(verifyExport(join(folder, 'none'))).rejects.toThrow('there is no such file');
-    await expect(verifyExport(folder)).rejects.toThrow('it is a folder');
+    await expect(verifyExport(join(folder, 'none'))).rejects.toThrow('no such file');
+    await expect(verifyExport(folder)).rejects.toThrow('it is a directory');
     await expect(verifyExport(onDisk(Buffer.from('')))).rejects.toThrow('it is empty');
     await expect(verifyExport(onDisk(Buffer.from('[{"key":"a"}]')))).rejects.toThrow('it is not an export');
     const newer = Buffer.concat(partsOf([{ roundel: 2 }]));

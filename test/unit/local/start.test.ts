@@ -94,7 +94,7 @@ describe('the configuration that a start brings', () => {
       join(folder, 'bad.json'),
       JSON.stringify({ pools: { P: {} }, routes: [{ id: 'r' }], x: 1 }),
     );
-    expect(() => readConfigFile('.', folder)).toThrow('it is a folder, not a file');
+    expect(() => readConfigFile('.', folder)).toThrow('it is a directory, not a file');
     expect(() => readConfigFile('bad.json', folder)).toThrow(/pools\.P.*x: unknown field/s);
   });
 
@@ -163,8 +163,8 @@ describe('settings of the Worker', () => {
   });
 
   it.each([
-    ['my secret', 'a blank or line end'],
-    ['one\ntwo', 'a blank or line end'],
+    ['my secret', 'a space or line break'],
+    ['one\ntwo', 'a space or line break'],
     ['schlüssel', '"ü"'],
   ])('refuse the token %j in one line that names the variable', (token, what) => {
     expect(() => workerSettings({ ROUNDEL_KV_TOKEN: token })).toThrow(
@@ -200,9 +200,9 @@ describe('a workerd that ends', () => {
       },
     });
     expect(pauses).toEqual([500, 1_000, 500, 1_000, 2_000, 4_000]);
-    expect(said[0]).toBe('workerd has ended: SIGKILL; it starts again in 0.5 s, with all that it stored');
-    expect(said.filter((line) => line === 'workerd runs again')).toHaveLength(3);
-    expect(said.at(-1)).toMatch(/^the port is taken; it starts again/);
+    expect(said[0]).toBe('workerd exited: SIGKILL; restarting in 0.5 s, with its stored data');
+    expect(said.filter((line) => line === 'workerd has restarted')).toHaveLength(3);
+    expect(said.at(-1)).toMatch(/^the port is taken; restarting/);
   });
 });
 

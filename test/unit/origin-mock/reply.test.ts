@@ -48,8 +48,8 @@ describe('a script', () => {
   });
 
   it.each([
-    [{ answer: 'hello' }, 'Cannot use the answer: its first line is "hello", not a status'],
-    [{ answer: '200\nno field line' }, 'Cannot use the answer: "no field line" is no field line'],
+    [{ answer: 'hello' }, 'Cannot use the response: its first line is "hello", not a status'],
+    [{ answer: '200\nno field line' }, 'Cannot use the response: "no field line" is not a header line'],
     [{ times: 0, fault: 'explode' }, /times: .*; fault: /],
     [{ latency: { type: 'fixed', ms: -1 } }, /latency\.ms/],
     [{ unknown: 1 }, /Unrecognized key: "unknown"/],

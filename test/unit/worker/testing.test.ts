@@ -21,7 +21,7 @@ describe('the check of a reducer', () => {
     ['a sum of fractions', { map: ({ value }) => numbers(value), merge: (a, b) => a + b }],
   ])('refuses %s', (_, reducer) => {
     expect(() => checkReducer(reducer, PAIRS)).toThrow(
-      /^The result depends on the order of the pairs: it is /,
+      /^The result depends on the order of the entries: it is /,
     );
   });
 });

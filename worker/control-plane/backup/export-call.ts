@@ -20,7 +20,7 @@ const query = z.object({
     .optional()
     .meta({ description: 'From the previous part. Without it, an export begins.' }),
   consistency: z.enum(['linearizable', 'any']).default('linearizable').meta({
-    description: 'For the first part. any: from whichever replica answers, also without a majority.',
+    description: 'For the first part. any: from whichever replica responds, even without a majority.',
   }),
 });
 
@@ -34,10 +34,11 @@ export const EXPORT_CALL: Operation = operation({
   answers: {
     200: {
       description:
-        'JSON lines. Roundel-Export-Cursor asks for the next part; the last one has none. Roundel-Export-Pairs counts the pairs so far.',
+        'JSON lines. `Roundel-Export-Cursor` requests the next part; the last ' +
+        'one has none. `Roundel-Export-Pairs` counts the keys so far.',
     },
     409: { description: 'The export cannot be completed: begin a new one.' },
-    503: { description: 'Ask again with the same cursor.' },
+    503: { description: 'Retry with the same cursor.' },
   },
   async handle(call) {
     const draft = await draftOf(call);
@@ -66,7 +67,10 @@ async function draftOf(call: Call<z.infer<typeof query>, unknown>): Promise<Draf
   const part = turn.value;
   if (part.type !== 'unanswered') return part;
   if (part.isRestoring)
-    throw new Problem('export-broken', `Cannot export: ${part.detail}. Let it end, or run it again`);
+    throw new Problem(
+      'export-broken',
+      `Cannot export: ${part.detail}. Wait for it to finish, or run it again`,
+    );
   throw failureProblem({ type: 'unavailable', detail: part.detail });
 }
 

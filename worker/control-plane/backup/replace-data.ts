@@ -58,7 +58,7 @@ export async function mustNotBeReplacing(call: AnyCall): Promise<void> {
   if (job?.kind !== 'restore' || job.isCancelled) return;
   throw new Problem(
     'restore-superseded',
-    'The restore under way replaces the data: name it by the `id` that its PUT has answered',
+    'The restore in progress replaces the data: use the `id` that its PUT returned',
   );
 }
 
@@ -71,6 +71,6 @@ function pairsOf(job: Job | null, id: string): PairsPart | null {
 function notUnderWay(): Problem {
   return new Problem(
     'restore-superseded',
-    'It has ended, was cancelled, or another restore has taken its place',
+    'It has finished, was cancelled, or was superseded by another restore',
   );
 }

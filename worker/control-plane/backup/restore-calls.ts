@@ -28,12 +28,12 @@ const beginSchema = z
     fence: z.int().min(0).meta({ description: 'From the end line. Later fencing tokens are higher.' }),
     replacesData: z.boolean().default(false).meta({
       description:
-        'Confirms that the file replaces all key-value data, at one instant when the restore finishes.',
+        'Confirms that the file replaces all key-value data, atomically when the restore finishes.',
     }),
   })
   .meta({ id: 'BeginRestore' });
 
-const NOT_UNDER_WAY = { description: 'This restore is not under way.' };
+const NOT_UNDER_WAY = { description: 'This restore is not in progress.' };
 
 export const RESTORE_CALLS: readonly Operation[] = [
   operation({
@@ -43,10 +43,9 @@ export const RESTORE_CALLS: readonly Operation[] = [
     summary: 'Begins or resumes the restore of an export. The id is the last checksum of the file.',
     body: { type: 'json', schema: beginSchema },
     answers: {
-      200: { description: 'The pairs can be sent.', schema: restoreBegunSchema },
+      200: { description: 'The keys can be sent.', schema: restoreBegunSchema },
       409: {
-        description:
-          'The deployment has pairs and `replacesData` is not set, or a job is changing the shards.',
+        description: 'The deployment has keys and `replacesData` is not set, or a resharding job is running.',
       },
     },
     async handle(call) {
@@ -74,8 +73,8 @@ export const RESTORE_CALLS: readonly Operation[] = [
     path: '/v1/restores/{id}/pairs',
     allowed: [],
     summary:
-      'Writes pairs of a restore. The body is one line with a JSON list of up to 1,000 pairs as in an export, each with ' +
-      '`bytes` instead of its value, and then the values.',
+      'Writes entries of a restore. The body is one line with a JSON list of up to 1,000 entries ' +
+      'as in an export, each with `bytes` instead of its value, and then the values.',
     body: { type: 'bytes' },
     answers: { 204: { description: 'All are written.' }, 409: NOT_UNDER_WAY },
     async handle(call) {
@@ -95,7 +94,7 @@ export const RESTORE_CALLS: readonly Operation[] = [
     allowed: [],
     summary: 'Ends a restore. It cannot be resumed afterwards.',
     answers: {
-      202: { description: 'With `replacesData`: the old pairs are still in use. Repeat the call.' },
+      202: { description: 'With `replacesData`: the old data is still in use. Repeat the request.' },
       204: { description: 'The restore has ended.' },
       409: NOT_UNDER_WAY,
     },
@@ -152,13 +151,14 @@ async function hasPairs({ edge }: AnyCall, group: ShardGroup): Promise<boolean> 
 function notEmpty({ shard }: ShardGroup, isHalfRestored: boolean): Problem {
   const found = isHalfRestored
     ? 'the restore of another file is unfinished. Run that one again'
-    : `shard ${shard} has pairs. Restore into a new deployment`;
+    : `shard ${shard} has keys. Restore into a new deployment`;
   return new Problem(
     'not-empty',
-    `Nothing was written: ${found}, or purge every namespace first. To replace all pairs by those of the file, use --replace ("replacesData": true)`,
+    `Nothing was written: ${found}, or purge every namespace first. To replace all ` +
+      'keys with those of the file, use --replace ("replacesData": true)',
   );
 }
 
 function notUnderWay(): Problem {
-  return new Problem('restore-superseded', 'It was not begun, or another restore has taken its place');
+  return new Problem('restore-superseded', 'It was not started, or was superseded by another restore');
 }

@@ -5,6 +5,7 @@ import * as z from 'zod';
 import { type ConfigChanged, changedSchema, type DryRun, dryRunSchema } from '../../../core/api/config.ts';
 import type { ConfigEdit } from '../../../core/config/edit.ts';
 import { redactionErrors } from '../../../core/config/secrets.ts';
+import { sentence } from '../../../core/text/sentences.ts';
 import type { ChangeAnswer } from '../../../durable-objects/interfaces/directory.ts';
 import { askDirectory } from '../../api/call-object.ts';
 import { tagCondition } from '../../api/entity-tags.ts';
@@ -116,7 +117,7 @@ function respond(answer: ChangeAnswer, dryRun: boolean): Response {
     case 'version-conflict':
       throw versionConflict(answer.current);
     case 'not-found':
-      throw new Problem('not-found', `There is no ${answer.what}`);
+      throw new Problem('not-found', `${sentence(answer.what)} not found`);
     default:
       answer satisfies never;
       throw new Error(`Cannot answer a change: unknown outcome ${JSON.stringify(answer)}`);

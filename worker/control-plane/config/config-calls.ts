@@ -44,8 +44,8 @@ export const CONFIG_CALLS: readonly Operation[] = [
     path: '/v1/config',
     allowed: [],
     summary:
-      'Replaces the configuration. An unchanged document makes no new version. The answer of GET is accepted, too: without ' +
-      'If-Match, the version in it must still be the current one.',
+      'Replaces the configuration. An unchanged document creates no new version. The response of GET ' +
+      'is also accepted: without If-Match, its version must still be the current one.',
     query: changeQuery,
     headers: changeHeaders,
     body: { type: 'document', describedBy: 'Config', mergePatch: false },
@@ -103,7 +103,7 @@ export const CONFIG_CALLS: readonly Operation[] = [
         number === null
           ? null
           : await askDirectory(call, 'read the history', (directory) => directory.version(number));
-      if (!found) throw new Problem('not-found', `There is no configuration version ${text}`);
+      if (!found) throw new Problem('not-found', `Configuration version ${text} not found`);
       return (
         notModified(call.request, found.version) ??
         json(visibleVersion(call, found), versionTag(found.version))
@@ -115,7 +115,7 @@ export const CONFIG_CALLS: readonly Operation[] = [
     method: 'POST',
     path: '/v1/config/rollback',
     allowed: [],
-    summary: 'Makes a new version with the content of an old one.',
+    summary: 'Rolls back: creates a new version with the content of an old one.',
     query: changeQuery,
     headers: changeHeaders,
     body: { type: 'json', schema: z.strictObject({ version: z.int().min(1) }).meta({ id: 'Rollback' }) },

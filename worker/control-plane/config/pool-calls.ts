@@ -22,7 +22,7 @@ async function readCurrent(call: Call<unknown, unknown>): Promise<ConfigVersion>
 function poolIn(current: ConfigVersion, name: string): PoolDocument {
   const pools = current.config.pools ?? {};
   const pool = Object.hasOwn(pools, name) ? pools[name] : undefined;
-  if (!pool) throw new Problem('not-found', `There is no pool "${name}"`);
+  if (!pool) throw new Problem('not-found', `Pool "${name}" not found`);
   return pool;
 }
 
@@ -97,7 +97,7 @@ export const POOL_CALLS: readonly Operation[] = [
     method: 'DELETE',
     path: POOL,
     allowed: [],
-    summary: 'Removes a pool. No route and no other pool may name it.',
+    summary: 'Removes a pool. No route and no other pool may refer to it.',
     query: changeQuery,
     headers: changeHeaders,
     answers: versionAnswers,
@@ -114,7 +114,7 @@ export const POOL_CALLS: readonly Operation[] = [
       const current = await readCurrent(call);
       const { pool, backend: id } = backendOf(call);
       const backend = poolIn(current, pool).backends?.find((candidate) => candidate.id === id);
-      if (!backend) throw new Problem('not-found', `There is no backend "${id}" in pool "${pool}"`);
+      if (!backend) throw new Problem('not-found', `Backend "${id}" not found in pool "${pool}"`);
       return notModified(call.request, current.version) ?? json(backend, versionTag(current.version));
     },
   }),

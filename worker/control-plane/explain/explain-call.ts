@@ -24,11 +24,11 @@ const explainSchema = z
       .union([z.ipv4(), z.ipv6()], 'must be an IP address')
       .optional()
       .describe(
-        'The address that connects: the client, or a proxy. Without it, the client is unknown and matches no list.',
+        'IP address of the peer: the client, or a proxy. Without it, the client is unknown and matches no list.',
       ),
     region: regionName
       .optional()
-      .describe('Where the client is, for pools with `preferRegion`. Default: where this call comes from.'),
+      .describe("Location of the client, for pools with `preferRegion`. Default: the caller's location."),
   })
   .meta({ id: 'ExplainRequest' });
 

@@ -27,7 +27,7 @@ const listQuery = z.strictObject({
 });
 
 function wholeNumber(max: number) {
-  const message = `must be a whole number from 1 to ${max}`;
+  const message = `must be an integer from 1 to ${max}`;
   return z
     .string()
     .regex(/^[1-9]\d{0,3}$/, message)
@@ -41,14 +41,15 @@ export const EXPLANATION_CALLS: readonly Operation[] = [
     path: '/v1/explain/token',
     allowed: ['read'],
     summary:
-      'Makes a token. Requests that carry it in Roundel-Explain are explained; their responses have a Roundel-Explain-Id.',
+      'Creates an explain token. Requests that carry it in Roundel-Explain ' +
+      'are explained; their responses have a Roundel-Explain-Id.',
     query: tokenQuery,
     answers: {
       200: { description: 'The token allows nothing else.', schema: tokenSchema },
     },
     async handle(call) {
       const expiresAt = call.edge.now() + (call.query.ttlSeconds ?? TTL_SECONDS_DEFAULT) * 1_000;
-      const token = await callObject('telemetry-unavailable', 'make a token', TELEMETRY_TIMEOUT_MS, () =>
+      const token = await callObject('telemetry-unavailable', 'create a token', TELEMETRY_TIMEOUT_MS, () =>
         call.edge.explainTokens.issue(expiresAt),
       );
       return json<ExplainToken>({ token, expiresAt });
@@ -88,9 +89,13 @@ export const EXPLANATION_CALLS: readonly Operation[] = [
       const id = call.path.id ?? '';
       const text = await askTelemetry(call, 'read the explanation', (telemetry) => telemetry.explanation(id));
       if (text !== null) return json(await visibleTraffic(call, JSON.parse(text)));
-      throw new Problem('not-found', `There is no explanation "${id}": it may be a second away, or too old`, {
-        headers: { 'retry-after': '1' },
-      });
+      throw new Problem(
+        'not-found',
+        `Explanation "${id}" not found: it may take another second, or be too old`,
+        {
+          headers: { 'retry-after': '1' },
+        },
+      );
     },
   }),
 ];

@@ -10,7 +10,7 @@ import type { ReplicaNamespace } from '../../shards/shard-call.ts';
 export async function resumeObjects(edge: Edge): Promise<void> {
   // The edge's own snapshot may predate a pool.
   const { config, shardMap } = await edge.directory().snapshot({ version: 0, healthEpoch: -1, mapEpoch: -1 });
-  if (!config || !shardMap) throw new Error("the directory's answer is incomplete");
+  if (!config || !shardMap) throw new Error("the Directory's response is incomplete");
   const { job } = await edge.directory().shardJob();
   const replicas: ReplicaNamespace = edge.env.SHARD_REPLICA;
   const stubs: unknown[] = [

@@ -1,5 +1,7 @@
 // For calls that start a job, and answer with its end if that comes soon.
+
 import type { Job } from '../../../core/resharding/job/job.ts';
+import { JOB_NAMES } from '../../../core/status/job-sentences.ts';
 import { askDirectory, shardMapOf } from '../../api/call-object.ts';
 import type { Call } from '../../api/operation.ts';
 import { Problem } from '../../api/problem.ts';
@@ -30,6 +32,6 @@ export async function isInUse(
 }
 
 export function jobRuns(job: Job | null): Problem {
-  const detail = `A ${job?.kind ?? 'job'} is changing the shards: wait for it, or cancel it with "roundel shards cancel"`;
+  const detail = `A ${job ? JOB_NAMES[job.kind] : 'job'} is running: wait for it, or cancel it with "roundel shards cancel"`;
   return new Problem('job-running', detail);
 }

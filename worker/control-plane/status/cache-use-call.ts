@@ -9,7 +9,7 @@ import { visibleTraffic } from '../../api/redaction.ts';
 
 const LIMIT_DEFAULT = 20;
 const LIMIT_MAX = 100;
-const LIMIT_MESSAGE = `must be a whole number from 1 to ${LIMIT_MAX}`;
+const LIMIT_MESSAGE = `must be an integer from 1 to ${LIMIT_MAX}`;
 
 const cacheUseQuery = z.strictObject({
   limit: z
@@ -18,7 +18,7 @@ const cacheUseQuery = z.strictObject({
     .transform(Number)
     .refine((limit) => limit <= LIMIT_MAX, LIMIT_MESSAGE)
     .optional()
-    .meta({ description: `URLs, and tags. 1–${LIMIT_MAX}, default ${LIMIT_DEFAULT}.` }),
+    .meta({ description: `Number of URLs, and of tags. 1–${LIMIT_MAX}, default ${LIMIT_DEFAULT}.` }),
 });
 
 const countsOf = ({ requests, hits, missedMax }: FrequentName) => ({ requests, hits, missedMax });
@@ -27,11 +27,11 @@ export const CACHE_USE_CALL: Operation = operation({
   method: 'GET',
   path: '/v1/cache',
   allowed: ['read'],
-  summary: 'The URLs and tags that clients ask the cache for most, within the last half hour to hour.',
+  summary: 'The most requested URLs and cache tags of the last 30 to 60 minutes.',
   query: cacheUseQuery,
-  answers: { 200: { description: 'Complete after ten seconds.', schema: cacheUseSchema } },
+  answers: { 200: { description: 'Up to ten seconds behind.', schema: cacheUseSchema } },
   async handle(call) {
-    const { since, urls, tags } = await askTelemetry(call, 'read what is in demand', async (telemetry) => {
+    const { since, urls, tags } = await askTelemetry(call, 'read the top URLs', async (telemetry) => {
       await call.edge.telemetry.handOver();
       return telemetry.cacheUse(call.query.limit ?? LIMIT_DEFAULT);
     });

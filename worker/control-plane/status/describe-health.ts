@@ -41,8 +41,8 @@ export function poolHealth(
 }
 
 function judgement(pool: Pick<Pool, 'health'>, verdict: HealthVerdict | undefined) {
-  if (!pool.health) return { state: 'unknown' as const, since: null, epoch: 0, reason: 'not probed' };
-  if (!verdict) return { state: pool.health.initial, since: null, epoch: 0, reason: 'no verdict yet' };
+  if (!pool.health) return { state: 'unknown' as const, since: null, epoch: 0, reason: 'no health check' };
+  if (!verdict) return { state: pool.health.initial, since: null, epoch: 0, reason: 'no result yet' };
   const { state, since, epoch, reason } = verdict;
   return { state, since, epoch, reason };
 }
@@ -58,7 +58,7 @@ function withProof<J extends { readonly state: string; readonly reason: string }
     return lastProofAt !== null && lastProofAt > (lastProbeAt ?? 0);
   });
   if (judged.state !== 'healthy' || !isProved) return judged;
-  return { ...judged, reason: `${judged.reason}; proved by traffic since the last probe` };
+  return { ...judged, reason: `${judged.reason}; confirmed by traffic since the last check` };
 }
 
 function vantage(probes: Probes, backend: string) {

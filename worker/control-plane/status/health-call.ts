@@ -16,7 +16,7 @@ export const HEALTH_CALL: Operation = operation({
   method: 'GET',
   path: '/v1/health',
   allowed: ['read'],
-  summary: 'Verdicts on all backends, and what the monitors saw last.',
+  summary: 'Health status of all backends, with the latest health check results.',
   answers: { 200: { description: 'By pool and backend.', schema: healthSchema } },
   async handle(call) {
     const { epoch, pools } = await healthOf(call);
@@ -26,11 +26,12 @@ export const HEALTH_CALL: Operation = operation({
 
 /** With the configuration that the health belongs to. */
 export async function healthOf(call: Call<unknown, unknown>): Promise<Health & { readonly config: Config }> {
-  const answer = await askDirectory(call, 'read the health', (directory) =>
+  const answer = await askDirectory(call, 'read the health status', (directory) =>
     directory.snapshot({ version: 0, healthEpoch: -1, mapEpoch: -1 }),
   );
   const { config, health } = answer;
-  if (!config || !health) throw new Error("Cannot show the health: the directory's answer is incomplete");
+  if (!config || !health)
+    throw new Error("Cannot read the health status: the Directory's response is incomplete");
   const pools = await Promise.all(
     Object.entries(config.pools).map(async ([name, pool]) => {
       const verdicts = Object.hasOwn(health, name) ? (health[name] ?? {}) : {};
@@ -54,8 +55,11 @@ function ejectionsOf({ edge }: Call<unknown, unknown>, name: string): (backend: 
 
 async function probesOf(call: Call<unknown, unknown>, pool: string, vantage: string): Promise<Probes> {
   try {
-    const states = await callObject('directory-unavailable', 'ask the monitor', MONITOR_TIMEOUT_MS, () =>
-      call.edge.healthMonitor(pool, vantage).status(),
+    const states = await callObject(
+      'directory-unavailable',
+      'reach the health monitor',
+      MONITOR_TIMEOUT_MS,
+      () => call.edge.healthMonitor(pool, vantage).status(),
     );
     return { type: 'seen', states };
   } catch (error) {

@@ -20,7 +20,7 @@ export async function keepSurvivor(
   const unreached = before.members.flatMap(({ name }, member) => (members[member]?.status ? [] : [name]));
   if (best === null) {
     if (logs.every((last) => last !== undefined)) return null;
-    const detail = `No member of shard ${before.shard} that answers has data. Wait for the others, or leave "keep" out`;
+    const detail = `No responding replica of shard ${before.shard} has data. Wait for the others, or omit "keep"`;
     throw new Problem('not-beyond-repair', detail);
   }
   const survivors = logs.flatMap((last, member) => (last && last.op > 0 ? [member] : []));
@@ -31,12 +31,12 @@ export async function keepSurvivor(
     replaces: before.groupId,
     survivors,
   } as const;
-  const { job } = await askDirectory(call, 'record a rebirth', (directory) => directory.job(begin));
+  const { job } = await askDirectory(call, 'record the shard reset', (directory) => directory.job(begin));
   const isOwn = job?.kind === 'rebirth' && job.pairs?.sources[0]?.groupId === before.groupId;
   const groupId = isOwn ? job.pairs?.targets[0]?.groupId : undefined;
   if (job !== null && !isOwn) throw jobRuns(job);
   const outcome = groupId === undefined ? 'dropped' : await isInUse(call, groupId);
-  if (outcome === 'dropped') throw new Problem('not-beyond-repair', 'The shard has just been reborn');
+  if (outcome === 'dropped') throw new Problem('not-beyond-repair', 'The shard has just been reset');
   const { epoch } = await latestShardMap(call);
   const keptUntil = logs[best]?.atMs;
   return {

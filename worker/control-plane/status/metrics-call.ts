@@ -24,8 +24,8 @@ export const METRICS_CALL: Operation = operation({
   method: 'GET',
   path: '/metrics',
   allowed: ['read'],
-  summary: "Everything that is counted, in Prometheus's text format.",
-  answers: { 200: { description: 'Text format 0.0.4. Shards as they were within the last minute.' } },
+  summary: 'All metrics, in the Prometheus text format.',
+  answers: { 200: { description: 'Text format 0.0.4. Shard metrics are up to a minute old.' } },
   async handle(call) {
     const { edge } = call;
     const { held } = hostStateOf(edge);
@@ -41,7 +41,7 @@ export const METRICS_CALL: Operation = operation({
       }).catch(nothing(null)),
       recentShards(call).catch(nothing([])),
       settings &&
-        callObject('internal', 'ask for backups', BACKUP_ANSWER_MS, () =>
+        callObject('internal', 'read the backup status', BACKUP_ANSWER_MS, () =>
           edge.backupDriver().backupStatus(settings.everyHours, snapshot.version),
         ).catch(nothing(null)),
     ]);

@@ -14,17 +14,18 @@ export const PROBE_CALL: Operation = operation({
   method: 'POST',
   path: '/v1/pools/{pool}/probe',
   allowed: [],
-  summary: 'Probes every backend of a pool once, also disabled ones. Changes no verdict.',
-  answers: { 200: { description: 'What the vantages saw.', schema: probedSchema } },
+  summary:
+    'Runs the health check once on every backend of a pool, including disabled ones. Does not change their health status.',
+  answers: { 200: { description: 'The results by vantage point.', schema: probedSchema } },
   async handle(call) {
     const pool = call.path.pool ?? '';
     const { version, config } = await askDirectory(call, 'read the configuration', (directory) =>
       directory.snapshot({ version: 0, healthEpoch: 0, mapEpoch: 0 }),
     );
     const definition = config && Object.hasOwn(config.pools, pool) ? config.pools[pool] : undefined;
-    if (!definition) throw new Problem('not-found', `There is no pool "${pool}"`);
+    if (!definition) throw new Problem('not-found', `Pool "${pool}" not found`);
     if (!definition.health) {
-      throw new Problem('invalid', `Cannot probe pool "${pool}": it has no health definition`);
+      throw new Problem('invalid', `Cannot check pool "${pool}": it has no health check`);
     }
     const rounds: [string, ProbeRound][] = [];
     const silent: [string, Problem][] = [];
@@ -33,7 +34,7 @@ export const PROBE_CALL: Operation = operation({
         try {
           const round = await callObject(
             'monitor-unavailable',
-            `probe pool "${pool}"`,
+            `check pool "${pool}"`,
             ROUND_TIMEOUT_MS,
             () => call.edge.healthMonitor(pool, vantage).probeOnce(definition, vantage),
           );

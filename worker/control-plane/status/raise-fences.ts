@@ -21,7 +21,7 @@ export async function raiseFences(call: Call<unknown, unknown>, ceiling: number)
     (group) => mayHold(group, 'pairs') && generationOf(group.groupId) < generation,
   );
   for (const group of low) {
-    await askDirectory(call, 'record a rebirth', (directory) =>
+    await askDirectory(call, 'record the shard reset', (directory) =>
       directory.rebirth(group.shard, group.groupId, call.role ?? 'admin', generation),
     );
   }

@@ -2,6 +2,7 @@
 // first.
 
 import * as z from 'zod';
+import { sentence } from '../../../core/text/sentences.ts';
 import type { ShardGroup } from '../../../durable-objects/interfaces/directory.ts';
 import { askDirectory, callObject, latestShardMap } from '../../api/call-object.ts';
 import { type Call, json, type Operation, operation } from '../../api/operation.ts';
@@ -16,7 +17,7 @@ const FORGET_TIMEOUT_MS = 15_000;
 const force = z
   .boolean()
   .default(false)
-  .describe('Continue even if the state of the members speaks against it.');
+  .describe('Continue even if the state of the replicas makes it unsafe.');
 
 const declareSchema = z.strictObject({ force }).meta({ id: 'DeclareLost' });
 
@@ -34,7 +35,7 @@ const rebirthSchema = z
       .boolean()
       .default(false)
       .describe(
-        'Keeps the pairs of the member with the best log. Only writes that never reached it are lost.',
+        'Keeps the keys of the replica with the most recent log. Only writes that never reached it are lost.',
       ),
     force,
   })
@@ -47,17 +48,17 @@ const rebirthSchema = z
 const rebornSchema = z
   .object({
     shard: z.int(),
-    before: z.string().describe('Id of the former group.'),
+    before: z.string().describe('Id of the former replica group.'),
     groupId: z.string(),
     epoch: z.int().describe('Epoch of the shard map.'),
     unreached: z
       .array(z.string())
-      .describe('Former members that did not answer. Their storage remains, and is not used.'),
+      .describe('Former replicas that did not respond. Their storage remains, and is not used.'),
     keptUntil: z
       .number()
       .optional()
       .describe('With `keep`: the time of the last entry that is kept, epoch ms.'),
-    isDone: z.boolean().optional().describe('With `keep`: false while the pairs are still being copied.'),
+    isDone: z.boolean().optional().describe('With `keep`: false while the keys are still being copied.'),
   })
   .meta({ id: 'Reborn' });
 
@@ -66,20 +67,19 @@ export const REPAIR_CALLS: readonly Operation[] = [
     method: 'POST',
     path: '/v1/shards/{shard}/members/{member}/lost',
     allowed: [],
-    summary:
-      'Declares the storage of one member lost. It is emptied, and the other members readmit the member.',
+    summary: 'Declares the storage of one replica lost. It is emptied, and the other replicas readmit it.',
     body: { type: 'json', schema: declareSchema, mayBeEmpty: true },
     answers: {
       200: { description: 'Recorded, and the storage is empty.', schema: declaredSchema },
-      404: { description: 'There is no such shard or member.' },
-      409: { description: 'The other members are not a healthy majority; `force` continues all the same.' },
-      503: { description: 'Recorded, but the member did not answer: repeat the call.' },
+      404: { description: 'Shard or replica not found.' },
+      409: { description: 'The other replicas are not a healthy majority; `force` overrides this.' },
+      503: { description: 'Recorded, but the replica did not respond: repeat the request.' },
     },
     async handle(call) {
       const group = await groupOf(call);
       const member = numberIn(call.path.member);
       if (group.members[member] === undefined)
-        throw unknown(`member ${call.path.member} in shard ${group.shard}`);
+        throw unknown(`replica ${call.path.member} in shard ${group.shard}`);
       const { members } = await statusOf(call, group);
       const others = members.filter(
         (one, index) => index !== member && one.status?.state === 'normal',
@@ -87,13 +87,13 @@ export const REPAIR_CALLS: readonly Operation[] = [
       if (!call.body.force && 2 * others <= members.length) {
         throw new Problem(
           'majority-at-risk',
-          `Only ${others} of the other members are healthy; a majority of ${members.length} is needed`,
+          `Only ${others} of the other replicas are healthy; a majority of ${members.length} is needed`,
         );
       }
-      await askDirectory(call, 'declare a storage lost', (directory) =>
+      await askDirectory(call, 'declare the storage lost', (directory) =>
         directory.declareLost(group.shard, member, call.role ?? 'admin'),
       );
-      await callObject('shard-unavailable', `tell member ${member}`, FORGET_TIMEOUT_MS, () =>
+      await callObject('shard-unavailable', `notify replica ${member}`, FORGET_TIMEOUT_MS, () =>
         call.edge.shards.forget(group, member),
       );
       return json({ shard: group.shard, member, emptied: true });
@@ -104,30 +104,31 @@ export const REPAIR_CALLS: readonly Operation[] = [
     path: '/v1/shards/{shard}/rebirth',
     allowed: [],
     summary:
-      'Gives a shard that has lost a majority a new group: with `keep`, one with the pairs of a survivor, otherwise an empty one.',
+      'Shard reset, for disaster recovery: gives a shard that has lost its majority new replicas. ' +
+      "With `keep` they get a surviving replica's keys; otherwise they start empty.",
     body: { type: 'json', schema: rebirthSchema },
     answers: {
-      200: { description: 'The shard takes writes.', schema: rebornSchema },
+      200: { description: 'The shard accepts writes.', schema: rebornSchema },
       202: {
-        description: 'With `keep`: a job is copying the pairs (`GET shards/job`).',
+        description: 'With `keep`: a job is copying the keys (`GET shards/job`).',
         schema: rebornSchema,
       },
-      404: { description: 'There is no such shard.' },
-      409: { description: 'The shard has not lost a majority; `force` continues all the same.' },
+      404: { description: 'Shard not found.' },
+      409: { description: 'The shard has not lost a majority; `force` overrides this.' },
     },
     async handle(call) {
       const before = await groupOf(call);
       const { members } = await statusOf(call, before);
       if (!call.body.force && !isMajorityLost(members)) {
         const states = members.map(({ status }) => status?.state ?? 'unreachable').join(', ');
-        throw new Problem('not-beyond-repair', `The members of shard ${before.shard} are: ${states}`);
+        throw new Problem('not-beyond-repair', `The replicas of shard ${before.shard} are: ${states}`);
       }
       const kept = call.body.keep ? await keepSurvivor(call, before, members) : null;
       if (kept !== null) return json(kept, {}, kept.isDone ? 200 : 202);
-      const answer = await askDirectory(call, 'record a rebirth', (directory) =>
+      const answer = await askDirectory(call, 'record the shard reset', (directory) =>
         directory.rebirth(before.shard, before.groupId, call.role ?? 'admin'),
       );
-      if (answer.type !== 'reborn') throw new Problem('not-beyond-repair', 'The shard has just been reborn');
+      if (answer.type !== 'reborn') throw new Problem('not-beyond-repair', 'The shard has just been reset');
       const { after, epoch } = answer;
       const unreached = await forgetAll(call, before);
       return json({
@@ -151,7 +152,7 @@ async function groupOf(call: AnyCall): Promise<ShardGroup> {
 }
 
 function unknown(what: string): Problem {
-  return new Problem('not-found', `There is no ${what}`);
+  return new Problem('not-found', `${sentence(what)} not found`);
 }
 
 /** NaN, which equals no number, if the text is not a number. */
@@ -160,7 +161,7 @@ function numberIn(text: string | undefined): number {
 }
 
 async function statusOf(call: AnyCall, group: ShardGroup): Promise<ShardStatus> {
-  const statuses = await callObject('shard-unavailable', 'ask the shard', STATUS_TIMEOUT_MS, () =>
+  const statuses = await callObject('shard-unavailable', 'reach the shard', STATUS_TIMEOUT_MS, () =>
     call.edge.shards.status({ epoch: 0, slots: [], groups: [group] }),
   );
   const [status] = statuses;

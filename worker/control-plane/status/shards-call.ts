@@ -25,10 +25,10 @@ export const SHARDS_CALLS: readonly Operation[] = [
     method: 'GET',
     path: '/v1/shards',
     allowed: ['read'],
-    summary: 'The shards, their members, and the job that changes them.',
+    summary: 'The shards, their replicas, and the resharding job.',
     answers: {
       200: {
-        description: 'All shards. `job` is null if none runs, and absent if the directory did not answer.',
+        description: 'All shards. `job` is null if none runs, and absent if the Directory did not respond.',
         schema: z.object({ shards: z.array(shardSchema), job: job.optional() }),
       },
     },
@@ -42,7 +42,7 @@ export const SHARDS_CALLS: readonly Operation[] = [
     method: 'GET',
     path: '/v1/shards/job',
     allowed: ['read'],
-    summary: 'The job that changes the shards, without asking their members: the call to poll.',
+    summary: 'The resharding job, without querying the replicas. Use this endpoint for polling.',
     answers: { 200: { description: '`job` is null if none runs.', schema: shardJobStateSchema } },
     async handle(call) {
       const { job, layout, layoutText } = await askDirectory(call, 'read the job', (directory) =>
@@ -56,22 +56,23 @@ export const SHARDS_CALLS: readonly Operation[] = [
     path: '/v1/shards/job',
     allowed: [],
     summary:
-      'Cancels the job that changes the shards. They stay as they are, and the configuration says so again.',
+      'Cancels the resharding job. The shards stay as they are, and `shards` in the configuration is reverted.',
     answers: {
       200: {
         description: 'Cancelled. `job` is null unless it is still cleaning up.',
         schema: z.object({ job }),
       },
-      404: { description: 'No job runs.' },
-      409: { description: 'The new shards are in use already.' },
+      404: { description: 'No job is running.' },
+      409: { description: 'The new shards are already in use.' },
     },
     async handle(call) {
       const outcome = await askDirectory(call, 'cancel the job', (directory) => directory.cancelJob());
-      if (outcome === 'no-job') throw new Problem('not-found', 'There is no job that changes the shards');
+      if (outcome === 'no-job') throw new Problem('not-found', 'No resharding job is running');
       if (outcome === 'too-late') {
         const detail =
-          'The new shards are in use already. To hurry the move of the cache, set shards.cache.warmSeconds to 0; ' +
-          'once the job has ended, the shards can be changed back';
+          'The new shards are already in use. To speed up the cache warm-up, set ' +
+          'shards.cache.warmSeconds to 0; once the job has finished, the shards can be changed ' +
+          'back';
         throw new Problem('job-committed', detail);
       }
       return json({ job: await afterCleaningUp(call) });
@@ -104,7 +105,7 @@ export async function shardsOf(call: AnyCall, map?: ShardMap): Promise<Shard[]> 
 /** `map`: default this edge's. */
 export async function shardStatusesOf(call: AnyCall, map?: ShardMap): Promise<readonly ShardStatus[]> {
   const asked = map ?? (await shardMapOf(call));
-  return callObject('shard-unavailable', 'ask the shards', STATUS_TIMEOUT_MS, () =>
+  return callObject('shard-unavailable', 'reach the shards', STATUS_TIMEOUT_MS, () =>
     call.edge.shards.status(asked),
   );
 }

@@ -25,10 +25,10 @@ export const STATUS_CALL: Operation = operation({
   method: 'GET',
   path: '/v1/status',
   allowed: ['read'],
-  summary: 'Is all well, and if not, what is wrong and what to do?',
+  summary: 'Overall status: each problem with its cause and remedy.',
   answers: {
     200: {
-      description: 'Always. An object that does not answer is one of the problems.',
+      description: 'Always. A Durable Object that does not respond is reported as a problem.',
       schema: statusSchema,
     },
   },
@@ -48,9 +48,9 @@ async function gather(call: Call<unknown, unknown>): Promise<Known> {
   const [{ version, backup }, pools, { shards, restore }, purges, [stats, events, incidents], changing] =
     await Promise.all([
       configAndBackup(call),
-      answer('read the health', () => healthOf(call)),
+      answer('read the health status', () => healthOf(call)),
       shardsAndRestore(call),
-      answer('ask for purges', () => edge.purgeCoordinator().waiting(PURGES)),
+      answer('read the pending purges', () => edge.purgeCoordinator().waiting(PURGES)),
       telemetryOf(call),
       shardJobOf(call, ANSWER_MS),
     ]);
@@ -71,7 +71,7 @@ async function gather(call: Call<unknown, unknown>): Promise<Known> {
 }
 
 async function shardsAndRestore(call: Call<unknown, unknown>): Promise<Pick<Known, 'shards' | 'restore'>> {
-  const asked = await answer('ask the shards', () => shardStatusesOf(call));
+  const asked = await answer('reach the shards', () => shardStatusesOf(call));
   if (asked.type === 'silent') return { shards: asked };
   const members = asked.value.flatMap((shard) => shard.members);
   return {
@@ -95,7 +95,9 @@ async function configAndBackup({ edge }: Call<unknown, unknown>): Promise<Pick<K
     version: { type: 'known', value: { version, createdAt, createdBy } },
     backup:
       settings &&
-      (await answer('ask for backups', () => edge.backupDriver().backupStatus(settings.everyHours, version))),
+      (await answer('read the backup status', () =>
+        edge.backupDriver().backupStatus(settings.everyHours, version),
+      )),
   };
 }
 
@@ -104,7 +106,7 @@ async function telemetryOf(
 ): Promise<[Known['stats'], Known['events'], Known['incidents']]> {
   const { edge } = call;
   // Includes what this edge has counted just now.
-  await answer('hand over the counters', () => edge.telemetry.handOver());
+  await answer('flush the counters', () => edge.telemetry.handOver());
   return Promise.all([
     answer('read the counters', () => edge.telemetryObject().stats(edge.now())),
     answer('read the events', async () =>

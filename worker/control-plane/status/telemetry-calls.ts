@@ -20,9 +20,9 @@ const eventsQuery = z.strictObject({
     .meta({ description: 'The cursor of the previous page.' }),
   limit: z
     .string()
-    .regex(/^[1-9]\d{0,3}$/, `must be a whole number from 1 to ${PAGE_MAX}`)
+    .regex(/^[1-9]\d{0,3}$/, `must be an integer from 1 to ${PAGE_MAX}`)
     .transform(Number)
-    .refine((limit) => limit <= PAGE_MAX, `must be a whole number from 1 to ${PAGE_MAX}`)
+    .refine((limit) => limit <= PAGE_MAX, `must be an integer from 1 to ${PAGE_MAX}`)
     .optional()
     .meta({ description: `1–${PAGE_MAX}, default ${PAGE_DEFAULT}.` }),
 });
@@ -30,10 +30,10 @@ const eventsQuery = z.strictObject({
 const statsQuery = z.strictObject({
   after: z
     .string()
-    .regex(/^\d{1,12}$/, 'must be a second of an earlier answer')
+    .regex(/^\d{1,12}$/, 'must be a `second` from an earlier response')
     .transform(Number)
     .optional()
-    .meta({ description: 'Epoch s: only `seconds` after it, and the `tens` that go on after it.' }),
+    .meta({ description: 'Epoch s: return only `seconds` after it, and the `tens` that end after it.' }),
 });
 
 /**
@@ -115,9 +115,10 @@ export const TELEMETRY_CALLS: readonly Operation[] = [
     method: 'GET',
     path: '/v1/stats',
     allowed: ['read'],
-    summary: 'Counters, quantiles and one point a second for five minutes. Complete after 4 s.',
+    summary:
+      'Counters, latency percentiles, and one data point per second for five minutes. Up to 4 s behind.',
     query: statsQuery,
-    answers: { 200: { description: 'Counted since the state was created.', schema: statsSchema } },
+    answers: { 200: { description: 'Counted since the deployment was created.', schema: statsSchema } },
     async handle(call) {
       return json<Stats>(
         await askTelemetry(call, 'read the counters', async (telemetry) => {

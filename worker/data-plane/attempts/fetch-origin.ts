@@ -40,7 +40,7 @@ export async function fetchOrigin(visit: Visit, pool: RuntimePool, fields: Field
   try {
     body = await bodyToSend(visit, pool);
   } catch (error) {
-    const detail = `Cannot read the request's body: ${error instanceof Error ? error.message : error}`;
+    const detail = `Cannot read the request body: ${error instanceof Error ? error.message : error}`;
     const code = error instanceof StreamStalled ? 'request-timeout' : 'origin-unreachable';
     return { type: 'failed', error: { code, detail } };
   }

@@ -101,7 +101,7 @@ export function lookAfter(limitMs: number): number {
 const SILENT: AttemptFailure = {
   type: 'failed',
   code: 'origin-unreachable',
-  detail: 'nothing answers at its address',
+  detail: 'connection timed out',
   reach: 'unreachable',
   look: 'silent',
 };

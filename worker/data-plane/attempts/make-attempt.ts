@@ -216,7 +216,7 @@ export async function makeAttempt(
 const CUT_UPLOAD: AttemptFailure = {
   type: 'failed',
   code: 'origin-unreachable',
-  detail: "the request's body is too large",
+  detail: 'the request body is too large',
   isUploadTooLarge: true,
 };
 
@@ -231,7 +231,7 @@ function bodyFailure(isLate: boolean, idleMs: number): AttemptFailure {
     : {
         type: 'failed',
         code: 'origin-unreachable',
-        detail: 'the response body broke off before the first byte',
+        detail: 'connection closed before the first byte of the response body',
       };
 }
 

@@ -66,7 +66,7 @@ export function watchRefusals(
   if (config.refusals.statuses.length === 0 || !refuses) return;
   if (!state.refusalShares.takesEverything(id, isRefused, at)) return;
   if (state.events.occurred(`takes-everything ${id}`, at, 3_600_000) === 0) return;
-  const reason = 'it refuses nothing while others do; give it a limit, or "refuses": false';
+  const reason = 'it never sheds load while others do; give it a limit, or "refuses": false';
   const detail = { pool: name, backend: id, reason };
   edge.telemetry.event({ at, type: 'backend-takes-everything', subject: `${name}/${id}`, detail }, context);
 }

@@ -46,7 +46,7 @@ async function firstAnswer(
     try {
       return (await within(ask(vantage), ANSWER_WAIT_MS)) ?? 'pending';
     } catch (error) {
-      console.warn(`Cannot ask vantage "${vantage}" to verify a suspicion: ${String(error)}`);
+      console.warn(`Cannot report a failed request to vantage point "${vantage}": ${String(error)}`);
     }
   }
   return 'pending';

@@ -73,12 +73,12 @@ export function noPlace(
   if (why.type === 'overloaded') {
     tellOverloaded(visit, pool, why.reason);
     if (why.reason === 'refused-by-all') {
-      const detail = `Cannot get a place at pool "${pool.name}": every backend that was asked refused`;
+      const detail = `Pool "${pool.name}" is overloaded: every backend that was tried shed the request`;
       return { code: 'overloaded', detail, retryAfterSeconds: RETRY_AFTER_SECONDS };
     }
     const waits =
-      why.reason === 'queue-full' ? `${queue.max} requests are waiting already` : `${queue.timeoutMs} ms`;
-    const detail = `Cannot get a place at pool "${pool.name}": all its backends are full (${waits})`;
+      why.reason === 'queue-full' ? `${queue.max} requests are already queued` : `${queue.timeoutMs} ms`;
+    const detail = `Pool "${pool.name}" is overloaded: all backends are at their concurrency limit (${waits})`;
     return { code: 'overloaded', detail, retryAfterSeconds: Math.ceil(queue.timeoutMs / 1_000) };
   }
   const opensInMs =

@@ -63,8 +63,8 @@ export function watchUpload(
     body: watched.body,
     mayBeCut: lengthBytes === null && bodyBytesMax !== null,
     lateness() {
-      if (isBroken) return "the client broke off the request's body";
-      return awaited === 'client' ? `the client sent nothing of the request's body for ${idleMs} ms` : null;
+      if (isBroken) return 'the client aborted the request body';
+      return awaited === 'client' ? `the client sent no request body data for ${idleMs} ms` : null;
     },
     awaitsClient: () => awaited === 'client' && !isBroken,
     isTooLarge: () => isTooLarge,

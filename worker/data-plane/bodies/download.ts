@@ -72,7 +72,7 @@ export class Download {
   abort(why: string): void {
     if (this.#isBroken) return;
     this.#isBroken = true;
-    this.#writer.abort(new Error(`The body breaks off: ${why}`)).catch(() => {});
+    this.#writer.abort(new Error(`Response body aborted: ${why}`)).catch(() => {});
     this.onBreak();
   }
 

@@ -15,7 +15,7 @@ export function pipeBody(
     // own, and also when the response is aborted here.
     await sleep(0);
     const reason = isFromOutside(error) && !signal.aborted ? 'origin-aborted' : 'client-left';
-    writable.abort(new Error(`The body breaks off: ${reason}`)).catch(() => {});
+    writable.abort(new Error(`Response body aborted: ${reason}`)).catch(() => {});
     await onEnd({ type: 'cut', reason });
   };
   context.waitUntil(

@@ -118,7 +118,7 @@ async function sendBuffered(
     const move = moving === null && reader.at < endsAt ? body.moveOf(reader) : null;
     if (move !== null) moving = moveTo(move);
     if (moving !== null || !body.mustGo(reader, LOOK_EVERY_MS)) return;
-    download.abort('the client holds up others, and the response has changed');
+    download.abort('the client is too slow for a coalesced response, and the response has changed');
     body.leave(reader);
   }, LOOK_EVERY_MS);
   // The body may be freed while a write is pending, so each write is from a copy.
@@ -135,7 +135,7 @@ async function sendBuffered(
         reader.at += piece.byteLength;
         await download.write(copy.subarray(0, piece.byteLength), () => body.isBlockedBy(reader));
         taken();
-      } else if (body.isLost(now())) download.abort('the origin did not send all of it');
+      } else if (body.isLost(now())) download.abort("the origin's response was incomplete");
       else await more();
     }
   } finally {

@@ -218,7 +218,8 @@ class ShardInquiry {
   async #keep(lookup: Lookup, hit: CacheHit, askedAt: number): Promise<CacheAnswer> {
     const { key } = this.#keyed;
     const whole = await withBodyInMemory(this.#visit, key, lookup, hit);
-    if (whole === null) return this.#afterFailure({ type: 'unavailable', detail: 'a stored body broke off' });
+    if (whole === null)
+      return this.#afterFailure({ type: 'unavailable', detail: 'a cached body was truncated' });
     remember(this.#visit, key, lookup, whole, askedAt);
     return whole;
   }

@@ -98,10 +98,10 @@ export interface KeyedLookup {
 export function cacheDecisionOf(method: string, answer: CacheAnswer): CacheDecision {
   switch (answer.type) {
     case 'off':
-      return { decision: 'off', reason: 'the route does not cache' };
+      return { decision: 'off', reason: 'caching is off for this route' };
     case 'hit': {
       const { ttlSeconds } = answer;
-      const reason = ttlSeconds >= 0 ? `fresh for ${ttlSeconds} s` : `stale since ${-ttlSeconds} s`;
+      const reason = ttlSeconds >= 0 ? `fresh for ${ttlSeconds} s` : `stale for ${-ttlSeconds} s`;
       const fallback = fallbackOf(answer.stored);
       return {
         decision: 'hit',
@@ -113,7 +113,7 @@ export function cacheDecisionOf(method: string, answer: CacheAnswer): CacheDecis
     case 'bypass':
       return {
         decision: answer.forward,
-        reason: answer.reason ?? `${method} is not answered from the cache`,
+        reason: answer.reason ?? `${method} is not served from the cache`,
       };
     case 'not-cached':
       return { decision: 'not-cached', reason: answer.detail };

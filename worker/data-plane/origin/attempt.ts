@@ -46,7 +46,7 @@ export async function attemptOnce(
     if ((response.status < 200 || response.status > 599) && !response.webSocket) {
       limit.stop();
       discard(response.body);
-      const detail = `its status ${response.status} is not valid in HTTP`;
+      const detail = `invalid HTTP status ${response.status}`;
       return { type: 'failed', code: 'origin-protocol', detail };
     }
     return { type: 'answered', response };

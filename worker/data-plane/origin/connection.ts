@@ -73,7 +73,7 @@ export class Connection {
 function opened(socket: Socket, { signal, openMs }: Opening): Promise<unknown> {
   return new Promise((resolve, reject) => {
     const refuse = (why: string, isSilent = false) => reject(new SocketNotOpened(why, isSilent));
-    const timer = setTimeout(() => refuse('nothing answers at its address', true), openMs);
+    const timer = setTimeout(() => refuse('connection timed out', true), openMs);
     signal.addEventListener('abort', () => reject(signal.reason));
     socket.opened
       .then(resolve, (error) => refuse(error instanceof Error ? error.message : String(error)))

@@ -54,7 +54,7 @@ async function ask(init: RequestInit): Promise<Response | null> {
   try {
     return (await echo?.fetch('http://echo/', init)) ?? null;
   } catch (error) {
-    console.error('roundel: some bytes of a header field are lost', error);
+    console.error('roundel: some bytes of a header are lost', error);
     return null;
   }
 }

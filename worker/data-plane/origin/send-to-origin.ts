@@ -90,9 +90,7 @@ async function trySocket(origin: OriginRequest): Promise<OriginResponse> {
     if (!(error instanceof SocketNotOpened) || signal.aborted || !isOnCloudflare(request)) throw error;
     const way = wayWithoutSocket({ origin: backend.origin, host });
     if (way === null) {
-      throw host === undefined
-        ? error
-        : new Error(`no socket to it could be opened; ${adviceOnHost(backend.origin)}`);
+      throw host === undefined ? error : new Error(`cannot open a socket; ${adviceOnHost(backend.origin)}`);
     }
     const response = await (way === 'renamed' ? sendRenamed(origin) : sendByFetch(origin));
     backend.ways.socketRefusedAt = sentAt;

@@ -53,7 +53,7 @@ export async function exchange(
     const response = new ResponseReader(method, handshake !== null);
     const parts = partsOf(connection, response);
     const { value: first } = await parts.next();
-    if (first?.type !== 'head') throw new Http1ProtocolError('The answer has no head');
+    if (first?.type !== 'head') throw new Http1ProtocolError('The response has no headers');
     if (handshake !== null && first.head.status === 101) {
       const answer = await switched(first.head, handshake, parts, writer, close);
       return { ...first.head, body: null, switched: answer };

@@ -68,7 +68,7 @@ export async function switched(
   if (
     fieldValue(head.fields, 'sec-websocket-accept') !== btoa(String.fromCharCode(...new Uint8Array(digest)))
   ) {
-    throw new Http1ProtocolError('The origin accepted another WebSocket than it was asked for');
+    throw new Http1ProtocolError("The origin's WebSocket handshake does not match the request");
   }
   const { 0: client, 1: edge } = new WebSocketPair();
   edge.accept({ allowHalfOpen: true });
@@ -127,7 +127,7 @@ async function toClient(
         if (pass(message, edge, send)) return;
       }
     }
-    end(edge, BAD_GATEWAY, 'The origin ended the connection');
+    end(edge, BAD_GATEWAY, 'The origin closed the connection');
   } catch (error) {
     const code = error instanceof WebSocketError ? error.code : BAD_GATEWAY;
     send(OPCODES.close, closePayload(code, new Uint8Array(0))).catch(() => {});

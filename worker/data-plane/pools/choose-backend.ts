@@ -142,9 +142,9 @@ const WORDS: Record<Refusal, string> = {
   draining: 'is draining',
   'zero-weight': 'has weight 0',
   'no-binding': 'has no usable binding',
-  'already-tried': 'was tried',
-  'takes-everything': 'never refuses, so it does not get what others refuse',
-  'at-capacity': 'has as many requests in flight as allowed',
+  'already-tried': 'was already tried',
+  'takes-everything': 'never sheds load, so it does not get requests that others shed',
+  'at-capacity': 'is at its concurrency limit',
   'circuit-open': 'has an open circuit breaker',
   unhealthy: 'is unhealthy',
   ejected: 'is ejected',
@@ -154,9 +154,9 @@ function whyNone({ name, config }: RuntimePool, question: SelectionQuestion): st
   const { length } = config.backends;
   const reasons = config.backends.map(({ id }, index) => {
     const reason = refusal(question, index);
-    return `${id} ${reason === null ? 'is not the backend that the client is pinned to' : WORDS[reason]}`;
+    return `${id} ${reason === null ? "is not the backend of the client's sticky session" : WORDS[reason]}`;
   });
   const why =
-    length === 0 ? 'it has no backends' : `0 of ${length} backends may be used (${reasons.join(', ')})`;
+    length === 0 ? 'it has no backends' : `0 of ${length} backends are available (${reasons.join(', ')})`;
   return `Cannot choose a backend in pool "${name}": ${why}`;
 }

@@ -15,7 +15,7 @@ export function acceptTarget(
 ): AcceptedTarget {
   // The runtime joins Host and target into one text, so a delimiter in Host would move the beginning of the path.
   if (HOST_DELIMITER.test(fieldValue(fields, 'host') ?? ''))
-    return refuse('bad-target', 'the Host field is not valid');
+    return refuse('bad-target', 'the Host header is invalid');
   const target = parse(url);
   if (target.type === 'too-long') return refuse('target-too-long', 'it is over 16 KiB');
   if (target.type === 'bad-target') return refuse('bad-target', target.reason);
@@ -24,7 +24,7 @@ export function acceptTarget(
       type: 'refused',
       error: {
         code: 'fields-too-large',
-        detail: 'Cannot accept the request: its header fields are over 64 KiB',
+        detail: 'Cannot accept the request: its headers are over 64 KiB',
       },
     };
   }

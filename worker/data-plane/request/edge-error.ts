@@ -4,28 +4,28 @@
 import type { Fields } from '../../../core/http/fields.ts';
 
 export const EDGE_ERRORS = {
-  'bad-target': { status: 400, title: 'The request target is not valid' },
-  'wrong-credentials': { status: 401, title: 'A user name and password are needed' },
-  'address-refused': { status: 403, title: 'Clients with this address are not served' },
+  'bad-target': { status: 400, title: 'Invalid request target' },
+  'wrong-credentials': { status: 401, title: 'Authentication required' },
+  'address-refused': { status: 403, title: 'Access denied for this IP address' },
   'cors-refused': { status: 403, title: 'The cross-origin request is not allowed' },
   'no-route': { status: 404, title: 'No route matches the request' },
-  'request-timeout': { status: 408, title: 'The request body did not arrive in time' },
-  'length-required': { status: 411, title: 'The length of the request body must be stated' },
+  'request-timeout': { status: 408, title: 'Request body timed out' },
+  'length-required': { status: 411, title: 'Content-Length is required' },
   'body-too-large': { status: 413, title: 'The request body is too large' },
   'target-too-long': { status: 414, title: 'The request target is too long' },
   'rate-limited': { status: 429, title: 'Too many requests' },
-  'fields-too-large': { status: 431, title: 'The header fields are too large' },
+  'fields-too-large': { status: 431, title: 'The request headers are too large' },
   internal: { status: 500, title: 'Internal error' },
-  'origin-unreachable': { status: 502, title: 'No origin could be reached' },
-  'origin-protocol': { status: 502, title: "The origin's answer is not valid HTTP" },
+  'origin-unreachable': { status: 502, title: 'The origin is unreachable' },
+  'origin-protocol': { status: 502, title: 'The origin sent an invalid HTTP response' },
   'no-backend': { status: 503, title: 'No backend is available' },
-  overloaded: { status: 503, title: 'All backends are full, and so is the queue' },
+  overloaded: { status: 503, title: 'All backends are at capacity, and the queue is full' },
   'cache-overloaded': { status: 503, title: 'The cache is overloaded' },
   'no-config': { status: 503, title: 'The edge has no configuration yet' },
-  'origin-timeout': { status: 504, title: 'The origin did not answer in time' },
-  'cannot-revalidate': { status: 504, title: 'The stored response could not be validated' },
-  'not-cached': { status: 504, title: 'Only a stored response was requested, and there is none' },
-  loop: { status: 508, title: 'The request goes round in a loop' },
+  'origin-timeout': { status: 504, title: 'The origin timed out' },
+  'cannot-revalidate': { status: 504, title: 'The cached response could not be revalidated' },
+  'not-cached': { status: 504, title: 'The request is only-if-cached, and no response is cached' },
+  loop: { status: 508, title: 'Loop detected' },
 } as const;
 
 export type EdgeErrorCode = keyof typeof EDGE_ERRORS;
@@ -43,7 +43,7 @@ export interface EdgeError {
 /** Errors whose detail names pools and backends, which only the operator may see. Each has the text for visitors. */
 const OF_OPERATOR = {
   'origin-unreachable':
-    'The origin is down, its name does not resolve, its certificate is not trusted, or it closed the connection. ',
+    'The origin is down, its DNS lookup failed, its certificate is not trusted, or it closed the connection. ',
   'origin-protocol': '',
   'origin-timeout': '',
   'no-backend': '',
@@ -58,7 +58,7 @@ export function isOfOperator(code: EdgeErrorCode): code is keyof typeof OF_OPERA
 /** The error as visitors see it: with the id by which the operator finds the cause. */
 export function forVisitor(error: EdgeError, requestId: string): EdgeError {
   if (!isOfOperator(error.code)) return error;
-  const detail = `${OF_OPERATOR[error.code]}The operator of this site finds the cause in the events under the id ${requestId}`;
+  const detail = `${OF_OPERATOR[error.code]}The site operator can find the cause in the events under request id ${requestId}`;
   return { ...error, detail };
 }
 

@@ -14,5 +14,5 @@ export function answerPreflight({ edge, tally: { cors } }: Visit): Response | Ed
 /** For explanations. */
 export function corsReason(cors: CorsVerdict | null): string {
   if (cors?.isPreflight) return cors.refusal ?? 'the edge answers 204';
-  return cors?.refusal ? `the response is not shared. ${cors.refusal}` : 'the response is shared';
+  return cors?.refusal ? `CORS headers are not added. ${cors.refusal}` : 'CORS headers are added';
 }

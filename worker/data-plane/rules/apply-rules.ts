@@ -46,7 +46,7 @@ export async function applyRules(
 }
 
 export function lineOfGuard(line: RuleLine, { id, isSkipped }: Guard): RuleLine {
-  const which = isSkipped ? 'whose redirect is skipped' : 'which guards another spelling of this URL';
+  const which = isSkipped ? 'whose redirect is skipped' : 'which protects an equivalent URL';
   return { ...line, reason: `${line.reason} (by route "${id}", ${which})` };
 }
 
@@ -72,7 +72,7 @@ const RULES: Record<SiteRule, Apply> = {
   addresses: (_visit, route, clientIp) =>
     addressRefusal(clientIp, route) && {
       code: 'address-refused',
-      detail: `Clients with the address ${clientIp || '(unknown)'} are not served`,
+      detail: `Access denied for IP address ${clientIp || '(unknown)'}`,
     },
 
   cors: answerPreflight,

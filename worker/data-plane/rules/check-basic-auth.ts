@@ -19,13 +19,13 @@ export async function checkBasicAuth(
   if (verdict.type === 'right') return null;
   if (verdict.type === 'throttled') {
     const retryAfterSeconds = Math.ceil(verdict.retryAfterMs / 1_000);
-    const detail = `Too many wrong passwords; try again in ${retryAfterSeconds} s`;
+    const detail = `Too many failed login attempts; try again in ${retryAfterSeconds} s`;
     return { code: 'rate-limited', retryAfterSeconds, detail };
   }
   const realm = basicAuth.realm.replace(/["\\]/g, '\\$&');
   return {
     code: 'wrong-credentials',
-    detail: given === null ? 'A user name and password are needed' : 'The user name or the password is wrong',
+    detail: given === null ? 'Authentication required' : 'Invalid user name or password',
     fields: [['www-authenticate', `Basic realm="${realm}", charset="UTF-8"`]],
   };
 }

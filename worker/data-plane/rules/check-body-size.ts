@@ -16,7 +16,7 @@ export function checkBodySize({ bodyBytesMax, request, method, received, tally }
 /** For a request that has a body. */
 export function bodySizeLine(method: string, received: Fields, bytesMax: number): RuleLine {
   const refusal = refusalOf(method, received, bytesMax);
-  const reason = refusal?.detail ?? `the body may have ${bytesMax} bytes`;
+  const reason = refusal?.detail ?? `the body limit is ${bytesMax} bytes`;
   return { rule: 'body-size', passes: refusal === null, reason };
 }
 

@@ -39,7 +39,7 @@ export async function checkRateLimit(
   }
   if (standing.isAllowed) return null;
   const retryAfterSeconds = Math.ceil(standing.resetMs / 1_000);
-  const detail = `At most ${requests} requests in ${windowSeconds} s are served; try again in ${retryAfterSeconds} s`;
+  const detail = `Rate limit of ${requests} requests per ${windowSeconds} s exceeded; try again in ${retryAfterSeconds} s`;
   return { code: 'rate-limited', status, retryAfterSeconds, detail };
 }
 

@@ -56,9 +56,12 @@ const EXPLAIN: Record<SiteRule, (asked: Asked) => Verdict | Promise<Verdict>> = 
     const given = fieldValue(received, 'authorization') ?? null;
     // The caller chooses `clientIp`, so it could get a new budget with each call, or spend a real client's.
     const { type } = await passwords.check(given, basicAuth?.users ?? {}, 'explain');
-    if (type === 'throttled') return { passes: false, reason: 'not checked: too many wrong passwords' };
+    if (type === 'throttled') return { passes: false, reason: 'not checked: too many failed login attempts' };
     const passes = type === 'right';
-    return { passes, reason: passes ? 'right password' : given === null ? 'no password' : 'wrong password' };
+    return {
+      passes,
+      reason: passes ? 'valid credentials' : given === null ? 'no credentials' : 'invalid credentials',
+    };
   },
   respond({ route: { respond } }) {
     const status = respond?.status ?? defaultStatus(respond?.headers ?? {});

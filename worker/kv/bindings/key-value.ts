@@ -164,7 +164,7 @@ export function createKeyValue(env: Env, namespace: string): KeyValue {
     },
 
     async increment(key, by = 1, options = {}) {
-      if (!Number.isSafeInteger(by)) throw refused('by', 'must be a whole number up to ±(2^53 − 1)');
+      if (!Number.isSafeInteger(by)) throw refused('by', 'must be an integer up to ±(2^53 − 1)');
       return (await write({ op: 'increment', key, by, ...settingsOf(options) }))?.sum as number;
     },
 
@@ -188,7 +188,7 @@ export function createKeyValue(env: Env, namespace: string): KeyValue {
       const problem = prefix === '' ? null : keyBytesProblem(prefix);
       if (problem !== null) throw refused('prefix', problem);
       if (!Number.isInteger(limit) || limit < 1 || limit > LIST_MAX) {
-        throw refused('limit', `must be a whole number from 1 to ${LIST_MAX}`);
+        throw refused('limit', `must be an integer from 1 to ${LIST_MAX}`);
       }
       const { entries, cursor } = await store().list(prefix, given || null, limit);
       return {
@@ -205,7 +205,7 @@ export function createKeyValue(env: Env, namespace: string): KeyValue {
 function contentOf(given: unknown) {
   const isText = typeof given === 'string';
   const value = isText ? new TextEncoder().encode(given) : bytesIn(given);
-  if (value === null) throw refused('value', 'must be a text, an ArrayBuffer or a view of one');
+  if (value === null) throw refused('value', 'must be a string, an ArrayBuffer or a view of one');
   if (value.byteLength <= VALUE_MAX_BYTES) return { value, meta: { contentType: isText ? TEXT : BYTES } };
   throw refused('value', `must have at most ${VALUE_MAX_BYTES} bytes, not ${value.byteLength}`);
 }

@@ -8,17 +8,20 @@ import { withStore } from './with-store.ts';
 /** kv-totals.ts checks the values. */
 const aggregateSchema = z
   .strictObject({
-    prefix: z.string().optional().describe('Of keys.'),
+    prefix: z.string().optional().describe('Key prefix.'),
     groupBy: z
       .strictObject({ separator: z.string(), depth: z.number() })
       .optional()
-      .describe('Pairs whose keys have the same first `depth` parts are a group. Default: all are one.'),
+      .describe('Groups keys by their first `depth` segments. Default: one group for all.'),
     of: z
       .array(z.string())
       .optional()
       .describe(`Any of ${TOTALS.join(', ')}, and reducer:NAME. Default: count.`),
-    limit: z.number().optional().describe(`Most groups: 1–${GROUPS_MAX}; default ${GROUPS_MAX}.`),
-    cursor: z.string().nullish().describe('The cursor of the previous groups.'),
+    limit: z
+      .number()
+      .optional()
+      .describe(`Maximum number of groups: 1–${GROUPS_MAX}; default ${GROUPS_MAX}.`),
+    cursor: z.string().nullish().describe('The cursor of the previous page.'),
   })
   .meta({ id: 'Aggregate' });
 
@@ -30,9 +33,9 @@ const totalsSchema = z
       z.looseObject({
         name: z.string(),
         count: total,
-        bytes: total.describe('Of values.'),
+        bytes: total.describe('Total size of the values.'),
         sum: total,
-        min: total.nullable().describe('null if no value is a whole number.'),
+        min: total.nullable().describe('null if no value is an integer.'),
         max: total.nullable(),
         notIntegers: total.describe('Values that sum, min and max leave out.'),
       }),
@@ -45,14 +48,14 @@ export const KV_AGGREGATE_CALL: Operation = operation({
   method: 'POST',
   path: '/v1/kv/{namespace}/aggregate',
   allowed: ['kv'],
-  summary: 'Counts and sums pairs by the first parts of their keys.',
+  summary: 'Aggregates (count, sum and others) by key prefix.',
   query: kvReadQuery,
   headers: listHeaders,
   body: { type: 'json', schema: aggregateSchema, mayBeEmpty: true },
   answers: {
     200: { description: 'The groups in the order of their names.', schema: totalsSchema },
     409: { description: 'A sum is beyond ±(2^53 − 1).' },
-    503: { description: 'A shard does not answer. There are no totals of a part.' },
+    503: { description: 'A shard is not responding. Partial aggregates are not returned.' },
   },
   handle: (call) => withStore(call, async (store) => json(await store.aggregate(call.body))),
 });

@@ -25,7 +25,7 @@ const ifMatch = z
     return z.NEVER;
   })
   .optional()
-  .meta({ type: 'string', description: 'Like the header field If-Match.' });
+  .meta({ type: 'string', description: 'Like the If-Match header.' });
 
 const base64 = z
   .string()
@@ -39,7 +39,7 @@ const put = z
     valueBase64: base64.optional(),
     ifMatch,
     ...lifetime,
-    hold: z.boolean().default(false).describe('The pair is not evicted before its lifetime ends.'),
+    hold: z.boolean().default(false).describe('The key is not evicted before its TTL expires.'),
     tags: tagList.default([]),
   })
   .superRefine(atMostOneLifetime)
@@ -54,7 +54,7 @@ const batchSchema = z
     atomic: z
       .boolean()
       .default(false)
-      .describe('All operations take effect, or none does. Writes only, each of another key.'),
+      .describe('All operations take effect, or none does. Writes only, each to a different key.'),
     ops: z
       .array(
         z.discriminatedUnion('op', [
@@ -74,7 +74,7 @@ const batchSchema = z
               tags: tagList.default([]),
             })
             .superRefine(atMostOneLifetime)
-            .meta({ description: 'Lifetime and tags are for a pair that this operation creates.' }),
+            .meta({ description: 'TTL and tags apply only if this operation creates the key.' }),
         ]),
       )
       .max(OPS_MAX),
@@ -85,7 +85,7 @@ export const KV_BATCH_CALL: Operation = operation({
   method: 'POST',
   path: '/v1/kv/{namespace}',
   allowed: ['kv'],
-  summary: `Up to ${OPS_MAX} reads and writes. Each succeeds or fails by itself, or all together.`,
+  summary: `Up to ${OPS_MAX} reads and writes. Each succeeds or fails independently, unless the batch is atomic.`,
   query: kvReadQuery,
   headers: batchHeaders,
   body: { type: 'json', schema: batchSchema },

@@ -35,7 +35,7 @@ const PATH = '/v1/kv/{namespace}/{key}';
 const incrementSchema = z
   .strictObject({ by: z.int().default(1).describe('The number to add: a safe integer.'), ...lifetime })
   .superRefine(atMostOneLifetime)
-  .meta({ id: 'Increment', description: 'The lifetime is for a pair that this call creates.' });
+  .meta({ id: 'Increment', description: 'The TTL applies only if this request creates the key.' });
 
 const touchSchema = z.strictObject(newLifetime).superRefine(oneLifetime).meta({ id: 'Touch' });
 
@@ -49,9 +49,9 @@ export const KV_CALLS: readonly Operation[] = [
     headers: kvReadHeaders,
     answers: {
       200: { description: 'The value.' },
-      304: { description: 'If-None-Match names the current ETag.' },
-      404: { description: 'There is no such key.' },
-      412: { description: 'If-Match does not name the current ETag.' },
+      304: { description: 'If-None-Match matches the current ETag.' },
+      404: { description: 'Key not found.' },
+      412: { description: 'If-Match does not match the current ETag.' },
     },
     handle: (call) => withStore(call, (store, key) => get(store, key, call.request)),
   }),
@@ -66,8 +66,8 @@ export const KV_CALLS: readonly Operation[] = [
     answers: {
       201: { description: 'Created.' },
       204: { description: 'Replaced.' },
-      412: { description: 'The condition does not hold. The current ETag is in the answer.' },
-      504: { description: 'The outcome is unknown. Repeat with the same Idempotency-Key.' },
+      412: { description: 'Precondition failed. The response has the current ETag.' },
+      504: { description: 'The outcome is unknown. Retry with the same Idempotency-Key.' },
       507: { description: 'The shard is full.' },
     },
     handle: (call) =>
@@ -91,9 +91,9 @@ export const KV_CALLS: readonly Operation[] = [
     headers: kvWriteHeaders,
     answers: {
       204: { description: 'Removed.' },
-      404: { description: 'There is no such key.' },
-      412: { description: 'If-Match does not name the current ETag.' },
-      504: { description: 'The outcome is unknown. Repeat with the same Idempotency-Key.' },
+      404: { description: 'Key not found.' },
+      412: { description: 'If-Match does not match the current ETag.' },
+      504: { description: 'The outcome is unknown. Retry with the same Idempotency-Key.' },
     },
     handle: (call) =>
       withStore(call, (store, key) => write(store, call.request, { op: 'delete', key }).then(respond)),
@@ -102,17 +102,21 @@ export const KV_CALLS: readonly Operation[] = [
     method: 'POST',
     path: `${PATH}/increment`,
     allowed: ['kv'],
-    summary: 'Adds to an integer; 1 without a body. A missing key counts as 0.',
+    summary: 'Increments an integer, by 1 if there is no body. A missing key counts as 0.',
     query: kvGroupQuery,
     headers: incrementHeaders,
     body: { type: 'json', schema: incrementSchema, mayBeEmpty: true },
     answers: {
-      200: { description: 'The sum.', schema: z.object({ value: z.int() }).meta({ id: 'Incremented' }) },
-      409: {
-        description: 'The value is not an integer, or the sum would not be a safe one. Nothing was changed.',
+      200: {
+        description: 'The new value.',
+        schema: z.object({ value: z.int() }).meta({ id: 'Incremented' }),
       },
-      412: { description: 'If-Match does not name the current ETag.' },
-      504: { description: 'The outcome is unknown. Repeat with the same Idempotency-Key.' },
+      409: {
+        description:
+          'The value is not an integer, or the sum would not be a safe integer. Nothing was changed.',
+      },
+      412: { description: 'If-Match does not match the current ETag.' },
+      504: { description: 'The outcome is unknown. Retry with the same Idempotency-Key.' },
       507: { description: 'The shard is full.' },
     },
     handle: (call) =>
@@ -129,14 +133,14 @@ export const KV_CALLS: readonly Operation[] = [
     method: 'POST',
     path: `${PATH}/touch`,
     allowed: ['kv'],
-    summary: 'Changes the lifetime of a pair, and nothing else: locks and sessions are prolonged so.',
+    summary: 'Changes only the TTL of a key, as when renewing a lock or a session.',
     query: kvGroupQuery,
     headers: incrementHeaders,
     body: { type: 'json', schema: touchSchema },
     answers: {
-      204: { description: 'Its lifetime begins again.' },
-      404: { description: 'There is no such key.' },
-      412: { description: 'If-Match does not name the current ETag.' },
+      204: { description: 'The TTL was reset.' },
+      404: { description: 'Key not found.' },
+      412: { description: 'If-Match does not match the current ETag.' },
     },
     handle: (call) =>
       withStore(call, (store, key) =>

@@ -10,8 +10,8 @@ export const KV_IMPORT_CALL: Operation = operation({
   path: '/v1/kv/{namespace}/import',
   allowed: ['kv'],
   summary:
-    'Stores up to 1,000 pairs, not atomically. The body is one line with a JSON list of `namespace`, `key`, `meta`, `bytes` ' +
-    'and `expiresAt`, and then the values.',
+    'Stores up to 1,000 entries, not atomically. The body is one line with a JSON list of ' +
+    '`namespace`, `key`, `meta`, `bytes` and `expiresAt`, and then the values.',
   query: z.strictObject({}),
   body: { type: 'bytes' },
   answers: {

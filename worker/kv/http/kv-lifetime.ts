@@ -4,20 +4,23 @@ import { TTL_MAX_SECONDS } from '../../../core/pair-rules.ts';
 import { TTL_MESSAGE } from '../store/kv-address.ts';
 
 const TTL_MAX_MS = 1_000 * TTL_MAX_SECONDS;
-const TTL_MS_MESSAGE = `must be whole milliseconds from 1 to ${TTL_MAX_MS}`;
+const TTL_MS_MESSAGE = `must be an integer number of milliseconds from 1 to ${TTL_MAX_MS}`;
 
 const seconds = z.int(TTL_MESSAGE).min(1, TTL_MESSAGE).max(TTL_MAX_SECONDS, TTL_MESSAGE);
 const milliseconds = z.int(TTL_MS_MESSAGE).min(1, TTL_MS_MESSAGE).max(TTL_MAX_MS, TTL_MS_MESSAGE);
 
 /** In JSON, for a pair that is written. */
 export const lifetime = {
-  ttl: seconds.optional().describe('Lifetime in whole seconds. Without it the pair stays.'),
+  ttl: seconds.optional().describe('TTL in seconds, an integer. Without it the key does not expire.'),
   ttlMs: milliseconds.optional().describe('The same in milliseconds.'),
 };
 
 /** In JSON, for a pair that is there. */
 export const newLifetime = {
-  ttl: seconds.nullable().optional().describe('Lifetime from this moment in whole seconds; null: it stays.'),
+  ttl: seconds
+    .nullable()
+    .optional()
+    .describe('TTL from now in seconds, an integer; null: the key does not expire.'),
   ttlMs: milliseconds.nullable().optional().describe('The same in milliseconds.'),
 };
 
@@ -32,7 +35,7 @@ function inQuery(max: number, message: string) {
 
 export const lifetimeInQuery = {
   ttl: inQuery(TTL_MAX_SECONDS, TTL_MESSAGE).meta({
-    description: 'Lifetime in whole seconds. Without it the pair stays until it is deleted.',
+    description: 'TTL in seconds, an integer. Without it the key does not expire.',
   }),
   ttlMs: inQuery(TTL_MAX_MS, TTL_MS_MESSAGE).meta({ description: 'The same in milliseconds.' }),
 };

@@ -13,7 +13,7 @@ import { badHeader, consistency, kvGroupQuery, listHeaders } from './kv-request.
 import { withStore } from './with-store.ts';
 
 const LIMIT_MAX = 1_000;
-const limitMessage = `must be a whole number from 1 to ${LIMIT_MAX}`;
+const limitMessage = `must be an integer from 1 to ${LIMIT_MAX}`;
 
 export const pageParameters = {
   limit: z
@@ -34,13 +34,12 @@ const listQuery = z.strictObject({
       if (message !== null) context.addIssue({ code: 'custom', message });
     })
     .default('')
-    .meta({ description: 'Of keys.' }),
+    .meta({ description: 'Key prefix.' }),
   ...pageParameters,
   consistency,
   group: kvGroupQuery.shape.group,
   watch: z.literal('1').optional().meta({
-    description:
-      'Answers with an event stream of what changes, instead of a page. `Last-Event-ID` continues one.',
+    description: 'Returns an event stream of changes instead of a page. `Last-Event-ID` resumes it.',
   }),
 });
 
@@ -48,7 +47,7 @@ export const KV_LIST_CALL: Operation = operation({
   method: 'GET',
   path: '/v1/kv/{namespace}',
   allowed: ['kv'],
-  summary: 'Keys of a namespace in the order of their UTF-8 bytes, page by page; or a watch of them.',
+  summary: 'Lists the keys of a namespace in UTF-8 byte order, paginated; or watches them.',
   query: listQuery,
   headers: listHeaders.extend({
     'Last-Event-ID': z.string().optional().describe('With watch: the id after which to continue.'),

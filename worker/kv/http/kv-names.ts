@@ -19,7 +19,7 @@ export const KV_NAMES_CALLS: readonly Operation[] = [
     method: 'GET',
     path: '/v1/namespaces',
     allowed: ['kv'],
-    summary: 'Namespaces that have key-value pairs, in order, page by page.',
+    summary: 'Lists the namespaces that have keys, in order, paginated.',
     query,
     answers: { 200: { description: PAGE, schema: namespaceListSchema } },
     async handle(call) {
@@ -31,7 +31,7 @@ export const KV_NAMES_CALLS: readonly Operation[] = [
     method: 'GET',
     path: '/v1/namespaces/{namespace}/groups',
     allowed: ['kv'],
-    summary: 'Groups of a namespace that have pairs, in order, page by page.',
+    summary: 'Lists the groups of a namespace that have keys, in order, paginated.',
     query,
     answers: { 200: { description: PAGE, schema: groupListSchema } },
     async handle(call) {

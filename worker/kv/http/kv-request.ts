@@ -35,7 +35,7 @@ const group = z
   .string()
   .regex(GROUP, GROUP_MESSAGE)
   .optional()
-  .meta({ description: 'Pairs of one group lie in one shard, apart from those without it.' });
+  .meta({ description: 'Keys of one group are stored in one shard, separate from keys without that group.' });
 
 /** Where calls without further parameters look. */
 export const kvGroupQuery = z.strictObject({ group });
@@ -44,7 +44,7 @@ export const kvWriteQuery = z
   .strictObject({
     group,
     ...lifetimeInQuery,
-    hold: flag.optional().meta({ description: '1: the pair is not evicted before its lifetime ends.' }),
+    hold: flag.optional().meta({ description: '1: the key is not evicted before its TTL expires.' }),
     tags: z
       .string()
       .transform((text, context) => {
@@ -62,12 +62,12 @@ export const kvWriteQuery = z
 export const consistency = z
   .enum(CONSISTENCY_LEVELS)
   .optional()
-  .meta({ description: 'The least consistency that reads need. Default: linearizable.' });
+  .meta({ description: 'Minimum consistency level of reads. Default: linearizable.' });
 
 export const kvReadQuery = z.strictObject({ consistency, group });
 
-const bookmark = { 'Roundel-Bookmark': z.string().optional().describe('The bookmark of the last answer.') };
-const idempotencyKey = z.string().optional().describe('Repeats within 10 minutes get the first outcome.');
+const bookmark = { 'Roundel-Bookmark': z.string().optional().describe('The bookmark of the last response.') };
+const idempotencyKey = z.string().optional().describe('Retries within 10 minutes return the first result.');
 
 export const listHeaders = z.object(bookmark);
 export const kvReadHeaders = z.object({
@@ -78,12 +78,12 @@ export const kvReadHeaders = z.object({
 export const batchHeaders = z.object({ 'Idempotency-Key': idempotencyKey, ...bookmark });
 
 export const incrementHeaders = z.object({
-  'If-Match': z.string().optional().describe('Write only if this is the current ETag.'),
+  'If-Match': z.string().optional().describe('Compare-and-swap: write only if this is the current ETag.'),
   ...batchHeaders.shape,
 });
 
 export const kvWriteHeaders = incrementHeaders.extend({
-  'If-None-Match': z.literal('*').optional().describe('Write only if there is no such key.'),
+  'If-None-Match': z.literal('*').optional().describe('Write only if the key does not exist.'),
 });
 
 /**

@@ -22,8 +22,8 @@ export function withStore(
 export function refusalOf(outcome: Exclude<Outcome, Done>, { namespace }: KvStore, key: string): Problem {
   if (outcome.type === 'failed') return outcome.problem;
   if (outcome.type === 'absent') {
-    return new Problem('not-found', `There is no key ${JSON.stringify(key)} in namespace "${namespace}"`);
+    return new Problem('not-found', `Key ${JSON.stringify(key)} not found in namespace "${namespace}"`);
   }
-  const detail = outcome.etag === null ? 'There is no such key' : `The current ETag is "${outcome.etag}"`;
+  const detail = outcome.etag === null ? 'Key not found' : `The current ETag is "${outcome.etag}"`;
   return new Problem('precondition-failed', detail, withEtag(outcome.etag));
 }

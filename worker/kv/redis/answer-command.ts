@@ -62,7 +62,7 @@ export async function forTransaction(store: RedisStore, request: Request): Promi
   const [name = ''] = request;
   if (ofNamespace(name) === null) return withScriptText(store, request);
   throw new RedisError(
-    `ERR Command not allowed inside a transaction: '${name.toLowerCase()}' is about the whole namespace`,
+    `ERR Command not allowed inside a transaction: '${name.toLowerCase()}' applies to the whole namespace`,
   );
 }
 

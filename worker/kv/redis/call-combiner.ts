@@ -49,7 +49,7 @@ export async function callCombiner(
       combiner.combine({ namespace: kv.namespace, key, isolateId, jobs }),
       ANSWER_MS,
     );
-    if (answer === null) throw new Error(`no answer within ${ANSWER_MS} ms`);
+    if (answer === null) throw new Error(`no response within ${ANSWER_MS} ms`);
     const outcomes = answer.results.map((result) =>
       'code' in result ? { thrown: new Problem(result.code, result.message) } : result,
     );

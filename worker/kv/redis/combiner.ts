@@ -41,5 +41,5 @@ function resultOf(outcome: Outcome): CombinerAnswer['results'][number] {
   if (thrown instanceof RedisError) return { error: thrown.message };
   if (thrown instanceof Problem) return { code: thrown.code, message: thrown.message };
   console.error('A Redis command failed:', thrown);
-  return { code: 'internal', message: 'the edge failed; its log has the details' };
+  return { code: 'internal', message: 'internal error; see the log for details' };
 }

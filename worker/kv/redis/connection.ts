@@ -267,5 +267,5 @@ function errorText(error: unknown): string {
   if (error instanceof RedisError) return error.message;
   if (error instanceof Problem) return `ERR ${binaryOfText(error.message)}`;
   console.error('A Redis command failed:', error);
-  return 'ERR the edge failed; its log has the details';
+  return 'ERR internal error; see the log for details';
 }

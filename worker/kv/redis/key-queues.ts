@@ -120,7 +120,7 @@ class KeyQueues {
       owner.wake = () => {};
       for (const ticket of tickets) {
         if (ticket.takenBy === null || this.#now() - ticket.takenBy.at < GONE_MS) continue;
-        const why = 'The write may or may not have happened: the request that carried it has ended';
+        const why = 'The write may or may not have happened: the request that sent it has ended';
         ticket.outcome ??= { thrown: new Problem('outcome-unknown', why) };
       }
     }

@@ -62,7 +62,7 @@ async function answer(
 ): Promise<Response> {
   if (!METHODS.includes(request.method)) {
     return Response.json(
-      { error: `ERR the method is one of ${METHODS.join(', ')}` },
+      { error: `ERR the method must be one of ${METHODS.join(', ')}` },
       { status: 405, headers: { allow: METHODS.join(', ') } },
     );
   }
@@ -75,7 +75,7 @@ async function answer(
   const format = formatOf(request.headers);
   const body = await readBytes(request, BODY_BYTES_MAX, (size) => memory.hold('request', size));
   if (path[0] === 'multi-exec') {
-    if (format === 'resp2') throw new RedisError('ERR transactions answer in JSON only');
+    if (format === 'resp2') throw new RedisError('ERR transactions support JSON responses only');
     const commands: RedisRequest[] = [];
     for (const command of commandsIn(body)) commands.push(await forTransaction(store, command));
     return respond((await store.runTogether(commands)) ?? [], 'list', format, memory);
@@ -143,7 +143,7 @@ type Format = Encoding | 'resp2';
 function formatOf(headers: Headers): Format {
   const isBase64 = headers.get('upstash-encoding')?.toLowerCase() === 'base64';
   if (headers.get('upstash-response-format')?.toLowerCase() !== 'resp2') return isBase64 ? 'base64' : 'text';
-  if (isBase64) throw new RedisError('ERR Upstash-Encoding is for answers in JSON');
+  if (isBase64) throw new RedisError('ERR Upstash-Encoding requires a JSON response');
   return 'resp2';
 }
 
@@ -166,7 +166,7 @@ function failure(error: unknown, edge: Edge): Response {
   }
   console.error('A Redis command failed:', error);
   return problemResponse(
-    new Problem('internal', 'The edge failed; its log names this request'),
+    new Problem('internal', 'Internal error: search the log for this request id'),
     edge.newRequestId(),
   );
 }
@@ -196,7 +196,7 @@ function commandIn(value: unknown): RedisRequest {
   if (Array.isArray(value) && value.length > 0 && value.every(isArgument)) {
     return value.map((part) => binaryOfText(String(part)));
   }
-  throw new RedisError('ERR expected a command as a list of texts');
+  throw new RedisError('ERR expected a command as a list of strings');
 }
 
 const json = (value: unknown, status: number): Response => Response.json(value, { status });

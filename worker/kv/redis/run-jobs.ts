@@ -62,7 +62,7 @@ export async function runJobs(database: Database, batch: Batch): Promise<BatchEn
       const key = await database.commit(loaded, space.changes);
       if (key === null) return end({ type: 'done', results });
       if (batch.givesUp(++losses, valueBytesOf(loaded))) return end({ type: 'overtaken', key });
-      if (losses === TRIES_MAX) return refuse('the keys were changed by others again and again');
+      if (losses === TRIES_MAX) return refuse('too many conflicts with concurrent writes');
       if (losses > RESERVES_AFTER)
         await sleep(space.random() * Math.min(PAUSE_MAX_MS, 2 ** (losses - RESERVES_AFTER)));
       if (losses >= RESERVES_AFTER) {

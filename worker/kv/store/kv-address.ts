@@ -8,7 +8,7 @@ export const VALUE_MAX_BYTES = 1024 * 1024;
 export const TAGS_MAX = 64;
 export const TAGS_MESSAGE = `must be at most ${TAGS_MAX} tags`;
 export const TAG_TWICE = 'must not name a tag twice';
-export const TTL_MESSAGE = `must be whole seconds from 1 to ${TTL_MAX_SECONDS}`;
+export const TTL_MESSAGE = `must be an integer number of seconds from 1 to ${TTL_MAX_SECONDS}`;
 export const TAG_MESSAGE = 'must be 1–256 visible ASCII characters without commas';
 export const TAG = /^[\x21-\x2b\x2d-\x7e]{1,256}$/;
 

@@ -156,7 +156,7 @@ export class KvStore {
         case 'too-much':
           return {
             type: 'failed',
-            problem: new Problem('too-large', 'Read this value in a call of its own'),
+            problem: new Problem('too-large', 'Read this value in a separate request'),
           };
         default:
           return { type: 'failed', problem: failureProblem(outcome) };

@@ -97,7 +97,7 @@ function described(
 function safeSum({ name, sum }: GroupTotals): number {
   const number = Number(sum);
   if (Number.isSafeInteger(number)) return number;
-  const of = name === '' ? 'the pairs' : `the group ${JSON.stringify(name)}`;
+  const of = name === '' ? 'the values' : `the group ${JSON.stringify(name)}`;
   throw new Problem('out-of-range', `Cannot sum ${of}: the sum is ${sum}, beyond ±(2^53 − 1)`);
 }
 
@@ -119,11 +119,11 @@ function problemsOf(
     const isGood =
       separator.length >= 1 && separator.length <= SEPARATOR_LENGTH_MAX && separator.isWellFormed();
     check(isGood, 'groupBy.separator', `must have 1–${SEPARATOR_LENGTH_MAX} characters`);
-    check(isWhole(depth, DEPTH_MAX), 'groupBy.depth', `must be a whole number from 1 to ${DEPTH_MAX}`);
+    check(isWhole(depth, DEPTH_MAX), 'groupBy.depth', `must be an integer from 1 to ${DEPTH_MAX}`);
   }
-  check(isWhole(limit, GROUPS_MAX), 'limit', `must be a whole number from 1 to ${GROUPS_MAX}`);
-  check(of.length >= 1 && of.length <= OF_MAX, 'of', `must name 1–${OF_MAX} totals`);
-  check(new Set(of).size === of.length, 'of', 'must not name a total twice');
+  check(isWhole(limit, GROUPS_MAX), 'limit', `must be an integer from 1 to ${GROUPS_MAX}`);
+  check(of.length >= 1 && of.length <= OF_MAX, 'of', `must name 1–${OF_MAX} aggregates`);
+  check(new Set(of).size === of.length, 'of', 'must not name an aggregate twice');
   const known = [...TOTALS, ...REDUCERS.names().map((name) => REDUCER + name)];
   of.forEach((one, i) => {
     check(known.includes(one), `of[${i}]`, `must be one of ${known.map((name) => `"${name}"`).join(', ')}`);

@@ -181,7 +181,7 @@ export function failureProblem(failure: ShardFailure): Problem {
     return new Problem('outcome-unknown', `The write may or may not have happened: ${failure.detail}`);
   }
   const headers = { 'retry-after': '1' };
-  return new Problem('shard-unavailable', `Nothing was done: ${failure.detail}`, { headers });
+  return new Problem('shard-unavailable', `The operation was not applied: ${failure.detail}`, { headers });
 }
 
 /** Names the current ETag in a problem. */

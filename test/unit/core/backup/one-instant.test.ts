@@ -155,6 +155,6 @@ describe('an export of several shards', () => {
   });
 
   it('fails if the shards never come to rest', async () => {
-    await expect(exportBesideWriters(1, false, 1)).rejects.toThrow('did not come to rest');
+    await expect(exportBesideWriters(1, false, 1)).rejects.toThrow('no consistent snapshot');
   });
 });

@@ -71,7 +71,11 @@ describe('a route', () => {
   check(
     (route) => site({}, route),
     [
-      ['routes[0].allow is empty, so the route serves nobody', { allow: [] }, { allow: ['::1'], deny: [] }],
+      [
+        'routes[0].allow is empty, so the route rejects all clients',
+        { allow: [] },
+        { allow: ['::1'], deny: [] },
+      ],
       [
         'allow[1] has no',
         { allow: ['::1', '10.0.0.0/8'], deny: ['9.0.0.1', '0.0.0.0/0'] },
@@ -171,8 +175,8 @@ describe('a TTL above the maximum', () => {
   check(
     (cache) => site({}, { cache: { enabled: true, maxTtlSeconds: 60, ...cache } }),
     [
-      ['defaultTtlSeconds is cut', { defaultTtlSeconds: 61 }, { defaultTtlSeconds: 60 }],
-      ['is cut', { statusTtlSeconds: { 404: 61 } }, { statusTtlSeconds: { 404: 60 } }],
+      ['defaultTtlSeconds is capped', { defaultTtlSeconds: 61 }, { defaultTtlSeconds: 60 }],
+      ['is capped', { statusTtlSeconds: { 404: 61 } }, { statusTtlSeconds: { 404: 60 } }],
     ],
   );
 });

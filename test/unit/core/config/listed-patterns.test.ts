@@ -65,8 +65,8 @@ describe('a pattern in a list of names', () => {
     const problemOf = (header: Record<string, string>) =>
       problemOfAnswer({ status: 200, fields, body: '' }, { status: ['200'], header });
     expect(problemOf({ 'X-Db-*': 'up' })).toBeNull();
-    expect(problemOf({ 'X-Db-*': 'ready' })).toBe('header X-Db-* is "down" instead of "ready"');
-    expect(problemOf({ 'X-Queue-*': 'up' })).toBe('no header X-Queue-*');
+    expect(problemOf({ 'X-Db-*': 'ready' })).toBe('header X-Db-* is "down", expected "ready"');
+    expect(problemOf({ 'X-Queue-*': 'up' })).toBe('missing header X-Queue-*');
   });
 
   it('names what a strategy hashes: the first in order that the request has', () => {

@@ -144,16 +144,18 @@ describe('a configuration document', () => {
     );
     expect(errors.extra).toBe('unknown field');
     expect(errors['routes[1].pool']).toBe('required');
-    expect(errors['pools.web.backends[1].id']).toBe('must be unique: pools.web.backends[0] has the same');
+    expect(errors['pools.web.backends[1].id']).toBe(
+      'must be unique: pools.web.backends[0] has the same value',
+    );
     expect(errors['pools.web.backends[1].weight']).toBe('must be a number, not NaN');
     expect(errors['pools.web.backends[0].weight']).toBe('must be at least 0');
-    expect(errors['routes[0].pool']).toBe('there is no pool "api"');
+    expect(errors['routes[0].pool']).toBe('unknown pool "api"');
   });
 
   it.each([
     [999, 'must be at least 1000'],
     [60_001, 'must be at most 60000'],
-    [1_000.5, 'must be a whole number'],
+    [1_000.5, 'must be an integer'],
     ['5s', 'must be a number'],
   ])('refuses a staleness bound of %s', (boundMs, message) => {
     const errors = errorsOf(document({}, {}, { staleness: { boundMs } }));
@@ -171,10 +173,10 @@ describe('a configuration document', () => {
       [`${path}.defaultTtlSeconds`]: expect.any(String),
     });
     expect(errorsOf(withCache({ targetedFields: ['A-CC', 'a-cc'] }))).toEqual({
-      [`${path}.targetedFields[1]`]: 'must be listed once: upper and lower case are the same name',
+      [`${path}.targetedFields[1]`]: 'must be listed once: names are case-insensitive',
     });
     expect(errorsOf(withCache({ key: { headers: ['X', 'x'], cookies: ['a b'] } }))).toMatchObject({
-      [`${path}.key.headers[1]`]: 'must be listed once: upper and lower case are the same name',
+      [`${path}.key.headers[1]`]: 'must be listed once: names are case-insensitive',
       [`${path}.key.cookies[0]`]: expect.stringContaining('cookie name'),
     });
     for (const query of ['some', { include: [] }, { include: ['a'], exclude: ['b'] }, {}]) {
@@ -247,14 +249,14 @@ describe('a configuration document', () => {
     expect(errorsOf(falling({ a: 'b', b: 'c', d: 'c' }))).toEqual({});
     expect(errorsOf(falling({ a: 'a', b: 'none', c: 'constructor' }))).toEqual({
       'pools.a.fallbackPool': 'must be another pool',
-      'pools.b.fallbackPool': 'there is no pool "none"',
-      'pools.c.fallbackPool': 'there is no pool "constructor"',
+      'pools.b.fallbackPool': 'unknown pool "none"',
+      'pools.c.fallbackPool': 'unknown pool "constructor"',
     });
     // "a" leads into the circle and is no part of it.
     expect(errorsOf(falling({ a: 'b', b: 'c', c: 'd', d: 'b' }))).toEqual({
-      'pools.b.fallbackPool': 'must not form a circle: b → c → d → b',
-      'pools.c.fallbackPool': 'must not form a circle: b → c → d → b',
-      'pools.d.fallbackPool': 'must not form a circle: b → c → d → b',
+      'pools.b.fallbackPool': 'must not form a cycle: b → c → d → b',
+      'pools.c.fallbackPool': 'must not form a cycle: b → c → d → b',
+      'pools.d.fallbackPool': 'must not form a cycle: b → c → d → b',
     });
   });
 
@@ -437,7 +439,7 @@ describe('a configuration document', () => {
     undefined,
   ])('refuses a bound of the load where no key decides: %s', (type) => {
     expect(errorsOf(document({ strategy: { ...(type && { type }), boundedLoad: 1.25 } }))).toEqual({
-      'pools.web.strategy.boundedLoad': `needs a strategy that hashes (consistent-hash, maglev, rendezvous), not ${type ?? 'round-robin'}`,
+      'pools.web.strategy.boundedLoad': `needs a hashing strategy (consistent-hash, maglev, rendezvous), not ${type ?? 'round-robin'}`,
     });
   });
 
@@ -472,7 +474,7 @@ describe('a configuration document', () => {
 
   it('does not take what every object inherits for a pool', () => {
     expect(errorsOf({ pools: {}, routes: [{ id: 'r', pool: 'constructor' }] })).toEqual({
-      'routes[0].pool': 'there is no pool "constructor"',
+      'routes[0].pool': 'unknown pool "constructor"',
     });
   });
 

@@ -106,8 +106,8 @@ describe('an invalid document', () => {
     ['{“a”:1}', 'is not JSON: line 1 column 2: “a” needs straight double quotes'],
     ['{\u00a0"a":1}', 'is not JSON: line 1 column 2: there is a non-breaking space here: use a normal one'],
     ['{"a":1}x', 'is not JSON: line 1 column 8: cannot read x'],
-    ['{"a":"C:\\dir"}', 'is not JSON: line 1 column 6: the text has an escape that JSON does not know'],
-    ['{} /* {', 'is not JSON: line 1 column 4: the comment does not end'],
+    ['{"a":"C:\\dir"}', 'is not JSON: line 1 column 6: invalid escape in a string'],
+    ['{} /* {', 'is not JSON: line 1 column 4: unterminated comment'],
   ])('is refused with its place: %j', (text, why) => {
     expect(whyNot(text)).toContain(why);
   });

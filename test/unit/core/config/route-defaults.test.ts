@@ -194,7 +194,7 @@ describe('errors', () => {
 
 describe('warnings', () => {
   it('name an inherited value once, and the routes if it concerns only some', () => {
-    const warning = 'routeDefaults.allow is empty, so the route serves nobody: every request gets 403';
+    const warning = 'routeDefaults.allow is empty, so the route rejects all clients: every request gets 403';
     expect(warningsOf({ allow: [] }, [{}, {}])).toEqual([warning]);
     expect(warningsOf({ allow: [] }, [{ allow: null }, {}, {}])).toEqual([
       `${warning} (in routes[1] and 1 more)`,

@@ -72,7 +72,7 @@ describe('the rules of a route', () => {
         basicAuth: { users: { 'a:b': HASH, c: 'plain' } },
       }),
     ).toMatchObject({
-      'routes[0].pool': 'must not be there beside `respond`',
+      'routes[0].pool': 'cannot be combined with `respond`',
       'routes[0].respond.body': 'must be empty: a response with status 204 has no body',
       'routes[0].respond.headers.Location': expect.stringMatching(/^must have a "\/"/),
       'routes[0].errorPages.200': 'must be an error status (502) or a class of them (5xx)',

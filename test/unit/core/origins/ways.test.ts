@@ -41,9 +41,9 @@ describe("an answer in an origin's place", () => {
 
   it.each([
     [403, 'error code: 1003', /DNS record .*1003/],
-    [409, 'error code: 1001', /does not resolve .*1001/],
+    [409, 'error code: 1001', /DNS lookup failed .*1001/],
     [404, 'error code: 1042\n', /Worker in the same zone.*1042/],
-    [530, 'error code: 1016', /does not resolve.*1016/],
+    [530, 'error code: 1016', /DNS lookup failed.*1016/],
     [530, 'error code: 1999', /status 530/],
   ])('with status %i and the text "%s" names the cause and what helps', (status, text, detail) => {
     const failure = platformFailure(head(status, OF_PLATFORM), text, 'a.example');

@@ -11,7 +11,7 @@ import type { Answer, BackendSeen, Known, ShardSeen } from '../../../../core/sta
 const NOW = 1_800_000_000_000;
 const CONTROL = 'http://127.0.0.1:8787/_roundel';
 const known = <T>(value: T): Answer<T> => ({ type: 'known', value });
-const silent = { type: 'silent', why: 'Cannot read it: no answer within 4000 ms' } as const;
+const silent = { type: 'silent', why: 'Cannot read it: no response within 4000 ms' } as const;
 
 const backends = ['a', 'b', 'c'].map((id, i) => ({ id, url: `http://10.0.0.${i + 1}:8080` }));
 const document: ConfigDocument = {
@@ -22,7 +22,7 @@ const document: ConfigDocument = {
 const healthy: BackendSeen = {
   state: 'healthy',
   since: NOW - 3_600_000,
-  reason: '2 probes in a row succeeded',
+  reason: '2 consecutive health checks passed',
   ejectedUntil: null,
   vantages: { default: { lastProbeAt: NOW - 1_000, lastError: null } },
 };
@@ -30,7 +30,7 @@ const down: BackendSeen = {
   ...healthy,
   state: 'unhealthy',
   since: NOW - 60_000,
-  reason: '3 probes in a row failed, the last: connection refused',
+  reason: 'connection refused (3 consecutive health checks failed)',
 };
 
 function poolsOf(config: ConfigDocument, seen: Record<string, BackendSeen> = {}): Known['pools'] {
@@ -129,7 +129,7 @@ describe('a newcomer reads what is wrong and what to do when', () => {
     const { ok, summary, problems, pools } = status({ pools: poolsOf(document, { b: down }), events });
     expect(ok).toBe(false);
     expect(summary).toBe(
-      'Backend web/b is unhealthy: 3 probes in a row failed, the last: connection refused',
+      'Backend web/b is unhealthy: connection refused (3 consecutive health checks failed)',
     );
     expect(problems).toEqual([
       {
@@ -138,7 +138,7 @@ describe('a newcomer reads what is wrong and what to do when', () => {
         since: NOW - 60_000,
         what: summary,
         todo: expect.stringMatching(
-          /^Start or repair the server at http:\/\/10\.0\.0\.2:8080\. If it runs, see /,
+          /^Start or repair the server at http:\/\/10\.0\.0\.2:8080\. If it is running, run the health check: /,
         ),
         event: 9,
       },
@@ -149,12 +149,12 @@ describe('a newcomer reads what is wrong and what to do when', () => {
 
   it('all origins are down', () => {
     const { summary, problems } = status({ pools: poolsOf(document, { a: down, b: down, c: down }) });
-    const none = 'Pool web has no healthy backend (0 of 3)';
-    const tried = 'requests are tried at the unhealthy ones, and fail if those are really down';
+    const none = 'Pool web has no healthy backends (0 of 3)';
+    const tried = 'requests are sent to the unhealthy ones (panic mode), and fail if those are down';
     expect(summary).toBe(`${none}: ${tried} (and 3 more problems)`);
     expect(problems.map(({ subject }) => subject)).toEqual(['web', 'web/a', 'web/b', 'web/c']);
     expect(problems[0]?.todo).toMatch(
-      /^Start the servers\. If they run, look for what they have in common: the network/,
+      /^Start the servers\. If they are running, look for a common cause: the network/,
     );
     expect(callsIn(problems[0]?.todo ?? '')).toEqual(['POST /v1/pools/web/probe']);
 
@@ -167,9 +167,9 @@ describe('a newcomer reads what is wrong and what to do when', () => {
       return status({ pools }).problems[0]?.what;
     };
     expect(whatOf({ panic: { threshold: 0 } })).toBe(
-      `${none}: clients get errors, unless a stored response can answer`,
+      `${none}: clients get errors, unless a cached response can be served`,
     );
-    expect(whatOf({ fallbackPool: 'spare' })).toBe(`${none}: its requests go to pool spare`);
+    expect(whatOf({ fallbackPool: 'spare' })).toBe(`${none}: its requests fail over to pool spare`);
   });
 
   it('a shard has lost its majority', () => {
@@ -183,15 +183,17 @@ describe('a newcomer reads what is wrong and what to do when', () => {
         ]),
       });
     const { summary, problems, shards } = lost('pairs');
-    expect(summary).toBe('Shard 1 refuses writes: 2 of 3 members lost their storage');
+    expect(summary).toBe('Shard 1 rejects writes: 2 of 3 replicas lost their storage');
     expect(problems).toMatchObject([{ severity: 'error', subject: 'shard-1', event: 5 }]);
-    expect(problems[0]?.todo).toMatch(/^Give it new members that keep the survivor's pairs; .*"keep":true/);
+    expect(problems[0]?.todo).toMatch(
+      /^Reset the shard, keeping the surviving replica's keys; .*"keep":true/,
+    );
     expect(callsIn(problems[0]?.todo ?? '')).toEqual(['POST /v1/shards/1/rebirth']);
     expect(shards).toEqual({ total: 1, working: 0 });
     const none = status({ shards: known([shard(['lost', 'lost', 'lost'], { ...change, holds: 'pairs' })]) });
-    expect(none.problems[0]?.todo).toMatch(/^No member has its pairs/);
+    expect(none.problems[0]?.todo).toMatch(/^No replica has its data/);
     // Cached responses are nothing to save.
-    expect(lost('responses').problems[0]?.todo).toMatch(/^Give it new, empty members; what was cached/);
+    expect(lost('responses').problems[0]?.todo).toMatch(/^Reset the shard to empty; its cached responses/);
   });
 
   it('a majority of a shard does not answer, which is no reason to give up its data', () => {
@@ -199,7 +201,7 @@ describe('a newcomer reads what is wrong and what to do when', () => {
     expect(problems).toMatchObject([
       {
         severity: 'error',
-        what: 'Shard 1 has no majority and takes no writes: 2 of 3 members did not answer',
+        what: 'Shard 1 has no majority and rejects writes: 2 of 3 replicas did not respond',
       },
     ]);
     expect(problems[0]?.todo).toMatch(/^Wait a minute/);
@@ -207,11 +209,11 @@ describe('a newcomer reads what is wrong and what to do when', () => {
   });
 
   it.each<[string, ConfigDocument, string, string[]]>([
-    ['no route', { pools: document.pools }, 'has no route, so all get 404', ['PUT /v1/config']],
+    ['no route', { pools: document.pools }, 'has no routes, so every request gets 404', ['PUT /v1/config']],
     [
       'an empty pool',
       { pools: { web: {} }, routes: [{ id: 'all', pool: 'web' }] },
-      'Pool web gets requests but has no backend to take them: it is empty',
+      'Pool web has no available backend: it is empty',
       ['PUT /v1/config'],
     ],
     [
@@ -227,7 +229,7 @@ describe('a newcomer reads what is wrong and what to do when', () => {
         },
         routes: [{ id: 'all', split: [{ pool: 'web', weight: 1 }] }],
       },
-      'no backend to take them: a is draining and b is disabled',
+      'no available backend: a is draining and b is disabled',
       ['POST /v1/pools/web/backends/a/enable'],
     ],
     [
@@ -236,7 +238,7 @@ describe('a newcomer reads what is wrong and what to do when', () => {
         pools: { web: { backends: [{ id: 'a', url: 'http://a', weight: 0 }] } },
         routes: [{ id: 'all', pool: 'web' }],
       },
-      'no backend to take them: a has weight 0',
+      'no available backend: a has weight 0',
       ['PATCH /v1/pools/web/backends/a'],
     ],
   ])('the configuration sends traffic nowhere: %s', (_title, config, what, calls) => {
@@ -251,7 +253,7 @@ describe('a newcomer reads what is wrong and what to do when', () => {
 
   it('the routes are for other hosts than clients ask for', () => {
     const none = status({ stats: statsOf(second(3, { 404: 5 }, { none: 5 }, 5)) });
-    expect(none.summary).toBe('No route matched any request of the last minute: all got 404');
+    expect(none.summary).toBe('No route matched any request in the last minute: all got 404');
     expect(callsIn(none.problems[0]?.todo ?? '')).toEqual(['POST /v1/explain']);
     const stats = statsOf(second(3, { 404: 5 }, { none: 5 }, 5));
     expect(status({ pools: poolsOf({}), stats }).problems).toHaveLength(1);
@@ -259,7 +261,7 @@ describe('a newcomer reads what is wrong and what to do when', () => {
     const most = status({ stats: statsOf(second(3, { 200: 2, 404: 5 }, { none: 7 }, 5)) });
     expect([most.ok, most.problems[0]?.what]).toEqual([
       true,
-      'No route matched 5 of 7 requests of the last minute: they got 404',
+      'No route matched 5 of 7 requests in the last minute: they got 404',
     ]);
     // An origin's own 404, asked for or stored.
     const own = [second(3, { 404: 5 }, { none: 5 }), second(2, { 404: 5 }, { hit: 5 }, 5)];
@@ -272,9 +274,7 @@ describe('a newcomer reads what is wrong and what to do when', () => {
     const { summary, problems } = status({ purges: known({ oldest, total: 2 }) });
     expect(summary).toBe('Purge release-5 is not complete after 3 min: shards 1 and 3 did not confirm it');
     expect(problems).toMatchObject([{ severity: 'error', subject: 'release-5', since: NOW - 200_000 }]);
-    expect(problems[0]?.todo).toMatch(
-      /^Do not send it again: .* completes as soon as shards 1 and 3 answer\./,
-    );
+    expect(problems[0]?.todo).toMatch(/^Do not resend it: .* completes as soon as shards 1 and 3 respond\./);
     expect(callsIn(problems[0]?.todo ?? '')).toEqual(['GET /v1/shards']);
   });
 });
@@ -314,7 +314,7 @@ describe('without a health check', () => {
     expect(problems).toMatchObject([
       {
         subject: 'traffic',
-        what: '40 % of the requests of the last minute failed (4 of 10 requests): web/b: connection refused',
+        what: '40 % of requests failed in the last minute (4 of 10 requests): web/b: connection refused',
         event: 8,
       },
     ]);
@@ -332,15 +332,9 @@ describe('shards in use, at rest or never used', () => {
       true,
       /no primary/,
     ],
-    [
-      'one storage lost',
-      ['normal', 'normal', 'lost'],
-      {},
-      true,
-      /one member less for now: that member lost its storage/,
-    ],
-    ['one silent', ['normal', 'normal', 'unreachable'], {}, true, /no answer from weur/],
-    ['one behind', ['normal', 'recovering', 'normal'], {}, true, /behind the others \(wnam\)/],
+    ['one storage lost', ['normal', 'normal', 'lost'], {}, true, /is degraded: a replica lost its storage/],
+    ['one silent', ['normal', 'normal', 'unreachable'], {}, true, /1 replica not responding \(weur\)/],
+    ['one behind', ['normal', 'recovering', 'normal'], {}, true, /replication lag on 1 replica \(wnam\)/],
     ['nearly full', ['normal', 'normal', 'normal'], { bytes: 0.9 * 2 ** 30 }, true, /90 % full/],
     ['the only one silent', ['unreachable'], { primary: null }, false, /no majority/],
   ])('%s', (_title, states, change, ok, what) => {
@@ -367,7 +361,7 @@ it('makes a problem of each object that does not answer, and null of what it wou
     ['error', 'purge coordinator'],
     ['warning', 'telemetry'],
   ]);
-  expect(problems[0]?.what).toContain('no answer within 4000 ms');
+  expect(problems[0]?.what).toContain('no response within 4000 ms');
   expect(rest).toMatchObject({ traffic: null, pools: null, shards: null, config: null });
 });
 
@@ -386,7 +380,7 @@ describe('text of others stays text', () => {
   it('in commands', () => {
     const id = `it's "$(id)" \`id\` a/b`;
     const seen = poolsOf(document);
-    if (seen.type === 'silent') throw new Error('not known');
+    if (seen.type === 'silent') throw new Error('unknown');
     const [first] = seen.value.config.pools.web?.backends ?? [];
     if (first === undefined) throw new Error('no backend');
     Object.assign(first, { id, state: 'disabled' });

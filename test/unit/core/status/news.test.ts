@@ -100,7 +100,7 @@ describe('the terminal', () => {
     ];
     await one.look();
     expect(lines).toEqual([
-      '01:53:07 configuration 3 is in use, sent by admin',
+      '01:53:07 configuration 3 is active, applied by admin',
       '01:53:07 backend demo/b is unhealthy: connection refused',
       'ask',
       '01:53:07 backend a is unhealthy: connection refused',
@@ -111,7 +111,7 @@ describe('the terminal', () => {
     const problems = [
       { what: 'Backend demo/a is unhealthy', event: 5 },
       { what: 'Backend demo/b is unhealthy', event: 6 },
-      { what: 'Shard 1 refuses writes', event: null },
+      { what: 'Shard 1 rejects writes', event: null },
     ];
     const { lines, teller: one } = teller({
       '/v1/events': { events: [down(5)] },
@@ -119,7 +119,7 @@ describe('the terminal', () => {
     });
     await one.look();
     await one.lookBack(AT);
-    expect(lines).toEqual(['01:53:07 backend demo/a is unhealthy', 'ask', '01:53:07 shard 1 refuses writes']);
+    expect(lines).toEqual(['01:53:07 backend demo/a is unhealthy', 'ask', '01:53:07 shard 1 rejects writes']);
   });
 
   it('gets no control characters, whoever chose them', async () => {

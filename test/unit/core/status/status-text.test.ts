@@ -26,7 +26,7 @@ function poolsOf(config: ConfigDocument, down: readonly string[] = []): Known['p
   const seen = (id: string): BackendSeen => ({
     state: down.includes(id) ? 'unhealthy' : 'healthy',
     since: NOW - 60_000,
-    reason: down.includes(id) ? '3 probes in a row failed, the last: connection refused' : 'it answers',
+    reason: down.includes(id) ? 'connection refused (3 consecutive health checks failed)' : 'it answers',
     ejectedUntil: null,
     vantages: {},
   });
@@ -65,7 +65,7 @@ const textOf = (change: Partial<Known>) =>
 
 it('needs one line when all is well', () => {
   expect(textOf({})).toBe(
-    'All is well.\n\n0 requests/s, – failed, – hits, p99 80 ms\nweb 2 of 2 backends\n1 of 1 shards take writes\nconfiguration 7 by admin\n',
+    'All is well.\n\n0 requests/s, – failed, – cache hit ratio (of cache lookups), p99 80 ms\nweb 2 of 2 backends\n1 of 1 shards accept writes\nconfiguration 7 by admin\n',
   );
 });
 
@@ -73,7 +73,7 @@ describe('a newcomer reads in `roundel status` what is wrong and what to do when
   it('an origin is down', () => {
     const text = textOf({ pools: poolsOf(document, ['b']) });
     expect(text).toMatch(
-      /^Something is wrong:\n\nERROR {4}Backend web\/b is unhealthy: .*connection refused \(for 60 s\)/,
+      /^Problems found:\n\nERROR {4}Backend web\/b is unhealthy: .*connection refused .* \(for 60 s\)/,
     );
     expect(text).toMatch(/to do {2}Start or repair the server at http:\/\/b\.example:8080/);
     expect(text).toContain('`roundel api POST pools/web/probe --state s`');
@@ -96,14 +96,14 @@ describe('a newcomer reads in `roundel status` what is wrong and what to do when
     const text = textOf({
       shards: known([shard({ primary: null, refusesWrites: 'majority-lost', members })]),
     });
-    expect(text).toMatch(/ERROR {4}Shard 1 refuses writes: 2 of 3 members lost their storage/);
+    expect(text).toMatch(/ERROR {4}Shard 1 rejects writes: 2 of 3 replicas lost their storage/);
     expect(text).toMatch(/to do {2}.*`roundel /);
-    expect(text).toContain('0 of 1 shards take writes');
+    expect(text).toContain('0 of 1 shards accept writes');
   });
 
   it('the configuration leads nowhere', () => {
     const text = textOf({ pools: poolsOf({ ...document, routes: [] }) });
-    expect(text).toMatch(/ERROR {4}No request can be answered: the configuration has no route/);
+    expect(text).toMatch(/ERROR {4}The configuration has no routes/);
     expect(text).toContain('`roundel config put my.json --state s`');
     expect(text).toContain('`roundel config rollback 6 --state s`');
   });
@@ -112,7 +112,7 @@ describe('a newcomer reads in `roundel status` what is wrong and what to do when
     const purge = { purgeId: 'p-1', createdAt: NOW - 90_000, missing: [1] };
     const text = textOf({ purges: known({ oldest: [purge], total: 1 }) });
     expect(text).toMatch(/ERROR {4}Purge p-1 is not complete after 90 s: shard 1 did not confirm it/);
-    expect(text).toMatch(/to do {2}Do not send it again.*`roundel shards --state s`/);
+    expect(text).toMatch(/to do {2}Do not resend it.*`roundel shards --state s`/);
   });
 });
 

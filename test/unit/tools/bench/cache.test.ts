@@ -108,8 +108,8 @@ describe('a trace', () => {
     const packed = gzipSync(TEXT);
     const cut = fileOf('cut.gz', packed.subarray(0, packed.length - 9));
     expect(() => readTrace(cut, 'cut.gz')).toThrow(/^Cannot read the trace cut\.gz: its gzip is damaged .*$/);
-    expect(() => readTrace(join(folder, 'none'), 'none')).toThrow('the trace none: there is no such file');
-    expect(() => readTrace(folder, 'folder')).toThrow('it is a folder');
+    expect(() => readTrace(join(folder, 'none'), 'none')).toThrow('the trace none: no such file');
+    expect(() => readTrace(folder, 'folder')).toThrow('it is a directory');
   });
 });
 
@@ -292,7 +292,7 @@ describe('npm run bench -- cache', () => {
   });
 
   it.each([
-    { args: ['--trace', 'nowhere.txt'], says: 'the trace nowhere.txt: there is no such file' },
+    { args: ['--trace', 'nowhere.txt'], says: 'the trace nowhere.txt: no such file' },
     { args: ['--trace', 'bad.txt'], says: 'the trace bad.txt: line 2 is not "time key size": "oops"' },
     { args: ['--capacity', '10'], says: 'percentages over 0 and up to 100' },
     { args: ['--policy', 'best'], says: "There is no policy 'best', only: roundel, " },

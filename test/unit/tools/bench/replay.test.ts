@@ -273,7 +273,7 @@ describe('npm run bench -- --config --access-log', () => {
   });
 
   it.each([
-    [['--config', 'three.json', '--access-log', 'none.log'], 'there is no such file'],
+    [['--config', 'three.json', '--access-log', 'none.log'], 'no such file'],
     [['--config', 'bad.json', '--access-log', 'access.log.gz'], 'pools.web.backends'],
     [['--config', 'broken.log', '--access-log', 'access.log.gz'], 'it is not JSON'],
     [

@@ -43,7 +43,7 @@ describe('health', () => {
   });
 
   it('says if traffic has replaced the last probes', () => {
-    const up = { ...verdict, state: 'healthy', reason: '2 probes in a row succeeded' } as const;
+    const up = { ...verdict, state: 'healthy', reason: '2 consecutive health checks passed' } as const;
     const shown = (lastProofAt: number, held = up as typeof up | typeof verdict) => {
       const seen = { state: held.state, since: 5, epoch: 3, lastProbeAt: 9, lastError: null, lastProofAt };
       return poolHealth(pool({ backends, health: { path: '/' } }), { a: held }, [
@@ -51,7 +51,7 @@ describe('health', () => {
       ]).backends.a;
     };
     expect(shown(10)).toMatchObject({
-      reason: '2 probes in a row succeeded; proved by traffic since the last probe',
+      reason: '2 consecutive health checks passed; confirmed by traffic since the last check',
       vantages: { default: { lastProbeAt: 9, lastProofAt: 10 } },
     });
     expect([shown(8)?.reason, shown(10, verdict)?.reason]).toEqual([up.reason, verdict.reason]);
@@ -73,7 +73,7 @@ describe('health', () => {
 
   it('is unknown for a pool without health checks, whatever verdicts are left', () => {
     const { a } = poolHealth(pool({ backends }), { a: verdict }, []).backends;
-    expect(a).toMatchObject({ state: 'unknown', reason: 'not probed', vantages: {} });
+    expect(a).toMatchObject({ state: 'unknown', reason: 'no health check', vantages: {} });
   });
 
   it('keeps the verdict if the monitor is silent, and says so', () => {

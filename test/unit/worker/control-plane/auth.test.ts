@@ -60,7 +60,7 @@ describe('a call', () => {
     expect(roleFor(new Set(['purge', 'read']), ['read'], 'try')).toBe('read');
     expect(roleFor(new Set(['kv']), 'any-token', 'try')).toBe('kv');
     expect(() => roleFor(new Set(['purge', 'read']), ['kv'], 'PUT a key')).toThrow(
-      'Cannot PUT a key: needs a token of the role "admin" or "kv", this one has "purge" and "read"',
+      'Cannot PUT a key: requires the role "admin" or "kv", but the token has "purge" and "read"',
     );
   });
 });

@@ -29,7 +29,7 @@ describe('a restore', () => {
       },
     };
     const rebirth = vi.fn().mockRejectedValue(new Error('The shard would be erased'));
-    await expect(handle('', shards, { body: { fence: 0 } }, rebirth)).rejects.toThrow('shard 0 has pairs');
+    await expect(handle('', shards, { body: { fence: 0 } }, rebirth)).rejects.toThrow('shard 0 has keys');
     expect(rebirth).not.toHaveBeenCalled();
   });
 

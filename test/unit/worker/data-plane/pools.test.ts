@@ -121,7 +121,7 @@ describe('chooseBackend', () => {
     expect(choose(anxious, { tried: [0, 2] })).toBe('b');
     // Two of three are healthy, so there is no panic.
     expect(choose(probed, { tried: [0, 2] })).toBe(
-      'Cannot choose a backend in pool "web": 0 of 3 backends may be used (a was tried, b is unhealthy, c was tried)',
+      'Cannot choose a backend in pool "web": 0 of 3 backends are available (a was already tried, b is unhealthy, c was already tried)',
     );
   });
 
@@ -134,7 +134,7 @@ describe('chooseBackend', () => {
   it('says why no backend may be used', () => {
     const backends = [backend('a', { state: 'disabled' }), backend('b', { weight: 0 }), backend('c')];
     expect(choose(snapshotOf({ web: { backends } }), { tried: [2] })).toBe(
-      'Cannot choose a backend in pool "web": 0 of 3 backends may be used (a is disabled, b has weight 0, c was tried)',
+      'Cannot choose a backend in pool "web": 0 of 3 backends are available (a is disabled, b has weight 0, c was already tried)',
     );
     expect(choose(snapshotOf({ web: {} }), { tried: [] })).toBe(
       'Cannot choose a backend in pool "web": it has no backends',
@@ -154,12 +154,12 @@ describe('chooseBackend', () => {
       return choice.type === 'backend' ? choice.backend.id : choice;
     };
     expect([pick(), pick(), pick()]).toEqual(['a', 'a', 'b']);
-    const busy = 'has as many requests in flight as allowed';
+    const busy = 'is at its concurrency limit';
     expect(pick()).toEqual({
       type: 'no-backend',
       reason: 'all-limited',
       limit: 'at-capacity',
-      detail: `Cannot choose a backend in pool "web": 0 of 2 backends may be used (a ${busy}, b ${busy})`,
+      detail: `Cannot choose a backend in pool "web": 0 of 2 backends are available (a ${busy}, b ${busy})`,
     });
   });
 

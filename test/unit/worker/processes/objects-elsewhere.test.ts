@@ -83,7 +83,7 @@ it('fail all at once when their process is gone', async () => {
   const stub = namespace.get(namespace.idFromName('directory')) as Stub;
   const heard = await Promise.allSettled([stub.newest?.(), stub.current?.()]);
   for (const one of heard) {
-    expect(one).toMatchObject({ reason: { message: expect.stringMatching(/cannot be reached.*gone/) } });
+    expect(one).toMatchObject({ reason: { message: expect.stringMatching(/is unreachable.*gone/) } });
   }
 });
 

@@ -26,7 +26,7 @@ import {
 
 const thresholds = { rise: 2, fall: 3 };
 const good = { ok: true, error: null };
-const bad = { ok: false, error: 'status 503 instead of 2xx' };
+const bad = { ok: false, error: 'status 503, expected 2xx' };
 
 /** Plays one probe a second, "+" good and "-" bad; shows each verdict as the second and the new state. */
 function play(probes: string, start: BackendHealth = newBackendHealth(0), rules = thresholds) {
@@ -68,10 +68,10 @@ describe("a backend's health", () => {
   it('says why', () => {
     const { health } = play('--');
     expect(stepHealth(health, bad, thresholds, 9).verdict?.reason).toBe(
-      '3 probes in a row failed, the last: status 503 instead of 2xx',
+      'status 503, expected 2xx (3 consecutive health checks failed)',
     );
     expect(stepHealth(play('+').health, good, thresholds, 9).verdict?.reason).toBe(
-      '2 probes in a row succeeded',
+      '2 consecutive health checks passed',
     );
   });
 
@@ -244,7 +244,7 @@ describe("a monitor's memory", () => {
         state: 'unhealthy',
         since: 1_000,
         epoch: 2,
-        reason: 'an edge met origin-unreachable, and a probe confirmed it: connection failed',
+        reason: 'connection failed (checked after a failed request)',
       });
       // Without one it takes three.
       expect(unreportedVerdicts(probeTimes(risen, 'a', 1, false)).a?.state).toBe('healthy');

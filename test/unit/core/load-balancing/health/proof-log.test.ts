@@ -91,7 +91,7 @@ describe('a due probe', () => {
     url: 'http://a.example',
     health: healthy,
     epoch: 4,
-    reason: '2 probes in a row succeeded',
+    reason: '2 consecutive health checks passed',
     lastProbeAt: 90_000,
     lastError: null,
     nextProbeAt: NOW,

@@ -160,12 +160,12 @@ describe('the cause of a failure', () => {
   const [broken, internal] = ['Network connection lost.', 'internal error; reference = abc1'];
 
   it.each<[string, Look, string, RegExp]>([
-    [broken, 'closed', 'http://a.example', /refuses connections/],
-    [broken, 'open', 'http://a.example', /closed the connection/],
-    [broken, 'silent', 'http://a.example', /nothing answers/],
-    [internal, 'closed', 'http://a.example', /name does not resolve/],
-    [internal, 'closed', 'http://192.0.2.1:81', /cannot be reached/],
-    [internal, 'open', 'https://a.example', /certificate is not trusted/],
+    [broken, 'closed', 'http://a.example', /connection refused/],
+    [broken, 'open', 'http://a.example', /connection closed/],
+    [broken, 'silent', 'http://a.example', /connection timed out/],
+    [internal, 'closed', 'http://a.example', /DNS lookup failed/],
+    [internal, 'closed', 'http://192.0.2.1:81', /host unreachable/],
+    [internal, 'open', 'https://a.example', /TLS handshake failed/],
   ])('"%s" of a server that is %s', (said, look, origin, cause) => {
     expect(failureCause(said, look, origin)).toMatch(cause);
   });
@@ -173,8 +173,8 @@ describe('the cause of a failure', () => {
   it('from a socket has the message that fetch would give', async () => {
     const said = 'proxy request failed, cannot connect to the specified address';
     const cause = async (at: Looker, origin: string) => (await findCause(at, said, origin, 1_000)).cause;
-    expect(await cause(server('no', internal), 'http://a.example')).toMatch(/name does not resolve/);
-    expect(await cause(server('no', broken), 'http://a.example')).toMatch(/refuses connections/);
+    expect(await cause(server('no', internal), 'http://a.example')).toMatch(/DNS lookup failed/);
+    expect(await cause(server('no', broken), 'http://a.example')).toMatch(/connection refused/);
     expect(await cause(server('yes'), 'https://a.example')).toMatch(/certificate/);
     // It has come up meanwhile, and nobody asks it anything.
     const up = server('yes');

@@ -30,14 +30,14 @@ describe('the verdict of several vantages', () => {
   it.each([
     ['+', 'unknown', 'healthy', 'as weur says'],
     ['-', 'healthy', 'unhealthy', 'as weur says'],
-    ['+++', 'unhealthy', 'healthy', 'up from all 3 vantages'],
-    ['++?', 'unknown', 'healthy', 'up from 2 of 3 vantages'],
-    ['-++', 'healthy', 'healthy', 'down from weur only (1 of 3 vantages): as weur says'],
-    ['+--', 'healthy', 'unhealthy', 'down from enam, wnam (2 of 3 vantages): as enam says'],
-    ['---', 'healthy', 'unhealthy', 'down from all 3 vantages: as weur says'],
-    ['-??', 'healthy', 'unhealthy', 'down from weur (1 of 3 vantages): as weur says'],
-    ['+-', 'healthy', 'healthy', 'down from enam only (1 of 2 vantages): as enam says'],
-    ['+-', 'unhealthy', 'unhealthy', 'down from enam (1 of 2 vantages): as enam says'],
+    ['+++', 'unhealthy', 'healthy', 'up from all 3 vantage points'],
+    ['++?', 'unknown', 'healthy', 'up from 2 of 3 vantage points'],
+    ['-++', 'healthy', 'healthy', 'down from weur only (1 of 3 vantage points): as weur says'],
+    ['+--', 'healthy', 'unhealthy', 'down from enam, wnam (2 of 3 vantage points): as enam says'],
+    ['---', 'healthy', 'unhealthy', 'down from all 3 vantage points: as weur says'],
+    ['-??', 'healthy', 'unhealthy', 'down from weur (1 of 3 vantage points): as weur says'],
+    ['+-', 'healthy', 'healthy', 'down from enam only (1 of 2 vantage points): as enam says'],
+    ['+-', 'unhealthy', 'unhealthy', 'down from enam (1 of 2 vantage points): as enam says'],
   ] as const)('of %s after %s is %s: %s', (signs, before, state, reason) => {
     expect(majorityVerdict(witnesses(signs), signs.length, before)).toEqual({ state, reason });
   });
