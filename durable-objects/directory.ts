@@ -29,6 +29,7 @@ import { layoutText } from '../core/resharding/job/layout-text.ts';
 import { hasPoolInTrouble } from '../core/resharding/job/origin-trouble.ts';
 import { type ReminderEnv, remindOfBackups } from './directory/backup-reminder.ts';
 import { BoundBook } from './directory/bound-book.ts';
+import { ConfigAdopter } from './directory/config-adopter.ts';
 import { CurrentConfig } from './directory/current-config.ts';
 import { remindOfShards } from './directory/driver-reminder.ts';
 import { EndedSessions } from './directory/ended-sessions.ts';
@@ -85,7 +86,9 @@ const RETRY_MS_MAX = 60_000;
 const acquaintances = new Map<string, Acquaintance>();
 
 /** Where a change comes from, if not from the API. */
-type Source = { readonly type: 'api' | 'cancel' } | { readonly type: 'file'; readonly digest: string };
+type Source =
+  | { readonly type: 'api' | 'cancel' | 'deployment' }
+  | { readonly type: 'file'; readonly digest: string };
 
 const BY_GROWTH = 'growth';
 
@@ -102,6 +105,7 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
   readonly #stored: RecordStore;
   readonly #desk: JobDesk;
   readonly #resizer: Resizer;
+  readonly #adopter: ConfigAdopter;
   readonly #witnesses: WitnessLink;
   #deployment: string;
   /** Loaded before the first call. */
@@ -147,7 +151,13 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
       endedSessions: this.#endedSessions,
     });
     this.#desk = new JobDesk(this.#meta, this.#stored.isEmpty(), Date.now());
-    const known = acquaintances.get(`${ctx.id}`) ?? newAcquaintance();
+    this.#adopter = new ConfigAdopter({
+      meta: this.#meta,
+      apply: (document) => this.#applyShipped(document),
+      record: (event) => this.#record([event]),
+    });
+    // Without an acquaintance the first call waits for `started`, which adopts.
+    const known = (this.#adopter.isPending() ? null : acquaintances.get(`${ctx.id}`)) ?? newAcquaintance();
     acquaintances.set(`${ctx.id}`, known);
     this.#witnesses = new WitnessLink({
       record: this.#stored,
@@ -159,7 +169,10 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
       within,
       transaction: (body) => this.#transaction(body),
       recover: (text, cause) => this.#recover(text, cause, []),
-      started: () => this.#resumeWork(),
+      started: () => {
+        this.#adoptShipped();
+        this.#resumeWork();
+      },
       unsettled: () => this.#retryLater(),
       warn: (line) => console.warn(line),
     });
@@ -431,6 +444,8 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
     this.#verdicts.keepOnly(after, at);
     this.#outbox.add(before, after, this.#versions.current().version);
     this.#desk.recovered(at);
+    // After this transaction: the recovered record may be from before the deployment.
+    queueMicrotask(() => this.#adoptShipped());
     this.#resumeWork();
     const event = { at, type: 'directory-recovered', subject: 'directory' } as const;
     // The terminal shows no events from before the start was complete.
@@ -444,6 +459,21 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
     const { job, retired } = this.#shards.book();
     const hasDrivers = this.#config.orEmpty().backup || job !== null || retired.length > 0;
     if (!this.#outbox.isEmpty() || hasDrivers) this.#deliverSoon();
+  }
+
+  /** No request waits for a witness here: a Directory that loses the change adopts again. */
+  #adoptShipped(): void {
+    if (this.#adopter.adopt()) this.ctx.waitUntil(this.#witnesses.confirm().catch(() => {}));
+  }
+
+  #applyShipped(shipped: unknown): readonly FieldError[] {
+    const document = this.#rules.asSavedVersion(shipped)?.config ?? shipped;
+    const redacted = this.#rules.redactionErrors(document);
+    if (redacted.length > 0) return redacted;
+    const edit = { type: 'replace', document } as const;
+    const request = { edit, by: 'deployment', ifMatch: null, dryRun: false };
+    const answer = this.#change(request, { type: 'deployment' }, null);
+    return answer.type === 'invalid' ? answer.errors : [];
   }
 
   async #changeAndTell(request: ChangeRequest, source: Source): Promise<ChangeAnswer> {
@@ -484,7 +514,9 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
     const plan: ResizePlan =
       source.type === 'cancel'
         ? { type: 'none', warnings: [] }
-        : this.#resizer.plan(request.edit, stated, source.type === 'file', sizes);
+        : source.type === 'deployment'
+          ? this.#resizer.planShipped(request.edit, stated)
+          : this.#resizer.plan(request.edit, stated, source.type === 'file', sizes);
     if (plan.type === 'needs-sizes') return plan;
     if ('error' in plan) {
       return {

@@ -1,6 +1,7 @@
 // What other Workers import from "roundel" (docs/library.md). Exports must stay, so there are few, and none shows how
 // the objects work inside.
 import type { DurableObject } from 'cloudflare:workers';
+import { SHIPPED_CONFIG } from '../core/config/shipped-config.ts';
 import * as product from './index.ts';
 import type { Env } from './types/env.ts';
 import { addReducers, type RoundelOptions } from './types/reducers.ts';
@@ -22,7 +23,8 @@ export function createEdge(): Edge {
 /**
  * The same with additions. Call it while your main module loads: the objects run the same module, and need them too.
  */
-export function createRoundel({ reducers = {} }: RoundelOptions = {}): Edge {
+export function createRoundel({ config, reducers = {} }: RoundelOptions = {}): Edge {
+  if (config !== undefined) SHIPPED_CONFIG.set(config);
   addReducers(reducers);
   return createEdge();
 }

@@ -1,7 +1,8 @@
-// What users import from "roundel/testing": a check of their reducers, which runs in plain Node too.
+// What users import from "roundel/testing": helpers for their tests, which run in plain Node too.
 import { seededRandom } from '../core/random.ts';
 import type { ReducedPair, Reducer } from './types/reducers.ts';
 
+export { applyConfig, type EdgeUnderTest, waitForConfig } from './testing-config.ts';
 export type { ReducedPair, Reducer } from './types/reducers.ts';
 
 export interface CheckOptions {

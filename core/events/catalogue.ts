@@ -460,7 +460,10 @@ export const CATALOGUE = {
       `reloading ${plain(path || subject)} failed, so the configuration is unchanged: ${plain(reason)}`,
     resolvedBy: 'reload-succeeded',
     isFromHost: true,
-    incident: { subject: 'config', todo: () => 'Correct the file and send SIGUSR2 again' },
+    incident: {
+      subject: 'config',
+      todo: (subject) => `Correct the file and ${subject === 'deployment' ? 'deploy' : 'send SIGUSR2'} again`,
+    },
   },
   'reload-succeeded': {
     severity: 'info',

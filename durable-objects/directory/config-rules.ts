@@ -5,7 +5,9 @@ import type { Config } from '../../core/config/schema/schema.ts';
 import { configSchema } from '../../core/config/schema/schema.ts';
 import { parseConfig } from '../../core/config/validate/parse-config.ts';
 
+export { asSavedVersion } from '../../core/config/read-document.ts';
 export { unsignedAffinities } from '../../core/config/schema/affinity-schema.ts';
+export { redactionErrors } from '../../core/config/secrets.ts';
 export { doubtsAbout } from '../../core/config/validate/doubts.ts';
 export { parserMark } from '../../core/config/validate/parser-mark.ts';
 export { parseConfig };

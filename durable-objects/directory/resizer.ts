@@ -67,6 +67,18 @@ export class Resizer {
     return { type: isUsed ? 'job' : 'recreate', layout, preview, warnings: unusedShards(stated, layout) };
   }
 
+  /** A shipped configuration chooses the first layout only: no deployment, and no rollback of one, starts a job. */
+  planShipped(edit: ConfigEdit, stated: Stated): ResizePlan {
+    const { shards } = this.#parts;
+    const { job } = shards.book();
+    const from = job === null || job.isCancelled ? shards.settings() : job.layout;
+    const layout = job !== null || shards.hasBirths() ? from : layoutAsked(edit, undefined, stated, from);
+    const warnings = unusedShards(stated, layout);
+    if (jsonEquals(layout, from)) return { type: 'none', warnings };
+    const preview = { to: layout, toText: layoutText(layout), ...costOf(from, layout, []) };
+    return { type: 'recreate', layout, preview, warnings };
+  }
+
   /** Call within the transaction that adopts a file. */
   keepFile(stated: Stated): void {
     this.#parts.meta.write('fileShards', stated ?? {});

@@ -13,9 +13,11 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
+import { stripVTControlCharacters } from 'node:util';
 import { publint } from 'publint';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { unstable_readConfig } from 'wrangler';
+import { documentJsonSchema } from '../../core/config/schema/schema.ts';
 import { repository } from '../../local/support/repository.ts';
 import { commitRelease } from '../../tools/package/commit-release.ts';
 import { bundleOnMiniflare, type OnMiniflare } from '../support/on-miniflare.ts';
@@ -25,7 +27,7 @@ import { endAllStarts, runStart } from '../support/start-command.ts';
 import { waitUntil } from '../support/wait-until.ts';
 
 const PACKED_BYTES_MAX = 1_000_000;
-const LINKED = ['workerd', 'wrangler', 'typescript', '@cloudflare/workers-types'];
+const LINKED = ['workerd', 'wrangler', 'miniflare', 'vitest', 'typescript', '@cloudflare/workers-types'];
 const ROUNDEL = 'node_modules/.bin/roundel';
 const EXAMPLE = join(repository, 'docs/examples/own-worker');
 const VERSIONS = join(repository, 'test/exports');
@@ -47,6 +49,7 @@ const env = {
   npm_config_update_notifier: 'false',
   WRANGLER_SEND_METRICS: 'false',
   WRANGLER_HIDE_BANNER: 'true',
+  CLOUDFLARE_CF_FETCH_ENABLED: 'false',
   CI: '1',
 };
 
@@ -207,16 +210,20 @@ describe("a user's own Worker", PATIENT, () => {
     return worker.url;
   }
 
+  let url = '';
   beforeAll(async () => {
     const begun = await run(project, ROUNDEL, 'init');
     expect(begun.status, begun.said).toBe(0);
-  });
+    url = await serve('worker.ts');
+  }, PATIENT.timeout);
 
   it('can be created with "roundel init", which overwrites nothing', async () => {
     expect(readFileSync(join(project, 'wrangler.toml'), 'utf8')).toMatch(/^name = "my-edge"\n/);
     const again = await run(project, ROUNDEL, 'init', '.');
     expect(again.status).toBe(1);
-    expect(again.said).toMatch(/^roundel: Cannot begin in [^\n]* it has [^\n]*worker\.ts[^\n]*\n$/);
+    expect(again.said).toMatch(
+      /^roundel: Cannot create a project in [^\n]* it has [^\n]*worker\.ts[^\n]*\n$/,
+    );
   });
 
   it('passes the type check, and so do the examples of the documentation and Workers of earlier releases', async () => {
@@ -232,11 +239,33 @@ describe("a user's own Worker", PATIENT, () => {
   });
 
   it('can extend the responses of the edge, and store data', async () => {
-    const url = await serve('worker.ts');
     expect(await (await fetch(`${url}/visits`)).text()).toBe('Visit 1. The one before: none.\n');
     expect(await (await fetch(`${url}/visits`)).text()).toMatch(/^Visit 2\. The one before: \d{4}-.*Z\.\n$/);
     const other = await fetch(`${url}/other`);
-    expect([other.status, other.headers.get('x-own-worker')]).toEqual([404, 'yes']);
+    expect([other.status, other.headers.get('x-own-worker')]).toEqual([200, 'yes']);
+    expect(await other.text()).toMatch(/^Roundel is running/);
+  });
+
+  it('has a configuration whose `$schema` is in the package', () => {
+    const { $schema } = JSON.parse(readFileSync(join(project, 'roundel.json'), 'utf8'));
+    expect(JSON.parse(readFileSync(join(project, $schema), 'utf8'))).toEqual(documentJsonSchema());
+  });
+
+  it('passes its own tests, and the one of docs/miniflare.md', async () => {
+    const page = readFileSync(join(repository, 'docs/miniflare.md'), 'utf8');
+    writeFileSync(join(project, 'manual.test.ts'), /^```ts\n(.*?)^```/ms.exec(page)?.[1] ?? '');
+    const tests = await runOwn(project, 'vitest/vitest.mjs', 'run');
+    expect(tests.status, tests.said).toBe(0);
+    expect(stripVTControlCharacters(tests.said)).toMatch(/Test Files +2 passed.*\n +Tests +4 passed/);
+  });
+
+  it('cannot be deployed with an invalid configuration', async (test) => {
+    const file = join(project, 'roundel.json');
+    const valid = readFileSync(file);
+    test.onTestFinished(() => writeFileSync(file, valid));
+    writeFileSync(file, JSON.stringify({ routes: [{ id: 'all', pool: 'missing' }] }));
+    const refused = await runOwn(project, 'wrangler/bin/wrangler.js', 'deploy', '--dry-run');
+    expect([refused.status, refused.said]).toEqual([1, expect.stringContaining('routes[0].pool')]);
   });
 
   it('has the same bindings and settings as the product', () => {

@@ -27,7 +27,7 @@ const ARROWS: Record<string, readonly string[]> = {
   simulate: ['core', 'linearize', 'worker', 'durable-objects'],
   dashboard: ['core'],
   local: ['core', 'origin-mock'],
-  package: ['local', 'bench'],
+  package: ['core', 'local', 'bench'],
   // Its meter stands around the whole Worker.
   cost: ['core', 'local', 'worker'],
 };

@@ -4,6 +4,7 @@ import { spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join, posix } from 'node:path';
 import { build, type Plugin, transform } from 'esbuild';
+import { documentJsonSchema } from '../../core/config/schema/schema.ts';
 import { buildBundle } from '../../local/bundle/build-bundle.ts';
 import { buildScripts } from '../../local/bundle/build-scripts.ts';
 import { repository } from '../../local/support/repository.ts';
@@ -29,6 +30,7 @@ try {
   makeTypes(join(unfinished, 'types'));
   const programs = await makePrograms(unfinished);
   await makeTesting(join(unfinished, 'testing.js'));
+  writeFileSync(join(unfinished, 'config.schema.json'), JSON.stringify(documentJsonSchema()));
   mkdirSync(join(unfinished, 'processes'));
   for (const [name, script] of Object.entries(buildScripts())) {
     writeFileSync(join(unfinished, `processes/${name}.js`), script);

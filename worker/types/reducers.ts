@@ -21,6 +21,11 @@ export interface Reducer<Result = unknown> {
 }
 
 export interface RoundelOptions {
+  /**
+   * A configuration that ships with the Worker, such as an imported JSON file. It replaces the current configuration
+   * whenever it differs from the one that shipped before.
+   */
+  readonly config?: object;
   /** By names of 1–64 letters, digits and "-". */
   readonly reducers?: Readonly<Record<string, Reducer>>;
 }

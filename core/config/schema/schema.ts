@@ -317,11 +317,18 @@ export type { HealthCheck } from './health-schema.ts';
 export type Route = Config['routes'][number];
 export type ShardsConfig = Config['shards'];
 
+/** `parseConfig` takes it out before the schema sees the document. */
+const $schema: JsonSchema = {
+  type: 'string',
+  description:
+    'Path or URL of the JSON Schema, for editors: `./node_modules/roundel/dist/config.schema.json`. It is not stored.',
+};
+
 /** JSON Schema (draft 2020-12) for the reference: it describes the fields of a route once, as an effective route has them. */
 export function configJsonSchema(): Record<string, unknown> {
   const schema = z.toJSONSchema(configSchema, { io: 'input' });
   const routeDefaults = { type: 'object', description: ROUTE_DEFAULTS_DESCRIPTION };
-  return { ...schema, properties: { ...schema.properties, routeDefaults } };
+  return { ...schema, properties: { $schema, ...schema.properties, routeDefaults } };
 }
 
 /** JSON Schema (draft 2020-12) of the document as users send it. */
@@ -329,5 +336,5 @@ export function documentJsonSchema(): JsonSchema {
   const schema = z.toJSONSchema(configSchema, { io: 'input' });
   const { route, defaults } = writtenRouteSchemas();
   const routes = { ...(schema.properties?.routes as JsonSchema), items: route };
-  return { ...schema, properties: { ...schema.properties, routes, routeDefaults: defaults } };
+  return { ...schema, properties: { $schema, ...schema.properties, routes, routeDefaults: defaults } };
 }

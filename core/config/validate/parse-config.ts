@@ -3,7 +3,7 @@ import type { z } from 'zod';
 import { withRouteDefaults } from '../route-defaults.ts';
 import type { FieldError } from '../schema/field-error.ts';
 import { formatPath } from '../schema/field-error.ts';
-import { DEPTH_MAX, isNestedTooDeep, member } from '../schema/json.ts';
+import { DEPTH_MAX, isJsonObject, isNestedTooDeep, member } from '../schema/json.ts';
 import { fillEjectionDefaults } from '../schema/outlier-schema.ts';
 import { REGIONS } from '../schema/regions.ts';
 import type { Config, ConfigDocument } from '../schema/schema.ts';
@@ -18,7 +18,7 @@ export type ParsedConfig =
   | {
       readonly ok: true;
       readonly config: Config;
-      /** The document as given, now known to be valid, without defaults. */
+      /** The document as given, now known to be valid, without defaults and without `$schema`. */
       readonly document: ConfigDocument;
     }
   | { readonly ok: false; readonly errors: FieldError[] };
@@ -30,7 +30,8 @@ type Issue = z.core.$ZodIssue;
 type Path = readonly PropertyKey[];
 
 /** Never throws. O(size of the document with its effective routes). */
-export function parseConfig(document: unknown): ParsedConfig {
+export function parseConfig(given: unknown): ParsedConfig {
+  const document = withoutSchemaField(given);
   if (isNestedTooDeep(document)) {
     return {
       ok: false,
@@ -43,6 +44,7 @@ export function parseConfig(document: unknown): ParsedConfig {
   const parsed = configSchema.safeParse(merged, IN_PLAIN_WORDS);
   const issues = parsed.success ? [] : parsed.error.issues;
   const errors = [
+    ...schemaFieldErrors(given),
     ...protoErrors(document, []),
     ...defaults.errors,
     ...errorsAsWritten(document, [
@@ -53,6 +55,19 @@ export function parseConfig(document: unknown): ParsedConfig {
   if (!parsed.success || errors.length > 0) return { ok: false, errors: firstPerPath(errors) };
   const config = fillPoolDefaults(withRegionsFor(parsed.data, document), document);
   return { ok: true, config, document: document as ConfigDocument };
+}
+
+/** `$schema` is for editors. It is never stored, because earlier releases could not use such a version after a rollback. */
+function withoutSchemaField(document: unknown): unknown {
+  if (!isJsonObject(document) || !Object.hasOwn(document, '$schema')) return document;
+  const { $schema: _, ...others } = document;
+  return others;
+}
+
+function schemaFieldErrors(document: unknown): FieldError[] {
+  const value = member(document, '$schema');
+  if (value === undefined || typeof value === 'string') return [];
+  return [{ path: formatPath(['$schema']), message: 'must be a string: the path or URL of a JSON Schema' }];
 }
 
 /** A document that states only the number of replicas gets that many regions. */

@@ -1,10 +1,11 @@
-// A Worker of one's own around the edge: a page, a response header, and key-value data.
-import { createEdge, createKeyValue, type Env } from 'roundel';
+// Roundel with its configuration, and examples of your own code: a page, a response header and key-value data.
+import { createKeyValue, createRoundel, type Env } from 'roundel';
+import config from './roundel.json';
 
-// The platform looks for the classes of wrangler.toml here.
+// Cloudflare looks here for the Durable Object classes that wrangler.toml names.
 export { Directory, HealthMonitor, PurgeCoordinator, ShardReplica, Telemetry } from 'roundel';
 
-const edge = createEdge();
+const edge = createRoundel({ config });
 
 export default {
   async fetch(request, env, context) {

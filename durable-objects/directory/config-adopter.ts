@@ -1,0 +1,66 @@
+// Applies the configuration that ships with the Worker, once for each content, so that redeploying the same file keeps
+// what the API has changed since. Only the Directory's own code counts: edges of another deployment have no say.
+import type { FieldError } from '../../core/config/schema/field-error.ts';
+import { SHIPPED_CONFIG } from '../../core/config/shipped-config.ts';
+import type { NewEvent } from '../../core/events/event.ts';
+import type { MetaStore } from './meta-store.ts';
+
+const ERRORS_SHOWN_MAX = 5;
+const REASON_LENGTH_MAX = 1_000;
+
+export interface ConfigAdopterParts {
+  readonly meta: MetaStore;
+  /** Makes the document the current version, or returns why not. */
+  apply(document: unknown): readonly FieldError[];
+  record(event: NewEvent): void;
+}
+
+export class ConfigAdopter {
+  readonly #parts: ConfigAdopterParts;
+
+  constructor(parts: ConfigAdopterParts) {
+    this.#parts = parts;
+  }
+
+  /** A refused configuration stays pending: a secret that it needs may have been set since. */
+  isPending(): boolean {
+    return this.#newDigest() !== null || this.#refusal() !== null;
+  }
+
+  /** There is no `await` in it, so the version and its digest are stored together. False if there was nothing to do. */
+  adopt(): boolean {
+    if (!this.isPending()) return false;
+    const { meta, apply, record } = this.#parts;
+    const digest = this.#newDigest();
+    const errors = digest === null ? [] : apply(SHIPPED_CONFIG.document());
+    if (digest !== null && errors.length === 0) meta.write('shippedDigest', digest);
+    const refusal = errors.length > 0 ? digest : null;
+    if (refusal === this.#refusal()) return true;
+    meta.write('shippedRefusal', refusal);
+    const event = { at: Date.now(), subject: 'deployment' };
+    if (refusal === null) record({ ...event, type: 'reload-succeeded', detail: {} });
+    else {
+      const detail = { path: 'the shipped configuration', reason: reasonOf(errors) };
+      console.error(`Cannot use ${detail.path}: ${detail.reason}`);
+      record({ ...event, type: 'reload-failed', detail });
+    }
+    return true;
+  }
+
+  #newDigest(): string | null {
+    const digest = SHIPPED_CONFIG.digest();
+    return digest === null || digest === this.#parts.meta.read('shippedDigest') ? null : digest;
+  }
+
+  /** The digest of the configuration that was reported as refused. */
+  #refusal(): string | null {
+    return (this.#parts.meta.read('shippedRefusal') as string | undefined) ?? null;
+  }
+}
+
+function reasonOf(errors: readonly FieldError[]): string {
+  const shown = errors.slice(0, ERRORS_SHOWN_MAX);
+  const text = shown.map(({ path, message }) => `${path || 'the document'}: ${message}`).join('; ');
+  const more = errors.length > shown.length ? `; and ${errors.length - shown.length} more` : '';
+  return text.slice(0, REASON_LENGTH_MAX) + more;
+}

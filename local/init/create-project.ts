@@ -1,0 +1,120 @@
+// Writes the files of a new project, from docs/examples/own-worker. It overwrites nothing that a user wrote.
+import { randomBytes } from 'node:crypto';
+import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { type Manifest, manifestIn, specIn } from './manifest.ts';
+import { ownDependency, repack } from './own-dependency.ts';
+import { OWN_NODE, TOOLS } from './tools.ts';
+
+export interface Circumstances {
+  /** Where this package is. */
+  readonly packageFolder: string;
+  /** The machine's Node, if the tools do not run on it. */
+  readonly oldNode: string | null;
+}
+
+export interface Project {
+  readonly folder: string;
+  readonly oldNode: string | null;
+  readonly dependency: string;
+  readonly created: readonly string[];
+  /** Files that were there already. */
+  readonly kept: readonly string[];
+  /** What a package.json that was kept lacks; null if package.json was written. */
+  readonly missing: Missing | null;
+}
+
+export interface Missing {
+  /** As arguments of `npm install`. */
+  readonly dependencies: readonly string[];
+  readonly devDependencies: readonly string[];
+  readonly allowScripts: readonly string[];
+}
+
+const EXAMPLE = 'docs/examples/own-worker';
+/** A folder with one of these has a Worker already. */
+const WORKER_FILES = ['tsconfig.json', 'worker.ts', 'wrangler.toml', 'wrangler.json', 'wrangler.jsonc'];
+/** All that `npm install` writes in an empty folder. */
+const WRITTEN_BY_NPM = ['dependencies', 'devDependencies', 'allowScripts'];
+const NAME_MAX = 63;
+export const IGNORED = ['node_modules/', '.wrangler/', '.roundel/', '.dev.vars'];
+
+const SCRIPTS = {
+  start: 'roundel start --config roundel.json',
+  dev: 'wrangler dev',
+  test: 'vitest run',
+  types: 'tsc',
+  deploy: 'wrangler deploy',
+};
+
+export function createProject(folder: string, { packageFolder, oldNode }: Circumstances): Project {
+  const isThere = (name: string) => existsSync(join(folder, name));
+  const taken = WORKER_FILES.filter(isThere);
+  if (taken.length > 0) {
+    throw new Error(
+      `Cannot create a project in ${folder}: it has ${taken.join(', ')} already; name another folder: roundel init my-edge`,
+    );
+  }
+  const known = manifestIn(folder);
+  const files = projectFiles(packageFolder, workerName(folder));
+  mkdirSync(folder, { recursive: true });
+  const spec = specIn(known, 'roundel') ?? ownDependency(packageFolder, folder);
+  const dependency = spec ?? `file:${repack(packageFolder, folder)}`;
+  const created = spec === null ? [dependency.slice('file:'.length)] : [];
+  const kept = Object.keys(files).filter(isThere);
+  for (const [name, text] of Object.entries(files)) {
+    if (kept.includes(name)) continue;
+    writeFileSync(join(folder, name), text, { flag: 'wx', mode: name === '.dev.vars' ? 0o600 : 0o666 });
+    created.push(name);
+  }
+
+  const tools = Object.entries({ ...(oldNode && { node: OWN_NODE }), ...TOOLS })
+    .filter(([name]) => specIn(known, name) === undefined)
+    .sort();
+  const scripted = ['esbuild', ...(oldNode ? ['node'] : []), 'workerd'];
+  const lacksRoundel = specIn(known, 'roundel') === undefined;
+  const project = { folder, oldNode, dependency };
+  if (Object.keys(known ?? {}).some((field) => !WRITTEN_BY_NPM.includes(field))) {
+    const missing = {
+      dependencies: lacksRoundel ? [`roundel@${dependency}`] : [],
+      devDependencies: tools.map(([name, version]) => `${name}@${version}`),
+      allowScripts: scripted.filter((name) => known?.allowScripts?.[name] === undefined),
+    };
+    return { ...project, created: created.sort(), kept: [...kept, 'package.json'].sort(), missing };
+  }
+  const manifest: Manifest = {
+    name: workerName(folder),
+    private: true,
+    type: 'module',
+    scripts: SCRIPTS,
+    dependencies: { ...known?.dependencies, ...(lacksRoundel && { roundel: dependency }) },
+    devDependencies: { ...Object.fromEntries(tools), ...known?.devDependencies },
+    allowScripts: { ...Object.fromEntries(scripted.map((name) => [name, true])), ...known?.allowScripts },
+    cloudflare: manifestIn(packageFolder)?.cloudflare,
+  };
+  writeFileSync(join(folder, 'package.json'), `${JSON.stringify(manifest, null, 2)}\n`);
+  return { ...project, created: [...created, 'package.json'].sort(), kept: kept.sort(), missing: null };
+}
+
+function projectFiles(packageFolder: string, name: string): Record<string, string> {
+  const read = (...path: string[]) => readFileSync(join(packageFolder, ...path), 'utf8');
+  const example = readdirSync(join(packageFolder, EXAMPLE)).map((file) => [
+    file,
+    read(EXAMPLE, file).replace('name = "own-worker"', `name = "${name}"`),
+  ]);
+  return {
+    ...Object.fromEntries(example),
+    '.dev.vars': `ROUNDEL_ADMIN_TOKEN=${randomBytes(24).toString('hex')}\n`,
+    '.dev.vars.example': read('.dev.vars.example'),
+    // Not a file of the example, because npm does not pack that name.
+    '.gitignore': `${IGNORED.join('\n')}\n`,
+  };
+}
+
+/** The folder's name, in the characters that Cloudflare accepts. */
+function workerName(folder: string): string {
+  const name = basename(folder)
+    .toLowerCase()
+    .replaceAll(/[^a-z0-9]+/g, '-');
+  return name.slice(0, NAME_MAX).replaceAll(/^-|-$/g, '') || 'edge';
+}

@@ -1,0 +1,58 @@
+// What `roundel init` prints: the files, and the commands to run next.
+import { relative } from 'node:path';
+import { shellQuoted } from '../support/shell-quoted.ts';
+import { IGNORED, type Missing, type Project } from './create-project.ts';
+import { OWN_NODE } from './tools.ts';
+
+const PURPOSES: Readonly<Record<string, string>> = {
+  '.dev.vars': 'admin token for local development (not for git)',
+  '.dev.vars.example': 'secrets that the Deploy to Cloudflare button asks for',
+  'roundel.json': 'the configuration, which ships with the Worker',
+  'worker.test.ts': 'tests, with vitest on miniflare',
+  'worker.ts': 'the Worker: Roundel and your own code',
+};
+
+/** @param from the folder in which the user types the commands */
+export function reportOf(
+  { folder, oldNode, dependency, created, kept, missing }: Project,
+  from: string,
+): string {
+  const purposes: typeof PURPOSES = { ...PURPOSES, 'package.json': `depends on roundel: ${dependency}` };
+  const way = relative(from, folder);
+  const path = way.startsWith('..') || way.startsWith('-') ? folder : way;
+  const [test, dev, deploy] = missing
+    ? ['npx vitest run', 'npx wrangler dev', 'npx wrangler deploy']
+    : ['npm test', 'npm run dev', 'npm run deploy'];
+  const paragraphs = [
+    `Created in ${folder}:`,
+    indented(created.map((name) => `${name.padEnd(18)} ${purposes[name] ?? ''}`.trimEnd())),
+    kept.length > 0 && `Left unchanged: ${kept.join(', ')}`,
+    kept.includes('.gitignore') && `Make sure that .gitignore lists ${IGNORED.join(' ')}`,
+    oldNode &&
+      `wrangler and vitest need Node 22.12, 24, or 26 and later, and this is Node ${oldNode}. The project installs\n` +
+        `its own Node ${OWN_NODE} for npm scripts and npx.`,
+    'Next:',
+    indented([
+      ...(way === '' ? [] : [`cd ${shellQuoted(path)}`]),
+      ...installSteps(missing),
+      test,
+      `${dev}      # http://localhost:8787`,
+    ]),
+    'To deploy (needs the Workers Paid plan):',
+    indented([deploy, 'npx wrangler secret put ROUNDEL_ADMIN_TOKEN']),
+  ];
+  return `${paragraphs.filter(Boolean).join('\n\n')}\n`;
+}
+
+function installSteps(missing: Missing | null): string[] {
+  const step = (command: string, words: readonly string[] = []) =>
+    words.length > 0 ? [`${command} ${words.join(' ')}`] : [];
+  const installs = [
+    ...step('npm install', missing?.dependencies.map(shellQuoted)),
+    ...step('npm install --save-dev --save-exact', missing?.devDependencies),
+  ];
+  const allowed = missing?.allowScripts.map((name) => `allowScripts.${name}=true`);
+  return [...step('npm pkg set --json', allowed), ...(installs.length > 0 ? installs : ['npm install'])];
+}
+
+const indented = (lines: readonly string[]): string => lines.map((line) => `  ${line}`).join('\n');

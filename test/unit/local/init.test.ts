@@ -1,0 +1,161 @@
+// `roundel init`: how the project depends on this package, what becomes of files that are there, Node versions, and
+// the files that the Deploy to Cloudflare button reads.
+import { execFileSync } from 'node:child_process';
+import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { parseEnv } from 'node:util';
+import { parse } from 'smol-toml';
+import { afterAll, describe, expect, it } from 'vitest';
+import { createProject } from '../../../local/init/create-project.ts';
+import { reportOf } from '../../../local/init/report.ts';
+import { OWN_NODE, TOOLS, unsupportedNode } from '../../../local/init/tools.ts';
+import { repository } from '../../../local/support/repository.ts';
+
+const root = mkdtempSync(join(tmpdir(), 'roundel-init-'));
+afterAll(() => rmSync(root, { recursive: true }));
+
+const read = (...path: string[]) => readFileSync(join(...path), 'utf8');
+const manifestOf = (folder: string) => JSON.parse(read(folder, 'package.json'));
+
+/** A folder with these files, in which the package is installed. */
+function installation(files: Record<string, string | object>) {
+  const folder = mkdtempSync(join(root, 'user-'));
+  const packageFolder = join(folder, 'node_modules/roundel');
+  for (const path of ['package.json', '.dev.vars.example', 'docs/examples/own-worker'])
+    cpSync(join(repository, path), join(packageFolder, path), { recursive: true });
+  for (const [name, content] of Object.entries(files)) {
+    mkdirSync(dirname(join(folder, name)), { recursive: true });
+    writeFileSync(join(folder, name), typeof content === 'string' ? content : JSON.stringify(content));
+  }
+  const init = (name: string, oldNode: string | null = null) =>
+    createProject(join(folder, name), { packageFolder, oldNode });
+  return { folder, init };
+}
+const installedAs = (roundel: string) => ({ 'package.json': { dependencies: { roundel } } });
+
+describe('the dependency on roundel', () => {
+  it.each([
+    ['^0.2.0', '^0.2.0'],
+    ['npm:@example/roundel@^0.2.0', 'npm:@example/roundel@^0.2.0'],
+    ['git+https://git.example.com/roundel.git#release', 'git+https://git.example.com/roundel.git#release'],
+    ['git+file:///srv/roundel#release', 'git+file:///srv/roundel#release'],
+    ['https://example.com/roundel.tgz', 'https://example.com/roundel.tgz'],
+    ['file:my downloads/r.tgz', 'file:../my downloads/r.tgz'],
+    ['./my downloads/r.tgz', 'file:../my downloads/r.tgz'],
+  ])('installed as %s is %s', (installed, expected) => {
+    const { folder } = installation({ ...installedAs(installed), 'my downloads/r.tgz': '' }).init('edge');
+    expect(manifestOf(folder).dependencies).toEqual({ roundel: expected });
+  });
+
+  it('is the clone, if it runs from one', () => {
+    const { folder, dependency } = createProject(join(root, 'a'), {
+      packageFolder: repository,
+      oldNode: null,
+    });
+    expect(manifestOf(join(folder, dependency.replace(/^file:/, ''))).name).toBe('roundel');
+  });
+
+  it.each([
+    ['nothing records its source, as for a global installation', {}],
+    ['its tarball is gone', installedAs('file:gone.tgz')],
+  ])('is a copy in the project if %s', (_, files) => {
+    const { folder, dependency, created } = installation(files).init('edge');
+    const tarball = `roundel-${manifestOf(repository).version}.tgz`;
+    expect([dependency, created]).toEqual([`file:${tarball}`, expect.arrayContaining([tarball])]);
+    const packed = execFileSync('tar', ['-xzOf', tarball, 'package/package.json'], { cwd: folder });
+    expect(JSON.parse(`${packed}`)).toEqual({ ...manifestOf(repository), scripts: undefined });
+  });
+});
+
+describe('files that are there', () => {
+  it('a package.json that only npm wrote is completed, and keeps its entries', () => {
+    const written = { dependencies: { roundel: '^0.2.0', a: '1' }, devDependencies: { wrangler: '^4' } };
+    const { folder } = installation({ 'package.json': written }).init('.');
+    expect(manifestOf(folder)).toMatchObject({ ...written, scripts: { test: 'vitest run' } });
+  });
+
+  it("the user's own stay as they are, and the steps install what is missing", () => {
+    const files = {
+      'package.json': '{ "name": "shop", "dependencies": { "roundel": "^0.2.0", "typescript": "7" } }',
+      '.gitignore': 'mine',
+      '.dev.vars': 'MINE=1',
+      'roundel.json': '{}',
+      'worker.test.ts': '// mine',
+    };
+    const project = installation(files).init('.', '20.20.2');
+    for (const [name, text] of Object.entries(files)) expect(read(project.folder, name)).toBe(text);
+    const report = reportOf(project, project.folder);
+    expect(report).toContain(`Left unchanged: ${Object.keys(files).sort().join(', ')}\n`);
+    expect(report).toContain('Make sure that .gitignore lists');
+    expect(report).toMatch(
+      /Next:\n\n {2}npm pkg set .*allowScripts\.node=true.*\n {2}npm install --save-dev --save-exact \S+ node@\S+ vitest@\S+ wrangler@\S+\n {2}npx vitest run\n/,
+    );
+  });
+
+  it.each([
+    [{ 'edge/wrangler.jsonc': '{}' }, 'it has wrangler.jsonc already'],
+    [{ 'edge/package.json': '{' }, /^Cannot read .*package\.json: /],
+  ])('%j stops it before it writes anything', (files, message) => {
+    const { folder, init } = installation(files);
+    expect(() => init('edge')).toThrow(message);
+    expect(readdirSync(join(folder, 'edge'))).toHaveLength(1);
+  });
+});
+
+describe('the tools', () => {
+  it('are those that this repository is tested with', () => {
+    expect(manifestOf(repository).devDependencies).toMatchObject({ ...TOOLS, node: OWN_NODE });
+  });
+
+  it('need the Node versions that init assumes', () => {
+    const engine = (name: string) => manifestOf(join(repository, 'node_modules', name)).engines.node;
+    expect([engine('wrangler'), engine('vitest')]).toEqual(['>=22.0.0', '^22.12.0 || ^24.0.0 || >=26.0.0']);
+    const versions = ['20.20.2', '22.11.0', '22.12.0', '23.1.0', OWN_NODE, '25.0.0', '26.0.0'];
+    expect(versions.filter((one) => unsupportedNode(one) === null)).toEqual(['22.12.0', OWN_NODE, '26.0.0']);
+    expect(unsupportedNode(OWN_NODE, 'npm/11.19.1 node/v20.20.2 linux x64')).toBe('20.20.2');
+  });
+
+  it('include Node only where the machine has an older one, and the output says so', () => {
+    const { folder, init } = installation(installedAs('^0.2.0'));
+    const [old, current] = [init('old one', '20.20.2'), init('current')];
+    expect(manifestOf(old.folder)).toMatchObject({
+      devDependencies: { node: OWN_NODE },
+      allowScripts: { node: true },
+    });
+    expect(reportOf(old, folder)).toMatch(/this is Node 20\.20\.2.*\n {2}cd 'old one'\n {2}npm install\n/s);
+    expect(manifestOf(current.folder).devDependencies).toEqual(TOOLS);
+    expect(reportOf(current, folder)).not.toContain('Node');
+  });
+});
+
+// https://developers.cloudflare.com/workers/platform/deploy-buttons/
+describe.each([
+  ['this repository', () => repository],
+  ['a new project', () => installation(installedAs('^0.2.0')).init('edge').folder],
+])('the Deploy to Cloudflare button, for %s,', (_, folderOf) => {
+  it('asks for the admin token only, describes it, and suggests no value', () => {
+    const folder = folderOf();
+    expect({ ...parseEnv(read(folder, '.dev.vars.example')) }).toEqual({ ROUNDEL_ADMIN_TOKEN: '' });
+    expect(manifestOf(folder).cloudflare.bindings).toEqual({
+      ROUNDEL_ADMIN_TOKEN: { description: expect.stringContaining('openssl rand') },
+    });
+    // A pattern such as `.dev.vars*` would keep the example out of git.
+    expect(read(folder, '.gitignore').match(/^\.dev\.vars.*/gm)).toEqual(['.dev.vars']);
+  });
+
+  it('finds a deploy script, and a Worker that needs no domain and no resource but its objects', () => {
+    const folder = folderOf();
+    const { deploy, build } = manifestOf(folder).scripts;
+    expect([deploy, build]).toEqual(['wrangler deploy', undefined]);
+    const wrangler = parse(read(folder, 'wrangler.toml'));
+    expect(wrangler).toMatchObject({ name: expect.any(String), migrations: [{ tag: 'v1' }] });
+    for (const field of ['account_id', 'routes', 'r2_buckets', 'services'])
+      expect(wrangler[field]).toBeUndefined();
+  });
+});
+
+it('.dev.vars.example names every token and secret', () => {
+  const names = (path: string) => new Set(read(repository, path).match(/ROUNDEL_\w+_(TOKEN|SECRET)/g));
+  expect(names('.dev.vars.example')).toEqual(names('worker/types/env.ts'));
+});

@@ -1,0 +1,108 @@
+// The configuration that ships with the Worker, across deployments, rollbacks and the loss of the Directory.
+import { evictDurableObject, runDurableObjectAlarm, runInDurableObject } from 'cloudflare:test';
+import { afterEach, expect, it, vi } from 'vitest';
+import { REDACTED } from '../../core/config/secrets.ts';
+import { SHIPPED_CONFIG } from '../../core/config/shipped-config.ts';
+import { eventually } from '../support/eventually.ts';
+import { directoryStub, eventsOf, freshDirectory, KNOWS_NOTHING, replace, web } from './stubs.ts';
+
+afterEach(() => vi.restoreAllMocks());
+
+function site() {
+  const { name, directory } = freshDirectory();
+  const stub = directoryStub(name);
+  const rest = () => eventually(async () => expect(await runDurableObjectAlarm(stub)).toBe(false));
+  let isRunning = false;
+  return {
+    directory,
+    stub,
+    rest,
+    /** Restarts the Directory with this file in its code. */
+    async deploy(document: object) {
+      if (isRunning) await evictDurableObject(stub);
+      isRunning = true;
+      SHIPPED_CONFIG.set(document);
+      return directory.current();
+    },
+  };
+}
+
+const named = (id: string) => ({ routes: [{ id, respond: { status: 200 } }] });
+
+it('is in the first snapshot, with the shards that it asks for', async () => {
+  const shards = { count: 2, regions: ['weur', 'eeur', 'enam'], cache: { count: 1, replicas: 1 } };
+  SHIPPED_CONFIG.set({ $schema: './config.schema.json', ...web(), shards });
+  const { directory } = freshDirectory();
+  const [first, second] = await Promise.all([1, 2].map(() => directory.snapshot(KNOWS_NOTHING)));
+  expect(first).toMatchObject({ version: 2, config: { routes: [{ id: 'all' }], shards } });
+  expect(first?.shardMap).toMatchObject({ epoch: 1, groups: { length: 3 } });
+  expect(second?.shardMap).toEqual(first?.shardMap);
+  const { createdBy, config } = await directory.current();
+  expect([createdBy, config]).toEqual(['deployment', { ...web(), shards }]);
+});
+
+it('keeps API changes until another file is deployed, or an earlier one by a rollback', async () => {
+  const { directory, deploy } = site();
+  await deploy({ pools: {}, ...named('one') });
+  await replace(directory, named('by-api'));
+  const reformatted = { $schema: 'elsewhere', ...named('one'), pools: {} };
+  expect(await deploy(reformatted)).toMatchObject({ version: 3, config: named('by-api') });
+  expect(await deploy(named('two'))).toMatchObject({ version: 4, config: named('two') });
+  expect(await deploy(reformatted)).toMatchObject({ version: 5, config: named('one') });
+});
+
+it('takes a file that was saved with its version', async () => {
+  expect(await site().deploy({ version: 7, config: named('saved') })).toMatchObject({
+    config: named('saved'),
+  });
+});
+
+it('starts no resize, and neither starts nor undoes one by a rollback', async () => {
+  const { directory, deploy } = site();
+  await deploy({ shards: { count: 1 } });
+  await directory.registerBirth(0, 0, 'nonce');
+  const before = await directory.shardJob();
+  expect(await deploy({ shards: { count: 4 } })).toMatchObject({ version: 3 });
+  expect(await directory.shardJob()).toEqual({ ...before, job: null });
+  await eventually(async () =>
+    expect(await eventsOf('config-doubtful')).toMatchObject([
+      { subject: 'shards', detail: { message: expect.stringContaining('is not in effect') } },
+    ]),
+  );
+  const edit = { type: 'merge', patch: { shards: { count: 4 } } } as const;
+  await directory.change({ edit, by: 'admin', ifMatch: null, dryRun: false });
+  const resizing = await directory.shardJob();
+  expect(resizing.job).toMatchObject({ to: { count: 4 } });
+  expect(await deploy({ shards: { count: 1 } })).toMatchObject({ version: 4 });
+  expect(await directory.shardJob()).toEqual(resizing);
+});
+
+it('is refused and reported once if it is invalid, until a deployment ends the problem', async () => {
+  const logged = vi.spyOn(console, 'error').mockImplementation(() => {});
+  const { deploy } = site();
+  await deploy(web());
+  const invalid = { routes: [{ id: 'all', pool: 'none' }] };
+  for (const file of [invalid, invalid, { alerts: [{ url: `https://a.example/${REDACTED}` }] }, web()]) {
+    expect(await deploy(file)).toMatchObject({ version: 2, config: web() });
+  }
+  expect(logged.mock.calls).toEqual([
+    [expect.stringMatching(/^Cannot use the shipped configuration: routes\[0\]\.pool: /)],
+    [expect.stringContaining('alerts[0].url: is redacted')],
+  ]);
+  await eventually(async () => {
+    expect(await eventsOf('reload-failed')).toMatchObject([{ subject: 'deployment' }, {}]);
+    expect(await eventsOf('reload-succeeded')).toMatchObject([{ subject: 'deployment' }]);
+  });
+});
+
+it('does not undo API changes when the Directory is recovered from its witnesses', async () => {
+  vi.spyOn(console, 'warn').mockImplementation(() => {});
+  const { directory, stub, deploy, rest } = site();
+  await deploy(named('shipped'));
+  await replace(directory, named('by-api'));
+  await rest();
+  await runInDurableObject(stub, (_, { storage: { sql } }) => {
+    for (const table of ['meta', 'config_versions']) sql.exec(`DELETE FROM ${table}`);
+  });
+  expect(await deploy(named('shipped'))).toMatchObject({ createdBy: 'recovery', config: named('by-api') });
+});
