@@ -1,5 +1,5 @@
 // The latency of a scripted origin: a distribution, and a function that draws from it.
-import { z } from 'zod';
+import * as z from 'zod';
 import type { SeededRandom } from './seeded-random.ts';
 
 const ms = z.number().min(0).max(3_600_000);

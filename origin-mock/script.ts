@@ -1,5 +1,5 @@
 // The format of a script: how an origin treats the requests that match. The answer is written as it is sent.
-import { z } from 'zod';
+import * as z from 'zod';
 import { latencySchema } from './latency.ts';
 import { bodyOf, FAULTS, type FieldLine, FRAMINGS, patternBody, type Reply, replyOf } from './reply.ts';
 

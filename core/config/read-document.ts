@@ -119,7 +119,8 @@ function wordsFor(code: number, found: string): string {
   const inString = IN_STRINGS[code];
   if (inString) return inString;
   const shown = found.length > 40 ? `${found.slice(0, 40)}…` : found;
-  if (/[“”„‘’']/.test(found)) return `${shown} needs straight double quotes`;
+  // Escaped: one such character would make V8 store the whole bundle with two bytes for each.
+  if (/[\u201c\u201d\u201e\u2018\u2019']/.test(found)) return `${shown} needs straight double quotes`;
   if (found.includes('\u00a0')) return 'there is a non-breaking space here: use a normal one';
   const expected = EXPECTED[code];
   if (!expected) return `cannot read ${shown}`;

@@ -1,4 +1,5 @@
-// Makes the Worker one module with wrangler, as a deployment would, and keeps it until a source changes.
+// Bundles the Worker with wrangler, as a deployment would, and keeps the result until a source changes. It is not
+// minified, because plain workerd does not apply source maps to stack traces.
 import { spawn } from 'node:child_process';
 import { createHash, randomUUID } from 'node:crypto';
 import { existsSync, globSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
@@ -94,7 +95,7 @@ interface WranglerRun {
 async function runWrangler({ project, scratch, main, config, outdir }: WranglerRun): Promise<void> {
   const wrangler = join(repository, 'node_modules/wrangler/bin/wrangler.js');
   const args = [wrangler, 'deploy', main, '--config', join(project, config), '--dry-run', '--outdir', outdir];
-  const child = spawn(process.execPath, args, {
+  const child = spawn(process.execPath, [...args, '--minify=false'], {
     cwd: project,
     stdio: ['ignore', 'pipe', 'pipe'],
     // Nothing is sent anywhere and nothing asked: the bundle is made on this machine alone.

@@ -1,7 +1,7 @@
 // The few facts of wrangler.toml that plain workerd needs too, so that they are written once.
 import { resolve } from 'node:path';
 import { parse, TomlError } from 'smol-toml';
-import { z } from 'zod';
+import * as z from 'zod';
 import { decodeText } from '../../core/decode-text.ts';
 import { readNamedFile } from '../support/named-file.ts';
 import { repository } from '../support/repository.ts';

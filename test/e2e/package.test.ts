@@ -28,6 +28,16 @@ import { waitUntil } from '../support/wait-until.ts';
 
 const PACKED_BYTES_MAX = 1_000_000;
 const LINKED = ['workerd', 'wrangler', 'miniflare', 'vitest', 'typescript', '@cloudflare/workers-types'];
+const SHARED_SETTINGS = [
+  'compatibility_date',
+  'compatibility_flags',
+  'durable_objects',
+  'migrations',
+  'keep_names',
+  'keep_vars',
+  'minify',
+  'upload_source_maps',
+] as const;
 const ROUNDEL = 'node_modules/.bin/roundel';
 const EXAMPLE = join(repository, 'docs/examples/own-worker');
 const VERSIONS = join(repository, 'test/exports');
@@ -246,6 +256,13 @@ describe("a user's own Worker", PATIENT, () => {
     expect(await other.text()).toMatch(/^Roundel is running/);
   });
 
+  it('is minified, with a source map that has the names', () => {
+    const [code, map] = ['worker.js', 'worker.js.map'].map((name) =>
+      readFileSync(join(project, 'out', name), 'utf8'),
+    );
+    expect([code?.includes('handleRequest'), map?.includes('handleRequest')]).toEqual([false, true]);
+  });
+
   it('has a configuration whose `$schema` is in the package', () => {
     const { $schema } = JSON.parse(readFileSync(join(project, 'roundel.json'), 'utf8'));
     expect(JSON.parse(readFileSync(join(project, $schema), 'utf8'))).toEqual(documentJsonSchema());
@@ -271,9 +288,7 @@ describe("a user's own Worker", PATIENT, () => {
   it('has the same bindings and settings as the product', () => {
     const settings = (file: string) => {
       const read = unstable_readConfig({ config: file }, { hideWarnings: true });
-      const { compatibility_date, compatibility_flags, durable_objects, migrations, keep_names, keep_vars } =
-        read;
-      return { compatibility_date, compatibility_flags, durable_objects, migrations, keep_names, keep_vars };
+      return SHARED_SETTINGS.map((name) => [name, read[name]]);
     };
     expect(settings(join(EXAMPLE, 'wrangler.toml'))).toEqual(settings(join(repository, 'wrangler.toml')));
   });

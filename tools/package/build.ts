@@ -10,8 +10,8 @@ import { buildScripts } from '../../local/bundle/build-scripts.ts';
 import { repository } from '../../local/support/repository.ts';
 import { librariesIn, licencesOf } from './licences.ts';
 
-/** Names stay, and lines are short, so that stack traces can still be read. */
-const COMPACT = { minifyWhitespace: true, minifySyntax: true, lineLimit: 200 };
+/** Names stay, so that stack traces can still be read. Shorter lines would compress worse. */
+const COMPACT = { minifyWhitespace: true, minifySyntax: true, lineLimit: 2_000 };
 
 /** As the alias in wrangler.toml does for the Worker. */
 const WITHOUT_TRANSLATIONS: Plugin = {
@@ -112,6 +112,9 @@ async function makePrograms(folder: string): Promise<Set<string>> {
     mainFields: ['module', 'main'],
     target: 'node20',
     ...COMPACT,
+    // Functions and classes keep their names. Not for the Worker, where that costs CPU time for each closure.
+    minifyIdentifiers: true,
+    keepNames: true,
     plugins: [WITHOUT_TRANSLATIONS],
     // The first two are only used in clones of the repository. The others are optional additions to ws.
     external: ['./build-bundle.ts', './build-scripts.ts', 'bufferutil', 'utf-8-validate'],

@@ -6,7 +6,8 @@ import { repository } from '../../local/support/repository.ts';
 /** @param text a bundle, whose comments name the files from node_modules. O(length). */
 export function librariesIn(text: string): Set<string> {
   const paths = text.matchAll(/(?:^|[/ "])node_modules\/((?:@[\w.-]+\/)?[\w.-]+)\//gm);
-  return new Set([...paths].map(([, name = '']) => name));
+  // Texts for users name this package's own folder.
+  return new Set([...paths].map(([, name = '']) => name).filter((name) => name !== 'roundel'));
 }
 
 /** Throws if a library's package.json names no licence. */
