@@ -30,7 +30,7 @@ export function reportOf(
     kept.includes('.gitignore') && `Make sure that .gitignore lists ${IGNORED.join(' ')}`,
     oldNode &&
       `wrangler and vitest need Node 22.12, 24, or 26 and later, and this is Node ${oldNode}. The project installs\n` +
-        `its own Node ${OWN_NODE} for npm scripts and npx.`,
+        `its own Node ${OWN_NODE} for npm scripts and npx, so you can ignore npm's EBADENGINE warnings.`,
     'Next:',
     indented([
       ...(way === '' ? [] : [`cd ${shellQuoted(path)}`]),

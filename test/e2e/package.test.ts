@@ -268,7 +268,7 @@ describe("a user's own Worker", PATIENT, () => {
     expect(JSON.parse(readFileSync(join(project, $schema), 'utf8'))).toEqual(documentJsonSchema());
   });
 
-  it('passes its own tests, and the one of docs/miniflare.md', async () => {
+  it('passes its own tests, and the one of docs/miniflare.md', { tags: 'slow' }, async () => {
     const page = readFileSync(join(repository, 'docs/miniflare.md'), 'utf8');
     writeFileSync(join(project, 'manual.test.ts'), /^```ts\n(.*?)^```/ms.exec(page)?.[1] ?? '');
     const tests = await runOwn(project, 'vitest/vitest.mjs', 'run');
@@ -276,7 +276,7 @@ describe("a user's own Worker", PATIENT, () => {
     expect(stripVTControlCharacters(tests.said)).toMatch(/Test Files +2 passed.*\n +Tests +4 passed/);
   });
 
-  it('cannot be deployed with an invalid configuration', async (test) => {
+  it('cannot be deployed with an invalid configuration', { tags: 'slow' }, async (test) => {
     const file = join(project, 'roundel.json');
     const valid = readFileSync(file);
     test.onTestFinished(() => writeFileSync(file, valid));

@@ -155,6 +155,14 @@ describe.each([
   });
 });
 
+it.each(['wrangler.toml', 'docs/examples/own-worker/wrangler.toml'])(
+  '%s has wrangler dev watch its code',
+  (file) => {
+    const { main, build } = parse(read(repository, file));
+    expect(build).toMatchObject({ watch_dir: expect.arrayContaining([`${main}`.split('/')[0]]) });
+  },
+);
+
 it('.dev.vars.example names every token and secret', () => {
   const names = (path: string) => new Set(read(repository, path).match(/ROUNDEL_\w+_(TOKEN|SECRET)/g));
   expect(names('.dev.vars.example')).toEqual(names('worker/types/env.ts'));
