@@ -40,7 +40,7 @@ const NAME_MAX = 63;
 export const IGNORED = ['node_modules/', '.wrangler/', '.roundel/', '.dev.vars'];
 
 const SCRIPTS = {
-  start: 'roundel start --config roundel.json',
+  start: 'roundel start --no-mocks --config roundel.json',
   dev: 'wrangler dev',
   test: 'vitest run',
   types: 'tsc',
