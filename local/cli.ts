@@ -1,13 +1,15 @@
 #!/usr/bin/env node
 // `roundel`, the command of an installed package. Each of its commands is a program of its own, loaded when it is called, so
 // that none waits for the others.
-export {};
+import { pathToFileURL } from 'node:url';
+import { programFile } from './support/repository.ts';
 
 const HELP = `Usage: roundel <command>
 
   start          runs the edge on this machine, with a demo, until Ctrl-C
   init [folder]  creates a project with your own Worker around the edge
   hash-password  hashes a password for basic auth
+  bench          compares load-balancing strategies, or replays an access log
 
 Admin commands, for the local edge or the one at --url with --token (ROUNDEL_URL, ROUNDEL_TOKEN):
 
@@ -30,6 +32,8 @@ const PROGRAMS: Readonly<Record<string, () => Promise<unknown>>> = {
   start: () => import('./start.ts'),
   init: () => import('./init.ts'),
   'hash-password': () => import('./hash-password.ts'),
+  // A program of tools/, of which the product imports nothing.
+  bench: () => import(pathToFileURL(programFile('tools/bench/roundel-bench.ts')).href),
 };
 
 const OF_AN_EDGE = new Set(

@@ -36,8 +36,8 @@ export class AccessLines {
   #second = Number.NaN;
   #beginning = '';
 
-  /** No line end is in it, and nothing that a terminal obeys. O(length). */
-  lineOf(seen: RequestSeen, { query, headers }: Wanted): string {
+  /** No line end is in it, and nothing that a terminal obeys. A line of a sampled log says so. O(length). */
+  lineOf(seen: RequestSeen, { query, headers }: Wanted, sampleRatio = 1): string {
     const { url, status, bytes, durationMs, attempts, fields } = seen;
     const [, scheme = '', host = '', target = ''] = URL_PARTS.exec(url) ?? [];
     const path = withoutValues(target, query);
@@ -49,7 +49,7 @@ export class AccessLines {
       `"method":"${text.method}","scheme":"${scheme}","host":"${text.host}","path":"${text.path}",` +
       `"status":${status},"bytes":${Number.isFinite(bytes) ? bytes : null},"durationMs":${durationMs},` +
       `"route":"${text.route}","pool":"${text.pool}","backend":"${text.backend}",` +
-      `"attempts":${attempts},"cache":"${text.cache}"`;
+      `"attempts":${attempts},"cache":"${text.cache}"${sampleRatio < 1 ? `,"sampleRatio":${sampleRatio}` : ''}`;
     const traceparent = fieldValue(fields, 'traceparent');
     const traced = traceparent === undefined ? line : `${line},"traceparent":${escaped(traceparent)}`;
     return headers.length === 0 ? `${traced}}` : `${traced}${headersOf(fields, headers)}}`;

@@ -166,6 +166,24 @@ describe('the roundel command', PATIENT, () => {
     });
   });
 
+  it('checks a configuration, replays a log and compares strategies, without an edge', async () => {
+    const folder = join(project, 'bench');
+    mkdirSync(folder);
+    const pools = { web: { backends: [{ id: 'a', url: 'http://a.example' }] } };
+    writeFileSync(join(folder, 'my.json'), JSON.stringify({ pools, routes: [{ id: 'all', pool: 'web' }] }));
+    writeFileSync(join(folder, 'my.log'), '{"url":"/"}\n');
+    const json = async (line: string) => {
+      const ended = await run(folder, join(project, ROUNDEL), ...line.split(' '), '--json');
+      expect(ended.status, ended.said).toBe(0);
+      return JSON.parse(ended.stdout);
+    };
+    expect(await json('config check my.json')).toMatchObject({ valid: true, offline: true });
+    expect(await json('bench replay --config my.json --access-log my.log')).toMatchObject({ requests: 1 });
+    const queues =
+      'bench queues --workload homogeneous --strategy random --load 0.5 --dispatchers 1 --requests 1000';
+    expect(await json(queues)).toMatchObject({ rows: [{ strategy: 'random' }] });
+  });
+
   it('serves Redis clients, reloads and drains', async (test) => {
     const service = await startService(test, {
       command: [join(installed, 'dist/cli.js'), 'start'],

@@ -1,7 +1,6 @@
 // The labs by name: what each measures, its own options, how it runs, and how its report is shown.
 
 import { resolve } from 'node:path';
-import type { Command } from 'commander';
 import { repository } from '../../local/support/repository.ts';
 import { addBackupOptions, type BackupFlags, backupTable, runBackup } from './backup/run-backup.ts';
 import { addCacheOptions, type CacheFlags, cacheInputs } from './cache/cache-options.ts';
@@ -9,10 +8,7 @@ import { cachePlots } from './cache/cache-plots.ts';
 import { cacheTable } from './cache/cache-table.ts';
 import { runCache } from './cache/run-cache.ts';
 import { checkoutsTable, runCheckouts } from './checkouts/run-checkouts.ts';
-import { distributionPlots } from './distribution/distribution-plots.ts';
-import { distributionTable } from './distribution/distribution-table.ts';
-import { runDistribution } from './distribution/run-distribution.ts';
-import type { LabOptions } from './harness/lab.ts';
+import { type Lab, shown } from './define-lab.ts';
 import { singleComparisonText } from './harness/summarize.ts';
 import { hotKeysTable, runHotKeys } from './hot-keys/run-hot-keys.ts';
 import { addLiveOptions, type LiveFlags, liveInputs } from './live/live-options.ts';
@@ -28,14 +24,7 @@ import {
 } from './overload/run-overload.ts';
 import { SCENARIOS as OVERLOADS } from './overload/scenarios.ts';
 import { processesPlots, processesTable, runProcesses } from './processes/run-processes.ts';
-import { addQueuesOptions, type QueuesFlags, queuesInputs } from './queues/queues-options.ts';
-import { queuesPlots } from './queues/queues-plots.ts';
-import { queuesTable } from './queues/queues-table.ts';
-import { runQueues } from './queues/run-queues.ts';
-import type { Environment } from './report/environment.ts';
 import { goalsPlot } from './report/goals-plot.ts';
-import type { NumberRow } from './report/number-row.ts';
-import type { Plot } from './report/plot.ts';
 import { resiliencePlots } from './resilience/resilience-plots.ts';
 import { resilienceTable } from './resilience/resilience-table.ts';
 import {
@@ -50,6 +39,7 @@ import { runShards, shardsPlots, shardsTable } from './shards/run-shards.ts';
 import { runStartup } from './startup/run-startup.ts';
 import { startupPlots, startupTable } from './startup/startup-report.ts';
 import { runStored, storedTable } from './stored/run-stored.ts';
+import { STRATEGY_LABS } from './strategy-labs.ts';
 import { runStreams } from './streams/run-streams.ts';
 import { streamsPlots, streamsTable } from './streams/streams-report.ts';
 import { runTelemetry } from './telemetry/run-telemetry.ts';
@@ -67,72 +57,10 @@ import { addWorldOptions, runWorld, type WorldFlags } from './world/run-world.ts
 import { SCENARIOS as SITES } from './world/scenarios.ts';
 import { worldTable } from './world/world-report.ts';
 
-export interface RunFlags extends LabOptions {
-  /** The caller's folder, from which relative file names are resolved. */
-  readonly folder: string;
-}
-
-export interface Result {
-  /** The result of `--json`. */
-  readonly report: { readonly environment: Environment };
-  /** The result as text. */
-  readonly table: string;
-  readonly plots: readonly Plot[];
-  readonly numbers: readonly NumberRow[];
-}
-
-export interface Lab {
-  readonly summary: string;
-  /** Why `--quick` without a lab's name leaves this lab out. All labs together must end within two minutes. */
-  readonly notInQuick?: string;
-  /** Declares the lab's own options. `run` gets them next to the flags. */
-  addOptions?(command: Command): void;
-  /** Shown by `--help`. */
-  readonly workloads: readonly string[];
-  /** @param own the lab's own options as given; empty if all labs run */
-  run(flags: RunFlags, own: object): Promise<Result>;
-}
-
-/** Runs a lab and shows its report. A plot that is null has nothing to show. */
-function shown<Own extends object, Report extends Result['report'] & Pick<Result, 'numbers'>>(
-  run: (flags: RunFlags, own: Own) => Report | Promise<Report>,
-  table: (report: Report) => string,
-  plots: (report: Report) => readonly (Plot | null)[] = () => [],
-): Lab['run'] {
-  return async (flags, own) => {
-    const report = await run(flags, own as Own);
-    return {
-      report,
-      table: table(report),
-      plots: plots(report).filter((plot) => plot !== null),
-      numbers: report.numbers,
-    };
-  };
-}
-
 export const LABS: Readonly<Record<string, Lab>> = {
-  distribution: {
-    summary: 'how evenly and how fast strategies spread keys, beside other libraries and balancers',
-    workloads: [
-      'every strategy with 10, 50, 200 and 1,000 backends',
-      'weights equal, and 1:2:4 in turn',
-      'keys that are all asked for alike, and by Zipf 1.1',
-      'one backend more, one less',
-    ],
-    run: shown(runDistribution, distributionTable, distributionPlots),
-  },
-  queues: {
-    summary: 'how long users wait under each strategy when many edges see only their own requests, simulated',
-    addOptions: addQueuesOptions,
-    workloads: [],
-    run: shown(
-      (flags, own: QueuesFlags) => runQueues({ ...flags, ...queuesInputs(own) }),
-      queuesTable,
-      queuesPlots,
-    ),
-  },
+  ...STRATEGY_LABS,
   cache: {
-    summary: 'what share of requests and bytes each eviction policy misses, on your traces or made-up ones',
+    summary: 'object and byte miss ratio of each eviction policy, on your traces or synthetic ones',
     addOptions: addCacheOptions,
     workloads: [
       'zipf    popularity alone',
@@ -150,7 +78,7 @@ export const LABS: Readonly<Record<string, Lab>> = {
   },
   live: {
     summary:
-      'requests/s and waits beside plain Workers and objects, nginx, haproxy and varnish, on plain workerd',
+      'throughput and latency beside plain Workers and objects, nginx, haproxy and varnish, on plain workerd',
     addOptions: addLiveOptions,
     workloads: [],
     run: shown(
@@ -192,17 +120,17 @@ export const LABS: Readonly<Record<string, Lab>> = {
   },
   stored: {
     summary:
-      'requests/s with 100,000 stored keys beside 1,000, and totals over all of them, on plain workerd',
+      'throughput with 100,000 stored keys beside 1,000, and aggregates over all of them, on plain workerd',
     notInQuick: 'it fills its stores first',
     workloads: [
       'cached responses, key-value reads and writes: all keys in turn, 32 connections in a closed loop',
-      'aggregates over all pairs beside single writes',
+      'aggregates over all keys beside single writes',
       'bytes read for hits of 50 KB, and space for values of 1.2 KB',
     ],
     run: shown(runStored, storedTable, ({ numbers }) => [goalsPlot('Stored keys', numbers)]),
   },
   backup: {
-    summary: 'time and memory of export and restore with a million pairs beside 100,000, on plain workerd',
+    summary: 'time and memory of export and restore with a million keys beside 100,000, on plain workerd',
     notInQuick: 'it fills its stores first',
     addOptions: addBackupOptions,
     workloads: ['values of 100 bytes in one shard of three replicas', 'single writes beside the export'],
@@ -213,7 +141,7 @@ export const LABS: Readonly<Record<string, Lab>> = {
     ),
   },
   startup: {
-    summary: 'processor time and size of the bundle before its first request, on plain workerd',
+    summary: 'CPU time and size of the bundle before its first request, on plain workerd',
     notInQuick: 'it starts workerd again and again',
     workloads: ['an empty Worker, a fixed piece of work and the product, started in turn'],
     run: shown(runStartup, startupTable, startupPlots),
@@ -275,7 +203,7 @@ export const LABS: Readonly<Record<string, Lab>> = {
   },
   resize: {
     summary:
-      'client errors and the longest pause of writes while 100,000 pairs change shards, on plain workerd',
+      'client errors and the longest pause of writes while 100,000 keys change shards, on plain workerd',
     notInQuick: 'it fills its store first',
     addOptions: addResizeOptions,
     workloads: ['1 → 4 → 2 shards under reads and writes in an open loop; JSON values of 120 to 1,700 bytes'],
@@ -292,7 +220,7 @@ export const LABS: Readonly<Record<string, Lab>> = {
     run: shown(runTransactions, transactionsTable),
   },
   watches: {
-    summary: 'how soon those that watch key-value pairs hear of a write, on plain workerd',
+    summary: 'latency from a key-value write to its watchers, on plain workerd',
     notInQuick: 'it says nothing about requests',
     workloads: ['500 writes (--quick: 100), one after another, with one watch and with a hundred'],
     run: shown(runWatches, watchesTable),

@@ -101,7 +101,13 @@ async function makePrograms(folder: string): Promise<Set<string>> {
   const { metafile } = await build({
     metafile: true,
     absWorkingDir: repository,
-    entryPoints: ['local/cli.ts', 'local/workerd/guard-workerd.ts', 'origin-mock/server.ts'],
+    entryPoints: [
+      'local/cli.ts',
+      'local/workerd/guard-workerd.ts',
+      'origin-mock/server.ts',
+      'tools/bench/roundel-bench.ts',
+      'tools/bench/queues/queue-thread.ts',
+    ],
     entryNames: '[name]',
     outdir: folder,
     bundle: true,

@@ -10,7 +10,7 @@ export function librariesIn(text: string): Set<string> {
   return new Set([...paths].map(([, name = '']) => name).filter((name) => name !== 'roundel'));
 }
 
-/** Throws if a library's package.json names no licence. */
+/** Throws if a library names no licence, in its package.json or in a file. */
 export function licencesOf(names: ReadonlySet<string>): string {
   return [...names].sort().map(licenceOf).join('\n\n');
 }
@@ -21,8 +21,8 @@ function licenceOf(name: string): string {
     readonly version: string;
     readonly license?: string;
   };
-  if (!license) throw new Error(`Cannot pack ${name}: its package.json names no licence`);
   const file = readdirSync(folder).find((entry) => /^licen[cs]e/i.test(entry));
+  if (!license && !file) throw new Error(`Cannot pack ${name}: it names no licence`);
   const text = file ? readFileSync(join(folder, file), 'utf8').trim() : '';
-  return `\n${name} ${version}, ${license}\n\n${text}`;
+  return `\n${name} ${version}${license ? `, ${license}` : ''}\n\n${text}`;
 }

@@ -44,6 +44,11 @@ export function createAccessLog({ random, isWhole, write }: AccessLogParts): Acc
       failed.set(kind, count);
       return count <= FAILED_MAX;
     },
-    add: (seen, settings, context) => write(lines.lineOf(seen, settings ?? NOTHING), context, seen.endedAt),
+    add: (seen, settings, context) =>
+      write(
+        lines.lineOf(seen, settings ?? NOTHING, isWhole ? 1 : settings?.sampleRatio),
+        context,
+        seen.endedAt,
+      ),
   };
 }

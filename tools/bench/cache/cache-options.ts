@@ -30,7 +30,7 @@ export function addCacheOptions(command: Command): void {
   command
     .option(
       '--trace <file>',
-      'a request trace, "time key size" a line or named by a header, plain or gzip; may be given several times (default: made-up ones)',
+      'a request trace, "time key size" a line or named by a header, plain or gzip; may be given several times (default: synthetic ones)',
       (file: string, before: readonly string[] = []) => [...before, file],
     )
     .option(

@@ -35,26 +35,26 @@ export function addQueuesOptions(command: Command): void {
     )
     .option(
       '--dispatchers <list>',
-      `how many edges, each seeing its own requests only (default: ${DISPATCHERS.join()})`,
+      `number of isolates, each seeing only its own requests (default: ${DISPATCHERS.join()})`,
       numberList(1, 10_000, true),
     )
     .option(
       '--load <list>',
-      `of all backends' capacity (default: ${LOADS.join()}; 0.8 where a backend fails; fewer with --quick)`,
+      `utilization of all backends (default: ${LOADS.join()}; 0.8 where a backend fails; fewer with --quick)`,
       numberList(0.01, 0.99, false),
     )
     .option('--backends <count>', `default: ${BACKENDS}`, (text) => numberWithin(text, 2, 10_000, true))
     .option(
       '--requests <count>',
-      `of each run (default: until p99 is known to ${100 * WITHIN} %, at most 3 million; --quick ${REQUESTS_QUICK})`,
+      `requests per run (default: until p99 is known to ${100 * WITHIN} %, at most 3 million; --quick ${REQUESTS_QUICK})`,
       (text) => numberWithin(text, 1_000, 100_000_000, true),
     )
     .option(
       '--refuse-from <count>',
-      'backends refuse when they hold so many requests, the one they serve counted (default: never)',
+      'load shedding: backends refuse at this many requests, including the one in service (default: never)',
       (text) => numberWithin(text, 1, 10_000, true),
     )
-    .option('--threads <count>', 'the figures are the same for any (default: one for each core)', (text) =>
+    .option('--threads <count>', 'does not change the results (default: one per core)', (text) =>
       numberWithin(text, 1, 256, true),
     )
     .addHelpText(
@@ -63,8 +63,8 @@ export function addQueuesOptions(command: Command): void {
         '\nWorkloads:',
         ...WORKLOADS.map(({ name, summary }) => `  ${name.padEnd(16)} ${summary}`),
         '\nBackends serve in the order of arrival, 50 ms on average, exponentially distributed; requests come at random.',
-        'Ejections, verdicts, slow start and bounded load are the product’s, with its defaults; nothing is retried.',
-        `With --refuse-from, edges go on after a refusal as the product does, and a backend is ${WAY_MS} ms away, there and back.`,
+        'Outlier detection, health checks, slow start and bounded load are the product’s, with its defaults; nothing is retried.',
+        `With --refuse-from, isolates go on after a refusal as the product does, and a backend is ${WAY_MS} ms away (round trip).`,
         'first-available is not among the strategies: one backend cannot carry the load. join-shortest is no strategy of',
         'the product: it sees all queues exactly, and is the best that can be hoped for.',
       ].join('\n'),

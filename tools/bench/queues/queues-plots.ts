@@ -15,7 +15,7 @@ const TYPICAL = [
 ];
 
 const times = (value: number): string => value.toFixed(value < 10 ? 1 : 0);
-const edges = (count: number): string => (count === 1 ? '1 edge' : `${count} edges`);
+const isolates = (count: number): string => (count === 1 ? '1 isolate' : `${count} isolates`);
 
 type Quantile = 'p99' | 'p999';
 
@@ -33,9 +33,9 @@ function leftOut(rows: readonly QueuesRow[]): string {
   const counts = new Set(rows.map(({ dispatchers }) => dispatchers)).size;
   const names = [...new Set(growing.map(({ strategy }) => strategy))].map((name) => {
     const own = growing.filter(({ strategy }) => strategy === name).map(({ dispatchers }) => dispatchers);
-    return own.length === counts ? name : `${name} (${own.map(edges).join(', ')})`;
+    return own.length === counts ? name : `${name} (${own.map(isolates).join(', ')})`;
   });
-  return ` Left out, since a backend gets more than it can do and waits grow for as long as the run lasts: ${names.join('; ')}.`;
+  return ` Left out, since a backend gets more than it can do and latency grows without bound: ${names.join('; ')}.`;
 }
 
 /** How exactly the drawn values are known. */
@@ -60,7 +60,7 @@ function byDispatchers(
     title,
     sentence: '',
     axis: { label, scale: 'log' },
-    series: counts.map(edges),
+    series: counts.map(isolates),
     rows: strategies.map((strategy) => ({ label: strategy, values: values(strategy) })),
   };
 }
@@ -87,13 +87,13 @@ function overLoads(rows: readonly QueuesRow[], workload: string, dispatchers: nu
   const chance = ofMost.find(({ strategy, isStable }) => strategy === 'random' && isStable);
   return {
     kind: 'lines',
-    title: `${workload}: p99 by load, ${edges(dispatchers)}`,
+    title: `${workload}: p99 by load, ${isolates(dispatchers)}`,
     sentence:
       (leader
         ? `At load ${at}, ${leader.strategy} keeps 99 % of the requests within ${times(leader.p99)} service times${chance ? `, random within ${times(chance.p99)}` : ''}.`
-        : `At load ${at}, waits grow under all for as long as the run lasts.`) +
+        : `At load ${at}, latency grows without bound under all.`) +
       (stable.length < shown.length
-        ? ' Points are missing where a backend gets more than it can do: waits grow for as long as the run lasts.'
+        ? ' Points are missing where a backend gets more than it can do: latency grows without bound.'
         : '') +
       knownTo(shown),
     x: { label: 'load of all backends', scale: 'linear', fitsData: true },
@@ -105,7 +105,7 @@ function overLoads(rows: readonly QueuesRow[], workload: string, dispatchers: nu
 function latencyPlot(rows: readonly QueuesRow[], workload: string, load: number, q: Quantile): DotPlot {
   const name = q === 'p99' ? 'p99' : 'p99.9';
   const plot = byDispatchers(rows, {
-    title: `${workload}: ${name} by number of edges, load ${load}`,
+    title: `${workload}: ${name} by number of isolates, load ${load}`,
     label: `${name}, mean service times`,
     of: (row) => (row.isStable ? row[q] : null),
   });
@@ -117,7 +117,7 @@ function latencyPlot(rows: readonly QueuesRow[], workload: string, load: number,
   const same = rows.find((row) => row.strategy === alone?.strategy && row.dispatchers === many);
   const sentence =
     alone && same && few !== many
-      ? `${alone.strategy} has a ${name} of ${times(alone[q])} with ${edges(few ?? 1)} and ${same.isStable ? `of ${times(same[q])}` : 'waits that grow for as long as the run lasts'} with ${edges(many ?? 1)} that see only their own requests.`
+      ? `${alone.strategy} has a ${name} of ${times(alone[q])} with ${isolates(few ?? 1)} and ${same.isStable ? `of ${times(same[q])}` : 'unbounded latency'} with ${isolates(many ?? 1)} that see only their own requests.`
       : `What ${name} is under each strategy.`;
   return { ...plot, sentence: sentence + leftOut(rows) + (q === 'p99' ? knownTo(rows) : '') };
 }
@@ -135,7 +135,7 @@ function troublePlot(rows: readonly QueuesRow[], workload: string, load: number)
   return {
     ...plot,
     axis: { label: plot.axis.label, scale: 'linear', mark: { value: 1, label: 'fair share' } },
-    sentence: `At most ${(most.troubledShare ?? 0).toFixed(2)} times its share goes to a backend in trouble, under ${most.strategy} with ${edges(most.dispatchers)}.`,
+    sentence: `At most ${(most.troubledShare ?? 0).toFixed(2)} times its share goes to a backend in trouble, under ${most.strategy} with ${isolates(most.dispatchers)}.`,
   };
 }
 

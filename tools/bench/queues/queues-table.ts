@@ -16,7 +16,7 @@ function knownText(rows: readonly QueuesRow[]): string {
   const known = rows.flatMap(({ isStable, p99Within }) =>
     isStable && p99Within !== null ? [p99Within] : [],
   );
-  if (known.length === 0) return 'How well p99 is known cannot be told from one story.';
+  if (known.length === 0) return 'A single run gives no confidence interval for p99.';
   const percent = (part: number) => `± ${(100 * part).toFixed(part < 0.1 ? 1 : 0)} %`;
   const median = known.sort((a, b) => a - b)[known.length >> 1] ?? 0;
   return `p99 is known to ${percent(median)} (95 % confidence; median of the cells), at worst to ${percent(known.at(-1) ?? 0)}.`;
@@ -32,8 +32,8 @@ function troubleCell(row: QueuesRow): string {
 
 function refusalsText({ from, wayMs, othersMax, pausesMax }: RefusalsReport): string {
   return [
-    `Backends refuse when they hold ${from} ${from === 1 ? 'request' : 'requests'}, the one they serve counted. A backend is ${wayMs} ms away, there and back.`,
-    `A refused request asks up to ${othersMax} others at once and pauses up to ${pausesMax} times. Waits include this, but not the way to the backend that serves.`,
+    `Backends refuse when they hold ${from} ${from === 1 ? 'request' : 'requests'}, the one they serve counted. A backend is ${wayMs} ms away (round trip).`,
+    `A refused request asks up to ${othersMax} others at once and pauses up to ${pausesMax} times. Latency includes this, but not the way to the backend that serves.`,
   ].join('\n');
 }
 
@@ -59,7 +59,7 @@ function columnsFor(rows: readonly QueuesRow[]): Column[] {
 export function queuesTable(report: QueuesReport): string {
   const { environment, serviceMs, backends, refusals, workloads, rows, numbers } = report;
   const parts = [
-    `Queues: ${backends} backends, p50 / p99 / p99.9 in mean service times (${serviceMs} ms), by number of dispatchers.`,
+    `Queues: ${backends} backends, p50 / p99 / p99.9 in mean service times (${serviceMs} ms), by number of isolates (--dispatchers).`,
     environmentText(environment),
     ...(refusals ? [refusalsText(refusals)] : []),
   ];
@@ -93,7 +93,7 @@ export function queuesTable(report: QueuesReport): string {
     }
   }
   parts.push(
-    '\nbusiest: work of the busiest backend in the time that there was. grows: it gets more than it can do, and waits grow as long as the run.',
+    '\nbusiest: utilization of the busiest backend. grows: it gets more than it can do, and latency grows without bound.',
     'share in trouble: what a backend in trouble gets against its fair share; of one that dies, in the 10 s after its return.',
   );
   if (refusals)

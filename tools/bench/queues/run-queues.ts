@@ -1,6 +1,8 @@
 // The queues lab: how long users wait under each strategy when edges see only their own requests and backends are
 // slow, fail or die. It simulates this with the product's own code.
 
+import { pathToFileURL } from 'node:url';
+import { programFile } from '../../../local/support/repository.ts';
 import { inThreads } from '../harness/in-threads.ts';
 import type { LabOptions, LabReport } from '../harness/lab.ts';
 import { describeEnvironment } from '../report/environment.ts';
@@ -52,7 +54,7 @@ export const REQUESTS_QUICK = 20_000;
 const LOADS_QUICK: readonly number[] = [0.5, 0.8, 0.9];
 /** A story is about the backend and not about the load, so one load is enough. */
 const LOADS_OF_STORY: readonly number[] = [0.8];
-const THREAD = new URL('./queue-thread.ts', import.meta.url);
+const THREAD = pathToFileURL(programFile('tools/bench/queues/queue-thread.ts'));
 const PROGRESS_EVERY_MS = 10_000;
 
 function loadsFor({ outage, failsFast }: Workload, { loads, quick }: QueuesOptions): readonly number[] {

@@ -66,7 +66,7 @@ export const WORKLOADS: readonly Workload[] = [
   {
     ...CALM,
     name: 'fails-fast',
-    summary: 'one backend answers 503 in 1 ms and passes its health check',
+    summary: 'one backend returns 503 in 1 ms and passes its health check',
     troubledRatio: 1e-9,
     failsFast: true,
   },

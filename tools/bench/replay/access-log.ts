@@ -8,7 +8,7 @@ import { InputError } from '../support/input-error.ts';
 import { ofCommon } from './common-log.ts';
 import { ofJsonText, ofObject } from './json-log.ts';
 import { unwrapped } from './log-wrappers.ts';
-import type { RawRequest, ReadLine } from './raw-request.ts';
+import type { OwnLine, RawRequest, ReadLine, Scheme } from './raw-request.ts';
 import { W3C_FIELDS, w3cReader } from './w3c-log.ts';
 
 export interface LoggedRequest {
@@ -23,6 +23,12 @@ export interface LoggedRequest {
   readonly bytes: number;
   /** The header fields that the log contains. */
   readonly fields: Fields;
+  /** Epoch ms; null if unknown. */
+  readonly at: number | null;
+  /** False if `target` has the default. */
+  readonly hasHost: boolean;
+  readonly hasScheme: boolean;
+  readonly own?: OwnLine;
 }
 
 /** An entry of the log that an edge would not accept as a request. */
@@ -38,19 +44,23 @@ const UNREADABLE_MAX = 0.1;
  * Yields the requests of a log. It skips a few unreadable lines. If there are too many, it throws InputError at the
  * end, which names the first. A request that the server answered well but that no edge would accept counts as
  * unreadable, because it was probably read wrongly. @param name for errors @param host the host of requests whose
- * line names none
+ * line names none @param scheme the same for the scheme
  */
 export function* readLog(
   text: string,
   name: string,
   host: string,
+  scheme: Scheme | null = null,
 ): Generator<LoggedRequest | Skipped, void, void> {
   let filled = 0;
   let unreadable = 0;
   let first = '';
   for (const { line, content, read } of entriesOf(text)) {
     filled++;
-    const entry = read === null || typeof read === 'string' ? null : accept(read, line, host);
+    const entry =
+      read === null || typeof read === 'string'
+        ? null
+        : accept({ ...read, scheme: read.scheme ?? scheme }, line, host);
     const fault = typeof read === 'string' ? read : read && entry ? misreading(read, entry) : null;
     if (fault !== null) {
       const shown = JSON.stringify(content.length > 60 ? `${content.slice(0, 60)}…` : content);
@@ -113,10 +123,14 @@ function accept(
   hostByDefault: string,
 ): LoggedRequest | Skipped {
   // In nginx, "_" is the usual name of the server for all other hosts.
-  const named = host === '' || host === '_' ? hostByDefault : host;
+  const isUnnamed = host === '' || host === '_';
+  const named = isUnnamed ? hostByDefault : host;
   const ownScheme = scheme ?? (named.endsWith(':443') ? 'https' : 'http');
   const target = parseTarget(url.startsWith('/') ? `${ownScheme}://${named}${url}` : url);
-  if (target.type === 'target') return { line, target, ...raw };
+  const isAbsolute = !url.startsWith('/');
+  const hasHost = isAbsolute || !isUnnamed;
+  const hasScheme = isAbsolute || scheme !== null || /:(80|443)$/.test(named);
+  if (target.type === 'target') return { line, target, hasHost, hasScheme, ...raw };
   const problem = targetProblem(target.type === 'too-long' ? 'too-long' : target.reason);
   return { line, reason: `its URL ${problem}` };
 }

@@ -1,9 +1,10 @@
 // Turns a log into a trace for the eviction simulation: the GET requests on routes with a cache whose statuses may be
-// stored without explicit permission. The log does not contain lifetimes, so everything stays fresh.
+// stored without explicit permission. The log does not contain TTLs, so everything stays fresh.
 import { keyedUrlOf, keyPartsOf } from '../../../core/cache/cache-key.ts';
 import { HEURISTICALLY_CACHEABLE } from '../../../core/cache/statuses.ts';
 import type { Route } from '../../../core/config/schema/schema.ts';
 import { fieldValue } from '../../../core/http/fields.ts';
+import { filterCookies, filterQuery } from '../../../core/http/forwarding/request-filters.ts';
 import type { Trace } from '../harness/eviction/trace.ts';
 import type { LoggedRequest } from './access-log.ts';
 
@@ -11,7 +12,10 @@ import type { LoggedRequest } from './access-log.ts';
 const NOT_MODIFIED = 304;
 
 export interface CachedRequests {
-  add(request: LoggedRequest, route: Route): void;
+  /** Whether the request could be cached. */
+  add(request: LoggedRequest, route: Route): boolean;
+  /** How many objects have no size in the log. */
+  unsized(): number;
   /** Null if no request could be cached. Sizes are in bytes, or 1 if the log never names one. */
   trace(name: string): Trace | null;
 }
@@ -23,12 +27,15 @@ export function cachedRequests(): CachedRequests {
   const requests: number[] = [];
   const sizes: number[] = [];
   return {
-    add({ method, target, status, bytes, fields }, { cache }) {
-      if (!cache.enabled || method !== 'GET' || bytes > cache.maxObjectBytes) return;
-      if (!HEURISTICALLY_CACHEABLE.has(status) && status !== NOT_MODIFIED && status !== 0) return;
-      if (fieldValue(fields, 'authorization') !== undefined) return;
-      const url = keyedUrlOf(target, cache.key);
-      const parts = keyPartsOf(cache.key, fields, { half: null, spelling: url.spelling });
+    add({ method, target, status, bytes, fields }, { cache, request }) {
+      if (!cache.enabled || method !== 'GET' || bytes > cache.maxObjectBytes) return false;
+      if (!HEURISTICALLY_CACHEABLE.has(status) && status !== NOT_MODIFIED && status !== 0) return false;
+      if (fieldValue(fields, 'authorization') !== undefined) return false;
+      const url = keyedUrlOf(filterQuery(target, request), cache.key);
+      const parts = keyPartsOf(cache.key, filterCookies(fields, request), {
+        half: null,
+        spelling: url.spelling,
+      });
       const key = url.key + (parts.length === 0 ? '' : ` ${JSON.stringify(parts)}`);
       let index = indexes.get(key);
       if (index === undefined) {
@@ -40,7 +47,9 @@ export function cachedRequests(): CachedRequests {
       if (isWhole) sizeOf[index] = bytes;
       requests.push(index);
       sizes.push(isWhole ? bytes : 0);
+      return true;
     },
+    unsized: () => sizeOf.filter((size) => size === 0).length,
     trace(name) {
       if (requests.length === 0) return null;
       const whole = Float64Array.from(sizes, (size, i) => size || sizeOf[requests[i] as number] || 1);

@@ -1,22 +1,24 @@
 // Parses a line of the common or combined log format, possibly with the virtual host or a list of addresses in front.
 import { parseIp, withoutPort } from '../../../core/http/ip.ts';
+import { timeOf } from './log-time.ts';
 import { REQUEST_LINE, type ReadLine, unescaped } from './raw-request.ts';
 
 /** who [time] "request" status bytes, and in the combined format also "referer" "agent". */
 const LINE =
-  /^(.*?) ?\[[^\][]{0,64}\] "((?:[^"\\]|\\.)*)" (\d{3}|-) (\d+|-)(?: "((?:[^"\\]|\\.)*)" "((?:[^"\\]|\\.)*)")?/;
+  /^(.*?) ?\[([^\][]{0,64})\] "((?:[^"\\]|\\.)*)" (\d{3}|-) (\d+|-)(?: "((?:[^"\\]|\\.)*)" "((?:[^"\\]|\\.)*)")?/;
 const HOST = /^[\w-]+(?:\.[\w-]+)*\.?(?::\d+)?$/;
 
 export function ofCommon(line: string): ReadLine {
   const match = LINE.exec(line);
   if (!match) return 'is neither in the common log format nor a JSON object';
-  const [, front = '', request = '', status = '', bytes = '', referer = '-', agent = '-'] = match;
+  const [, front = '', time = '', request = '', status = '', bytes = '', referer = '-', agent = '-'] = match;
   const parts = REQUEST_LINE.exec(request);
   if (!parts) return null;
   const fields = Object.entries({ referer, 'user-agent': agent }).filter(([, value]) => value !== '-');
   return {
     ...whoIn(front),
     scheme: null,
+    at: timeOf(time),
     method: parts[1] ?? '',
     url: unescaped(parts[2] ?? ''),
     status: Number(status) || 0,

@@ -1,6 +1,7 @@
 // Reads a JSON object of an access log, with the field names that servers usually have.
 import type { Fields } from '../../../core/http/fields.ts';
 import { withoutPort } from '../../../core/http/ip.ts';
+import { timeOf } from './log-time.ts';
 import { innerLine } from './log-wrappers.ts';
 import { REQUEST_LINE, type ReadLine, unescaped } from './raw-request.ts';
 
@@ -20,17 +21,28 @@ const NAMES = {
   host: ['host', 'http_host', 'vhost', 'server_name', 'RequestHost', 'ClientRequestHost'],
   scheme: ['scheme', 'RequestScheme', 'ClientRequestScheme'],
   method: ['method', 'request_method', 'RequestMethod', 'ClientRequestMethod'],
-  url: ['url', 'uri', 'request_uri', 'path', 'target', 'RequestPath', 'ClientRequestURI'],
+  url: ['url', 'request_uri', 'uri', 'path', 'target', 'RequestPath', 'ClientRequestURI'],
   status: ['status', 'status_code', 'DownstreamStatus', 'EdgeResponseStatus'],
   bytes: ['bytes', 'body_bytes_sent', 'bytes_sent', 'size', 'DownstreamContentSize', 'EdgeResponseBytes'],
+  time: [
+    'time',
+    'ts',
+    'timestamp',
+    '@timestamp',
+    'time_iso8601',
+    'time_local',
+    'msec',
+    'StartUTC',
+    'EdgeStartTimestamp',
+  ],
   request: ['request'],
   userAgent: ['user_agent', 'userAgent', 'http_user_agent', 'request_User-Agent', 'ClientRequestUserAgent'],
 } as const;
 
 /** The lines for `--help`. */
 export const JSON_NAMES = [
-  ...(['url', 'clientIp', 'host', 'scheme', 'method', 'status', 'bytes', 'userAgent'] as const).map((name) =>
-    NAMES[name].join(' | '),
+  ...(['url', 'clientIp', 'host', 'scheme', 'method', 'status', 'bytes', 'time', 'userAgent'] as const).map(
+    (name) => NAMES[name].join(' | '),
   ),
   'headers (an object); request ("GET /path HTTP/1.1", or an object with some of these, as Caddy writes)',
 ];
@@ -72,7 +84,7 @@ export function ofObject(given: unknown, readInner: (line: string) => ReadLine):
   if (status === null || (status !== 0 && (status < 100 || status > 999))) {
     return 'has a "status" that is none';
   }
-  if (bytes === null) return 'has a "bytes" that is no whole number';
+  if (bytes === null) return 'has a "bytes" that is not an integer';
   const fields = ofHeaders(value.headers);
   if (fields === null) return 'has "headers" that are not an object of texts';
   const agent = get(NAMES.userAgent);
@@ -87,6 +99,11 @@ export function ofObject(given: unknown, readInner: (line: string) => ReadLine):
     status,
     bytes,
     fields: agent === '' ? fields : [...fields, ['user-agent', agent]],
+    at: timeOf(get(NAMES.time)),
+    ...('requestId' in value &&
+      'attempts' in value && {
+        own: { cache: get(['cache']), sampleRatio: Number(get(['sampleRatio']) || 1) },
+      }),
   };
 }
 

@@ -1,19 +1,31 @@
 // A request as a log describes it, before its URL is parsed, and the escapes that servers use in fields.
 import type { Fields } from '../../../core/http/fields.ts';
 
+export type Scheme = 'http' | 'https';
+
 export interface RawRequest {
   /** Empty if the log does not say. */
   readonly clientIp: string;
   /** Empty if the log does not say. */
   readonly host: string;
   /** Null if the log does not say. */
-  readonly scheme: 'http' | 'https' | null;
+  readonly scheme: Scheme | null;
   readonly method: string;
   /** Absolute, or beginning with "/". */
   readonly url: string;
   readonly status: number;
   readonly bytes: number;
   readonly fields: Fields;
+  /** Epoch ms; null if the log does not say. */
+  readonly at: number | null;
+  readonly own?: OwnLine;
+}
+
+/** What only a line of Roundel's own log says. */
+export interface OwnLine {
+  /** The outcome: "hit", "uri-miss", … or "none". */
+  readonly cache: string;
+  readonly sampleRatio: number;
 }
 
 /**

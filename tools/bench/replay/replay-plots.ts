@@ -51,10 +51,10 @@ export function replayPlots({ pools, hotUrls, cache, moved }: ReplayReport): Plo
     const last = cache.sizes.at(-1);
     plots.push({
       kind: 'lines',
-      title: 'Hits by size of the cache',
-      sentence: `Room for ${first?.capacity} of the bytes answers ${percent(first?.hitRatio ?? 0)} of the requests, for ${last?.capacity} ${percent(last?.hitRatio ?? 0)}, if all stays fresh.`,
-      x: { label: 'room, bytes', scale: 'log' },
-      y: { label: 'share answered from the cache', scale: 'linear' },
+      title: 'Hit ratio by cache size',
+      sentence: `The hit ratio is ${percent(first?.hitRatio ?? 0)} with a capacity of ${first?.capacity} and ${percent(last?.hitRatio ?? 0)} with ${last?.capacity}, if nothing expires.`,
+      x: { label: 'capacity, bytes', scale: 'log' },
+      y: { label: 'hit ratio', scale: 'linear' },
       series: [
         { name: 'requests', points: cache.sizes.map(({ bytes, hitRatio }) => [bytes, hitRatio]) },
         { name: 'bytes', points: cache.sizes.map(({ bytes, byteHitRatio }) => [bytes, byteHitRatio]) },

@@ -23,10 +23,10 @@ function poolText({ pool, strategy, requests, keys, backends, unserved }: Replay
       bytesText(bytes),
     ]);
   const rest = sorted.length > ROWS_MAX ? `\n(and ${sorted.length - ROWS_MAX} more backends)` : '';
-  const none = unserved === 0 ? '' : `, ${unserved} for which no backend may take any`;
+  const none = unserved === 0 ? '' : `, ${unserved} without an available backend`;
   return (
     `\nPool ${pool}, ${strategy}: ${requests} requests, ${keys} distinct keys${none}\n` +
-    tableOf(['backend', 'requests', 'share', 'by weight', 'of it', 'bytes'], rows) +
+    tableOf(['backend', 'requests', 'share', 'by weight', 'ratio', 'bytes'], rows) +
     rest
   );
 }
@@ -50,12 +50,14 @@ function hotText(title: string, hot: readonly (Hot & { readonly backend?: string
 export function replayTable(report: ReplayReport): string {
   const { config, accessLog, against, requests, unrouted, skipped, pools, hotUrls, cache, moved } = report;
   const parts = [
-    `Replay: ${requests} requests of ${accessLog} against ${config}; all backends well and idle.`,
+    `Replay: ${requests} requests of ${accessLog} against ${config}; all backends healthy and idle.`,
     environmentText(report.environment),
   ];
-  if (unrouted > 0) parts.push(`Left out, as no route takes them: ${unrouted}.`);
+  if (unrouted > 0) parts.push(`Skipped, no matching route: ${unrouted}.`);
+  if (report.staticResponses > 0)
+    parts.push(`Skipped, static responses and redirects: ${report.staticResponses}.`);
   if (skipped.requests > 0)
-    parts.push(`Left out, as they are no requests: ${skipped.requests}, the first on ${skipped.first}.`);
+    parts.push(`Skipped, not valid requests: ${skipped.requests}, the first on ${skipped.first}.`);
   for (const pool of pools) {
     parts.push(poolText(pool));
     if (pool.hotKeys.length > 0) parts.push(hotText(`Hottest keys of pool ${pool.pool}`, pool.hotKeys));
@@ -63,9 +65,9 @@ export function replayTable(report: ReplayReport): string {
   parts.push(hotText('Hottest URLs', hotUrls));
   if (cache) {
     parts.push(
-      `\nCache: ${cache.requests} requests that could be cached, ${cache.objects} objects of ${bytesText(cache.distinctBytes)}, if all stays fresh`,
+      `\nCache: ${cache.requests} cacheable requests, ${cache.objects} objects of ${bytesText(cache.distinctBytes)}, if nothing expires`,
       tableOf(
-        ['capacity', 'bytes', 'hits', 'of bytes'],
+        ['capacity', 'bytes', 'hit ratio', 'byte hit ratio'],
         cache.sizes.map(({ capacity, bytes, hitRatio, byteHitRatio }) => [
           capacity,
           bytesText(bytes),
@@ -74,12 +76,12 @@ export function replayTable(report: ReplayReport): string {
         ]),
       ),
     );
-  } else parts.push('\nCache: no route caches any of it.');
+  } else parts.push('\nCache: no cacheable requests.');
   if (moved) {
     parts.push(
       `\nMoved by ${against}`,
       tableOf(
-        ['pool', 'keys', 'moved', 'requests', 'moved', 'placed by chance'],
+        ['pool', 'keys', 'moved', 'requests', 'moved', 'not hashed'],
         moved.map((row) => [
           row.pool,
           String(row.keys),

@@ -27,8 +27,8 @@ export interface Destination {
 
 export interface Router {
   readonly config: Config;
-  /** Null if no route matches. */
-  route(request: LoggedRequest): Destination | null;
+  /** Null if no route matches; 'static' if the route responds without a pool. */
+  route(request: LoggedRequest): Destination | 'static' | null;
 }
 
 const IDLE = { inFlight: () => 0 };
@@ -98,9 +98,10 @@ export function createRouter(config: Config, seed: number): Router {
   return {
     config,
     route(request) {
-      const { target, method } = request;
-      const route = table.match(target.host, target.path, method);
+      const { target, method, fields, clientIp } = request;
+      const route = table.route(target, method, { received: fields, peer: { clientIp } })?.route;
       if (!route) return null;
+      if (route.respond) return 'static';
       const name = poolFor(route, request);
       const pool = poolNamed(name);
       const key = keyOf(request, pool.config.strategy.key);

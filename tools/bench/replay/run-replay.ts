@@ -9,7 +9,9 @@ import { describeEnvironment, type Environment } from '../report/environment.ts'
 import { InputError } from '../support/input-error.ts';
 import { type LoggedRequest, readLog } from './access-log.ts';
 import { cachedRequests } from './cached-requests.ts';
+import { LogReview, type LogWarning } from './log-warnings.ts';
 import { type Movement, movements } from './movement.ts';
+import type { Scheme } from './raw-request.ts';
 import { createRouter } from './router.ts';
 
 export interface NamedConfig {
@@ -21,8 +23,9 @@ export interface NamedConfig {
 export interface ReplayOptions {
   readonly seed: number;
   readonly log: { readonly name: string; readonly text: string };
-  /** The host of requests whose line names none. */
-  readonly host: string;
+  /** The host of requests whose line names none; null for the default. */
+  readonly host: string | null;
+  readonly scheme: Scheme | null;
   readonly config: NamedConfig;
   readonly against: NamedConfig | null;
   readonly capacities: readonly Capacity[];
@@ -60,8 +63,12 @@ export interface ReplayReport {
   readonly config: string;
   readonly accessLog: string;
   readonly against: string | null;
-  /** Requests that match a route. */
+  /** Where the log cannot support the result. */
+  readonly warnings: readonly LogWarning[];
+  /** Requests that match a route with a pool. */
   readonly requests: number;
+  /** Requests for routes with `respond`. */
+  readonly staticResponses: number;
   readonly unrouted: number;
   readonly skipped: { readonly requests: number; readonly first: string | null };
   readonly pools: readonly ReplayedPoolReport[];
@@ -81,6 +88,7 @@ export interface ReplayReport {
   readonly moved: readonly Movement[] | null;
 }
 
+export const DEFAULT_HOST = 'localhost';
 const HOT = 10;
 const PROGRESS_EVERY = 200_000;
 
@@ -92,21 +100,32 @@ export function runReplay(options: ReplayOptions): ReplayReport {
   const urls = new Counts<string>();
   const cached = cachedRequests();
   const moves = movements();
+  const review = new LogReview(
+    against ? [config.config, against.config] : [config.config],
+    options.host !== null,
+  );
   let requests = 0;
+  let staticResponses = 0;
   let unrouted = 0;
   let firstUnrouted: LoggedRequest | null = null;
   let skipped = 0;
   let firstSkipped: string | null = null;
 
   progress(`replay: ${log.name} against ${config.name}`);
-  for (const entry of readLog(log.text, log.name, options.host)) {
-    if ((requests + unrouted + skipped + 1) % PROGRESS_EVERY === 0) progress(`replay: line ${entry.line}`);
+  for (const entry of readLog(log.text, log.name, options.host ?? DEFAULT_HOST, options.scheme)) {
+    if ((requests + staticResponses + unrouted + skipped + 1) % PROGRESS_EVERY === 0)
+      progress(`replay: line ${entry.line}`);
     if (!('target' in entry)) {
       skipped++;
       firstSkipped ??= `line ${entry.line}: ${entry.reason}`;
       continue;
     }
     const destination = router.route(entry);
+    review.add(entry, destination === 'static' ? null : destination);
+    if (destination === 'static') {
+      staticResponses++;
+      continue;
+    }
     if (!destination) {
       unrouted++;
       firstUnrouted ??= entry;
@@ -122,8 +141,14 @@ export function runReplay(options: ReplayOptions): ReplayReport {
       counts.backendOf.set(destination.key, destination.isPinned ? destination.backend : null);
     }
     urls.add(entry.target.canonicalUrl);
-    cached.add(entry, destination.route);
-    if (other) moves.add(destination, other.route(entry));
+    if (cached.add(entry, destination.route)) review.addCacheable(entry);
+    const after = other?.route(entry);
+    if (after !== undefined) moves.add(destination, after === 'static' ? null : after);
+  }
+  if (requests === 0 && staticResponses > 0) {
+    throw new InputError(
+      `Cannot replay ${log.name}: no request reaches a pool; ${staticResponses} match a route with \`respond\` (if that redirects to HTTPS, give --scheme https)`,
+    );
   }
   if (requests === 0) throw new InputError(whyNone(log.name, firstUnrouted, firstSkipped));
 
@@ -134,7 +159,15 @@ export function runReplay(options: ReplayOptions): ReplayReport {
     config: config.name,
     accessLog: log.name,
     against: against?.name ?? null,
+    warnings: review.warnings(
+      trace && {
+        requests: trace.requests.length,
+        objects: trace.keys.length,
+        unsizedObjects: cached.unsized(),
+      },
+    ),
     requests,
+    staticResponses,
     unrouted,
     skipped: { requests: skipped, first: firstSkipped },
     pools: [...pools].map(([name, counts]) => poolReport(name, config.config, counts)),
@@ -175,7 +208,7 @@ function whyNone(name: string, unrouted: LoggedRequest | null, skipped: string |
     const { line, method, target } = unrouted;
     return (
       `Cannot replay ${name}: no route takes any of its requests, the first on line ${line}: ${method} ` +
-      `${target.host}${target.path} (--host says whom the log is of, where its lines do not)`
+      `${target.host}${target.path} (--host sets the host for lines without one)`
     );
   }
   return `Cannot replay ${name}: it holds no request${skipped ? ` (${skipped})` : ''}`;

@@ -1,4 +1,5 @@
 // Reads the W3C extended log format, whose "#Fields:" line names the columns. CloudFront and IIS write it.
+import { timeOf } from './log-time.ts';
 import type { ReadLine } from './raw-request.ts';
 
 export const W3C_FIELDS = /^#Fields:\s*/i;
@@ -16,11 +17,18 @@ export function w3cReader(header: string): (line: string) => ReadLine {
     if (path === '') return 'has no "cs-uri-stem"';
     const query = get('cs-uri-query');
     const protocol = get('cs-protocol').toLowerCase();
+    const port = get('s-port');
     const agent = decoded(get('cs(user-agent)').replaceAll('+', ' '));
     return {
       clientIp: get('c-ip'),
       host: get('x-host-header', 'cs-host', 'cs(host)'),
-      scheme: protocol === 'https' || get('s-port') === '443' ? 'https' : null,
+      scheme:
+        protocol === 'https' || port === '443'
+          ? 'https'
+          : protocol === 'http' || port === '80'
+            ? 'http'
+            : null,
+      at: timeOf(`${get('date')}T${get('time')}Z`),
       method: get('cs-method') || 'GET',
       url: query === '' ? path : `${path}?${query}`,
       status: Number(get('sc-status')) || 0,

@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { availableParallelism, cpus, loadavg } from 'node:os';
-import { repository } from '../../../local/support/repository.ts';
+import { isPackage, repository } from '../../../local/support/repository.ts';
 
 export interface Environment {
   /** Null outside a git checkout. Ends in "+" if files differ from the commit. */
@@ -54,14 +54,19 @@ export function describeEnvironment(
   packages: readonly string[],
 ): Environment {
   return {
-    commit: commitOf(repository),
+    // A package may lie in its user's repository.
+    commit: isPackage ? null : commitOf(repository),
     versions: {
       roundel: versionOf(`${repository}package.json`),
       node: process.versions.node,
       v8: process.versions.v8,
       ...Object.fromEntries(
         // The file is found by its path because some packages do not let their package.json be imported.
-        packages.map((name) => [name, versionOf(`${repository}node_modules/${name}/package.json`)]),
+        // An installed package has them built in; dist/licences.txt names their versions.
+        (isPackage ? [] : packages).map((name) => [
+          name,
+          versionOf(`${repository}node_modules/${name}/package.json`),
+        ]),
       ),
     },
     cores: availableParallelism(),
@@ -77,5 +82,6 @@ function commandLine(args: readonly string[]): string {
   const quoted = args.map((arg) =>
     /^[\w@%+=:,./-]+$/.test(arg) ? arg : `'${arg.replaceAll("'", "'\\''")}'`,
   );
+  if (isPackage) return ['roundel bench', ...quoted].join(' ');
   return ['npm run bench', ...(quoted.length === 0 ? [] : ['--', ...quoted])].join(' ');
 }

@@ -39,7 +39,7 @@ export function environmentText(environment: Environment): string {
   const { commit, versions, cores, cpu, seed, loadBefore } = environment;
   const names = Object.entries(versions).map(([name, version]) => `${name} ${version}`);
   const machine = `${cores} cores (${cpu})`;
-  const line = `commit ${commit ?? 'unknown'}, seed ${seed}, ${machine}, ${names.join(', ')}`;
-  const busy = `The machine was busy before (load ${loadBefore.toFixed(1)}): what a clock measured says little.`;
+  const line = `${commit === null ? '' : `commit ${commit}, `}seed ${seed}, ${machine}, ${names.join(', ')}`;
+  const busy = `The machine was busy before (load ${loadBefore.toFixed(1)}): timings are unreliable.`;
   return wasBusy(environment) ? `${line}\n${busy}` : line;
 }

@@ -19,7 +19,7 @@ export function numberWithin(text: string, min: number, max: number, isWhole: bo
   const value = Number(text);
   if (text.trim() === '' || !(value >= min && value <= max) || (isWhole && !Number.isInteger(value))) {
     throw new InvalidArgumentError(
-      `It must be ${isWhole ? 'whole numbers' : 'numbers'} from ${min} to ${max}.`,
+      `It must be ${isWhole ? 'integers' : 'numbers'} from ${min} to ${max}.`,
     );
   }
   return value;

@@ -103,7 +103,7 @@ describe('backends that never refuse requests', () => {
     const [, row] = withThem.rows;
     const table = queuesTable(withThem);
     expect(table).toContain('refuse when they hold 3 requests');
-    expect(table).toContain('20 ms away, there and back');
+    expect(table).toContain('20 ms away (round trip)');
     expect(table).toMatch(/refusals, 1 .*refusals, 100 /);
     expect(table).toContain(` ${row?.refusals?.toFixed(2)} `);
     // The strategy that sees all queues is never refused.
@@ -120,7 +120,7 @@ describe('npm run bench -- queues --refuse-from', () => {
     expect(status).not.toBe(0);
     expect(stdout).toBe('');
     expect(stderr).toContain('--refuse-from');
-    expect(stderr).toContain('whole numbers from 1 to 10000');
+    expect(stderr).toContain('integers from 1 to 10000');
     expect(stderr.trim().split('\n')).toHaveLength(1);
   });
 });

@@ -189,7 +189,7 @@ describe('an access log', () => {
     ['{"url":', 'line 2 is not JSON'],
     ['{"status":200}', 'line 2 has no "url"'],
     ['{"url":"/","status":"fine"}', 'line 2 has a "status" that is none'],
-    ['{"url":"/","bytes":-1}', 'line 2 has a "bytes" that is no whole number'],
+    ['{"url":"/","bytes":-1}', 'line 2 has a "bytes" that is not an integer'],
     ['{"url":"/","headers":["a"]}', 'line 2 has "headers" that are not an object of texts'],
   ])('is refused with the number of the line: %s', (line, message) => {
     expect(() => read(common, line)).toThrow(message);

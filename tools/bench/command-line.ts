@@ -1,0 +1,148 @@
+// The command line of the labs and the replay. Results go to stdout; progress and warnings to stderr.
+import { existsSync } from 'node:fs';
+import { dirname, relative, resolve } from 'node:path';
+import { Command, CommanderError, InvalidArgumentError } from 'commander';
+import { visible } from '../../core/text/plain-text.ts';
+import { callersFolder } from '../../local/support/repository.ts';
+import type { Lab, Result } from './define-lab.ts';
+import { addReplayOptions, type ReplayFlags, replayInputs, wantsReplay } from './replay/replay-options.ts';
+import { replayPlots } from './replay/replay-plots.ts';
+import { replayTable } from './replay/replay-table.ts';
+import { runReplay } from './replay/run-replay.ts';
+import { writeReport } from './report/write-report.ts';
+import { InputError } from './support/input-error.ts';
+
+type Labs = Readonly<Record<string, Lab>>;
+
+interface Flags {
+  readonly quick: boolean;
+  readonly json: boolean;
+  readonly seed: number;
+  readonly html?: string;
+}
+
+interface Named extends Result {
+  readonly name: string;
+  readonly summary: string;
+}
+
+const folder = callersFolder();
+const progress = (line: string) => process.stderr.write(`${line}\n`);
+
+function integer(text: string): number {
+  if (!/^-?\d{1,15}$/.test(text)) throw new InvalidArgumentError('It must be an integer.');
+  return Number(text);
+}
+
+const withFlags = (command: Command): Command =>
+  command
+    .option('--quick', 'fewer keys, repetitions and seconds: at most two minutes')
+    .option('--json', 'print one JSON value instead of tables')
+    .option('--html <file>', 'also write a page with plots, and the JSON beside it')
+    .option('--seed <integer>', 'random seed (default: 1)', integer)
+    .showSuggestionAfterError(false)
+    .allowExcessArguments(false);
+
+/** Adds the defaults, and checks the report's file before a run that takes long. */
+function checked<Given extends Partial<Flags>>(given: Given): Given & Flags {
+  const { html } = given;
+  if (html !== undefined && !existsSync(dirname(resolve(folder, html))))
+    throw new InputError(`Cannot write the report ${html}: there is no such folder`);
+  return { quick: false, json: false, seed: 1, ...given };
+}
+
+/** Prints one result as it is, and several results by name. */
+function show({ json, html }: Flags, results: readonly Named[]): void {
+  const [first] = results;
+  if (html !== undefined) {
+    const labs = results.map(({ report, ...section }) => ({ report, section }));
+    for (const file of writeReport(resolve(folder, html), labs))
+      progress(`written: ${relative(folder, file)}`);
+  }
+  if (!json) process.stdout.write(results.map(({ table }) => `${table}\n`).join('\n'));
+  else if (results.length === 1) process.stdout.write(`${JSON.stringify(first?.report)}\n`);
+  else {
+    const byName = results.map(({ name, report }) => [name, report] as const);
+    process.stdout.write(`${JSON.stringify(Object.fromEntries(byName))}\n`);
+  }
+}
+
+function replay(flags: Flags & ReplayFlags): void {
+  const report = runReplay({ seed: flags.seed, progress, ...replayInputs(flags, folder) });
+  const warnings = report.warnings.map(({ message }) => `warning: ${visible(message)}`);
+  const summary = [`${report.accessLog} against ${report.config}`, ...warnings].join('; ');
+  const [table, plots] = [replayTable(report), replayPlots(report)];
+  show(flags, [{ name: 'replay', summary, report, table, plots, numbers: [] }]);
+  for (const warning of warnings) progress(warning);
+}
+
+async function runAll(labs: Labs, flags: Flags): Promise<void> {
+  const results: Named[] = [];
+  for (const [name, lab] of Object.entries(labs)) {
+    if (flags.quick && lab.notInQuick !== undefined) {
+      progress(`${name}: left out by --quick, since ${lab.notInQuick}`);
+      continue;
+    }
+    const result = await lab.run({ ...flags, folder, progress }, {});
+    results.push({ name, summary: lab.summary, ...result });
+  }
+  show(flags, results);
+}
+
+function addList(command: Command, title: string, lines: readonly string[]): void {
+  if (lines.length > 0) command.addHelpText('after', `\n${[title, ...lines].join('\n  ')}`);
+}
+
+function programOf(programName: string, labs: Labs): Command {
+  // Positional: flags after a lab's name belong to the lab.
+  const program = new Command(programName).exitOverride().enablePositionalOptions();
+  addReplayOptions(withFlags(program));
+  program.description('Runs a lab; without a name, all of them. With --config, replays an access log.');
+  addList(
+    program,
+    'With --quick and without a lab these are left out:',
+    Object.entries(labs).flatMap(([name, { notInQuick }]) =>
+      notInQuick === undefined ? [] : [`${name.padEnd(12)} ${notInQuick}`],
+    ),
+  );
+  program.allowExcessArguments().action((given: Partial<Flags> & ReplayFlags) => {
+    const [unknown] = program.args;
+    if (unknown !== undefined)
+      throw new InputError(`there is no lab '${unknown}', only: ${Object.keys(labs).join(', ')}`);
+    return wantsReplay(given) ? replay(checked(given)) : runAll(labs, checked(given));
+  });
+
+  /** Flags may also come before the lab's name. */
+  const flagsOf = (given: Partial<Flags>) => checked({ ...program.opts<Partial<Flags>>(), ...given });
+  for (const [name, lab] of Object.entries(labs)) {
+    const command = withFlags(program.command(name).description(lab.summary));
+    lab.addOptions?.(command);
+    addList(command, 'Workloads:', lab.workloads);
+    command.action(async (given: Partial<Flags>) => {
+      const flags = flagsOf(given);
+      const result = await lab.run({ ...flags, folder, progress }, given);
+      show(flags, [{ name, summary: lab.summary, ...result }]);
+    });
+  }
+  const replaying = withFlags(program.command('replay'))
+    .description('load per backend, hot keys and hit ratio of your access log under a configuration')
+    .action((given: Partial<Flags>) => replay(flagsOf(given)));
+  addReplayOptions(replaying);
+  return program;
+}
+
+export async function runBench(name: string, labs: Labs, args: readonly string[]): Promise<void> {
+  // The reader of a pipe may leave early, as `head` does.
+  process.stdout.on('error', () => process.exit(0));
+  try {
+    await programOf(name, labs).parseAsync(args, { from: 'user' });
+  } catch (error) {
+    if (error instanceof CommanderError && error.exitCode === 0) return;
+    if (error instanceof InputError) progress(`error: ${error.message}`);
+    else if (!(error instanceof CommanderError)) throw error;
+    const code = error instanceof InputError ? 'failed' : 'usage';
+    const message = error.message.replace(/^error: /, '');
+    if (args.includes('--json')) process.stdout.write(`${JSON.stringify({ error: { code, message } })}\n`);
+    process.exitCode = 1;
+  }
+}

@@ -1,0 +1,49 @@
+// What the command line needs to know of a lab.
+import type { Command } from 'commander';
+import type { LabOptions } from './harness/lab.ts';
+import type { Environment } from './report/environment.ts';
+import type { NumberRow } from './report/number-row.ts';
+import type { Plot } from './report/plot.ts';
+
+export interface RunFlags extends LabOptions {
+  /** The caller's folder, from which relative file names are resolved. */
+  readonly folder: string;
+}
+
+export interface Result {
+  /** The result of `--json`. */
+  readonly report: { readonly environment: Environment };
+  /** The result as text. */
+  readonly table: string;
+  readonly plots: readonly Plot[];
+  readonly numbers: readonly NumberRow[];
+}
+
+export interface Lab {
+  readonly summary: string;
+  /** Why `--quick` without a lab's name leaves this lab out. All labs together must end within two minutes. */
+  readonly notInQuick?: string;
+  /** Declares the lab's own options. `run` gets them next to the flags. */
+  addOptions?(command: Command): void;
+  /** Shown by `--help`. */
+  readonly workloads: readonly string[];
+  /** @param own the lab's own options as given; empty if all labs run */
+  run(flags: RunFlags, own: object): Promise<Result>;
+}
+
+/** Runs a lab and shows its report. A plot that is null has nothing to show. */
+export function shown<Own extends object, Report extends Result['report'] & Pick<Result, 'numbers'>>(
+  run: (flags: RunFlags, own: Own) => Report | Promise<Report>,
+  table: (report: Report) => string,
+  plots: (report: Report) => readonly (Plot | null)[] = () => [],
+): Lab['run'] {
+  return async (flags, own) => {
+    const report = await run(flags, own as Own);
+    return {
+      report,
+      table: table(report),
+      plots: plots(report).filter((plot) => plot !== null),
+      numbers: report.numbers,
+    };
+  };
+}

@@ -1,0 +1,32 @@
+// The labs that compare load-balancing strategies. They need no workerd and no sources, so the package has them too.
+import { type Lab, shown } from './define-lab.ts';
+import { distributionPlots } from './distribution/distribution-plots.ts';
+import { distributionTable } from './distribution/distribution-table.ts';
+import { runDistribution } from './distribution/run-distribution.ts';
+import { addQueuesOptions, type QueuesFlags, queuesInputs } from './queues/queues-options.ts';
+import { queuesPlots } from './queues/queues-plots.ts';
+import { queuesTable } from './queues/queues-table.ts';
+import { runQueues } from './queues/run-queues.ts';
+
+export const STRATEGY_LABS: Readonly<Record<string, Lab>> = {
+  distribution: {
+    summary: 'balance, key movement and lookup time of each strategy, beside other libraries and balancers',
+    workloads: [
+      'every strategy with 10, 50, 200 and 1,000 backends',
+      'weights equal, and 1:2:4 in turn',
+      'uniform key popularity, and Zipf 1.1',
+      'one backend added, one removed',
+    ],
+    run: shown(runDistribution, distributionTable, distributionPlots),
+  },
+  queues: {
+    summary: 'latency under each strategy when many isolates see only their own requests, simulated',
+    addOptions: addQueuesOptions,
+    workloads: [],
+    run: shown(
+      (flags, own: QueuesFlags) => runQueues({ ...flags, ...queuesInputs(own) }),
+      queuesTable,
+      queuesPlots,
+    ),
+  },
+};
