@@ -455,7 +455,7 @@ export const CATALOGUE = {
   },
   'reload-failed': {
     severity: 'warning',
-    when: 'the configuration file was rejected',
+    when: 'the `--config` file or a [shipped configuration](library.md#shipping-a-configuration) was rejected',
     message: ({ subject, path, reason }: With<'path' | 'reason'>) =>
       `reloading ${plain(path || subject)} failed, so the configuration is unchanged: ${plain(reason)}`,
     resolvedBy: 'reload-succeeded',
@@ -467,7 +467,7 @@ export const CATALOGUE = {
   },
   'reload-succeeded': {
     severity: 'info',
-    when: 'a reload or a start succeeded after a failed reload',
+    when: 'a reload, start or deployment succeeded after a failed reload',
     isFromHost: true,
   },
 

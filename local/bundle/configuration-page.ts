@@ -39,7 +39,7 @@ function sectionsOf(node: SchemaNode, path: string, depth: number, about = ''): 
     } else rows.push(...rowsOf(field));
   }
   const table = ['| field | type | default | meaning |', '|---|---|---|---|', ...rows].join('\n');
-  const head = path === '' ? '## Single fields' : `${'#'.repeat(depth + 1)} \`${path}\``;
+  const head = path === '' ? '## General' : `${'#'.repeat(depth + 1)} \`${path}\``;
   const own = rows.length === 0 && path === '' ? [] : [head, about, rows.length > 0 ? table : ''];
   return [...own.filter((part) => part !== ''), ...below];
 }
@@ -101,7 +101,7 @@ function typeOf(node: SchemaNode): string {
     case 'number':
       return `${node.type}${rangeOf(node)}`;
     case 'string':
-      return 'text';
+      return 'string';
     case 'array':
       if (node.items?.enum) return `list of ${typeOf(node.items)}`;
       return `list${node.maxItems === undefined ? '' : `, up to ${inThousands(node.maxItems)}`}`;

@@ -11,7 +11,8 @@ export function withEventTable(page: string): string {
     const cells = [
       `\`${type}\``,
       isOptIn ? `${severity}*` : severity,
-      isFromHost ? `self-hosted: ${when}` : when,
+      // A deployment on Cloudflare reloads its shipped configuration too.
+      isFromHost && !type.startsWith('reload-') ? `self-hosted: ${when}` : when,
       endersOf(type)
         .map((ender) => `\`${ender}\``)
         .join(', '),

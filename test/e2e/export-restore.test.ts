@@ -223,7 +223,7 @@ describe('an export of several parts', () => {
       const { status, stderr } = await roundel(target, ['restore', 'damaged']);
       expect([status, stderr]).toEqual([1, expect.stringMatching(`nothing was written: .*${why}\n$`)]);
     }
-    expect(await succeeds(target, ['restore', FILE, '--dry-run'])).toContain('is intact: 4,505 pairs');
+    expect(await succeeds(target, ['restore', FILE, '--dry-run'])).toContain('is intact: 4,505 keys');
     await put(target, 'own/key?group=g', 'kept');
     const { status, stderr } = await roundel(target, ['restore', FILE]);
     expect([status, stderr]).toEqual([1, expect.stringMatching(/Nothing was written: shard \d has keys/)]);
@@ -403,7 +403,7 @@ describe('a shard that has lost its majority', () => {
     expect(status.problems.map(({ todo }) => todo).join()).toContain('"keep":true');
     const connection = ['--url', product.url, '--token', product.adminToken];
     expect(await succeeds(product, ['shards', 'rebirth', '0', '--keep', ...connection])).toMatch(
-      /new members, with its pairs as of 20/,
+      /new replicas, with its data as of 20/,
     );
     await waitUntil(async () => (await product.api.shardJob()).job === null);
     expect(await totals(product, 'ns')).toMatchObject([{ count: 100, sum: 4_950 }]);

@@ -55,7 +55,7 @@ By name.
 
 | field | type | default | meaning |
 |---|---|---|---|
-| \`id\` | text | required | a\\|b |
+| \`id\` | string | required | a\\|b |
 | \`inner.limit\` | integer 0–5,000 | \`7\` | A limit. |
 | \`states\` | list of \`on\`, \`off\` |  | States. |
 `);
