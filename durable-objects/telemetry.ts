@@ -1,8 +1,10 @@
 // Stores what all isolates have counted, and events. Isolates send batches, outside the path of requests. A batch is
 // stored whole or not at all, and one that arrives twice counts once.
-import { type Delivery, receiversOf } from '../core/alerts/alert-book.ts';
+import type { Delivery } from '../core/alerts/alert-book.ts';
+import type { TestedReceiver } from '../core/api/alerts.ts';
 import type { Stats } from '../core/api/telemetry.ts';
 import type { EventRecord, HostEvent, NewEvent, StoredEvent } from '../core/events/event.ts';
+import { ConfiguredNames } from '../core/metrics/configured-names.ts';
 import { Crowd } from '../core/metrics/crowd.ts';
 import { isNewHostEvent } from '../core/status/incidents.ts';
 import type { Incidents } from '../core/status/known.ts';
@@ -25,6 +27,7 @@ import { InFlightBook } from './telemetry/in-flight.ts';
 import { IncidentStore } from './telemetry/incident-store.ts';
 import { readMeasureKey } from './telemetry/measures.ts';
 import { Onlookers } from './telemetry/onlookers.ts';
+import { PassiveHealthStore } from './telemetry/passive-health-store.ts';
 import { SecondRing } from './telemetry/second-ring.ts';
 import { isOfMember, withPresentShards } from './telemetry/shard-numbers.ts';
 import { buildStats } from './telemetry/stats.ts';
@@ -34,6 +37,9 @@ interface TelemetryEnv {
   readonly ROUNDEL_HOME?: string;
   readonly ROUNDEL_ALERT_SECRET?: string;
 }
+
+/** While the counters are nearly full, the configuration is read this often. */
+const FREE_SLOTS_EVERY_MS = 60_000;
 
 export class Telemetry extends ResumableObject<TelemetryEnv> implements TelemetryRpc {
   private readonly counters: CounterStore;
@@ -47,6 +53,8 @@ export class Telemetry extends ResumableObject<TelemetryEnv> implements Telemetr
   private readonly gathered = new GatheredBatches((batches) => this.#count(batches));
   private readonly alerts: AlertSender;
   private readonly inFlight = new InFlightBook();
+  private readonly passiveHealth: PassiveHealthStore;
+  #freedSlotsAt = Number.NEGATIVE_INFINITY;
 
   constructor(ctx: DurableObjectState, env: TelemetryEnv) {
     super(ctx, env, 'Telemetry');
@@ -55,9 +63,10 @@ export class Telemetry extends ResumableObject<TelemetryEnv> implements Telemetr
     this.eventStore = new EventStore(ctx.storage.sql);
     this.incidentStore = new IncidentStore(ctx.storage.sql);
     this.explanationStore = new ExplanationStore(ctx.storage.sql);
+    this.passiveHealth = new PassiveHealthStore(ctx.storage.sql);
     this.alerts = new AlertSender({
       storage: ctx.storage,
-      receivers: async () => receiversOf((await directoryOf(env).current()).config),
+      snapshot: () => directoryOf(env).snapshot({ version: -1, healthEpoch: -1, mapEpoch: -1 }),
       secret: env.ROUNDEL_ALERT_SECRET,
       record: (event) => this.eventStore.add([event]),
     });
@@ -74,7 +83,20 @@ export class Telemetry extends ResumableObject<TelemetryEnv> implements Telemetr
     const pace = this.onlookers.pace(nowMs, gapMs);
     if (batch.inFlight)
       this.inFlight.tell(batch.isolate, batch.inFlight, nowMs, pace.quietMs ?? pace.everyMs);
+    await this.#freeSlots(nowMs);
     return pace;
+  }
+
+  /** Never rejects: the batch is stored. */
+  async #freeSlots(nowMs: number): Promise<void> {
+    try {
+      if (nowMs - this.#freedSlotsAt < FREE_SLOTS_EVERY_MS || !this.counters.isNearlyFull()) return;
+      this.#freedSlotsAt = nowMs;
+      const names = new ConfiguredNames((await directoryOf(this.env).current()).config);
+      this.ctx.storage.transactionSync(() => this.counters.forgetRemoved(names));
+    } catch (error) {
+      console.warn(`Cannot free the series of removed backends: ${String(error)}`);
+    }
   }
 
   #count(batches: readonly TelemetryBatch[]): void {
@@ -86,6 +108,7 @@ export class Telemetry extends ResumableObject<TelemetryEnv> implements Telemetr
           if (cacheUse) this.cacheUseBook.count(cacheUse, nowMs);
           if (explanations) this.explanationStore.add(explanations);
         }
+        for (const batch of fresh) this.passiveHealth.count(batch, nowMs);
         const requests = fresh.flatMap((batch) => batch.requests);
         const attempts = fresh.flatMap((batch) => batch.attempts ?? []);
         this.ring.count({ requests, attempts }, this.cacheUseBook.text());
@@ -97,6 +120,7 @@ export class Telemetry extends ResumableObject<TelemetryEnv> implements Telemetr
     } catch (error) {
       this.counters.rolledBack();
       this.cacheUseBook.rolledBack();
+      this.passiveHealth.rolledBack();
       throw error;
     }
   }
@@ -119,6 +143,10 @@ export class Telemetry extends ResumableObject<TelemetryEnv> implements Telemetr
       }
     });
     this.alerts.take(added, Date.now(), delivered);
+  }
+
+  testAlerts(receiver: number | null): Promise<TestedReceiver[]> {
+    return this.alerts.test(receiver);
   }
 
   async incidents(): Promise<Incidents> {
@@ -167,6 +195,8 @@ export class Telemetry extends ResumableObject<TelemetryEnv> implements Telemetr
       })),
       shardWork: this.counters.readShardWork(),
       inFlight: this.inFlight.sum(Date.now()),
+      passiveHealth: this.passiveHealth.current(Date.now()),
+      alertsDropped: this.alerts.dropped,
     };
   }
 

@@ -23,6 +23,7 @@ Admin commands, for the local edge or the one at --url with --token (ROUNDEL_URL
   config         get, check (also offline), diff, put, history, rollback
   export FILE    saves all key-value data and the configuration
   restore FILE   fills an empty deployment from an export; --replace replaces its data
+  alerts test    sends a test alert to the webhooks
   api            calls any endpoint of the admin API
 
 roundel <command> --help shows its flags; --version prints the version.
@@ -37,7 +38,7 @@ const PROGRAMS: Readonly<Record<string, () => Promise<unknown>>> = {
 };
 
 const OF_AN_EDGE = new Set(
-  'status health shards stats top cache events metrics explain purge backend drain disable enable kv config export restore api'.split(
+  'status health shards stats top cache events metrics alerts explain purge backend drain disable enable kv config export restore api'.split(
     ' ',
   ),
 );

@@ -1,23 +1,134 @@
-// An alert as its receiver gets it: `text` alone does for a chat, the rest is for programs.
-
-import { plain } from '../text/plain-text.ts';
+// The body of an alert in each format. Messages quote names, URLs and responses of origins: those must stay text, and
+// mention nobody.
+import { type AlertFormat, formatOf, mayBeOwnFlow } from '../alert-formats.ts';
+import { hashKey } from '../sharding/key-hash.ts';
+import { plain, visible } from '../text/plain-text.ts';
 import { lasting, sentence } from '../text/sentences.ts';
 import type { Alert } from './alert-book.ts';
+import type { Receiver } from './receiver.ts';
 
-const TEXT_MAX = 1_000;
+const JSON_TEXT_MAX = 1_000;
+/** Slack splits a longer message. */
+const SLACK_TEXT_MAX = 4_000;
+const DISCORD_CONTENT_MAX = 2_000;
+const DISCORD_SUPPRESS_EMBEDS = 1 << 2;
+/** A message may have 28 KB. */
+const TEAMS_TEXT_MAX = 2_000;
+const PAGERDUTY_SUMMARY_MAX = 1_024;
+const PAGERDUTY_KEY_MAX = 255;
 
-export function alertBody({ what, since, endedAt, times, ...rest }: Alert): string {
-  const often = times > 1 ? ` (${times} times)` : '';
-  const text =
-    endedAt === null
-      ? `Roundel: ${what}`
-      : `Roundel: over after ${lasting(endedAt - since)}${often}: ${what}`;
-  return JSON.stringify({
-    text: plain(text).slice(0, TEXT_MAX),
+export const alertBody = (alert: Alert, receiver: Receiver): string =>
+  JSON.stringify(BODIES[formatOf(receiver)](alert, receiver));
+
+const BODIES: Record<AlertFormat, (alert: Alert, receiver: Receiver) => object> = {
+  json: jsonBody,
+
+  slack: (alert) => ({
+    text: fitted(chatLine(alert), SLACK_TEXT_MAX, (character) => SLACK_ESCAPES[character] ?? character),
+    mrkdwn: false,
+    unfurl_links: false,
+    unfurl_media: false,
+  }),
+
+  discord: (alert) => ({
+    content: fitted(chatLine(alert), DISCORD_CONTENT_MAX, (character) =>
+      character.replace(/[\\*_~`|<>[\]@:]/, '\\$&'),
+    ),
+    allowed_mentions: { parse: [] },
+    flags: DISCORD_SUPPRESS_EMBEDS,
+  }),
+
+  teams: (alert, receiver) => ({
+    ...(mayBeOwnFlow(receiver) && jsonBody(alert)),
+    type: 'message',
+    attachments: [
+      {
+        contentType: 'application/vnd.microsoft.card.adaptive',
+        contentUrl: null,
+        content: adaptiveCard(alert),
+      },
+    ],
+  }),
+
+  pagerduty(alert, { routingKey, deployment }) {
+    const { type, subject, what, severity, since, endedAt } = alert;
+    // With the deployment, so that staging does not resolve an incident of production.
+    const source = deployment === undefined ? 'roundel' : `roundel-${deployment}`;
+    const event = { routing_key: routingKey, dedup_key: dedupKey(`${source}:${type}:${subject}`) };
+    if (endedAt !== null) return { ...event, event_action: 'resolve' };
+    const payload = {
+      summary: fitted(sentence(what), PAGERDUTY_SUMMARY_MAX),
+      source,
+      severity,
+      timestamp: new Date(since).toISOString(),
+      component: plain(subject),
+      class: type,
+    };
+    return { ...event, event_action: 'trigger', client: 'Roundel', payload };
+  },
+};
+
+/** Services that accept Slack's format take a bare `@everyone` for a mention, so a zero-width space follows the `@`. */
+const SLACK_ESCAPES: Readonly<Record<string, string>> = {
+  '&': '&amp;',
+  '<': '&lt;',
+  '>': '&gt;',
+  '@': '@\u200b',
+};
+
+function jsonBody(alert: Alert): object {
+  const { what, since, endedAt, times, ...rest } = alert;
+  const text = endedAt === null ? `Roundel: ${what}` : `Roundel: over after ${durationOf(alert)}: ${what}`;
+  return {
+    text: plain(text).slice(0, JSON_TEXT_MAX),
     ...rest,
     what: sentence(what),
     since: new Date(since).toISOString(),
     endedAt: endedAt === null ? null : new Date(endedAt).toISOString(),
     times,
+  };
+}
+
+/** Unlike a TextBlock, a TextRun is not Markdown. */
+function adaptiveCard(alert: Alert): object {
+  const paragraph = (text: string, style = {}) => ({
+    type: 'RichTextBlock',
+    inlines: [{ type: 'TextRun', text, ...style }],
   });
+  const color = alert.endedAt !== null ? 'good' : alert.severity === 'error' ? 'attention' : 'warning';
+  return {
+    $schema: 'http://adaptivecards.io/schemas/adaptive-card.json',
+    type: 'AdaptiveCard',
+    version: '1.2',
+    body: [
+      paragraph(titleOf(alert), { weight: 'bolder', color }),
+      paragraph(fitted(sentence(alert.what), TEAMS_TEXT_MAX)),
+    ],
+  };
+}
+
+const durationOf = ({ since, endedAt, times }: Alert): string =>
+  `${lasting((endedAt ?? since) - since)}${times > 1 ? ` (${times} times)` : ''}`;
+
+const titleOf = (alert: Alert): string =>
+  alert.endedAt === null ? `Roundel ${alert.severity}` : `Roundel resolved after ${durationOf(alert)}`;
+
+const chatLine = (alert: Alert): string => `${titleOf(alert)}: ${alert.what}`;
+
+/** One line of at most `max` UTF-16 units after escaping. Never cuts an escape or a character in two. */
+function fitted(text: string, max: number, escaped = (character: string) => character): string {
+  let kept = '';
+  for (const character of visible(text)) {
+    const next = escaped(character);
+    if (kept.length + next.length >= max) return `${kept}…`;
+    kept += next;
+  }
+  return kept;
+}
+
+function dedupKey(text: string): string {
+  const key = text.replaceAll(/[^ -~]/g, '?');
+  if (key === text && key.length <= PAGERDUTY_KEY_MAX) return key;
+  const digest = `#${hashKey(text).toString(16)}`;
+  return key.slice(0, PAGERDUTY_KEY_MAX - digest.length) + digest;
 }

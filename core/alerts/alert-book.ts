@@ -1,6 +1,8 @@
-// Which troubles are told to whom, and when: each once when it begins and once when it is over, whatever happens in between. All
-// of its state is plain data, which outlasts the object that keeps it.
-import type { ConfigDocument } from '../config/schema/schema.ts';
+// Decides which alerts go to which receiver, and when: one when a problem begins and one when it ends, however it flaps in
+// between. Its state is plain data, which outlasts the object that keeps it.
+
+import { formatOf } from '../alert-formats.ts';
+import type { Config } from '../config/schema/schema.ts';
 import {
   definitionOf,
   detailOf,
@@ -10,24 +12,7 @@ import {
   messageOf,
   type StoredEvent,
 } from '../events/event.ts';
-
-/** As the configuration has them. */
-export interface Receiver {
-  readonly url: string;
-  /** Types of events; none: whatever somebody has to act on. */
-  readonly events: readonly string[];
-  readonly minSeverity: 'warning' | 'error';
-  readonly headers: Readonly<Record<string, string>>;
-}
-
-/** Of a configuration as it was written, without its defaults. */
-export const receiversOf = ({ alerts = [] }: ConfigDocument): Receiver[] =>
-  alerts.map(({ url, events = [], minSeverity = 'warning', headers = {} }) => ({
-    url,
-    events,
-    minSeverity,
-    headers,
-  }));
+import { keyOf, type Receiver } from './receiver.ts';
 
 export interface Alert {
   readonly id: string;
@@ -46,6 +31,7 @@ export interface Alert {
 
 /** An alert that an edge has delivered in place of Telemetry. */
 export interface Delivery {
+  /** The receiver's `keyOf`. */
   readonly url: string;
   readonly id: string;
 }
@@ -58,7 +44,7 @@ interface Open {
   times: number;
   /** Over at that time, unless it goes on; null: until an event says so. */
   overAt: number | null;
-  /** URLs to which an edge has delivered its beginning. */
+  /** Receivers to which an edge has delivered its beginning. */
   deliveredTo?: readonly string[];
 }
 
@@ -75,9 +61,11 @@ export interface AlertState {
   /** The configuration has to be asked who they are. */
   isOutdated: boolean;
   readonly open: Open[];
-  /** By URL. */
+  /** By `keyOf` the receiver. */
   readonly queues: Record<string, Queue>;
   sent: number;
+  /** Alerts that will never be delivered. Earlier releases did not store it. */
+  dropped?: number;
 }
 
 export const newAlertState = (): AlertState => ({
@@ -91,7 +79,10 @@ export const newAlertState = (): AlertState => ({
 /** A trouble that comes back sooner was never over. */
 const QUIET_MS = 60_000;
 const OPEN_MAX = 200;
-const QUEUED_MAX = 100;
+/** For all receivers together, since the state is one row. */
+const QUEUED_MAX = 1_000;
+/** Slack takes one message a second, Teams two. */
+const CHAT_GAP_MS = 1_000;
 const GIVE_UP_AFTER_MS = 3_600_000;
 const RETRY_MS = [5_000, 15_000, 60_000, 120_000, 300_000, 600_000];
 
@@ -108,6 +99,22 @@ function subjectOf(event: StoredEvent): string {
   if (!/^(member|majority|shard)-/.test(type) || !Object.hasOwn(detail, 'shard')) return subject;
   const { shard, member } = detailOf(event);
   return type.startsWith('member-') ? `shard-${shard}/${member}` : `shard-${shard}`;
+}
+
+/** A problem that another release opened may be unknown here, and still has to end. */
+const severityOf = (type: string) => (definitionOf(type).severity === 'error' ? 'error' : 'warning');
+
+function isWanted({ events, minSeverity }: Receiver, type: string): boolean {
+  const isListed = events.length === 0 ? !definitionOf(type).isOptIn : events.includes(type);
+  return isListed && (minSeverity !== 'error' || severityOf(type) === 'error');
+}
+
+/** Of a delivery that failed. */
+export interface Failure {
+  /** The same request would fail again. */
+  readonly isPermanent?: boolean;
+  /** Of `Retry-After`. */
+  readonly retryAfterMs?: number | null;
 }
 
 export class AlertBook {
@@ -142,7 +149,11 @@ export class AlertBook {
       if (isLater) known.overAt = overAt;
       return isLater;
     }
-    if (state.open.length >= OPEN_MAX) return false;
+    if (state.open.length >= OPEN_MAX) {
+      const missed = state.receivers.filter((receiver) => isWanted(receiver, type)).length;
+      this.#drop(missed);
+      return missed > 0;
+    }
     const opened: Open = { type, subject, what: words, since: event.at, times: 1, overAt };
     state.open.push(opened);
     this.#tell(opened, null);
@@ -178,40 +189,65 @@ export class AlertBook {
   /** Of a configuration that was just read: who is new hears of what is open. */
   know(receivers: readonly Receiver[]): void {
     const { state } = this;
-    const added = receivers.filter(({ url }) => !state.receivers.some((one) => one.url === url));
+    const added = receivers.filter(
+      (receiver) => !state.receivers.some((one) => keyOf(one) === keyOf(receiver)),
+    );
     state.receivers = receivers;
     state.isOutdated = false;
-    for (const url of Object.keys(state.queues)) {
-      if (!receivers.some((one) => one.url === url)) delete state.queues[url];
+    for (const key of Object.keys(state.queues)) {
+      if (!receivers.some((one) => keyOf(one) === key)) delete state.queues[key];
     }
     if (receivers.length === 0) state.open.length = 0;
     for (const trouble of state.open) for (const receiver of added) this.#queue(receiver, trouble, null);
   }
 
+  /** Ends the problems of backends that were removed or are not checked any more: no event will report their recovery. */
+  endRemoved(pools: Config['pools'], nowMs: number): void {
+    for (const trouble of this.state.open) {
+      const isOfProbes = trouble.type === 'backend-unhealthy' || trouble.type === 'backend-down-from-some';
+      if (!isOfProbes && trouble.type !== 'circuit-opened') continue;
+      const [name = '', backend] = trouble.subject.split('/');
+      const pool = Object.hasOwn(pools, name) ? pools[name] : undefined;
+      const isWatched = pool?.backends.some(({ id }) => id === backend) && (!isOfProbes || pool.health);
+      if (!isWatched) trouble.overAt ??= nowMs + QUIET_MS;
+    }
+  }
+
   /** The next one for each receiver that may be tried now. */
   due(nowMs: number): { readonly receiver: Receiver; readonly alert: Alert }[] {
     return this.state.receivers.flatMap((receiver) => {
-      const queue = this.#queueOf(receiver.url);
+      const queue = this.#queueOf(receiver);
       const [alert] = queue?.alerts ?? [];
       return alert && queue && queue.retryAt <= nowMs ? [{ receiver, alert }] : [];
     });
   }
 
-  sent({ url }: Receiver, { id }: Alert): void {
-    const queue = this.#queueOf(url);
+  sent(receiver: Receiver, { id }: Alert, nowMs = 0): void {
+    const queue = this.#queueOf(receiver);
     if (queue?.alerts[0]?.id !== id) return;
     queue.alerts.shift();
-    Object.assign(queue, { failedAt: null, tries: 0, retryAt: 0 });
+    const isChat = !['json', 'pagerduty'].includes(formatOf(receiver));
+    Object.assign(queue, { failedAt: null, tries: 0, retryAt: isChat ? nowMs + CHAT_GAP_MS : 0 });
   }
 
-  /** Whether that is news: the first failure, or the last. */
-  failed({ url }: Receiver, alert: Alert, nowMs: number): 'first' | 'again' | 'given-up' {
-    const queue = this.#queueOf(url);
+  /** Returns whether to report it: the first failure and the last, but not a receiver's request to slow down. */
+  failed(
+    receiver: Receiver,
+    alert: Alert,
+    nowMs: number,
+    { isPermanent = false, retryAfterMs = null }: Failure = {},
+  ): 'first' | 'again' | 'given-up' {
+    const queue = this.#queueOf(receiver);
     if (queue === undefined) return 'again';
     queue.failedAt ??= nowMs;
-    if (nowMs - queue.failedAt >= GIVE_UP_AFTER_MS) {
-      this.sent({ url } as Receiver, alert);
+    if (isPermanent || nowMs - queue.failedAt >= GIVE_UP_AFTER_MS) {
+      this.sent(receiver, alert, nowMs);
+      this.#drop(1);
       return 'given-up';
+    }
+    if (retryAfterMs !== null) {
+      queue.retryAt = nowMs + Math.min(Math.max(retryAfterMs, CHAT_GAP_MS), GIVE_UP_AFTER_MS);
+      return 'again';
     }
     queue.retryAt = nowMs + (RETRY_MS[queue.tries++] ?? RETRY_MS.at(-1) ?? 0);
     return queue.tries === 1 ? 'first' : 'again';
@@ -232,19 +268,15 @@ export class AlertBook {
 
   #queue(receiver: Receiver, trouble: Open, endedAt: number | null): void {
     const { type, subject, what, since, times } = trouble;
-    if (endedAt === null && trouble.deliveredTo?.includes(receiver.url)) return;
-    const { severity: own, isOptIn } = definitionOf(type);
-    // A problem that another release opened may be unknown here, and still has to end.
-    const severity = own === 'error' ? own : 'warning';
-    const isAsked = receiver.events.length === 0 ? !isOptIn : receiver.events.includes(type);
-    if (!isAsked || (receiver.minSeverity === 'error' && severity !== 'error')) return;
-    const queue = this.#queueOf(receiver.url) ?? { alerts: [], failedAt: null, tries: 0, retryAt: 0 };
-    this.state.queues[receiver.url] = queue;
+    if (endedAt === null && trouble.deliveredTo?.includes(keyOf(receiver))) return;
+    if (!isWanted(receiver, type)) return;
+    const queue = this.#queueOf(receiver) ?? { alerts: [], failedAt: null, tries: 0, retryAt: 0 };
+    this.state.queues[keyOf(receiver)] = queue;
     const state = endedAt === null ? 'began' : 'ended';
     const alert: Alert = {
       id: (endedAt === null ? sharedIdOf(trouble) : null) ?? `${++this.state.sent}`,
       state,
-      severity,
+      severity: severityOf(type),
       type,
       subject,
       what,
@@ -255,10 +287,16 @@ export class AlertBook {
     // What was not sent yet is told in one with what followed.
     const waiting = queue.alerts.findIndex((one, i) => i > 0 && one.type === type && one.subject === subject);
     if (waiting !== -1) queue.alerts.splice(waiting, 1);
-    if (queue.alerts.length < QUEUED_MAX) queue.alerts.push(alert);
+    if (queue.alerts.length < QUEUED_MAX / this.state.receivers.length) queue.alerts.push(alert);
+    else this.#drop(1);
   }
 
-  #queueOf(url: string): Queue | undefined {
-    return Object.hasOwn(this.state.queues, url) ? this.state.queues[url] : undefined;
+  #drop(count: number): void {
+    this.state.dropped = (this.state.dropped ?? 0) + count;
+  }
+
+  #queueOf(receiver: Receiver): Queue | undefined {
+    const key = keyOf(receiver);
+    return Object.hasOwn(this.state.queues, key) ? this.state.queues[key] : undefined;
   }
 }

@@ -2,7 +2,8 @@
 // trouble: by the end, Telemetry works again.
 
 import type { HostEvent } from '../events/event.ts';
-import { type Alert, AlertBook, type Delivery, newAlertState, type Receiver } from './alert-book.ts';
+import { type Alert, AlertBook, type Delivery, type Failure, newAlertState } from './alert-book.ts';
+import { keyOf, type Receiver } from './receiver.ts';
 
 const DELIVERIES_MAX = 200;
 /** Longer than a webhook's timeout. The request that sends may be cancelled and never settle. */
@@ -17,7 +18,7 @@ export class FallbackAlerts {
   readonly #book = new AlertBook(newAlertState());
   #newestAt = Number.NEGATIVE_INFINITY;
   #deliveries: readonly Delivery[] = [];
-  /** By URL, while an alert is in flight. */
+  /** By receiver, while an alert is in flight. */
   readonly #claimedUntil = new Map<string, number>();
 
   /** Telemetry must not send these again. */
@@ -39,19 +40,19 @@ export class FallbackAlerts {
     book.unqueue(({ state }) => state === 'ended');
     const due = book
       .due(nowMs)
-      .filter(({ receiver }) => (this.#claimedUntil.get(receiver.url) ?? 0) <= nowMs);
-    for (const { receiver } of due) this.#claimedUntil.set(receiver.url, nowMs + CLAIM_MS);
+      .filter(({ receiver }) => (this.#claimedUntil.get(keyOf(receiver)) ?? 0) <= nowMs);
+    for (const { receiver } of due) this.#claimedUntil.set(keyOf(receiver), nowMs + CLAIM_MS);
     return due;
   }
 
-  settle({ receiver, alert }: Due, isDelivered: boolean, nowMs: number): void {
-    this.#claimedUntil.delete(receiver.url);
+  settle({ receiver, alert }: Due, isDelivered: boolean, nowMs: number, failure?: Failure): void {
+    this.#claimedUntil.delete(keyOf(receiver));
     if (!isDelivered) {
-      this.#book.failed(receiver, alert, nowMs);
+      this.#book.failed(receiver, alert, nowMs, failure);
       return;
     }
-    this.#book.sent(receiver, alert);
-    this.#deliveries = [...this.#deliveries, { url: receiver.url, id: alert.id }].slice(-DELIVERIES_MAX);
+    this.#book.sent(receiver, alert, nowMs);
+    this.#deliveries = [...this.#deliveries, { url: keyOf(receiver), id: alert.id }].slice(-DELIVERIES_MAX);
   }
 
   /** Telemetry has stored the events and can send again, so the retries are its job. */

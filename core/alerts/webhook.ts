@@ -1,11 +1,16 @@
-// The request that delivers an alert. Both Telemetry and an edge send it.
+// The request that delivers an alert, and what its response means. Both Telemetry and an edge send it.
+import { formatOf } from '../alert-formats.ts';
 import { hexOf } from '../hex.ts';
+import { retryAfterMs } from '../http/retry-after.ts';
+import { VERSION } from '../version.ts';
 import { alertBody } from './alert-body.ts';
-import type { Alert, Receiver } from './alert-book.ts';
+import type { Alert, Failure } from './alert-book.ts';
+import type { Receiver } from './receiver.ts';
 
 export const WEBHOOK_TIMEOUT_MS = 10_000;
 
 export interface Webhook {
+  readonly url: string;
   /** Includes the time, so that a receiver can detect a replay. */
   readonly textToSign: string;
   /** `mac`: the HMAC-SHA-256 of `textToSign`; null without a secret. */
@@ -17,21 +22,54 @@ export interface Webhook {
   };
 }
 
-export function webhookOf({ headers }: Receiver, alert: Alert, nowMs: number): Webhook {
-  const body = alertBody(alert);
+export function webhookOf(receiver: Receiver, alert: Alert, nowMs: number): Webhook {
+  const body = alertBody(alert, receiver);
   const seconds = Math.floor(nowMs / 1_000);
+  const isDiscord = formatOf(receiver) === 'discord';
+  const own = Object.entries(receiver.headers).map(([name, value]) => [name.toLowerCase(), value]);
   return {
+    url: isDiscord ? withWait(receiver.url) : receiver.url,
     textToSign: `${seconds}.${body}`,
     init: (mac) => ({
       method: 'POST',
       redirect: 'manual',
       headers: {
-        'user-agent': 'Roundel',
-        ...headers,
+        // Discord may block clients that name themselves in another form.
+        'user-agent': isDiscord ? `DiscordBot (Roundel, ${VERSION})` : 'Roundel',
+        ...Object.fromEntries(own),
         'content-type': 'application/json',
         ...(mac && { 'roundel-signature': `t=${seconds},v1=${hexOf(new Uint8Array(mac))}` }),
       },
       body,
     }),
+  };
+}
+
+/** Without `wait`, Discord reports success for a message that it has not saved. */
+function withWait(url: string): string {
+  const [target = ''] = url.split('#');
+  return /[?&]wait=/.test(target) ? target : `${target}${target.includes('?') ? '&' : '?'}wait=true`;
+}
+
+export interface Outcome extends Failure {
+  readonly isDelivered: boolean;
+}
+
+/** `body`: its beginning. */
+export function judgeResponse(
+  receiver: Receiver,
+  { status, retryAfter, body }: { status: number; retryAfter: string | null; body: string },
+  nowMs: number,
+): Outcome {
+  const format = formatOf(receiver);
+  // A Teams connector reports failures, throttling included, in the body of a 200.
+  if (status >= 200 && status < 300)
+    return { isDelivered: !(format === 'teams' && body.includes('returned HTTP error')) };
+  if (status === 429)
+    return { isDelivered: false, retryAfterMs: retryAfterMs(retryAfter ?? undefined, nowMs) };
+  // The services ask clients not to repeat these. A receiver of one's own may be in the middle of a deployment.
+  return {
+    isDelivered: false,
+    isPermanent: format !== 'json' && status >= 400 && status < 500 && status !== 408,
   };
 }

@@ -45,6 +45,7 @@ export const SECRET_FIELDS: Readonly<Record<string, Redactor>> = {
   'routes.*.errorPages.*.headers.*': header,
   'routes.*.errorPages.*.body': whole,
   'alerts.*.url': webhookUrl,
+  'alerts.*.routingKey': whole,
   'alerts.*.headers.*': header,
 };
 

@@ -475,7 +475,7 @@ export const CATALOGUE = {
     severity: 'warning',
     when: 'a [webhook](monitoring.md#alerts) rejected an alert or did not respond',
     message: ({ subject, reason, isGivenUp }: With<'reason' | 'isGivenUp'>) =>
-      `an alert to ${plain(subject)} ${isGivenUp ? 'was dropped after' : 'failed, and is retried for'} an hour: ${plain(reason)}`,
+      `an alert to ${plain(subject)} ${isGivenUp ? 'was dropped' : 'failed, and is retried for an hour'}: ${plain(reason)}`,
     isOptIn: true,
   },
   'events-dropped': { severity: 'info', when: "an isolate's event buffer overflowed" },

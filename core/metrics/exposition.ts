@@ -10,7 +10,7 @@ export type HistogramSample = readonly [labels: Labels, buckets: readonly number
 export class Exposition {
   readonly #lines: string[] = [];
 
-  /** Nothing is told of a family without samples. Samples of equal labels are added up: a name must not come twice. */
+  /** A family without samples is left out. Samples of equal labels are added up: a name must not come twice. */
   add(name: string, type: 'counter' | 'gauge', help: string, samples: readonly Sample[]): this {
     const sums = new Map<string, number>();
     for (const [labels, value] of samples) {
@@ -24,9 +24,15 @@ export class Exposition {
   }
 
   addHistogram(name: string, help: string, samples: readonly HistogramSample[]): this {
-    if (samples.length === 0) return this;
-    this.#head(name, 'histogram', help);
+    const sums = new Map<string, HistogramSample>();
     for (const [labels, buckets] of samples) {
+      const text = labelText(labels);
+      const before = sums.get(text)?.[1];
+      sums.set(text, [labels, buckets.map((count, i) => count + (before?.[i] ?? 0))]);
+    }
+    if (sums.size === 0) return this;
+    this.#head(name, 'histogram', help);
+    for (const [labels, buckets] of sums.values()) {
       let count = 0;
       for (const [i, bound] of [...BOUNDS_SECONDS, '+Inf'].entries()) {
         count += buckets[i] ?? 0;

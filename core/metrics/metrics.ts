@@ -1,17 +1,24 @@
-// What the product tells Prometheus: names, labels and meaning of every metric.
+// The names, labels and meaning of every Prometheus metric.
+import type { ShardJobStatus } from '../api/shard-job.ts';
 import type { BackupStatus } from '../api/status.ts';
 import type { Config } from '../config/schema/schema.ts';
 import type { EventType } from '../events/event.ts';
 import type { Incidents } from '../status/known.ts';
+import { ConfiguredNames, OTHER } from './configured-names.ts';
+import { BOUNDS_SECONDS } from './duration-buckets.ts';
 import { Exposition, type HistogramSample, type Labels, type Sample } from './exposition.ts';
+import { isDown, type PassiveHealth } from './passive-health.ts';
 
 export interface MetricsSeen {
   readonly version: string;
   readonly counted: CountedSeen | null;
-  readonly config: { readonly version: number; readonly pools: Config['pools'] };
-  isDown(pool: string, backend: string): boolean;
-  isEjected(pool: string, backend: string): boolean;
+  readonly nowMs: number;
+  readonly config: { readonly version: number } & Pick<Config, 'pools' | 'routes'>;
+  /** By active health checks. */
+  isUnhealthy(pool: string, backend: string): boolean;
   readonly shards: readonly ShardSeen[];
+  /** Null if none runs; absent if the Directory does not answer. */
+  readonly job?: Pick<ShardJobStatus, 'copiedBytes' | 'totalBytes' | 'waitsFor'> | null | undefined;
   readonly isDiskFull: boolean;
   /** Absent unless `backup` is configured; null if its driver does not answer. */
   readonly backup?: BackupStatus | null | undefined;
@@ -39,6 +46,8 @@ export interface CountedSeen {
     readonly rowsWritten: number;
   };
   readonly inFlight: Readonly<Record<string, Readonly<Record<string, number>>>>;
+  readonly passiveHealth?: readonly (readonly [string, PassiveHealth])[];
+  readonly alertsDropped?: number;
 }
 
 export interface ShardSeen {
@@ -49,26 +58,19 @@ export interface ShardSeen {
   readonly members: readonly { readonly id: string; readonly role: string; readonly lagOps: number | null }[];
 }
 
-/** Of backends and members, which come and go by configuration; counters have bounds where they are counted. */
-const GAUGES_MAX = 100;
-/** How the counters call what is beyond their bounds. */
-const OTHER = '(other)';
-
-/** At most 5,000 series. O(series). */
+/** Every backend and replica has its gauges; counters are limited where they are counted. O(series). */
 export function metricsText(seen: MetricsSeen): string {
   const text = new Exposition();
-  text.add('roundel_build_info', 'gauge', 'Version of the product.', [[{ version: seen.version }, 1]]);
-  text.add(
-    'roundel_config_version',
-    'gauge',
-    'Version of the configuration that the answering edge serves by.',
-    [[{}, seen.config.version]],
-  );
+  text.add('roundel_build_info', 'gauge', 'Version of Roundel.', [[{ version: seen.version }, 1]]);
+  text.add('roundel_config_version', 'gauge', 'Version of the configuration in use.', [
+    [{}, seen.config.version],
+  ]);
   addBackends(text, seen);
   addShards(text, seen.shards);
+  addJob(text, seen.job);
   addIncidents(text, seen);
   addBackup(text, seen.backup);
-  if (seen.counted) addCounted(text, seen.counted);
+  if (seen.counted) addCounted(text, seen.counted, new ConfiguredNames(seen.config));
   return text.text();
 }
 
@@ -102,7 +104,7 @@ function addIncidents(
   text.add(
     'roundel_telemetry_up',
     'gauge',
-    '0: the Telemetry object does not answer, so all counters are missing.',
+    '0: the Telemetry object does not respond, so all counters are missing.',
     [[{}, Number(counted !== null)]],
   );
   if (!counted?.incidents) return;
@@ -117,7 +119,7 @@ function addBackup(text: Exposition, backup: MetricsSeen['backup']): void {
   const { last, isOverdue = false, failure = null } = backup ?? {};
   gauge(
     'failing',
-    '1: the last attempt failed, there is no destination, or the backup driver does not answer.',
+    '1: the last attempt failed, there is no destination, or the backup driver does not respond.',
     Number(backup === null || failure !== null),
   );
   gauge('overdue', '1: a scheduled backup is overdue.', backup === null ? undefined : Number(isOverdue));
@@ -129,109 +131,141 @@ function addBackup(text: Exposition, backup: MetricsSeen['backup']): void {
   gauge('last_size_bytes', 'Size of the newest backup.', last?.bytes);
 }
 
-function addCounted(text: Exposition, { requests, measures, shardWork }: CountedSeen): void {
-  text.add(
-    'roundel_requests_total',
-    'counter',
-    'Requests of clients, by the cache outcome and the backend that answered.',
-    requests.map(({ count, route, pool, backend, status, cache }) => [
-      named({ route, pool, backend, status, cache }),
-      count,
-    ]),
+function addJob(text: Exposition, job: MetricsSeen['job']): void {
+  if (job === undefined) return;
+  const gauge = (name: string, help: string, value: number) =>
+    text.add(`roundel_shard_job_${name}`, 'gauge', help, [[{}, value]]);
+  const { copiedBytes = 0, totalBytes = 0, waitsFor = null } = job ?? {};
+  gauge('running', '1: a resize, restore or shard reset is in progress.', Number(job !== null));
+  gauge('blocked', '1: the job is waiting. `roundel status` says for what.', Number(waitsFor !== null));
+  gauge(
+    'remaining_bytes',
+    'Estimate of what the job has yet to copy.',
+    Math.max(0, totalBytes - copiedBytes),
   );
+}
+
+function addCounted(text: Exposition, counted: CountedSeen, names: ConfiguredNames): void {
+  const { shardWork, alertsDropped = 0 } = counted;
+  const requests = counted.requests.filter((one) => names.hasRequest(one));
+  const measures = counted.measures.filter((one) => names.hasMeasure(one));
   const counts = (name: string, labels: readonly string[]): Sample[] =>
     measures.flatMap((one) =>
       one.name === name ? [[labelled(labels, one.labels), one.numbers[0] ?? 0]] : [],
     );
   const times = (name: string, labels: readonly string[]): HistogramSample[] =>
     measures.flatMap((one) => (one.name === name ? [[labelled(labels, one.labels), one.numbers]] : []));
-  const isMerged = [
-    ...requests.map(({ route }) => route),
-    ...measures.flatMap(({ labels }) => labels),
-  ].includes(OTHER);
+  const counter = (name: string, help: string, samples: readonly Sample[]) =>
+    text.add(`roundel_${name}_total`, 'counter', help, samples);
+  counter(
+    'requests',
+    'Client requests, by cache outcome and by the backend that responded.',
+    requests.map(({ count, route, pool, backend, status, cache }) => [
+      named({ route, pool, backend, status, cache }),
+      count,
+    ]),
+  );
+  text.addHistogram(
+    'roundel_request_duration_seconds',
+    'Latency until the response headers were sent to the client; sampled.',
+    times('requestDuration', ['route']),
+  );
+  counter(
+    'origin_attempts',
+    'Requests to backends, by kind and outcome.',
+    counts('attempts', ['pool', 'backend', 'kind', 'outcome']),
+  );
+  text.addHistogram(
+    'roundel_origin_duration_seconds',
+    "Latency until a backend's response headers, or until the attempt failed; sampled.",
+    times('originDuration', ['pool', 'backend']),
+  );
+  counter('refusals', 'Error responses generated by Roundel, by error code.', counts('refusals', ['reason']));
+  counter('purges', 'Completed purges.', counts('purges', ['kind']));
+  text.addHistogram('roundel_purge_duration_seconds', 'Latency of purges.', times('purgeDuration', ['kind']));
+  counter('shard_operations', 'Lookups, reads and writes sent to shards.', [[{}, shardWork.operations]]);
+  counter('object_calls', 'Durable Object calls made for shard operations.', [[{}, shardWork.objectCalls]]);
+  counter('rows_written', 'Rows written for shard operations, on all replicas.', [
+    [{}, shardWork.rowsWritten],
+  ]);
+  counter('alerts_dropped', 'Webhook alerts that were rejected, timed out or did not fit the queue.', [
+    [{}, alertsDropped],
+  ]);
+  addMerged(text, counted);
+}
+
+const sum = (numbers: readonly number[]): number => numbers.reduce((all, one) => all + one, 0);
+
+function addMerged(text: Exposition, { requests, measures }: CountedSeen): void {
+  // The last number of a histogram is its sum.
+  const of = (name: string): number =>
+    sum(
+      measures
+        .filter((one) => one.name === name && one.labels[0] === OTHER)
+        .flatMap(({ numbers }) => numbers.slice(0, BOUNDS_SECONDS.length + 1)),
+    );
+  const merged = {
+    requests_total: sum(requests.flatMap(({ route, count }) => (route === OTHER ? count : []))),
+    request_duration_seconds: of('requestDuration'),
+    origin_attempts_total: of('attempts'),
+    origin_duration_seconds: of('originDuration'),
+  };
   text
     .add(
-      'roundel_labels_merged',
-      'gauge',
-      '1: there are too many series, and further label values are called "other".',
-      [[{}, isMerged ? 1 : 0]],
-    )
-    .addHistogram(
-      'roundel_request_duration_seconds',
-      'Time until the head of the response went to the client; from samples.',
-      times('requestDuration', ['route']),
-    )
-    .add(
-      'roundel_origin_attempts_total',
+      'roundel_merged_total',
       'counter',
-      'Requests to backends, by what each was for and how it ended.',
-      counts('attempts', ['pool', 'backend', 'kind', 'outcome']),
+      'Observations counted under the label value "other" because the metric had reached its series limit.',
+      Object.entries(merged).map(([metric, count]) => [{ metric }, count]),
     )
-    .addHistogram(
-      'roundel_origin_duration_seconds',
-      "Time until the head of a backend's response, or until the attempt failed; from samples.",
-      times('originDuration', ['pool', 'backend']),
-    )
-    .add(
-      'roundel_refusals_total',
-      'counter',
-      'Requests that the edge answered with an error of its own, by its code.',
-      counts('refusals', ['reason']),
-    )
-    .add('roundel_purges_total', 'counter', 'Purges that are complete.', counts('purges', ['kind']))
-    .addHistogram(
-      'roundel_purge_duration_seconds',
-      'Time until a purge was complete.',
-      times('purgeDuration', ['kind']),
-    )
-    .add(
-      'roundel_shard_operations_total',
-      'counter',
-      'Lookups, reads and writes that edges asked of shards.',
-      [[{}, shardWork.operations]],
-    )
-    .add('roundel_object_calls_total', 'counter', 'Calls of Durable Objects that these took.', [
-      [{}, shardWork.objectCalls],
-    ])
-    .add('roundel_rows_written_total', 'counter', 'Rows that these wrote, on all members.', [
-      [{}, shardWork.rowsWritten],
+    .add('roundel_labels_merged', 'gauge', '1: roundel_merged_total is above 0.', [
+      [{}, Number(sum(Object.values(merged)) > 0)],
     ]);
 }
 
-function addBackends(text: Exposition, { config, counted, isDown, isEjected }: MetricsSeen): void {
-  const all = Object.entries(config.pools)
-    .flatMap(([pool, { backends }]) => backends.map(({ id }) => ({ pool, backend: id })))
-    .slice(0, GAUGES_MAX);
-  const gauge = (name: string, help: string, value: (pool: string, backend: string) => number): void => {
+function addBackends(text: Exposition, { config, counted, isUnhealthy, nowMs }: MetricsSeen): void {
+  const passiveHealth = new Map(counted?.passiveHealth);
+  const all = Object.entries(config.pools).flatMap(([pool, { backends, health }]) =>
+    backends.map(({ id, state, weight }) => {
+      const passive = passiveHealth.get(`${pool}/${id}`);
+      return {
+        labels: { pool, backend: id },
+        isUp: health ? !isUnhealthy(pool, id) : passive === undefined || !isDown(passive),
+        isActive: state === 'active' && weight > 0,
+        isEjected: (passive?.ejectedUntil ?? 0) > nowMs,
+      };
+    }),
+  );
+  const gauge = (name: string, help: string, value: (backend: (typeof all)[number]) => number | boolean) =>
     text.add(
-      name,
+      `roundel_backend_${name}`,
       'gauge',
       help,
-      all.map((labels) => [labels, value(labels.pool, labels.backend)]),
+      all.map((backend) => [backend.labels, Number(value(backend))]),
     );
-  };
-  gauge('roundel_backend_up', '0: the health checks found the backend down.', (pool, id) =>
-    isDown(pool, id) ? 0 : 1,
-  );
   gauge(
-    'roundel_backend_ejected',
-    '1: the answering edge keeps the backend out after failures.',
-    (pool, id) => (isEjected(pool, id) ? 1 : 0),
+    'up',
+    '0: down by active health checks, or by passive ones in a pool without `health`.',
+    (one) => one.isUp,
   );
+  gauge('active', '0: disabled, draining, or of weight 0.', (one) => one.isActive);
   if (counted === null) return;
+  gauge(
+    'ejected',
+    '1: an isolate has ejected the backend, and no request has succeeded since.',
+    (one) => one.isEjected,
+  );
   const { inFlight } = counted;
   gauge(
-    'roundel_backend_in_flight',
-    'Requests that the backend has at this moment, from all edges.',
-    (pool, id) => {
+    'in_flight',
+    'Requests in flight to the backend, from all isolates.',
+    ({ labels: { pool, backend } }) => {
       const ofPool = Object.hasOwn(inFlight, pool) ? inFlight[pool] : undefined;
-      return ofPool !== undefined && Object.hasOwn(ofPool, id) ? (ofPool[id] ?? 0) : 0;
+      return ofPool !== undefined && Object.hasOwn(ofPool, backend) ? (ofPool[backend] ?? 0) : 0;
     },
   );
 }
 
-function addShards(text: Exposition, all: readonly ShardSeen[]): void {
-  const shards = all.slice(0, GAUGES_MAX / 2);
+function addShards(text: Exposition, shards: readonly ShardSeen[]): void {
   const ofShard = (name: string, help: string, value: (shard: ShardSeen) => number | null): void => {
     const samples = shards.flatMap((shard): Sample[] => {
       const known = value(shard);
@@ -239,32 +273,30 @@ function addShards(text: Exposition, all: readonly ShardSeen[]): void {
     });
     text.add(name, 'gauge', help, samples);
   };
-  const members = shards
-    .flatMap((shard) =>
-      shard.members.map((member) => ({ labels: { shard: shard.id, member: member.id }, member })),
-    )
-    .slice(0, GAUGES_MAX);
+  const members = shards.flatMap((shard) =>
+    shard.members.map((member) => ({ labels: { shard: shard.id, member: member.id }, member })),
+  );
   text.add(
     'roundel_shard_primary',
     'gauge',
-    '1: the member orders the writes of its shard. A shard without any takes none.',
+    '1: the replica is the primary. A shard without one accepts no writes.',
     members.map(({ labels, member }) => [labels, member.role === 'primary' ? 1 : 0]),
   );
   text.add(
     'roundel_shard_lag_ops',
     'gauge',
-    'Committed operations that the member does not know yet.',
+    'Replication lag, in committed operations.',
     members.flatMap(({ labels, member }): Sample[] =>
       member.lagOps === null ? [] : [[labels, member.lagOps]],
     ),
   );
+  ofShard('roundel_shard_view', 'View number. It grows with each failover.', ({ view }) => view);
   ofShard(
-    'roundel_shard_view',
-    'Number of the view: it grows when another member becomes the primary.',
-    ({ view }) => view,
+    'roundel_shard_entries',
+    'Cached responses and key-value entries stored.',
+    ({ entries }) => entries,
   );
-  ofShard('roundel_shard_entries', 'Responses and key-value pairs stored.', ({ entries }) => entries);
-  ofShard('roundel_shard_bytes', 'What they take.', ({ bytes }) => bytes);
+  ofShard('roundel_shard_bytes', 'Size of the stored entries.', ({ bytes }) => bytes);
 }
 
 const labelled = (names: readonly string[], values: readonly string[]): Labels =>

@@ -1,9 +1,11 @@
 // The calls of the Telemetry object, a single one named "telemetry".
 
 import type { Delivery } from '../../core/alerts/alert-book.ts';
+import type { TestedReceiver } from '../../core/api/alerts.ts';
 import type { Stats } from '../../core/api/telemetry.ts';
 import type { HostEvent, NewEvent, StoredEvent } from '../../core/events/event.ts';
 import type { FrequentName, FrequentNames } from '../../core/metrics/heavy-hitters.ts';
+import type { PassiveHealth } from '../../core/metrics/passive-health.ts';
 import type { Incidents } from '../../core/status/known.ts';
 
 export interface CounterKey {
@@ -122,6 +124,9 @@ export interface Counted {
   }[];
   readonly shardWork: ShardWork;
   readonly inFlight: Record<string, Record<string, number>>;
+  /** By "POOL/BACKEND". This and the next are absent while an older release still runs the object. */
+  readonly passiveHealth?: readonly (readonly [string, PassiveHealth])[];
+  readonly alertsDropped?: number;
 }
 
 export interface AppendAnswer {
@@ -143,6 +148,8 @@ export interface TelemetryRpc {
   record(events: readonly NewEvent[]): Promise<void>;
   /** Idempotent. Drops an event that resolves a problem which is not open. */
   recordHostEvents(events: readonly HostEvent[], delivered: readonly Delivery[]): Promise<void>;
+  /** Sends a test alert to the receiver with this index in `alerts`, or to all. */
+  testAlerts(receiver: number | null): Promise<TestedReceiver[]>;
   incidents(): Promise<Incidents>;
   /** Newest first; `after` is a cursor from an earlier page. */
   events(after: string | null, limit: number): Promise<{ events: StoredEvent[]; cursor: string | null }>;

@@ -1,21 +1,25 @@
 // Sends alerts from the object that stores all events, so that each is sent once for all edges. It wakes by an alarm only while
 // something is open, and a deployment without receivers costs nothing.
 
+import { formatOf } from '../../core/alert-formats.ts';
 import {
   type Alert,
   AlertBook,
   type AlertState,
   type Delivery,
   newAlertState,
-  type Receiver,
 } from '../../core/alerts/alert-book.ts';
-import { WEBHOOK_TIMEOUT_MS, webhookOf } from '../../core/alerts/webhook.ts';
+import { type Receiver, receiversOf } from '../../core/alerts/receiver.ts';
+import { testAlerts } from '../../core/alerts/test-alerts.ts';
+import type { TestedReceiver } from '../../core/api/alerts.ts';
 import type { EventRecord, NewEvent, StoredEvent } from '../../core/events/event.ts';
+import type { SnapshotAnswer } from '../interfaces/directory.ts';
+import { postAlert } from './post-alert.ts';
 
 export interface AlertSenderParts {
   readonly storage: DurableObjectStorage;
-  /** Of the current configuration. */
-  readonly receivers: () => Promise<readonly Receiver[]>;
+  /** With the current configuration. */
+  readonly snapshot: () => Promise<SnapshotAnswer>;
   /** Signs what is sent; undefined: nothing is signed. */
   readonly secret?: string | undefined;
   readonly record: (event: NewEvent) => void;
@@ -41,6 +45,10 @@ export class AlertSender {
     this.#book = new AlertBook(row ? (JSON.parse(row.state) as AlertState) : newAlertState());
   }
 
+  get dropped(): number {
+    return this.#book.state.dropped ?? 0;
+  }
+
   take(events: readonly EventRecord[], nowMs: number, delivered: readonly Delivery[] = []): void {
     let isNews = false;
     for (const event of events) if (this.#book.take({ ...event, id: 0 } as StoredEvent)) isNews = true;
@@ -54,7 +62,9 @@ export class AlertSender {
     const book = this.#book;
     if (book.state.isOutdated) {
       try {
-        book.know(await this.#parts.receivers());
+        const { receivers, pools } = await this.#configured();
+        book.know(receivers);
+        book.endRemoved(pools, Date.now());
       } catch (error) {
         console.warn(`Cannot read the alert webhooks: ${String(error)}`);
         this.#keep(Date.now() + ASK_AGAIN_MS);
@@ -68,22 +78,46 @@ export class AlertSender {
     this.#keep(Date.now());
   }
 
+  /** Bypasses the receivers' filters and queues, and is not retried. `only`: an index in `alerts`. */
+  async test(only: number | null): Promise<TestedReceiver[]> {
+    const { receivers } = await this.#configured();
+    const chosen = [...receivers.entries()].filter(([index]) => only === null || index === only);
+    return Promise.all(
+      chosen.map(async ([index, receiver]) => {
+        const [first, resolution] = testAlerts(receiver, Date.now());
+        let posted = await postAlert(receiver, first, this.#parts.secret);
+        if (posted.isDelivered && resolution)
+          posted = await postAlert(receiver, resolution, this.#parts.secret);
+        const { isDelivered, status, response } = posted;
+        const { host } = new URL(receiver.url);
+        return { receiver: index, host, format: formatOf(receiver), isDelivered, status, response };
+      }),
+    );
+  }
+
+  async #configured() {
+    const { config, deployment } = await this.#parts.snapshot();
+    if (config === null) throw new Error('the Directory sent no configuration');
+    return { receivers: receiversOf({ config, deployment }), pools: config.pools };
+  }
+
   async #send(receiver: Receiver, alert: Alert): Promise<void> {
-    const refusal = await postAlert(receiver, alert, this.#parts.secret);
-    if (refusal === null) {
-      this.#book.sent(receiver, alert);
+    const posted = await postAlert(receiver, alert, this.#parts.secret);
+    const at = Date.now();
+    if (posted.isDelivered) {
+      this.#book.sent(receiver, alert, at);
       return;
     }
-    const at = Date.now();
-    const outcome = this.#book.failed(receiver, alert, at);
+    const outcome = this.#book.failed(receiver, alert, at, posted);
     if (outcome === 'again') return;
-    // The rest of its URL is often a secret.
+    // The read token sees events. The rest of the URL is often a secret, and the response body may quote it.
+    const reason = posted.status === null ? posted.response : `status ${posted.status}`;
     const subject = new URL(receiver.url).host;
     this.#parts.record({
       at,
       type: 'alert-failed',
       subject,
-      detail: { reason: refusal, isGivenUp: outcome === 'given-up' },
+      detail: { reason, isGivenUp: outcome === 'given-up' },
     });
   }
 
@@ -101,33 +135,4 @@ export class AlertSender {
     this.#wakesAt = at;
     void storage.setAlarm(at);
   }
-}
-
-/** Returns why the delivery failed, or null. Never rejects. */
-async function postAlert(
-  receiver: Receiver,
-  alert: Alert,
-  secret: string | undefined,
-): Promise<string | null> {
-  try {
-    const { textToSign, init } = webhookOf(receiver, alert, Date.now());
-    const mac = secret ? await sign(textToSign, secret) : null;
-    const response = await fetch(receiver.url, {
-      ...init(mac),
-      signal: AbortSignal.timeout(WEBHOOK_TIMEOUT_MS),
-    });
-    await response.body?.cancel();
-    return response.ok ? null : `status ${response.status}`;
-  } catch (error) {
-    return error instanceof Error && error.name === 'TimeoutError'
-      ? `no response within ${WEBHOOK_TIMEOUT_MS / 1_000} s`
-      : 'connection failed';
-  }
-}
-
-async function sign(text: string, secret: string): Promise<ArrayBuffer> {
-  const encoder = new TextEncoder();
-  const algorithm = { name: 'HMAC', hash: 'SHA-256' };
-  const key = await crypto.subtle.importKey('raw', encoder.encode(secret), algorithm, false, ['sign']);
-  return crypto.subtle.sign('HMAC', key, encoder.encode(text));
 }

@@ -1,7 +1,8 @@
 // The backends' figures for each ten seconds of the last five minutes.
+import { OTHER } from '../../core/metrics/configured-names.ts';
 import type { AttemptCount } from '../interfaces/telemetry.ts';
 import { addDuration, type DurationHistogram } from './duration-histogram.ts';
-import { OTHER, type SecondCounters } from './second-counters.ts';
+import type { SecondCounters } from './second-counters.ts';
 
 /** Backends in each ten seconds. Further ones are counted under OTHER. */
 const BACKENDS_MAX = 300;

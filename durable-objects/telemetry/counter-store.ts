@@ -1,14 +1,17 @@
 // The totals since counting began. Each isolate has one row with the number of its last batch and its sums, so that a
 // batch writes only one row. The sums of isolates that have been silent for longest are moved to tables for all.
+import type { ConfiguredNames } from '../../core/metrics/configured-names.ts';
 import type { CounterKey, ShardWork, TelemetryBatch } from '../interfaces/telemetry.ts';
 import { hasColumn } from '../storage/has-column.ts';
 import { addWork, decodeSums, encodeSums, type IsolateSums, NO_WORK } from './isolate-sums.ts';
-import { addNumbers, MeasureBook, type Measures, measuresOf } from './measures.ts';
+import { addNumbers, MeasureBook, type Measures, measuresOf, readMeasureKey } from './measures.ts';
 import { fitsRow } from './row-room.ts';
-import { addToSeries, type Series } from './second-counters.ts';
+import { addToSeries, type Series, seriesKey } from './second-counters.ts';
 
 /** Different series in all. Further ones are counted under OTHER. */
-const TOTALS_MAX = 2_500;
+const TOTALS_MAX = 5_000;
+/** From this share of a limit on, the series of removed routes and backends give up their slots. */
+const NEARLY_FULL = 0.8;
 /** Isolates that are remembered. Those silent for longest are forgotten, as an isolate lives for hours, not weeks. */
 const ISOLATES_MAX = 10_000;
 /** Isolates with their own sums, which are read with the first batch after a rest. */
@@ -96,6 +99,48 @@ export class CounterStore {
 
   rolledBack(): void {
     this.#totals = null;
+  }
+
+  isNearlyFull(): boolean {
+    const { series, measures } = this.#read();
+    return Math.max(series.size / TOTALS_MAX, measures.usedRatio()) >= NEARLY_FULL;
+  }
+
+  /**
+   * Frees the slots of what the configuration no longer has. Its requests stay in the totals, relabelled. Call it within a
+   * transaction. Writes only rows that have such series.
+   */
+  forgetRemoved(names: ConfiguredNames): void {
+    const totals = this.#read();
+    const gone = [...totals.series].filter(
+      ([key, one]) => !names.hasRequest(one) && seriesKey(names.relabel(one)) !== key,
+    );
+    const goneMeasures = [...totals.measures.all.keys()].filter(
+      (key) => !names.hasMeasure(readMeasureKey(key)),
+    );
+    if (gone.length + goneMeasures.length === 0) return;
+    this.#totals = null;
+    const isolates = this.#sql.exec<{ isolate: string }>("SELECT isolate FROM isolates WHERE sums <> ''");
+    for (const { isolate } of isolates.toArray()) {
+      const own = decodeSums(
+        this.#sql.exec<{ sums: string }>('SELECT sums FROM isolates WHERE isolate = ?', isolate).one().sums,
+      );
+      const size = own.series.size + own.measures.size;
+      for (const [key] of gone) own.series.delete(key);
+      for (const key of goneMeasures) own.measures.delete(key);
+      if (own.series.size + own.measures.size < size)
+        this.#sql.exec('UPDATE isolates SET sums = ? WHERE isolate = ?', encodeSums(own), isolate);
+    }
+    for (const key of goneMeasures) this.#sql.exec('DELETE FROM measures WHERE name = ?', key);
+    const series = new Map<string, Series>();
+    for (const [, one] of gone) {
+      this.#sql.exec(
+        'DELETE FROM totals WHERE (route, pool, backend, status, cache) = (?, ?, ?, ?, ?)',
+        ...[one.route, one.pool, one.backend, one.status, one.cache],
+      );
+      addToSeries(series, names.relabel(one), one.count, Number.POSITIVE_INFINITY);
+    }
+    this.#addToAll({ series, measures: new Map(), work: NO_WORK });
   }
 
   readTotals(): Iterable<Series> {

@@ -1,14 +1,14 @@
 // Counts other than requests: numbers that can be added, by the name of what they measure and its labels. A count is
 // one number, a histogram a list of them (core/metrics/duration-buckets.ts).
+import { OTHER } from '../../core/metrics/configured-names.ts';
 import { addSample, emptyBuckets } from '../../core/metrics/duration-buckets.ts';
 import type { TelemetryBatch } from '../interfaces/telemetry.ts';
-import { OTHER } from './second-counters.ts';
 
 /** Most sets of labels for each name. Further ones are counted under OTHER. */
 const SETS_MAX = {
-  requestDuration: 40,
-  originDuration: 50,
-  attempts: 400,
+  requestDuration: 500,
+  originDuration: 1_000,
+  attempts: 5_000,
   refusals: 50,
   purges: 20,
   purgeDuration: 20,
@@ -70,6 +70,11 @@ export class MeasureBook {
   readonly all: Measures = new Map();
   readonly #sets = new Map<string, number>();
 
+  /** The share of its slots that the fullest name uses. */
+  usedRatio(): number {
+    return Math.max(...Object.entries(SETS_MAX).map(([name, max]) => (this.#sets.get(name) ?? 0) / max));
+  }
+
   /** Returns the key under which it was counted. */
   add(key: string, numbers: readonly number[], isBounded = true): string {
     const isKnown = this.all.has(key);
@@ -80,7 +85,8 @@ export class MeasureBook {
     const counted = isFull
       ? measureKey(
           name,
-          labels.map(() => OTHER),
+          // Attempts keep their kind and outcome.
+          labels.map((label, i) => (i < 2 ? OTHER : label)),
         )
       : key;
     if (!isKnown && !this.all.has(counted)) this.#sets.set(name, sets + 1);

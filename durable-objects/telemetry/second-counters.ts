@@ -1,4 +1,5 @@
 // The counts for one second of the last five minutes, from all isolates together.
+import { OTHER } from '../../core/metrics/configured-names.ts';
 import type { CounterKey } from '../interfaces/telemetry.ts';
 import { addDuration, type DurationHistogram } from './duration-histogram.ts';
 
@@ -6,8 +7,6 @@ import { addDuration, type DurationHistogram } from './duration-histogram.ts';
 const SERIES_MAX = 500;
 const POOLS_MAX = 200;
 
-/** Stands for everything beyond a limit, so that sums stay correct. */
-export const OTHER = '(other)';
 export const OTHER_SERIES: CounterKey = {
   route: OTHER,
   pool: OTHER,
@@ -52,7 +51,10 @@ export function countInSecond(
   for (const durationMs of durationsMs) addDuration(histogram, durationMs, weight);
 }
 
-/** Adds to the series, or to OTHER if there are `max` series already. Returns the one that it used. O(1). */
+/**
+ * Adds to the series, or to OTHER if there are `max` series already. That keeps the status and the cache outcome, on which
+ * error and hit ratios rest. Returns the series that it used. O(1).
+ */
 export function addToSeries(
   series: Map<string, Series>,
   key: CounterKey,
@@ -60,7 +62,7 @@ export function addToSeries(
   max: number,
 ): CounterKey {
   const full = series.size >= max && !series.has(seriesKey(key));
-  const counted = full ? OTHER_SERIES : key;
+  const counted = full ? { ...OTHER_SERIES, status: key.status, cache: key.cache } : key;
   const name = seriesKey(counted);
   const known = series.get(name);
   if (known) known.count += count;

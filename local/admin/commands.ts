@@ -341,6 +341,12 @@ command<{ config: boolean; dryRun?: boolean; replace?: boolean }>(
       .option('--dry-run', 'only verify the file and its configuration'),
 );
 
+command(
+  program.command('alerts').description('Alert webhooks: test.'),
+  'test [index]',
+  'Sends a test alert to every webhook in `alerts`, or to one. Exit status 1 if one fails.',
+  async (api, output, _, [index]) => (await import('./alerts.ts')).testAlerts(api, output, index),
+);
 command(program, 'metrics', "Prints all metrics in Prometheus's text format.", async (api, output) =>
   (await import('./raw.ts')).showMetrics(api, output),
 );

@@ -35,6 +35,7 @@ const COMMANDS: Readonly<Record<string, readonly [args: readonly string[], print
     [],
     { samples: expect.arrayContaining([expect.objectContaining({ labels: { pool: 'web', backend: 'a' } })]) },
   ],
+  'alerts test': [[], failure('not-found')],
   explain: [['http://shop.test/'], { route: null }],
   purge: [['--all'], { purgeId: some }],
   'backend add': [['web/b', 'http://127.0.0.1:2'], { version: some }],

@@ -148,7 +148,7 @@ describe('metrics', () => {
         encoding: 'utf8',
       },
     );
-    expect([status, stdout]).toEqual([0, expect.stringContaining('14 rules found')]);
+    expect([status, stdout]).toEqual([0, expect.stringContaining('17 rules found')]);
   });
 
   it('have every name that the examples ask for', async () => {

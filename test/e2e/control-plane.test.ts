@@ -853,6 +853,7 @@ describe('openapi.json', () => {
     const described = await read<OpenApi>('/openapi.json');
     expect(described.openapi).toMatch(/^3\.1\./);
     expect(Object.keys(described.components.schemas.Config?.properties ?? {}).sort()).toEqual([
+      '$schema',
       'accessLog',
       'alerts',
       'backup',
@@ -898,6 +899,7 @@ describe('openapi.json', () => {
           (call) => `POST /cloudflare/client/v4/zones/{zone}/environments/{environment}/${call}`,
         ),
         'GET /metrics',
+        'POST /v1/alerts/test',
         'GET /v1/shards',
         ...['GET', 'DELETE'].map((method) => `${method} /v1/shards/job`),
         'POST /v1/shards/{shard}/members/{member}/lost',

@@ -6,6 +6,7 @@ import { onlyIf } from './only-if.ts';
 
 /** .ci/run installs those that `npm test` needs. */
 const PROGRAMS = {
+  caddy: { variable: 'ROUNDEL_TEST_CADDY', aliases: [] },
   chromium: {
     variable: 'ROUNDEL_TEST_BROWSER',
     aliases: ['chromium-browser', 'google-chrome', 'google-chrome-stable'],
@@ -16,6 +17,7 @@ const PROGRAMS = {
   'python3-redis': { variable: 'ROUNDEL_TEST_PYTHON', aliases: ['python3'] },
   'redis-cli': { variable: 'ROUNDEL_TEST_REDIS_CLI', aliases: ['valkey-cli'] },
   'redis-server': { variable: 'ROUNDEL_TEST_REDIS_SERVER', aliases: ['valkey-server'] },
+  'systemd-analyze': { variable: 'ROUNDEL_TEST_SYSTEMD_ANALYZE', aliases: [] },
 } as const;
 
 type Program = keyof typeof PROGRAMS;

@@ -1,11 +1,7 @@
 // The example rules for the edge's own faults, evaluated by Prometheus.
-import { spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { expect, it, onTestFinished } from 'vitest';
-import { repository } from '../../local/support/repository.ts';
-import { needs, programPath } from '../support/program-path.ts';
+import { expect, it } from 'vitest';
+import { needs } from '../support/program-path.ts';
+import { ruleTestErrors } from '../support/promtool.ts';
 
 /** One sample a minute. The counter is missing during the fault. */
 const ONE_MORE = '0 0 0 stale 1x10';
@@ -15,6 +11,8 @@ const RULES = [
   ['ProcessCrashed', 'process_crashes_total', ONE_MORE],
   ['ProcessHung', 'process_hangs_total', ONE_MORE],
   ['ReloadFailed', 'reload_failures_total', ONE_MORE],
+  ['AlertsDropped', 'alerts_dropped_total', ONE_MORE],
+  ['BackendDown', 'backend_up', '1 1 1 0 0 1x10'],
   ['DiskFull', 'disk_full', '0 0 0 1 1 0x10'],
   ['BackupFailing', 'backup_failing', '0 0 0 1 1 0x10'],
   ['BackupOverdue', 'backup_overdue', '0 0 0 1 1 0x10'],
@@ -31,15 +29,27 @@ it('each rule fires and clears', needs('promtool'), () => {
       exp_samples: [{ labels: '{}', value }],
     })),
   }));
-  const folder = mkdtempSync(join(tmpdir(), 'roundel-rules-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
-  const file = join(folder, 'test.json');
-  writeFileSync(
-    file,
-    JSON.stringify({ rule_files: [join(repository, 'docs/examples/monitoring/alerts.yml')], tests }),
-  );
-  const { status, stdout, stderr } = spawnSync(programPath('promtool'), ['test', 'rules', file], {
-    encoding: 'utf8',
-  });
-  expect(status, stdout + stderr).toBe(0);
+  expect(ruleTestErrors(tests)).toBe('');
+});
+
+it.each([
+  ['BackendEjected', 'backend_ejected', { backend_up: 1, backend_active: 1 }, 1],
+  ['BackendEjected', 'backend_ejected', { backend_up: 0, backend_active: 1 }, 0],
+  ['ShardJobBlocked', 'shard_job_blocked', {}, 1],
+])('%s after 20 minutes of %s with %o: %i', needs('promtool'), (alert, metric, others, value) => {
+  const test = {
+    interval: '1m',
+    input_series: Object.entries({ [metric]: 1, ...others }).map(([name, sample]) => ({
+      series: `roundel_${name}`,
+      values: `${sample}x20`,
+    })),
+    promql_expr_test: [
+      {
+        expr: `count(ALERTS{alertname="Roundel${alert}",alertstate="firing"}) or vector(0)`,
+        eval_time: '20m',
+        exp_samples: [{ labels: '{}', value }],
+      },
+    ],
+  };
+  expect(ruleTestErrors([test])).toBe('');
 });

@@ -2,6 +2,7 @@
 // restart.
 import { evictDurableObject, runInDurableObject } from 'cloudflare:test';
 import { describe, expect, it } from 'vitest';
+import { ConfiguredNames } from '../../core/metrics/configured-names.ts';
 import type { TelemetryBatch, TelemetryRpc } from '../../durable-objects/interfaces/telemetry.ts';
 import { CounterStore } from '../../durable-objects/telemetry/counter-store.ts';
 import { EVENTS_MAX } from '../../durable-objects/telemetry/event-store.ts';
@@ -135,25 +136,91 @@ describe('Telemetry', () => {
     expect(count).toBeLessThanOrEqual(EVENTS_MAX + 500);
   });
 
-  it('keeps a bounded number of series, and loses no request beyond it', async () => {
-    const { telemetry, stub } = freshTelemetry();
-    for (let sequence = 1; sequence <= 6; sequence++) {
-      await telemetry.append(
-        batch(sequence, {
-          requests: Array.from({ length: 1_000 }, (_, i) => ({
-            ...key({ backend: `b${sequence}-${i}` }),
-            second: NOW_SECOND + sequence,
-            count: 1,
-            durationsMs: [],
-          })),
-        }),
+  const ofBackends = (sequence: number, ids: readonly string[], isolate = 'isolate-1') =>
+    batch(sequence, {
+      isolate,
+      requests: ids.map((backend) => ({
+        ...key({ backend }),
+        second: NOW_SECOND,
+        count: 1,
+        durationsMs: [],
+      })),
+      attempts: ids.map((backend) => ({
+        ten: NOW_SECOND / 10,
+        pool: 'web',
+        backend,
+        kind: 'first',
+        outcome: 'answered',
+        count: 1,
+        durationsMs: [1],
+      })),
+    });
+  const ids = (prefix: string, count: number) => Array.from({ length: count }, (_, i) => `${prefix}${i}`);
+
+  it('keeps a bounded number of series, and loses no request and no status beyond it', async () => {
+    await runInDurableObject(freshTelemetry().stub, (_instance, { storage: { sql } }) => {
+      const store = new CounterStore(sql, NOW_MS);
+      store.count(ofBackends(1, ids('b', 6_000)), NOW_MS);
+      const other = '(other)';
+      for (const known of [store, new CounterStore(sql, NOW_MS)]) {
+        const totals = [...known.readTotals()];
+        expect(totals).toHaveLength(5_001);
+        expect(totals.at(-1)).toEqual({
+          ...key({ route: other, pool: other, backend: other }),
+          count: 1_000,
+        });
+        const measures = known.readMeasures();
+        expect(measures.get(JSON.stringify(['attempts', other, other, 'first', 'answered']))).toEqual([
+          1_000,
+        ]);
+        expect(measures.get(JSON.stringify(['originDuration', other, other]))?.[0]).toBe(5_000);
+      }
+    });
+  });
+
+  it('forgets removed backends wherever they are stored, and keeps their requests in the totals', async () => {
+    await runInDurableObject(freshTelemetry().stub, (_instance, { storage: { sql } }) => {
+      const store = new CounterStore(sql, NOW_MS);
+      // So many isolates that the counts of some move to the shared tables.
+      for (let i = 0; i < 120; i++) store.count(ofBackends(1, ['a', 'gone'], `isolate-${i}`), NOW_MS + i);
+      store.forgetRemoved(
+        new ConfiguredNames({ routes: [{ id: 'main' }], pools: { web: { backends: [{ id: 'a' }] } } }),
       );
-    }
-    const { totals } = await telemetry.stats(NOW_MS);
-    expect(totals.requests).toBe(6_000);
-    expect(totals.pools['(other)']?.requests).toBe(3_500);
-    await evictDurableObject(stub);
-    expect((await telemetry.stats(NOW_MS)).totals).toEqual(totals);
+      expect(
+        Object.fromEntries([...store.readTotals()].map(({ backend, count }) => [backend, count])),
+      ).toEqual({
+        a: 120,
+        '(removed)': 120,
+      });
+      expect([...store.readMeasures()].map(([name, [count]]) => [name, count])).toEqual([
+        ['["attempts","web","a","first","answered"]', 120],
+        ['["originDuration","web","a"]', 120],
+      ]);
+    });
+  });
+
+  it('gives the slots of removed backends to new ones', async () => {
+    // The Directory's configuration has no backend.
+    const { telemetry } = freshTelemetry();
+    await telemetry.append(ofBackends(1, ids('old', 1_000)));
+    await telemetry.append(ofBackends(2, ids('new', 1_000)));
+    const timed = (await telemetry.counted()).measures.filter(({ name }) => name === 'originDuration');
+    expect(timed.map(({ labels }) => labels[1])).toEqual(ids('new', 1_000));
+    expect((await telemetry.stats(NOW_MS)).totals.requests).toBe(2_000);
+  });
+
+  it('remembers a failing backend across hibernation, until a request to it succeeds', async () => {
+    const { telemetry, stub } = freshTelemetry();
+    const ten = Math.floor(Date.now() / 10_000);
+    const attempt = { ten, pool: 'web', backend: 'a', kind: 'first', count: 5, durationsMs: [] } as const;
+    const failing = async () => {
+      await evictDurableObject(stub);
+      return (await telemetry.counted()).passiveHealth?.map(([name]) => name);
+    };
+    await telemetry.append(batch(1, { attempts: [{ ...attempt, outcome: 'origin-unreachable' }] }));
+    expect(await failing()).toEqual(['web/a']);
+    await telemetry.append(batch(2, { attempts: [{ ...attempt, ten: ten + 1, outcome: 'answered' }] }));
+    expect(await failing()).toEqual([]);
   });
 
   it('forgets the isolates that it has not heard of longest, and nothing that they counted', async () => {

@@ -1,5 +1,6 @@
 // The client of the admin API, for the command line, the dashboard, the tools and the tests. It runs in Node 20 and in
 // browsers, and imports only types, so that no schema is bundled with it.
+import type { AlertTest } from '../../core/api/alerts.ts';
 import type { RestoreBegun } from '../../core/api/backup.ts';
 import type { ProblemDocument, Session } from '../../core/api/common.ts';
 import type { ConfigChanged, ConfigHistory, ConfigVersion, DryRun } from '../../core/api/config.ts';
@@ -156,6 +157,9 @@ export class ApiClient<R extends Reply = Response> {
   readonly events = (query: { limit?: number; after?: string | null } = {}) =>
     this.json<EventsPage>('/v1/events', { query });
   readonly metrics = () => this.text('/metrics');
+  /** `receiver`: an index in `alerts`. Default: all. */
+  readonly testAlerts = (receiver?: number) =>
+    this.json<AlertTest>('/v1/alerts/test', { method: 'POST', query: { receiver } });
 
   /** Default: the current version. */
   readonly config = (version?: number) =>

@@ -14,6 +14,7 @@ import { EXPLAIN_CALL } from './explain/explain-call.ts';
 import { EXPLANATION_CALLS } from './explain/explanation-calls.ts';
 import { HOST_EVENTS_CALL } from './host/host-events-call.ts';
 import { SESSION_CALLS } from './session-calls.ts';
+import { ALERT_TEST_CALL } from './status/alert-test-call.ts';
 import { CACHE_USE_CALL } from './status/cache-use-call.ts';
 import { HEALTH_CALL } from './status/health-call.ts';
 import { METRICS_CALL } from './status/metrics-call.ts';
@@ -77,4 +78,5 @@ export const OPERATIONS: readonly Operation[] = [
   HOST_EVENTS_CALL,
   CACHE_USE_CALL,
   METRICS_CALL,
+  ALERT_TEST_CALL,
 ];

@@ -42,6 +42,11 @@ export class DurationCounts<Words extends readonly Word[]> {
     return this.#counts.length === 0;
   }
 
+  /** Time to take the counts, before further ones are merged. */
+  get isHalfFull(): boolean {
+    return 2 * this.#counts.length >= (this.#parts.countsMax ?? Number.POSITIVE_INFINITY);
+  }
+
   add(words: Words, durationMs: number): void {
     const counting = this.#find(words) ?? this.#begin(words);
     if (counting === null) return;

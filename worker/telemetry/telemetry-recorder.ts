@@ -4,6 +4,7 @@
 
 import type { StoredResponse } from '../../core/cache/stored-response.ts';
 import type { NewEvent } from '../../core/events/event.ts';
+import { OTHER } from '../../core/metrics/configured-names.ts';
 import { Backoff, type BackoffRange, isOverloaded, OVERLOAD_BACKOFF } from '../../core/overload/backoff.ts';
 import type {
   AppendAnswer,
@@ -64,7 +65,7 @@ const RETRY_BACKOFF: BackoffRange = { minMs: 250, maxMs: 4_000 };
 /** About a minute, which outlasts a restart of the objects. Then the next leader goes on with the same batch. */
 const RETRIES_MAX = 20;
 
-/** Distinct counts of requests between two batches, and as many of attempts. Further requests are counted as OTHER. */
+/** Distinct counts of requests between two batches, and as many of attempts. Further ones are counted as OTHER. */
 const COUNTS_MAX = 2_000;
 const EVENTS_MAX = 1_000;
 /** Request ids in one event. With the longest detail they stay well below the 8 KiB that are stored. */
@@ -73,13 +74,12 @@ const FAILED_DETAIL_CHARACTERS_MAX = 1_000;
 /** Explanations between two batches, by why they were made. */
 const EXPLANATIONS_MAX = { token: 200, sample: 10 } as const;
 const NO_WORK: ShardWork = { operations: 0, objectCalls: 0, rowsWritten: 0 };
-const OTHER = '(other)';
 
 type RequestWords = readonly [
   second: number,
   backend: string,
   cache: string,
-  status: number | typeof OTHER,
+  status: number,
   pool: string,
   route: string,
 ];
@@ -145,9 +145,13 @@ export class TelemetryRecorder {
     this.#requests = new DurationCounts({
       random,
       countsMax: COUNTS_MAX,
-      beyondMax: ([second]) => [second, OTHER, OTHER, OTHER, OTHER, OTHER],
+      beyondMax: ([second, , cache, status]) => [second, OTHER, cache, status, OTHER, OTHER],
     });
-    this.#attempts = new DurationCounts({ random, countsMax: COUNTS_MAX });
+    this.#attempts = new DurationCounts({
+      random,
+      countsMax: COUNTS_MAX,
+      beyondMax: ([ten, , outcome, kind]) => [ten, OTHER, outcome, kind, OTHER],
+    });
     this.#measures = new DurationCounts({ random });
   }
 
@@ -267,11 +271,13 @@ export class TelemetryRecorder {
     await this.#handOver((failures) => failures <= RETRIES_MAX && me === this.#leaders);
   }
 
-  /** Events and explanations go soon, since a person may wait for them. Counts wait for more. */
+  /** Events and explanations go soon, since a person may wait for them. Counts wait for more while there is room. */
   #isTime(nowMs: number, ledAt: number): boolean {
     if (nowMs < this.#sendingUntil || this.#backoff.leftMs(nowMs) > 0) return false;
     const isAwaited =
-      this.#events.length + this.#eventsDropped + this.#troubles.size + this.#explanations.length > 0;
+      this.#events.length + this.#eventsDropped + this.#troubles.size + this.#explanations.length > 0 ||
+      this.#requests.isHalfFull ||
+      this.#attempts.isHalfFull;
     const { everyMs, gapMs, quietMs = everyMs } = this.#pace;
     const sinceMs = nowMs - this.#handedOverAt;
     if (this.#unconfirmed !== null) return true;

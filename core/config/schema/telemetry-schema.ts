@@ -1,5 +1,6 @@
 // What the edge tells others of its work: the access log, and alerts to a URL.
 import * as z from 'zod';
+import { ALERT_FORMATS } from '../../alert-formats.ts';
 import { checkedString } from './checked-string.ts';
 import * as rules from './field-rules.ts';
 
@@ -42,7 +43,18 @@ export const alertsSchema = z
       url: z
         .url({ protocol: /^https?$/, error: 'must be an http or https URL' })
         .max(2_048)
-        .describe('Webhook URL. Receives a JSON POST with the message in `text`.'),
+        .describe('URL of the webhook. It receives a POST with JSON.'),
+      format: z
+        .enum(ALERT_FORMATS)
+        .optional()
+        .describe(
+          '[Format](monitoring.md#formats) of the body. Default: by `url`, and `json` for unknown hosts.',
+        ),
+      routingKey: z
+        .string()
+        .regex(/^[!-~]{1,255}$/, 'must be an integration key, without spaces')
+        .optional()
+        .describe('For `pagerduty`: the integration key of an Events API v2 integration.'),
       events: z
         .array(name)
         .max(100)

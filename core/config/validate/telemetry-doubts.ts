@@ -1,5 +1,6 @@
 // Warns about access log and alert settings that select nothing.
 
+import { formatOf } from '../../alert-formats.ts';
 import { definitionOf, EVENT_TYPES, isEventType, resolves } from '../../events/event.ts';
 import { isToken } from '../../http/field-syntax.ts';
 import { meantBy } from '../../text/near-miss.ts';
@@ -13,17 +14,26 @@ export function doubtTelemetry({ accessLog, alerts }: Config, doubt: Refuse): vo
   for (const [index, name] of accessLog.headers.entries()) {
     if (!isToken(name)) doubt(['accessLog', 'headers', index], 'never matches: it is not a header name');
   }
-  for (const [index, { url, events, minSeverity, headers }] of alerts.entries()) {
+  for (const [index, receiver] of alerts.entries()) {
+    const { url, routingKey, events, minSeverity, headers } = receiver;
     const path = ['alerts', index];
     doubtFixedHeaders(headers, [...path, 'headers'], doubt);
-    const first = alerts.findIndex((other) => other.url === url);
+    const first = alerts.findIndex((other) => other.url === url && other.routingKey === routingKey);
     if (first < index)
       doubt([...path, 'url'], `is also the URL of alerts[${first}]: alerts may arrive twice`);
+    const keyProblem = routingKeyProblem(routingKey, formatOf(receiver));
+    if (keyProblem !== null) doubt([...path, 'routingKey'], keyProblem);
     for (const [place, event] of events.entries()) {
       const problem = problemOfListed(event, events, minSeverity);
       if (problem !== null) doubt([...path, 'events', place], problem);
     }
   }
+}
+
+function routingKeyProblem(key: string | undefined, format: string): string | null {
+  if (format !== 'pagerduty') return key === undefined ? null : 'is ignored: `format` is not `pagerduty`';
+  if (key === undefined) return 'is missing: PagerDuty rejects every alert without it';
+  return key.length === 32 ? null : `has ${key.length} characters, but an integration key has 32`;
 }
 
 function problemOfListed(type: string, listed: readonly string[], minSeverity: string): string | null {

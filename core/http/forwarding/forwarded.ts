@@ -6,7 +6,7 @@ import { canonicalIp, withoutPort } from '../ip.ts';
 import { type Arrival, type Visitor, visitorOf } from './visitor.ts';
 
 /** Claims about the client, the host or the target that some origins act upon. */
-const CLAIMS = new Set([
+export const CLAIMS = new Set([
   'forwarded',
   'x-host',
   'x-http-host-override',
@@ -44,7 +44,7 @@ const CLAIMS = new Set([
  * Used by clients that can send only GET and POST. Many applications obey them, so a response to such a request must
  * not be cached as the answer to the request's real method.
  */
-const METHOD_OVERRIDES = new Set(['x-http-method', 'x-http-method-override', 'x-method-override']);
+export const METHOD_OVERRIDES = new Set(['x-http-method', 'x-http-method-override', 'x-method-override']);
 
 /** True for headers that are passed on only if the sender is trusted. `name` in lower case. */
 export function isClaim(name: string): boolean {

@@ -1,4 +1,4 @@
-# Alert rules for Prometheus: rule_files in prometheus.yml. `promtool check rules alerts.yml` looks them over.
+# Alert rules for Prometheus: rule_files in prometheus.yml. `promtool check rules alerts.yml` validates them.
 groups:
   - name: roundel
     rules:
@@ -9,32 +9,50 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $value | humanizePercentage }} of the requests fail"
+          summary: "{{ $value | humanizePercentage }} of requests fail"
           description: "`roundel status` says why, and what to do."
 
       - alert: RoundelBackendDown
-        expr: roundel_backend_up == 0
+        expr: roundel_backend_up == 0 unless roundel_backend_active == 0
         for: 1m
         labels: { severity: warning }
         annotations:
           summary: "Backend {{ $labels.pool }}/{{ $labels.backend }} is down"
-          description: "Its requests go to the others of the pool. `roundel health` shows what the health checks found."
+          description: "Its requests go to the other backends of the pool. `roundel status` shows the cause."
+
+      - alert: RoundelBackendEjected
+        expr: |
+          avg_over_time(roundel_backend_ejected[10m]) > 0.25
+            and roundel_backend_up == 1 and roundel_backend_active == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Backend {{ $labels.pool }}/{{ $labels.backend }} keeps being ejected"
+          description: "It counts as up, but client requests to it fail. `roundel events` shows the cause."
 
       - alert: RoundelPoolDown
-        expr: sum by (pool) (roundel_backend_up) == 0
+        expr: sum by (pool) (roundel_backend_up unless roundel_backend_active == 0) == 0
         for: 30s
         labels: { severity: critical }
         annotations:
           summary: "No backend of pool {{ $labels.pool }} is up"
-          description: "Start one of them: requests come back to it by themselves."
+          description: "Start one of them. Traffic returns automatically."
 
       - alert: RoundelShardWithoutPrimary
         expr: max by (shard) (roundel_shard_primary) == 0
         for: 2m
         labels: { severity: critical }
         annotations:
-          summary: "Shard {{ $labels.shard }} takes no writes"
-          description: "`roundel status` says which members are missing. If storage was lost: docs/disaster-recovery.md."
+          summary: "Shard {{ $labels.shard }} accepts no writes"
+          description: "`roundel status` says which replicas are missing. If storage was lost: docs/disaster-recovery.md."
+
+      - alert: RoundelShardJobBlocked
+        expr: roundel_shard_job_blocked == 1
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "A resize, restore or shard reset is blocked"
+          description: "`roundel status` says what it is waiting for."
 
       - alert: RoundelCacheBypassed
         expr: increase(roundel_cache_bypassed_total[5m]) > 0
@@ -93,6 +111,13 @@ groups:
           summary: "A backup is overdue"
           description: "`roundel status` says why, and names the newest backup."
 
+      - alert: RoundelAlertsDropped
+        expr: increase(roundel_alerts_dropped_total[5m]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "Webhook alerts were not delivered"
+          description: "`roundel alerts test` shows each receiver's response."
+
       - alert: RoundelCountersMissing
         expr: roundel_telemetry_up == 0
         for: 1m
@@ -106,5 +131,5 @@ groups:
         for: 2m
         labels: { severity: critical }
         annotations:
-          summary: "The edge gives no metrics"
-          description: "It is down, or its token was changed: see the target's error in Prometheus."
+          summary: "Roundel's metrics are missing"
+          description: "It is down, or the token is wrong: see the target's error in Prometheus."

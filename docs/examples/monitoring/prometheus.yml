@@ -1,4 +1,5 @@
-# Collects the metrics of one deployment. `token` holds ROUNDEL_READ_TOKEN.
+# Scrapes one deployment. The file `token` holds ROUNDEL_READ_TOKEN.
+# Self-hosted behind Caddy: use the scheme http and the target 127.0.0.1:8787.
 rule_files: [alerts.yml]
 scrape_configs:
   - job_name: roundel

@@ -1,7 +1,9 @@
 // Alerts: one when a trouble begins and one when it is over, to those who asked for it, however often it comes back meanwhile.
 import { describe, expect, it } from 'vitest';
 import { alertBody } from '../../../core/alerts/alert-body.ts';
-import { AlertBook, newAlertState, type Receiver } from '../../../core/alerts/alert-book.ts';
+import { AlertBook, newAlertState } from '../../../core/alerts/alert-book.ts';
+import type { Receiver } from '../../../core/alerts/receiver.ts';
+import { parseConfig } from '../../../core/config/validate/parse-config.ts';
 import type { StoredEvent } from '../../../core/events/event.ts';
 
 const receiver = (change: Partial<Receiver> = {}): Receiver => ({
@@ -97,6 +99,48 @@ describe('an alert', () => {
     expect(nowMs).toBeGreaterThanOrEqual(3_600_000);
   });
 
+  it('reaches each PagerDuty service, though they have the same URL', () => {
+    const book = bookWith(receiver({ routingKey: 'one' }), receiver({ routingKey: 'two' }));
+    book.take(event('backend-unhealthy', 0));
+    const [first] = book.due(0);
+    if (first) book.sent(first.receiver, first.alert);
+    expect(book.due(0).map(({ receiver: to }) => to.routingKey)).toEqual(['two']);
+  });
+
+  it('waits for Retry-After, and a second between chat messages', () => {
+    const chat = receiver({ format: 'slack' });
+    const book = bookWith(chat);
+    for (const subject of ['web/a', 'web/b']) book.take(event('backend-unhealthy', 0, { subject }));
+    const alert = book.due(0)[0]?.alert ?? expect.unreachable();
+    expect(book.failed(chat, alert, 0, { retryAfterMs: 65_000 })).toBe('again');
+    expect([book.due(64_999), book.wakeAt(0)]).toEqual([[], 65_000]);
+    book.sent(chat, alert, 65_000);
+    expect([book.due(65_999).length, book.due(66_000)[0]?.alert.subject]).toEqual([0, 'web/b']);
+  });
+
+  it('is counted when it is dropped, and does not hold up the next', () => {
+    const book = bookWith(receiver());
+    for (let i = 0; i < 203; i++) book.take(event('backend-unhealthy', 0, { subject: `web/${i}` }));
+    expect(book.state.dropped).toBe(3);
+    const alert = book.due(0)[0]?.alert ?? expect.unreachable();
+    expect(book.failed(receiver(), alert, 0, { isPermanent: true })).toBe('given-up');
+    expect([book.state.dropped, deliver(book, 0).length]).toEqual([4, 199]);
+  });
+
+  it('ends when its backend is removed, or loses its health check', () => {
+    const book = bookWith(receiver());
+    for (const subject of ['web/a', 'web/removed', 'unchecked/a', 'removed/a'])
+      book.take(event('backend-unhealthy', 0, { subject }));
+    deliver(book, 0);
+    const backends = [{ id: 'a', url: 'http://a.test' }];
+    const parsed = parseConfig({
+      pools: { web: { backends, health: { path: '/' } }, unchecked: { backends } },
+    });
+    book.endRemoved(parsed.ok ? parsed.config.pools : expect.unreachable(), 1_000);
+    expect(deliver(book, 61_000)).toEqual(new Array(3).fill('ended backend-unhealthy 1'));
+    expect(book.state.open.map(({ subject }) => subject)).toEqual(['web/a']);
+  });
+
   it('costs nothing where nobody gets any, and reaches who is named later', () => {
     const book = bookWith();
     expect(book.take(event('backend-unhealthy', 0))).toBe(false);
@@ -113,9 +157,9 @@ describe('an alert', () => {
   it('says in one sentence what happened, and how it ended', () => {
     const alert = { id: '1', severity: 'error', type: 't', subject: 's', since: 0, times: 3 } as const;
     const what = 'backend web/a is unhealthy\u001b[2J';
-    const began = JSON.parse(alertBody({ ...alert, state: 'began', what, endedAt: null }));
+    const began = JSON.parse(alertBody({ ...alert, state: 'began', what, endedAt: null }, receiver()));
     expect(began.text).toBe('Roundel: backend web/a is unhealthy\\u{1b}[2J');
-    const ended = JSON.parse(alertBody({ ...alert, state: 'ended', what, endedAt: 180_000 }));
+    const ended = JSON.parse(alertBody({ ...alert, state: 'ended', what, endedAt: 180_000 }, receiver()));
     expect(ended.text).toMatch(/^Roundel: over after 3 min \(3 times\): backend/);
   });
 });

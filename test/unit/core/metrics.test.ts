@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { parseConfig } from '../../../core/config/validate/parse-config.ts';
 import { addSample, emptyBuckets } from '../../../core/metrics/duration-buckets.ts';
 import { Exposition } from '../../../core/metrics/exposition.ts';
-import { type CountedSeen, metricsText } from '../../../core/metrics/metrics.ts';
+import { type CountedSeen, type MetricsSeen, metricsText } from '../../../core/metrics/metrics.ts';
 
 describe('the text format', () => {
   it('keeps what users named as text, and names every series once', () => {
@@ -38,54 +38,97 @@ describe('the text format', () => {
 });
 
 describe('the metrics', () => {
-  it('are at most 5,000 series, however much was counted', () => {
-    const many = (count: number) => Array.from({ length: count }, (_, i) => `n${i}`);
-    const times = (name: string, count: number, labels: number) =>
-      many(count).map((id) => ({
-        name,
-        labels: new Array<string>(labels).fill(id),
-        numbers: emptyBuckets(),
-      }));
-    const counts = (name: string, count: number, labels: number) =>
-      many(count).map((id) => ({ name, labels: new Array<string>(labels).fill(id), numbers: [1] }));
-    // As many as the counters keep, and one more for all others.
-    const counted: CountedSeen = {
-      requests: many(2_501).map((id) => ({
-        route: id,
-        pool: '',
-        backend: '',
-        status: '200',
-        cache: 'none',
-        count: 1,
-      })),
-      measures: [
-        ...times('requestDuration', 41, 1),
-        ...times('originDuration', 51, 2),
-        ...times('purgeDuration', 6, 1),
-        ...counts('attempts', 401, 4),
-        ...counts('refusals', 15, 1),
-        ...counts('purges', 6, 1),
-      ],
-      shardWork: { operations: 1, objectCalls: 1, rowsWritten: 1 },
-      inFlight: {},
-    };
-    const parsed = parseConfig({
-      pools: { web: { backends: many(500).map((id) => ({ id, url: 'http://10.0.0.1' })) } },
-      routes: [],
-    });
-    const members = many(3).map((id) => ({ id, role: 'backup', lagOps: 1 }));
-    const text = metricsText({
-      isDiskFull: false,
+  const many = (count: number) => Array.from({ length: count }, (_, i) => i.toString(36));
+  const backends = (ids: string[]) => ids.map((id) => ({ id, url: 'http://a' }));
+  const WEB = { pools: { web: { backends: backends(['a']) } }, routes: [{ id: 'other', pool: 'web' }] };
+
+  function linesOf(document: object, counted: Partial<CountedSeen>, seen: Partial<MetricsSeen> = {}) {
+    const parsed = parseConfig(document);
+    if (!parsed.ok) throw new Error(JSON.stringify(parsed.errors));
+    const shardWork = { operations: 0, objectCalls: 0, rowsWritten: 0 };
+    const lines = metricsText({
       version: '1',
-      counted,
-      config: { version: 1, pools: parsed.ok ? parsed.config.pools : {} },
-      isDown: () => false,
-      isEjected: () => false,
-      shards: many(1_000).map((_, id) => ({ id, view: 1, entries: 1, bytes: 1, members })),
+      nowMs: 0,
+      isDiskFull: false,
+      counted: { requests: [], measures: [], shardWork, inFlight: {}, ...counted },
+      config: { ...parsed.config, version: 1 },
+      isUnhealthy: () => false,
+      shards: [],
+      ...seen,
+    }).split('\n');
+    return (name: string) =>
+      lines.flatMap((line) =>
+        line.startsWith(`roundel_${name}`) ? line.slice(`roundel_${name}`.length) : [],
+      );
+  }
+
+  it('have every backend and replica of the largest configuration', () => {
+    const pools = Object.fromEntries(many(7).map((name) => [name, { backends: backends(many(4_990)) }]));
+    expect(Math.round(JSON.stringify({ pools }).length / 10_486)).toBe(99);
+    const members = many(5).map((id) => ({ id, role: 'backup', lagOps: 1 }));
+    const shards = many(512).map((_, id) => ({ id, view: 1, entries: 1, bytes: 1, members }));
+    const of = linesOf({ pools }, {}, { shards });
+    for (const gauge of ['up', 'active', 'ejected', 'in_flight'])
+      expect(of(`backend_${gauge}`).length).toBe(34_930);
+    expect([of('shard_primary').length, of('shard_bytes').length]).toEqual([2_560, 512]);
+  });
+
+  it('take `up` from active health checks, and from passive ones only in a pool without', () => {
+    const pools = {
+      probed: { backends: backends(['a', 'b']), health: { path: '/' } },
+      web: { backends: backends(['a', 'b']) },
+    };
+    const ejected = { failures: 1, failedAt: 0, ejectedUntil: 1 };
+    const passiveHealth = ['probed/a', 'web/a'].map((name) => [name, ejected] as const);
+    const of = linesOf({ pools }, { passiveHealth }, { isUnhealthy: (_, id) => id === 'b' });
+    const values = (name: string) =>
+      of(name)
+        .map((line) => line.at(-1))
+        .join('');
+    expect([values('backend_up'), values('backend_ejected')]).toEqual(['1001', '1010']);
+  });
+
+  it('leave out removed backends, and count what was merged', () => {
+    const request = { route: 'other', pool: 'web', backend: 'a', status: '200', cache: 'none', count: 1 };
+    const merged = {
+      route: '(other)',
+      pool: '(other)',
+      backend: '(other)',
+      status: '502',
+      cache: 'none',
+      count: 7,
+    };
+    const numbers = emptyBuckets();
+    addSample(numbers, 3, [20]);
+    const of = linesOf(WEB, {
+      requests: [request, { ...request, backend: 'gone' }, { ...request, route: 'gone' }, merged],
+      measures: [
+        ...['a', 'gone'].map((id) => ({ name: 'originDuration', labels: ['web', id], numbers })),
+        ...['other', '(other)'].map((id) => ({ name: 'requestDuration', labels: [id], numbers })),
+      ],
     });
-    expect(text).toContain('backend="n99"');
-    expect(text.split('\n').filter((line) => line !== '' && !line.startsWith('#')).length).toBeLessThan(
-      5_000,
-    );
+    expect(of('requests_total')).toEqual([
+      '{route="other",pool="web",backend="a",status="200",cache="none"} 1',
+      '{route="other",pool="other",backend="other",status="502",cache="none"} 7',
+    ]);
+    expect(of('origin_duration_seconds_count')).toEqual(['{pool="web",backend="a"} 3']);
+    expect(of('request_duration_seconds_count')).toEqual(['{route="other"} 6']);
+    expect(of('merged_total')).toEqual([
+      '{metric="requests_total"} 7',
+      '{metric="request_duration_seconds"} 3',
+      '{metric="origin_attempts_total"} 0',
+      '{metric="origin_duration_seconds"} 0',
+    ]);
+    expect([of('labels_merged'), linesOf(WEB, {})('labels_merged')]).toEqual([[' 1'], [' 0']]);
+  });
+
+  it('show a shard job', () => {
+    const job = { copiedBytes: 30, totalBytes: 100, waitsFor: 'shard 1' };
+    expect(linesOf(WEB, {}, { job })('shard_job_')).toEqual(['running 1', 'blocked 1', 'remaining_bytes 70']);
+    expect(linesOf(WEB, {}, { job: null })('shard_job_')).toEqual([
+      'running 0',
+      'blocked 0',
+      'remaining_bytes 0',
+    ]);
   });
 });

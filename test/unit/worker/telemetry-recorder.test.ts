@@ -280,6 +280,29 @@ describe('the recorder', () => {
     expect(bench.counted()).toBe(2);
   });
 
+  it('reports early when many backends would fill it, and merges attempts rather than dropping them', async () => {
+    const bench = recorderBench();
+    for (let second = 0; second < 10; second++) {
+      for (let i = 0; i < 500; i++) bench.request({ backend: `b${i}` });
+      await bench.pass(1_000);
+    }
+    await bench.pass(3_000);
+    expect(bench.arrived.flatMap(({ requests }) => requests)).toHaveLength(5_000);
+
+    const attempt = {
+      pool: 'web',
+      kind: 'first',
+      outcome: 'origin-timeout',
+      endedAt: 0,
+      durationMs: 1,
+    } as const;
+    for (let i = 0; i < 2_010; i++) bench.recorder.attempt({ ...attempt, backend: `b${i}` });
+    bench.request();
+    await bench.pass(3_000);
+    const merged = { backend: '(other)', outcome: 'origin-timeout', count: 10 };
+    expect(bench.arrived.at(-1)?.attempts?.at(-1)).toMatchObject(merged);
+  });
+
   it('is bounded in counters and events, and says what it dropped', async () => {
     const bench = recorderBench();
     bench.become('down');

@@ -1,6 +1,7 @@
 // Sends alerts for the supervisor's events from the edge, without any storage.
 import type { Due } from '../../../core/alerts/fallback-alerts.ts';
-import { WEBHOOK_TIMEOUT_MS, webhookOf } from '../../../core/alerts/webhook.ts';
+import { receiversOf } from '../../../core/alerts/receiver.ts';
+import { judgeResponse, type Outcome, WEBHOOK_TIMEOUT_MS, webhookOf } from '../../../core/alerts/webhook.ts';
 import type { HostEvent } from '../../../core/events/event.ts';
 import type { Call } from '../../api/operation.ts';
 import type { Edge } from '../../isolate/edge.ts';
@@ -19,23 +20,24 @@ export async function sendFallbackAlerts(
   if (!snapshot) return;
   const { alerts } = hostStateOf(edge);
   const sent = Promise.all(
-    alerts.claim(events, snapshot.config.alerts, edge.now()).map(async (due) => {
-      const isDelivered = await deliver(edge, due).catch(() => false);
-      alerts.settle(due, isDelivered, edge.now());
+    alerts.claim(events, receiversOf(snapshot), edge.now()).map(async (due) => {
+      const outcome = await deliver(edge, due).catch((): Outcome => ({ isDelivered: false }));
+      alerts.settle(due, outcome.isDelivered, edge.now(), outcome);
     }),
   );
   context.waitUntil(sent);
   await within(sent, WAIT_MS);
 }
 
-async function deliver(edge: Edge, { receiver, alert }: Due): Promise<boolean> {
+async function deliver(edge: Edge, { receiver, alert }: Due): Promise<Outcome> {
   const secret = edge.env.ROUNDEL_ALERT_SECRET;
-  const { textToSign, init } = webhookOf(receiver, alert, edge.now());
+  const { url, textToSign, init } = webhookOf(receiver, alert, edge.now());
   const mac = secret ? await createRawHmac(secret)(textToSign) : null;
-  const response = await fetch(receiver.url, {
+  const response = await fetch(url, {
     ...init(mac),
     signal: AbortSignal.timeout(WEBHOOK_TIMEOUT_MS),
   });
   await response.body?.cancel();
-  return response.ok;
+  const { status, headers } = response;
+  return judgeResponse(receiver, { status, retryAfter: headers.get('retry-after'), body: '' }, edge.now());
 }

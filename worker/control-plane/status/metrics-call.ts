@@ -1,21 +1,22 @@
 // What Prometheus collects. The counters come from one object, backends from what this edge serves by; the shards are asked once
 // a minute, since each question would keep their objects awake.
-import { fullDiskMetricsText, metricsText } from '../../../core/metrics/metrics.ts';
+import { fullDiskMetricsText, type MetricsSeen, metricsText } from '../../../core/metrics/metrics.ts';
 import { isFullDisk } from '../../../core/status/incidents.ts';
 import { VERSION } from '../../../core/version.ts';
 import { askTelemetry, callObject, snapshotOf } from '../../api/call-object.ts';
 import { type Call, type Operation, operation } from '../../api/operation.ts';
 import { Problem } from '../../api/problem.ts';
-import { ejectedUntil, verdictOf } from '../../isolate/backend-condition.ts';
+import { verdictOf } from '../../isolate/backend-condition.ts';
 import type { Edge } from '../../isolate/edge.ts';
 import { hostStateOf } from '../host/host-state.ts';
-import { shardsOf } from './shards-call.ts';
+import { shardJobOf, shardsOf } from './shards-call.ts';
 
 const SHARDS_EVERY_MS = 60_000;
 const BACKUP_ANSWER_MS = 4_000;
+const JOB_ANSWER_MS = 4_000;
 const HEADERS = { 'content-type': 'text/plain; version=0.0.4; charset=utf-8' };
 
-type Shards = Awaited<ReturnType<typeof shardsOf>>;
+type Shards = Pick<MetricsSeen, 'shards' | 'job'>;
 
 /** Of this isolate. */
 const shardsSeen = new WeakMap<Edge, { readonly at: number; readonly shards: Shards }>();
@@ -39,7 +40,7 @@ export const METRICS_CALL: Operation = operation({
         await edge.telemetry.handOver();
         return telemetry.counted();
       }).catch(nothing(null)),
-      recentShards(call).catch(nothing([])),
+      recentShards(call).catch(nothing({ shards: [] })),
       settings &&
         callObject('internal', 'read the backup status', BACKUP_ANSWER_MS, () =>
           edge.backupDriver().backupStatus(settings.everyHours, snapshot.version),
@@ -51,13 +52,10 @@ export const METRICS_CALL: Operation = operation({
       version: VERSION,
       counted,
       isDiskFull: active.some(isFullDisk),
-      config: { version: snapshot.version, pools: snapshot.config.pools },
-      isDown: (pool, backend) => verdictOf(snapshot, pool, backend)?.state === 'unhealthy',
-      isEjected(pool, backend) {
-        const used = edge.pools.get(snapshot, pool);
-        return used !== null && (ejectedUntil(snapshot, used, backend, nowMs) ?? 0) > nowMs;
-      },
-      shards,
+      nowMs,
+      config: { ...snapshot.config, version: snapshot.version },
+      isUnhealthy: (pool, backend) => verdictOf(snapshot, pool, backend)?.state === 'unhealthy',
+      ...shards,
       backup,
     });
     return new Response(text, { headers: HEADERS });
@@ -77,7 +75,8 @@ async function recentShards(call: Call<unknown, unknown>): Promise<Shards> {
   const known = shardsSeen.get(edge);
   const nowMs = edge.now();
   if (known && nowMs - known.at < SHARDS_EVERY_MS) return known.shards;
-  const shards = await shardsOf(call);
+  const [all, state] = await Promise.all([shardsOf(call), shardJobOf(call, JOB_ANSWER_MS)]);
+  const shards = { shards: all, job: state?.job };
   shardsSeen.set(edge, { at: nowMs, shards });
   return shards;
 }

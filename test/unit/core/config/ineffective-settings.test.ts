@@ -284,6 +284,17 @@ describe('the document', () => {
       ['affinity.name is also', routes({ paths: ['/a'] }), routes({ hosts: ['a.example'] })],
       ['headers[0] never', { accessLog: { headers: ['A, B'] } }, { accessLog: { headers: ['A', 'B-*'] } }],
       ['arrive twice', { alerts: [{ url }, { url }] }, { alerts: [{ url }, { url: `${url}/2` }] }],
+      [
+        'routingKey is missing',
+        { alerts: [{ url, format: 'pagerduty' }] },
+        { alerts: ['a', 'b'].map((key) => ({ url, format: 'pagerduty', routingKey: key.repeat(32) })) },
+      ],
+      [
+        'routingKey has 3 characters',
+        { alerts: [{ url, format: 'pagerduty', routingKey: 'abc' }] },
+        { alerts: [] },
+      ],
+      ['routingKey is ignored', { alerts: [{ url, routingKey: 'a'.repeat(32) }] }, { alerts: [{ url }] }],
       ['not patterns', alert('warning', 'backend-*'), alert('warning')],
       [
         'list "backend-unhealthy"',

@@ -1,7 +1,8 @@
 // How incidents begin, add up and clear, in the status and in alerts.
 import { describe, expect, it } from 'vitest';
-import { AlertBook, newAlertState, type Receiver } from '../../../../core/alerts/alert-book.ts';
+import { AlertBook, newAlertState } from '../../../../core/alerts/alert-book.ts';
 import { FallbackAlerts } from '../../../../core/alerts/fallback-alerts.ts';
+import type { Receiver } from '../../../../core/alerts/receiver.ts';
 import type { StoredEvent } from '../../../../core/events/event.ts';
 import { HeldEvents } from '../../../../core/status/held-events.ts';
 import {

@@ -1,0 +1,37 @@
+// The body formats of alert webhooks, and which one a URL expects. Apart from core/alerts, since the schema needs it too.
+
+export const ALERT_FORMATS = ['json', 'slack', 'discord', 'teams', 'pagerduty'] as const;
+
+export type AlertFormat = (typeof ALERT_FORMATS)[number];
+
+/** Power Automate serves both Teams workflows and flows that users wrote for the `json` body. */
+const POWER_AUTOMATE = /^[^/]+\.api\.powerplatform\.com\//;
+
+/** For host and path. Other paths of these hosts take any JSON: Slack's workflows, PagerDuty's event transformers. */
+const BY_URL: readonly (readonly [RegExp, AlertFormat])[] = [
+  [/^hooks\.slack(-gov)?\.com\/services\//, 'slack'],
+  [/^(\w+\.)?discord(app)?\.com\/api\/.*\/slack\/?$/, 'slack'],
+  [/^(\w+\.)?discord(app)?\.com\/api\//, 'discord'],
+  [/^[^/]+\.webhook\.office\.com\//, 'teams'],
+  [POWER_AUTOMATE, 'teams'],
+  [/^events(\.eu)?\.pagerduty\.com\/v2\/enqueue\/?$/, 'pagerduty'],
+];
+
+interface Target {
+  readonly url: string;
+  readonly format?: AlertFormat | undefined;
+}
+
+function hostAndPath(url: string): string {
+  const [, host = '', path = ''] = /^https?:\/\/(?:[^/?#]*@)?([^/?#:]*)[^/?#]*([^?#]*)/i.exec(url) ?? [];
+  return host.toLowerCase().replace(/\.$/, '') + path;
+}
+
+export function formatOf({ url, format }: Target): AlertFormat {
+  if (format !== undefined) return format;
+  const target = hostAndPath(url);
+  return BY_URL.find(([pattern]) => pattern.test(target))?.[1] ?? 'json';
+}
+
+export const mayBeOwnFlow = ({ url, format }: Target): boolean =>
+  format === undefined && POWER_AUTOMATE.test(hostAndPath(url));

@@ -1,0 +1,20 @@
+// The alerts that `roundel alerts test` sends.
+import { formatOf } from '../alert-formats.ts';
+import type { Alert } from './alert-book.ts';
+import type { Receiver } from './receiver.ts';
+
+/** PagerDuty also gets the resolution, or the test would leave an incident open. */
+export function testAlerts(receiver: Receiver, nowMs: number): readonly [first: Alert, resolution?: Alert] {
+  const alert: Alert = {
+    id: `test:${nowMs}`,
+    state: 'began',
+    severity: receiver.minSeverity,
+    type: 'test',
+    subject: 'test',
+    what: 'this is a test alert; no action is needed',
+    since: nowMs,
+    endedAt: null,
+    times: 1,
+  };
+  return formatOf(receiver) === 'pagerduty' ? [alert, { ...alert, state: 'ended', endedAt: nowMs }] : [alert];
+}

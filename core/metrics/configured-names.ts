@@ -1,0 +1,66 @@
+// Tells which routes, pools and backends a configuration has. Series of others are not exported, and give up their slots.
+
+/** Stands for every label value beyond a limit, so that sums stay correct. */
+export const OTHER = '(other)';
+/** Stands for routes, pools and backends that the configuration no longer has. */
+export const REMOVED = '(removed)';
+
+/** A configuration, with or without its defaults. */
+export interface Named {
+  readonly routes?: readonly { readonly id: string }[] | undefined;
+  readonly pools?:
+    | Readonly<Record<string, { readonly backends?: readonly { readonly id: string }[] | undefined }>>
+    | undefined;
+}
+
+interface RequestLabels {
+  readonly route: string;
+  readonly pool: string;
+  readonly backend: string;
+}
+
+/** A request without a route, pool or backend has an empty label. */
+const isPlaceholder = (name: string): boolean => name === '' || name === OTHER;
+
+export class ConfiguredNames {
+  readonly #routes: ReadonlySet<string>;
+  readonly #pools: ReadonlyMap<string, ReadonlySet<string>>;
+
+  constructor({ routes = [], pools = {} }: Named) {
+    this.#routes = new Set(routes.map(({ id }) => id));
+    this.#pools = new Map(
+      Object.entries(pools).map(([pool, { backends = [] }]) => [pool, new Set(backends.map(({ id }) => id))]),
+    );
+  }
+
+  hasRequest({ route, pool, backend }: RequestLabels): boolean {
+    return this.#hasRoute(route) && this.#hasBackend(pool, backend);
+  }
+
+  hasMeasure({ name, labels }: { readonly name: string; readonly labels: readonly string[] }): boolean {
+    const [first = '', second = ''] = labels;
+    if (name === 'requestDuration') return this.#hasRoute(first);
+    return (name !== 'attempts' && name !== 'originDuration') || this.#hasBackend(first, second);
+  }
+
+  /** With REMOVED in place of the names that are gone. */
+  relabel<Labels extends RequestLabels>(labels: Labels): Labels {
+    const { route, pool, backend } = labels;
+    return {
+      ...labels,
+      route: this.#hasRoute(route) ? route : REMOVED,
+      pool: this.#hasBackend(pool, '') ? pool : REMOVED,
+      backend: backend === '' || this.#hasBackend(pool, backend) ? backend : REMOVED,
+    };
+  }
+
+  #hasRoute(route: string): boolean {
+    return isPlaceholder(route) || this.#routes.has(route);
+  }
+
+  #hasBackend(pool: string, backend: string): boolean {
+    if (isPlaceholder(pool)) return true;
+    const backends = this.#pools.get(pool);
+    return backends !== undefined && (isPlaceholder(backend) || backends.has(backend));
+  }
+}

@@ -1,0 +1,53 @@
+// Sends one alert to one receiver.
+import type { Alert } from '../../core/alerts/alert-book.ts';
+import type { Receiver } from '../../core/alerts/receiver.ts';
+import { judgeResponse, type Outcome, WEBHOOK_TIMEOUT_MS, webhookOf } from '../../core/alerts/webhook.ts';
+
+const RESPONSE_BYTES_MAX = 300;
+
+export interface Posted extends Outcome {
+  /** Null without a response. */
+  readonly status: number | null;
+  /** The beginning of the body, or why there was no response. */
+  readonly response: string;
+}
+
+/** Never rejects. */
+export async function postAlert(
+  receiver: Receiver,
+  alert: Alert,
+  secret: string | undefined,
+): Promise<Posted> {
+  try {
+    const { url, textToSign, init } = webhookOf(receiver, alert, Date.now());
+    const mac = secret ? await sign(textToSign, secret) : null;
+    const response = await fetch(url, { ...init(mac), signal: AbortSignal.timeout(WEBHOOK_TIMEOUT_MS) });
+    const { status, headers } = response;
+    const body = await firstChunk(response).catch(() => '');
+    const outcome = judgeResponse(
+      receiver,
+      { status, retryAfter: headers.get('retry-after'), body },
+      Date.now(),
+    );
+    return { ...outcome, status, response: body };
+  } catch (error) {
+    const isTimeout = error instanceof Error && error.name === 'TimeoutError';
+    const response = isTimeout ? `no response within ${WEBHOOK_TIMEOUT_MS / 1_000} s` : 'connection failed';
+    return { isDelivered: false, status: null, response };
+  }
+}
+
+async function firstChunk({ body }: Response): Promise<string> {
+  if (body === null) return '';
+  const reader = body.getReader();
+  const { value } = await reader.read();
+  await reader.cancel();
+  return new TextDecoder().decode(value?.subarray(0, RESPONSE_BYTES_MAX));
+}
+
+async function sign(text: string, secret: string): Promise<ArrayBuffer> {
+  const encoder = new TextEncoder();
+  const algorithm = { name: 'HMAC', hash: 'SHA-256' };
+  const key = await crypto.subtle.importKey('raw', encoder.encode(secret), algorithm, false, ['sign']);
+  return crypto.subtle.sign('HMAC', key, encoder.encode(text));
+}
