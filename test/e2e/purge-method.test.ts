@@ -259,7 +259,7 @@ describe('a purge from an address in purgeAllow', () => {
       post('/v1/explain', { method: 'PURGE', url: 'http://cms.test/*', clientIp });
     const allowed = {
       route: 'cms',
-      rules: [{ rule: 'purge', passes: true, reason: `the address ${CMS} is in cache.purgeAllow` }],
+      rules: [{ rule: 'purge', passes: true, reason: `the IP address ${CMS} is in cache.purgeAllow` }],
       cache: { decision: 'purge', reason: 'prefix' },
     };
     expect(await dry(CMS)).toMatchObject(allowed);
