@@ -907,6 +907,7 @@ describe('openapi.json', () => {
         ...['GET', 'PUT', 'DELETE'].map((method) => `${method} /v1/kv/{namespace}/{key}`),
         'POST /v1/kv/{namespace}/{key}/increment',
         'POST /v1/kv/{namespace}/{key}/touch',
+        ...['GET', 'PATCH'].map((method) => `${method} /v1/kv/{namespace}/{key}/entry`),
         ...['GET', 'POST'].map((method) => `${method} /v1/kv/{namespace}`),
         'POST /v1/kv/{namespace}/aggregate',
         'POST /v1/kv/{namespace}/import',

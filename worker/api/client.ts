@@ -6,6 +6,7 @@ import type { ProblemDocument, Session } from '../../core/api/common.ts';
 import type { ConfigChanged, ConfigHistory, ConfigVersion, DryRun } from '../../core/api/config.ts';
 import type { Explained, ExplainToken, Explanation } from '../../core/api/explain.ts';
 import type { BatchResult, GroupList, KeyList, NamespaceList } from '../../core/api/kv.ts';
+import type { Entry, EntryPatch } from '../../core/api/kv-entry.ts';
 import type { Purged, PurgePreview } from '../../core/api/purge.ts';
 import type { ShardJobState } from '../../core/api/shard-job.ts';
 import type { Health, Probed, Shard, Status } from '../../core/api/status.ts';
@@ -147,7 +148,7 @@ export class ApiClient<R extends Reply = Response> {
   readonly health = () => this.json<Health>('/v1/health');
   readonly shards = async () => (await this.shardsAndJob()).shards;
   readonly shardsAndJob = () =>
-    this.json<{ shards: readonly Shard[]; job?: ShardJobState['job'] }>('/v1/shards');
+    this.json<{ shards: readonly Shard[]; job?: ShardJobState['job']; singleHost?: boolean }>('/v1/shards');
   readonly shardJob = (options: Pick<CallOptions, 'signal'> = {}) =>
     this.json<ShardJobState>('/v1/shards/job', options);
   readonly cancelShardJob = () =>
@@ -222,8 +223,23 @@ export class ApiClient<R extends Reply = Response> {
   ) => this.text(`${kvPath(namespace)}/import`, { method: 'POST', body, ...options });
   readonly keys = (
     namespace: string,
-    query: { prefix?: string; limit?: number; cursor?: string | null } = {},
+    query: { prefix?: string; group?: string | null; limit?: number; cursor?: string | null } = {},
   ) => this.json<KeyList>(kvPath(namespace), { query });
+  readonly entry = (namespace: string, key: string, group?: string | null) =>
+    this.json<Entry>(`${kvPath(namespace, key)}/entry`, { query: { group } });
+  readonly patchEntry = (
+    namespace: string,
+    key: string,
+    etag: string,
+    json: EntryPatch,
+    group?: string | null,
+  ) =>
+    this.text(`${kvPath(namespace, key)}/entry`, {
+      method: 'PATCH',
+      query: { group },
+      headers: { 'if-match': etag },
+      json,
+    });
   readonly batch = async (namespace: string, ops: readonly object[]) =>
     (await this.#post<{ results: readonly BatchResult[] }>(kvPath(namespace), { ops })).results;
 

@@ -4,6 +4,7 @@ import { snapshotOf } from '../api/call-object.ts';
 import { json, type Operation, operation } from '../api/operation.ts';
 import { prefixOf } from '../isolate/control-prefix.ts';
 import { KV_CALLS } from '../kv/http/kv-calls.ts';
+import { KV_ENTRY_CALLS } from '../kv/http/kv-entry.ts';
 import { CLOUDFLARE_PURGE_CALLS } from '../purge/cloudflare-purge.ts';
 import { PURGE_CALL } from '../purge/purge-call.ts';
 import { EXPORT_CALL } from './backup/export-call.ts';
@@ -72,6 +73,7 @@ export const OPERATIONS: readonly Operation[] = [
   ...SHARDS_CALLS,
   ...REPAIR_CALLS,
   ...KV_CALLS,
+  ...KV_ENTRY_CALLS,
   EXPORT_CALL,
   ...RESTORE_CALLS,
   ...TELEMETRY_CALLS,

@@ -7,6 +7,7 @@ import type { ShardMap } from '../../../durable-objects/interfaces/directory.ts'
 import { askDirectory, callObject, shardMapOf } from '../../api/call-object.ts';
 import { type Call, json, type Operation, operation } from '../../api/operation.ts';
 import { Problem } from '../../api/problem.ts';
+import { isOnCloudflare } from '../../runtime/on-cloudflare.ts';
 import { sleep } from '../../runtime/waiting.ts';
 import type { ShardStatus } from '../../shards/shard-client.ts';
 import { describeShard } from './describe-shard.ts';
@@ -29,13 +30,23 @@ export const SHARDS_CALLS: readonly Operation[] = [
     answers: {
       200: {
         description: 'All shards. `job` is null if none runs, and absent if the Directory did not respond.',
-        schema: z.object({ shards: z.array(shardSchema), job: job.optional() }),
+        schema: z.object({
+          shards: z.array(shardSchema),
+          job: job.optional(),
+          singleHost: z
+            .boolean()
+            .describe('True outside Cloudflare: all replicas share one machine, whatever their regions.'),
+        }),
       },
     },
     async handle(call) {
       // The Directory's map, so that a job that has ended never stands beside the shards from before it.
       const known = await shardJobOf(call, JOB_TIMEOUT_MS);
-      return json({ shards: await shardsOf(call, known?.map), job: known?.job });
+      return json({
+        shards: await shardsOf(call, known?.map),
+        job: known?.job,
+        singleHost: !isOnCloudflare(call.request),
+      });
     },
   }),
   operation({

@@ -14,7 +14,7 @@ import { batchHeaders, conditionOf, idempotencyKeyOf, kvKey, kvReadQuery, tagLis
 import { refusalOf, withStore } from './with-store.ts';
 
 const OPS_MAX = 100;
-const wellFormed = z.string().refine((text) => text.isWellFormed(), 'must be well-formed Unicode');
+export const wellFormed = z.string().refine((text) => text.isWellFormed(), 'must be well-formed Unicode');
 
 const ifMatch = z
   .string()
@@ -27,7 +27,7 @@ const ifMatch = z
   .optional()
   .meta({ type: 'string', description: 'Like the If-Match header.' });
 
-const base64 = z
+export const base64 = z
   .string()
   .regex(/^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$/, 'must be base64 (RFC 4648 §4)');
 
