@@ -29,10 +29,12 @@ class PageClient extends ApiClient {
       if (status === 0)
         throw new ApiError(
           0,
-          isRead ? 'The edge does not answer' : 'The edge did not answer: it may have happened',
+          isRead
+            ? 'The edge is not responding'
+            : 'No response from the edge: the change may have been applied',
         );
       // A proxy that answers in the place of a dead edge is no sign of life.
-      if (problem === null) throw new ApiError(0, `Not the edge, but something before it answered ${status}`);
+      if (problem === null) throw new ApiError(0, `A proxy in front of the edge returned ${status}`);
       connection.answered();
       if (status === 401) onUnauthorized();
       throw error;

@@ -5,6 +5,7 @@ import type { Status } from '../../core/api/status.ts';
 import type { ApiEvent, Stats } from '../../core/api/telemetry.ts';
 import { versionTag } from '../../worker/api/client.ts';
 import { api } from './call.ts';
+import { ConfigChanges } from './config-changes.ts';
 import { EdgeClock } from './edge-clock.ts';
 import { Feed } from './feed.ts';
 import { joinEvents } from './join-events.ts';
@@ -47,7 +48,7 @@ export const cacheUse = feed(3_000, () => api.cacheUse(IN_DEMAND));
 
 export const health = feed(10_000, () => api.health());
 
-export const shards = feed(10_000, () => api.shards());
+export const shards = feed(10_000, () => api.shardsAndJob());
 
 export const events = feed<readonly ApiEvent[]>(3_000, async (before) => {
   const { events: fresh } = await api.events({ limit: before === null ? EVENTS_AT_FIRST : EVENTS });
@@ -63,6 +64,8 @@ export const config = feed<ConfigVersion>(20_000, async (before) => {
 });
 
 export const versions = feed(20_000, async () => (await api.history()).versions);
+
+export const configChanges = new ConfigChanges(async (version) => (await api.config(version)).config);
 
 export const explanations = feed(3_000, () => api.explanations());
 
@@ -85,4 +88,5 @@ export function refreshAll(): void {
 
 export function forgetAll(): void {
   for (const one of ALL) one.forget();
+  configChanges.forget();
 }

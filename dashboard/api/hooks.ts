@@ -1,8 +1,9 @@
 // How parts of the page follow what changes.
 import { useEffect, useState } from 'preact/hooks';
+import type { ConfigDiff } from '../../core/config/diff.ts';
 import { connection } from './call.ts';
 import type { Feed, Loaded } from './feed.ts';
-import { edgeClock } from './feeds.ts';
+import { configChanges, edgeClock } from './feeds.ts';
 import { type Rights, rightsOf } from './rights.ts';
 import { session } from './session.ts';
 import type { Store } from './store.ts';
@@ -47,4 +48,17 @@ export function useSilence(): number | null {
 export function useRights(): Rights {
   const state = useStore(session);
   return rightsOf(state.type === 'signed-in' ? state.session.roles : []);
+}
+
+/** What a version of the configuration changed; null until it is known, or if the version before it is gone. */
+export function useConfigChanges(version: number): ConfigDiff | null {
+  const [known, setKnown] = useState<{ readonly version: number; readonly diff: ConfigDiff | null }>();
+  useEffect(() => {
+    let isWanted = true;
+    void configChanges.of(version).then((diff) => isWanted && setKnown({ version, diff }));
+    return () => {
+      isWanted = false;
+    };
+  }, [version]);
+  return known?.version === version ? known.diff : null;
 }

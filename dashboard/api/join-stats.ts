@@ -1,7 +1,8 @@
-// Five minutes of figures, put together from answers that each bring only the last seconds.
+// Figures put together from responses that each bring only the last seconds. The edge keeps five minutes, the page an hour.
 import type { Stats } from '../../core/api/telemetry.ts';
 
-const KEPT_S = 300;
+const EDGE_KEEPS_S = 300;
+export const PAGE_KEEPS_S = 3_600;
 /** Edges report up to 20 seconds late: until then a second may still grow. */
 const STILL_GROWING_S = 25;
 
@@ -11,11 +12,12 @@ export const knownUntil = (known: Stats | null): number | null =>
 
 /** What is new replaces what was known of the same seconds. */
 export function joinStats(known: Stats | null, fresh: Stats): Stats {
-  if (known === null) return fresh;
-  const since = Math.floor(fresh.at / 1_000) - KEPT_S;
+  // After a longer pause, the seconds in between would look as if they had no requests.
+  if (known === null || fresh.at - known.at > EDGE_KEEPS_S * 1_000) return fresh;
+  const now = Math.floor(fresh.at / 1_000);
   // An object of version 0.1.0 sends no `tens`.
-  const tens = joined(known.tens ?? [], fresh.tens ?? [], since);
-  return { ...fresh, seconds: joined(known.seconds, fresh.seconds, since), tens };
+  const tens = joined(known.tens ?? [], fresh.tens ?? [], now - EDGE_KEEPS_S);
+  return { ...fresh, seconds: joined(known.seconds, fresh.seconds, now - PAGE_KEEPS_S), tens };
 }
 
 function joined<T extends { readonly second: number }>(

@@ -43,7 +43,7 @@ whenSignedOut(() => {
   remember(null);
   const wasOpen = session.value.type === 'signed-in';
   if (session.value.type === 'signed-out') return;
-  session.set({ type: 'signed-out', why: wasOpen ? 'The session has ended.' : '' });
+  session.set({ type: 'signed-out', why: wasOpen ? 'Your session has expired.' : '' });
 });
 
 async function renew(): Promise<void> {

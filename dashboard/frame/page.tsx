@@ -55,7 +55,7 @@ function Views() {
   return (
     <div class={isOld ? 'old' : ''}>
       <button type="button" class="skip plain" onClick={() => document.getElementById('main')?.focus()}>
-        To the content
+        Skip to content
       </button>
       <Head route={{ ...route, view }} />
       {rights.mayLook && <Verdict isSlim={view !== 'overview'} />}

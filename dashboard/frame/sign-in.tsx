@@ -12,9 +12,7 @@ export function SignIn({ why }: { readonly why: string }) {
     const token = String(new FormData(event.currentTarget as HTMLFormElement).get('token'));
     setAsking(true);
     signIn(token.trim())
-      .catch((error: ApiError) =>
-        setRefusal(error.status === 401 ? 'This is no token of this edge.' : error.message),
-      )
+      .catch((error: ApiError) => setRefusal(error.status === 401 ? 'Invalid token.' : error.message))
       .finally(() => setAsking(false));
   };
   return (
@@ -27,7 +25,8 @@ export function SignIn({ why }: { readonly why: string }) {
         <h1>Sign in</h1>
         {why !== '' && <p>{why}</p>}
         <p>
-          With the admin token, or the read token to look only. <code>npm start</code> printed it.
+          Use the admin token, or the read token for read-only access. A local edge prints its token when it
+          starts.
         </p>
         <div class="form">
           {/* Password managers file the token under it. */}

@@ -1,6 +1,6 @@
 // The verdict in the title and the icon of the browser's tab.
-import { status } from '../api/feeds.ts';
-import { headlineOf } from '../words/headline.ts';
+import { config, status } from '../api/feeds.ts';
+import { statusHeadline } from '../parts/problem-groups.ts';
 
 const COLOURS = { ok: '#17693b', bad: '#b3201a', unknown: '#575f6c' } as const;
 
@@ -16,7 +16,8 @@ export function showVerdictInTab(): () => void {
   const show = () => {
     const { value } = status.loaded;
     const colour = COLOURS[value === null ? 'unknown' : value.ok ? 'ok' : 'bad'];
-    document.title = value === null || value.ok ? 'Roundel' : `✕ ${headlineOf(value.summary)} – Roundel`;
+    document.title =
+      value === null || value.ok ? 'Roundel' : `✕ ${statusHeadline(value, config.loaded.value)} – Roundel`;
     if (shown === colour) return;
     shown = colour;
     const picture =
@@ -25,5 +26,8 @@ export function showVerdictInTab(): () => void {
     icon.href = `data:image/svg+xml,${encodeURIComponent(picture)}`;
   };
   show();
-  return status.subscribe(show);
+  const ends = [status.subscribe(show), config.subscribe(show)];
+  return () => {
+    for (const end of ends) end();
+  };
 }

@@ -2,12 +2,12 @@
 import type { ComponentChildren } from 'preact';
 import type { Status } from '../../core/api/status.ts';
 import type { ApiError } from '../../worker/api/client.ts';
-import { status } from '../api/feeds.ts';
+import { config, status } from '../api/feeds.ts';
 import { useFeed, useNow, useSilence } from '../api/hooks.ts';
 import { linkTo } from '../browser/route.ts';
+import { groupProblems, statusHeadline } from '../parts/problem-groups.ts';
 import { Failure } from '../parts/section.tsx';
 import { Sign, type SignName } from '../parts/sign.tsx';
-import { headlineOf } from '../words/headline.ts';
 import { count } from '../words/numbers.ts';
 import { span, WallClock } from '../words/times.ts';
 
@@ -15,23 +15,24 @@ const clock = new WallClock();
 
 export function Verdict({ isSlim }: { readonly isSlim: boolean }) {
   const { value, error } = useFeed(status);
+  const used = useFeed(config).value;
   const silentMs = useSilence();
   const nowMs = useNow();
   if (silentMs !== null) {
     return (
-      <Band kind="off" sign="off" isSlim={isSlim} said="No answer from the edge">
+      <Band kind="off" sign="off" isSlim={isSlim} said="No response from the edge">
         <Lines
-          first={`What you see is from ${clock.time(nowMs - silentMs)}`}
-          second={`silent for ${span(silentMs)}, trying again`}
+          first={`Data as of ${clock.time(nowMs - silentMs)}`}
+          second={`retrying for ${span(silentMs)}`}
           isSlim={isSlim}
         />
       </Band>
     );
   }
   if (value === null && error !== null && error.status !== 0) return <Unreadable error={error} />;
-  if (value === null) return isSlim ? null : <Band kind="none" isSlim={false} said="Asking the edge…" />;
-  const said = headlineOf(value.summary);
-  const since = value.problems.find((problem) => problem.since !== null)?.since ?? null;
+  if (value === null) return isSlim ? null : <Band kind="none" isSlim={false} said="Loading…" />;
+  const said = statusHeadline(value, used);
+  const since = groupProblems(value, used).find((problem) => problem.since !== null)?.since ?? null;
   if (value.problems.length > 0) {
     return (
       <Band
@@ -75,8 +76,8 @@ function strengthOf({ pools, shards }: Status): [backends: string, shards: strin
   const usable = all.reduce((sum, pool) => sum + pool.usable, 0);
   const backends = all.reduce((sum, pool) => sum + pool.backends, 0);
   return [
-    `${usable} of ${count(backends, 'backend')} ${usable === 1 ? 'takes' : 'take'} traffic`,
-    shards === null ? '' : `${shards.working} of ${count(shards.total, 'shard')} take writes`,
+    `${usable} of ${count(backends, 'backend')} available`,
+    shards === null ? '' : `${shards.working} of ${count(shards.total, 'shard')} accept writes`,
   ];
 }
 
@@ -92,7 +93,7 @@ interface BandProps {
 /** Only the sentence is read out when it changes, not the running time beside it. */
 function Band({ kind, sign, word, isSlim, said, children }: BandProps) {
   return (
-    <section class={`verdict is-${kind} ${isSlim ? 'slim' : ''}`} aria-label="Verdict">
+    <section class={`verdict is-${kind} ${isSlim ? 'slim' : ''}`} aria-label="Status">
       {sign && <Sign name={sign} {...(word === undefined ? {} : { word })} />}
       <div class="said" role="status">
         {isSlim ? (

@@ -6,7 +6,7 @@ import type { Problem } from '../../core/status/known.ts';
 import { figuresOf, lastTen, own } from '../plots/series.ts';
 
 /** Worst first. */
-const STATES = ['unhealthy', 'ejected', 'failing', 'draining', 'disabled', 'not probed', 'healthy'] as const;
+const STATES = ['unhealthy', 'ejected', 'failing', 'draining', 'disabled', 'unchecked', 'healthy'] as const;
 export type BackendState = (typeof STATES)[number];
 
 export interface BackendRow {
@@ -35,7 +35,7 @@ export function stateOf(
   if (state === 'unhealthy') return 'unhealthy';
   if (ejectedUntil !== null && ejectedUntil > nowMs) return 'ejected';
   if (isInProblems) return 'failing';
-  return state === 'unknown' ? 'not probed' : 'healthy';
+  return state === 'unknown' ? 'unchecked' : 'healthy';
 }
 
 export interface Known {

@@ -8,7 +8,7 @@ const SIGNS: Readonly<Record<BackendState, SignName>> = {
   failing: 'warn',
   draining: 'draining',
   disabled: 'off',
-  'not probed': 'off',
+  unchecked: 'off',
   healthy: 'ok',
 };
 

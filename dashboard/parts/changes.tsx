@@ -1,40 +1,35 @@
-// What differs between two configurations, a line each: "pools.shop.backends[a].weight: 1 → 2".
-
-import type { ConfigChange } from '../../core/config/diff.ts';
-import { plain } from '../../core/text/plain-text.ts';
-import { plainJson } from '../words/json-text.ts';
+// What differs between two configurations, a line each: "pools.shop.backends[a].weight 1 → 2".
+import { useState } from 'preact/hooks';
+import type { ConfigDiff } from '../../core/config/diff.ts';
+import { useConfigChanges } from '../api/hooks.ts';
+import { changeLine, changeLines } from '../words/change-lines.ts';
 import { count } from '../words/numbers.ts';
 
-const TEXT_MAX = 60;
-const SHOWN = 8;
-
-/** Whole objects say too much for one line: that they came or went is enough. */
-function short(value: unknown): string {
-  if (typeof value === 'object' && value !== null && !Array.isArray(value)) return '{…}';
-  const text = plainJson(value);
-  return text.length > TEXT_MAX ? `${text.slice(0, TEXT_MAX)}…` : text;
-}
-
-export function Changes({ changes }: { readonly changes: readonly ConfigChange[] }) {
+export function Changes({ changes, max = 8 }: { readonly changes: ConfigDiff; readonly max?: number }) {
+  const [isWhole, setWhole] = useState(false);
+  const shown = isWhole ? changes.map(changeLine) : changeLines(changes).slice(0, max);
   return (
     <ul class="changes">
-      {changes.slice(0, SHOWN).map((change) => (
-        <li key={change.path}>
-          <code>{plain(change.path)}</code> <Difference change={change} />
+      {shown.map(({ path, what }) => (
+        <li key={`${path} ${what}`}>
+          <code>{path}</code> {what}
         </li>
       ))}
-      {changes.length > SHOWN && <li class="soft">and {count(changes.length - SHOWN, 'more change')}</li>}
+      {shown.length < changes.length && (
+        <li>
+          <button type="button" class="plain" onClick={() => setWhole(true)}>
+            Show all {count(changes.length, 'change')}
+          </button>
+        </li>
+      )}
     </ul>
   );
 }
 
-function Difference({ change }: { readonly change: ConfigChange }) {
-  if (!('after' in change)) return <>removed</>;
-  const after = short(change.after);
-  if (!('before' in change)) return after === '{…}' ? <>added</> : <code>→ {after}</code>;
-  return (
-    <code>
-      <span class="before">{short(change.before)}</span> → {after}
-    </code>
-  );
+/** What one version changed. */
+export function VersionChanges({ version, max }: { readonly version: number; readonly max: number }) {
+  const changes = useConfigChanges(version);
+  if (changes === null) return null;
+  if (changes.length > 0) return <Changes key={version} changes={changes} max={max} />;
+  return <p class="soft">{version === 1 ? 'The initial configuration.' : 'Only redacted values changed.'}</p>;
 }

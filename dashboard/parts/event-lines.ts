@@ -1,5 +1,6 @@
-// Events as lines to read: what lasts is one line, however often it is reported.
+// Events as lines to read: what repeats, or happens to many backends of a pool, is one line.
 import type { ApiEvent } from '../../core/api/telemetry.ts';
+import { sentence } from '../../core/text/sentences.ts';
 
 export interface Line {
   readonly id: number;
@@ -10,6 +11,10 @@ export interface Line {
   readonly times: number;
   /** When it happened first. */
   readonly since: number;
+  /** The backends that it happened to; empty for other events. */
+  readonly backends: ReadonlySet<string>;
+  /** Of a new configuration. */
+  readonly version: number | null;
 }
 
 /** The same again after a longer pause is a line of its own. */
@@ -18,18 +23,24 @@ const PAUSE_MS = 60_000;
 /** `events`: newest first. Those without words are left out. O(events). */
 export function linesOf(events: readonly ApiEvent[], max: number): Line[] {
   const lines: Line[] = [];
-  const places = new Map<string, number>();
-  for (const { id, at, words, isTrouble } of events) {
+  const open = new Map<string, { times: number; since: number; backends: Set<string> }>();
+  for (const { id, at, type, subject, detail, words, isTrouble } of events) {
     if (words === null) continue;
-    const text = words.charAt(0).toUpperCase() + words.slice(1);
-    const place = places.get(text) ?? -1;
-    const known = lines[place];
+    const pool = /^[^/]+\//.exec(subject)?.[0];
+    const key =
+      pool !== undefined && /^(backend|origin)-/.test(type) ? words.replaceAll(subject, pool) : words;
+    const known = open.get(key);
     if (known !== undefined && known.since - at <= PAUSE_MS) {
-      lines[place] = { ...known, times: known.times + 1, since: at };
-    } else {
-      places.set(text, lines.length);
-      lines.push({ id, at, text, isTrouble, times: 1, since: at });
+      known.times++;
+      known.since = at;
+      if (key !== words) known.backends.add(subject);
+      continue;
     }
+    const version = type === 'config-changed' && typeof detail.version === 'number' ? detail.version : null;
+    const backends = new Set(key === words ? [] : [subject]);
+    const line = { id, at, text: sentence(words), isTrouble, times: 1, since: at, backends, version };
+    open.set(key, line);
+    lines.push(line);
   }
   return lines.slice(0, max);
 }

@@ -1,6 +1,8 @@
 // What happened, newest first, with clock times; days are told where they change.
 import { useNow } from '../api/hooks.ts';
+import { count } from '../words/numbers.ts';
 import { WallClock } from '../words/times.ts';
+import { VersionChanges } from './changes.tsx';
 import type { Line } from './event-lines.ts';
 import { Sign } from './sign.tsx';
 
@@ -11,23 +13,25 @@ export function Events({ lines }: { readonly lines: readonly Line[] }) {
   let day = 'Today';
   return (
     <ol class="events">
-      {lines.flatMap(({ id, at, text, isTrouble, times, since }) => {
+      {lines.flatMap(({ id, at, text, isTrouble, times, since, backends, version }) => {
         const its = clock.day(at, nowMs);
         const isNew = its !== day;
         day = its;
         const line = (
           <li key={id}>
             <time dateTime={new Date(at).toISOString()}>{clock.time(at)}</time>
-            {isTrouble ? <Sign name="warn" word="Trouble" /> : <span />}
-            <span>
+            {isTrouble ? <Sign name="warn" word="Problem" /> : <span />}
+            <div>
               {text}
-              {times > 1 && (
+              {backends.size > 1 && <b> (and {count(backends.size - 1, 'other backend')})</b>}
+              {times > 1 && backends.size <= 1 && (
                 <span class="soft">
                   {' '}
                   ({times} times since {clock.moment(since, nowMs)})
                 </span>
               )}
-            </span>
+              {version !== null && <VersionChanges version={version} max={2} />}
+            </div>
           </li>
         );
         if (!isNew) return [line];

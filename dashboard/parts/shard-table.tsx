@@ -1,12 +1,14 @@
-// The shards and their members, by region.
+// The shards and their replicas.
 
 import type { Member, Shard } from '../../core/api/status.ts';
 import { linkTo } from '../browser/route.ts';
 import { bytes, whole } from '../words/numbers.ts';
+import { replicaColumns } from './replica-columns.ts';
 import { Sign } from './sign.tsx';
 
 export interface ShardTableProps {
   readonly shards: readonly Shard[];
+  readonly isSingleHost: boolean;
   /** With view and entries. */
   readonly isWhole?: boolean;
   readonly chosen?: number | null;
@@ -16,50 +18,52 @@ export const isTroubled = ({ refusesWrites, members }: Shard): boolean =>
   refusesWrites !== null ||
   (members.some(({ state }) => state !== 'unborn') && members.some((member) => wordOf(member).isTrouble));
 
-export function ShardTable({ shards, isWhole = false, chosen = null }: ShardTableProps) {
-  const regions = [...new Set(shards.flatMap(({ members }) => members.map(({ region }) => region)))];
+export function ShardTable({ shards, isSingleHost, isWhole = false, chosen = null }: ShardTableProps) {
+  const columns = replicaColumns(shards, isSingleHost);
   return (
-    <table>
-      <thead>
-        <tr>
-          <th>Shard</th>
-          <th>Holds</th>
-          {regions.map((region) => (
-            <th key={region}>{region}</th>
-          ))}
-          <th class="num wide">Ops behind</th>
-          {isWhole && <th class="num wide">View</th>}
-          {isWhole && <th class="num wide">Entries</th>}
-          <th class="num wide">Size</th>
-        </tr>
-      </thead>
-      <tbody>
-        {shards.map((shard) => (
-          <tr
-            key={shard.id}
-            class={`${isTroubled(shard) ? 'strong' : ''} ${shard.id === chosen ? 'on' : ''}`}
-          >
-            <th scope="row">{isWhole ? <a href={linkTo('shards', shard.id)}>{shard.id}</a> : shard.id}</th>
-            <td class="soft">
-              {shard.holds === 'pairs' ? 'data' : shard.holds === 'responses' ? 'cache' : 'both'}
-            </td>
-            {regions.map((region) => (
-              <td key={region}>
-                {shard.members
-                  .filter((member) => member.region === region)
-                  .map((member) => (
+    <div class="replicas">
+      <table>
+        <thead>
+          <tr>
+            <th>Shard</th>
+            <th>Stores</th>
+            {columns.map(({ title }) => (
+              <th key={title}>{title}</th>
+            ))}
+            <th class="num wide" title="Replication lag in operations">
+              Lag
+            </th>
+            {isWhole && <th class="num wide">View</th>}
+            {isWhole && <th class="num wide">Entries</th>}
+            <th class="num wide">Size</th>
+          </tr>
+        </thead>
+        <tbody>
+          {shards.map((shard) => (
+            <tr
+              key={shard.id}
+              class={`${isTroubled(shard) ? 'strong' : ''} ${shard.id === chosen ? 'on' : ''}`}
+            >
+              <th scope="row">{isWhole ? <a href={linkTo('shards', shard.id)}>{shard.id}</a> : shard.id}</th>
+              <td class="soft">
+                {shard.holds === 'pairs' ? 'data' : shard.holds === 'responses' ? 'cache' : 'both'}
+              </td>
+              {columns.map(({ title, replicasOf }) => (
+                <td key={title}>
+                  {replicasOf(shard).map((member) => (
                     <MemberState key={member.id} member={member} />
                   ))}
-              </td>
-            ))}
-            <td class="num wide soft">{whole(lagOf(shard))}</td>
-            {isWhole && <td class="num wide">{whole(shard.view)}</td>}
-            {isWhole && <td class="num wide">{whole(shard.entries)}</td>}
-            <td class="num wide">{bytes(shard.bytes)}</td>
-          </tr>
-        ))}
-      </tbody>
-    </table>
+                </td>
+              ))}
+              <td class="num wide soft">{whole(lagOf(shard))}</td>
+              {isWhole && <td class="num wide">{whole(shard.view)}</td>}
+              {isWhole && <td class="num wide">{whole(shard.entries)}</td>}
+              <td class="num wide">{bytes(shard.bytes)}</td>
+            </tr>
+          ))}
+        </tbody>
+      </table>
+    </div>
   );
 }
 
@@ -87,14 +91,14 @@ export function wordOf({ state, role }: Pick<Member, 'state' | 'role'>): {
     case 'normal':
       return { word: role === 'unknown' ? 'ready' : role, isTrouble: false };
     case 'unborn':
-      return { word: 'not used yet', isTrouble: false };
+      return { word: 'unused', isTrouble: false };
     case 'changing-view':
-      return { word: 'choosing', isTrouble: true };
+      return { word: 'electing', isTrouble: true };
     case 'recovering':
       return { word: 'catching up', isTrouble: true };
     case 'lost':
       return { word: 'storage lost', isTrouble: true };
     case 'unreachable':
-      return { word: 'no answer', isTrouble: true };
+      return { word: 'unreachable', isTrouble: true };
   }
 }

@@ -4,14 +4,16 @@ import { useState } from 'preact/hooks';
 
 export interface TwoStepProps {
   readonly name: string;
-  /** On the button once it is armed: "Refill now". */
+  /** On the button once it is armed: "Delete now". */
   readonly sure: string;
+  /** On the button that disarms it. */
+  readonly undo?: string;
   readonly isDisabled?: boolean;
   readonly onSure: () => void;
   readonly children: ComponentChildren;
 }
 
-export function TwoStep({ name, sure, isDisabled = false, onSure, children }: TwoStepProps) {
+export function TwoStep({ name, sure, undo = 'Cancel', isDisabled = false, onSure, children }: TwoStepProps) {
   const [isArmed, setArmed] = useState(false);
   const click = () => {
     setArmed(!isArmed);
@@ -26,7 +28,7 @@ export function TwoStep({ name, sure, isDisabled = false, onSure, children }: Tw
         {children}
         {isArmed && (
           <button type="button" class="plain" onClick={() => setArmed(false)}>
-            Leave it as it is
+            {undo}
           </button>
         )}
       </div>

@@ -1,5 +1,5 @@
-// What a plot has besides its lines: a baseline, one reference line with its value, clock times, names at the lines' ends,
-// and the moment at which the trouble began.
+// What a plot has besides its lines: a baseline, one reference line, clock times, and the moment at which the trouble
+// began. All text is in the margins, so it never covers data.
 import type uPlot from 'uplot';
 import { WallClock } from '../words/times.ts';
 import type { ColourName } from './colours.ts';
@@ -10,120 +10,74 @@ export interface Marks {
   readonly reference: string;
   /** Above it, something is wrong. */
   readonly isLimit?: boolean;
-  /** Of the lines, in their order. */
-  readonly names?: readonly string[];
-  readonly event?: { readonly second: number; readonly text?: string } | null;
+  /** When the current problem began, epoch s. */
+  readonly troubleAt?: number | null;
 }
 
 export type ColourOf = (name: ColourName) => string;
 
 const clock = new WallClock();
-/** Below this height, in rem, there is no room for clock times. */
+/** In rem: the height from which there is room for clock times, and the margins. */
 const TALL = 5;
 const FOOT = 1.25;
-const TIMES_EVERY_S = 120;
+const HEAD = 0.5;
+const GUTTER = 3.25;
+const TIME_STEPS_S = [60, 120, 300, 600, 1_200, 1_800];
+/** In rem, between two clock times. */
+const TIME_WIDTH = 4;
 
 const remOf = () => Number.parseFloat(getComputedStyle(document.documentElement).fontSize);
+const isTall = (plot: uPlot) => plot.height > TALL * remOf();
 
-/** Room for the clock times, px. */
-export const footOf = (height: number): number => (height > TALL * remOf() ? FOOT * remOf() : 2);
+export const MARGINS: uPlot.Padding = [
+  () => HEAD * remOf(),
+  2,
+  (plot) => (isTall(plot) ? FOOT * remOf() : 2),
+  () => GUTTER * remOf(),
+];
 
-/** Below the data: all straight lines. */
-export function drawGrid(
+/** Before the lines are drawn. */
+export function drawMarks(
   plot: uPlot,
   { mark }: Scale,
-  { isLimit = false, event }: Marks,
+  { reference, isLimit = false, troubleAt = null }: Marks,
   colourOf: ColourOf,
 ): void {
-  const { ctx, width } = plot;
-  const ground = yOf(plot, 0);
-  const draw = (
-    from: readonly [number, number],
-    to: readonly [number, number],
-    colour: string,
-    dash: number[],
-  ) => {
+  const { ctx, width, height } = plot;
+  const rem = remOf();
+  const [left, ground, level] = [GUTTER * rem, yOf(plot, 0), yOf(plot, mark)];
+  const rule = (x1: number, y1: number, x2: number, y2: number, colour: ColourName, dash: number[] = []) => {
     ctx.beginPath();
     ctx.setLineDash(dash);
-    ctx.strokeStyle = colour;
+    ctx.strokeStyle = colourOf(colour);
     // In the middle of a pixel, or a thin line becomes two faint ones.
-    ctx.moveTo(Math.round(from[0]) + 0.5, Math.round(from[1]) - 0.5);
-    ctx.lineTo(Math.round(to[0]) + 0.5, Math.round(to[1]) - 0.5);
+    ctx.moveTo(Math.round(x1) + 0.5, Math.round(y1) + 0.5);
+    ctx.lineTo(Math.round(x2) + 0.5, Math.round(y2) + 0.5);
     ctx.stroke();
   };
   ctx.save();
   ctx.scale(devicePixelRatio, devicePixelRatio);
   ctx.lineWidth = 1;
-  const level = yOf(plot, mark);
-  draw([0, level], [width, level], colourOf(isLimit ? '--soft' : '--line'), isLimit ? [3, 3] : []);
-  draw([0, ground], [width, ground], colourOf('--soft'), []);
-  const x = event ? xOf(plot, event.second) : -1;
-  if (x > 0 && x < width) draw([x, 0], [x, ground], colourOf('--soft'), [1, 3]);
-  ctx.restore();
-}
+  rule(left, level, width, level, isLimit ? '--soft' : '--line', isLimit ? [3, 3] : []);
+  rule(left, ground, width, ground, '--line');
+  const x = troubleAt === null ? -1 : xOf(plot, troubleAt);
+  if (x > left && x < width) rule(x, 0, x, ground, '--bad', [1, 3]);
 
-/** Above the data: all texts. */
-export function writeLabels(
-  plot: uPlot,
-  { mark }: Scale,
-  { reference, names = [], event }: Marks,
-  colourOf: ColourOf,
-) {
-  const { ctx, width, height } = plot;
-  const rem = remOf();
-  const write = (text: string, x: number, y: number, align: CanvasTextAlign) => {
-    ctx.textAlign = align;
-    // So that no line runs through it.
-    ctx.strokeStyle = colourOf('--paper');
-    ctx.strokeText(text, x, y);
-    ctx.fillStyle = colourOf('--soft');
-    ctx.fillText(text, x, y);
-  };
-  ctx.save();
-  ctx.scale(devicePixelRatio, devicePixelRatio);
   ctx.font = `400 ${0.75 * rem}px ${getComputedStyle(document.body).fontFamily}`;
-  ctx.lineWidth = 4;
-  ctx.lineJoin = 'round';
-  write(reference, 0, yOf(plot, mark) - 0.25 * rem, 'left');
-  const x = event ? xOf(plot, event.second) : -1;
-  if (event?.text !== undefined && x > 2.5 * rem && x + ctx.measureText(event.text).width < width) {
-    write(event.text, x + 0.4 * rem, 0.75 * rem, 'left');
-  }
-  if (height > TALL * rem) {
-    const { min = 0, max = 0 } = plot.scales.x ?? {};
-    const half = 1.1 * rem;
-    for (
-      let at = Math.ceil((min ?? 0) / TIMES_EVERY_S) * TIMES_EVERY_S;
-      at <= (max ?? 0);
-      at += TIMES_EVERY_S
-    ) {
-      const middle = Math.min(width - half, Math.max(half, xOf(plot, at)));
-      write(clock.minute(at * 1_000), middle, height - 2, 'center');
+  ctx.fillStyle = colourOf('--soft');
+  ctx.textAlign = 'right';
+  ctx.fillText(reference, left - 0.375 * rem, level + 0.25 * rem, left - 0.375 * rem);
+  if (isTall(plot)) {
+    const [min, max] = [plot.scales.x?.min ?? 0, plot.scales.x?.max ?? 0];
+    const step = TIME_STEPS_S.find((one) => xOf(plot, min + one) - left >= TIME_WIDTH * rem) ?? 3_600;
+    ctx.textAlign = 'center';
+    for (let at = Math.ceil(min / step) * step; at <= max; at += step) {
+      if (xOf(plot, at) < width - 1.25 * rem)
+        ctx.fillText(clock.minute(at * 1_000), xOf(plot, at), height - 2);
     }
   }
-  for (const { text, y } of endsOf(plot, names, rem)) write(text, width, y, 'right');
   ctx.restore();
 }
 
 const xOf = (plot: uPlot, second: number) => plot.valToPos(second, 'x', true) / devicePixelRatio;
 const yOf = (plot: uPlot, value: number) => plot.valToPos(value, 'y', true) / devicePixelRatio;
-
-/** Names stand at the ends of their lines, and never touch: from below upwards. */
-function endsOf(
-  plot: uPlot,
-  names: readonly string[],
-  rem: number,
-): { readonly text: string; readonly y: number }[] {
-  const ends = names.flatMap((text, index) => {
-    const line = plot.data[index + 1] as readonly (number | null)[] | undefined;
-    const last = line?.findLast((value) => value !== null);
-    return last == null ? [] : [{ text, y: yOf(plot, last) - 0.4 * rem }];
-  });
-  let below = Number.POSITIVE_INFINITY;
-  return ends
-    .sort((a, b) => b.y - a.y)
-    .map(({ text, y }) => {
-      below = Math.max(0.75 * rem, Math.min(y, below - 1.1 * rem));
-      return { text, y: below };
-    });
-}

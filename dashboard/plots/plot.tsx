@@ -1,4 +1,4 @@
-// One plot: a line or two over five minutes, with its current value as text. uPlot draws; the cursor moves over all plots.
+// One plot: up to four lines, with their legend and current value as text. uPlot draws; the cursor moves over all plots.
 import type { ComponentChildren } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import uPlot from 'uplot';
@@ -6,15 +6,22 @@ import { useStore } from '../api/hooks.ts';
 import { theme } from '../browser/theme.ts';
 import { WallClock } from '../words/times.ts';
 import { colourOf } from './colours.ts';
-import { type ColourOf, drawGrid, footOf, type Marks, writeLabels } from './draw-marks.ts';
-import type { Line, Scale } from './series.ts';
+import { type ColourOf, drawMarks, MARGINS, type Marks } from './draw-marks.ts';
+import { isolatedPoints, type Line, type Scale } from './series.ts';
+
+export interface NamedLine {
+  readonly name: string;
+  readonly points: Line;
+}
 
 export interface PlotProps {
   readonly name: string;
   /** Epoch s, ascending. */
   readonly seconds: readonly number[];
-  /** The first one in ink, further ones soft. */
-  readonly lines: readonly Line[];
+  /** The order decides the colours. */
+  readonly lines: readonly NamedLine[];
+  /** For the legend, which then shows each line's value. */
+  readonly formatEach?: (value: number | null) => string;
   readonly scale: Scale;
   readonly marks: Marks;
   /** What stands above the line while no cursor is over it. */
@@ -29,7 +36,7 @@ const CURSORS = 'roundel';
 const clock = new WallClock();
 
 export function Plot(props: PlotProps) {
-  const { name, seconds, lines, scale, now, format, isBad = false } = props;
+  const { name, seconds, lines, scale, now, format, formatEach, isBad = false } = props;
   const place = useRef<HTMLDivElement>(null);
   const plot = useRef<uPlot | null>(null);
   /** The drawing reads what is current when it draws. */
@@ -58,14 +65,14 @@ export function Plot(props: PlotProps) {
     const made = plot.current;
     if (made === null) return;
     made.batch(() => {
-      made.setData([seconds, ...lines] as uPlot.AlignedData, false);
+      made.setData([seconds, ...lines.map(({ points }) => points)] as uPlot.AlignedData, false);
       made.setScale('x', { min: seconds[0] ?? 0, max: seconds.at(-1) ?? 1 });
       made.setScale('y', { min: 0, max: scale.top });
     });
   }, [seconds, lines, scale.top, look]);
 
   const moment = at === null ? undefined : seconds[at];
-  const shown = at === null ? now : (lines[0]?.[at] ?? null);
+  const shown = at === null ? now : (lines[0]?.points[at] ?? null);
   return (
     <section class={`plot ${isBad ? 'is-bad' : ''} ${props.class ?? ''}`}>
       <h2>
@@ -73,7 +80,18 @@ export function Plot(props: PlotProps) {
         {moment !== undefined && ` at ${clock.time(moment * 1_000)}`}
       </h2>
       <p class="value">{format(shown)}</p>
-      <div class="canvas" ref={place} role="img" aria-label={`${name}, the last five minutes`} />
+      {lines.length > 1 && (
+        <ul class="legend">
+          {lines.map((line, index) => (
+            <li key={line.name}>
+              <i style={{ background: `var(--series-${index + 1})` }} />
+              {line.name}
+              {formatEach && <b>{formatEach(line.points.at(at ?? -1) ?? null)}</b>}
+            </li>
+          ))}
+        </ul>
+      )}
+      <div class="canvas" ref={place} role="img" aria-label={`${name} over time`} />
     </section>
   );
 }
@@ -85,11 +103,11 @@ function optionsOf(
 ): uPlot.Options {
   const colour: ColourOf = (name) => colourOf(box, name, theme.value);
   const colourOfLine = (index: number) => () =>
-    colour(current.current.isBad ? '--bad' : index === 0 ? '--ink' : '--soft');
+    colour(current.current.isBad ? '--bad' : `--series-${index + 1}`);
   return {
     width: box.clientWidth,
     height: box.clientHeight,
-    padding: [4, 0, (plot) => footOf(plot.height), 0],
+    padding: MARGINS,
     legend: { show: false },
     cursor: { sync: { key: CURSORS }, y: false, drag: { x: false, y: false }, points: { size: 6 } },
     scales: { x: { time: false, auto: false }, y: { auto: false } },
@@ -99,13 +117,18 @@ function optionsOf(
       ...current.current.lines.map((_, index) => ({
         stroke: colourOfLine(index),
         width: 1.5,
-        spanGaps: true,
-        points: { show: false },
+        // A point between two gaps has no line.
+        points: {
+          show: false,
+          size: 3,
+          width: 0,
+          fill: colourOfLine(index),
+          filter: () => isolatedPoints(current.current.lines[index]?.points ?? []),
+        },
       })),
     ],
     hooks: {
-      drawClear: [(plot) => drawGrid(plot, current.current.scale, current.current.marks, colour)],
-      draw: [(plot) => writeLabels(plot, current.current.scale, current.current.marks, colour)],
+      drawClear: [(plot) => drawMarks(plot, current.current.scale, current.current.marks, colour)],
       setCursor: [(plot) => setAt(plot.cursor.idx ?? null)],
     },
   };

@@ -1,4 +1,4 @@
-// Lines of five minutes, a point a second, from the figures that GET stats gives.
+// Lines with a point a second, from the figures of GET stats. Latencies and ratios have gaps where there were no requests.
 import type { Stats, StatsSecond, StatsTen } from '../../core/api/telemetry.ts';
 
 export const PLOTTED_S = 300;
@@ -24,9 +24,9 @@ export interface Series {
  * `untilMs`: when the figures were read. A second in which nothing was counted had no requests; before the first one,
  * nothing is known.
  */
-export function seriesOf(stats: Stats | null, untilMs: number): Series {
+export function seriesOf(stats: Stats | null, untilMs: number, spanS = PLOTTED_S): Series {
   const last = Math.floor(untilMs / 1_000) - LATE_S;
-  const seconds = Array.from({ length: PLOTTED_S }, (_, i) => last - PLOTTED_S + 1 + i);
+  const seconds = Array.from({ length: spanS }, (_, i) => last - spanS + 1 + i);
   const bySecond = new Map((stats?.seconds ?? []).map((one) => [one.second, one]));
   const first = stats?.seconds[0]?.second ?? Number.POSITIVE_INFINITY;
   const measured = (of: (one: StatsSecond) => number | null | undefined): Line =>
@@ -38,8 +38,8 @@ export function seriesOf(stats: Stats | null, untilMs: number): Series {
     const parts = runningSum(seconds, bySecond, part);
     const wholes = runningSum(seconds, bySecond, all);
     return parts.map((sum, i) => {
-      const whole = wholes[i] ?? 0;
-      return whole === 0 ? null : sum / whole;
+      const one = bySecond.get(seconds[i] ?? 0);
+      return one === undefined || all(one) === 0 ? null : sum / (wholes[i] ?? 1);
     });
   };
   return {
@@ -85,8 +85,13 @@ export function recent(line: Line): number | null {
   return known.length === 0 ? null : known.reduce((sum, value) => sum + value, 0) / known.length;
 }
 
-/** The last that was measured, however long ago it is. */
-export const latest = (line: Line): number | null => line.findLast((value) => value !== null) ?? null;
+/** The last that was measured within a minute. */
+export const latest = (line: Line): number | null =>
+  line.slice(-RATIO_S).findLast((value) => value !== null) ?? null;
+
+/** Indexes of the points with a gap on both sides. */
+export const isolatedPoints = (line: Line): number[] =>
+  line.flatMap((value, i) => (value !== null && line[i - 1] == null && line[i + 1] == null ? [i] : []));
 
 export interface Scale {
   readonly top: number;
@@ -119,18 +124,31 @@ export const figuresOf = (ten: StatsTen | undefined, pool: string, backend: stri
 export const own = <T>(record: Readonly<Record<string, T>> | undefined, name: string): T | undefined =>
   record !== undefined && Object.hasOwn(record, name) ? record[name] : undefined;
 
+/** Isolates report up to 20 seconds late. After that, no report means no requests. */
+const REPORTED_S = 20;
+
+/** The start of the last ten seconds that are over. */
+const lastTenAt = ({ at }: Stats): number => Math.floor((at / 1_000 - LATE_S) / 10) * 10 - 10;
+
 /** The last ten seconds that are over and reported. */
 export function lastTen(stats: Stats | null): StatsTen | undefined {
   if (stats === null) return undefined;
-  return stats.tens?.findLast(({ second }) => (second + 10 + LATE_S) * 1_000 <= stats.at);
+  const last = lastTenAt(stats);
+  const reported = stats.tens?.findLast(({ second }) => second <= last && second >= last - REPORTED_S);
+  return reported ?? { second: last, backends: {} };
 }
 
+/** Empty if nothing was counted. */
 export function backendSeries(stats: Stats | null, pool: string, backend: string): BackendSeries {
-  const tens = (stats?.tens ?? []).filter(({ second }) => (second + 10 + LATE_S) * 1_000 <= (stats?.at ?? 0));
-  const figures = tens.map((ten) => figuresOf(ten, pool, backend));
+  const first = stats?.tens?.[0]?.second;
+  const last = lastTen(stats)?.second;
+  if (first === undefined || last === undefined) return { seconds: [], perSecond: [], p99Ms: [] };
+  const tens = new Map(stats?.tens.map((ten) => [ten.second, ten]));
+  const seconds = Array.from({ length: PLOTTED_S / 10 }, (_, i) => last - PLOTTED_S + 10 * (i + 1));
+  const figures = seconds.map((second) => figuresOf(tens.get(second), pool, backend));
   return {
-    seconds: tens.map(({ second }) => second),
-    perSecond: figures.map((one) => (one?.attempts ?? 0) / 10),
+    seconds,
+    perSecond: seconds.map((second, i) => (second < first ? null : (figures[i]?.attempts ?? 0) / 10)),
     p99Ms: figures.map((one) => one?.p99Ms ?? null),
   };
 }

@@ -37,3 +37,11 @@ export function bytes(count: number | null | undefined): string {
 /** "1 key", "2 keys", "1,204 entries". */
 export const count = (value: number, one: string, many = `${one}s`): string =>
   `${whole(value)} ${value === 1 ? one : many}`;
+
+const short = new Intl.NumberFormat('en-US', { notation: 'compact' });
+
+/** For an axis: "500", "20K". */
+export const compact = (value: number): string => short.format(value);
+
+/** For an axis: "200 ms", "2 s". */
+export const duration = (ms: number): string => (ms < 1_000 ? `${ms}${NARROW}ms` : `${ms / 1_000}${NARROW}s`);

@@ -2,11 +2,13 @@
 import { join } from 'node:path';
 import axe from 'axe-core';
 import type { Browser, Page } from 'playwright-core';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import type { ConfigDocument } from '../../core/config/schema/schema.ts';
 import { startBrowser } from '../support/browser.ts';
+import { closedUrl } from '../support/closed-url.ts';
 import { type Product, startProduct } from '../support/product.ts';
 import { needs } from '../support/program-path.ts';
+import { waitUntil } from '../support/wait-until.ts';
 
 const READ_TOKEN = 'test-read-token';
 /** Any text may be the id of a route. */
@@ -25,6 +27,7 @@ describe('the dashboard in a browser', needs('chromium'), () => {
     browser = await startBrowser();
     product = await startProduct({
       world: 'plain',
+      entry: 'test/support/faulty-worker.ts',
       mocks: 3,
       env: { ROUNDEL_READ_TOKEN: READ_TOKEN },
       config: (origins): ConfigDocument => ({
@@ -50,6 +53,8 @@ describe('the dashboard in a browser', needs('chromium'), () => {
     page.on('pageerror', (error) => complaints.push(String(error)));
     await page.goto(`${product.url}/_roundel/`);
   });
+  // A test that fails at a phone's width must not hide the menu from the next.
+  beforeEach(() => page.setViewportSize({ width: 1_280, height: 900 }));
   afterAll(async () => {
     await browser?.close();
     await product?.stop();
@@ -97,7 +102,7 @@ describe('the dashboard in a browser', needs('chromium'), () => {
     expect(complaints).toEqual([]);
     await expectSound('sign-in');
     await signIn('wrong');
-    await see('This is no token of this edge.');
+    await see('Invalid token.');
     // The browser itself tells of the refused call.
     complaints.length = 0;
     await signIn(product.adminToken);
@@ -134,7 +139,7 @@ describe('the dashboard in a browser', needs('chromium'), () => {
     await page.keyboard.press('Enter');
     await see('Purged 1 entry');
     await click(`Purge ${product.url}/cache/60?n=`);
-    await see('The edge does not tell values of queries.');
+    await see('Query values are not recorded.');
     await page.keyboard.type('1');
     expect(await page.getByLabel('URL', { exact: true }).inputValue()).toBe(`${product.url}/cache/60?n=1`);
   });
@@ -153,7 +158,7 @@ describe('the dashboard in a browser', needs('chromium'), () => {
     expect(await page.getByRole('listitem').first().innerText()).toContain('rest');
     await page.getByText('Effective route').click();
     expect(JSON.parse(await page.getByLabel('Effective route').inputValue())).toHaveProperty('cache.enabled');
-    await see('Routes passed over');
+    await see('Routes skipped');
     await expectSound('explain');
   });
 
@@ -168,14 +173,18 @@ describe('the dashboard in a browser', needs('chromium'), () => {
     await editor.fill((await editor.inputValue()).replace('-1', '3'));
     await see(/Keys that move to another backend: \d/);
     await expectSound('configuration');
+    await page.setViewportSize({ width: 1_366, height: 800 });
+    await page.evaluate('scrollTo(0, 0)');
+    for (const shown of ['Keys that move', 'pools.shop.backends[c].weight', 'Apply as']) {
+      expect((await page.getByText(shown).boundingBox())?.y, shown).toBeLessThan(750);
+    }
     await click(`Apply as ${before + 1}`);
     await see(`Configuration ${before + 1} is in use.`);
-    await page
-      .getByRole('row', { name: new RegExp(`^${before} `) })
-      .getByText('Compare')
-      .click();
-    await click(`Go back to ${before}`);
-    await click('Go back now');
+    const versions = page.getByRole('list', { name: 'Versions' });
+    await versions.getByText('pools.shop.backends[c].weight set to 3').waitFor();
+    await versions.getByText('Compare').first().click();
+    await click(`Roll back to ${before}`);
+    await click('Roll back now');
     await page.getByRole('heading', { name: `Configuration ${before + 2}` }).waitFor();
     const { config } = (await (await product.admin('/v1/config')).json()) as { config: ConfigDocument };
     expect(config.pools?.shop?.backends?.map(({ weight }) => weight)).toEqual([
@@ -193,7 +202,7 @@ describe('the dashboard in a browser', needs('chromium'), () => {
     await page.getByRole('button', { name: /^Compare with/ }).click();
     // What the other added is missing here, and stands where it would be lost.
     await see(/− "overprovisioning": 2/);
-    await click('Drop my changes');
+    await click('Discard my changes');
     expect(await editor.inputValue()).toContain('"overprovisioning": 2');
   });
 
@@ -208,23 +217,74 @@ describe('the dashboard in a browser', needs('chromium'), () => {
     await page.getByRole('row', { name: /^b draining/ }).waitFor();
   });
 
-  it('has no finding in its other views', async () => {
-    await show('Shards');
-    await see('Refill 0');
-    await expectSound('shards');
+  const redis = async (...json: string[]) =>
+    (await product.api.json<{ result: unknown }>('/redis/carts', { method: 'POST', json })).result;
+
+  it('lists namespaces, and edits a Redis hash without losing its type, its TTL or a concurrent write', async () => {
+    await redis('HSET', 'cart-7', 'apples', '2');
+    await redis('EXPIRE', 'cart-7', '3600');
+    const expiry = await redis('PEXPIRETIME', 'cart-7');
     await show('Data');
-    await page.getByRole('heading', { name: 'Data' }).waitFor();
+    await page.getByRole('navigation', { name: 'Namespaces' }).getByText('carts').waitFor();
+    await page.getByRole('link', { name: 'cart-7' }).click();
+    await see(/\d+ min left/);
+    const value = page.getByLabel(/^Value/);
+    const edit = async () => value.fill((await value.inputValue()).replace('"2"', '"3"'));
+    await edit();
     await expectSound('data');
+    await redis('HSET', 'cart-7', 'pears', '1');
+    expect(complaints).toEqual([]);
+    await click('Save');
+    await click('Reload');
+    // The browser itself reports the 412.
+    expect(complaints.splice(0)).toEqual([expect.stringContaining('412')]);
+    await expect.poll(() => value.inputValue(), { timeout: 20_000 }).toContain('pears');
+    await edit();
+    await click('Save');
+    await see('Saved.');
+    expect(await redis('HGETALL', 'cart-7')).toEqual(['apples', '3', 'pears', '1']);
+    expect(await redis('PEXPIRETIME', 'cart-7')).toBe(expiry);
+  });
+
+  it('recovers a shard that has lost its majority, with its keys', async () => {
+    const shard = (await product.api.shards()).find(({ holds, entries }) => holds === 'pairs' && entries);
+    const backups =
+      shard?.members.flatMap(({ id }, index) => (id === shard.primary ? [] : [{ id, index }])) ?? [];
+    // Or the first would be readmitted before the second is lost.
+    for (const { id: name } of backups) {
+      await product.faults('POST', {
+        binding: 'SHARD_REPLICA',
+        name,
+        fault: { type: 'unreachable' },
+        methods: ['deliver'],
+      });
+    }
+    for (const { index } of backups) {
+      await product.api.text(`/v1/shards/${shard?.id}/members/${index}/lost`, {
+        method: 'POST',
+        json: { force: true },
+      });
+    }
+    await product.faults('DELETE');
+    await page.goto(`${product.url}/_roundel/#shards/${shard?.id}`);
+    await see('storage lost');
+    expect(await page.getByRole('columnheader', { name: /^Replica \d/ }).count()).toBe(3);
+    await expectSound('shards');
+    await click('Recover');
+    await click('Recover now');
+    await see(/^Writes up to .* are kept/);
+    await waitUntil(async () => (await product.api.shardJob()).job === null);
+    expect(await redis('HINCRBY', 'cart-7', 'apples', '1')).toBe(4);
   });
 
   it('shows how far a change of the shards is', async () => {
     await product.api.patchConfig({ shards: { cache: { replicas: 1, warmSeconds: 3_600 } } });
     await show('Shards');
     await see('Moving the cache');
-    await see('Refused: the new shards are in use already.');
+    await see('Not available: the new shards are already in use.');
     await expectSound('shards-job');
     await product.api.patchConfig({ shards: { cache: { warmSeconds: 0 } } });
-    await page.getByRole('heading', { name: 'Changing the shards' }).waitFor({ state: 'detached' });
+    await page.getByRole('heading', { name: 'Resharding' }).waitFor({ state: 'detached' });
   });
 
   it('shows a killed backend in red, with the reason and what to do', async () => {
@@ -232,7 +292,7 @@ describe('the dashboard in a browser', needs('chromium'), () => {
     await show('Overview');
     await product.origins[0]?.stop();
     await page.getByRole('heading', { name: /^Backend shop\/a is unhealthy|^Pool shop/ }).waitFor();
-    expect(await page.getByRole('region', { name: 'Verdict' }).getAttribute('class')).toContain('is-bad');
+    expect(await page.getByRole('region', { name: 'Status' }).getAttribute('class')).toContain('is-bad');
     const problems = page.getByRole('list', { name: 'Problems, worst first' });
     await problems.getByText(/shop\/a is unhealthy: .*connection/).waitFor();
     await problems
@@ -244,12 +304,38 @@ describe('the dashboard in a browser', needs('chromium'), () => {
     await expectSound('overview');
   });
 
+  it('groups the problems of a large pool, filters it, and keeps its explanation short', async () => {
+    const [dead, live] = [await closedUrl(), product.origins[1]?.url];
+    const backends = Array.from({ length: 200 }, (_, i) => ({
+      id: `web-${i}`,
+      url: `${i % 8 === 0 ? dead : live}/${i}`,
+    }));
+    const health = { path: '/', intervalMs: 8_000, timeoutMs: 8_000, fall: 1 };
+    await product.api.patchConfig({ pools: { shop: { backends, health } } });
+    await page.getByRole('heading', { name: /^25 of 200 backends down in pool shop/ }).waitFor();
+    await page.setViewportSize({ width: 360, height: 900 });
+    await page.getByRole('link', { name: '22 more' }).waitFor();
+    expect(await page.evaluate('document.documentElement.scrollWidth')).toBe(360);
+    await page.setViewportSize({ width: 1_280, height: 900 });
+    await page.getByRole('link', { name: 'Open the pool' }).click();
+    await page.getByRole('heading', { name: 'shop', exact: true }).waitFor();
+    await page.getByLabel('Filter by state').selectOption('unhealthy (25)');
+    await page.getByLabel('Filter backends').fill('web-19');
+    await see('1 of 200 match');
+    expect(await page.getByRole('rowheader').allInnerTexts()).toEqual(['web-192']);
+    await show('Explain');
+    await click('Explain');
+    await see('Show all 200 candidates');
+    expect(await page.evaluate('document.documentElement.scrollHeight')).toBeLessThan(1_400);
+  });
+
   it('gives a reader no buttons that change something', async () => {
     await click('Sign out');
     await signIn(READ_TOKEN);
     await show('Pools');
     await page.getByRole('heading', { name: 'shop' }).waitFor();
-    expect(await page.getByRole('main').getByRole('button').allInnerTexts()).toEqual([]);
+    const buttons = page.getByRole('main').getByRole('button').filter({ hasNotText: 'Show all' });
+    expect(await buttons.allInnerTexts()).toEqual([]);
     expect(await page.getByRole('link', { name: 'Data' }).count()).toBe(0);
     await show('Cache');
     await page.getByRole('rowheader', { name: 'product-7' }).waitFor();
@@ -262,7 +348,7 @@ describe('the dashboard in a browser', needs('chromium'), () => {
 
   it('says when the edge no longer answers, and keeps what it knew', async () => {
     await product.kill9();
-    await see(/No answer from the edge/);
+    await see(/No response from the edge/);
     await page.getByRole('rowheader', { name: 'product-7' }).waitFor();
   });
 });

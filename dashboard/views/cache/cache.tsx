@@ -5,8 +5,8 @@ import { shards, stats } from '../../api/feeds.ts';
 import { useFeed, useNow, useRights } from '../../api/hooks.ts';
 import { Section } from '../../parts/section.tsx';
 import { Plot } from '../../plots/plot.tsx';
-import { latest, scaleOf, seriesOf } from '../../plots/series.ts';
-import { bytes, count, few, percent, whole } from '../../words/numbers.ts';
+import { scaleOf, seriesOf } from '../../plots/series.ts';
+import { bytes, compact, count, few, percent, whole } from '../../words/numbers.ts';
 import { WallClock } from '../../words/times.ts';
 import { TopTags, TopUrls } from './demand.tsx';
 import { hitRatio, MEANINGS, outcomeLines, outcomesOf } from './outcomes.ts';
@@ -14,7 +14,6 @@ import { Purge } from './purge.tsx';
 import type { Wish } from './purge-request.ts';
 
 const clock = new WallClock();
-const LINES = 4;
 
 export function Cache() {
   const { mayLook, mayPurge } = useRights();
@@ -50,7 +49,7 @@ export function Cache() {
 }
 
 function Title() {
-  const groups = useFeed(shards).value?.filter(({ holds }) => holds !== 'pairs') ?? [];
+  const groups = useFeed(shards).value?.shards.filter(({ holds }) => holds !== 'pairs') ?? [];
   const entries = groups.reduce((sum, shard) => sum + (shard.entries ?? 0), 0);
   const size = groups.reduce((sum, shard) => sum + (shard.bytes ?? 0), 0);
   return (
@@ -58,7 +57,7 @@ function Title() {
       <h1>Cache</h1>
       {groups.length > 0 && (
         <p class="soft">
-          {count(entries, 'response')} stored, {bytes(size)} in {count(groups.length, 'shard')}
+          {count(entries, 'response')} cached, {bytes(size)} in {count(groups.length, 'shard')}
         </p>
       )}
     </div>
@@ -68,46 +67,28 @@ function Title() {
 function Outcomes() {
   const { value, error } = useFeed(stats);
   const nowMs = useNow();
-  const { seconds, lines, words } = useMemo(() => {
+  const { seconds, lines } = useMemo(() => {
     const all = seriesOf(value, value?.at ?? nowMs).seconds;
-    const recent = { cache: sumOf((value?.seconds ?? []).map(({ cache }) => cache)) };
-    const shown = outcomesOf(recent)
-      .slice(0, LINES)
-      .map(({ word }) => word);
-    const found = outcomeLines(value, all, shown.length > 0 ? shown : ['hit']);
-    return { seconds: all, lines: found.map(({ line }) => line), words: found.map(({ word }) => word) };
+    return { seconds: all, lines: outcomeLines(value, all) };
   }, [value]);
-  const scale = scaleOf(lines, 1);
-  const names = words.map(
-    (word, index) => `${word === 'none' ? 'no cache' : word} ${few(latest(lines[index] ?? []))}`,
+  const scale = scaleOf(
+    lines.map(({ points }) => points),
+    1,
   );
   return (
-    <Section
-      title="Requests by outcome"
-      note="a second, the last five minutes"
-      error={error}
-      class="outcomes"
-    >
+    <Section title="Requests by outcome" note="per second, last 5 minutes" error={error} class="outcomes">
       <Plot
-        key={lines.length}
         name="Requests by outcome"
         seconds={seconds}
         lines={lines}
         scale={scale}
-        marks={{ reference: few(scale.mark), names }}
+        marks={{ reference: compact(scale.mark) }}
+        formatEach={few}
         now={null}
         format={few}
       />
     </Section>
   );
-}
-
-function sumOf(all: readonly Readonly<Record<string, number>>[]): Record<string, number> {
-  const sums = new Map<string, number>();
-  for (const counts of all) {
-    for (const [word, requests] of Object.entries(counts)) sums.set(word, (sums.get(word) ?? 0) + requests);
-  }
-  return Object.fromEntries(sums);
 }
 
 function Routes() {
@@ -116,14 +97,14 @@ function Routes() {
   return (
     <Section title="Routes" note={<Since />}>
       {routes.length === 0 ? (
-        <p class="soft">No request has come yet.</p>
+        <p class="soft">No requests yet.</p>
       ) : (
         <table>
           <thead>
             <tr>
               <th>Route</th>
               <th class="num">Requests</th>
-              <th class="num">Answered from cache</th>
+              <th class="num">Hit ratio</th>
             </tr>
           </thead>
           <tbody>

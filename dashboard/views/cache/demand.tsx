@@ -23,7 +23,7 @@ export function TopUrls({ onPurge }: DemandProps) {
   return (
     <Section title="Top URLs" note={<Since />} error={error}>
       {value !== null && urls.length === 0 && (
-        <p class="soft">No request for a route with a cache has come within the last half hour.</p>
+        <p class="soft">No requests to cached routes in the last 30 minutes.</p>
       )}
       <DemandTable
         head={origin === null ? 'URL' : `URL at ${plain(origin)}`}
@@ -45,7 +45,7 @@ export function TopTags({ onPurge }: DemandProps) {
     <Section title="Top tags" note={<Since />} error={error}>
       {value !== null && tags.length === 0 && (
         <p class="soft">
-          No response with a tag was asked for. Origins name tags in <code>Cache-Tag</code>.
+          No tagged responses were requested. Origins set tags in the <code>Cache-Tag</code> header.
         </p>
       )}
       <DemandTable
@@ -73,7 +73,7 @@ function DemandTable({ head, rows, onPurge }: DemandTableProps) {
             <span class="cut">{head}</span>
           </th>
           <th class="num">Requests</th>
-          <th class="num">From cache</th>
+          <th class="num">Hit ratio</th>
           {onPurge !== null && (
             <th>
               <span class="hide">Purge</span>

@@ -5,15 +5,15 @@ import type { Line } from '../../plots/series.ts';
 
 /** By outcome, in plain words. */
 export const MEANINGS: Readonly<Record<string, string>> = {
-  hit: 'answered from the cache',
-  'uri-miss': 'not stored yet',
-  'vary-miss': 'stored, but for other headers',
-  miss: 'not stored',
-  stale: 'stored, but too old',
-  bypass: 'the route or the request wants no cache',
-  method: 'the method is never cached',
-  request: 'the client asked for a new response',
-  partial: 'only a part is stored',
+  hit: 'served from the cache',
+  'uri-miss': 'not cached yet',
+  'vary-miss': 'cached, but for other request headers',
+  miss: 'not cached',
+  stale: 'cached, but expired',
+  bypass: 'the route or the request bypasses the cache',
+  method: 'the method is not cacheable',
+  request: 'the client asked for a fresh response',
+  partial: 'only another range is cached',
   none: 'on routes without a cache',
 };
 
@@ -40,28 +40,40 @@ export function hitRatio({ cache }: Pick<Counts, 'cache'>): number | null {
   return asked === 0 ? null : (cache.hit ?? 0) / asked;
 }
 
-export interface OutcomeLine {
-  readonly word: string;
-  readonly line: Line;
+/** Always these four in this order, so that each keeps its colour. */
+const LINES = ['hit', 'miss', 'stale', 'not cacheable'] as const;
+type LineName = (typeof LINES)[number];
+
+function lineOf(outcome: string): LineName {
+  if (outcome === 'hit' || outcome === 'stale') return outcome;
+  return ['none', 'bypass', 'method'].includes(outcome) ? 'not cacheable' : 'miss';
 }
 
 const SMOOTHED_S = 10;
 
-/** Requests a second with the given outcomes, each point the mean of ten seconds. */
+/** Requests a second, each point the mean of ten seconds. Together the lines count every request. */
 export function outcomeLines(
   stats: Pick<Stats, 'seconds'> | null,
   seconds: readonly number[],
-  words: readonly string[],
-): OutcomeLine[] {
-  const bySecond = new Map((stats?.seconds ?? []).map((one) => [one.second, one.cache]));
+): { readonly name: LineName; readonly points: Line }[] {
   const first = stats?.seconds[0]?.second ?? Number.POSITIVE_INFINITY;
-  return words.map((word) => ({
-    word,
-    line: seconds.map((second) => {
+  const counted = (stats?.seconds ?? []).filter(({ second }) => second > (seconds[0] ?? 0) - SMOOTHED_S);
+  return LINES.map((name) => {
+    const bySecond = new Map(
+      counted.map(({ second, cache }) => [
+        second,
+        Object.entries(cache).reduce(
+          (sum, [outcome, requests]) => sum + (lineOf(outcome) === name ? requests : 0),
+          0,
+        ),
+      ]),
+    );
+    const points = seconds.map((second) => {
       if (second < first) return null;
       let sum = 0;
-      for (let at = second - SMOOTHED_S + 1; at <= second; at++) sum += bySecond.get(at)?.[word] ?? 0;
+      for (let at = second - SMOOTHED_S + 1; at <= second; at++) sum += bySecond.get(at) ?? 0;
       return sum / SMOOTHED_S;
-    }),
-  }));
+    });
+    return { name, points };
+  });
 }

@@ -119,20 +119,20 @@ export function Purge({ wish = null }: PurgeProps) {
               checked={isSoft}
               onChange={(event) => setSoft(event.currentTarget.checked)}
             />
-            <span>Only mark as stale: while an origin fails, the old response can still answer.</span>
+            <span>Soft purge: mark as stale, so that it can still be served while the origin fails.</span>
           </label>
         )}
       </form>
       <div class="result" role="status">
-        {isGap && <p>The edge does not tell values of queries. Add them: each makes a URL of its own.</p>}
+        {isGap && <p>Query values are not recorded. Fill them in: each value is a separate URL.</p>}
         {preview !== null && <p>{previewWords(preview)}</p>}
-        {isArmed && <p class="warn">Every next request goes to its origin, all at once.</p>}
+        {isArmed && <p class="warn">All traffic goes to the origins until the cache is warm again.</p>}
         {done !== null && <Result done={done} />}
       </div>
       {action.error !== null && <Failure error={action.error} />}
       {action.error?.problem?.purgeId != null && (
         <p>
-          It goes on by itself.{' '}
+          It continues in the background.{' '}
           <button
             type="button"
             class="plain"
@@ -140,7 +140,7 @@ export function Purge({ wish = null }: PurgeProps) {
               void purge({ ...purgeRequest(selector, text, isSoft), purgeId: action.error?.problem?.purgeId })
             }
           >
-            Ask how it is getting on
+            Check progress
           </button>
         </p>
       )}
@@ -150,7 +150,7 @@ export function Purge({ wish = null }: PurgeProps) {
 
 function Result({ done: { matched, shards, tookMs } }: { readonly done: Purged }) {
   const where = `${shards.acked} of ${count(shards.total, 'shard')}, ${whole(tookMs)}${NARROW}ms`;
-  if (matched === 0) return <p>Nothing was stored that matches ({where}).</p>;
+  if (matched === 0) return <p>No entries matched ({where}).</p>;
   const what =
     matched === null
       ? 'Purged; there are too many entries to count'

@@ -16,10 +16,9 @@ export function Configuration({ chosen: [chosen] }: { readonly chosen: readonly 
   return (
     <>
       <Title current={value} />
-      <div class="split">
-        <Edit current={value} />
+      <Edit current={value}>
         <History current={value} chosen={chosen} />
-      </div>
+      </Edit>
     </>
   );
 }
@@ -32,7 +31,7 @@ function Title({ current: { version, createdAt, createdBy } }: { readonly curren
       <h1>Configuration {version}</h1>
       <p class="soft">
         in use since {clock.moment(createdAt, nowMs)}, by {createdBy}
-        {mayChange ? '' : '. You may read it.'}
+        {mayChange ? '' : ' (read-only)'}
       </p>
     </div>
   );

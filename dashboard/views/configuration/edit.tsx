@@ -1,6 +1,7 @@
 // Editing the document: what the edge says to it, and "Apply" beside that. A change that another administrator made
 // meanwhile is shown before it can be undone.
 
+import type { ComponentChildren } from 'preact';
 import { useRef, useState } from 'preact/hooks';
 import type { ConfigVersion, DryRun } from '../../../core/api/config.ts';
 import { resizeSentence } from '../../../core/status/job-sentences.ts';
@@ -17,7 +18,13 @@ import { movedKeys } from './moved-keys.ts';
 import { withField } from './possible-fields.ts';
 import { type Draft, useDraft } from './use-draft.ts';
 
-export function Edit({ current }: { readonly current: ConfigVersion }) {
+export interface EditProps {
+  readonly current: ConfigVersion;
+  /** Beside the editor, below the pending changes. */
+  readonly children: ComponentChildren;
+}
+
+export function Edit({ current, children }: EditProps) {
   const { mayChange } = useRights();
   const draft = useDraft(current);
   const field = useRef<HTMLTextAreaElement>(null);
@@ -39,28 +46,33 @@ export function Edit({ current }: { readonly current: ConfigVersion }) {
     requestAnimationFrame(() => choose(next.from, next.to));
   };
   return (
-    <Section title={mayChange ? 'Edit' : 'Document'} note={mayChange ? noteOf(draft) : undefined}>
-      {draft.newer !== null && <Conflict draft={draft} newer={draft.newer} />}
-      <Editor
-        field={field}
-        before={draft.original}
-        text={draft.text}
-        mistakes={mistakesIn(draft)}
-        isReadOnly={!mayChange}
-        onText={draft.write}
-        onCaret={setCaret}
-      />
-      {mayChange && <FieldHelp text={draft.text} offset={caret} onAdd={add} />}
-      {mayChange && <Verdict draft={draft} onPlace={(path) => choose(offsetOf(draft.text, path))} />}
-    </Section>
+    <div class="split">
+      <Section title={mayChange ? 'Edit' : 'Document'}>
+        {draft.newer !== null && <Conflict draft={draft} newer={draft.newer} />}
+        <Editor
+          field={field}
+          before={draft.original}
+          text={draft.text}
+          mistakes={mistakesIn(draft)}
+          isReadOnly={!mayChange}
+          onText={draft.write}
+          onCaret={setCaret}
+        />
+        {mayChange && <FieldHelp text={draft.text} offset={caret} onAdd={add} />}
+      </Section>
+      <div class="stack">
+        {mayChange && <Pending draft={draft} onPlace={(path) => choose(offsetOf(draft.text, path))} />}
+        {children}
+      </div>
+    </div>
   );
 }
 
 function noteOf({ isChanged, tried }: Draft): string {
-  if (!isChanged) return 'unchanged';
+  if (!isChanged) return 'none';
   if (tried === null) return 'checking …';
   if (tried instanceof ApiError) return 'not checked';
-  return tried.valid ? 'valid' : count(tried.errors.length, 'mistake');
+  return tried.valid ? 'valid' : count(tried.errors.length, 'error');
 }
 
 /** Of a text that is no JSON, the edge names the line itself. */
@@ -83,27 +95,27 @@ function Conflict({ draft, newer }: { readonly draft: Draft; readonly newer: Con
           Configuration {newer.version} was applied by {newer.createdBy} while you edited {draft.base.version}
           .
         </b>{' '}
-        Compare your text with it: lines that it added are missing in yours, and would go if you applied it
-        so.
+        Compare your draft with it first: applying the draft as it is would undo that change.
       </p>
       <div class="form">
         <button type="button" class="do" onClick={() => draft.goOnFrom(newer, true)}>
           Compare with {newer.version}
         </button>
         <button type="button" class="plain" onClick={() => draft.goOnFrom(newer, false)}>
-          Drop my changes
+          Discard my changes
         </button>
       </div>
     </div>
   );
 }
 
-interface VerdictProps {
+interface PendingProps {
   readonly draft: Draft;
   readonly onPlace: (path: string) => void;
 }
 
-function Verdict({ draft, onPlace }: VerdictProps) {
+/** The consequences come before the button, so that nobody sees it without them. */
+function Pending({ draft, onPlace }: PendingProps) {
   const action = useAction();
   const [applied, setApplied] = useState<number | null>(null);
   const { base, tried, isChanged, newer } = draft;
@@ -113,7 +125,11 @@ function Verdict({ draft, onPlace }: VerdictProps) {
     setApplied(done?.version ?? null);
   };
   return (
-    <div class="apply">
+    <Section title="Pending changes" note={noteOf(draft)} class="apply">
+      {isChanged && tried instanceof ApiError && <p class="bad">{tried.message}</p>}
+      {isChanged && tried !== null && !(tried instanceof ApiError) && (
+        <Preview tried={tried} onPlace={onPlace} />
+      )}
       <div class="form">
         <button
           type="button"
@@ -125,7 +141,7 @@ function Verdict({ draft, onPlace }: VerdictProps) {
         </button>
         {isChanged && (
           <button type="button" class="plain" onClick={() => draft.goOnFrom(base, false)}>
-            Drop my changes
+            Discard my changes
           </button>
         )}
         <span class="soft" role="status">
@@ -133,11 +149,7 @@ function Verdict({ draft, onPlace }: VerdictProps) {
         </span>
       </div>
       {action.error !== null && <Failure error={action.error} />}
-      {isChanged && tried instanceof ApiError && <p class="bad">{tried.message}</p>}
-      {isChanged && tried !== null && !(tried instanceof ApiError) && (
-        <Preview tried={tried} onPlace={onPlace} />
-      )}
-    </div>
+    </Section>
   );
 }
 
@@ -158,7 +170,7 @@ function Preview({ tried, onPlace }: { readonly tried: DryRun; readonly onPlace:
   }
   return (
     <>
-      <p>{tried.diff.length === 0 ? 'Nothing changes but the way it is written.' : movedKeys(tried)}</p>
+      <p>{tried.diff.length === 0 ? 'Only the formatting changes.' : movedKeys(tried)}</p>
       {tried.preview.shards && <p class="warn">{resizeSentence(tried.preview.shards)}</p>}
       {(tried.warnings ?? []).map(({ path, message }) => (
         <p class="warn" key={path + message}>

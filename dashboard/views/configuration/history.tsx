@@ -1,4 +1,4 @@
-// All versions that are kept, and what going back to one would change.
+// All versions that are kept, what each changed, and what a rollback to one would change.
 import { useEffect, useState } from 'preact/hooks';
 import type { ConfigVersion, DryRun, VersionSummary } from '../../../core/api/config.ts';
 import { diffConfigs } from '../../../core/config/diff.ts';
@@ -7,15 +7,17 @@ import { api } from '../../api/call.ts';
 import { versions } from '../../api/feeds.ts';
 import { useFeed, useNow, useRights } from '../../api/hooks.ts';
 import { linkTo } from '../../browser/route.ts';
-import { Changes } from '../../parts/changes.tsx';
+import { Changes, VersionChanges } from '../../parts/changes.tsx';
 import { Failure, Section } from '../../parts/section.tsx';
+import { useShown } from '../../parts/show-all.tsx';
 import { TwoStep } from '../../parts/two-step.tsx';
 import { useAction } from '../../parts/use-action.ts';
 import { WallClock } from '../../words/times.ts';
 import { movedKeys } from './moved-keys.ts';
 
 const clock = new WallClock();
-const SHOWN = 20;
+const SHOWN = 10;
+const CHANGES_SHOWN = 3;
 
 export interface HistoryProps {
   readonly current: ConfigVersion;
@@ -25,50 +27,35 @@ export interface HistoryProps {
 export function History({ current, chosen }: HistoryProps) {
   const { value, error } = useFeed(versions);
   const nowMs = useNow();
-  const [isWhole, setWhole] = useState(false);
   useEffect(() => versions.refresh(), [current.version]);
   const all = value ?? [];
-  const shown = isWhole ? all : all.slice(0, SHOWN);
+  const { shown, showAll } = useShown(all, SHOWN, 'versions');
   const old = all.find(({ version }) => String(version) === chosen && version !== current.version);
   return (
-    <div class="stack">
+    <>
       {old && <OldVersion key={`${old.version} ${current.version}`} old={old} current={current} />}
       <Section title="History" error={error}>
-        <table>
-          <thead>
-            <tr>
-              <th>Version</th>
-              <th>Applied</th>
-              <th>By</th>
-              <th class="num">
-                <span class="hide">Go back</span>
-              </th>
-            </tr>
-          </thead>
-          <tbody>
-            {shown.map(({ version, createdAt, createdBy }) => (
-              <tr key={version} class={String(version) === chosen ? 'on' : ''}>
-                <th scope="row">{version}</th>
-                <td class="whole">{clock.moment(createdAt, nowMs)}</td>
-                <td>{createdBy}</td>
-                <td class="num">
-                  {version === current.version ? (
-                    'in use'
-                  ) : (
-                    <a href={linkTo('configuration', version)}>Compare</a>
-                  )}
-                </td>
-              </tr>
-            ))}
-          </tbody>
-        </table>
-        {shown.length < all.length && (
-          <button type="button" class="plain" onClick={() => setWhole(true)}>
-            Show all {all.length}
-          </button>
-        )}
+        <ol class="history" aria-label="Versions">
+          {shown.map(({ version, createdAt, createdBy }) => (
+            <li key={version} class={String(version) === chosen ? 'on' : ''}>
+              <p>
+                <b>Version {version}</b>
+                <span class="soft">
+                  {clock.moment(createdAt, nowMs)}, by {createdBy}
+                </span>
+                {version === current.version ? (
+                  <span>in use</span>
+                ) : (
+                  <a href={linkTo('configuration', version)}>Compare</a>
+                )}
+              </p>
+              <VersionChanges version={version} max={CHANGES_SHOWN} />
+            </li>
+          ))}
+        </ol>
+        {showAll}
       </Section>
-    </div>
+    </>
   );
 }
 
@@ -92,16 +79,16 @@ function OldVersion({ old: { version }, current }: OldVersionProps) {
         };
     void looking.run<Pick<DryRun, 'diff' | 'warnings'> & Partial<DryRun>>(look).then(setTried);
   }, []);
-  const goBack = async () => {
+  const rollBack = async () => {
     const headers = { 'if-match': versionTag(current.version) };
     const done = await action.run(() => api.rollBack(version, { headers }));
     if (done !== null) location.hash = linkTo('configuration');
   };
   return (
-    <Section title={`Back to ${version}`} note="what would change" error={looking.error}>
+    <Section title={`Rollback to ${version}`} note="what would change" error={looking.error}>
       {tried !== null && (
         <>
-          {tried.diff.length === 0 ? <p>Nothing: it says the same.</p> : <Changes changes={tried.diff} />}
+          {tried.diff.length === 0 ? <p>No differences.</p> : <Changes changes={tried.diff} />}
           {tried.warnings?.map(({ path, message }) => (
             <p class="warn" key={path + message}>
               <code>{path}</code> {message}
@@ -112,13 +99,13 @@ function OldVersion({ old: { version }, current }: OldVersionProps) {
       {mayChange && tried !== null && tried.diff.length > 0 && (
         <ul class="acts">
           <TwoStep
-            name={`Go back to ${version}`}
-            sure="Go back now"
+            name={`Roll back to ${version}`}
+            sure="Roll back now"
             isDisabled={action.isBlocked}
-            onSure={() => void goBack()}
+            onSure={() => void rollBack()}
           >
             <p>
-              Writes configuration {current.version + 1} with the content of {version}.{' '}
+              Creates configuration {current.version + 1} with the content of {version}.{' '}
               {tried.preview ? movedKeys({ preview: tried.preview }) : ''}
             </p>
           </TwoStep>

@@ -1,131 +1,90 @@
-// Key-value data: the keys of a namespace by prefix, and the chosen pair beside them.
+// Key-value data: the namespaces, the keys of the chosen one, and the chosen key beside them.
 import { useEffect, useState } from 'preact/hooks';
-import type { KeyList } from '../../../core/api/kv.ts';
-import { plain } from '../../../core/text/plain-text.ts';
 import { api } from '../../api/call.ts';
 import { linkTo } from '../../browser/route.ts';
-import { Section } from '../../parts/section.tsx';
-import { useAction } from '../../parts/use-action.ts';
-import { bytes } from '../../words/numbers.ts';
-import { Pair } from './pair.tsx';
+import { Failure } from '../../parts/section.tsx';
+import { EditEntry, NewEntry } from './entry.tsx';
+import { Keys } from './keys.tsx';
+import { parseScope, scopeText } from './scope.ts';
+import { usePages } from './use-pages.ts';
 
-const PAGE = 100;
+const NAMESPACES_PAGE = 30;
 
-export function Data({ chosen: [namespace = '', key] }: { readonly chosen: readonly string[] }) {
-  const [prefix, setPrefix] = useState('');
+export function Data({ chosen: [named = '', key] }: { readonly chosen: readonly string[] }) {
   const [round, setRound] = useState(0);
+  const { items, more, action } = usePages(
+    async (cursor) => {
+      const page = await api.namespaces({ limit: NAMESPACES_PAGE, cursor });
+      return { items: page.namespaces, cursor: page.cursor };
+    },
+    [round],
+  );
+  const scope = parseScope(named);
+  const first = items?.[0];
+  useEffect(() => {
+    // In the address, so that the view stays where it is when another namespace comes first.
+    if (named === '' && first !== undefined) location.replace(linkTo('data', first));
+  }, [named, first]);
   const open = (event: SubmitEvent) => {
     event.preventDefault();
-    const form = new FormData(event.currentTarget as HTMLFormElement);
-    setPrefix(String(form.get('prefix') ?? ''));
-    setRound(round + 1);
-    location.hash = linkTo('data', String(form.get('namespace') ?? '').trim());
+    const form = event.currentTarget as HTMLFormElement;
+    location.hash = linkTo('data', String(new FormData(form).get('namespace')).trim());
+    form.reset();
   };
   const follow = (name: string | null) => {
-    setRound(round + 1);
-    location.hash = name === null ? linkTo('data', namespace) : linkTo('data', namespace, name);
+    setRound((before) => before + 1);
+    location.hash = linkTo('data', scopeText(scope), ...(name === null ? [] : [name]));
   };
+  const names = new Set([...(items ?? []), ...(named === '' ? [] : [scope.namespace])]);
   return (
     <>
       <div class="title">
         <h1>Data</h1>
-        <p class="soft">Key-value pairs of your applications</p>
+        <p class="soft">The key-value store, by namespace</p>
       </div>
-      <form class="form" onSubmit={open}>
-        <input
-          key={namespace}
-          name="namespace"
-          aria-label="Namespace"
-          placeholder="namespace"
-          required
-          defaultValue={namespace}
-        />
-        <input
-          class="grow code"
-          name="prefix"
-          aria-label="Keys that begin with"
-          placeholder="keys that begin with …"
-        />
-        <button type="submit" class="do main">
-          List
-        </button>
-      </form>
-      {namespace === '' ? (
-        <p class="soft">
-          Give the name of a namespace, as your applications use it in the address: kv/NAMESPACE/KEY.
-        </p>
-      ) : (
-        <div class="split">
-          <Keys namespace={namespace} prefix={prefix} chosen={key} round={round} />
-          <Pair
-            key={`${namespace}/${key ?? ''}`}
-            namespace={namespace}
-            name={key ?? null}
-            onChange={follow}
+      <div class="namespaces">
+        <nav class="tabs" aria-label="Namespaces">
+          {[...names].map((name) => (
+            <a
+              key={name}
+              href={linkTo('data', name)}
+              {...(name === scope.namespace ? { 'aria-current': 'page' } : {})}
+            >
+              <b class="cut">{name}</b>
+            </a>
+          ))}
+          {more !== null && (
+            <button type="button" class="plain" disabled={action.isBlocked} onClick={more}>
+              More namespaces
+            </button>
+          )}
+        </nav>
+        <form class="form" onSubmit={open}>
+          <input
+            name="namespace"
+            aria-label="Other or new namespace"
+            placeholder="other or new namespace"
+            required
           />
+          <button type="submit" class="do">
+            Open
+          </button>
+        </form>
+      </div>
+      {action.error !== null && <Failure error={action.error} />}
+      {named === '' && items?.length === 0 && more === null && (
+        <p class="soft">No keys yet. Open a new namespace to create the first one.</p>
+      )}
+      {named !== '' && (
+        <div class="split data" key={named}>
+          <Keys scope={scope} chosen={key} round={round} />
+          {key === undefined ? (
+            <NewEntry scope={scope} onChange={follow} />
+          ) : (
+            <EditEntry key={key} scope={scope} name={key} onChange={follow} />
+          )}
         </div>
       )}
     </>
-  );
-}
-
-interface KeysProps {
-  readonly namespace: string;
-  readonly prefix: string;
-  readonly chosen: string | undefined;
-  /** Another number: read again. */
-  readonly round: number;
-}
-
-function Keys({ namespace, prefix, chosen, round }: KeysProps) {
-  const action = useAction();
-  const [page, setPage] = useState<KeyList | null>(null);
-  const read = async (before: KeyList | null) => {
-    const query = { limit: PAGE, prefix, cursor: before?.cursor ?? null };
-    const next = await action.run(() => api.keys(namespace, query));
-    if (next !== null) setPage({ keys: [...(before?.keys ?? []), ...next.keys], cursor: next.cursor });
-  };
-  useEffect(() => void read(null), [namespace, prefix, round]);
-  const note = page === null ? undefined : `${page.keys.length}${page.cursor === null ? '' : ' and more'}`;
-  return (
-    <Section title={`Keys of ${namespace}`} note={note} error={action.error}>
-      {page !== null && page.keys.length === 0 && (
-        <p class="soft">{prefix === '' ? 'It has no pairs.' : `None begins with “${prefix}”.`}</p>
-      )}
-      {page !== null && page.keys.length > 0 && (
-        <table>
-          <thead>
-            <tr>
-              <th>Key</th>
-              <th class="num">Size</th>
-            </tr>
-          </thead>
-          <tbody>
-            {page.keys.map((one) => (
-              <tr key={one.key} class={one.key === chosen ? 'on' : ''}>
-                <th scope="row" class="free">
-                  <a class="cut code" href={linkTo('data', namespace, one.key)} title={plain(one.key)}>
-                    {plain(one.key)}
-                  </a>
-                </th>
-                <td class="num">{bytes(one.bytes)}</td>
-              </tr>
-            ))}
-          </tbody>
-        </table>
-      )}
-      <div class="form">
-        {page?.cursor != null && (
-          <button type="button" class="do" disabled={action.isBlocked} onClick={() => void read(page)}>
-            More keys
-          </button>
-        )}
-        {chosen !== undefined && (
-          <a class="do" href={linkTo('data', namespace)}>
-            New pair
-          </a>
-        )}
-      </div>
-    </Section>
   );
 }

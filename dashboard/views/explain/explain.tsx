@@ -1,18 +1,19 @@
 // Where a request would go, and why. Sends nothing to any backend.
 import { useState } from 'preact/hooks';
-import type { Explained, ExplainedCandidate, Explanation } from '../../../core/api/explain.ts';
+import type { Explained, Explanation } from '../../../core/api/explain.ts';
 import { passedOverRows } from '../../../core/status/explained-words.ts';
 import { plain } from '../../../core/text/plain-text.ts';
 import { api } from '../../api/call.ts';
-import { linkTo } from '../../browser/route.ts';
 import { Failure, Section } from '../../parts/section.tsx';
+import { useShown } from '../../parts/show-all.tsx';
 import { useAction } from '../../parts/use-action.ts';
-import { count } from '../../words/numbers.ts';
+import { Candidates } from './candidates.tsx';
 import { headersIn } from './headers-in.ts';
 import { Attempts, LiveRequests } from './live-requests.tsx';
 import { stopsOf } from './stops.ts';
 
 const METHODS = ['GET', 'HEAD', 'POST', 'PUT', 'PATCH', 'DELETE', 'OPTIONS'];
+const ROUTES_SHOWN = 8;
 
 export function Explain() {
   const action = useAction();
@@ -60,14 +61,14 @@ export function Explain() {
           </button>
         </div>
         <details>
-          <summary>Headers and client address</summary>
+          <summary>Headers and client IP</summary>
           <div class="fields">
             <label>
-              Headers, one a line
+              Headers, one per line
               <textarea class="code" name="headers" rows={3} placeholder="Cookie: a=1" spellcheck={false} />
             </label>
             <label>
-              Client address
+              Client IP
               <input class="code" name="clientIp" placeholder="192.0.2.1" />
             </label>
           </div>
@@ -86,7 +87,7 @@ export function Explain() {
 }
 
 function Answer({ explained }: { readonly explained: Explained | Explanation }) {
-  const { candidates, plan, cacheKey, pool, configVersion } = explained;
+  const { candidates, cacheKey } = explained;
   return (
     <div class="answer" role="status">
       <ol class="lineway">
@@ -115,31 +116,7 @@ function Answer({ explained }: { readonly explained: Explained | Explanation }) 
           />
         </details>
       )}
-      {candidates.length > 0 && (
-        <Section
-          title="Candidates"
-          note={
-            plan === null ? '' : `up to ${count(plan.attemptsMax, 'attempt')}, configuration ${configVersion}`
-          }
-        >
-          <table>
-            <thead>
-              <tr>
-                <th>Order</th>
-                <th>Backend</th>
-                <th>May be used</th>
-                <th class="num wide">Score</th>
-                <th>Reason</th>
-              </tr>
-            </thead>
-            <tbody>
-              {candidates.map((candidate) => (
-                <Row key={candidate.backend} candidate={candidate} explained={explained} pool={pool ?? ''} />
-              ))}
-            </tbody>
-          </table>
-        </Section>
-      )}
+      {candidates.length > 0 && <Candidates explained={explained} />}
       {'attempts' in explained && <Attempts explanation={explained} />}
       {explained.passedOver.length > 0 && <PassedOver explained={explained} />}
     </div>
@@ -147,17 +124,18 @@ function Answer({ explained }: { readonly explained: Explained | Explanation }) 
 }
 
 function PassedOver({ explained }: { readonly explained: Explained }) {
+  const { shown, showAll } = useShown(passedOverRows(explained), ROUTES_SHOWN, 'routes');
   return (
-    <Section title="Routes passed over">
+    <Section title="Routes skipped">
       <table>
         <thead>
           <tr>
             <th>Route</th>
-            <th>Because of</th>
+            <th>Reason</th>
           </tr>
         </thead>
         <tbody>
-          {passedOverRows(explained).map(([route, because]) => (
+          {shown.map(([route, because]) => (
             <tr key={route}>
               <th scope="row" class="named">
                 <span class="cut" title={plain(route)}>
@@ -169,33 +147,7 @@ function PassedOver({ explained }: { readonly explained: Explained }) {
           ))}
         </tbody>
       </table>
+      {showAll}
     </Section>
-  );
-}
-
-interface RowProps {
-  readonly candidate: ExplainedCandidate;
-  readonly explained: Explained;
-  readonly pool: string;
-}
-
-function Row({ candidate, explained: { chosen, plan }, pool }: RowProps) {
-  const { backend, order, accepted, reason, score } = candidate;
-  const isNext = backend !== chosen && (plan?.backends?.includes(backend) ?? false);
-  return (
-    <tr class={backend === chosen ? 'strong' : ''}>
-      <td>{order}</td>
-      <th scope="row" class="named">
-        <a class="cut" href={linkTo('pools', pool, backend)} title={backend}>
-          {backend}
-        </a>
-      </th>
-      <td>{accepted ? 'yes' : <span class="bad">no</span>}</td>
-      <td class="num wide">{score === null ? '–' : Number(score.toPrecision(3))}</td>
-      <td>
-        {backend === chosen ? <b>chosen, {reason}</b> : reason}
-        {isNext && <span class="soft">, tried next if the one before fails</span>}
-      </td>
-    </tr>
   );
 }

@@ -12,7 +12,7 @@ export function headersIn(text: string): HeadersIn {
   for (const [index, line] of text.split('\n').entries()) {
     if (line.trim() === '') continue;
     const colon = line.indexOf(':');
-    if (colon < 1) return { fields: {}, problem: `Line ${index + 1} of the headers is no “Name: value”.` };
+    if (colon < 1) return { fields: {}, problem: `Line ${index + 1} of the headers must be “Name: value”.` };
     const name = line.slice(0, colon).trim().toLowerCase();
     const value = line.slice(colon + 1).trim();
     const before = fields.get(name);

@@ -6,11 +6,13 @@ import { api } from '../../api/call.ts';
 import { explanations } from '../../api/feeds.ts';
 import { useFeed, useNow } from '../../api/hooks.ts';
 import { Failure, Section } from '../../parts/section.tsx';
+import { useShown } from '../../parts/show-all.tsx';
 import { useAction } from '../../parts/use-action.ts';
 import { few, NARROW } from '../../words/numbers.ts';
 import { WallClock } from '../../words/times.ts';
 
 const clock = new WallClock();
+const SHOWN = 10;
 
 export interface LiveRequestsProps {
   readonly chosen: string | null;
@@ -20,11 +22,11 @@ export interface LiveRequestsProps {
 export function LiveRequests({ chosen, onChoose }: LiveRequestsProps) {
   const { value, error } = useFeed(explanations);
   const nowMs = useNow();
-  const all = value ?? [];
+  const { shown, showAll } = useShown(value ?? [], SHOWN, 'requests');
   return (
     <Section title="Live requests" note="explained while they were served" error={error}>
       <Token />
-      {all.length > 0 && (
+      {shown.length > 0 && (
         <table>
           <thead>
             <tr>
@@ -37,7 +39,7 @@ export function LiveRequests({ chosen, onChoose }: LiveRequestsProps) {
             </tr>
           </thead>
           <tbody>
-            {all.map((one) => (
+            {shown.map((one) => (
               <tr key={one.id} class={one.id === chosen ? 'on' : ''}>
                 <td class="whole">{clock.moment(one.at, nowMs)}</td>
                 <th scope="row" class="free">
@@ -59,6 +61,7 @@ export function LiveRequests({ chosen, onChoose }: LiveRequestsProps) {
           </tbody>
         </table>
       )}
+      {showAll}
     </Section>
   );
 }
@@ -73,7 +76,7 @@ function Token() {
       <p>
         A request that carries a token is listed here, with every attempt.{' '}
         <button type="button" class="plain" disabled={action.isBlocked} onClick={() => void ask()}>
-          Make a token
+          Create a token
         </button>
       </p>
       {issued !== null && issued.expiresAt > nowMs && (

@@ -12,7 +12,7 @@ export interface Stop {
 const POOL_REASONS = {
   route: 'named by the route',
   split: 'by the split of the route',
-  fallback: 'instead of the one before, which has no backend for it',
+  fallback: 'fallback: the previous pool has no available backend',
 } as const;
 
 /** A request that the cache answers goes no further, but the page also shows where it would have gone. */
@@ -20,7 +20,7 @@ export function stopsOf(explained: Explained | Explanation): Stop[] {
   const { route, cache, poolPath, candidates, chosen, shard } = explained;
   if (route === null)
     return [{ name: 'Route', what: 'none', why: 'no route matches: the client gets 404', isTrouble: true }];
-  const first = { name: 'Route', what: route, why: 'the first that matches' };
+  const first = { name: 'Route', what: route, why: 'the first match' };
   const rule = explained.rules.at(-1);
   if (rule?.passes === false) return [first, stopOfRule(rule, explained.location)];
   const passed = passedOver(candidates, chosen);
@@ -35,7 +35,7 @@ export function stopsOf(explained: Explained | Explanation): Stop[] {
     },
     ...poolPath.map(({ pool, reason }) => ({ name: 'Pool', what: pool, why: POOL_REASONS[reason] })),
     ...passed.map(({ backend, reason }) => ({
-      name: 'Passed over',
+      name: 'Skipped',
       what: backend,
       why: reason,
       isTrouble: true,
@@ -49,23 +49,22 @@ export function stopsOf(explained: Explained | Explanation): Stop[] {
 function stopOfRule(line: Explained['rules'][number], location: string | undefined): Stop {
   const { rule, reason } = line;
   if (location !== undefined) return { name: 'Location', what: location, why: reason };
-  if (isAnswer(line)) return { name: 'Answered by', what: rule, why: reason };
+  if (isAnswer(line)) return { name: 'Served by', what: rule, why: reason };
   return { name: 'Ends at', what: rule, why: reason, isTrouble: true };
 }
 
 /** A live request has its attempts instead of a prediction. */
 function stopOfAttempt({ backend, outcome, status }: Explanation['attempts'][number]): Stop {
   if (outcome === 'answered')
-    return { name: 'Answered by', what: backend, why: status === null ? '' : `with ${status}` };
+    return { name: 'Served by', what: backend, why: status === null ? '' : `with ${status}` };
   return { name: 'Tried', what: backend, why: outcome, isTrouble: true };
 }
 
 function lastStop(decision: string, chosen: string | null): Stop {
   if (decision === 'hit')
-    return { name: 'Answered by', what: 'the cache', why: chosen ? `else ${chosen} would be asked` : '' };
-  if (chosen === null)
-    return { name: 'Goes to', what: 'none', why: 'no backend may be tried', isTrouble: true };
-  return { name: 'Goes to', what: chosen, why: 'the first that takes it' };
+    return { name: 'Served by', what: 'the cache', why: chosen ? `a miss would go to ${chosen}` : '' };
+  if (chosen === null) return { name: 'Goes to', what: 'none', why: 'no eligible backend', isTrouble: true };
+  return { name: 'Goes to', what: chosen, why: 'the first eligible backend' };
 }
 
 /** Some decisions are their own reason. */

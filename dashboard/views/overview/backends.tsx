@@ -1,14 +1,18 @@
-// All backends by pool, troubled pools first. Of many healthy ones, a row says how many there are.
+// All backends by pool, troubled pools first. Of many in the same state, a row says how many there are.
 import type { ComponentChildren } from 'preact';
 import { health, stats, status } from '../../api/feeds.ts';
 import { useFeed, useNow } from '../../api/hooks.ts';
 import { linkTo } from '../../browser/route.ts';
+import { useBackendFilter } from '../../parts/backend-filter.tsx';
 import { type BackendRow, backendRows, nameOf } from '../../parts/backend-rows.ts';
 import { State } from '../../parts/backend-state.tsx';
 import { Section } from '../../parts/section.tsx';
+import { useShown } from '../../parts/show-all.tsx';
 import { useSteadyRows } from '../../parts/steady-rows.ts';
-import { count, few, percent, whole } from '../../words/numbers.ts';
-import { foldHealthy } from './fold-healthy.ts';
+import { few, percent, whole } from '../../words/numbers.ts';
+import { type FoldedRow, foldBackends } from './fold-backends.ts';
+
+const SHOWN = 24;
 
 export function Backends() {
   const { value, error } = useFeed(health);
@@ -19,14 +23,20 @@ export function Backends() {
     value === null
       ? []
       : backendRows({ health: value, stats: seen, problems: verdict?.problems ?? [], nowMs });
-  const { table, rows } = useSteadyRows(all);
+  const filter = useBackendFilter(all);
+  const { table, rows } = useSteadyRows(filter.rows);
+  const lines = filter.isActive
+    ? rows.map((row): FoldedRow => ({ type: 'backend', pool: row.pool, row }))
+    : foldBackends(rows);
+  const { shown, showAll } = useShown(lines, SHOWN, 'rows');
   const pools = Object.values(verdict?.pools ?? {});
   const usable = pools.reduce((sum, pool) => sum + pool.usable, 0);
-  const note = pools.length === 0 ? undefined : `${usable} of ${all.length} take traffic`;
+  const note = pools.length === 0 ? undefined : `${usable} of ${all.length} available`;
   return (
     <Section title="Backends" note={note} error={error}>
       {value !== null && all.length === 0 && <NoPools />}
-      {all.length > 0 && (
+      {filter.controls}
+      {shown.length > 0 && (
         <table ref={table}>
           <thead>
             <tr>
@@ -40,25 +50,32 @@ export function Backends() {
               <th class="num wide">In flight</th>
             </tr>
           </thead>
-          <tbody>{rowsOf(rows)}</tbody>
+          <tbody>{rowsOf(shown)}</tbody>
         </table>
       )}
+      {showAll}
     </Section>
   );
 }
 
-function rowsOf(rows: readonly BackendRow[]): ComponentChildren {
+function rowsOf(rows: readonly FoldedRow[]): ComponentChildren {
   let pool = '';
-  return foldHealthy(rows).map((row) => {
+  return rows.map((row) => {
     const isFirst = row.pool !== pool;
     pool = row.pool;
     if (row.type === 'folded') {
       return (
-        <tr key={`${row.pool} folded`}>
-          <td class="wide" />
-          <th scope="row" class="soft" colSpan={7}>
-            <a href={linkTo('pools', row.pool)}>{count(row.count, 'more backend')} without trouble</a>
+        <tr key={`${row.pool} ${row.state}`} class={isFirst ? 'first' : ''}>
+          <PoolCell pool={pool} isFirst={isFirst} />
+          <th scope="row" class="named">
+            <a class="cut" href={linkTo('pools', pool)}>
+              <span class="phone-only soft">{pool}: </span>
+              {whole(row.count)} {row.isRest ? 'more' : 'backends'}
+            </a>
           </th>
+          <td colSpan={6}>
+            <State state={row.state} />
+          </td>
         </tr>
       );
     }
@@ -70,15 +87,7 @@ function Backend({ row, isFirst }: { readonly row: BackendRow; readonly isFirst:
   const { pool, id, state, isTrouble, perSecond, failedRatio, p50Ms, p99Ms, inFlight } = row;
   return (
     <tr class={`${isFirst ? 'first' : ''} ${isTrouble ? 'strong' : ''}`}>
-      <td class="wide named">
-        {isFirst ? (
-          <a class="cut" href={linkTo('pools', pool)} title={pool}>
-            {pool}
-          </a>
-        ) : (
-          <span class="hide">{pool}</span>
-        )}
-      </td>
+      <PoolCell pool={pool} isFirst={isFirst} />
       <th scope="row" class="named">
         <a class="cut quiet" href={linkTo('pools', pool, id)} title={`${pool}/${id}`}>
           <span class="phone-only soft">{pool}/</span>
@@ -97,9 +106,23 @@ function Backend({ row, isFirst }: { readonly row: BackendRow; readonly isFirst:
   );
 }
 
+function PoolCell({ pool, isFirst }: { readonly pool: string; readonly isFirst: boolean }) {
+  return (
+    <td class="wide named">
+      {isFirst ? (
+        <a class="cut" href={linkTo('pools', pool)} title={pool}>
+          {pool}
+        </a>
+      ) : (
+        <span class="hide">{pool}</span>
+      )}
+    </td>
+  );
+}
+
 const NoPools = () => (
   <div>
-    <p>There is no backend yet: every request gets an error until a route sends it to a pool that has one.</p>
+    <p>No backends yet. Requests fail until a route sends them to a pool with a backend.</p>
     <p class="after">
       <a class="do main" href={linkTo('configuration')}>
         Write a configuration

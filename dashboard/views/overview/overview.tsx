@@ -16,10 +16,9 @@ const EVENTS_SHOWN = 10;
 const SHARDS_SHOWN = 16;
 
 export function Overview() {
-  const { value } = useFeed(status);
   return (
     <div class="over">
-      <Problems problems={value?.problems ?? []} pools={Object.keys(value?.pools ?? {})} />
+      <Problems />
       <TrafficPlots />
       <div class="split">
         <div class="stack">
@@ -38,15 +37,13 @@ export function Overview() {
 function Shards() {
   const { value, error } = useFeed(shards);
   const verdict = useFeed(status).value?.shards;
-  const note = verdict ? `${verdict.working} of ${count(verdict.total, 'shard')} take writes` : undefined;
-  const all = value ?? [];
+  const note = verdict ? `${verdict.working} of ${count(verdict.total, 'shard')} accept writes` : undefined;
+  const all = value?.shards ?? [];
   const shown = all.length > SHARDS_SHOWN ? all.filter(isTroubled) : all;
   return (
     <Section title="Shards" note={note} error={error}>
-      {shown.length > 0 && <ShardTable shards={shown} />}
-      {shown.length < all.length && (
-        <p class="soft">{count(all.length - shown.length, 'shard')} without trouble.</p>
-      )}
+      {shown.length > 0 && <ShardTable shards={shown} isSingleHost={value?.singleHost ?? false} />}
+      {shown.length < all.length && <p class="soft">{count(all.length - shown.length, 'healthy shard')}.</p>}
     </Section>
   );
 }
@@ -55,8 +52,8 @@ function Happenings() {
   const { value, error } = useFeed(events);
   const lines = linesOf(value ?? [], EVENTS_SHOWN);
   return (
-    <Section title="Events" note={lines.length === EVENTS_SHOWN ? 'the last ten' : undefined} error={error}>
-      {value !== null && lines.length === 0 && <p class="soft">Nothing has happened yet.</p>}
+    <Section title="Events" note={lines.length === EVENTS_SHOWN ? 'latest 10' : undefined} error={error}>
+      {value !== null && lines.length === 0 && <p class="soft">No events yet.</p>}
       <Events lines={lines} />
     </Section>
   );

@@ -1,55 +1,101 @@
 // What is wrong, cause before effect, each with its next step.
 import { useState } from 'preact/hooks';
-import type { Problem } from '../../../core/status/known.ts';
-import { useNow } from '../../api/hooks.ts';
-import { linkOfSubject } from '../../browser/route.ts';
+import { plain } from '../../../core/text/plain-text.ts';
+import { sentence } from '../../../core/text/sentences.ts';
+import { config, health, status } from '../../api/feeds.ts';
+import { useFeed, useNow } from '../../api/hooks.ts';
+import { linkOfSubject, linkTo } from '../../browser/route.ts';
+import { causesOf, groupProblems, type ProblemGroup, type ProblemRow } from '../../parts/problem-groups.ts';
+import { useShown } from '../../parts/show-all.tsx';
 import { Sign } from '../../parts/sign.tsx';
+import { own } from '../../plots/series.ts';
 import { piecesOf } from '../../words/headline.ts';
-import { count } from '../../words/numbers.ts';
+import { count, whole } from '../../words/numbers.ts';
 import { span } from '../../words/times.ts';
 
 /** More would push the traffic off the screen. */
 const SHOWN = 6;
+const CAUSES_SHOWN = 3;
 
-export interface ProblemsProps {
-  readonly problems: readonly Problem[];
-  readonly pools: readonly string[];
-}
-
-export function Problems({ problems, pools }: ProblemsProps) {
-  const nowMs = useNow();
-  const [isWhole, setWhole] = useState(false);
-  if (problems.length === 0) return null;
-  const shown = isWhole ? problems : problems.slice(0, SHOWN);
-  const more = problems.length - shown.length;
+export function Problems() {
+  const { value } = useFeed(status);
+  const used = useFeed(config).value;
+  const rows = value === null ? [] : groupProblems(value, used);
+  const { shown, showAll } = useShown(rows, SHOWN, 'problems');
+  if (rows.length === 0) return null;
+  const pools = Object.keys(value?.pools ?? {});
   return (
     <>
       <ol class="problems" aria-label="Problems, worst first">
-        {shown.map((problem) => {
-          const { severity, subject, since, what, todo } = problem;
-          return (
-            <li key={`${subject} ${what}`}>
-              <Sign
-                name={severity === 'error' ? 'bad' : 'warn'}
-                word={severity === 'error' ? 'Error' : 'Warning'}
-              />
-              <p>
-                <b>
-                  <Linked text={what} subject={subject} to={linkOfSubject(subject, pools)} />
-                </b>
-              </p>
-              <Todo text={todo} />
-              <p class="when num soft">{since === null ? '' : `for ${span(nowMs - since)}`}</p>
-            </li>
-          );
-        })}
+        {shown.map((row) => (
+          <Row key={'members' in row ? row.subject : `${row.subject} ${row.what}`} row={row} pools={pools} />
+        ))}
       </ol>
-      {more > 0 && (
-        <button type="button" class="plain" onClick={() => setWhole(true)}>
-          Show {count(more, 'more problem')}
-        </button>
-      )}
+      {showAll}
     </>
+  );
+}
+
+function Row({ row, pools }: { readonly row: ProblemRow; readonly pools: readonly string[] }) {
+  const nowMs = useNow();
+  const [isOpen, setOpen] = useState(false);
+  const { severity, subject, since, what } = row;
+  const isGroup = 'members' in row;
+  return (
+    <li>
+      <Sign name={severity === 'error' ? 'bad' : 'warn'} word={severity === 'error' ? 'Error' : 'Warning'} />
+      <p>
+        <b>{isGroup ? what : <Linked text={what} subject={subject} to={linkOfSubject(subject, pools)} />}</b>
+        {isGroup && <Causes pool={subject} />}
+      </p>
+      {isGroup ? (
+        <GroupTodo group={row} isOpen={isOpen} onToggle={() => setOpen(!isOpen)} />
+      ) : (
+        <Todo text={row.todo} />
+      )}
+      <p class="when num soft">{since === null ? '' : `for ${span(nowMs - since)}`}</p>
+      {isGroup && isOpen && (
+        <ol class="problems members">
+          {row.members.map((member) => (
+            <Row key={member.subject} row={member} pools={pools} />
+          ))}
+        </ol>
+      )}
+    </li>
+  );
+}
+
+function Causes({ pool }: { readonly pool: string }) {
+  const seen = own(useFeed(health).value?.pools, pool);
+  const causes = causesOf(seen?.backends ?? {}, useNow());
+  const named = causes
+    .slice(0, CAUSES_SHOWN)
+    .map(({ cause, backends }) => `${plain(cause)} (${whole(backends)})`);
+  const more = causes.length > CAUSES_SHOWN ? [count(causes.length - CAUSES_SHOWN, 'other cause')] : [];
+  return <span class="causes">{sentence([...named, ...more].join('; '))}</span>;
+}
+
+interface GroupTodoProps {
+  readonly group: ProblemGroup;
+  readonly isOpen: boolean;
+  readonly onToggle: () => void;
+}
+
+function GroupTodo({ group: { subject, members }, isOpen, onToggle }: GroupTodoProps) {
+  return (
+    <p class="todo">
+      Look for a common cause: a host, the network or a deployment.{' '}
+      <a href={linkTo('pools', subject)}>Open the pool</a>
+      {members.length > 0 && (
+        <>
+          {' or '}
+          <button type="button" class="plain" aria-expanded={isOpen} onClick={onToggle}>
+            {isOpen ? 'hide the details' : `show details of ${whole(members.length)}`}
+          </button>
+        </>
+      )}
+      .
+    </p>
   );
 }
 

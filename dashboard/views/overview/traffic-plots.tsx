@@ -1,11 +1,12 @@
 // Error ratio, latency, requests, hit ratio: in this order, always.
 import type { ComponentChildren } from 'preact';
-import { useMemo } from 'preact/hooks';
+import { useMemo, useState } from 'preact/hooks';
 import { stats, status } from '../../api/feeds.ts';
 import { useFeed, useNow } from '../../api/hooks.ts';
+import { PAGE_KEEPS_S } from '../../api/join-stats.ts';
 import { Plot } from '../../plots/plot.tsx';
-import { latest, recent, scaleOf, seriesOf } from '../../plots/series.ts';
-import { few, NARROW, percent, whole } from '../../words/numbers.ts';
+import { latest, PLOTTED_S, recent, scaleOf, seriesOf } from '../../plots/series.ts';
+import { compact, duration, few, NARROW, percent, whole } from '../../words/numbers.ts';
 
 /** From here on the status calls it a problem. */
 const ERROR_LIMIT = 0.05;
@@ -14,65 +15,85 @@ export function TrafficPlots() {
   const { value } = useFeed(stats);
   const problems = useFeed(status).value?.problems ?? [];
   const nowMs = useNow();
-  const series = useMemo(() => seriesOf(value, value?.at ?? nowMs), [value]);
+  const [spanS, setSpan] = useState(PLOTTED_S);
+  const series = useMemo(() => seriesOf(value, value?.at ?? nowMs, spanS), [value, spanS]);
   const { seconds, errorRatio, requests, hitRatio, p50Ms, p99Ms } = series;
   const cause = problems.find(({ since, severity }) => since !== null && severity === 'error');
-  const event = cause?.since == null ? null : { second: cause.since / 1_000 };
+  const troubleAt = cause?.since == null ? null : cause.since / 1_000;
   const slow = scaleOf([p99Ms], 10);
   const busy = scaleOf([requests], 10);
   const errors = Math.max(0, ...errorRatio.map((ratio) => ratio ?? 0));
   const isFailing = problems.some(({ subject, severity }) => subject === 'traffic' && severity === 'error');
   return (
-    <div class="plots">
-      <Plot
-        name="Error ratio"
-        seconds={seconds}
-        lines={[errorRatio]}
-        scale={{ mark: ERROR_LIMIT, top: topOf(errors) }}
-        marks={{
-          reference: `5${NARROW}%`,
-          isLimit: true,
-          event: event && { ...event, text: cause?.subject ?? '' },
-        }}
-        now={latest(errorRatio)}
-        format={percent}
-        isBad={isFailing}
-      />
-      <Plot
-        name="Latency, p99"
-        seconds={seconds}
-        lines={[p99Ms, p50Ms]}
-        scale={slow}
-        marks={{ reference: duration(slow.mark), names: ['p99', 'p50'], event }}
-        now={recent(p99Ms) ?? latest(p99Ms)}
-        format={(value) => withUnit(value === null ? null : value < 10 ? few(value) : whole(value), 'ms')}
-      />
-      <Plot
-        name="Requests"
-        seconds={seconds}
-        lines={[requests]}
-        scale={busy}
-        marks={{ reference: whole(busy.mark), event }}
-        now={recent(requests)}
-        format={(value) => withUnit(value === null ? null : few(value), '/s')}
-      />
-      <Plot
-        name="Hit ratio"
-        seconds={seconds}
-        lines={[hitRatio]}
-        scale={{ mark: 1, top: 1.35 }}
-        marks={{ reference: `100${NARROW}%`, event }}
-        now={latest(hitRatio)}
-        format={percent}
-      />
-    </div>
+    <>
+      <div class="plots">
+        <Plot
+          name="Error ratio"
+          seconds={seconds}
+          lines={[{ name: 'errors', points: errorRatio }]}
+          scale={{ mark: ERROR_LIMIT, top: topOf(errors) }}
+          marks={{
+            reference: `5${NARROW}%`,
+            isLimit: true,
+            troubleAt,
+          }}
+          now={latest(errorRatio)}
+          format={percent}
+          isBad={isFailing}
+        />
+        <Plot
+          name="Latency, p99"
+          seconds={seconds}
+          lines={[
+            { name: 'p99', points: p99Ms },
+            { name: 'p50', points: p50Ms },
+          ]}
+          scale={slow}
+          marks={{ reference: duration(slow.mark), troubleAt }}
+          now={recent(p99Ms) ?? latest(p99Ms)}
+          format={(value) => withUnit(value === null ? null : value < 10 ? few(value) : whole(value), 'ms')}
+        />
+        <Plot
+          name="Throughput"
+          seconds={seconds}
+          lines={[{ name: 'requests/s', points: requests }]}
+          scale={busy}
+          marks={{ reference: compact(busy.mark), troubleAt }}
+          now={recent(requests)}
+          format={(value) => withUnit(value === null ? null : few(value), 'req/s')}
+        />
+        <Plot
+          name="Cache hit ratio"
+          seconds={seconds}
+          lines={[{ name: 'hits', points: hitRatio }]}
+          scale={{ mark: 1, top: 1.05 }}
+          marks={{ reference: `100${NARROW}%`, troubleAt }}
+          now={latest(hitRatio)}
+          format={percent}
+        />
+      </div>
+      <p class="range soft small">
+        <select
+          aria-label="Time range"
+          value={spanS}
+          onChange={(event) => setSpan(Number(event.currentTarget.value))}
+        >
+          <option value={PLOTTED_S}>Last 5 minutes</option>
+          <option value={PAGE_KEEPS_S}>Last hour, while this page is open</option>
+        </select>
+        <span>
+          Ratios cover one minute: 5xx of all requests, hits of cache lookups.
+          {troubleAt !== null &&
+            troubleAt > (seconds[0] ?? 0) &&
+            ' The dotted line marks the start of the problem.'}
+        </span>
+      </p>
+    </>
   );
 }
 
 /** So that the limit stays where one can see it. */
 const topOf = (highest: number) => [0.08, 0.25, 0.55].find((top) => highest < 0.95 * top) ?? 1.05;
-
-const duration = (ms: number) => (ms < 1_000 ? `${ms}${NARROW}ms` : `${ms / 1_000}${NARROW}s`);
 
 function withUnit(text: string | null, unit: string): ComponentChildren {
   if (text === null) return <span class="soft">–</span>;

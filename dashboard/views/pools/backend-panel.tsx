@@ -11,8 +11,8 @@ import { State } from '../../parts/backend-state.tsx';
 import { Failure, Section } from '../../parts/section.tsx';
 import { type Action, useAction } from '../../parts/use-action.ts';
 import { Plot } from '../../plots/plot.tsx';
-import { backendSeries, latest, scaleOf } from '../../plots/series.ts';
-import { few, NARROW, whole } from '../../words/numbers.ts';
+import { backendSeries, scaleOf } from '../../plots/series.ts';
+import { compact, duration, few, NARROW } from '../../words/numbers.ts';
 import { span, WallClock } from '../../words/times.ts';
 import {
   ACTIONS,
@@ -60,11 +60,11 @@ function Facts({ row, health }: { readonly row: BackendRow; readonly health: Bac
         {since !== null && ` since ${clock.moment(since, nowMs)}`}
         {row.state === 'ejected' && ejectedUntil !== null && `, for another ${span(ejectedUntil - nowMs)}`}
       </dd>
-      <dt>Because</dt>
+      <dt>Reason</dt>
       <dd>{reason}</dd>
       {Object.entries(vantages).map(([vantage, { state, lastProbeAt, lastError }]) => (
         <>
-          <dt>{vantage === 'default' ? 'Last probe' : `From ${vantage}`}</dt>
+          <dt>{vantage === 'default' ? 'Last check' : `From ${vantage}`}</dt>
           <dd class={lastError === null ? '' : 'bad'}>
             {lastProbeAt === null ? 'none yet' : clock.time(lastProbeAt)}, {lastError ?? state}
           </dd>
@@ -82,14 +82,14 @@ function ProbeNow({ pool, id }: { readonly pool: string; readonly id: string }) 
     if (answer === null) return;
     const one = Object.hasOwn(answer.backends, id) ? answer.backends[id] : undefined;
     const text = one
-      ? `${one.error ?? `answered ${one.status}`}, after ${few(one.tookMs)}${NARROW}ms`
-      : 'not reached in time';
+      ? `${one.error ?? `status ${one.status}`}, after ${few(one.tookMs)}${NARROW}ms`
+      : 'not checked in time';
     setSeen({ of: `${pool}/${id}`, text });
   };
   return (
     <div class="probe">
       <button type="button" class="plain" disabled={action.isBlocked} onClick={() => void probe()}>
-        {action.isRunning ? 'Probing …' : 'Probe now'}
+        {action.isRunning ? 'Checking …' : 'Run health check'}
       </button>
       <span role="status">{seen?.of === `${pool}/${id}` && !action.isRunning ? seen.text : ''}</span>
       {action.error !== null && <Failure error={action.error} />}
@@ -100,7 +100,7 @@ function ProbeNow({ pool, id }: { readonly pool: string; readonly id: string }) 
 function Traffic({ row }: { readonly row: BackendRow }) {
   const { value } = useFeed(stats);
   const { seconds, perSecond, p99Ms } = backendSeries(value, row.pool, row.id);
-  if (seconds.length < 2) return null;
+  if (seconds.length === 0) return null;
   const busy = scaleOf([perSecond], 10);
   const slow = scaleOf([p99Ms], 10);
   return (
@@ -108,19 +108,19 @@ function Traffic({ row }: { readonly row: BackendRow }) {
       <Plot
         name="Requests/s"
         seconds={seconds}
-        lines={[perSecond]}
+        lines={[{ name: 'requests/s', points: perSecond }]}
         scale={busy}
-        marks={{ reference: whole(busy.mark) }}
-        now={latest(perSecond)}
+        marks={{ reference: compact(busy.mark) }}
+        now={row.perSecond}
         format={few}
       />
       <Plot
         name="Latency, p99"
         seconds={seconds}
-        lines={[p99Ms]}
+        lines={[{ name: 'p99', points: p99Ms }]}
         scale={slow}
-        marks={{ reference: `${whole(slow.mark)}${NARROW}ms` }}
-        now={latest(p99Ms)}
+        marks={{ reference: duration(slow.mark) }}
+        now={row.p99Ms}
         format={(value) => (value === null ? '–' : `${few(value)}${NARROW}ms`)}
       />
     </div>
@@ -148,7 +148,7 @@ function Actions({ row, backend, preview, onPreview, situationAfter }: BackendPa
       </ul>
       {action.error !== null && <Failure error={action.error} />}
       <p class="soft after">
-        Each writes configuration {next}. {state === 'active' ? '“Enable” undoes it.' : ''}
+        Each creates configuration {next}. {state === 'active' ? '“Enable” undoes it.' : ''}
       </p>
     </>
   );
@@ -197,7 +197,7 @@ function Act({ row, name, situation, isPreview, onPreview, action }: ActProps) {
           ))}
         {isPreview && (
           <button type="button" class="plain" onClick={() => onPreview(null)}>
-            Leave it as it is
+            Cancel
           </button>
         )}
       </div>

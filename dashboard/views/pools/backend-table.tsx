@@ -1,19 +1,18 @@
 // The backends of one pool, worst first: state, share of the traffic beside the configured one, and how they do.
-import { useState } from 'preact/hooks';
 import type { Stats } from '../../../core/api/telemetry.ts';
 import { useNow } from '../../api/hooks.ts';
 import { linkTo } from '../../browser/route.ts';
+import { useBackendFilter } from '../../parts/backend-filter.tsx';
 import { type BackendRow, nameOf } from '../../parts/backend-rows.ts';
 import { State } from '../../parts/backend-state.tsx';
 import { Section } from '../../parts/section.tsx';
+import { useShown } from '../../parts/show-all.tsx';
 import { useSteadyRows } from '../../parts/steady-rows.ts';
-import { figuresOf, own } from '../../plots/series.ts';
 import { few, percent, whole } from '../../words/numbers.ts';
 import { WallClock } from '../../words/times.ts';
+import { barScale, trafficShares } from './traffic-shares.ts';
 
 const clock = new WallClock();
-/** Of the last minute. */
-const TENS = 6;
 /** Of more backends, the worst ones; a click shows the others. */
 const SHOWN = 24;
 
@@ -26,19 +25,28 @@ export interface BackendTableProps {
 }
 
 export function BackendTable({ rows: all, chosen, stats, shares }: BackendTableProps) {
-  const { table, rows } = useSteadyRows(all);
-  const [isWhole, setWhole] = useState(false);
+  const filter = useBackendFilter(all);
+  const { table, rows } = useSteadyRows(filter.rows);
+  const { shown, showAll } = useShown(rows, SHOWN, 'backends', ({ id }) => id === chosen);
   const nowMs = useNow();
-  const shown = isWhole ? rows : rows.filter(({ id }, place) => place < SHOWN || id === chosen);
+  const traffic = trafficShares(stats, all[0]?.pool ?? '');
+  const scale = barScale([...traffic.values(), ...shares.values()]);
   return (
     <Section title="Backends" note={`${few(sum(all.map(({ perSecond }) => perSecond)))} requests/s`}>
+      {filter.controls}
+      {traffic.size > 0 && (
+        <p class="soft small wide bar-legend">
+          Bar: share of the pool's requests in the last minute, from 0 to {percent(scale)}. Tick: configured
+          share.
+        </p>
+      )}
       <table ref={table}>
         <thead>
           <tr>
             <th>Backend</th>
             <th>State</th>
             <th class="wide">Since</th>
-            <th class="num">Share of traffic</th>
+            <th class="num">Traffic share</th>
             <th class="num wide">Configured</th>
             <th class="num">p99 ms</th>
             <th class="num wide">Failed</th>
@@ -51,18 +59,15 @@ export function BackendTable({ rows: all, chosen, stats, shares }: BackendTableP
               key={nameOf(row)}
               row={row}
               isChosen={row.id === chosen}
-              share={shareOfTraffic(stats, row)}
+              share={traffic.size === 0 ? null : (traffic.get(row.id) ?? 0)}
+              scale={scale}
               configured={shares.get(row.id) ?? 0}
               nowMs={nowMs}
             />
           ))}
         </tbody>
       </table>
-      {shown.length < rows.length && (
-        <button type="button" class="plain" onClick={() => setWhole(true)}>
-          Show all {whole(rows.length)}
-        </button>
-      )}
+      {showAll}
     </Section>
   );
 }
@@ -73,10 +78,12 @@ interface BackendProps {
   /** null while the pool has no requests. */
   readonly share: number | null;
   readonly configured: number;
+  /** The share that fills a bar. */
+  readonly scale: number;
   readonly nowMs: number;
 }
 
-function Backend({ row, isChosen, share, configured, nowMs }: BackendProps) {
+function Backend({ row, isChosen, share, configured, scale, nowMs }: BackendProps) {
   const { pool, id, state, since, isTrouble, p99Ms, failedRatio, inFlight } = row;
   return (
     <tr class={`${isChosen ? 'on' : ''} ${isTrouble ? 'strong' : ''}`}>
@@ -95,8 +102,8 @@ function Backend({ row, isChosen, share, configured, nowMs }: BackendProps) {
       </td>
       <td class="wide whole">{since === null ? '–' : clock.moment(since, nowMs)}</td>
       <td class="num">
-        {share !== null && <Bar share={share} configured={configured} />}
-        {percent(share)}
+        {share !== null && <Bar filled={share / scale} tick={configured / scale} />}
+        <span class="share">{percent(share)}</span>
       </td>
       <td class="num wide">{percent(configured)}</td>
       <td class="num">{few(p99Ms)}</td>
@@ -106,25 +113,13 @@ function Backend({ row, isChosen, share, configured, nowMs }: BackendProps) {
   );
 }
 
-/** Full at twice the configured share; a mark stands at the configured share. */
-function Bar({ share, configured }: { readonly share: number; readonly configured: number }) {
-  const most = Math.max(2 * configured, share, 0.01);
+function Bar({ filled, tick }: { readonly filled: number; readonly tick: number }) {
   return (
     <span class="bar wide" aria-hidden="true">
-      <i style={{ width: `${(100 * share) / most}%` }} />
-      <s style={{ left: `${(100 * configured) / most}%` }} />
+      <i style={{ width: `${100 * filled}%` }} />
+      <s style={{ left: `${100 * tick}%` }} />
     </span>
   );
-}
-
-/** Of the pool's requests in the last minute; null while there were none. */
-function shareOfTraffic(stats: Stats | null, { pool, id }: BackendRow): number | null {
-  const tens = stats?.tens?.slice(-TENS) ?? [];
-  const all = sum(
-    tens.flatMap((ten) => Object.values(own(ten.backends, pool) ?? {}).map(({ attempts }) => attempts)),
-  );
-  if (!all) return null;
-  return (sum(tens.map((ten) => figuresOf(ten, pool, id)?.attempts ?? 0)) ?? 0) / all;
 }
 
 /** null where nothing is known. */

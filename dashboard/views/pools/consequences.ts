@@ -54,14 +54,14 @@ export function consequenceOf(action: ActionName, situation: Situation): Consequ
   }
   if (!isTaking) {
     return action === 'drain'
-      ? only('Nothing changes now: it gets no new requests. Clients pinned to it may use it.')
+      ? only('Nothing changes now: it gets no new requests. Sticky sessions may still use it.')
       : only('Nothing changes now: it gets no new requests. It stays out until you enable it.');
   }
-  if (action === 'disable') return only('Like drain, and the clients pinned to it move too, at once.');
+  if (action === 'disable') return only('Like drain, but its sticky sessions also move, immediately.');
   const finish = inFlight
     ? ` The ${count(inFlight, 'request')} in flight ${inFlight === 1 ? 'finishes' : 'finish'}.`
     : '';
-  const text = `No new requests, except from clients pinned to it.${finish}`;
+  const text = `No new requests, except those of sticky sessions.${finish}`;
   if (share === 0) return only(text);
   if (gains.length === 0) return only(`${text} No other backend is left to take its requests.`);
   const moved = `${text} Its ${percent(share)} of the ${what} ${isPinned ? 'move' : 'go elsewhere'}`;

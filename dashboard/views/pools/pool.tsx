@@ -9,14 +9,13 @@ import { backendRows } from '../../parts/backend-rows.ts';
 import { Section } from '../../parts/section.tsx';
 import { own } from '../../plots/series.ts';
 import { whole } from '../../words/numbers.ts';
-import { span, WallClock } from '../../words/times.ts';
+import { span } from '../../words/times.ts';
 import { BackendPanel } from './backend-panel.tsx';
 import { BackendTable } from './backend-table.tsx';
 import { ACTIONS, type ActionName, type Situation } from './consequences.ts';
 import { gains, keyShares, strategyOf } from './key-shares.ts';
 import { Rings } from './rings.tsx';
 
-const _clock = new WallClock();
 /** Above it, a ring for each would be a page of its own. */
 const RINGS_MAX = 24;
 /** These send the same key to the same backend. */
@@ -90,7 +89,7 @@ export function Pool({ name, pool, health, chosen, children }: PoolProps) {
               class="ringed"
               note={
                 action === null
-                  ? 'which backend answers for which keys'
+                  ? 'which backend serves which keys'
                   : `as it would be if you ${action} ${row.id}`
               }
             >
@@ -132,7 +131,7 @@ function describe(pool: PoolDocument): string {
     PINNING.includes(type) ? `${type} by ${key.join(', else ')}` : type,
     ...(windowMs > 0 ? [`slow start over ${span(windowMs)}`] : []),
     ...(limits.size === 1 && limit > 0
-      ? [`each backend up to ${whole(limit)} requests in flight at each edge`]
+      ? [`concurrency limit of ${whole(limit)} per backend and isolate`]
       : []),
   ].join(', ');
 }

@@ -30,7 +30,7 @@ export function Pools({ chosen: [chosenPool, chosenBackend] }: { readonly chosen
     <>
       <Tabs pools={pools} current={name} />
       {pool === undefined ? (
-        <p>There is no pool “{name}” in the configuration.</p>
+        <p>Pool “{name}” not found.</p>
       ) : (
         <Pool
           key={name}
@@ -87,7 +87,7 @@ function PoolEvents({ name }: { readonly name: string }) {
   const lines = linesOf(own, EVENTS_SHOWN);
   if (lines.length === 0 && error === null) return null;
   return (
-    <Section title="Events of this pool" class="past" error={error}>
+    <Section title="Pool events" class="past" error={error}>
       <Events lines={lines} />
     </Section>
   );

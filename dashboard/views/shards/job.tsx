@@ -8,7 +8,7 @@ import { Failure, Section } from '../../parts/section.tsx';
 import { TwoStep } from '../../parts/two-step.tsx';
 import { useAction } from '../../parts/use-action.ts';
 
-const TITLES = { resize: 'Changing the shards', restore: 'Restoring', rebirth: 'Rebirth' } as const;
+const TITLES = { resize: 'Resharding', restore: 'Restoring', rebirth: 'Shard reset' } as const;
 
 export function Job({ job, mayChange }: { readonly job: ShardJobStatus; readonly mayChange: boolean }) {
   const { kind, by, toText, copiedBytes, totalBytes, cacheRatio, waitsFor, canCancel } = job;
@@ -20,15 +20,15 @@ export function Job({ job, mayChange }: { readonly job: ShardJobStatus; readonly
       class="job"
     >
       <dl class="facts">
-        <dt>To</dt>
+        <dt>Target</dt>
         <dd>{toText}</dd>
-        <dt>Now</dt>
+        <dt>Progress</dt>
         <dd class={waitsFor === null ? '' : 'warn'}>{sentence(jobProgress(job))}</dd>
         {totalBytes > 0 && (
           <>
-            <dt>Pairs</dt>
+            <dt>Keys</dt>
             <dd>
-              <progress aria-label="Pairs copied" value={copiedBytes} max={totalBytes} />
+              <progress aria-label="Keys copied" value={copiedBytes} max={totalBytes} />
             </dd>
           </>
         )}
@@ -46,12 +46,13 @@ export function Job({ job, mayChange }: { readonly job: ShardJobStatus; readonly
           <TwoStep
             name="Cancel"
             sure="Cancel now"
+            undo="Let it run"
             isDisabled={!canCancel || action.isBlocked}
             onSure={() => void action.run(() => api.cancelShardJob())}
           >
             <p>Drops what was copied. The shards stay as they are, and nothing is lost.</p>
             {!canCancel && job.phase !== 'cancelling' && (
-              <p class="soft">Refused: the new shards are in use already.</p>
+              <p class="soft">Not available: the new shards are already in use.</p>
             )}
           </TwoStep>
         </ul>

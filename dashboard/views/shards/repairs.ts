@@ -14,7 +14,7 @@ export function refill({ members }: Shard, member: number): Repair {
   const needed = majorityOf(members.length);
   if (well >= needed) return { refusal: null };
   return {
-    refusal: `Refused: ${well === 0 ? 'none' : `only ${well}`} of the other members ${well === 1 ? 'is' : 'are'} well, and ${needed} must be.`,
+    refusal: `Not available: ${well === 0 ? 'none' : `only ${well}`} of the other replicas ${well === 1 ? 'is' : 'are'} healthy, and ${needed} must be.`,
   };
 }
 
@@ -22,5 +22,5 @@ export function refill({ members }: Shard, member: number): Repair {
 export function rebirth({ members, refusesWrites }: Shard): Repair {
   if (refusesWrites === 'majority-lost') return { refusal: null };
   const kept = members.filter(({ state }) => state !== 'lost').length;
-  return { refusal: `Refused: ${kept} of ${members.length} members have their storage, so nothing is lost.` };
+  return { refusal: `Not needed: ${kept} of ${members.length} replicas have their storage.` };
 }

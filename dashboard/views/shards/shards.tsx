@@ -1,39 +1,42 @@
-// The shards with all their members, and the repairs of the chosen one.
+// The shards with all their replicas, and the repairs of the chosen one.
 
 import type { Shard } from '../../../core/api/status.ts';
-import { api } from '../../api/call.ts';
 import { shards, status } from '../../api/feeds.ts';
 import { useFeed, useRights } from '../../api/hooks.ts';
-import { Failure, Section } from '../../parts/section.tsx';
+import { Section } from '../../parts/section.tsx';
 import { isTroubled, ShardTable, wordOf } from '../../parts/shard-table.tsx';
-import { TwoStep } from '../../parts/two-step.tsx';
-import { type Action, useAction } from '../../parts/use-action.ts';
 import { bytes, count, whole } from '../../words/numbers.ts';
 import { Job } from './job.tsx';
-import { rebirth, refill } from './repairs.ts';
+import { RepairActions } from './repair-actions.tsx';
 
 export function Shards({ chosen: [chosenId] }: { readonly chosen: readonly string[] }) {
   const { value, error } = useFeed(shards);
   const { shards: verdict, job } = useFeed(status).value ?? {};
   const { mayChange } = useRights();
   if (value === null) return <Section title="Shards" error={error} />;
-  const chosen = value.find(({ id }) => String(id) === chosenId) ?? value.find(isTroubled) ?? value[0];
+  const { shards: all, singleHost = false } = value;
+  const chosen = all.find(({ id }) => String(id) === chosenId) ?? all.find(isTroubled) ?? all[0];
   return (
     <>
       <div class="title">
         <h1>Shards</h1>
         {verdict && (
           <p class="soft">
-            {verdict.working} of {count(verdict.total, 'shard')} take writes
+            {verdict.working} of {count(verdict.total, 'shard')} accept writes
           </p>
         )}
       </div>
       {job && <Job key={job.id} job={job} mayChange={mayChange} />}
       <div class="split">
-        <Section title="Members" note="role by region" error={error}>
-          <ShardTable shards={value} isWhole chosen={chosen?.id ?? null} />
+        <Section title="Replicas" note={singleHost ? 'all on one machine' : 'by region'} error={error}>
+          <ShardTable shards={all} isSingleHost={singleHost} isWhole chosen={chosen?.id ?? null} />
+          {singleHost && (
+            <p class="soft after">
+              All replicas share one disk, so they do not protect against its loss. Keep backups elsewhere.
+            </p>
+          )}
         </Section>
-        {chosen && <OneShard key={chosen.id} shard={chosen} mayChange={mayChange} />}
+        {chosen && <OneShard key={chosen.id} shard={chosen} isSingleHost={singleHost} />}
       </div>
     </>
   );
@@ -45,84 +48,30 @@ const HOLDS = {
   both: 'cached responses and key-value data',
 } as const;
 
-function OneShard({ shard, mayChange }: { readonly shard: Shard; readonly mayChange: boolean }) {
+function OneShard({ shard, isSingleHost }: { readonly shard: Shard; readonly isSingleHost: boolean }) {
   const { id, members, view, entries, holds } = shard;
-  const action = useAction();
+  const { mayChange } = useRights();
   return (
     <Section title={`Shard ${id}`} note={HOLDS[holds]}>
       <dl class="facts">
-        <dt>Holds</dt>
+        <dt>Size</dt>
         <dd>
-          {entries === null ? 'not known' : `${count(entries, 'entry', 'entries')}, ${bytes(shard.bytes)}`}
+          {entries === null ? 'unknown' : `${count(entries, 'entry', 'entries')}, ${bytes(shard.bytes)}`}
         </dd>
         <dt>View</dt>
         <dd>{whole(view)}</dd>
         {members.map((member, index) => (
           <>
-            <dt>Member {index}</dt>
+            <dt>Replica {index}</dt>
             <dd>
-              {member.region}, {wordOf(member).word}
-              {member.lagOps ? `, ${count(member.lagOps, 'operation')} behind` : ''}
+              {isSingleHost ? '' : `${member.region}, `}
+              {wordOf(member).word}
+              {member.lagOps ? `, replication lag of ${count(member.lagOps, 'operation')}` : ''}
             </dd>
           </>
         ))}
       </dl>
-      {mayChange && <Repairs shard={shard} action={action} />}
-      {action.error !== null && <Failure error={action.error} />}
+      {mayChange && <RepairActions shard={shard} />}
     </Section>
-  );
-}
-
-function Repairs({ shard, action }: { readonly shard: Shard; readonly action: Action }) {
-  const { id, members, holds } = shard;
-  const reborn = rebirth(shard);
-  const lost =
-    holds === 'responses'
-      ? 'The cache fills again from the origins.'
-      : 'Keep its pairs instead, if a member has them.';
-  return (
-    <ul class="acts">
-      {members.map(({ id: name, region }, index) => {
-        const { refusal } = refill(shard, index);
-        return (
-          <TwoStep
-            key={name}
-            name={`Refill ${index}`}
-            sure={`Refill ${index} now`}
-            isDisabled={refusal !== null || action.isBlocked}
-            onSure={() => void action.run(() => api.declareLost(id, index))}
-          >
-            <p>
-              Empties the member in {region}, and the others fill it again: {bytes(shard.bytes)}. Only if its
-              storage is not to be trusted.
-            </p>
-            {refusal !== null && <p class="soft">{refusal}</p>}
-          </TwoStep>
-        );
-      })}
-      {holds !== 'responses' && (
-        <TwoStep
-          name="Recover"
-          sure="Keep its pairs"
-          isDisabled={reborn.refusal !== null || action.isBlocked}
-          onSure={() => void action.run(() => api.rebirth(id, { keep: true }))}
-        >
-          <p>
-            Recommended: a rebirth that keeps the survivor's pairs. Only writes that never reached it are
-            lost.
-          </p>
-          {reborn.refusal !== null && <p class="soft">{reborn.refusal}</p>}
-        </TwoStep>
-      )}
-      <TwoStep
-        name="Rebirth"
-        sure="Lose its data"
-        isDisabled={reborn.refusal !== null || action.isBlocked}
-        onSure={() => void action.run(() => api.rebirth(id))}
-      >
-        <p>Gives the shard new, empty members. What it still holds is gone. {lost}</p>
-        {reborn.refusal !== null && <p class="soft">{reborn.refusal}</p>}
-      </TwoStep>
-    </ul>
   );
 }

@@ -4,8 +4,16 @@ import type { BackendHealth } from '../../../core/api/status.ts';
 import type { Stats, StatsSecond } from '../../../core/api/telemetry.ts';
 import { joinStats, knownUntil } from '../../../dashboard/api/join-stats.ts';
 import { backendRows, inOrderOf, nameOf } from '../../../dashboard/parts/backend-rows.ts';
-import { backendSeries, latest, recent, scaleOf, seriesOf } from '../../../dashboard/plots/series.ts';
-import { foldHealthy } from '../../../dashboard/views/overview/fold-healthy.ts';
+import { countByState, filterBackends } from '../../../dashboard/parts/filter-backends.ts';
+import {
+  backendSeries,
+  isolatedPoints,
+  latest,
+  recent,
+  scaleOf,
+  seriesOf,
+} from '../../../dashboard/plots/series.ts';
+import { foldBackends } from '../../../dashboard/views/overview/fold-backends.ts';
 
 const NOW_S = 1_800_000_000;
 const second = (ago: number, requests: number, failed = 0, hits = 0): StatsSecond => ({
@@ -46,13 +54,24 @@ describe('the lines', () => {
 
   it('have the ratios of the minute before each point, as the status has', () => {
     const { errorRatio, hitRatio } = seriesOf(
-      statsOf([second(70, 10, 10), second(30, 10, 1, 5)]),
+      statsOf([second(70, 10, 10), second(30, 10, 1, 5), second(5, 10)]),
       NOW_S * 1_000,
     );
-    expect(errorRatio.at(-1)).toBeCloseTo(0.1);
-    expect(errorRatio.at(-1 - 20)).toBeCloseTo(11 / 20);
-    expect(hitRatio.at(-1)).toBe(1);
+    expect(errorRatio.at(1 - 30)).toBeCloseTo(11 / 20);
+    expect(errorRatio.at(1 - 5)).toBeCloseTo(1 / 20);
+    expect(hitRatio.at(1 - 30)).toBe(1);
     expect(seriesOf(statsOf([]), NOW_S * 1_000).errorRatio.at(-1)).toBeNull();
+  });
+
+  it('have gaps where there were no requests, and a dot for a single second', () => {
+    const series = seriesOf(statsOf([second(200, 4), second(199, 4), second(100, 6)]), NOW_S * 1_000);
+    for (const line of [series.errorRatio, series.p99Ms]) {
+      expect(series.seconds.filter((_, i) => line[i] !== null).map((at) => NOW_S - at)).toEqual([
+        200, 199, 100,
+      ]);
+      expect(isolatedPoints(line).map((i) => series.seconds[i])).toEqual([NOW_S - 100]);
+      expect(latest(line)).toBeNull();
+    }
   });
 
   it('change their scale by steps', () => {
@@ -63,14 +82,20 @@ describe('the lines', () => {
 
 describe('figures that come in parts', () => {
   it('are joined: what is new replaces what was known of a second', () => {
-    const known = statsOf([second(400, 1), second(20, 1), second(3, 1)]);
+    const known = statsOf([second(4_000, 1), second(400, 1), second(20, 1), second(3, 1)]);
     const joined = joinStats(known, statsOf([second(3, 7), second(1, 2)]));
     expect(joined.seconds.map((one) => [NOW_S - one.second, one.requests])).toEqual([
+      [400, 1],
       [20, 1],
       [3, 7],
       [1, 2],
     ]);
     expect([knownUntil(null), knownUntil(known)]).toEqual([null, NOW_S - 25]);
+  });
+
+  it('start over after a pause that the edge cannot fill', () => {
+    const fresh = statsOf([second(1, 2)]);
+    expect(joinStats(statsOf([second(400, 1)], { at: (NOW_S - 301) * 1_000 }), fresh)).toEqual(fresh);
   });
 });
 
@@ -133,10 +158,29 @@ describe('the rows of backends', () => {
   it('have the figures of ten whole seconds, by the second', () => {
     expect(rows[0]).toMatchObject({ perSecond: 4, failedRatio: 0.1, p99Ms: 9, inFlight: 3 });
     expect(rows[4]).toMatchObject({ perSecond: 0, failedRatio: null, p99Ms: null, inFlight: 0 });
-    expect(backendSeries(statsOf([], { tens }), 'shop', 'dead')).toMatchObject({
-      perSecond: [4],
-      p99Ms: [9],
+  });
+
+  it('have no traffic and no latency after their last request', () => {
+    const later = statsOf([], { tens, at: (NOW_S + 30) * 1_000 });
+    const { perSecond, p99Ms } = backendSeries(later, 'shop', 'dead');
+    expect([perSecond.slice(-5), p99Ms.slice(-5)]).toEqual([
+      [null, 4, 0, 0, 0],
+      [null, 9, null, null, null],
+    ]);
+    expect(backendRows({ health, stats: later, problems: [], nowMs: 0 })[0]).toMatchObject({
+      id: 'dead',
+      perSecond: 0,
     });
+  });
+
+  it('are filtered by words of their name or URL, and by state', () => {
+    const found = (text: string, state: 'healthy' | '' = '') =>
+      filterBackends(rows, { text, state }, ({ id }) => (id === 'dead' ? 'http://10.0.0.7' : '')).map(nameOf);
+    expect(found(' SHOP  a- ')).toEqual(['shop/a-10', 'shop/a-2']);
+    expect(found('a-', 'healthy')).toEqual(['shop/a-2']);
+    expect([found('10.0.0'), found('nowhere')]).toEqual([['shop/dead'], []]);
+    expect(found('')).toHaveLength(rows.length);
+    expect(countByState(rows).get('healthy')).toBe(3);
   });
 
   it('keep their order while they are in use', () => {
@@ -145,16 +189,23 @@ describe('the rows of backends', () => {
     expect(kept).toHaveLength(rows.length);
   });
 
-  it('are folded in a large pool, but for those that are worth a look', () => {
-    const many = Object.fromEntries(Array.from({ length: 20 }, (_, i) => [`b${i}`, healthy]));
-    const pool = { backends: { ...many, dead: { ...healthy, state: 'unhealthy' as const } } };
-    const folded = foldHealthy(
-      backendRows({ health: { pools: { big: pool } }, stats: null, problems: [], nowMs: 0 }),
+  it('are folded by state in a large pool', () => {
+    const seen = (i: number): BackendHealth => {
+      if (i === 1) return { ...healthy, administrative: 'draining' };
+      return i % 8 === 0 ? { ...healthy, state: 'unhealthy' } : healthy;
+    };
+    const backends = Object.fromEntries(Array.from({ length: 200 }, (_, i) => [`b${i}`, seen(i)]));
+    const folded = foldBackends(
+      backendRows({ health: { pools: { big: { backends } } }, stats: null, problems: [], nowMs: 0 }),
     );
-    expect(folded).toEqual([
-      expect.objectContaining({ type: 'backend', row: expect.objectContaining({ id: 'dead' }) }),
-      { type: 'folded', pool: 'big', count: 20 },
+    expect(folded.map((one) => (one.type === 'backend' ? one.row.id : `${one.count} ${one.state}`))).toEqual([
+      'b0',
+      'b8',
+      'b16',
+      '22 unhealthy',
+      'b1',
+      '174 healthy',
     ]);
-    expect(foldHealthy(rows)).toHaveLength(rows.length);
+    expect(foldBackends(rows)).toHaveLength(rows.length);
   });
 });

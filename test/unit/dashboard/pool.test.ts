@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { type PoolDocument, poolSchema } from '../../../core/config/schema/schema.ts';
 import { actionsFor, consequenceOf } from '../../../dashboard/views/pools/consequences.ts';
 import { DEFAULTS, gains, keyShares, ownersOf, PLACES } from '../../../dashboard/views/pools/key-shares.ts';
+import { barScale, trafficShares } from '../../../dashboard/views/pools/traffic-shares.ts';
 import { NARROW } from '../../../dashboard/words/numbers.ts';
 
 const pool: PoolDocument = {
@@ -60,7 +61,7 @@ describe('the consequences', () => {
   it('name the backends that take over', () => {
     const { text, takers } = consequenceOf('drain', situation);
     expect(said(text, ...takers)).toBe(
-      'No new requests, except from clients pinned to it. The 2 requests in flight finish. Its 33.7 % of the keys move: |b + 17.3 %|c + 16.4 %',
+      'No new requests, except those of sticky sessions. The 2 requests in flight finish. Its 33.7 % of the keys move: |b + 17.3 %|c + 16.4 %',
     );
     expect(consequenceOf('drain', { ...situation, gains: [] }).text).toContain('No other backend is left');
     const many = Array.from({ length: 399 }, (_, i) => ({ id: `b${i}`, share: 0.337 / 399 }));
@@ -82,5 +83,27 @@ describe('the consequences', () => {
       ['enable', 'disable'],
       ['enable', 'drain'],
     ]);
+  });
+});
+
+describe('the share bars', () => {
+  it('count the requests of the last minute in one pool', () => {
+    const ten = (second: number, a: number, b: number) => {
+      const figures = (attempts: number) => ({ attempts, failed: 0, p50Ms: 1, p99Ms: 1 });
+      return { second, backends: { shop: { a: figures(a), b: figures(b) }, other: { a: figures(99) } } };
+    };
+    const tens = [ten(900, 0, 500), ten(950, 20, 10), ten(990, 10, 0)];
+    expect(Object.fromEntries(trafficShares({ at: 1_000_000, tens }, 'shop'))).toEqual({ a: 0.75, b: 0.25 });
+    expect(trafficShares({ at: 1_100_000, tens }, 'shop').size).toBe(0);
+  });
+
+  it('have one round scale that fits the largest share', () => {
+    expect(
+      [
+        [0.56, 0.22],
+        [0.5, 0.25],
+        [0.005, 0.0057],
+      ].map(barScale),
+    ).toEqual([1, 0.5, 0.01]);
   });
 });

@@ -1,9 +1,10 @@
-// What single views work out: events, explanations, purges, repairs, outcomes of the cache, and values as text.
+// What single views work out: events, explanations, purges, repairs and outcomes of the cache.
 import { describe, expect, it } from 'vitest';
 import type { Explained } from '../../../core/api/explain.ts';
 import type { Member, Shard } from '../../../core/api/status.ts';
 import { joinEvents } from '../../../dashboard/api/join-events.ts';
 import { linesOf } from '../../../dashboard/parts/event-lines.ts';
+import { replicaColumns } from '../../../dashboard/parts/replica-columns.ts';
 import {
   isCut,
   lacksValues,
@@ -13,7 +14,7 @@ import {
 } from '../../../dashboard/views/cache/demand-words.ts';
 import { hitRatio, outcomeLines, outcomesOf } from '../../../dashboard/views/cache/outcomes.ts';
 import { purgeRequest } from '../../../dashboard/views/cache/purge-request.ts';
-import { asStored, valueText } from '../../../dashboard/views/data/value-text.ts';
+import { candidateSummary } from '../../../dashboard/views/explain/candidate-summary.ts';
 import { headersIn } from '../../../dashboard/views/explain/headers-in.ts';
 import { stopsOf } from '../../../dashboard/views/explain/stops.ts';
 import { rebirth, refill } from '../../../dashboard/views/shards/repairs.ts';
@@ -45,6 +46,28 @@ describe('events', () => {
       ['A fails', 1, 10_000],
     ]);
     expect(linesOf(events, 1)).toHaveLength(1);
+  });
+
+  it('of many backends of a pool are one line, if the cause is the same', () => {
+    const down = (id: number, subject: string, cause: string) => ({
+      ...event(id, 1_000 - id, `backend ${subject} is unhealthy: ${cause}`),
+      type: 'backend-unhealthy',
+      subject,
+    });
+    const changed = { ...event(5, 1, 'configuration 7'), type: 'config-changed', detail: { version: 7 } };
+    const events = [
+      down(1, 'web/a', 'refused'),
+      down(2, 'api/a', 'refused'),
+      down(3, 'web/b', 'refused'),
+      down(4, 'web/c', 'timeout'),
+      changed,
+    ];
+    expect(linesOf(events, 10).map(({ backends, version }) => [[...backends], version])).toEqual([
+      [['web/a', 'web/b'], null],
+      [['api/a'], null],
+      [['web/c'], null],
+      [[], 7],
+    ]);
   });
 
   it('stay known when newer ones fill the page', () => {
@@ -82,14 +105,20 @@ describe('an explanation', () => {
   const line = (one: Explained) => stopsOf(one).map(({ name, what }) => `${name} ${what}`);
 
   it('names backends that were passed over before the one that takes the request', () => {
-    expect(line(explained)).toEqual(['Route api', 'Cache off', 'Pool api', 'Passed over a', 'Goes to b']);
+    expect(line(explained)).toEqual(['Route api', 'Cache off', 'Pool api', 'Skipped a', 'Goes to b']);
+  });
+
+  it('counts the candidates by reason', () => {
+    const many = Array.from({ length: 200 }, (_, i) =>
+      candidate(`b${i}`, i, i % 8 === 0 ? 'unhealthy' : 'healthy'),
+    );
+    expect(candidateSummary(many, 0)).toBe('200 backends: 175 healthy, 25 unhealthy.');
+    expect(candidateSummary(many.slice(1, 3), 198)).toBe('200 backends: 2 healthy, 198 not recorded.');
   });
 
   it('ends where the request ends', () => {
     expect(line({ ...explained, route: null })).toEqual(['Route none']);
-    expect(line({ ...explained, cache: { decision: 'hit', reason: '' } }).at(-1)).toBe(
-      'Answered by the cache',
-    );
+    expect(line({ ...explained, cache: { decision: 'hit', reason: '' } }).at(-1)).toBe('Served by the cache');
     expect(line({ ...explained, chosen: null }).at(-1)).toBe('Goes to none');
   });
 
@@ -97,7 +126,7 @@ describe('an explanation', () => {
     const removed = { cookies: ['_ga'], query: ['utm_a'] };
     expect(line({ ...explained, removed })[1]).toBe('Removed cookie _ga, parameter utm_a');
     const rules = [{ rule: 'respond', passes: false, reason: 'the edge answers 301' }];
-    expect(line({ ...explained, rules })).toEqual(['Route api', 'Answered by respond']);
+    expect(line({ ...explained, rules })).toEqual(['Route api', 'Served by respond']);
     expect(line({ ...explained, rules, location: '/new' })).toEqual(['Route api', 'Location /new']);
     const refusal = { rule: 'basic-auth', passes: false, reason: 'no password' };
     expect(line({ ...explained, rules: [refusal] })).toEqual(['Route api', 'Ends at basic-auth']);
@@ -117,7 +146,7 @@ describe('an explanation', () => {
         { ...attempt, backend: 'c', outcome: 'answered', status: 200 },
       ],
     };
-    expect(line(live).slice(-2)).toEqual(['Tried b', 'Answered by c']);
+    expect(line(live).slice(-2)).toEqual(['Tried b', 'Served by c']);
   });
 
   it('takes headers as they are written down', () => {
@@ -173,15 +202,21 @@ describe('the outcomes of the cache', () => {
     ]);
   });
 
-  it('are lines of requests a second, smoothed', () => {
+  it('are the same four lines whatever is frequent, smoothed, and count every request', () => {
+    const cache = { 'uri-miss': 30, 'vary-miss': 10, hit: 20, none: 5, method: 5 };
     const stats = {
-      seconds: [{ second: 5, requests: 20, statuses: {}, cache: { hit: 20 }, pools: {}, p50Ms: 1, p99Ms: 1 }],
+      seconds: [{ second: 5, requests: 70, statuses: {}, cache, pools: {}, p50Ms: 1, p99Ms: 1 }],
     };
-    expect(outcomeLines(stats, [4, 5, 14, 15], ['hit'])).toEqual([{ word: 'hit', line: [null, 2, 2, 0] }]);
+    expect(outcomeLines(stats, [4, 5, 14, 15])).toEqual([
+      { name: 'hit', points: [null, 2, 2, 0] },
+      { name: 'miss', points: [null, 4, 4, 0] },
+      { name: 'stale', points: [null, 0, 0, 0] },
+      { name: 'not cacheable', points: [null, 1, 1, 0] },
+    ]);
   });
 });
 
-describe('repairs', () => {
+describe('shards', () => {
   const member = (state: Member['state']): Member => ({
     id: state,
     region: 'weur',
@@ -203,30 +238,26 @@ describe('repairs', () => {
     bytes: 0,
   });
 
-  it('are refused for the reason that the edge would give', () => {
+  it('show regions only where they are places', () => {
+    const members = ['enam', 'weur', 'weur'].map((region, i) => ({
+      ...member('normal'),
+      id: `m${i}`,
+      region,
+    }));
+    const table = (isSingleHost: boolean) =>
+      replicaColumns([{ members }, shard('normal')], isSingleHost).map(
+        ({ title, replicasOf }) => `${title}: ${replicasOf({ members }).map(({ id }) => id)}`,
+      );
+    expect(table(false)).toEqual(['enam: m0', 'weur: m1,m2']);
+    expect(table(true)).toEqual(['Replica 0: m0', 'Replica 1: m1', 'Replica 2: m2']);
+  });
+
+  it('offer only the repairs that the edge would accept', () => {
     expect(refill(shard('normal', 'normal', 'normal'), 0).refusal).toBeNull();
     expect(refill(shard('normal', 'normal', 'unreachable'), 2).refusal).toBeNull();
     expect(refill(shard('normal', 'normal', 'unreachable'), 0).refusal).toContain('only 1');
     expect(refill(shard('normal'), 0).refusal).toContain('none');
     expect(rebirth(shard('normal', 'normal', 'lost')).refusal).toContain('2 of 3');
     expect(rebirth(shard('normal', 'lost', 'lost')).refusal).toBeNull();
-  });
-});
-
-describe('a value', () => {
-  const textOf = (text: string) => valueText(new TextEncoder().encode(text));
-
-  it('comes back from a text field as it was', () => {
-    for (const text of ['', 'a\nb\n', 'a\r\nb\r\n', '\ufeffx', '<script>\u202e']) {
-      const read = textOf(text);
-      expect(read.type).toBe('text');
-      if (read.type === 'text') expect(asStored(read.text, read.lineEnd)).toBe(text);
-    }
-  });
-
-  it('is not offered for editing where it would be changed', () => {
-    for (const text of ['a\rb', 'a\r\nb\nc', 'a\0']) expect(textOf(text).type).toBe('other');
-    expect(valueText(new Uint8Array([0xff, 0xfe])).type).toBe('other');
-    expect(valueText(new Uint8Array(300_000)).type).toBe('other');
   });
 });

@@ -1,0 +1,89 @@
+// The status's problems with those of a pool's backends as one: "25 of 200 backends down in pool web". The API lists
+// only ten backends of a pool and a hundred problems, so the counts come from its totals.
+import type { ConfigVersion } from '../../core/api/config.ts';
+import type { BackendHealth, Status } from '../../core/api/status.ts';
+import type { Problem } from '../../core/status/known.ts';
+import { plain } from '../../core/text/plain-text.ts';
+import { own } from '../plots/series.ts';
+import { headlineOf } from '../words/headline.ts';
+import { count, whole } from '../words/numbers.ts';
+
+export interface ProblemGroup extends Pick<Problem, 'severity' | 'subject' | 'since' | 'what'> {
+  /** The problems of single backends that the API lists. `subject` is their pool. */
+  readonly members: readonly Problem[];
+}
+
+export type ProblemRow = Problem | ProblemGroup;
+
+type Judged = Pick<Status, 'summary' | 'pools' | 'config'> & { readonly problems: readonly Problem[] };
+
+/** The API's limit. */
+const PROBLEMS_MAX = 100;
+/** The problem that stands for a pool's backends beyond the tenth. */
+const OVERFLOW = /^(\d+) more backend/;
+
+/** Errors first, otherwise in the API's order. Ungrouped while `config` is not the version that was judged. */
+export function groupProblems(status: Judged, config: ConfigVersion | null): readonly ProblemRow[] {
+  if (config === null || config.version !== status.config?.version) return status.problems;
+  const groupOf = new Map<Problem, ProblemGroup>();
+  const unlisted: ProblemGroup[] = [];
+  for (const [pool, { backends, usable }] of Object.entries(status.pools ?? {})) {
+    const members = status.problems.filter(({ subject }) => subject.startsWith(`${pool}/`));
+    const overflow = status.problems.find(({ subject, what }) => subject === pool && OVERFLOW.test(what));
+    const eligible = (own(config.config.pools, pool)?.backends ?? []).filter(
+      ({ state = 'active', weight = 1 }) => state === 'active' && weight > 0,
+    );
+    const down = eligible.length - usable;
+    const troubled = Math.max(down, members.length + Number(OVERFLOW.exec(overflow?.what ?? '')?.[1] ?? 0));
+    if (troubled <= 1 && troubled === members.length) continue;
+    const replaced = overflow === undefined ? members : [...members, overflow];
+    // What the API left out is no worse than the last that it lists.
+    const judged = replaced.length > 0 ? replaced : status.problems.slice(-1);
+    const starts = members.flatMap(({ since }) => since ?? []);
+    const group: ProblemGroup = {
+      severity: judged.some(({ severity }) => severity === 'error') ? 'error' : 'warning',
+      subject: pool,
+      since: starts.length === 0 ? null : Math.min(...starts),
+      what: sentenceOf(pool, backends, down, troubled - down),
+      members,
+    };
+    if (replaced.length === 0) unlisted.push(group);
+    for (const problem of replaced) groupOf.set(problem, group);
+  }
+  return [...new Set(status.problems.map((problem) => groupOf.get(problem) ?? problem)), ...unlisted];
+}
+
+function sentenceOf(pool: string, backends: number, down: number, failing: number): string {
+  const all = `of ${count(backends, 'backend')}`;
+  if (down === 0) return `${whole(failing)} ${all} failing requests in pool ${plain(pool)}`;
+  const others = failing === 0 ? '' : `, ${whole(failing)} more failing requests`;
+  return `${whole(down)} ${all} down in pool ${plain(pool)}${others}`;
+}
+
+/** For the banner and the tab's title. */
+export function statusHeadline(status: Judged, config: ConfigVersion | null): string {
+  const rows = groupProblems(status, config);
+  const [first] = rows;
+  if (first === undefined || !rows.some((row) => 'members' in row)) return headlineOf(status.summary);
+  const claim = headlineOf(first.what);
+  if (rows.length === 1) return claim;
+  const least = status.problems.length >= PROBLEMS_MAX ? 'at least ' : '';
+  return `${claim}, and ${least}${count(rows.length - 1, 'more problem')}`;
+}
+
+/** Why backends are down, the most frequent cause first. */
+export function causesOf(
+  backends: Readonly<Record<string, BackendHealth>>,
+  nowMs: number,
+): { readonly cause: string; readonly backends: number }[] {
+  const counts = new Map<string, number>();
+  for (const { administrative, state, vantages, reason, ejectedUntil } of Object.values(backends)) {
+    if (administrative !== 'active' || (state !== 'unhealthy' && (ejectedUntil ?? 0) <= nowMs)) continue;
+    const error = Object.values(vantages).find(({ lastError }) => lastError !== null)?.lastError;
+    const cause = state === 'unhealthy' ? (error ?? reason) : 'ejected by outlier detection';
+    counts.set(cause, (counts.get(cause) ?? 0) + 1);
+  }
+  return [...counts]
+    .map(([cause, number]) => ({ cause, backends: number }))
+    .sort((a, b) => b.backends - a.backends);
+}

@@ -1,0 +1,22 @@
+// A long list shows its first items, and all of them after a click.
+import type { ComponentChildren } from 'preact';
+import { useState } from 'preact/hooks';
+import { whole } from '../words/numbers.ts';
+
+/** `isPinned`: items that are shown wherever they are. `showAll` is the button, or null if nothing is hidden. */
+export function useShown<T>(
+  items: readonly T[],
+  max: number,
+  plural: string,
+  isPinned: (item: T) => boolean = () => false,
+): { readonly shown: readonly T[]; readonly showAll: ComponentChildren } {
+  const [isWhole, setWhole] = useState(false);
+  const shown = isWhole ? items : items.filter((item, index) => index < max || isPinned(item));
+  const showAll =
+    shown.length === items.length ? null : (
+      <button type="button" class="plain" onClick={() => setWhole(true)}>
+        Show all {whole(items.length)} {plural}
+      </button>
+    );
+  return { shown, showAll };
+}

@@ -1,0 +1,189 @@
+// One key: create, read, edit and delete it. Every write is conditional, so it never overwrites a concurrent change.
+import { useEffect, useRef, useState } from 'preact/hooks';
+import type { Entry } from '../../../core/api/kv-entry.ts';
+import { plain } from '../../../core/text/plain-text.ts';
+import { ApiError, kvPath } from '../../../worker/api/client.ts';
+import { api } from '../../api/call.ts';
+import { edgeClock } from '../../api/feeds.ts';
+import { useNow } from '../../api/hooks.ts';
+import { Failure, Section } from '../../parts/section.tsx';
+import { TwoStep } from '../../parts/two-step.tsx';
+import { useAction } from '../../parts/use-action.ts';
+import { plainJson } from '../../words/json-text.ts';
+import { bytes } from '../../words/numbers.ts';
+import { span, WallClock } from '../../words/times.ts';
+import { EntryFields } from './entry-fields.tsx';
+import { type EntryForm, formOf, NEW_ENTRY, patchOf, TYPE_NAMES, tagsIn } from './entry-form.ts';
+import type { Scope } from './scope.ts';
+
+const clock = new WallClock();
+
+interface EntryProps {
+  readonly scope: Scope;
+  /** With the key that was written; null after a delete. */
+  readonly onChange: (name: string | null) => void;
+}
+
+export function NewEntry({ scope: { namespace, group }, onChange }: EntryProps) {
+  const action = useAction();
+  const [name, setName] = useState('');
+  const [fields, setFields] = useState(NEW_ENTRY.fields);
+  const create = async (event: SubmitEvent) => {
+    event.preventDefault();
+    const done = await action.run(() =>
+      api.request(kvPath(namespace, name), {
+        method: 'PUT',
+        query: { group, ttl: fields.ttl || null, tags: tagsIn(fields.tags).join(',') || null },
+        headers: { 'content-type': fields.contentType, 'if-none-match': '*' },
+        body: fields.value,
+      }),
+    );
+    if (done !== null) onChange(name);
+  };
+  const { error } = action;
+  return (
+    <Section title="New key">
+      <form class="entry" onSubmit={(event) => void create(event)}>
+        <label>
+          Key
+          <input class="code" required value={name} onInput={(event) => setName(event.currentTarget.value)} />
+        </label>
+        <EntryFields type="string" format={NEW_ENTRY.format} fields={fields} onFields={setFields} />
+        <div class="form">
+          <button type="submit" class="do main" disabled={action.isBlocked}>
+            Create
+          </button>
+        </div>
+      </form>
+      {error !== null && (
+        <Failure
+          error={
+            error.status === 412
+              ? new ApiError(412, 'This key exists. Choose it in the list to edit it.')
+              : error
+          }
+        />
+      )}
+    </Section>
+  );
+}
+
+interface Loaded {
+  readonly entry: Entry;
+  readonly form: EntryForm;
+  /** By `performance.now()`. */
+  readonly readAt: number;
+}
+
+export function EditEntry({ scope, name, onChange }: EntryProps & { readonly name: string }) {
+  const { namespace, group } = scope;
+  const action = useAction();
+  const [loaded, setLoaded] = useState<Loaded | null>(null);
+  const [fields, setFields] = useState(NEW_ENTRY.fields);
+  const [isSaved, setSaved] = useState(false);
+  const place = useRef<HTMLDivElement>(null);
+  const read = async () => {
+    const entry = await action.run(() => api.entry(namespace, name, group));
+    if (entry === null) return;
+    const form = formOf(entry);
+    setLoaded({ entry, form, readAt: performance.now() });
+    setFields(form.fields);
+  };
+  useEffect(() => void read(), []);
+  // The key may have been chosen far down a long list.
+  useEffect(() => place.current?.scrollIntoView({ block: 'nearest' }), [loaded === null]);
+  const title = <span class="code">{plain(name)}</span>;
+  if (loaded === null) return <Section title={title} error={action.error} />;
+
+  const { entry, form } = loaded;
+  const patch = patchOf(form, fields);
+  const isChanged = Object.keys(patch).length > 0;
+  const save = async (event: SubmitEvent) => {
+    event.preventDefault();
+    setSaved(false);
+    if ((await action.run(() => api.patchEntry(namespace, name, entry.etag, patch, group))) === null) return;
+    await read();
+    setSaved(true);
+    onChange(name);
+  };
+  const remove = async () => {
+    const call = { method: 'DELETE', query: { group }, headers: { 'if-match': entry.etag } };
+    if ((await action.run(() => api.request(kvPath(namespace, name), call))) !== null) onChange(null);
+  };
+  const download = `.${kvPath(namespace, name)}${group === null ? '' : `?group=${encodeURIComponent(group)}`}`;
+  return (
+    <Section
+      title={title}
+      note={
+        <a href={download} download={name}>
+          Download, {bytes(entry.bytes)}
+        </a>
+      }
+    >
+      <div ref={place}>
+        <Facts loaded={loaded} />
+      </div>
+      <form class="entry" onSubmit={(event) => void save(event)}>
+        <EntryFields type={entry.type} format={form.format} fields={fields} onFields={setFields} />
+        <div class="form">
+          <button type="submit" class="do main" disabled={!isChanged || action.isBlocked}>
+            Save
+          </button>
+          <span class="soft" role="status">
+            {isSaved && !isChanged ? 'Saved.' : 'What you do not edit stays as it is.'}
+          </span>
+        </div>
+      </form>
+      {action.error?.status === 412 ? (
+        <Conflict onReload={() => void read()} />
+      ) : (
+        action.error !== null && <Failure error={action.error} />
+      )}
+      <ul class="acts">
+        <TwoStep name="Delete" sure="Delete now" isDisabled={action.isBlocked} onSure={() => void remove()}>
+          <p>This cannot be undone.</p>
+        </TwoStep>
+      </ul>
+    </Section>
+  );
+}
+
+function Facts({ loaded: { entry, form, readAt } }: { readonly loaded: Loaded }) {
+  const nowMs = useNow();
+  const { type, ttlMs, hold, metadata } = entry;
+  const expiresAt = ttlMs === null ? null : edgeClock.now(readAt) + ttlMs;
+  return (
+    <dl class="facts">
+      <dt>Type</dt>
+      <dd>{form.format === 'base64' ? 'binary string' : TYPE_NAMES[type]}</dd>
+      <dt>TTL</dt>
+      <dd>
+        {expiresAt === null && 'none'}
+        {expiresAt !== null && expiresAt <= nowMs && 'expired, unless it was renewed'}
+        {expiresAt !== null &&
+          expiresAt > nowMs &&
+          `${span(expiresAt - nowMs)} left, until ${clock.moment(expiresAt, nowMs)}${hold ? ', never evicted earlier' : ''}`}
+      </dd>
+      {metadata !== undefined && (
+        <>
+          <dt>Metadata</dt>
+          <dd class="code">{plainJson(metadata)}</dd>
+        </>
+      )}
+    </dl>
+  );
+}
+
+function Conflict({ onReload }: { readonly onReload: () => void }) {
+  return (
+    <div class="failure" role="alert">
+      <p class="bad">
+        The key was changed, deleted or expired after you loaded it, so nothing was written. Copy your edits
+        before you reload it.
+      </p>
+      <button type="button" class="do" onClick={onReload}>
+        Reload
+      </button>
+    </div>
+  );
+}

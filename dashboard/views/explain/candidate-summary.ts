@@ -1,0 +1,17 @@
+// A long list of candidates in one sentence: "200 backends: 175 healthy, 25 unhealthy."
+import type { ExplainedCandidate } from '../../../core/api/explain.ts';
+import { count, whole } from '../../words/numbers.ts';
+
+/** `omitted`: candidates that the edge did not record. */
+export function candidateSummary(
+  candidates: readonly Pick<ExplainedCandidate, 'reason'>[],
+  omitted: number,
+): string {
+  const counts = new Map<string, number>();
+  for (const { reason } of candidates) counts.set(reason, (counts.get(reason) ?? 0) + 1);
+  const parts = [...counts]
+    .sort(([, a], [, b]) => b - a)
+    .map(([reason, number]) => `${whole(number)} ${reason}`);
+  if (omitted > 0) parts.push(`${whole(omitted)} not recorded`);
+  return `${count(candidates.length + omitted, 'backend')}: ${parts.join(', ')}.`;
+}

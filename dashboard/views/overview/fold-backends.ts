@@ -1,0 +1,40 @@
+// Of a large pool, the first few backends in each notable state have a row of their own; the others are counted.
+import type { BackendRow, BackendState } from '../../parts/backend-rows.ts';
+
+/** A pool of at most so many is shown whole. */
+const WHOLE_MAX = 12;
+const EACH_STATE_MAX = 3;
+
+export type FoldedRow =
+  | { readonly type: 'backend'; readonly pool: string; readonly row: BackendRow }
+  | {
+      readonly type: 'folded';
+      readonly pool: string;
+      readonly state: BackendState;
+      readonly count: number;
+      /** Some of this state have their own rows. */
+      readonly isRest: boolean;
+    };
+
+export function foldBackends(rows: readonly BackendRow[]): FoldedRow[] {
+  return [...groupBy(rows, (row) => row.pool)].flatMap(([pool, ofPool]) => {
+    const single = (row: BackendRow): FoldedRow => ({ type: 'backend', pool, row });
+    if (ofPool.length <= WHOLE_MAX) return ofPool.map(single);
+    return [...groupBy(ofPool, (row) => row.state)].flatMap(([state, same]): FoldedRow[] => {
+      const shown = state === 'healthy' || state === 'unchecked' ? 0 : EACH_STATE_MAX;
+      if (same.length <= shown + 1) return same.map(single);
+      const folded = { type: 'folded', pool, state, count: same.length - shown, isRest: shown > 0 } as const;
+      return [...same.slice(0, shown).map(single), folded];
+    });
+  });
+}
+
+function groupBy<Key>(rows: readonly BackendRow[], keyOf: (row: BackendRow) => Key): Map<Key, BackendRow[]> {
+  const groups = new Map<Key, BackendRow[]>();
+  for (const row of rows) {
+    const group = groups.get(keyOf(row)) ?? [];
+    group.push(row);
+    groups.set(keyOf(row), group);
+  }
+  return groups;
+}

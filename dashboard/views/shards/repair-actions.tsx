@@ -1,0 +1,80 @@
+// The repairs of a shard: resynchronize a replica, or after the loss of a majority, recover or reset the shard.
+import { useState } from 'preact/hooks';
+import type { Shard } from '../../../core/api/status.ts';
+import { api } from '../../api/call.ts';
+import { useNow } from '../../api/hooks.ts';
+import { Failure } from '../../parts/section.tsx';
+import { TwoStep } from '../../parts/two-step.tsx';
+import { useAction } from '../../parts/use-action.ts';
+import { bytes } from '../../words/numbers.ts';
+import { WallClock } from '../../words/times.ts';
+import { rebirth, refill } from './repairs.ts';
+
+const clock = new WallClock();
+
+export function RepairActions({ shard }: { readonly shard: Shard }) {
+  const { id, members, holds } = shard;
+  const action = useAction();
+  const nowMs = useNow();
+  const [keptUntil, setKeptUntil] = useState<number | null>(null);
+  const reset = rebirth(shard);
+  const isResetBlocked = reset.refusal !== null || action.isBlocked;
+  const resetShard = async (options: { keep?: true }) =>
+    setKeptUntil((await action.run(() => api.rebirth(id, options)))?.keptUntil ?? null);
+  return (
+    <>
+      <ul class="acts">
+        {members.map(({ id: name }, index) => {
+          const { refusal } = refill(shard, index);
+          return (
+            <TwoStep
+              key={name}
+              name={`Resync ${index}`}
+              sure={`Resync ${index} now`}
+              isDisabled={refusal !== null || action.isBlocked}
+              onSure={() => void action.run(() => api.declareLost(id, index))}
+            >
+              <p>
+                Erases replica {index} and copies {bytes(shard.bytes)} from the others. For storage that you
+                do not trust.
+              </p>
+              {refusal !== null && <p class="soft">{refusal}</p>}
+            </TwoStep>
+          );
+        })}
+        {holds !== 'responses' && (
+          <TwoStep
+            name="Recover"
+            sure="Recover now"
+            isDisabled={isResetBlocked}
+            onSure={() => void resetShard({ keep: true })}
+          >
+            <p>
+              Resets the shard and keeps the keys of a surviving replica. Only writes that never reached it
+              are lost.
+            </p>
+            {reset.refusal !== null && <p class="soft">{reset.refusal}</p>}
+          </TwoStep>
+        )}
+        <TwoStep
+          name="Reset"
+          sure="Erase data"
+          isDisabled={isResetBlocked}
+          onSure={() => void resetShard({})}
+        >
+          <p>
+            Gives the shard new, empty replicas.{' '}
+            {holds === 'responses'
+              ? 'The cache fills again from the origins.'
+              : 'All its keys are lost: try Recover first.'}
+          </p>
+          {reset.refusal !== null && <p class="soft">{reset.refusal}</p>}
+        </TwoStep>
+      </ul>
+      <p class="after" role="status">
+        {keptUntil !== null && `Writes up to ${clock.moment(keptUntil, nowMs)} are kept.`}
+      </p>
+      {action.error !== null && <Failure error={action.error} />}
+    </>
+  );
+}

@@ -1,0 +1,45 @@
+// What the history says that a version changed, and how many requests that takes.
+import { expect, it } from 'vitest';
+import { diffConfigs } from '../../../core/config/diff.ts';
+import { ConfigChanges } from '../../../dashboard/api/config-changes.ts';
+import { changeLines } from '../../../dashboard/words/change-lines.ts';
+
+const pool = (ids: readonly string[], more = {}) => ({
+  pools: { web: { backends: ids.map((id) => ({ id, ...more })) } },
+});
+const lines = (before: object, after: object) =>
+  changeLines(diffConfigs(before, after)).map(({ path, what }) => `${path} ${what}`);
+
+it('names a few changes, and counts many of a kind', () => {
+  const many = Array.from({ length: 200 }, (_, i) => `web-${i}`);
+  expect(lines(pool(['a']), pool(many))).toEqual([
+    'pools.web.backends[a] removed',
+    'pools.web.backends 200 added',
+  ]);
+  expect(lines(pool(many, { weight: 1 }), pool(many, { weight: 2 }))).toEqual([
+    'pools.web.backends[*].weight 200 changed',
+  ]);
+  expect(lines(pool(['a'], { weight: 1 }), pool(['a'], { weight: 3, state: 'draining' }))).toEqual([
+    'pools.web.backends[a].weight 1 → 3',
+    'pools.web.backends[a].state set to "draining"',
+  ]);
+});
+
+it('reads each version once, and again for the next session', async () => {
+  const read: number[] = [];
+  const changes = new ConfigChanges(async (n) => {
+    read.push(n);
+    if (n < 2) throw new Error('not kept');
+    return { n };
+  });
+  expect(await Promise.all([4, 3, 2, 4].map((version) => changes.of(version)))).toEqual([
+    [{ path: 'n', before: 3, after: 4 }],
+    [{ path: 'n', before: 2, after: 3 }],
+    null,
+    [{ path: 'n', before: 3, after: 4 }],
+  ]);
+  expect(read.splice(0)).toEqual([4, 3, 2, 1]);
+  changes.forget();
+  await changes.of(3);
+  expect(read).toEqual([3, 2]);
+});
