@@ -25,7 +25,8 @@ export async function exportTo(
   const progress = new Progress();
   const done = { file, pairs: 0, bytes: 0, shards: 0, consistency };
   let isOneInstant = false;
-  const megabytes = () => `${(done.bytes / 1e6).toFixed(1)} MB`;
+  const size = () =>
+    done.bytes < 1e6 ? `${(done.bytes / 1e3).toFixed(1)} kB` : `${(done.bytes / 1e6).toFixed(1)} MB`;
   async function* content(): AsyncGenerator<Uint8Array> {
     const checker = new PartChecker();
     const begin = () => api.exportPart({ consistency });
@@ -43,7 +44,7 @@ export async function exportTo(
       yield bytes;
       done.pairs = part.pairs;
       done.bytes += bytes.byteLength;
-      progress.show(`Exporting: ${pairsText(done.pairs)}, ${megabytes()}`);
+      progress.show(`Exporting: ${pairsText(done.pairs)}, ${size()}`);
       const { cursor } = part;
       if (cursor === null) break;
       part = await withRetries(() => api.exportPart({ cursor }), progress.retrying);
@@ -69,7 +70,7 @@ export async function exportTo(
   }
   show(output, done, ({ pairs, shards }) => {
     const notes = [
-      `Exported ${pairsText(pairs)} and the configuration to ${plain(file)} (${megabytes()})`,
+      `Exported ${pairsText(pairs)} and the configuration to ${plain(file)} (${size()})`,
       shards > 1 &&
         !isOneInstant &&
         `It is consistent per shard: each of the ${counted(shards, 'shard')} was read at its own point in time.`,

@@ -34,11 +34,10 @@ export async function showHealth(api: ApiClient, output: Output): Promise<void> 
   show(output, await api.health(), ({ pools }) => {
     const rows = Object.entries(pools).flatMap(([pool, { backends }]) =>
       Object.entries(backends).map(([id, { state, administrative, since, reason }]) => {
-        const use = administrative === 'active' ? '' : administrative;
-        return [`${pool}/${id}`, state, use, since && clockTime(since, nowMs), reason];
+        return [`${pool}/${id}`, state, administrative, since && clockTime(since, nowMs), reason];
       }),
     );
-    return table(['backend', 'state', 'set to', 'since', 'reason'], rows);
+    return table(['backend', 'state', 'admin state', 'since', 'reason'], rows);
   });
 }
 

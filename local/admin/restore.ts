@@ -44,9 +44,9 @@ export async function restoreFrom(
     exportedAt,
     ...(await (options.replace ? replace : write)(api, path, verified, config)),
   };
-  show(output, done, ({ writes, configVersion }) => {
+  show(output, done, ({ configVersion }) => {
     const configured = configVersion === null ? '' : `; configuration ${configVersion} is in use`;
-    return `Restored the export of ${exportedAt} in ${thousands(writes)} ${writes === 1 ? 'write' : 'writes'}${configured}\n`;
+    return `Restored ${pairsText(pairs)} from the export of ${exportedAt}${configured}\n`;
   });
 }
 

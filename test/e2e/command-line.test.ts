@@ -66,7 +66,7 @@ describe('the roundel command', () => {
 
   it('shows backends, shards, figures, events and metrics', async () => {
     await fetch(`${product.url}/cache/60`);
-    expect(roundel('health').stdout).toMatch(/^backend +state +set to +since +reason\nweb\/a +unknown/);
+    expect(roundel('health').stdout).toMatch(/^backend +state +admin state +since +reason\nweb\/a +unknown/);
     expect(roundel('shards').stdout).toMatch(/^shard +holds .*\n0 .*primary/);
     expect(roundel('stats').stdout).toMatch(/^Last minute: [1-9]\d* requests?, /);
     expect(roundel('cache').stdout).toMatch(/^URL +requests +hit ratio\nhttp:.*\/cache\/60 +1 +0 %\n/);
