@@ -1,0 +1,75 @@
+// docs/getting-started.md, word for word: in an empty folder, as a user who is not root, from each source that it lists.
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { basename, join } from 'node:path';
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
+import { repository } from '../../local/support/repository.ts';
+import { follow } from '../tutorial/follow.ts';
+import { Reader } from '../tutorial/reader.ts';
+import { writeSources } from '../tutorial/sources.ts';
+import { type Step, stepsOf } from '../tutorial/steps.ts';
+
+const PORTS = [8787, 3001, 3002];
+const page = readFileSync(join(repository, 'docs/getting-started.md'), 'utf8');
+const STEPS = stepsOf(page);
+const SOURCES = [...page.matchAll(/^\| (.+) \| `(export PACKAGE=.+)` \|$/gm)];
+/** The reader's npm cache is empty, and a clone is built twice. */
+const INSTALL_MS = 1_800_000;
+
+let scratch = '';
+let files: Record<string, string>;
+beforeAll(() => {
+  scratch = mkdtempSync(join(tmpdir(), 'roundel-sources-'));
+  const { tarball, clone } = writeSources(scratch);
+  files = { [basename(tarball)]: tarball, roundel: clone };
+});
+afterAll(() => rmSync(scratch, { recursive: true, force: true }));
+
+const script = (section: string, command: string): Step => ({
+  section,
+  command,
+  shown: null,
+  keepsRunning: false,
+  mayRepeat: false,
+  status: 0,
+});
+
+async function followAsNewUser(steps: readonly Step[], moreFiles: Record<string, string> = {}) {
+  const reader = new Reader();
+  onTestFinished(() => reader.leave());
+  await reader.prepare({ ...files, ...moreFiles }, PORTS);
+  const requirements =
+    'test "$(id -u)" != 0; test -z "$(ls -A)"; node --version; npm --version; curl --version';
+  await follow(reader, [script('Requirements', requirements), ...steps]);
+  expect(existsSync(join(reader.home, 'empty/my-edge/backup.jsonl.gz'))).toBe(true);
+}
+
+for (const [, source, command = ''] of SOURCES) {
+  it(`works from ${source}`, { tags: 'registry', timeout: INSTALL_MS }, () =>
+    followAsNewUser([script('Install', command), ...STEPS]),
+  );
+}
+
+it("works offline, without the project's tools", { tags: 'slow' }, async () => {
+  expect(SOURCES).toHaveLength(3);
+  const binaries = readdirSync(join(repository, 'node_modules/@cloudflare'))
+    .filter((name) => name.startsWith('workerd-'))
+    .map((name) => `@cloudflare/${name}`);
+  const workerd = ['workerd', ...binaries].map((name) => [
+    `offline/node_modules/${name}`,
+    join(repository, 'node_modules', name),
+  ]);
+  const install = [
+    SOURCES[0]?.[2],
+    'mkdir my-edge',
+    'cd my-edge',
+    'echo {} > package.json',
+    'npm install --offline --ignore-scripts "$HOME/offline/node_modules/workerd" "$PACKAGE"',
+    'npx roundel init',
+  ];
+  const steps = STEPS.filter(({ section, command }) => section !== 'Install' && command !== 'npm test');
+  await followAsNewUser(
+    [script('Install offline', install.join('\n')), ...steps],
+    Object.fromEntries(workerd),
+  );
+});
