@@ -4,9 +4,14 @@ import { afterEach, expect, it, vi } from 'vitest';
 import { REDACTED } from '../../core/config/secrets.ts';
 import { SHIPPED_CONFIG } from '../../core/config/shipped-config.ts';
 import { eventually } from '../support/eventually.ts';
-import { directoryStub, eventsOf, freshDirectory, KNOWS_NOTHING, replace, web } from './stubs.ts';
+import { clearFaults, setFault } from '../support/faults/fault-table.ts';
+import { directoryStub, eventsOf, freshDirectory, KNOWS_NOTHING, replace, stubOf, web } from './stubs.ts';
+import { env } from './use-shards.ts';
 
-afterEach(() => vi.restoreAllMocks());
+afterEach(() => {
+  clearFaults();
+  vi.restoreAllMocks();
+});
 
 function site() {
   const { name, directory } = freshDirectory();
@@ -105,4 +110,32 @@ it('does not undo API changes when the Directory is recovered from its witnesses
     for (const table of ['meta', 'config_versions']) sql.exec(`DELETE FROM ${table}`);
   });
   expect(await deploy(named('shipped'))).toMatchObject({ createdBy: 'recovery', config: named('by-api') });
+});
+
+it('is applied again if a later recovery brings back a record from before the deployment', async () => {
+  vi.spyOn(console, 'warn').mockImplementation(() => {});
+  const { directory, stub, deploy, rest } = site();
+  await deploy(named('old'));
+  await rest();
+  const standing = await runInDurableObject(
+    stub,
+    (_, { storage: { sql } }) => sql.exec("SELECT value FROM meta WHERE name = 'standing'").one().value,
+  );
+  await replace(directory, named('by-api'));
+  await rest();
+  // The storage is set back, and no witness can say so.
+  await runInDurableObject(stub, (_, { storage: { sql } }) => {
+    sql.exec("UPDATE meta SET value = ? WHERE name = 'standing'", standing);
+    sql.exec('DELETE FROM config_versions WHERE version = 3');
+  });
+  for (const witness of [0, 1])
+    setFault(`${stubOf(env.SHARD_REPLICA, `witness-${witness}/${stub.id}`).id}`, { type: 'unreachable' });
+  expect(await deploy(named('new'))).toMatchObject({ version: 3, config: named('new') });
+  clearFaults();
+  await rest();
+  expect((await directory.versions()).slice(0, 2)).toMatchObject([
+    { createdBy: 'deployment' },
+    { createdBy: 'recovery' },
+  ]);
+  expect((await directory.current()).config).toEqual(named('new'));
 });
