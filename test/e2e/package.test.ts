@@ -119,6 +119,12 @@ describe('the package', PATIENT, () => {
       expect(text).toContain(`\n${name} `);
   });
 
+  it('keeps the names that stack traces show', () => {
+    const code = readFileSync(join(installed, 'dist/worker/library.js'), 'utf8');
+    const names = ['handleRequest', 'ShardRegistry', '#adoptShipped'];
+    expect(names.filter((name) => !code.includes(name))).toEqual([]);
+  });
+
   it('does not allow imports of its inner files', async () => {
     for (const path of ['dist/worker/library.js', 'worker/index.ts', 'dist/cli.js']) {
       const code = `import('roundel/${path}').catch((error) => console.log(error.code))`;

@@ -3,14 +3,15 @@
 import { spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join, posix } from 'node:path';
-import { build, type Plugin, transform } from 'esbuild';
+import { build, type Plugin } from 'esbuild';
 import { documentJsonSchema } from '../../core/config/schema/schema.ts';
 import { buildBundle } from '../../local/bundle/build-bundle.ts';
 import { buildScripts } from '../../local/bundle/build-scripts.ts';
 import { repository } from '../../local/support/repository.ts';
+import { compactWorker } from './compact-worker.ts';
 import { librariesIn, licencesOf } from './licences.ts';
 
-/** Names stay, so that stack traces can still be read. Shorter lines would compress worse. */
+/** Shorter lines would compress worse. */
 const COMPACT = { minifyWhitespace: true, minifySyntax: true, lineLimit: 2_000 };
 
 /** As the alias in wrangler.toml does for the Worker. */
@@ -56,7 +57,7 @@ async function makeWorker(folder: string): Promise<Set<string>> {
       continue;
     }
     const code = readFileSync(join(built, name), 'utf8');
-    writeFileSync(join(folder, name), (await transform(code, COMPACT)).code);
+    writeFileSync(join(folder, name), await compactWorker(code, COMPACT));
     for (const library of librariesIn(code)) libraries.add(library);
   }
   return libraries;
