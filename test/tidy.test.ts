@@ -6,6 +6,15 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, describe, expect, it } from 'vitest';
 import {
+  brokenAnchors,
+  headingsOf,
+  missingTests,
+  paraphrases,
+  proseOf,
+  SEARCHED_TERMS,
+  USED_TERMS,
+} from './support/manual-rules.ts';
+import {
   brokenLinks,
   folderCircles,
   importCircles,
@@ -61,6 +70,46 @@ describe('the house is tidy', () => {
     expect(documents.flatMap((file) => brokenLinks(file, (path) => existsSync(join(root, path))))).toEqual(
       [],
     );
+  });
+});
+
+describe('the manual', () => {
+  const documents = texts.filter(({ path }) => path.endsWith('.md'));
+  const pages = documents.filter(({ path }) => /^docs\/[^/]+$/.test(path));
+  const having = (pattern: RegExp) =>
+    pages.filter(({ text }) => pattern.test(proseOf(text))).map(({ path }) => path);
+
+  it('has every page in the README, but the index that released programs name', () => {
+    const readme = read('README.md').text;
+    expect(pages.map(({ path }) => path).filter((path) => !readme.includes(`](${path})`))).toEqual([
+      'docs/operations.md',
+    ]);
+  });
+
+  it('has every page and heading that a link, a comment or a message names', () => {
+    const others = texts.filter(({ path }) => path !== 'test/tidy.test.ts');
+    expect(others.flatMap((file) => brokenAnchors(file, documents))).toEqual([]);
+  });
+
+  it('names only tests that exist', () => {
+    expect(documents.flatMap((file) => missingTests(file, paths))).toEqual([]);
+  });
+
+  it('has a heading for each term that operators search for', () => {
+    const headings = pages.flatMap(({ text }) => headingsOf(text)).join('\n');
+    expect(SEARCHED_TERMS.filter((term) => !new RegExp(`\\b${term}`, 'i').test(headings))).toEqual([]);
+  });
+
+  it('uses standard terms', () => {
+    expect(USED_TERMS.filter((term) => having(new RegExp(term, 'i')).length === 0)).toEqual([]);
+    expect(documents.flatMap(paraphrases)).toEqual([]);
+  });
+
+  it.each([
+    [/two to three seconds/, 'docs/replication.md'],
+    [/about (1,000|a thousand) calls/, 'docs/architecture.md'],
+  ])('states %s on one page, to which the others link', (figure, page) => {
+    expect(having(figure)).toEqual([page]);
   });
 });
 
@@ -186,6 +235,22 @@ describe('the rules bite', () => {
     expect(brokenLinks({ path: 'docs/a.md', text: '[b](b.md)' }, () => false)).toHaveLength(1);
     expect(brokenLinks({ path: 'docs/a.md', text: 'see `core/b.ts`' }, () => false)).toHaveLength(1);
     expect(leaks({ path: 'docs/a.md', text: ['see ', 'home', 'me/x'].join('/') })).toHaveLength(1);
+  });
+
+  it('sees a heading that is not there', () => {
+    const text = '# From 0.1 to `x`\n## Limits\n## Limits\n```sh\n# comment\n```\n';
+    const broken = (path: string, link: string) =>
+      brokenAnchors({ path, text: link }, [{ path: 'docs/b.md', text }]).length;
+    expect(broken('docs/a.md', '[b](b.md#from-01-to-x) [b](b.md#limits-1)')).toBe(0);
+    expect(broken('docs/a.md', '[b](b.md#comment) [b](b.md#limits-2)')).toBe(2);
+    expect(broken('docs/b.md', '[b](#limits) [b](#other)')).toBe(1);
+    expect(broken('core/a.ts', '// docs/b.md#limits, docs/b.md#other, docs/c.md')).toBe(2);
+  });
+
+  it('sees a test that is not there, and a paraphrase across two lines', () => {
+    const page = { path: 'docs/a.md', text: '`a.test.ts` and `b.test.ts` measure processor\ntime' };
+    expect(missingTests(page, ['test/a.test.ts', 'test/ab.test.ts'])).toHaveLength(1);
+    expect(paraphrases(page)).toHaveLength(1);
   });
 
   it('does not take the slashes of an address for a comment', () => {
