@@ -41,6 +41,9 @@ export interface ProcessesInput {
 
 const DOOR = 'door';
 
+/** A clone builds them, and a start with a configuration needs them twice. */
+let foundScripts: Promise<ProcessScripts> | undefined;
+
 export class EdgeProcesses {
   readonly #input: ProcessesInput;
   readonly #folder: string | null;
@@ -50,7 +53,6 @@ export class EdgeProcesses {
   #firstSockets: Promise<readonly SharedSocket[]> | null = null;
   #ports: readonly number[];
   #redisPort: number | undefined;
-  #scripts: Promise<ProcessScripts> | null = null;
 
   static async create(input: ProcessesInput): Promise<EdgeProcesses> {
     return new EdgeProcesses(
@@ -101,8 +103,8 @@ export class EdgeProcesses {
     const isPortShared = !isPrivate && roles.filter((other) => other !== 'objects').length > 1;
     const hasRedis = process === 0 && this.#redisPort !== undefined;
     const configFile = process === 0 ? state.configFile : `${state.configFile}.${process}`;
-    this.#scripts ??= processScripts();
-    const scripts = await this.#scripts;
+    foundScripts ??= processScripts();
+    const scripts = await foundScripts;
     const amongOthers = this.#amongOthers(process, role, scripts);
     let shared: readonly SharedSocket[] = [];
     // Last: until the process runs, this one would take the connections.

@@ -27,6 +27,8 @@ export interface ServeOptions {
   readonly variables: Readonly<Record<string, string>>;
   /** Another Worker than the product's, relative to the repository. */
   readonly entry?: string;
+  /** The Worker, if the caller has built it already. */
+  readonly bundle?: Bundle;
   /** What that needs beyond wrangler.toml. */
   readonly compatibilityFlags?: readonly string[];
   /** Idle objects stay in memory, for an entry that ends them by a clock of its own. */
@@ -79,11 +81,13 @@ const PRIVATE_HOST = '127.0.0.1';
  */
 export async function serveEdge(options: ServeOptions): Promise<ServedEdge> {
   const { entry, onBuild, prepare, onLine = () => {} } = options;
-  const bundle = await findBundle({
-    spareFolder: options.state.path,
-    ...(entry ? { entry } : {}),
-    ...(onBuild ? { onBuild } : {}),
-  });
+  const bundle =
+    options.bundle ??
+    (await findBundle({
+      spareFolder: options.state.path,
+      ...(entry ? { entry } : {}),
+      ...(onBuild ? { onBuild } : {}),
+    }));
   const files = new DamagedFiles(options.state, options.variables.ROUNDEL_CORRUPTION_KEY, (line) =>
     onLine(`roundel: ${line}`),
   );

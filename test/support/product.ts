@@ -11,6 +11,7 @@ import { type ServedEdge, serveEdge } from '../../local/workerd/serve-edge.ts';
 import { openStateFolder, type StateFolder } from '../../local/workerd/state-folder.ts';
 import { type OriginSpec, type RunningOrigin, startOrigins } from '../../origin-mock/start-origin.ts';
 import { ApiClient } from '../../worker/api/client.ts';
+import { bundleOf, CLOUDFLARE_ENTRY } from './bundles.ts';
 import { type Network, type NetworkOptions, startNetwork } from './network/network.ts';
 import { CLIENT_FIELD } from './network/side-fields.ts';
 import { startStalls } from './stalls.ts';
@@ -104,7 +105,7 @@ export const TEST_ADMIN_TOKEN = 'test-admin-token';
 
 export async function startProduct(options: ProductOptions = {}): Promise<Product> {
   const { edges = 1, world = defaultWorld, distancesMs, env = {} } = options;
-  const ofWorld = world === 'cloudflare' ? 'test/support/limited-worker.ts' : undefined;
+  const ofWorld = world === 'cloudflare' ? CLOUDFLARE_ENTRY : undefined;
   const entry = options.entry ?? (distancesMs ? 'test/support/distant-worker.ts' : ofWorld);
   const origins = await startOrigins(options.mocks ?? 0);
   const network = world === 'cloudflare' ? await startNetwork(edges, options.network) : null;
@@ -130,7 +131,7 @@ export async function startProduct(options: ProductOptions = {}): Promise<Produc
       variables,
       backupsSocket: backups?.socket,
       roles: PROCESSES > 1 ? ['objects', 'edge'] : ['both'],
-      ...(entry ? { entry } : {}),
+      bundle: await bundleOf(entry),
       network: (number) => {
         const wiring = network?.wiringOf(number);
         const bound = Object.entries(options.services ?? {});

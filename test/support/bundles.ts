@@ -1,0 +1,14 @@
+// The Workers that end-to-end tests start. Sources do not change during a run, so a process looks for each bundle once.
+import { type Bundle, buildBundle } from '../../local/bundle/build-bundle.ts';
+
+/** The product, with Cloudflare's limits on SQL. */
+export const CLOUDFLARE_ENTRY = 'test/support/limited-worker.ts';
+
+const bundles = new Map<string | undefined, Promise<Bundle>>();
+
+/** @param entry default: the product */
+export function bundleOf(entry?: string): Promise<Bundle> {
+  const bundle = bundles.get(entry) ?? buildBundle(entry ? { entry } : {});
+  bundles.set(entry, bundle);
+  return bundle;
+}

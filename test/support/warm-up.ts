@@ -1,0 +1,14 @@
+// Runs before the first end-to-end file, and does once what each of them would do at the same time.
+import { spawnSync } from 'node:child_process';
+import type { TestProject } from 'vitest/node';
+import { buildBundle } from '../../local/bundle/build-bundle.ts';
+import { programFile } from '../../local/support/repository.ts';
+import { CLOUDFLARE_ENTRY } from './bundles.ts';
+
+export async function setup({ config: { env } }: TestProject): Promise<void> {
+  await buildBundle(env.ROUNDEL_TEST_WORLD === 'cloudflare' ? { entry: CLOUDFLARE_ENTRY } : {});
+  // Node writes its compile cache at exit, and a guard is always killed. Without a process to guard, it exits at once.
+  spawnSync(process.execPath, [programFile('local/workerd/guard-workerd.ts')], {
+    env: { ...process.env, ...env },
+  });
+}
