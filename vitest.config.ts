@@ -14,9 +14,12 @@ const patience = { testTimeout: 600_000, hookTimeout: 600_000 };
 /** Commands that tests start many times need half the processor time if Node keeps what it has compiled. */
 const env = { NODE_COMPILE_CACHE: fileURLToPath(new URL('node_modules/.cache/node', import.meta.url)) };
 
+/** Node runs the sources itself. Vite's module runner turns each use of an import into a call, which slows hot loops. */
+const experimental = { viteModuleRunner: false, nodeLoader: false };
+
 /**
- * End-to-end files that run once more as on Cloudflare's network: by default those that found the most there for their
- * time, with `--mode whole` all whose product is started by `startProduct` in the world of the project.
+ * End-to-end files that run once more as on Cloudflare's network: as slow tests those that found the most there for
+ * their time, with `--mode whole` all whose product is started by `startProduct` in the world of the project.
  * Not `kill-backend`: the stand-in for the network would take the processor that its load needs.
  */
 const ON_CLOUDFLARE = ['access-rules*', 'attacks', 'data-plane-{attempts,cache*,forwarding}', 'site-rules'];
@@ -41,6 +44,12 @@ const endToEnd = (name: string, files: readonly string[], world: World): TestPro
     include: files.map((file) => `test/e2e/${file}.test.ts`),
     environment: 'node',
     env: { ...env, ROUNDEL_TEST_WORLD: world },
+    experimental,
+    globalSetup: 'test/support/warm-up.ts',
+    setupFiles: [
+      'test/support/short-keep-alive.ts',
+      ...(world === 'cloudflare' ? ['test/support/slow-file.ts'] : []),
+    ],
     // They mostly wait; behind all others, so that nothing that computes disturbs their clocks.
     maxWorkers: Math.max(6, maxWorkers),
     sequence: { groupOrder: 1 },
@@ -65,6 +74,7 @@ export default defineConfig(({ mode }) => ({
           exclude: ['test/simulation/profiles.test.ts'],
           environment: 'node',
           env,
+          experimental,
           maxWorkers,
           ...patience,
           // What is pure needs no process of its own for each file.

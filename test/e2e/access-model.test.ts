@@ -8,7 +8,6 @@ import { PROPERTIES, violationsOf } from '../model/oracle.ts';
 import { describeViolation } from '../model/report.ts';
 import { groupOf } from '../model/route-defaults.ts';
 import { type Runner, startRunner } from '../model/runner.ts';
-import { onlyIf } from '../support/only-if.ts';
 
 const DEFAULT_CONFIGS = 120;
 
@@ -20,50 +19,60 @@ function setting(name: string): number | undefined {
 }
 
 const seed = setting('ROUNDEL_TEST_SEED');
-const configs = setting('ROUNDEL_TEST_CONFIGS') ?? (seed ? 1 : DEFAULT_CONFIGS);
+const asked = setting('ROUNDEL_TEST_CONFIGS') ?? (seed ? 1 : undefined);
 
-/** By kind of violation, with the first of each as its example. */
-const failures = new Map<string, { property: string; count: number; example: string }>();
-const coverage = new Map<string, number>();
-let runner: Runner;
+if (asked) {
+  describe(`in ${asked} generated configurations`, () => judge(seed ?? 1, asked));
+} else {
+  describe(`in ${DEFAULT_CONFIGS} generated configurations`, { tags: 'slow' }, () =>
+    judge(1, DEFAULT_CONFIGS),
+  );
+  // Six each of two groups of route defaults.
+  describe('in 12 further configurations', () => judge(155, 12));
+}
 
-beforeAll(
-  async () => {
-    runner = await startRunner();
-    const seeds = Array.from({ length: configs }, (_, n) => (seed ?? 1) + n);
-    for (const group of Map.groupBy(seeds, groupOf).values()) {
-      for (const history of await runner.play(group.map(generateSite))) {
-        const cases = casesOf(history);
-        for (const violation of violationsOf(cases)) {
-          const { property, message } = violation;
-          const [kind = ''] = message.split(':');
-          const failure = failures.get(kind) ?? {
-            property,
-            count: 0,
-            example: describeViolation(history, violation),
-          };
-          failures.set(kind, { ...failure, count: failure.count + 1 });
-        }
-        for (const [name, control] of Object.entries(CONTROLS)) {
-          coverage.set(name, (coverage.get(name) ?? 0) + cases.filter(control).length);
+function judge(firstSeed: number, configs: number): void {
+  /** By kind of violation, with the first of each as its example. */
+  const failures = new Map<string, { property: string; count: number; example: string }>();
+  const coverage = new Map<string, number>();
+  let runner: Runner;
+
+  beforeAll(
+    async () => {
+      runner = await startRunner();
+      const seeds = Array.from({ length: configs }, (_, n) => firstSeed + n);
+      for (const group of Map.groupBy(seeds, groupOf).values()) {
+        for (const history of await runner.play(group.map(generateSite))) {
+          const cases = casesOf(history);
+          for (const violation of violationsOf(cases)) {
+            const { property, message } = violation;
+            const [kind = ''] = message.split(':');
+            const failure = failures.get(kind) ?? {
+              property,
+              count: 0,
+              example: describeViolation(history, violation),
+            };
+            failures.set(kind, { ...failure, count: failure.count + 1 });
+          }
+          for (const [name, control] of Object.entries(CONTROLS)) {
+            coverage.set(name, (coverage.get(name) ?? 0) + cases.filter(control).length);
+          }
         }
       }
-    }
-  },
-  600_000 + configs * 2_000,
-);
-afterAll(() => runner?.stop());
+    },
+    600_000 + configs * 2_000,
+  );
+  afterAll(() => runner?.stop());
 
-describe(`in ${configs} generated configurations`, () => {
   it.each(Object.keys(PROPERTIES))('%s', (name) => {
     const found = [...failures.values()].filter(({ property }) => property === name);
     if (found.length > 0)
       expect.fail(found.map(({ count, example }) => `${count} like this. ${example}`).join('\n\n'));
   });
 
-  const isEnough = onlyIf(configs >= DEFAULT_CONFIGS, `needs ${DEFAULT_CONFIGS} configurations`);
-  it('hits, refusals, purges, every transport and every feature occurred', isEnough, () => {
+  if (configs < DEFAULT_CONFIGS) return;
+  it('hits, refusals, purges, every transport and every feature occurred', () => {
     console.log(coverage);
     expect(Object.keys(CONTROLS).filter((name) => !coverage.get(name))).toEqual([]);
   });
-});
+}

@@ -1,4 +1,5 @@
 // Bodies that are too large for an isolate's memory: their chunks lie in the data center's cache, under their hashes.
+// @module-tag slow
 import { createCipheriv, createHash } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, request } from 'node:http';

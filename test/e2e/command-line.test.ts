@@ -1,4 +1,5 @@
 // The `roundel` command as a user calls it: with a real edge, in a process of its own.
+// @module-tag slow
 import { spawn, spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,5 +1,6 @@
 // The admin API while objects behind it cannot be reached: it says so, claims nothing that is not true, and goes on
 // when they are back.
+// @module-tag slow
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import type { ProblemDocument } from '../../core/api/common.ts';
 import type { Shard } from '../../core/api/status.ts';

@@ -1,4 +1,5 @@
 // The supervisor's events while the objects cannot store them, and afterwards.
+// @module-tag slow
 import { createHmac } from 'node:crypto';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { ProblemDocument } from '../../core/api/common.ts';

@@ -216,7 +216,9 @@ describe('increments', () => {
     );
   });
 
-  it('are all answered, each once, while other clients leave whose requests carry theirs', async () => {
+  it('are all answered, each once, while other clients leave whose requests carry theirs', {
+    tags: 'slow',
+  }, async () => {
     const before = await increment('left');
     expect(before.body.value).toBe(1);
     const request = [
@@ -470,7 +472,7 @@ describe('batches', () => {
     expect([again.status, again.headers.get('etag')]).toEqual([201, box?.etag]);
   });
 
-  it('tell small values, however large their neighbours are', async () => {
+  it('tell small values, however large their neighbours are', { tags: 'slow' }, async () => {
     // More than an answer holds, on each shard.
     const large = Array.from({ length: 32 }, (_, i) => `large-${i}`);
     const value = 'v'.repeat(1024 * 1024);

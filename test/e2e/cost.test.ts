@@ -1,5 +1,6 @@
 // Users pay for what the product does at each request: calls of Durable Objects, rows written, time awake. The test
 // counts all of it on a simulated clock, so that no machine changes the result.
+// @module-tag slow
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { LIMITS } from '../../tools/cost/limits.ts';
 import {

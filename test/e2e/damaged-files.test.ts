@@ -1,4 +1,5 @@
 // What the start command does about damaged database files: it names them, and sets them aside unless that loses data.
+// @module-tag slow
 import { mkdtempSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -1,4 +1,5 @@
 // The dashboard as an operator uses it, in a real browser: one product and one page for the whole file, step after step.
+// @module-tag slow
 import { join } from 'node:path';
 import axe from 'axe-core';
 import type { Browser, Page } from 'playwright-core';

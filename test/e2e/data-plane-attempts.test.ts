@@ -74,8 +74,8 @@ async function startEvents(): Promise<typeof events> {
   };
 }
 
-/** Of the pool that is under load: a machine that is late with everything learns late whom to leave alone. */
-const BUDGET_RATIO = 1;
+/** Of the pool under load. With three of five backends failing, a request needs one retry on average until they are found. */
+const BUDGET = { ratio: 1, min: 200 };
 const NAMES = ['a', 'b', 'c'] as const;
 type Name = (typeof NAMES)[number];
 type Pools = NonNullable<ConfigDocument['pools']>;
@@ -143,10 +143,10 @@ function configFor(origins: readonly RunningOrigin[]): ConfigDocument {
     // Everything has time: a machine that stands still for a moment is no fault that it is to meet.
     storm: {
       backends: origins.map(({ url }, i) => ({ id: `s${i}`, url })),
-      health: { path: '/up', intervalMs: 1_000, timeoutMs: 1_000, rise: 1, fall: 1, fastIntervalMs: 100 },
+      health: { path: '/up', intervalMs: 5_000, timeoutMs: 5_000, rise: 1, fall: 1, fastIntervalMs: 100 },
       timeouts: { attemptMs: 5_000 },
       retry: { attemptsMax: 4, on: [...on] },
-      retryBudget: { ratio: BUDGET_RATIO },
+      retryBudget: BUDGET,
       hedge: { enabled: true, afterMs: 1_000 },
       outlier: { baseEjectionMs: 500, maxEjectionMs: 500 },
     },
@@ -606,7 +606,7 @@ describe('a circuit', () => {
   });
 });
 
-describe('under load', () => {
+describe('under load', { tags: 'slow' }, () => {
   const [PER_SECOND, WELL_MS, FAULTY_MS] = [60, 700, 1_500];
 
   /** Waits until everybody is well, then lets the faults begin in the middle of the load. */
@@ -655,7 +655,7 @@ describe('under load', () => {
     else expect(failed.length).toBeLessThan(requests.length / 10 + underWay);
     expect(requests.length).toBeGreaterThan((0.9 * (PER_SECOND * (WELL_MS + FAULTY_MS))) / 1_000);
     expect(attempts.length - requests.length).toBeLessThanOrEqual(
-      Math.max(BUDGET_RATIO * requests.length, 3),
+      Math.max(BUDGET.ratio * requests.length, BUDGET.min),
     );
   });
 });

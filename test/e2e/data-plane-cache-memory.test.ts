@@ -1,4 +1,5 @@
 // The cache with little memory left, and with clients that read slowly or not at all.
+// @module-tag slow
 import { once } from 'node:events';
 import { createServer, get, type IncomingMessage, type RequestListener } from 'node:http';
 import type { AddressInfo } from 'node:net';

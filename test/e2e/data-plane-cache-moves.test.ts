@@ -1,5 +1,6 @@
 // Clients of two edges while the shards change. The edges keep their maps for a minute unless a shard or a client tells
 // them otherwise.
+// @module-tag slow
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';

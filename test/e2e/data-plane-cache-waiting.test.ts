@@ -44,7 +44,9 @@ describe('requests for cached URLs', () => {
     expect(fetches()).toBe(2);
   });
 
-  it('each get their own response if many come at the same time, even if some clients leave', async () => {
+  it('each get their own response if many come at the same time, even if some clients leave', {
+    tags: 'slow',
+  }, async () => {
     const pages = [5, 60_000, 100_000, 400_000].map((bodyBytes) => ({
       path: newPath('together'),
       bodyBytes,
@@ -115,19 +117,18 @@ describe('requests that wait for the fetch of another one', () => {
     Promise.all(Array.from({ length: count }, (_, i) => ask(host, { path, headers }, i % 2)));
 
   // The stand-in for Cloudflare's network would take the processor time that these requests need.
-  it(
-    'cause a single fetch, even if two thousand come at once at two edges',
-    onlyIf(defaultWorld === 'plain', 'applies to plain workerd only, and runs there'),
-    async () => {
-      const path = newPath('herd');
-      const latency = { type: 'fixed', ms: 300 } as const;
-      origin().script({ on: path, latency, answer: '200\nCache-Control: max-age=600\n\nhello' });
-      const answers = await many(2_000, path);
-      expect([...new Set(answers.map(({ status, body }) => `${status} ${body}`))]).toEqual(['200 hello']);
-      expect(fetches()).toBe(1 + direct(answers));
-      expect(hits(answers)).toBeGreaterThan(100);
-    },
-  );
+  it('cause a single fetch, even if two thousand come at once at two edges', {
+    ...onlyIf(defaultWorld === 'plain', 'applies to plain workerd only, and runs there'),
+    tags: 'slow',
+  }, async () => {
+    const path = newPath('herd');
+    const latency = { type: 'fixed', ms: 300 } as const;
+    origin().script({ on: path, latency, answer: '200\nCache-Control: max-age=600\n\nhello' });
+    const answers = await many(2_000, path);
+    expect([...new Set(answers.map(({ status, body }) => `${status} ${body}`))]).toEqual(['200 hello']);
+    expect(fetches()).toBe(1 + direct(answers));
+    expect(hits(answers)).toBeGreaterThan(100);
+  });
 
   describe('in one isolate', () => {
     const inChunks = { chunkBytes: 60_000, bodyBytes: 300_000 };

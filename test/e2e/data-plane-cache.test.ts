@@ -262,7 +262,7 @@ describe('a response that may not be stored', () => {
     },
   );
 
-  it('because it broke off at any boundary of chunks is never served', async () => {
+  it('because it broke off at any boundary of chunks is never served', { tags: 'slow' }, async () => {
     const cuts = [1, 16_384, 65_535, 65_536, 131_072, 262_144, 262_145, 1_048_575, 1_048_576, 2_097_152];
     const kinds = cuts.flatMap((cut) =>
       (['short-body', 'reset-mid-body'] as const).flatMap((fault) =>

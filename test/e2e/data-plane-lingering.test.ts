@@ -1,4 +1,5 @@
 // A client that writes its whole upload before it reads gets the edge's early response, and no reset.
+// @module-tag slow
 import { connect } from 'node:net';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { closedUrl } from '../support/closed-url.ts';

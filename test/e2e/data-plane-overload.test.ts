@@ -82,7 +82,7 @@ it('a shard that is slower than the lookup timeout serves hits', async () => {
   expect(fetches).toBe(0);
 });
 
-it('more large hits than may stream at once all come whole from the shard', async () => {
+it('more large hits than may stream at once all come whole from the shard', { tags: 'slow' }, async () => {
   const getLarge = () => askEdge(product.url, 'site.test', { path: '/large' });
   await waitUntil(
     async () => `${(await getLarge()).headers['cache-status']}`.match(/; hit; ttl=\d+$/) !== null,

@@ -1,4 +1,5 @@
 // Two deployments in a row, where the second is the origin of the first, and a deployment with an invalid home region.
+// @module-tag slow
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { StoredEvent } from '../../core/events/event.ts';
 import { adminCalls } from '../support/admin-calls.ts';

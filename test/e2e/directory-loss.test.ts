@@ -1,4 +1,5 @@
 // `npm start` on a state folder whose Directory or witnesses have lost their files.
+// @module-tag slow
 import { execFileSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

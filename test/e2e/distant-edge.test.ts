@@ -1,4 +1,5 @@
 // An edge on another continent than the Directory: which configuration it uses after a pause.
+// @module-tag slow
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { type Product, startProduct } from '../support/product.ts';
 import { askEdge } from './ask-edge.ts';

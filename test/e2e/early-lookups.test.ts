@@ -1,5 +1,6 @@
 // An edge on Cloudflare whose configuration is too old to trust, or which has none: it asks the shard beside the
 // Directory, and yet serves only what the newest configuration allows.
+// @module-tag slow
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { ConfigDocument } from '../../core/config/schema/schema.ts';
 import { type Product, startProduct } from '../support/product.ts';

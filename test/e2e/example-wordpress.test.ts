@@ -1,4 +1,5 @@
 // docs/examples/wordpress.json, with the requests that Proxy Cache Purge 5.2.2 sent from WordPress 6.1.
+// @module-tag slow
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { doubtsAbout } from '../../core/config/validate/doubts.ts';

@@ -48,7 +48,7 @@ const originOf = (name: string) => {
   return origin;
 };
 
-describe('explain for many random pools and requests', () => {
+describe('explain for many random pools and requests', { tags: 'slow' }, () => {
   const POOLS = 30;
   const REQUESTS = 120;
   const KEYED = ['consistent-hash', 'maglev', 'rendezvous'] as const;

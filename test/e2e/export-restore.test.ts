@@ -89,7 +89,7 @@ const totals = async (product: Product, namespace: string) => {
   return (await product.api.json<{ groups: object[] }>(kvPath(namespace, 'aggregate'), options)).groups;
 };
 
-describe('a deployment with every kind of data', () => {
+describe('a deployment with every kind of data', { tags: 'slow' }, () => {
   it('is the same after a restore into another number of shards', async () => {
     const entry = 'test/support/kv-adapters-worker.ts';
     const routes = [{ id: 'all', match: { headers: { 'x-key': 'a secret' } }, respond: { status: 204 } }];
@@ -155,7 +155,7 @@ describe('a deployment with every kind of data', () => {
   });
 });
 
-describe('an export of several parts', () => {
+describe('an export of several parts', { tags: 'slow' }, () => {
   const FILE = 'parts.jsonl';
   const COUNT = 4_500;
   const ALL = [{ count: COUNT, sum: (COUNT * (COUNT - 1)) / 2 }];
@@ -370,7 +370,7 @@ describe('an export of several parts', () => {
   });
 });
 
-describe('a shard that has lost its majority', () => {
+describe('a shard that has lost its majority', { tags: 'slow' }, () => {
   it('is rescued from its last replica', async () => {
     const product = await start({ entry: 'test/support/faulty-worker.ts' });
     await fillUp(product, 'ns', 100);

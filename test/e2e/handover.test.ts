@@ -1,4 +1,5 @@
 // What a client holds of its pairs is still good after the shards have been replaced under it.
+// @module-tag slow
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { openEvents } from '../support/event-stream.ts';
 import { type Product, startProduct } from '../support/product.ts';

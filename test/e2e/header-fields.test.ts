@@ -1,4 +1,5 @@
 // What header fields say in both worlds: the tags by which a response can be purged, and the address of the client.
+// @module-tag slow
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { ConfigDocument } from '../../core/config/schema/schema.ts';
 import type { RunningOrigin } from '../../origin-mock/start-origin.ts';

@@ -90,7 +90,7 @@ it('a shard that only alarms wake frees everything on all members, and then cost
   expect(await shardCalls()).toEqual([]);
 });
 
-it('the cache follows its size in the configuration, on all members', async () => {
+it('the cache follows its size in the configuration, on all members', { tags: 'slow' }, async () => {
   const { pass, stored } = await startMetered({
     pools: { web: { backends: [{ id: 'a', url: 'http://a.origin.test' }] } },
     routes: [{ id: 'all', pool: 'web', cache: { enabled: true } }],
@@ -118,7 +118,7 @@ const SHARES_CLOCK = onlyIf(
   'sets the clock of one process',
 );
 
-it('a restart does not delay the removal of purged pairs', SHARES_CLOCK, async () => {
+it('a restart does not delay the removal of purged pairs', { ...SHARES_CLOCK, tags: 'slow' }, async () => {
   const product = await startProduct({ entry: 'test/support/later-worker.ts', distancesMs: [0] });
   onTestFinished(() => product.stop());
   const entries = async () =>

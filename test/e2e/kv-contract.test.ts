@@ -1,5 +1,6 @@
 // What all adapters of the key-value store promise together: a pair that one writes and another modifies is the same to
 // every reader, with its value, content type, metadata, tags, TTL and `hold`.
+// @module-tag slow
 import IoRedis from 'ioredis';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type AdminInit, type Product, startProduct } from '../support/product.ts';

@@ -78,7 +78,7 @@ async function compare(call: Call, theirCall = call, seed = 0): Promise<[unknown
 
 const SEEDS = Array.from({ length: Number(process.env.ROUNDEL_TEST_KV_SEEDS ?? 2) }, (_, i) => i + 1);
 
-it.each(SEEDS)('answers random calls as Workers KV does: seed %i', async (seed) => {
+it.each(SEEDS)('answers random calls as Workers KV does: seed %i', { tags: 'slow' }, async (seed) => {
   const random = seededRandom(seed);
   const pick = (...list: readonly unknown[]) => list[Math.floor(random.next() * list.length)];
   const rarely = (usual: unknown, ...odd: readonly unknown[]) => (random.next() < 0.2 ? pick(...odd) : usual);

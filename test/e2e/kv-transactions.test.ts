@@ -1,4 +1,5 @@
 // Atomic batches across four shards, from two edges: under contention, at their limits, and when the edge dies.
+// @module-tag slow
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import type { ProblemDocument } from '../../core/api/common.ts';
 import type { BatchResult } from '../../core/api/kv.ts';

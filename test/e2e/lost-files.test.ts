@@ -127,8 +127,9 @@ it('the state has a file of every kind', () => {
   );
 });
 
-describe.concurrent.each(files)('nothing is lost if the file of $owner', ({ file }) => {
-  it.for(Object.entries(HARMS))('is $0', async ([name, harm], { onTestFinished }) => {
+describe.concurrent.each(files)('nothing is lost if the file of $owner', ({ file, owner }) => {
+  const tags = owner === 'the Directory' ? [] : ['slow'];
+  it.for(Object.entries(HARMS))('is $0', { tags }, async ([name, harm], { onTestFinished }) => {
     const stateDir = mkdtempSync(join(folder, 'harmed-'));
     cpSync(join(LATE, 'objects'), join(stateDir, 'objects'), { recursive: true });
     harm(join(stateDir, 'objects', file), join(EARLY, 'objects', file));

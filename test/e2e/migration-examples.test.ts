@@ -1,5 +1,6 @@
 // docs/examples/nextjs.json and json-api.json, unchanged but for the backend's URL, in front of an origin that answers
 // with the headers of the real application.
+// @module-tag slow
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { ScriptInput } from '../../origin-mock/script.ts';

@@ -1,5 +1,6 @@
 // docs/migration.md: requests show that each row does what it says. The configuration is read from the row, for the edge
 // and for a real nginx. Every row has a host name and origins of its own, so they run concurrently.
+// @module-tag slow
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type RunningOrigin, startOrigin } from '../../origin-mock/start-origin.ts';
 import { edgeConfig, NGINX_FILES, nginxConfig, type Placed } from '../migration/configs.ts';
@@ -43,14 +44,9 @@ async function place(row: Row, scenario: Scenario): Promise<Placed> {
   };
 }
 
-let lastStart: Promise<unknown> = Promise.resolve();
-
-/** One after the other: the first may have to build the bundle, which a process can do only once at a time. */
 function startEdge(all: readonly Placed[]): Promise<Product> {
   const env = { ROUNDEL_AFFINITY_SECRET: 'of-the-test', ROUNDEL_REGION: 'weur' };
-  const started = lastStart.then(() => startProduct({ env, config: edgeConfig(all) }));
-  lastStart = started.catch(() => {});
-  return started;
+  return startProduct({ env, config: edgeConfig(all) });
 }
 
 /** Starts one proxy for all these rows, and runs their scenarios. */

@@ -133,7 +133,7 @@ describe('the package', PATIENT, () => {
   });
 });
 
-describe('a release branch', PATIENT, () => {
+describe('a release branch', { ...PATIENT, tags: 'slow' }, () => {
   it('installs without a build, and can receive the next release as a new commit', async () => {
     const origin = join(root, 'origin');
     mkdirSync(origin);
@@ -210,7 +210,9 @@ describe('the roundel command', PATIENT, () => {
     expect(await command.ended).toBe(0);
   });
 
-  it('serves the demo from any folder, stores its state there, and writes nothing into the package', async () => {
+  it('serves the demo from any folder, stores its state there, and writes nothing into the package', {
+    tags: 'slow',
+  }, async () => {
     const before = readdirSync(installed, { recursive: true });
     const folder = join(project, 'elsewhere');
     mkdirSync(folder);
@@ -272,7 +274,7 @@ describe("a user's own Worker", PATIENT, () => {
     expect(types.status, types.said).toBe(0);
   });
 
-  it('can extend the responses of the edge, and store data', async () => {
+  it('can extend the responses of the edge, and store data', { tags: 'slow' }, async () => {
     expect(await (await fetch(`${url}/visits`)).text()).toBe('Visit 1. The one before: none.\n');
     expect(await (await fetch(`${url}/visits`)).text()).toMatch(/^Visit 2\. The one before: \d{4}-.*Z\.\n$/);
     const other = await fetch(`${url}/other`);

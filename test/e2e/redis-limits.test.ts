@@ -1,4 +1,5 @@
 // What a Redis client can make the edge hold, and large values through every protocol.
+// @module-tag slow
 import { once } from 'node:events';
 import { createConnection } from 'node:net';
 import IoRedis from 'ioredis';

@@ -1,4 +1,5 @@
 // What cache libraries do with many keys, on four shards: write, read, scan and delete them, in several databases.
+// @module-tag slow
 import IoRedis from 'ioredis';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type Product, startProduct } from '../support/product.ts';

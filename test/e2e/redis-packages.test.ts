@@ -1,4 +1,5 @@
 // Packages that send Lua scripts to Redis, and the largest values.
+// @module-tag slow
 import IoRedis from 'ioredis';
 import { RedisStore } from 'rate-limit-redis';
 import { RateLimiterRedis } from 'rate-limiter-flexible';

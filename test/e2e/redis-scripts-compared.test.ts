@@ -1,5 +1,6 @@
 // Scripts here and on a Redis server: replies, errors and the data that they leave. ROUNDEL_TEST_SCRIPTS sets how many random
 // programs run.
+// @module-tag slow
 import { execFileSync } from 'node:child_process';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { seededRandom } from '../../core/random.ts';

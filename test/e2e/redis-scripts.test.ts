@@ -109,7 +109,7 @@ it('stores loaded scripts for their namespace alone, outside its data, until SCR
   expect(await redis('EVALSHA', shaOf(loaded), '0')).toEqual(NOSCRIPT);
 });
 
-it('stores a bounded number of scripts', async () => {
+it('stores a bounded number of scripts', { tags: 'slow' }, async () => {
   const redis = await connect('many');
   const scripts = Array.from({ length: 260 }, (_, i) => `return ${i}`);
   for (const script of scripts) await redis('SCRIPT', 'LOAD', script);

@@ -1,5 +1,6 @@
 // Our answers beside those of a Redis server, command by command: by the commands alone, and by the whole product. With
 // ROUNDEL_TEST_RECORD=1 the server's answers are written down for test/unit/core/redis/answers.test.ts.
+// @module-tag slow
 import { writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { seededRandom } from '../../core/random.ts';

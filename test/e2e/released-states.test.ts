@@ -17,17 +17,17 @@ import { askEdge } from './ask-edge.ts';
 const STATES = join(repository, 'test/states');
 const releases = readdirSync(STATES, { withFileTypes: true }).filter((entry) => entry.isDirectory());
 
-// The order matters: the later tests change what the earlier ones read.
-describe.each(
-  releases.flatMap(
-    ({ name }) =>
-      [
-        [name, 'upgraded'],
-        [name, 'killed during its migration'],
-        [name, 'resized'],
-      ] as const,
-  ),
-)('the state of release %s, %s', (release, upgrade) => {
+const UPGRADES = ['upgraded', 'killed during its migration', 'resized'] as const;
+
+for (const { name } of releases) {
+  for (const upgrade of UPGRADES) {
+    const tags = upgrade === 'upgraded' ? [] : ['slow'];
+    describe(`the state of release ${name}, ${upgrade}`, { tags }, () => testsOf(name, upgrade));
+  }
+}
+
+/** The order matters: the later tests change what the earlier ones read. */
+function testsOf(release: string, upgrade: (typeof UPGRADES)[number]): void {
   const held = JSON.parse(readFileSync(join(STATES, release, 'held.json'), 'utf8')) as HeldState;
   let stateDir = '';
   let product: Product;
@@ -225,4 +225,4 @@ describe.each(
       await fresh.stop();
     }
   });
-});
+}

@@ -1,5 +1,6 @@
 // What clients were promised still holds after a copy of the state folder is put back: fences grow, watches are told
 // to begin anew, and sessions go on.
+// @module-tag slow
 import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

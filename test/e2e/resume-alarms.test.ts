@@ -1,4 +1,5 @@
 // After a full disk, alarms run at once instead of waiting for workerd's backoff.
+// @module-tag slow
 import { expect, it, onTestFinished } from 'vitest';
 import { startProduct } from '../support/product.ts';
 import { waitUntil } from '../support/wait-until.ts';

@@ -103,7 +103,7 @@ describe('to a folder', () => {
     expect(await restored(context, join(folder, file), pairsOf(0))).toEqual(['text']);
   });
 
-  it('continues after a crash, and a lost driver starts again unasked', async (context) => {
+  it('continues after a crash, and a lost driver starts again unasked', { tags: 'slow' }, async (context) => {
     const { expect } = context;
     const folder = temporary(context);
     const product = await started(context, { backupsFolder: folder });
@@ -136,7 +136,7 @@ describe('to a folder', () => {
     expect(complete()[0]).toBe(file);
   });
 
-  it('completes none and deletes none while a restore is unfinished', async (context) => {
+  it('completes none and deletes none while a restore is unfinished', { tags: 'slow' }, async (context) => {
     const { expect } = context;
     const folder = temporary(context);
     const { api } = await started(context, {
@@ -155,7 +155,9 @@ describe('to a folder', () => {
     await waitUntil(() => !existsSync(join(folder, first.file)), PATIENT);
   });
 
-  it('starts over, and reports no failure, if the shards are resized meanwhile', async (context) => {
+  it('starts over, and reports no failure, if the shards are resized meanwhile', {
+    tags: 'slow',
+  }, async (context) => {
     const { expect } = context;
     const { api, faults } = await started(context, {
       backupsFolder: temporary(context),
@@ -182,7 +184,9 @@ describe('to a folder', () => {
     expect(first).toMatchObject({ type: 'backup-completed', detail: { pairs: 1 } });
   });
 
-  it('keeps the newest, leaves other files alone, and loses none while it fails', async (context) => {
+  it('keeps the newest, leaves other files alone, and loses none while it fails', {
+    tags: 'slow',
+  }, async (context) => {
     const { expect } = context;
     const root = temporary(context);
     const [folder, away] = [join(root, 'backups'), join(root, 'away')];
@@ -223,7 +227,7 @@ describe('to a folder', () => {
   });
 });
 
-it('to R2: a backup of several pieces restores, and older ones go', async (context) => {
+it('to R2: a backup of several pieces restores, and older ones go', { tags: 'slow' }, async (context) => {
   const { expect, onTestFinished } = context;
   const { url, runtime, stop } = await onMiniflare({
     entry: 'worker/index.ts',
@@ -255,7 +259,9 @@ it('to R2: a backup of several pieces restores, and older ones go', async (conte
   expect(objects.length).toBeGreaterThan(1);
 });
 
-it('without a destination, the status, events, metrics and alerts say so', async (context) => {
+it('without a destination, the status, events, metrics and alerts say so', {
+  tags: 'slow',
+}, async (context) => {
   const { expect, onTestFinished } = context;
   const webhook = await startWebhookReceiver();
   onTestFinished(webhook.close);

@@ -215,7 +215,7 @@ it.each([
   expect(recorded).toMatchObject({ route: dry.route, rules: dry.rules, passedOver: dry.passedOver });
 });
 
-describe('in a browser', needs('chromium'), () => {
+describe('in a browser', { ...needs('chromium'), tags: 'slow' }, () => {
   it(
     'only scripts of an allowed origin get through',
     onlyIf(defaultWorld === 'plain', 'runs on plain workerd'),

@@ -171,7 +171,9 @@ describe('a run', () => {
     await expect(fetch(at.url)).rejects.toThrow();
   });
 
-  it('keeps changes made through the API over a restart with the same file, and takes a changed file', async () => {
+  it('keeps changes made through the API over a restart with the same file, and takes a changed file', {
+    tags: 'slow',
+  }, async () => {
     write('mine.json', onePool('from-file'));
     const args = ['--port', '0', '--no-mocks', '--config', 'mine.json', ...state()];
     const first = runStart({ args, folder });
@@ -201,7 +203,9 @@ describe('a run', () => {
     });
   });
 
-  it('without mocks and file starts empty, alone on its state, and the demo does not replace what it has', async () => {
+  it('without mocks and file starts empty, alone on its state, and the demo does not replace what it has', {
+    tags: 'slow',
+  }, async () => {
     const env = { ROUNDEL_ADMIN_TOKEN: 'from-outside', ROUNDEL_READ_TOKEN: 'reader' };
     const first = runStart({ args: ['--port', '0', '--redis-port', '0', '--no-mocks', ...state()], env });
     const at = { ...(await first.ready()), token: env.ROUNDEL_ADMIN_TOKEN };
@@ -245,7 +249,9 @@ describe('a run', () => {
     expect((await configOf(await withMocks.ready())).config).toEqual(onePool('mine'));
   });
 
-  it('brings its own demo up to date with the ports of the origins, and ends with all it started', async () => {
+  it('brings its own demo up to date with the ports of the origins, and ends with all it started', {
+    tags: 'slow',
+  }, async () => {
     const args = ['--port', '0', '--mock-port', '0', ...state()];
     const start = async () => {
       const command = runStart({ args });
@@ -270,7 +276,7 @@ describe('a run', () => {
   });
 });
 
-describe('kill -9', () => {
+describe('kill -9', { tags: 'slow' }, () => {
   it('leaves nothing running, whoever of them it meets, and a new start has what was written', async () => {
     const args = ['--port', String(await freePort()), '--no-mocks', ...state()];
     let before: { url: string; token: string } | null = null;
@@ -295,7 +301,7 @@ describe('kill -9', () => {
   });
 });
 
-describe('deployment', () => {
+describe('deployment', { tags: 'slow' }, () => {
   it('has a Worker that wrangler accepts', () => {
     const wrangler = join(repository, 'node_modules/wrangler/bin/wrangler.js');
     const output = execFileSync(

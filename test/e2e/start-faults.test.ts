@@ -1,5 +1,6 @@
 // Faults of the host: crashed and hung processes, idle clients, few descriptors, a second container, a full disk.
 // Concurrent, since most of the time is spent waiting for timeouts.
+// @module-tag slow
 import { spawnSync } from 'node:child_process';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

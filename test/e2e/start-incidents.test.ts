@@ -1,5 +1,6 @@
 // Real faults appear in the status, events, metrics and webhooks, and clear again. Concurrent, since each takes a quiet
 // minute to clear.
+// @module-tag slow
 import { spawnSync } from 'node:child_process';
 import { appendFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

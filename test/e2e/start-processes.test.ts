@@ -120,7 +120,9 @@ describe(
       origin.close();
     });
 
-    it('are one edge to a client that purges: none answers with what it still has in memory', async () => {
+    it('are one edge to a client that purges: none answers with what it still has in memory', {
+      tags: 'slow',
+    }, async () => {
       let text = 'old';
       const origin = createServer((_, response) => {
         response.setHeader('Cache-Control', 'max-age=600').end(text);
@@ -162,7 +164,9 @@ describe(
       expect(await command.ended).toBe(0);
     });
 
-    it('leave nothing behind when all or their starter are killed, and the state opens with one process', async () => {
+    it('leave nothing behind when all or their starter are killed, and the state opens with one process', {
+      tags: 'slow',
+    }, async () => {
       for (const victim of ['all', 'the starter']) {
         const command = runStart({ args });
         expect(await pairAt(await command.ready(), victim)).toMatch(/^20\d$/);

@@ -26,6 +26,7 @@ describe('a stop', () => {
     ['SIGHUP', 'the group', 1],
   ] as const)(
     'by %s to %s with %i processes finishes requests and closes idle connections',
+    { tags: 'slow' },
     async ([signal, target, processes], test) => {
       const service = await startService(test, {
         npm: target === 'npm',
@@ -68,7 +69,9 @@ describe('a stop', () => {
     },
   );
 
-  it('does not wait for quiet event streams whose clients have left, and finishes the others', async (test) => {
+  it('does not wait for quiet event streams whose clients have left, and finishes the others', {
+    tags: 'slow',
+  }, async (test) => {
     const { command, port, call, held } = await startService(test);
     const open = async (path: string, text: string) => {
       const connection = await openConnection(port, `GET /held/${path} HTTP/1.1\r\nHost: edge\r\n\r\n`);
@@ -101,7 +104,9 @@ describe('a stop', () => {
     expect(await command.ended).toBe(0);
   });
 
-  it('finishes piped bodies, and does not wait for a piped event stream whose client has left', async (test) => {
+  it('finishes piped bodies, and does not wait for a piped event stream whose client has left', {
+    tags: 'slow',
+  }, async (test) => {
     const { command, port, call, admin, held } = await startService(test);
     const patch = JSON.stringify({ pools: { web: { timeouts: { idleMs: 0 } } } });
     expect((await admin('config', 'PATCH', patch)).status).toBe(200);
@@ -138,26 +143,30 @@ describe('a stop', () => {
     expect(await command.ended).toBe(0);
   });
 
-  it.for([1, 2])('frees the ports of %i processes while requests finish', WITH_PERL, async (count, test) => {
-    const service = await startService(test, { args: ['--processes', `${count}`] });
-    const { command, port, redisPort, token, held } = service;
-    const transaction = await openConnection(redisPort, `AUTH n ${token}\r\nMULTI\r\n`);
-    const responses = times(12, (i) => service.call(`/held/${i}`));
-    await waitUntil(() => held.length === 12 && transaction.received() === '+OK\r\n+OK\r\n');
-    command.signalGroup('SIGTERM');
-    for (const freed of [port, redisPort]) {
-      await waitUntil(() => once(connect(freed, '127.0.0.1').end(), 'close').then(() => false, isRefusal));
-      const successor = createServer();
-      await waitUntil(() => once(successor.listen(freed, '127.0.0.1'), 'listening'));
-      successor.close();
-    }
-    transaction.socket.write('DISCARD\r\n');
-    for (const response of held) response.end('done');
-    expect(await responses).toEqual(Array(12).fill({ status: 200, body: 'done' }));
-    expect(await command.ended).toBe(0);
-  });
+  it.for([1, 2])(
+    'frees the ports of %i processes while requests finish',
+    { ...WITH_PERL, tags: 'slow' },
+    async (count, test) => {
+      const service = await startService(test, { args: ['--processes', `${count}`] });
+      const { command, port, redisPort, token, held } = service;
+      const transaction = await openConnection(redisPort, `AUTH n ${token}\r\nMULTI\r\n`);
+      const responses = times(12, (i) => service.call(`/held/${i}`));
+      await waitUntil(() => held.length === 12 && transaction.received() === '+OK\r\n+OK\r\n');
+      command.signalGroup('SIGTERM');
+      for (const freed of [port, redisPort]) {
+        await waitUntil(() => once(connect(freed, '127.0.0.1').end(), 'close').then(() => false, isRefusal));
+        const successor = createServer();
+        await waitUntil(() => once(successor.listen(freed, '127.0.0.1'), 'listening'));
+        successor.close();
+      }
+      transaction.socket.write('DISCARD\r\n');
+      for (const response of held) response.end('done');
+      expect(await responses).toEqual(Array(12).fill({ status: 200, body: 'done' }));
+      expect(await command.ended).toBe(0);
+    },
+  );
 
-  it('resets new connections where it cannot close the port', async (test) => {
+  it('resets new connections where it cannot close the port', { tags: 'slow' }, async (test) => {
     const { command, port, call, held } = await startService(test, { env: { PATH: '/nowhere' } });
     const response = call('/held');
     await waitUntil(() => held.length === 1);
@@ -172,7 +181,7 @@ describe('a stop', () => {
   it.for([
     ['second signal', '3600'],
     ['the drain timeout of 1 s has expired', '1'],
-  ] as const)('cuts requests: %s', async ([reason, seconds], test) => {
+  ] as const)('cuts requests: %s', { tags: 'slow' }, async ([reason, seconds], test) => {
     const { command, call, held } = await startService(test, { args: ['--drain-seconds', seconds] });
     const response = call('/held').catch(() => 'cut');
     await waitUntil(() => held.length === 1);
@@ -241,7 +250,7 @@ it('SIGUSR2 while the program is still loading does not end it', async () => {
   expect(command.stdout()).toMatch(/signalled.*--drain-seconds/s);
 });
 
-it('SIGUSR2 while the process restarts waits for it', async (test) => {
+it('SIGUSR2 while the process restarts waits for it', { tags: 'slow' }, async (test) => {
   const { command, call, workerd, writeConfig, events } = await startService(test);
   // Stopped first, so that the reload cannot get in before the crash.
   const pid = workerd(0);

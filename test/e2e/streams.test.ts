@@ -167,6 +167,7 @@ describe('a large body', () => {
 
   it.each(['length', 'chunked'])(
     'is sent as slowly as its origin reads it, and completely (%s)',
+    { tags: 'slow' },
     async (framing) => {
       const { hostname, port } = new URL(product.url);
       const before = flood.receivedBytes();

@@ -64,12 +64,8 @@ export async function startRunner(): Promise<Runner> {
     async play(sites) {
       const routeDefaults = defaultsOf(sites[0]?.seed ?? 1);
       const routes = sites.flatMap((site) => site.routes.map((route) => writtenRoute(route, routeDefaults)));
-      await product.configure({
-        ...SETTINGS,
-        pools: origins.pools,
-        routeDefaults,
-        routes,
-      } as ConfigDocument);
+      const config = { ...SETTINGS, pools: origins.pools, routeDefaults, routes } as ConfigDocument;
+      await despiteIdleClose(() => product.configure(config));
       histories.clear();
       for (const site of sites) histories.set(site.seed, { site, exchanges: [], deliveries: [], version: 0 });
       return Promise.all([...histories.values()].map((history) => playSite(product, history)));
@@ -139,6 +135,21 @@ async function playSite(product: Product, history: History): Promise<History> {
   }
 }
 
+/**
+ * Repeats an idempotent call whose connection was closed under it. workerd closes idle ones after five seconds, and this
+ * process misses that while the oracle computes.
+ */
+async function despiteIdleClose<T>(send: () => Promise<T>, retries = 100): Promise<T> {
+  try {
+    return await send();
+  } catch (error) {
+    let cause = error as NodeJS.ErrnoException;
+    while (cause.cause instanceof Error) cause = cause.cause;
+    if (retries === 0 || !['UND_ERR_SOCKET', 'ECONNRESET', 'EPIPE'].includes(cause.code ?? '')) throw error;
+    return despiteIdleClose(send, retries - 1);
+  }
+}
+
 /** Repeats the call after a 504: on a busy machine, a purge may still be pending. */
 async function call(
   product: Product,
@@ -147,7 +158,7 @@ async function call(
   edge: number,
   retries = 10,
 ): Promise<unknown> {
-  const response = await product.admin(path, { method: 'POST', json, edge });
+  const response = await despiteIdleClose(() => product.admin(path, { method: 'POST', json, edge }));
   const body = await response.text();
   if (response.status === 504 && retries > 0) return call(product, path, json, edge, retries - 1);
   if (response.status !== 200) throw new Error(`${path} ${JSON.stringify(json)}: ${response.status} ${body}`);

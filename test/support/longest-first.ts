@@ -1,41 +1,48 @@
 // Starts the files that take longest first, so that none of them is left to run alone at the end.
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
+import { isLeftUnloaded } from './unloaded-files.ts';
 
-/** What takes ten seconds or more, most first. Behind these the order is vitest's own. */
+/** In each project, the longest first. Behind these the order is vitest's own. */
 const LONG = [
   'workerd/sqlite-store',
   'workerd/shard-faults',
   'workerd/storage-loss',
   'workerd/purges',
-  'workerd/shards',
-  'workerd/cached-responses',
-  'simulation/profiles',
   'e2e/lost-files',
-  'e2e/start-command',
+  'e2e/export-restore',
   'e2e/damaged-files',
+  'e2e/scheduled-backups',
+  'e2e/data-plane-cache-memory',
   'e2e/package',
+  'e2e/start-command',
   'e2e/bench-live',
   'e2e/dashboard',
   'e2e/access-model',
-  'e2e/data-plane-cache',
   'e2e/data-plane-attempts',
-  'e2e/control-plane-faults',
+  'e2e/start-incidents',
+  'e2e/resume-alarms',
+  'e2e/migration-tables',
   'e2e/health',
-  'e2e/data-plane-faults',
-  'e2e/explain',
-  'e2e/cost',
-  'unit/bench/distribution',
+  'e2e/data-plane-cache',
+  'e2e/data-plane-cache-outage',
+  'e2e/resharding',
+  'e2e/rate-limits',
+  'unit/tools/bench/distribution',
+  'unit/tools/bench/replay',
 ];
+
+/** Not interleaved, since a worker is reused only if the next file is of its project. */
+const PROJECTS = ['simulation', 'workerd', 'node', 'e2e', 'e2e-cloudflare'];
+
+function placeOf({ moduleId }: TestSpecification): number {
+  const place = LONG.findIndex((name) => moduleId.endsWith(`/test/${name}.test.ts`));
+  return place === -1 ? LONG.length : place;
+}
 
 export class LongestFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
-    const rank = new Map(
-      files.map((file) => {
-        const place = LONG.findIndex((name) => file.moduleId.endsWith(`/test/${name}.test.ts`));
-        return [file, place === -1 ? LONG.length : place];
-      }),
-    );
-    const sorted = await super.sort(files);
-    return sorted.sort((a, b) => (rank.get(a) ?? 0) - (rank.get(b) ?? 0));
+    const sorted = await super.sort(files.filter((file) => !isLeftUnloaded(file)));
+    const projectOf = ({ project }: TestSpecification) => PROJECTS.indexOf(project.name);
+    return sorted.sort((a, b) => projectOf(a) - projectOf(b) || placeOf(a) - placeOf(b));
   }
 }

@@ -1,8 +1,18 @@
 // The test report: failures in full, skipped tests grouped by reason, and a closing line of totals.
 import { DefaultReporter, type TestCase, type TestModule, type TestSuite } from 'vitest/node';
 import { TIERS } from './tiers.ts';
+import { isLeftUnloaded } from './unloaded-files.ts';
+
+const NOT_SELECTED = 'not selected';
 
 export class ShortReporter extends DefaultReporter {
+  #unloadedFiles = 0;
+
+  override onTestRunStart(...args: Parameters<DefaultReporter['onTestRunStart']>): void {
+    super.onTestRunStart(...args);
+    this.#unloadedFiles = args[0].filter(isLeftUnloaded).length;
+  }
+
   protected override printTestModule(module: TestModule): void {
     if (module.state() === 'failed')
       this.log(`Failed: ${this.relative(module.moduleId)} (${module.project.name})`);
@@ -22,11 +32,12 @@ export class ShortReporter extends DefaultReporter {
       pending = [],
     } = Object.groupBy(tests, (test) => test.result().state);
     const notRun = [...skipped, ...pending];
-    for (const [reason, group] of Map.groupBy(notRun, skipReason)) {
-      if (reason === undefined) {
-        for (const [tier, { length }] of Map.groupBy(group, (test) => this.whyNotSelected(test))) {
-          this.log(`Skipped: ${tier}: ${length} ${length === 1 ? 'test' : 'tests'}`);
-        }
+    for (const [reason, group] of Map.groupBy(
+      notRun,
+      (test) => this.excludingTier(test) ?? skipReason(test),
+    )) {
+      if (reason === NOT_SELECTED || TIERS.some(({ description }) => description === reason)) {
+        this.log(`Skipped: ${reason}: ${group.length} ${group.length === 1 ? 'test' : 'tests'}`);
         continue;
       }
       this.log(`Skipped: ${reason}`);
@@ -34,6 +45,8 @@ export class ShortReporter extends DefaultReporter {
         this.log(`  ${file}: ${inFile.length === 1 ? inFile[0]?.name : `${inFile.length} tests`}`);
       }
     }
+    if (this.#unloadedFiles > 0)
+      this.log(`Skipped by tag, and not counted below: ${this.#unloadedFiles} files of test/workerd`);
     // A failed import or hook fails no test, but the totals must not say "0 failed".
     const brokenSuites = modules
       .flatMap((module) => [module, ...module.children.allSuites()])
@@ -43,22 +56,18 @@ export class ShortReporter extends DefaultReporter {
     this.log(`${passed.length} passed, ${failures} failed, ${notRun.length} skipped`);
   }
 
-  private whyNotSelected({ tags }: TestCase): string {
-    const { tagsFilter = [] } = this.ctx.config;
-    const excludedBy = TIERS.find(
-      ({ name }) => tags.includes(name) && tagsFilter.join().includes(`!${name}`),
-    );
-    return excludedBy?.description ?? 'not selected';
+  private excludingTier({ tags }: TestCase): string | undefined {
+    const filter = this.ctx.config.tagsFilter?.join() ?? '';
+    return TIERS.find(({ name }) => tags.includes(name) && filter.includes(`!${name}`))?.description;
   }
 }
 
 const isBroken = (suite: TestSuite | TestModule): boolean => suite.errors().length > 0;
 
-/** Undefined for a test that a filter left out. */
-function skipReason(test: TestCase): string | undefined {
+function skipReason(test: TestCase): string {
   const result = test.result();
   if (result.state !== 'skipped') return 'the run ended early';
-  return result.note ?? inheritedReason(test);
+  return result.note ?? inheritedReason(test) ?? NOT_SELECTED;
 }
 
 function inheritedReason(task: TestCase | TestSuite | TestModule): string | undefined {

@@ -1,4 +1,5 @@
 // The explanations of single requests that the Telemetry object keeps.
+// @module-tag slow
 import { evictDurableObject } from 'cloudflare:test';
 import { describe, expect, it } from 'vitest';
 import type { KeptExplanation } from '../../durable-objects/interfaces/telemetry.ts';

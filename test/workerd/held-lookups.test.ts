@@ -1,4 +1,5 @@
 // Lookups that the primary holds until another request's fetch ends.
+// @module-tag slow
 
 import { abortAllDurableObjects } from 'cloudflare:test';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';

@@ -1,4 +1,5 @@
 // Guarantees of the Redis and Workers KV front ends that a healthy, half-empty shard does not show.
+// @module-tag slow
 import { runInDurableObject } from 'cloudflare:test';
 import { waitUntil as goOn } from 'cloudflare:workers';
 import { describe, expect, it } from 'vitest';

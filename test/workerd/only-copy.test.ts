@@ -1,4 +1,5 @@
 // Cached responses in a group with a single member: only the Directory can know that its storage was set back.
+// @module-tag slow
 
 import { evictDurableObject, runDurableObjectAlarm, runInDurableObject } from 'cloudflare:test';
 import { waitUntil as goOn, env as untypedEnv } from 'cloudflare:workers';

@@ -1,4 +1,5 @@
 // A single health check: what it sends, and which answers count as healthy.
+// @module-tag slow
 import { describe, expect, it, vi } from 'vitest';
 import { probe } from '../../durable-objects/health-monitor/probe.ts';
 import type { SocketProbe } from '../../durable-objects/health-monitor/socket-probe.ts';

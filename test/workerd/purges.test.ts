@@ -58,7 +58,9 @@ async function rowsTouchedBy(body: () => Promise<void>): Promise<{ written: numb
 }
 
 describe('a purge of more than one URL', () => {
-  it('a purge writes a few rows on each member, whatever it covers, and reads none of the entries', async () => {
+  it('a purge writes a few rows on each member, whatever it covers, and reads none of the entries', {
+    tags: 'slow',
+  }, async () => {
     const ENTRIES = 100_000;
     const [shards, replicas] = [map.groups.length, groupOf(0).members.length];
     // The rows are written directly into the tables, without the log: the purge must not look at them.

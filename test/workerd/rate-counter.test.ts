@@ -1,4 +1,5 @@
 // The counts of global rate limits in an object's storage.
+// @module-tag slow
 import { evictDurableObject, runDurableObjectAlarm, runInDurableObject } from 'cloudflare:test';
 import { env } from 'cloudflare:workers';
 import { expect, it } from 'vitest';

@@ -1,4 +1,5 @@
 // Edges keep copies from a group that was replaced, so strict purges in its successor must wait for those too.
+// @module-tag slow
 import { describe, expect, it } from 'vitest';
 import type { DirectoryRpc } from '../../durable-objects/interfaces/directory.ts';
 import type { ShardReplicaRpc } from '../../durable-objects/interfaces/shard-replica.ts';

@@ -1,5 +1,6 @@
 // Jobs at the Directory: which documents start one, and when it may begin. No driver serves these Directories, so a job
 // moves only as far as the test moves it.
+// @module-tag slow
 import { evictDurableObject, runInDurableObject } from 'cloudflare:test';
 import { expect, it } from 'vitest';
 import { breakMethod, directoryStub, freshDirectory, replace, stubOf, web } from './stubs.ts';

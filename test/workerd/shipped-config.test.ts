@@ -1,4 +1,5 @@
 // The configuration that ships with the Worker, across deployments, rollbacks and the loss of the Directory.
+// @module-tag slow
 import { evictDurableObject, runDurableObjectAlarm, runInDurableObject } from 'cloudflare:test';
 import { afterEach, expect, it, vi } from 'vitest';
 import { REDACTED } from '../../core/config/secrets.ts';

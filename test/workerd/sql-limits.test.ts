@@ -1,4 +1,5 @@
 // Whatever a shard accepts, it can store and send within Cloudflare's limits: the worst commands, on storages that enforce them.
+// @module-tag slow
 
 import { runInDurableObject } from 'cloudflare:test';
 import { describe, expect, it } from 'vitest';

@@ -28,6 +28,7 @@ import { env, fill, newRequestId, pattern, stubOf } from './use-shards.ts';
 describe('the SQLite store', () => {
   it.each([null, ...RELEASES])(
     'the store returns the same as a store in memory, also after a restart, in a storage of release %s',
+    { tags: 'slow' },
     async (release) => {
       const choices = fc.infiniteStream(fc.nat(1_000_000));
       await fc.assert(
@@ -319,7 +320,7 @@ describe('the SQLite store', () => {
   });
 });
 
-describe('rows that a fill writes on each member, as the runtime counts them', () => {
+describe('rows that a fill writes on each member, as the runtime counts them', { tags: 'slow' }, () => {
   const FILLS = 768;
   const GROUP = IDENTITY.groupId;
   const urlOf = (n: number) => httpEntryKey(`http://www.example/row-${n}`);

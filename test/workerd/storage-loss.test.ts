@@ -88,7 +88,9 @@ describe('a member whose storage is lost', () => {
     expect(events.map(({ type }) => type)).toContain('member-lost');
   });
 
-  it('the member takes in a snapshot if the log of its group no longer begins at the start', async () => {
+  it('the member takes in a snapshot if the log of its group no longer begins at the start', {
+    tags: 'slow',
+  }, async () => {
     const { members } = groupOf(1);
     const key = keyIn(1, 72);
     await write(key, put(key, 'old'));

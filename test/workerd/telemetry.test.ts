@@ -1,5 +1,6 @@
 // The Telemetry object in the real runtime: it counts once whatever is sent twice, is bounded, and is the same after a
 // restart.
+// @module-tag slow
 import { evictDurableObject, runInDurableObject } from 'cloudflare:test';
 import { describe, expect, it } from 'vitest';
 import { ConfiguredNames } from '../../core/metrics/configured-names.ts';

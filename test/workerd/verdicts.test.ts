@@ -1,4 +1,5 @@
 // Health verdicts on backends at the Directory, from one vantage and from several.
+// @module-tag slow
 import { evictDurableObject, runInDurableObject as runInObject } from 'cloudflare:test';
 import { describe, expect, it } from 'vitest';
 import type { Config } from '../../core/config/schema/schema.ts';

@@ -10,7 +10,7 @@ for (const output of [process.stdout, process.stderr]) hideExpectedReports(outpu
 export default defineConfig({
   plugins: [
     cloudflareTest({
-      main: '../support/faulty-worker.ts',
+      main: './objects.ts',
       wrangler: { configPath: '../../wrangler.toml' },
     }),
   ],

@@ -1,4 +1,5 @@
 // Watchers of key-value pairs at real members: what stays of them while an object is not in memory.
+// @module-tag slow
 import { createExecutionContext, evictDurableObject, runInDurableObject } from 'cloudflare:test';
 import { expect, it } from 'vitest';
 import type { ReplicaStore } from '../../core/replication/state/store.ts';

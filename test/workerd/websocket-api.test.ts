@@ -1,4 +1,5 @@
 // The relay in socket-websocket.ts cannot bound a slow client. If this fails after an upgrade, see whether it can.
+// @module-tag slow
 import { expect, it } from 'vitest';
 
 it("the runtime's WebSocket shows nothing of the peer's progress", () => {

@@ -1,4 +1,5 @@
 // Proves that the conformance cases can fail: each deliberate bug in the cache's decisions makes some of them fail.
+// @module-tag slow
 import { Worker } from 'node:worker_threads';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { checkMutant } from '../../../tools/simulate/mutants/plant.ts';

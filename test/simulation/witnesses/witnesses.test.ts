@@ -1,4 +1,5 @@
 // No confirmed change of the Directory is lost with any one storage, and the simulation notices when a rule is broken.
+// @module-tag slow
 import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
 import { expect, it } from 'vitest';

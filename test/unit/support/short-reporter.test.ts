@@ -1,4 +1,5 @@
 // The test report and the handling of missing programs, through real runs of vitest on small test files.
+// @module-tag slow
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

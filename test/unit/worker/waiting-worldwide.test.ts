@@ -1,4 +1,5 @@
 // The calls that waiting and renewing take, in the simulated world. Its time is virtual, so counts and waits are exact.
+// @module-tag slow
 import { beforeAll, describe, expect, it } from 'vitest';
 import { MEASURED_CONFIG, page } from '../../../tools/cost/measure/events.ts';
 import { startMeter } from '../../../tools/cost/measure/stand.ts';

@@ -102,7 +102,7 @@ describe('an export beside writes', () => {
       'state.head.applied < from.shows',
       'state.head.applied < from.at.op',
     ],
-  ])('fails if the feed %s', async (_, before, after) => {
+  ])('fails if the feed %s', { tags: 'slow' }, async (_, before, after) => {
     const Collector = await withFault(before, after);
     await expect(async () => {
       for (let seed = 1; seed <= SEEDS_PER_FAULT_MAX; seed++) {

@@ -206,7 +206,7 @@ describe('the comparison of cache policies', () => {
   });
 });
 
-describe('on trace files', () => {
+describe('on trace files', { tags: 'slow' }, () => {
   function generatedFiles(): string[] {
     return syntheticTraces({ seed: 1, quick: true })
       .filter(({ name }) => /(zipf|zipf-even|scan-even)$/.test(name))
@@ -259,7 +259,7 @@ describe('on trace files', () => {
   });
 });
 
-describe('npm run bench -- cache', () => {
+describe('npm run bench -- cache', { tags: 'slow' }, () => {
   const main = fileURLToPath(new URL('../../../../tools/bench/main.ts', import.meta.url));
   const bench = (...args: string[]) =>
     spawnSync(process.execPath, [main, 'cache', ...args], {

@@ -1,4 +1,5 @@
 // The comparison runner, with its load generator and real origins as contenders.
+// @module-tag slow
 
 import { once } from 'node:events';
 import { createServer } from 'node:http';

@@ -115,7 +115,7 @@ describe('the strategies in the comparison', () => {
   });
 });
 
-describe('the rows and the table of the lab', () => {
+describe('the rows and the table of the lab', { tags: 'slow' }, () => {
   it('are the same for the same seed, except what depends on the clock', () => {
     const some = OWN_STRATEGIES.filter(({ name }) => name === 'maglev');
     const computed = (seed: number) =>
@@ -152,7 +152,7 @@ describe('the rows and the table of the lab', () => {
   });
 });
 
-describe('npm run bench', () => {
+describe('npm run bench', { tags: 'slow' }, () => {
   const main = fileURLToPath(new URL('../../../../tools/bench/main.ts', import.meta.url));
   const bench = (...args: string[]) => spawnSync(process.execPath, [main, ...args], { encoding: 'utf8' });
 

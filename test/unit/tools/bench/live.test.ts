@@ -447,7 +447,7 @@ describe('other proxies in the comparison', () => {
   });
 });
 
-describe('npm run bench -- live', () => {
+describe('npm run bench -- live', { tags: 'slow' }, () => {
   const root = fileURLToPath(new URL('../../../..', import.meta.url));
   const bench = (...args: string[]) =>
     spawnSync(process.execPath, ['tools/bench/main.ts', 'live', ...args], { cwd: root, encoding: 'utf8' });

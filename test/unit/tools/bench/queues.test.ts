@@ -71,7 +71,7 @@ function twoChoicesTail(load: number, time: number): number {
   return tail;
 }
 
-describe('the queue simulation', () => {
+describe('the queue simulation', { tags: 'slow' }, () => {
   // Each tolerance is three times the scatter of the figure over eight seeds: 1.3, 0.07, 0.75 and 0.03 service times.
 
   it('has the p99 that M/M/1 predicts for a hundred random queues: ln 100 / (1 − ρ), 23.0', () => {
@@ -216,7 +216,7 @@ describe('the event heap', () => {
   });
 });
 
-describe('npm run bench -- queues', () => {
+describe('npm run bench -- queues', { tags: 'slow' }, () => {
   const root = fileURLToPath(new URL('../../../..', import.meta.url));
   const bench = (...args: string[]) =>
     spawnSync(process.execPath, ['tools/bench/main.ts', 'queues', ...args], { cwd: root, encoding: 'utf8' });

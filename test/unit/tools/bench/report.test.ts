@@ -187,7 +187,7 @@ describe('the plot of goals', () => {
   });
 });
 
-describe('npm run bench -- … --html', () => {
+describe('npm run bench -- … --html', { tags: 'slow' }, () => {
   const root = fileURLToPath(new URL('../../../..', import.meta.url));
   const folder = mkdtempSync(join(tmpdir(), 'roundel-report-'));
   afterAll(() => rmSync(folder, { recursive: true }));

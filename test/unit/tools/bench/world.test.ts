@@ -1,4 +1,5 @@
 // The world lab: that its traffic, distances, caches and counts are what it says. Time is simulated, so waits are exact.
+// @module-tag slow
 import { beforeAll, describe, expect, it } from 'vitest';
 import { type Played, play } from '../../../../tools/bench/world/play.ts';
 import { ceilingOf, nextRate } from '../../../../tools/bench/world/scenarios.ts';

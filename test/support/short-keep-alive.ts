@@ -1,0 +1,13 @@
+// A setup file: `fetch` drops an idle connection after one second. workerd closes it after five and `fetch` would use it for
+// four, so on a busy machine a request could meet the close ("other side closed").
+
+// Node loads its copy of undici on first use, and has no other way to its Agent.
+new Headers();
+const keys = Object.getOwnPropertySymbols(globalThis).filter((key) =>
+  key.description?.startsWith('undici.globalDispatcher.'),
+);
+if (keys.length === 0) throw new Error('This Node has no global dispatcher of undici');
+for (const key of keys) {
+  const Agent = Reflect.get(globalThis, key).constructor;
+  Reflect.set(globalThis, key, new Agent({ keepAliveTimeout: 1_000 }));
+}
