@@ -18,9 +18,7 @@ export function namedList<T extends { readonly name: string }>(what: string, all
 export function numberWithin(text: string, min: number, max: number, isWhole: boolean): number {
   const value = Number(text);
   if (text.trim() === '' || !(value >= min && value <= max) || (isWhole && !Number.isInteger(value))) {
-    throw new InvalidArgumentError(
-      `It must be ${isWhole ? 'integers' : 'numbers'} from ${min} to ${max}.`,
-    );
+    throw new InvalidArgumentError(`It must be ${isWhole ? 'integers' : 'numbers'} from ${min} to ${max}.`);
   }
   return value;
 }
