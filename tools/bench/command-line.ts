@@ -9,7 +9,7 @@ import { addReplayOptions, type ReplayFlags, replayInputs, wantsReplay } from '.
 import { replayPlots } from './replay/replay-plots.ts';
 import { replayTable } from './replay/replay-table.ts';
 import { runReplay } from './replay/run-replay.ts';
-import { writeReport } from './report/write-report.ts';
+import { refuseOverwrite, writeReport } from './report/write-report.ts';
 import { InputError } from './support/input-error.ts';
 
 type Labs = Readonly<Record<string, Lab>>;
@@ -38,16 +38,17 @@ const withFlags = (command: Command): Command =>
   command
     .option('--quick', 'fewer keys, repetitions and seconds: at most two minutes')
     .option('--json', 'print one JSON value instead of tables')
-    .option('--html <file>', 'also write a page with plots, and the JSON beside it')
+    .option('--html <file>', 'also write a page with plots, NAME.html, and its data, NAME.json')
     .option('--seed <integer>', 'random seed (default: 1)', integer)
     .showSuggestionAfterError(false)
     .allowExcessArguments(false);
 
-/** Adds the defaults, and checks the report's file before a run that takes long. */
+/** Adds the defaults, and checks the report's files before a run that takes long. */
 function checked<Given extends Partial<Flags>>(given: Given): Given & Flags {
   const { html } = given;
   if (html !== undefined && !existsSync(dirname(resolve(folder, html))))
     throw new InputError(`Cannot write the report ${html}: there is no such folder`);
+  if (html !== undefined) refuseOverwrite(resolve(folder, html));
   return { quick: false, json: false, seed: 1, ...given };
 }
 
@@ -97,10 +98,10 @@ function programOf(programName: string, labs: Labs): Command {
   // Positional: flags after a lab's name belong to the lab.
   const program = new Command(programName).exitOverride().enablePositionalOptions();
   addReplayOptions(withFlags(program));
-  program.description('Runs a lab; without a name, all of them. With --config, replays an access log.');
+  program.description('Runs a benchmark; without a name, all of them. With --config, replays an access log.');
   addList(
     program,
-    'With --quick and without a lab these are left out:',
+    'With --quick and without a name, these are left out:',
     Object.entries(labs).flatMap(([name, { notInQuick }]) =>
       notInQuick === undefined ? [] : [`${name.padEnd(12)} ${notInQuick}`],
     ),
@@ -108,7 +109,7 @@ function programOf(programName: string, labs: Labs): Command {
   program.allowExcessArguments().action((given: Partial<Flags> & ReplayFlags) => {
     const [unknown] = program.args;
     if (unknown !== undefined)
-      throw new InputError(`there is no lab '${unknown}', only: ${Object.keys(labs).join(', ')}`);
+      throw new InputError(`there is no benchmark '${unknown}', only: ${Object.keys(labs).join(', ')}`);
     return wantsReplay(given) ? replay(checked(given)) : runAll(labs, checked(given));
   });
 

@@ -110,6 +110,8 @@ export function pickNs(built: Built, keys: readonly string[], budgetMs: number):
 }
 
 setFlagsFromString('--expose-gc');
+// Otherwise the buffers of an earlier table are freed during the measurement, and cancel out the new one.
+setFlagsFromString('--no-concurrent-array-buffer-sweeping');
 const collectGarbage = runInNewContext('gc') as () => void;
 
 function usedBytes(quick: boolean): number {

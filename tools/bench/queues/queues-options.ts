@@ -66,7 +66,7 @@ export function addQueuesOptions(command: Command): void {
         'Outlier detection, health checks, slow start and bounded load are the product’s, with its defaults; nothing is retried.',
         `With --refuse-from, isolates go on after a refusal as the product does, and a backend is ${WAY_MS} ms away (round trip).`,
         'first-available is not among the strategies: one backend cannot carry the load. join-shortest is no strategy of',
-        'the product: it sees all queues exactly, and is the best that can be hoped for.',
+        'the product: it sees all queues exactly, and is the ideal baseline.',
       ].join('\n'),
     );
 }

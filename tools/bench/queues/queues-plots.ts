@@ -35,7 +35,7 @@ function leftOut(rows: readonly QueuesRow[]): string {
     const own = growing.filter(({ strategy }) => strategy === name).map(({ dispatchers }) => dispatchers);
     return own.length === counts ? name : `${name} (${own.map(isolates).join(', ')})`;
   });
-  return ` Left out, since a backend gets more than it can do and latency grows without bound: ${names.join('; ')}.`;
+  return ` Left out, since a backend is overloaded and latency grows without bound: ${names.join('; ')}.`;
 }
 
 /** How exactly the drawn values are known. */
@@ -93,7 +93,7 @@ function overLoads(rows: readonly QueuesRow[], workload: string, dispatchers: nu
         ? `At load ${at}, ${leader.strategy} keeps 99 % of the requests within ${times(leader.p99)} service times${chance ? `, random within ${times(chance.p99)}` : ''}.`
         : `At load ${at}, latency grows without bound under all.`) +
       (stable.length < shown.length
-        ? ' Points are missing where a backend gets more than it can do: latency grows without bound.'
+        ? ' Points are missing where a backend is overloaded: latency grows without bound.'
         : '') +
       knownTo(shown),
     x: { label: 'load of all backends', scale: 'linear', fitsData: true },
@@ -124,8 +124,8 @@ function latencyPlot(rows: readonly QueuesRow[], workload: string, load: number,
 
 function troublePlot(rows: readonly QueuesRow[], workload: string, load: number): DotPlot {
   const plot = byDispatchers(rows, {
-    title: `${workload}: what backends in trouble get, load ${load}`,
-    label: 'requests against a fair share',
+    title: `${workload}: traffic to degraded backends, load ${load}`,
+    label: 'requests relative to a fair share',
     of: ({ troubledShare }) => troubledShare ?? 0,
   });
   const own = rows.filter(({ strategy }) => strategy !== JOIN_SHORTEST);
@@ -135,7 +135,7 @@ function troublePlot(rows: readonly QueuesRow[], workload: string, load: number)
   return {
     ...plot,
     axis: { label: plot.axis.label, scale: 'linear', mark: { value: 1, label: 'fair share' } },
-    sentence: `At most ${(most.troubledShare ?? 0).toFixed(2)} times its share goes to a backend in trouble, under ${most.strategy} with ${isolates(most.dispatchers)}.`,
+    sentence: `At most ${(most.troubledShare ?? 0).toFixed(2)} times its share goes to a degraded backend, under ${most.strategy} with ${isolates(most.dispatchers)}.`,
   };
 }
 

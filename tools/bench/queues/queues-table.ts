@@ -8,7 +8,7 @@ const short = (value: number): string => value.toFixed(value < 10 ? 2 : value < 
 
 function cell(row: QueuesRow | undefined): string {
   if (!row) return '';
-  return row.isStable ? [row.p50, row.p99, row.p999].map(short).join(' / ') : `${short(row.p50)} / grows`;
+  return row.isStable ? [row.p50, row.p99, row.p999].map(short).join(' / ') : `${short(row.p50)} / unbounded`;
 }
 
 /** How exactly the figures of a table are known, in one line. */
@@ -32,8 +32,8 @@ function troubleCell(row: QueuesRow): string {
 
 function refusalsText({ from, wayMs, othersMax, pausesMax }: RefusalsReport): string {
   return [
-    `Backends refuse when they hold ${from} ${from === 1 ? 'request' : 'requests'}, the one they serve counted. A backend is ${wayMs} ms away (round trip).`,
-    `A refused request asks up to ${othersMax} others at once and pauses up to ${pausesMax} times. Latency includes this, but not the way to the backend that serves.`,
+    `Backends refuse when they hold ${from} ${from === 1 ? 'request' : 'requests'}, including the one in service. A backend is ${wayMs} ms away (round trip).`,
+    `A refused request asks up to ${othersMax} others at once and pauses up to ${pausesMax} times. Latency includes this, but not the round trip to the backend that serves.`,
   ].join('\n');
 }
 
@@ -51,7 +51,7 @@ function columnsFor(rows: readonly QueuesRow[]): Column[] {
     ...(mayRefuse
       ? [{ head: 'refusals', cell: ({ refusals }: QueuesRow) => refusals?.toFixed(2) ?? 'none' }]
       : []),
-    ...(hasTrouble ? [{ head: 'failed, share in trouble', cell: troubleCell }] : []),
+    ...(hasTrouble ? [{ head: 'failed, degraded share', cell: troubleCell }] : []),
     ...(hasFailures && !hasTrouble ? [{ head: 'failed', cell: failedCell }] : []),
   ];
 }
@@ -60,7 +60,7 @@ export function queuesTable(report: QueuesReport): string {
   const { environment, serviceMs, backends, refusals, workloads, rows, numbers } = report;
   const parts = [
     `Queues: ${backends} backends, p50 / p99 / p99.9 in mean service times (${serviceMs} ms), by number of isolates (--dispatchers).`,
-    environmentText(environment),
+    environmentText(environment, false),
     ...(refusals ? [refusalsText(refusals)] : []),
   ];
   for (const { name, summary } of workloads) {
@@ -93,11 +93,13 @@ export function queuesTable(report: QueuesReport): string {
     }
   }
   parts.push(
-    '\nbusiest: utilization of the busiest backend. grows: it gets more than it can do, and latency grows without bound.',
-    'share in trouble: what a backend in trouble gets against its fair share; of one that dies, in the 10 s after its return.',
+    '\nbusiest: utilization of the busiest backend. unbounded: it is overloaded, so latency keeps growing.',
+    'degraded share: traffic of a slow or failing backend relative to its fair share; after a restart, in the first 10 s.',
   );
   if (refusals)
-    parts.push('refusals: per request, which fails if all that it asked refuse, also after its pauses.');
+    parts.push(
+      'refusals: per request. A request fails if every backend it tries refuses, also after backing off.',
+    );
   if (numbers.length > 0) parts.push('', numbersTable(numbers));
   return parts.join('\n');
 }

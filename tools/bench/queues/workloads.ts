@@ -59,7 +59,7 @@ export const WORKLOADS: readonly Workload[] = [
   {
     ...CALM,
     name: 'slow-tenth',
-    summary: '10 % of the backends are 3 × slower; the load is that of what all together can do',
+    summary: '10 % of the backends are 3 × slower; load is relative to the total capacity',
     troubledRatio: 0.1,
     slowFactor: 3,
   },
@@ -78,7 +78,7 @@ export const WORKLOADS: readonly Workload[] = [
   {
     ...DIES,
     name: 'dies-slow-start',
-    summary: 'the same with slow start: from 10 % of its share to the whole of it within 11 s',
+    summary: 'the same with slow start: from 10 % to 100 % of its share within 11 s',
     slowStart: SLOW_START,
   },
 ];

@@ -1,5 +1,6 @@
 // The replay's report as text.
 
+import { counted } from '../../../core/text/plain-text.ts';
 import { bytesText } from '../report/number-row.ts';
 import { environmentText, tableOf } from '../report/numbers-table.ts';
 import type { Hot, ReplayedPoolReport, ReplayReport } from './run-replay.ts';
@@ -10,7 +11,15 @@ const ROWS_MAX = 50;
 /** Long keys would make the table wider than a terminal. */
 const cut = (key: string): string => (key.length > 70 ? `${key.slice(0, 69)}…` : key);
 
-function poolText({ pool, strategy, requests, keys, backends, unserved }: ReplayedPoolReport): string {
+function poolText({
+  pool,
+  strategy,
+  requests,
+  keys,
+  usesKey,
+  backends,
+  unserved,
+}: ReplayedPoolReport): string {
   const sorted = [...backends].sort((a, b) => b.share - a.share);
   const rows = sorted
     .slice(0, ROWS_MAX)
@@ -24,8 +33,9 @@ function poolText({ pool, strategy, requests, keys, backends, unserved }: Replay
     ]);
   const rest = sorted.length > ROWS_MAX ? `\n(and ${sorted.length - ROWS_MAX} more backends)` : '';
   const none = unserved === 0 ? '' : `, ${unserved} without an available backend`;
+  const hashed = usesKey ? `, ${counted(keys, 'distinct key')}` : '';
   return (
-    `\nPool ${pool}, ${strategy}: ${requests} requests, ${keys} distinct keys${none}\n` +
+    `\nPool ${pool}, ${strategy}: ${counted(requests, 'request')}${hashed}${none}\n` +
     tableOf(['backend', 'requests', 'share', 'by weight', 'ratio', 'bytes'], rows) +
     rest
   );
@@ -51,7 +61,7 @@ export function replayTable(report: ReplayReport): string {
   const { config, accessLog, against, requests, unrouted, skipped, pools, hotUrls, cache, moved } = report;
   const parts = [
     `Replay: ${requests} requests of ${accessLog} against ${config}; all backends healthy and idle.`,
-    environmentText(report.environment),
+    environmentText(report.environment, false),
   ];
   if (unrouted > 0) parts.push(`Skipped, no matching route: ${unrouted}.`);
   if (report.staticResponses > 0)
@@ -60,7 +70,8 @@ export function replayTable(report: ReplayReport): string {
     parts.push(`Skipped, not valid requests: ${skipped.requests}, the first on ${skipped.first}.`);
   for (const pool of pools) {
     parts.push(poolText(pool));
-    if (pool.hotKeys.length > 0) parts.push(hotText(`Hottest keys of pool ${pool.pool}`, pool.hotKeys));
+    if (pool.usesKey && pool.hotKeys.length > 0)
+      parts.push(hotText(`Hottest keys of pool ${pool.pool}`, pool.hotKeys));
   }
   parts.push(hotText('Hottest URLs', hotUrls));
   if (cache) {

@@ -2,6 +2,8 @@
 // given size would answer, and what a second configuration would move.
 
 import type { Config } from '../../../core/config/schema/schema.ts';
+import { createBalancer } from '../../../core/load-balancing/strategies/create-balancer.ts';
+import { seededRandom } from '../../../core/random.ts';
 import { type Capacity, capacityBytes } from '../harness/eviction/capacity.ts';
 import { EVICTION_POLICIES } from '../harness/eviction/policies.ts';
 import { simulate } from '../harness/eviction/simulate.ts';
@@ -44,6 +46,8 @@ export interface ReplayedPoolReport {
   readonly strategy: string;
   readonly requests: number;
   readonly keys: number;
+  /** False if the strategy ignores the keys. */
+  readonly usesKey: boolean;
   readonly backends: readonly {
     readonly id: string;
     readonly requests: number;
@@ -229,6 +233,7 @@ function poolReport(name: string, config: Config, counts: PoolCounts): ReplayedP
     strategy: pool.strategy.type,
     requests: requests.total,
     keys: keys.distinct,
+    usesKey: createBalancer(pool.strategy, [], seededRandom(0)).usesKey === true,
     backends: pool.backends.map((backend) => ({
       id: backend.id,
       requests: requests.of(backend.id),

@@ -68,7 +68,7 @@ function section({ name, summary, plots, numbers, table }: Section): string {
 
 function environmentHtml(environment: Environment): string {
   const { commit, versions, cores, cpu, at, seed, quick, command, loadBefore } = environment;
-  const busy = wasBusy(environment) ? ', busy: what a clock measured says little' : '';
+  const busy = wasBusy(environment) ? ', busy: timings are unreliable' : '';
   const facts: readonly (readonly [string, string])[] = [
     ['command', command],
     ['commit', commit ?? 'unknown'],
@@ -87,12 +87,17 @@ function environmentHtml(environment: Environment): string {
   return `<dl>${facts.map(([name, value]) => `<dt>${name}</dt><dd>${escaped(value)}</dd>`).join('')}</dl>`;
 }
 
+const HEAD =
+  '<!doctype html><html lang="en"><head><meta charset="utf-8"><meta name="viewport" content="width=device-width"><title>';
+const TITLE = 'Roundel: ';
+/** Every report begins with this. */
+export const REPORT_START = HEAD + TITLE;
+
 /** @param environment that of the first lab, with the versions of all labs */
 export function htmlReport(environment: Environment, sections: readonly Section[]): string {
-  const title = `Roundel: ${sections.map(({ name }) => name).join(', ')}`;
+  const title = TITLE + sections.map(({ name }) => name).join(', ');
   return (
-    '<!doctype html><html lang="en"><head><meta charset="utf-8"><meta name="viewport" content="width=device-width">' +
-    `<title>${escaped(title)}</title><style>${STYLE}</style></head><body><h1>${escaped(title)}</h1>` +
+    `${HEAD}${escaped(title)}</title><style>${STYLE}</style></head><body><h1>${escaped(title)}</h1>` +
     '<p class="soft">Every figure comes from the command below. With the same seed, simulated figures come out the same; measured ones differ from run to run.</p>' +
     environmentHtml(environment) +
     sections.map(section).join('') +

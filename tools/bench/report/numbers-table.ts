@@ -35,11 +35,11 @@ export function numbersTable(numbers: readonly NumberRow[]): string {
   return table.toString();
 }
 
-export function environmentText(environment: Environment): string {
+export function environmentText(environment: Environment, hasTimings = true): string {
   const { commit, versions, cores, cpu, seed, loadBefore } = environment;
   const names = Object.entries(versions).map(([name, version]) => `${name} ${version}`);
   const machine = `${cores} cores (${cpu})`;
   const line = `${commit === null ? '' : `commit ${commit}, `}seed ${seed}, ${machine}, ${names.join(', ')}`;
   const busy = `The machine was busy before (load ${loadBefore.toFixed(1)}): timings are unreliable.`;
-  return wasBusy(environment) ? `${line}\n${busy}` : line;
+  return hasTimings && wasBusy(environment) ? `${line}\n${busy}` : line;
 }

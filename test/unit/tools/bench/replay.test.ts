@@ -1,4 +1,5 @@
 // The replay of an access log: how its lines are read, what the report says, and the command line.
+
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -8,6 +9,7 @@ import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { readLog } from '../../../../tools/bench/replay/access-log.ts';
 import { logText } from '../../../../tools/bench/replay/log-text.ts';
+import { replayTable } from '../../../../tools/bench/replay/replay-table.ts';
 import type { ReplayReport } from '../../../../tools/bench/replay/run-replay.ts';
 
 const read = (...lines: string[]) => [...readLog(lines.join('\n'), 'my.log', 'default.example')];
@@ -244,7 +246,7 @@ describe('npm run bench -- --config --access-log', () => {
     const total = KEYS * REPEATS + 20;
     const [pool] = report.pools;
     expect(report.requests).toBe(total);
-    expect(pool?.keys).toBe(KEYS);
+    expect([pool?.keys, pool?.usesKey]).toEqual([KEYS, true]);
     expect(pool?.backends.reduce((sum, { requests }) => sum + requests, 0)).toBe(total);
     expect(pool?.hotKeys[0]).toMatchObject({ key: '/7', requests: REPEATS + 20 });
     expect(report.hotUrls[0]).toMatchObject({ key: 'http://localhost/7', requests: REPEATS + 20 });
@@ -269,6 +271,8 @@ describe('npm run bench -- --config --access-log', () => {
     const report = replay('--config', 'turns.json', '--against', 'three.json');
     expect(report.moved).toMatchObject([{ keys: 0, requests: 0, unpinned: KEYS * REPEATS + 20 }]);
     expect(report.cache).toBeNull();
+    const hashing = { ...report, pools: report.pools.map((pool) => ({ ...pool, usesKey: true })) };
+    expect([report, hashing].map((one) => replayTable(one).includes('Hottest keys'))).toEqual([false, true]);
     expect(report.pools[0]?.backends.map(({ share }) => share.toFixed(2))).toEqual(['0.33', '0.33', '0.33']);
   });
 
@@ -276,6 +280,11 @@ describe('npm run bench -- --config --access-log', () => {
     [['--config', 'three.json', '--access-log', 'none.log'], 'no such file'],
     [['--config', 'bad.json', '--access-log', 'access.log.gz'], 'pools.web.backends'],
     [['--config', 'broken.log', '--access-log', 'access.log.gz'], 'it is not JSON'],
+    // Before the log is read.
+    [
+      ['--config', 'three.json', '--access-log', 'broken.log', '--html', 'three.html'],
+      'three.json, which is not',
+    ],
     [
       ['--config', 'three.json', '--access-log', 'broken.log'],
       'Cannot read the access log broken.log: line 1',

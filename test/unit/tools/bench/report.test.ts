@@ -1,6 +1,6 @@
 // The HTML report of the labs: one file without other resources, with readable plots.
 import { spawnSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -184,6 +184,40 @@ describe('the plot of goals', () => {
     expect(plot?.sentence).toContain('2 of 3 goals are met');
     expect(plot?.sentence).toContain('Missed: too little.');
     expect(goalsPlot('Lab', [row('no goal', 1, 'ms')])).toBeNull();
+  });
+});
+
+describe('a report', () => {
+  const root = mkdtempSync(join(tmpdir(), 'roundel-report-'));
+  afterAll(() => rmSync(root, { recursive: true }));
+  const environment = describeEnvironment({ seed: 1, quick: true }, []);
+  const lab = (name: string) => ({
+    section: { name, summary: '', plots: [], numbers: [], table: '' },
+    report: { environment },
+  });
+
+  it('replaces an empty file and earlier reports, of one lab or several', () => {
+    const page = join(root, 'out.html');
+    writeFileSync(page, '');
+    for (const names of [['a'], ['b', 'c'], ['d']]) {
+      writeReport(page, names.map(lab));
+      expect(readFileSync(page, 'utf8')).toContain(`<title>Roundel: ${names.join(', ')}</title>`);
+    }
+  });
+
+  it.each([
+    ['my.json', '{"pools":{},"routes":[]}'],
+    ['my.json', '{}'],
+    ['my.json', '// mine\n{}'],
+    ['my.json', '{"environment":{"command":"make"}}'],
+    ['my.html', '<!doctype html><title>Mine</title>'],
+  ])('does not replace %s with %j, and writes nothing', (name, text) => {
+    const folder = mkdtempSync(join(root, 'user-'));
+    writeFileSync(join(folder, name), text);
+    expect(() => writeReport(join(folder, 'my.html'), [lab('a')])).toThrow(
+      `overwrite ${join(folder, name)},`,
+    );
+    expect([readdirSync(folder), readFileSync(join(folder, name), 'utf8')]).toEqual([[name], text]);
   });
 });
 
