@@ -9,7 +9,7 @@ export interface RequestSeen {
   readonly requestId: string;
   readonly clientIp: string;
   readonly method: string;
-  /** As the runtime gives it: scheme, Host field and target, unparsed. */
+  /** The client's scheme and host, and the target as it was sent. */
   readonly url: string;
   readonly status: number;
   /** null, or no number, where the response did not say how long it is. */

@@ -41,6 +41,13 @@ beforeAll(async () => {
       },
       routes: [
         { id: 'dead', match: { paths: ['/dead'] }, pool: 'dead' },
+        {
+          id: 'proxied',
+          match: { paths: ['/proxied'], schemes: ['https'] },
+          request: { trustedProxies: ['127.0.0.1'] },
+          cache: { enabled: true, purgeAllow: ['192.0.2.7'] },
+          pool: 'web',
+        },
         { id: 'half', match: { paths: ['/half'] }, pool: 'half' },
         { id: 'say "hi"\\', match: { paths: ['/odd'] }, pool: 'web' },
         { id: 'all', match: { paths: ['/web/*', '/delay/*', '/respond*'] }, pool: 'web' },
@@ -202,6 +209,27 @@ describe('the access log', () => {
     expect([status, status === 0 ? '' : stderr]).toEqual([0, '']);
     const { requests, unrouted, skipped } = JSON.parse(stdout);
     expect([requests + unrouted, skipped.requests]).toEqual([lines.length, 0]);
+  });
+
+  it.each([
+    ['GET', '/proxied', true],
+    ['PURGE', '/proxied', true],
+    ['GET', '/web/direct', false],
+  ])('has the client, scheme and host that routed %s %s', async (method, path, isTrusted) => {
+    const headers = {
+      'x-forwarded-for': '192.0.2.7',
+      'x-forwarded-proto': 'https',
+      'x-forwarded-host': 'shop.example',
+    };
+    await (await fetch(`${product.url}${path}?q=1`, { method, headers })).text();
+    const line = await waitUntil(() =>
+      product.log.find((one) => one.includes(`"method":"${method}"`) && one.includes(`"path":"${path}?q="`)),
+    );
+    expect(JSON.parse(line)).toMatchObject(
+      isTrusted
+        ? { route: 'proxied', client: '192.0.2.7', scheme: 'https', host: 'shop.example' }
+        : { route: 'all', client: '127.0.0.1', scheme: 'http', host: new URL(product.url).host },
+    );
   });
 });
 

@@ -1,8 +1,12 @@
 // Writes a request that has its response to the access log.
 import type { Fields } from '../../core/http/fields.ts';
+import type { Target } from '../../core/http/url/target.ts';
+import { splitUrl } from '../isolate/control-prefix.ts';
 import type { Edge } from '../isolate/edge.ts';
 import { directClientIp } from './request/client-address.ts';
 import { requestIdOf, type Tally, type Visit } from './request/visit.ts';
+
+type Site = Pick<Target, 'scheme' | 'host'>;
 
 export interface EndedRequest {
   readonly request: Request;
@@ -12,7 +16,7 @@ export interface EndedRequest {
   readonly startedAt: number;
   readonly received: Fields;
   readonly tally: Pick<Tally, 'id' | 'record' | 'route' | 'pool' | 'backend' | 'attempts' | 'cache'> & {
-    readonly visit: Pick<Visit, 'clientIp' | 'method'> | null;
+    readonly visit: (Pick<Visit, 'clientIp' | 'method'> & { readonly target: Site }) | null;
   };
 }
 
@@ -30,7 +34,7 @@ export function logRequest(ended: EndedRequest, response: Response, endedAt: num
       requestId: requestIdOf(edge, tally),
       clientIp: tally.visit?.clientIp ?? directClientIp(request, received),
       method: tally.visit?.method ?? request.method,
-      url,
+      url: tally.visit === null ? url : urlAt(tally.visit.target, url),
       status: response.status,
       bytes,
       route: tally.route,
@@ -43,4 +47,9 @@ export function logRequest(ended: EndedRequest, response: Response, endedAt: num
     settings,
     context,
   );
+}
+
+/** With the scheme and host that routing used, which a trusted proxy may have forwarded. The rest stays as it was sent. */
+function urlAt({ scheme, host }: Site, url: string): string {
+  return `${scheme}://${host}${url.slice(url.indexOf('://') + '://'.length + splitUrl(url).host.length)}`;
 }

@@ -9,6 +9,7 @@ import { logRequest } from '../data-plane/log-request.ts';
 import { acceptTarget } from '../data-plane/request/accept-target.ts';
 import { askerOf } from '../data-plane/request/client-address.ts';
 import { fieldsOf } from '../data-plane/request/headers.ts';
+import { visitorOn } from '../data-plane/request/visit.ts';
 import type { Edge } from '../isolate/edge.ts';
 import { discard } from '../runtime/discard.ts';
 import type { PurgeReport } from './purge-selected.ts';
@@ -29,7 +30,8 @@ export async function answerPurge(
   const forward = () => handleRequest(withoutTokens(request, tokens), edge, context);
   const asked = acceptTarget(url, received, edge.targetOf);
   if (snapshot === null || asked.type !== 'target') return forward();
-  const judged = judgePurge(snapshot.config, asked, method, askerOf(request, received));
+  const asker = askerOf(request, received);
+  const judged = judgePurge(snapshot.config, asked, method, asker);
 
   const purge = async (requestId: string): Promise<Response> => {
     try {
@@ -56,7 +58,8 @@ export async function answerPurge(
   const response = await purge(id);
   const endedAt = edge.now();
   const route = judged.acceptedBy.id;
-  const tally = { ...UNFORWARDED, id, record, route, visit: { method, clientIp: judged.clientIp } };
+  const visit = { method, clientIp: judged.clientIp, target: visitorOn(judged.acceptedBy, asked, asker) };
+  const tally = { ...UNFORWARDED, id, record, route, visit };
   logRequest({ request, url, edge, context, startedAt, received, tally }, response, endedAt);
   if (record) {
     const { rules, cache } = explainedPurge(judged, tokens);
