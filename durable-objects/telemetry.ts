@@ -6,6 +6,7 @@ import type { Stats } from '../core/api/telemetry.ts';
 import type { EventRecord, HostEvent, NewEvent, StoredEvent } from '../core/events/event.ts';
 import { ConfiguredNames } from '../core/metrics/configured-names.ts';
 import { Crowd } from '../core/metrics/crowd.ts';
+import type { PassiveHealth } from '../core/metrics/passive-health.ts';
 import { isNewHostEvent } from '../core/status/incidents.ts';
 import type { Incidents } from '../core/status/known.ts';
 import type {
@@ -69,6 +70,7 @@ export class Telemetry extends ResumableObject<TelemetryEnv> implements Telemetr
       snapshot: () => directoryOf(env).snapshot({ version: -1, healthEpoch: -1, mapEpoch: -1 }),
       secret: env.ROUNDEL_ALERT_SECRET,
       record: (event) => this.eventStore.add([event]),
+      passiveHealth: (nowMs) => this.passiveHealth.current(nowMs),
     });
   }
 
@@ -198,6 +200,10 @@ export class Telemetry extends ResumableObject<TelemetryEnv> implements Telemetr
       passiveHealth: this.passiveHealth.current(Date.now()),
       alertsDropped: this.alerts.dropped,
     };
+  }
+
+  async failingBackends(): Promise<[string, PassiveHealth][]> {
+    return this.passiveHealth.current(Date.now());
   }
 
   async cacheUse(limit: number): Promise<RecentCacheUse> {

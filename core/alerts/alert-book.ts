@@ -42,6 +42,8 @@ interface Open {
   readonly what: string;
   readonly since: number;
   times: number;
+  /** When it was last reported, if more than once. */
+  lastAt?: number;
   /** Over at that time, unless it goes on; null: until an event says so. */
   overAt: number | null;
   /** Receivers to which an edge has delivered its beginning. */
@@ -144,6 +146,7 @@ export class AlertBook {
     const overAt = endersOf(type).length > 0 ? null : event.at + QUIET_MS;
     if (known) {
       known.times++;
+      known.lastAt = Math.max(known.lastAt ?? 0, event.at);
       // What goes on every second need not be written down every second.
       const isLater = overAt === null || known.overAt === null || overAt - known.overAt > QUIET_MS / 4;
       if (isLater) known.overAt = overAt;
@@ -177,12 +180,20 @@ export class AlertBook {
     }
   }
 
-  /** What is over by now is told. */
-  pass(nowMs: number): void {
-    const over = this.state.open.filter(({ overAt }) => overAt !== null && overAt <= nowMs);
-    for (const trouble of over) {
+  /** The problems that have been quiet for long enough to end. */
+  quiet(nowMs: number): Open[] {
+    return this.state.open.filter(({ overAt }) => overAt !== null && overAt <= nowMs);
+  }
+
+  /** Resolves the quiet problems, except those that are known to persist. */
+  pass(nowMs: number, persists: (problem: Pick<Open, 'type' | 'subject'>) => boolean = () => false): void {
+    for (const trouble of this.quiet(nowMs)) {
+      if (persists(trouble)) {
+        trouble.overAt = nowMs + QUIET_MS;
+        continue;
+      }
       this.state.open.splice(this.state.open.indexOf(trouble), 1);
-      this.#tell(trouble, (trouble.overAt ?? nowMs) - QUIET_MS);
+      this.#tell(trouble, Math.max((trouble.overAt ?? nowMs) - QUIET_MS, trouble.lastAt ?? 0));
     }
   }
 

@@ -37,6 +37,14 @@ const FAILURES = new Set(['origin-unreachable', 'origin-protocol', 'origin-timeo
 export const isDown = ({ failures, ejectedUntil }: PassiveHealth): boolean =>
   failures >= FAILURES_TO_BE_DOWN || ejectedUntil > 0;
 
+/** Why a backend counts as down; null if it does not. */
+export function whyDown(record: PassiveHealth | undefined): string | null {
+  if (record === undefined || !isDown(record)) return null;
+  return record.failures >= FAILURES_TO_BE_DOWN
+    ? `${FAILURES_TO_BE_DOWN} consecutive requests got no response`
+    : 'no request has succeeded since its ejection';
+}
+
 export const isExpired = ({ failedAt, ejectedUntil }: PassiveHealth, nowMs: number): boolean =>
   nowMs >= Math.max(failedAt, ejectedUntil) + EXPIRES_AFTER_MS;
 

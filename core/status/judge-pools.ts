@@ -19,7 +19,8 @@ type PoolSummary = NonNullable<Status['pools']>[string];
 
 interface Trouble {
   readonly backend: Backend;
-  readonly type: 'unbound' | 'unhealthy' | 'ejected' | 'failing';
+  /** `down`: by passive health checks, and not ejected, so it still gets requests. */
+  readonly type: 'unbound' | 'unhealthy' | 'ejected' | 'down' | 'failing';
   readonly what: string;
   readonly since: number | null;
   readonly event: StoredEvent | null;
@@ -41,9 +42,8 @@ export function judgePools(known: Known, commands: Commands): PoolsJudged {
     const seen = Object.hasOwn(pools, name) ? (pools[name]?.backends ?? {}) : {};
     const takers = pool.backends.filter(({ state, weight }) => state === 'active' && weight > 0);
     const troubles = takers.flatMap((backend) => {
-      return (
-        troubleOf(name, backend, Object.hasOwn(seen, backend.id) ? seen[backend.id] : undefined, known) ?? []
-      );
+      const own = Object.hasOwn(seen, backend.id) ? seen[backend.id] : undefined;
+      return troubleOf(name, pool, backend, own, known) ?? [];
     });
     const out = troubles.filter(({ type }) => type !== 'failing');
     summaries.push([name, { backends: pool.backends.length, usable: takers.length - out.length }]);
@@ -59,6 +59,7 @@ export function judgePools(known: Known, commands: Commands): PoolsJudged {
 
 function troubleOf(
   pool: string,
+  { health }: Pool,
   backend: Backend,
   seen: BackendSeen | undefined,
   { events, nowMs, env = {} }: Known,
@@ -70,7 +71,7 @@ function troubleOf(
     return { backend, type: 'unbound', what, since: null, event: null };
   }
   const told = (...types: EventType[]) => newestEvent(events, types, (event) => event.subject === subject);
-  if (seen?.state === 'unhealthy') {
+  if (health && seen?.state === 'unhealthy') {
     const event = told('backend-unhealthy');
     return {
       backend,
@@ -94,6 +95,11 @@ function troubleOf(
     };
   }
   const failed = told(...FAILURES);
+  if (seen?.state === 'unhealthy') {
+    const cause = failed === null ? '' : `; ${backendFails(subject, detailOf(failed).detail)}`;
+    const what = backendUnhealthy(subject, seen.reason) + cause;
+    return { backend, type: 'down', what, since: seen.since, event: failed };
+  }
   if (failed === null || nowMs - failed.at > RECENT_MS) return null;
   const what = backendFails(subject, detailOf(failed).detail);
   return { backend, type: 'failing', what, since: failed.at, event: failed };
@@ -131,7 +137,8 @@ function judgePool(
   commands: Commands,
 ): Problem[] {
   const usable = takers - out.length;
-  if (out.length === 0 || (usable > 0 && usable >= panic.threshold * takers)) return [];
+  const down = out.filter(({ type }) => type === 'down').length;
+  if (out.length === 0 || (usable > 0 && usable + down >= panic.threshold * takers)) return [];
   // Their own problems say what to do, and no server needs a repair.
   if (out.every(({ type }) => type === 'unbound')) return [];
   const since = Math.max(...out.map((one) => one.since ?? 0)) || null;
@@ -141,13 +148,16 @@ function judgePool(
     const todo = `Start or repair ${listed(out.map(({ backend }) => backend.id))}, before the others are overloaded`;
     return [{ ...problem, what: sentence(poolInPanic(name, usable, takers)), todo }];
   }
-  const then = whatFollows(fallbackPool, panic.threshold > 0);
+  const then =
+    down > 0
+      ? 'requests are still sent to them, and fail while they are down'
+      : whatFollows(fallbackPool, panic.threshold > 0);
   const what = `Pool ${plain(name)} has no healthy backends (0 of ${takers}): ${then}`;
   const start =
     takers === 1
-      ? "Start the server. If it is running, check the health check's path"
+      ? `Start the server. If it is running, check ${health ? "the health check's path" : "the backend's URL"}`
       : 'Start the servers. If they are running, look for a common cause: ' +
-        'the network, a deployment, or a wrong health check path';
+        `the network, a deployment, or ${health ? 'a wrong health check path' : 'wrong URLs'}`;
   const todo = `${start}. See the results${probe || ' in the events'}`;
   return [{ ...problem, what, todo }];
 }

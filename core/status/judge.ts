@@ -3,6 +3,7 @@
 import type { Status } from '../api/status.ts';
 import { counted, plain } from '../text/plain-text.ts';
 import { Commands } from './commands.ts';
+import { judgeAlerts } from './judge-alerts.ts';
 import { judgeBackup, judgeRestore } from './judge-backup.ts';
 import { judgeConfig } from './judge-config.ts';
 import { judgeHost, judgeOverload } from './judge-incidents.ts';
@@ -35,6 +36,7 @@ export function judge(known: Known, control: string): Judgement {
     ...judgeBackup(known),
     ...judgeOverload(known, commands),
     ...ofTraffic,
+    ...judgeAlerts(known),
   ];
   const errors = found.filter(({ severity }) => severity === 'error');
   const warnings = found.filter(({ severity }) => severity === 'warning');

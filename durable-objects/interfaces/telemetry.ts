@@ -156,6 +156,8 @@ export interface TelemetryRpc {
   /** `after`: return only later seconds (epoch s). */
   stats(nowMs: number, after?: number): Promise<Stats>;
   counted(): Promise<Counted>;
+  /** By "POOL/BACKEND". */
+  failingBackends(): Promise<readonly (readonly [string, PassiveHealth])[]>;
   /** Of the last half hour to hour. `limit`: the most URLs, and the most tags. */
   cacheUse(limit: number): Promise<RecentCacheUse>;
   /** JSON; null if there is none with this id, or no longer. */

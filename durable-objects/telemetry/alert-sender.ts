@@ -10,9 +10,11 @@ import {
   newAlertState,
 } from '../../core/alerts/alert-book.ts';
 import { type Receiver, receiversOf } from '../../core/alerts/receiver.ts';
+import { isStillDown } from '../../core/alerts/still-down.ts';
 import { testAlerts } from '../../core/alerts/test-alerts.ts';
 import type { TestedReceiver } from '../../core/api/alerts.ts';
 import type { EventRecord, NewEvent, StoredEvent } from '../../core/events/event.ts';
+import { isDown, type PassiveHealth } from '../../core/metrics/passive-health.ts';
 import type { SnapshotAnswer } from '../interfaces/directory.ts';
 import { postAlert } from './post-alert.ts';
 
@@ -23,6 +25,8 @@ export interface AlertSenderParts {
   /** Signs what is sent; undefined: nothing is signed. */
   readonly secret?: string | undefined;
   readonly record: (event: NewEvent) => void;
+  /** By "POOL/BACKEND". */
+  readonly passiveHealth: (nowMs: number) => readonly (readonly [string, PassiveHealth])[];
 }
 
 /** So that what belongs together is told together. */
@@ -62,16 +66,16 @@ export class AlertSender {
     const book = this.#book;
     if (book.state.isOutdated) {
       try {
-        const { receivers, pools } = await this.#configured();
+        const { receivers, config } = await this.#configured();
         book.know(receivers);
-        book.endRemoved(pools, Date.now());
+        book.endRemoved(config.pools, Date.now());
       } catch (error) {
         console.warn(`Cannot read the alert webhooks: ${String(error)}`);
         this.#keep(Date.now() + ASK_AGAIN_MS);
         return;
       }
     }
-    book.pass(Date.now());
+    await this.#resolve(Date.now());
     for (let due = book.due(Date.now()); due.length > 0; due = book.due(Date.now())) {
       await Promise.all(due.map(({ receiver, alert }) => this.#send(receiver, alert)));
     }
@@ -95,10 +99,24 @@ export class AlertSender {
     );
   }
 
+  /** Reads the configuration only if an alert may end while a backend is down. Never rejects. */
+  async #resolve(nowMs: number): Promise<void> {
+    if (this.#book.quiet(nowMs).length === 0) return;
+    try {
+      const failing = this.#parts.passiveHealth(nowMs);
+      const down = new Set(failing.filter(([, record]) => isDown(record)).map(([name]) => name));
+      const config = down.size === 0 ? null : (await this.#configured()).config;
+      this.#book.pass(nowMs, (problem) => config !== null && isStillDown(problem, config, down));
+    } catch (error) {
+      console.warn(`Cannot tell whether backends are still down: ${String(error)}`);
+      this.#book.pass(nowMs);
+    }
+  }
+
   async #configured() {
     const { config, deployment } = await this.#parts.snapshot();
     if (config === null) throw new Error('the Directory sent no configuration');
-    return { receivers: receiversOf({ config, deployment }), pools: config.pools };
+    return { receivers: receiversOf({ config, deployment }), config };
   }
 
   async #send(receiver: Receiver, alert: Alert): Promise<void> {

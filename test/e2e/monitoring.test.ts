@@ -124,6 +124,23 @@ describe('the Prometheus examples', needs('promtool'), () => {
   });
 });
 
+it('status and health agree with the metrics on a dead backend without `health`', async () => {
+  await get('/alone', 5, 1);
+  await waitUntil(async () => {
+    await product.apiOf(1).metrics();
+    return (await product.api.metrics()).includes('roundel_backend_up{pool="alone",backend="dead"} 0');
+  });
+  const { pools } = await product.api.health();
+  expect([pools.alone?.backends.dead?.state, pools.web?.backends.alive?.state]).toEqual([
+    'unhealthy',
+    'unknown',
+  ]);
+  expect(await product.api.status()).toMatchObject({
+    ok: false,
+    pools: { alone: { usable: 0 }, web: { usable: 1 } },
+  });
+});
+
 describe('alert webhooks', () => {
   const configure = (events: string[], more: ConfigDocument['alerts'] = []) =>
     product.configure({

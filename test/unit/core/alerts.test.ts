@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { alertBody } from '../../../core/alerts/alert-body.ts';
 import { AlertBook, newAlertState } from '../../../core/alerts/alert-book.ts';
 import type { Receiver } from '../../../core/alerts/receiver.ts';
+import { isStillDown } from '../../../core/alerts/still-down.ts';
 import { parseConfig } from '../../../core/config/validate/parse-config.ts';
 import type { StoredEvent } from '../../../core/events/event.ts';
 
@@ -60,6 +61,42 @@ describe('an alert', () => {
     expect(deliver(book, 100_000)).toEqual(['began request-failed 1']);
     expect(deliver(book, 144_000)).toEqual([]);
     expect(deliver(book, 160_000)).toEqual(['ended request-failed 100']);
+  });
+
+  it('ends with its last event, however soon that followed the first', () => {
+    const book = bookWith(receiver());
+    for (const at of [1_000, 3_000, 2_000]) book.take(event('request-failed', at));
+    deliver(book, 3_000);
+    book.pass(70_000);
+    expect(book.due(70_000).map(({ alert }) => [alert.since, alert.endedAt])).toEqual([[1_000, 3_000]]);
+  });
+
+  it.each([
+    ['request-failed', 'web', ['web/a', 'web/b'], true],
+    ['request-failed', 'web', ['web/a'], false],
+    ['request-failed', 'probed', ['probed/a', 'probed/b'], false],
+    ['request-failed', 'removed', ['web/a', 'web/b'], false],
+    ['origin-timeout', 'web/a', ['web/a'], true],
+    ['origin-timeout', 'web/a', ['web/b'], false],
+    ['origin-timeout', 'web/off', ['web/off'], false],
+  ])('of %s for %s, while %j are down, stays open: %s', (type, subject, down, staysOpen) => {
+    const url = 'http://10.0.0.1';
+    const backends = [
+      { id: 'a', url },
+      { id: 'b', url },
+      { id: 'off', url, state: 'disabled' },
+    ];
+    const parsed = parseConfig({
+      pools: { web: { backends }, probed: { backends, health: { path: '/' } } },
+      routes: ['web', 'probed'].map((pool) => ({ id: pool, match: { paths: [`/${pool}`] }, pool })),
+    });
+    if (!parsed.ok) throw new Error(JSON.stringify(parsed.errors));
+    const book = bookWith(receiver({ events: [type] }));
+    book.take(event(type, 0, { subject }));
+    expect(deliver(book, 0)).toEqual([`began ${type} 1`]);
+    book.pass(60_000, (problem) => isStillDown(problem, parsed.config, new Set(down)));
+    const ended = [`ended ${type} 1`];
+    expect([deliver(book, 60_000), deliver(book, 120_000)]).toEqual(staysOpen ? [[], ended] : [ended, []]);
   });
 
   it('knows a shard by its number, whatever its events call it', () => {

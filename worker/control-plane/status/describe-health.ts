@@ -2,6 +2,7 @@
 // last. If a monitor does not answer, the verdicts still hold.
 import type { Health } from '../../../core/api/status.ts';
 import type { Config, Pool } from '../../../core/config/schema/schema.ts';
+import { type PassiveHealth, whyDown } from '../../../core/metrics/passive-health.ts';
 import type { HealthVerdict } from '../../../durable-objects/interfaces/directory.ts';
 import type { BackendProbeState } from '../../../durable-objects/interfaces/health-monitor.ts';
 import { asTime } from '../../api/instants.ts';
@@ -11,20 +12,21 @@ export type Probes = { readonly type: 'seen'; readonly states: Record<string, Ba
 type Silent = { readonly type: 'silent'; readonly why: string };
 
 /**
- * `probes`: by vantage, empty for a pool without health checks. `ejectedUntil`: as one edge knows it. Backend ids are
- * free text, so only own properties count.
+ * `probes`: by vantage, empty for a pool without health checks. `ejectedUntil`: as one edge knows it. `passiveOf`:
+ * from the requests of all isolates. Backend ids are free text, so only own properties count.
  */
 export function poolHealth(
   pool: Pick<Config['pools'][string], 'backends' | 'health'>,
   verdicts: Record<string, HealthVerdict>,
   probes: readonly (readonly [vantage: string, probes: Probes])[],
   ejectedUntil: (backend: string) => number | null = () => null,
+  passiveOf: (backend: string) => PassiveHealth | undefined = () => undefined,
 ): PoolHealth {
   return {
     backends: Object.fromEntries(
       pool.backends.map((backend) => {
         const verdict = Object.hasOwn(verdicts, backend.id) ? verdicts[backend.id] : undefined;
-        const judged = judgement(pool, verdict);
+        const judged = pool.health ? byProbes(pool.health, verdict) : byRequests(passiveOf(backend.id));
         return [
           backend.id,
           {
@@ -40,9 +42,14 @@ export function poolHealth(
   };
 }
 
-function judgement(pool: Pick<Pool, 'health'>, verdict: HealthVerdict | undefined) {
-  if (!pool.health) return { state: 'unknown' as const, since: null, epoch: 0, reason: 'no health check' };
-  if (!verdict) return { state: pool.health.initial, since: null, epoch: 0, reason: 'no result yet' };
+function byRequests(passive: PassiveHealth | undefined) {
+  const why = whyDown(passive);
+  const state = why === null ? ('unknown' as const) : ('unhealthy' as const);
+  return { state, since: null, epoch: 0, reason: why ?? 'no health check' };
+}
+
+function byProbes({ initial }: NonNullable<Pool['health']>, verdict: HealthVerdict | undefined) {
+  if (!verdict) return { state: initial, since: null, epoch: 0, reason: 'no result yet' };
   const { state, since, epoch, reason } = verdict;
   return { state, since, epoch, reason };
 }

@@ -3,6 +3,7 @@
 import { type Health, healthSchema } from '../../../core/api/status.ts';
 import { vantagesOf } from '../../../core/config/schema/health-checks.ts';
 import type { Config } from '../../../core/config/schema/schema.ts';
+import type { PassiveHealth } from '../../../core/metrics/passive-health.ts';
 import { askDirectory, callObject } from '../../api/call-object.ts';
 import { type Call, json, type Operation, operation } from '../../api/operation.ts';
 import { Problem } from '../../api/problem.ts';
@@ -11,6 +12,7 @@ import { ejectedUntil } from '../../isolate/backend-condition.ts';
 import { type Probes, poolHealth } from './describe-health.ts';
 
 const MONITOR_TIMEOUT_MS = 2_000;
+const PASSIVE_TIMEOUT_MS = 2_000;
 
 export const HEALTH_CALL: Operation = operation({
   method: 'GET',
@@ -32,6 +34,7 @@ export async function healthOf(call: Call<unknown, unknown>): Promise<Health & {
   const { config, health } = answer;
   if (!config || !health)
     throw new Error("Cannot read the health status: the Directory's response is incomplete");
+  const asked = passiveHealthOf(call, config);
   const pools = await Promise.all(
     Object.entries(config.pools).map(async ([name, pool]) => {
       const verdicts = Object.hasOwn(health, name) ? (health[name] ?? {}) : {};
@@ -39,10 +42,30 @@ export async function healthOf(call: Call<unknown, unknown>): Promise<Health & {
       const probes = await Promise.all(
         vantages.map(async (vantage) => [vantage, await probesOf(call, name, vantage)] as const),
       );
-      return [name, poolHealth(pool, verdicts, probes, ejectionsOf(call, name))] as const;
+      const passive = await asked;
+      const passiveOf = (backend: string) => passive.get(`${name}/${backend}`);
+      return [name, poolHealth(pool, verdicts, probes, ejectionsOf(call, name), passiveOf)] as const;
     }),
   );
   return { config, epoch: answer.healthEpoch, pools: visibleDiagnostics(call, Object.fromEntries(pools)) };
+}
+
+/** The evidence of `roundel_backend_up` for pools without `health`. Empty if Telemetry does not respond. Never rejects. */
+async function passiveHealthOf(
+  { edge }: Call<unknown, unknown>,
+  { pools }: Config,
+): Promise<ReadonlyMap<string, PassiveHealth>> {
+  if (Object.values(pools).every(({ health }) => health)) return new Map();
+  const failing = callObject(
+    'telemetry-unavailable',
+    'read the passive health',
+    PASSIVE_TIMEOUT_MS,
+    async () => {
+      await edge.telemetry.handOver();
+      return edge.telemetryObject().failingBackends();
+    },
+  );
+  return new Map(await failing.catch(() => []));
 }
 
 /** Ejections by this edge. It knows none of a pool that it has not used. */

@@ -45,6 +45,8 @@ function after(reports: readonly (readonly Item[])[]) {
 it.each<[string, Item[][], boolean]>([
   ['four failures', [[failed(1, 4)]], false],
   ['five, from several isolates', [[failed(1, 2)], [failed(1, 2)], [failed(2)]], true],
+  ['five timeouts', [[attempt(1, 'origin-timeout', 5)]], true],
+  ['five invalid responses', [[attempt(1, 'origin-protocol', 5)]], true],
   ['five with a success between', [[failed(1, 4)], [answered(1)], [failed(2)]], false],
   ['five beside a success', [[failed(1, 5), answered(1)]], false],
   ['five after a success', [[answered(1), failed(2, 5)]], true],

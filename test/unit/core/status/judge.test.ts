@@ -172,6 +172,35 @@ describe('a newcomer reads what is wrong and what to do when', () => {
     expect(whatOf({ fallbackPool: 'spare' })).toBe(`${none}: its requests fail over to pool spare`);
   });
 
+  it('backends without `health` are down, long after their last request', () => {
+    const unchecked = { ...document, pools: { web: { backends } } };
+    const dead = { ...down, since: null, reason: '5 consecutive requests got no response' };
+    const some = status({ pools: poolsOf(unchecked, { a: dead, b: dead }) });
+    expect([some.pools, some.problems.map(({ severity, subject }) => `${severity} ${subject}`)]).toEqual([
+      { web: { backends: 3, usable: 1 } },
+      ['warning web/a', 'warning web/b'],
+    ]);
+    expect(some.problems[0]?.what).toBe(`Backend web/a is unhealthy: ${dead.reason}`);
+    expect(status({ pools: poolsOf(unchecked, { a: dead, b: dead, c: dead }) })).toMatchObject({
+      ok: false,
+      summary: expect.stringContaining('no healthy backends (0 of 3): requests are still sent to them'),
+    });
+  });
+
+  it('a webhook rejects its alerts', () => {
+    const failed = (id: number, isGivenUp: boolean, agoMs: number) =>
+      event(id, 'alert-failed', 'chat.example', { reason: 'status 404', isGivenUp }, NOW - agoMs);
+    const events = known([failed(1, true, 90_000), failed(2, true, 80_000)]);
+    expect(status({ events }).problems).toMatchObject([
+      { severity: 'warning', what: 'An alert to chat.example was dropped: status 404', event: 2 },
+    ]);
+    expect(status({ events, nowMs: NOW + 3_600_000 }).problems).toEqual([]);
+    // One is retried, the other is older than the configuration.
+    expect(status({ events: known([failed(1, false, 1_000), failed(2, true, 130_000)]) }).problems).toEqual(
+      [],
+    );
+  });
+
   it('a shard has lost its majority', () => {
     const change = { primary: null, refusesWrites: 'majority-lost' } as const;
     const lost = (holds: ShardSeen['holds']) =>

@@ -1,0 +1,26 @@
+// Reports webhooks whose alerts were dropped: nobody else would, since the alerts do not arrive.
+import { messageOf, type StoredEvent } from '../events/event.ts';
+import { sentence } from '../text/sentences.ts';
+import type { Known, Problem } from './known.ts';
+
+/** No event says that a webhook works again. */
+const SHOWN_MS = 3_600_000;
+
+export function judgeAlerts({ events, version, nowMs }: Known): Problem[] {
+  if (events.type === 'silent') return [];
+  // A later version may have corrected the webhook.
+  const from = Math.max(nowMs - SHOWN_MS, version.type === 'known' ? version.value.createdAt : 0);
+  const newest = new Map<string, StoredEvent>();
+  for (const event of events.value) {
+    if (event.type !== 'alert-failed' || event.detail.isGivenUp !== true) continue;
+    if (event.at > (newest.get(event.subject)?.at ?? from)) newest.set(event.subject, event);
+  }
+  return [...newest.values()].map((event) => ({
+    severity: 'warning',
+    subject: 'alerts',
+    since: event.at,
+    what: sentence(messageOf(event) ?? event.type),
+    todo: "Run `roundel alerts test` to see the webhook's response, and correct its entry in `alerts`",
+    event: event.id,
+  }));
+}
