@@ -57,6 +57,10 @@ if (program) {
   const { versionOfPackage } = await import('./support/version-of-package.ts');
   console.log(versionOfPackage());
 } else {
-  console.error(`roundel: there is no command ${JSON.stringify(name)} (roundel --help lists them)`);
+  const message = name.startsWith('-')
+    ? `the command must come before ${JSON.stringify(name)} (roundel --help lists them)`
+    : `there is no command ${JSON.stringify(name)} (roundel --help lists them)`;
+  console.error(`roundel: ${message}`);
+  if (process.argv.includes('--json')) console.log(JSON.stringify({ error: { code: 'usage', message } }));
   process.exitCode = 1;
 }

@@ -1,6 +1,7 @@
 // Commands for one backend. The edge applies each to the current configuration, so none undoes another change.
 import type { ConfigChanged, DryRun } from '../../core/api/config.ts';
 import { jsonEquals } from '../../core/config/schema/json.ts';
+import { parseOriginUrl } from '../../core/config/schema/origin-url.ts';
 import { plain } from '../../core/text/plain-text.ts';
 import { type ApiClient, ApiError, type BackendAction } from '../../worker/api/client.ts';
 import { faultLines, ifVersion, previewText, refused } from './config.ts';
@@ -45,6 +46,12 @@ export async function setBackend(
   );
 }
 
+/** A trailing slash and the case of the host make no difference. */
+function isSameUrl(one: string, other: string): boolean {
+  const [a, b] = [parseOriginUrl(one), parseOriginUrl(other)];
+  return a.ok && b.ok && jsonEquals({ ...a.url }, { ...b.url });
+}
+
 /** The API's PUT also replaces, so it is sent on condition that the version without this id is still current. */
 export async function addBackend(
   api: ApiClient,
@@ -59,13 +66,18 @@ export async function addBackend(
   for (let attempt = 1; ; attempt++) {
     const { version, config } = await api.config();
     const existing = config.pools?.[pool]?.backends?.find((backend) => backend.id === id);
-    if (existing && !jsonEquals(existing, json))
+    if (existing && !(isSameUrl(existing.url, url) && jsonEquals({ ...existing, url }, json)))
       throw new Failure(
         'exists',
         `${what}: it exists with other settings: ${plain(JSON.stringify(existing))}`,
       );
     try {
-      const call = { method: 'PUT', json, query: { dryRun: dryRun ? 1 : null }, ...ifVersion(version) };
+      const call = {
+        method: 'PUT',
+        json: existing ?? json,
+        query: { dryRun: dryRun ? 1 : null },
+        ...ifVersion(version),
+      };
       const done = existing ? `No changes. ${plain(name)} exists` : `Added ${plain(name)}`;
       return showResult(output, await api.json(path, call), what, done);
     } catch (error) {

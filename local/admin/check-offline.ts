@@ -1,12 +1,12 @@
 // `roundel config check` without an edge: the edge's own rules, and a list of those that need the deployment.
-import { asSavedVersion, readDocument } from '../../core/config/read-document.ts';
+import { asSavedVersion } from '../../core/config/read-document.ts';
 import { unsignedAffinities } from '../../core/config/schema/affinity-schema.ts';
 import { redactionErrors } from '../../core/config/secrets.ts';
-import { DOCUMENT_BYTES_MAX, sizeErrors } from '../../core/config/validate/document-size.ts';
+import { sizeErrors } from '../../core/config/validate/document-size.ts';
 import { doubtsAbout } from '../../core/config/validate/doubts.ts';
 import { parseConfig } from '../../core/config/validate/parse-config.ts';
 import { listed, plain } from '../../core/text/plain-text.ts';
-import { contentOf, faultLines } from './config.ts';
+import { contentOf, faultLines, parseFile } from './config.ts';
 import { passWarnings } from './connection.ts';
 import type { FieldErrors } from './failure.ts';
 import { type Output, show } from './look.ts';
@@ -32,12 +32,8 @@ export function checkOffline(output: Output, file: string): boolean {
 }
 
 function check(bytes: Uint8Array): Checked {
-  const whole = (message: string) => ({ errors: [{ path: '', message }] });
-  if (bytes.byteLength > DOCUMENT_BYTES_MAX)
-    return whole(`the file has ${bytes.byteLength} bytes, the limit is ${DOCUMENT_BYTES_MAX}`);
-  const read = readDocument(bytes);
-  if (read.type === 'unreadable') return whole(`the file ${read.why}`);
-  if (read.type === 'invalid') return { errors: read.errors };
+  const read = parseFile(bytes);
+  if (read.errors.length > 0) return { errors: read.errors };
   const saved = asSavedVersion(read.value);
   const document = saved?.config ?? read.value;
   const redacted = redactionErrors(document);

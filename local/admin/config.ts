@@ -3,12 +3,15 @@ import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import type { ConfigChanged, ConfigVersion, DryRun } from '../../core/api/config.ts';
 import { type ConfigDiff, diffConfigs } from '../../core/config/diff.ts';
+import { readDocument } from '../../core/config/read-document.ts';
 import { REDACTED, redactConfig } from '../../core/config/secrets.ts';
+import { DOCUMENT_BYTES_MAX } from '../../core/config/validate/document-size.ts';
 import { resizeSentence } from '../../core/status/job-sentences.ts';
 import { counted, plain, visible } from '../../core/text/plain-text.ts';
 import { type ApiClient, ApiError, versionTag } from '../../worker/api/client.ts';
 import { causeOf } from '../support/named-file.ts';
 import { callersFolder } from '../support/repository.ts';
+import { shellQuoted } from '../support/shell-quoted.ts';
 import { StartError } from '../support/start-error.ts';
 import { Failure, type FieldErrors } from './failure.ts';
 import { type Output, show } from './look.ts';
@@ -21,11 +24,38 @@ export async function tryConfig(
   file: string,
   withDiff: boolean,
 ): Promise<boolean> {
-  const trial = await api
-    .putConfig(contentOf(file), { dryRun: true })
-    .catch((error: unknown) => refused(error, `Cannot use ${plain(file)}`, output));
+  const content = contentOf(file);
+  const trial = await api.putConfig(content, { dryRun: true }).catch((error: unknown): DryRun => {
+    if (error instanceof ApiError && error.code === 'forbidden') throw needsAdmin(file, output);
+    const errors = error instanceof ApiError ? faultsBehind(error, content) : [];
+    if (errors.length === 0) refused(error, `Cannot use ${plain(file)}`, output);
+    return { valid: false, errors: [...errors], diff: [], preview: { pools: {} } };
+  });
   show(output, trial, () => trialText(trial, file, withDiff));
   return trial.valid;
+}
+
+const needsAdmin = (file: string, { roundel }: Output): Failure =>
+  new Failure(
+    'forbidden',
+    `Cannot check ${plain(file)} on the edge: that needs the admin token. To validate it without one: ` +
+      `\`${roundel} config check ${plain(shellQuoted(file))} --offline\``,
+  );
+
+/** The edge refuses a body that it cannot read before the dry run begins. Empty if the file is not the cause. */
+function faultsBehind({ code, problem }: ApiError, content: Uint8Array): FieldErrors {
+  if (code === 'invalid') return problem?.errors ?? [];
+  return code === 'bad-json' || code === 'too-large' ? parseFile(content).errors : [];
+}
+
+/** `value` is absent if there are errors. */
+export function parseFile(bytes: Uint8Array): { readonly errors: FieldErrors; readonly value?: unknown } {
+  const whole = (message: string) => ({ errors: [{ path: '', message }] });
+  if (bytes.byteLength > DOCUMENT_BYTES_MAX)
+    return whole(`the file has ${bytes.byteLength} bytes, the limit is ${DOCUMENT_BYTES_MAX}`);
+  const read = readDocument(bytes);
+  if (read.type === 'unreadable') return whole(`the file ${read.why}`);
+  return read.type === 'invalid' ? { errors: read.errors } : { errors: [], value: read.value };
 }
 
 export const faultLines = (errors: FieldErrors): string =>
@@ -153,7 +183,7 @@ export async function showHistory(api: ApiClient, output: Output): Promise<void>
       versions.map(({ version, createdAt, createdBy }) => [
         version,
         clockTime(createdAt, Date.now()),
-        createdBy,
+        version === 1 && createdBy === 'system' ? 'system (empty)' : createdBy,
       ]),
     ),
   );

@@ -105,8 +105,11 @@ const isTimeout = ({ cause }: ApiError): boolean => cause instanceof Error && ca
 export function explained(error: unknown, { control }: Connection): unknown {
   if (!(error instanceof ApiError)) return error;
   const { status, problem } = error;
-  if (problem)
-    return new Failure(error.code, `${plain(problem.title)}: ${plain(problem.detail)}`, problem.errors);
+  if (problem) {
+    const { title, detail, errors } = problem;
+    const isRepeated = error.code === 'bad-json' || detail.toLowerCase().includes(title.toLowerCase());
+    return new Failure(error.code, isRepeated ? plain(detail) : `${plain(title)}: ${plain(detail)}`, errors);
+  }
   if (status >= 500)
     return new Failure('unreachable', `Status ${status} from ${control}, not from an edge: is it running?`);
   if (status !== 0) {

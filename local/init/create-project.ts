@@ -1,6 +1,15 @@
-// Writes the files of a new project, from docs/examples/own-worker. It overwrites nothing that a user wrote.
+// Writes the files of a new project, from docs/examples/own-worker. It overwrites nothing that a user wrote, and only
+// appends to a .gitignore.
 import { randomBytes } from 'node:crypto';
-import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import {
+  appendFileSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { basename, join } from 'node:path';
 import { type Manifest, manifestIn, specIn } from './manifest.ts';
 import { ownDependency, repack } from './own-dependency.ts';
@@ -20,6 +29,8 @@ export interface Project {
   readonly created: readonly string[];
   /** Files that were there already. */
   readonly kept: readonly string[];
+  /** Lines that were appended to an existing .gitignore. */
+  readonly ignored: readonly string[];
   /** What a package.json that was kept lacks; null if package.json was written. */
   readonly missing: Missing | null;
 }
@@ -37,7 +48,7 @@ const WORKER_FILES = ['tsconfig.json', 'worker.ts', 'wrangler.toml', 'wrangler.j
 /** All that `npm install` writes in an empty folder. */
 const WRITTEN_BY_NPM = ['dependencies', 'devDependencies', 'allowScripts'];
 const NAME_MAX = 63;
-export const IGNORED = ['node_modules/', '.wrangler/', '.roundel/', '.dev.vars'];
+const IGNORED = ['node_modules/', '.wrangler/', '.roundel/', '.dev.vars'];
 
 const SCRIPTS = {
   start: 'roundel start --no-mocks --config roundel.json',
@@ -48,6 +59,10 @@ const SCRIPTS = {
 };
 
 export function createProject(folder: string, { packageFolder, oldNode }: Circumstances): Project {
+  if (existsSync(folder) && !statSync(folder).isDirectory())
+    throw new Error(
+      `Cannot create a project in ${folder}: it is a file; name a folder: roundel init my-edge`,
+    );
   const isThere = (name: string) => existsSync(join(folder, name));
   const taken = WORKER_FILES.filter(isThere);
   if (taken.length > 0) {
@@ -61,9 +76,12 @@ export function createProject(folder: string, { packageFolder, oldNode }: Circum
   const spec = specIn(known, 'roundel') ?? ownDependency(packageFolder, folder);
   const dependency = spec ?? `file:${repack(packageFolder, folder)}`;
   const created = spec === null ? [dependency.slice('file:'.length)] : [];
-  const kept = Object.keys(files).filter(isThere);
+  const found = Object.keys(files).filter(isThere);
+  // Before the token is written.
+  const ignored = found.includes('.gitignore') ? completeIgnored(join(folder, '.gitignore')) : [];
+  const kept = found.filter((name) => name !== '.gitignore' || ignored.length === 0);
   for (const [name, text] of Object.entries(files)) {
-    if (kept.includes(name)) continue;
+    if (found.includes(name)) continue;
     writeFileSync(join(folder, name), text, { flag: 'wx', mode: name === '.dev.vars' ? 0o600 : 0o666 });
     created.push(name);
   }
@@ -73,7 +91,7 @@ export function createProject(folder: string, { packageFolder, oldNode }: Circum
     .sort();
   const scripted = ['esbuild', ...(oldNode ? ['node'] : []), 'workerd'];
   const lacksRoundel = specIn(known, 'roundel') === undefined;
-  const project = { folder, oldNode, dependency };
+  const project = { folder, oldNode, dependency, ignored };
   if (Object.keys(known ?? {}).some((field) => !WRITTEN_BY_NPM.includes(field))) {
     const missing = {
       dependencies: lacksRoundel ? [`roundel@${dependency}`] : [],
@@ -94,6 +112,16 @@ export function createProject(folder: string, { packageFolder, oldNode }: Circum
   };
   writeFileSync(join(folder, 'package.json'), `${JSON.stringify(manifest, null, 2)}\n`);
   return { ...project, created: [...created, 'package.json'].sort(), kept: kept.sort(), missing: null };
+}
+
+/** Appends what the file does not list, and returns that. `.dev.vars` and `.roundel/` hold admin tokens. */
+function completeIgnored(file: string): string[] {
+  const text = readFileSync(file, 'utf8');
+  const bare = (line: string) => line.trimEnd().replaceAll(/^\/|\/$/g, '');
+  const listed = text.split('\n').map(bare);
+  const lacking = IGNORED.filter((line) => !listed.includes(bare(line)));
+  if (lacking.length > 0) appendFileSync(file, `${/[^\n]$/.test(text) ? '\n' : ''}${lacking.join('\n')}\n`);
+  return lacking;
 }
 
 function projectFiles(packageFolder: string, name: string): Record<string, string> {

@@ -1,7 +1,7 @@
 // What `roundel init` prints: the files, and the commands to run next.
 import { relative } from 'node:path';
 import { shellQuoted } from '../support/shell-quoted.ts';
-import { IGNORED, type Missing, type Project } from './create-project.ts';
+import type { Missing, Project } from './create-project.ts';
 import { OWN_NODE } from './tools.ts';
 
 const PURPOSES: Readonly<Record<string, string>> = {
@@ -14,7 +14,7 @@ const PURPOSES: Readonly<Record<string, string>> = {
 
 /** @param from the folder in which the user types the commands */
 export function reportOf(
-  { folder, oldNode, dependency, created, kept, missing }: Project,
+  { folder, oldNode, dependency, created, kept, ignored, missing }: Project,
   from: string,
 ): string {
   const purposes: typeof PURPOSES = { ...PURPOSES, 'package.json': `depends on roundel: ${dependency}` };
@@ -27,7 +27,7 @@ export function reportOf(
     `Created in ${folder}:`,
     indented(created.map((name) => `${name.padEnd(18)} ${purposes[name] ?? ''}`.trimEnd())),
     kept.length > 0 && `Left unchanged: ${kept.join(', ')}`,
-    kept.includes('.gitignore') && `Make sure that .gitignore lists ${IGNORED.join(' ')}`,
+    ignored.length > 0 && `Added to .gitignore: ${ignored.join(' ')}`,
     oldNode &&
       `wrangler and vitest need Node 22.12, 24, or 26 and later, and this is Node ${oldNode}. The project installs\n` +
         `its own Node ${OWN_NODE} for npm scripts and npx, so you can ignore npm's EBADENGINE warnings.`,

@@ -29,7 +29,7 @@ function file(content: object | string): string {
 }
 
 beforeAll(async () => {
-  product = await startProduct();
+  product = await startProduct({ env: { ROUNDEL_READ_TOKEN: 'read' } });
 });
 beforeEach(async () => {
   ({ version } = await product.api.putConfig(site()));
@@ -74,13 +74,13 @@ describe('warnings', () => {
 describe('config check without an edge', () => {
   const check = async (path: string, ...flags: string[]) => {
     const { status, stdout, stderr } = await roundel('config', 'check', path, '--json', ...flags);
-    const { valid, errors, warnings, error } = JSON.parse(stdout);
+    const { valid, errors, warnings } = JSON.parse(stdout);
     return {
       status,
-      valid: valid ?? false,
-      errors: errors ?? error.errors,
+      valid,
+      errors,
       warnings,
-      stderr: valid ? stderr : null,
+      stderr,
     };
   };
 
@@ -99,6 +99,9 @@ describe('config check without an edge', () => {
     ['a reserved binding', site([{ ...A, binding: 'DIRECTORY' }]), true],
     ['bad fields', site([{ id: 'a' }, { ...B, wieght: 2 }], { pool: 'none' }), false],
     ['a field given twice', '{"routes":[],"routes":[]}', false],
+    ['a syntax error', '{"routes": [}', false],
+    ['an empty file', '', false],
+    ['a file that is too large', `${' '.repeat(2 ** 20)}{}`, false],
     ['a redacted secret', site([A], { request: { setHeaders: { 'x-key': REDACTED } } }), false],
   ])('agrees with the edge on %s', async (_, content, valid) => {
     const online = await check(file(content));
@@ -114,6 +117,14 @@ describe('config check without an edge', () => {
       const { status, stdout, stderr } = await roundel('config', 'check', file(content), ...flags);
       expect([status, stdout + stderr]).toEqual([1, expect.stringContaining(message)]);
     }
+  });
+
+  it('is suggested to the read token', async () => {
+    const ended = await runAdmin('config', 'check', file(site()), '--url', product.url, '--token', 'read');
+    expect([ended.status, ended.stderr]).toEqual([
+      1,
+      expect.stringMatching(/admin token.*my\.json --offline/),
+    ]);
   });
 
   it('lists what needs the deployment, and does not warn of it', async () => {
@@ -181,6 +192,10 @@ describe('backend add and remove', () => {
     expect((await add('--priority', '1')).stdout).toBe(
       `No changes. web/b exists (configuration ${version + 1})\n`,
     );
+    expect((await roundel('backend', 'add', 'web/b', `${B.url}/`, '--priority', '1')).stdout).toBe(
+      `No changes. web/b exists (configuration ${version + 1})\n`,
+    );
+    expect((await roundel('backend', 'add', 'web/b', `${B.url}/x`, '--priority', '1')).status).toBe(1);
     expect(await add()).toMatchObject({ status: 1, stderr: expect.stringContaining('other settings') });
     await roundel('backend', 'remove', 'web/b', '--dry-run');
     await roundel('backend', 'remove', 'web/a');
@@ -188,7 +203,7 @@ describe('backend add and remove', () => {
   });
 
   it.each([
-    [['add', 'none/b', B.url], /"none"/],
+    [['add', 'none/b', B.url], /^roundel: Pool "none" not found/],
     [['add', 'web/b', 'nonsense'], /backends\[1\]\.url/],
     [['add', 'web/b', 'nonsense', '--dry-run'], /backends\[1\]\.url/],
     [['remove', 'web/b'], /"b"/],

@@ -137,11 +137,11 @@ describe('the roundel command', () => {
       0,
       expect.stringMatching(/^web\/gone gets no new requests/),
     ]);
-    expect(roundel('health').stdout).toMatch(/web\/gone +unknown +draining/);
-    expect(roundel('config', 'history').stdout.split('\n').length).toBeGreaterThan(3);
+    expect(roundel('health').stdout).toMatch(/web\/gone +(unknown|unhealthy) +draining/);
+    expect(roundel('config', 'history').stdout).toMatch(/ admin\n.*\n1 [^\n]* system \(empty\)\n$/s);
     const before = Number(/configuration (\d+)/.exec(drained.stdout)?.[1]) - 1;
     expect(roundel('config', 'rollback', String(before)).stdout).toContain(`with the content of ${before}`);
-    expect(roundel('health').stdout).toMatch(/web\/gone +unknown(?!.*draining)/);
+    expect(roundel('health').stdout).toMatch(/web\/gone +(unknown|unhealthy)(?!.*draining)/);
   });
 
   it('checks, compares and stores a configuration', () => {

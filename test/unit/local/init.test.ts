@@ -75,10 +75,23 @@ describe('files that are there', () => {
     expect(manifestOf(folder)).toMatchObject({ ...written, scripts: { test: 'vitest run' } });
   });
 
+  it('a .gitignore gets the lines that keep the tokens out of git', () => {
+    const project = installation({ ...installedAs('^0.2.0'), '.gitignore': 'node_modules\nmine' }).init('.');
+    expect(read(project.folder, '.gitignore')).toBe('node_modules\nmine\n.wrangler/\n.roundel/\n.dev.vars\n');
+    expect(project.kept).toEqual([]);
+    expect(reportOf(project, project.folder)).toContain(
+      'Added to .gitignore: .wrangler/ .roundel/ .dev.vars\n',
+    );
+  });
+
+  it('a file is not taken for the folder', () => {
+    expect(() => installation({ notes: 'mine' }).init('notes')).toThrow(/notes: it is a file; name a folder/);
+  });
+
   it("the user's own stay as they are, and the steps install what is missing", () => {
     const files = {
       'package.json': '{ "name": "shop", "dependencies": { "roundel": "^0.2.0", "typescript": "7" } }',
-      '.gitignore': 'mine',
+      '.gitignore': 'mine\r\n/node_modules\r\n.wrangler\r\n.roundel/\r\n.dev.vars',
       '.dev.vars': 'MINE=1',
       'roundel.json': '{}',
       'worker.test.ts': '// mine',
@@ -87,7 +100,6 @@ describe('files that are there', () => {
     for (const [name, text] of Object.entries(files)) expect(read(project.folder, name)).toBe(text);
     const report = reportOf(project, project.folder);
     expect(report).toContain(`Left unchanged: ${Object.keys(files).sort().join(', ')}\n`);
-    expect(report).toContain('Make sure that .gitignore lists');
     expect(report).toMatch(
       /Next:\n\n {2}npm pkg set .*allowScripts\.node=true.*\n {2}npm install --save-dev --save-exact \S+ node@\S+ vitest@\S+ wrangler@\S+\n {2}npx vitest run\n/,
     );
