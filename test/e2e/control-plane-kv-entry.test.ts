@@ -69,6 +69,13 @@ it('changes one attribute of a binary value, and keeps the others', async () => 
   expect(await entry('b')).toEqual({ ...after, ttlMs: null });
 });
 
+it.each([true, false])('keeps hold: %s when the value and the TTL change together', async (hold) => {
+  const key = `held-${hold}`;
+  await put(key, 'old', { ttl: 60, ...(hold && { hold: 1 }) });
+  await edit(key, { value: 'new', ttl: 3600 });
+  expect(await entry(key)).toMatchObject({ value: 'new', hold });
+});
+
 it('keeps the metadata of Workers KV', async () => {
   const meta = { contentType: 'application/octet-stream', metadata: { owner: 7 } };
   const pair = { namespace: 'ns', key: 'm', meta, value: new Uint8Array(1) };
