@@ -38,7 +38,12 @@ const ALL_ON_CLOUDFLARE = [
   'streams',
 ];
 
-const endToEnd = (name: string, files: readonly string[], world: World): TestProjectInlineConfiguration => ({
+const endToEnd = (
+  name: string,
+  files: readonly string[],
+  world: World,
+  mode: string,
+): TestProjectInlineConfiguration => ({
   test: {
     name,
     include: files.map((file) => `test/e2e/${file}.test.ts`),
@@ -50,8 +55,9 @@ const endToEnd = (name: string, files: readonly string[], world: World): TestPro
       'test/support/short-keep-alive.ts',
       ...(world === 'cloudflare' ? ['test/support/slow-file.ts'] : []),
     ],
-    // They mostly wait; behind all others, so that nothing that computes disturbs their clocks.
-    maxWorkers: Math.max(6, maxWorkers),
+    // The fast ones mostly wait. The slow ones compute, and too many at once run into the product's own deadlines.
+    maxWorkers: mode === 'test' ? Math.max(6, maxWorkers) : maxWorkers,
+    // Behind all others, so that nothing that computes disturbs their clocks.
     sequence: { groupOrder: 1 },
     // Each file starts a product of its own, and shares nothing else.
     isolate: false,
@@ -105,8 +111,8 @@ export default defineConfig(({ mode }) => ({
           ]
         : []),
       './test/workerd/vitest.config.ts',
-      endToEnd('e2e', ['**'], 'plain'),
-      endToEnd('e2e-cloudflare', mode === 'whole' ? ALL_ON_CLOUDFLARE : ON_CLOUDFLARE, 'cloudflare'),
+      endToEnd('e2e', ['**'], 'plain', mode),
+      endToEnd('e2e-cloudflare', mode === 'whole' ? ALL_ON_CLOUDFLARE : ON_CLOUDFLARE, 'cloudflare', mode),
     ],
   },
 }));

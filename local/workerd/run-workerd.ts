@@ -104,7 +104,7 @@ export async function runWorkerd({
     child.on('close', (code, signal) =>
       resolve(
         (signal === null && said.join('\n').slice(-SAID_CHARACTERS_MAX).trim()) ||
-          `it exited with ${signal ?? code}`,
+          (signal === null ? `exit status ${code}` : `signal ${signal}`),
       ),
     );
   });

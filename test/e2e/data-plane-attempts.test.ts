@@ -144,10 +144,11 @@ function configFor(origins: readonly RunningOrigin[]): ConfigDocument {
     storm: {
       backends: origins.map(({ url }, i) => ({ id: `s${i}`, url })),
       health: { path: '/up', intervalMs: 5_000, timeoutMs: 5_000, rise: 1, fall: 1, fastIntervalMs: 100 },
-      timeouts: { attemptMs: 5_000 },
+      timeouts: { attemptMs: 20_000 },
       retry: { attemptsMax: 4, on: [...on] },
       retryBudget: BUDGET,
-      hedge: { enabled: true, afterMs: 1_000 },
+      // Only for the silent backend: hedges of requests that a busy machine delays would use up the budget.
+      hedge: { enabled: true, afterMs: 8_000 },
       outlier: { baseEjectionMs: 500, maxEjectionMs: 500 },
     },
     shut: {

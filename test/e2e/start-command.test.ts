@@ -267,7 +267,7 @@ describe('a run', () => {
     const bereft = await start();
     process.kill(processesOfGroup(bereft.pid).find(isWorkerd) ?? 0, 'SIGKILL');
     await waitUntil(() => bereft.stderr().includes('workerd has restarted'));
-    expect(bereft.stderr()).toContain('workerd exited: it exited with SIGKILL; restarting');
+    expect(bereft.stderr()).toContain('workerd exited: signal SIGKILL; restarting');
     const { url } = await bereft.ready();
     expect(await (await fetch(`${url}/hello`)).text()).toMatch(/^Hello from origin/);
     bereft.child.kill('SIGTERM');

@@ -73,7 +73,7 @@ describe.concurrent('the service', () => {
       const { command, state } = await startService(test);
       const args = ['--port', '0', '--no-mocks', '--processes', '1', '--state', state];
       const inContainer = () => runStart({ command: ['unshare', ...CONTAINER, ...START], args });
-      await expect(inContainer().ready()).rejects.toThrow(/exited with 1: .*in use by another process/);
+      await expect(inContainer().ready()).rejects.toThrow(/ended with 1: .*in use by another process/);
       command.signalGroup('SIGKILL');
       const successor = inContainer();
       await successor.ready();
