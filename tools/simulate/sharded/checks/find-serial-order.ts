@@ -1,6 +1,7 @@
 // Looks for one order of all operations, on all keys, that keeps real time and explains what clients were told: the
 // search of Wing and Gong with Lowe's memory of states, over transactions. To keep it small, it always works towards
 // the operation that ended first, and tries before it only what shares keys with it. Lifetimes end as steps of their own.
+import { seededRandom } from '../../../../core/random.ts';
 import { type History, isWrite, type Operation } from './history.ts';
 import { type Pair, PairModel } from './pair-model.ts';
 
@@ -22,15 +23,28 @@ interface Node {
   readonly isPurge: boolean;
   /** A purge has had a moment at which it covered nothing. That is noted, since trying each would double the orders. */
   mayBeVoid: boolean;
+  /** Of a purge that is due: the search first tries that it happens now. */
+  readonly isEager: boolean;
 }
 
 type Pairs = readonly (Pair | null)[];
 
 const KEYS_MAX = 31;
 const STATES_MAX = 300_000;
+const RESTARTS = 64;
+const STATES_OF_RESTART = 1_000;
 
+/**
+ * With many purges under way, one wrong guess is corrected only after all orders of the others. So short searches
+ * with other guesses come first. Guesses only change the order of the search, never its verdict.
+ */
 export function findSerialOrder(history: History): Verdict {
-  return new Search(history).run();
+  for (let restart = 0; restart < RESTARTS; restart++) {
+    const random = seededRandom(restart);
+    const verdict = new Search(history, STATES_OF_RESTART, () => restart > 0 && random.next() < 0.5).run();
+    if (verdict.type !== 'too-hard') return verdict;
+  }
+  return new Search(history, STATES_MAX, () => false).run();
 }
 
 class Search {
@@ -39,9 +53,11 @@ class Search {
   readonly #nodes: readonly Node[];
   readonly #keys: string[] = [];
   readonly #failed = new Set<string>();
+  readonly #statesMax: number;
   #furthest = 0;
 
-  constructor({ operations, calmAt }: History) {
+  constructor({ operations, calmAt }: History, statesMax: number, guess: () => boolean) {
+    this.#statesMax = statesMax;
     const toldEtags = new Set<string>();
     const nodes = new Map<Operation, Node>();
     for (const operation of operations) {
@@ -62,6 +78,7 @@ class Search {
         isDone: false,
         isPurge: steps[0]?.type === 'purge',
         mayBeVoid: false,
+        isEager: guess(),
       });
     }
     if (this.#keys.length > KEYS_MAX) throw new Error(`A history may have ${KEYS_MAX} keys`);
@@ -74,7 +91,7 @@ class Search {
   run(): Verdict {
     const empty = this.#keys.map(() => null);
     if (this.#goOn(empty, 0)) return { type: 'explained' };
-    if (this.#failed.size > STATES_MAX) return { type: 'too-hard' };
+    if (this.#failed.size > this.#statesMax) return { type: 'too-hard' };
     return { type: 'stuck', at: (this.#nodes[this.#furthest] as Node).operation };
   }
 
@@ -112,11 +129,13 @@ class Search {
   #branch(pairs: Pairs, first: number, open: readonly Node[]): boolean {
     const state = () =>
       `${open.map((node) => this.#nodes.indexOf(node, first) + (node.mayBeVoid ? 'v' : ''))}${JSON.stringify(pairs)}`;
-    if (this.#failed.size > STATES_MAX || (this.#failed.size > 0 && this.#failed.has(state()))) return false;
+    if (this.#failed.size > this.#statesMax || (this.#failed.size > 0 && this.#failed.has(state())))
+      return false;
     const due = this.#nodes[first] as Node;
     if (due.mayBeVoid) {
+      const purged = due.isEager ? this.#apply(pairs, due) : null;
       due.isDone = true;
-      if (this.#goOn(pairs, first)) return true;
+      if ((purged !== null && this.#goOn(purged, first)) || this.#goOn(pairs, first)) return true;
       due.isDone = false;
     }
     const { until, keys: own } = due;
