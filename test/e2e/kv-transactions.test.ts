@@ -6,7 +6,7 @@ import type { BatchResult } from '../../core/api/kv.ts';
 import { kvEntryKey } from '../../core/sharding/entry-key.ts';
 import { slotOfKey, targetSlotMap } from '../../core/sharding/slot-map.ts';
 import { adminCalls, expectProblem } from '../support/admin-calls.ts';
-import { type AdminInit, type Product, startProduct, TEST_ADMIN_TOKEN } from '../support/product.ts';
+import { type AdminInit, type Product, startProduct } from '../support/product.ts';
 import { waitUntil } from '../support/wait-until.ts';
 
 let product: Product;
@@ -37,14 +37,12 @@ const atomic = (ops: readonly object[], init: AdminInit = {}) =>
     json: { atomic: true, ops },
     ...init,
   });
-/** Without the typed client, whose timeout a large command may exceed on a slow machine. */
 const redis = async (command: readonly (string | number)[], edge = 0) => {
-  const response = await fetch(`${product.urls[edge]}/_roundel/redis/bank`, {
+  const { body } = await ask<{ result?: unknown; error?: string }>('/redis/bank', {
     method: 'POST',
-    headers: { authorization: `Bearer ${TEST_ADMIN_TOKEN}` },
-    body: JSON.stringify(command),
+    json: command,
+    edge,
   });
-  const body = (await response.json()) as { result?: unknown; error?: string };
   return body.error ?? body.result;
 };
 const increments = (keys: readonly string[]) => keys.map((key) => ({ op: 'increment', key }));

@@ -226,7 +226,8 @@ export async function startProduct(options: ProductOptions = {}): Promise<Produc
       const way = ownSocket === null ? {} : { socketPath: ownSocket };
       const address = { host: '127.0.0.1', port: ports[0] ?? 0, ...way };
       const text = body === undefined ? '' : JSON.stringify(body);
-      return (await callEdge({ ...address, path: '/__test/faults', method, body: text })).status;
+      return (await callEdge({ ...address, path: '/__test/faults', method, body: text, timeoutMs: 120_000 }))
+        .status;
     },
     async kill9() {
       endWatch();
