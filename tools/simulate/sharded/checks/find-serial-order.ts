@@ -23,7 +23,7 @@ interface Node {
   readonly isPurge: boolean;
   /** A purge has had a moment at which it covered nothing. That is noted, since trying each would double the orders. */
   mayBeVoid: boolean;
-  /** Of a purge that is due: the search first tries that it happens now. */
+  /** The search first tries that it happens now, and only then that it happens later or covers nothing. */
   readonly isEager: boolean;
 }
 
@@ -144,7 +144,7 @@ class Search {
       known = keys;
       for (const node of open) if (node.keys & keys) keys |= node.keys;
     }
-    for (const node of open) {
+    for (const node of open.toSorted((a, b) => Number(b.isEager) - Number(a.isEager))) {
       const next = node.keys & keys && !node.isRead ? this.#apply(pairs, node) : null;
       if (next === null || (node.isPurge && next === pairs)) continue;
       node.isDone = true;
