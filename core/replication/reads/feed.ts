@@ -13,10 +13,10 @@ import { readLog, viewstampAt } from '../state/op-log.ts';
 import { readInvalidation, readRows } from '../state/overlay.ts';
 import { scopeOf } from '../state/purge-scope.ts';
 import type { ReplicaState } from '../state/replica-state.ts';
-import { visibilityOf } from '../state/row-visibility.ts';
 import { entryBytes, tagsBytes } from '../state/sizes.ts';
 import type { ReplicaStore, Row } from '../state/store.ts';
 import { sameViewstamp, type Viewstamp } from '../state/viewstamp.ts';
+import { isLiveOrLocked } from '../transactions/intents.ts';
 
 export interface FeedCursor {
   /** The log has been followed up to this op... */
@@ -247,7 +247,7 @@ class PageMaker {
   }
 
   #isLive(row: Row): boolean {
-    return visibilityOf(this.#state.overlay, this.#store, row, this.#t).type === 'live';
+    return isLiveOrLocked({ state: this.#state, store: this.#store }, row, this.#t);
   }
 }
 

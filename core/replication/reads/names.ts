@@ -6,8 +6,8 @@ import { groupOf, kvRoom, NAMESPACE, namespaceOf, roomOf } from '../../sharding/
 import { compareTexts } from '../../sharding/text-order.ts';
 import { readTime } from '../state/group-time.ts';
 import type { ReplicaState } from '../state/replica-state.ts';
-import { visibilityOf } from '../state/row-visibility.ts';
 import type { DatedRow, ReplicaStore } from '../state/store.ts';
+import { isLiveOrLocked } from '../transactions/intents.ts';
 
 export interface NamesWish {
   /** The namespace whose groups are listed; null = namespaces are. */
@@ -50,7 +50,7 @@ export function namesPage(
 ): NamesPage {
   const { overlay } = state;
   const t = readTime(state, nowMs);
-  const isLive = (row: DatedRow) => visibilityOf(overlay, store, row, t).type === 'live';
+  const isLive = (row: DatedRow) => isLiveOrLocked({ state, store }, row, t);
   const nameIn = (key: string): string | null => {
     if (groupsOf === null) return namespaceOf(key) || null;
     return namespaceOf(key) === groupsOf ? groupOf(key) : null;

@@ -7,10 +7,10 @@ import type { PageEntry, PageWish } from '../state/client-requests.ts';
 import { etagOf } from '../state/etag.ts';
 import { readTime, STORED_FROM_MS } from '../state/group-time.ts';
 import { appliedPlace } from '../state/place.ts';
-import { visibilityOf } from '../state/row-visibility.ts';
 import { bodyBytes } from '../state/sizes.ts';
 import { reply, type Step } from '../state/step.ts';
 import type { PairHead } from '../state/store.ts';
+import { isLiveOrLocked } from '../transactions/intents.ts';
 import { movedRefusal } from './moved.ts';
 
 /** Most stored rows to look at for one page, useless ones included. */
@@ -37,9 +37,8 @@ function pageOf(
   { namespace, prefix, after, limit }: PageWish,
   t: number,
 ): { entries: PageEntry[]; upTo: string | null } {
-  const { overlay } = state;
   const covers = coversIn(state.overlay.rows, namespace, prefix, after);
-  const isLive = (row: PairHead): boolean => visibilityOf(overlay, store, row, t).type === 'live';
+  const isLive = (row: PairHead): boolean => isLiveOrLocked({ state, store }, row, t);
   const live: PairHead[] = [];
   let from = after;
   for (let looked = 0, asked = limit; ; asked = Math.max(limit, Math.min(GROWTH * asked, STEP_ROWS_MAX))) {

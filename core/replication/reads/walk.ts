@@ -6,10 +6,10 @@ import { compareTexts } from '../../sharding/text-order.ts';
 import type { WalkWish } from '../state/client-requests.ts';
 import { readTime } from '../state/group-time.ts';
 import { appliedPlace } from '../state/place.ts';
-import { visibilityOf } from '../state/row-visibility.ts';
 import { bodyBytes } from '../state/sizes.ts';
 import { reply, type Step } from '../state/step.ts';
 import type { WalkedRow } from '../state/store.ts';
+import { isLiveOrLocked } from '../transactions/intents.ts';
 import { movedRefusal } from './moved.ts';
 
 /** Any member answers from what it has applied. The read before the first step made sure that this is fresh enough. */
@@ -45,7 +45,7 @@ function spanOf(
   }
   const rows = stored.filter(({ key }) => !covers.has(key));
   for (const row of covers.values()) if (row !== null) rows.push(row);
-  return { rows: rows.filter((row) => visibilityOf(state.overlay, store, row, t).type === 'live'), upTo };
+  return { rows: rows.filter((row) => isLiveOrLocked({ state, store }, row, t)), upTo };
 }
 
 /** How many of the rows have at most that many bytes together: at least one. */

@@ -6,7 +6,9 @@ import type { ReadSpan } from '../state/client-requests.ts';
 import type { Body, Command, PairWrite, PartName, TransactionHome } from '../state/commands.ts';
 import type { ApplyPoint } from '../state/log-entry.ts';
 import { type RecordKind, readRecord, readRecords } from '../state/records.ts';
+import { visibilityOf } from '../state/row-visibility.ts';
 import type { Step } from '../state/step.ts';
+import type { DatedRow } from '../state/store.ts';
 
 type Applied = Pick<Step, 'state' | 'store'>;
 
@@ -100,6 +102,16 @@ export function lockOf(intent: Intent): Lock {
 export function intentOn(step: Applied, key: string): Intent | undefined {
   for (const intent of intentsOf(step).values()) if (lockOf(intent).keys.has(key)) return intent;
   return undefined;
+}
+
+/**
+ * Whether the row exists at logged time `t`, for a reader that does not wait for its intent. A locked row does not expire:
+ * its transaction has found it and may renew it, so it would be reported as gone and then come back with the same ETag.
+ */
+export function isLiveOrLocked(step: Applied, row: DatedRow, t: number): boolean {
+  const isExpired = row.expireAt !== null && row.expireAt <= t;
+  const judgedT = isExpired ? (intentOn(step, row.key)?.point.t ?? t) : t;
+  return visibilityOf(step.state.overlay, step.store, row, judgedT).type === 'live';
 }
 
 /** Whether the command may change a row under the lock. */

@@ -13,9 +13,9 @@ import { readLog, timeAt, viewstampAt } from '../state/op-log.ts';
 import { readRows } from '../state/overlay.ts';
 import { appliedPlace, markOf, type Place, placeOf } from '../state/place.ts';
 import type { ReplicaState } from '../state/replica-state.ts';
-import { visibilityOf } from '../state/row-visibility.ts';
 import { bodyBytes } from '../state/sizes.ts';
 import type { ReplicaStore } from '../state/store.ts';
+import { isLiveOrLocked } from '../transactions/intents.ts';
 import { mayCover, type ScannedPart, scanPart } from './purged-pairs.ts';
 
 /** Most bytes of the log to read for one answer, but for its last part. */
@@ -213,8 +213,7 @@ export class ChangeLook {
     const store = this.#store;
     const name = nameOf(key);
     const [row] = readRows(state.overlay, store, key);
-    const isLive =
-      row !== undefined && visibilityOf(state.overlay, store, row, state.head.appliedT).type === 'live';
+    const isLive = row !== undefined && isLiveOrLocked({ state, store }, row, state.head.appliedT);
     let pair: PairNow & { readonly writtenAt: number } = { name, etag: null, writtenAt: Infinity };
     if (isLive) {
       const { body } = row.value;

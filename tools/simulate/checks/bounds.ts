@@ -18,6 +18,9 @@ const PENDING_MAX = 20_000;
 /** Messages that no request waits for. */
 const GATHERED: ReadonlySet<string> = new Set(['fill', 'expire', 'evict']);
 
+/** Commands that make ETags. */
+const WRITES: ReadonlySet<string> = new Set(['put', 'increment', 'atomic', 'prepare', 'commit']);
+
 export class Bounds {
   private readonly cluster: Cluster;
   private readonly limits: ReplicaLimits;
@@ -81,7 +84,8 @@ export class Bounds {
     const { queue, batchArmed, roomWantedAt } = primary;
     if (!isNormal(state) || state.log.last.op > state.head.commit || queue.length === 0 || batchArmed) return;
     const hasHeardMajority = 2 * (state.protocols.size + 1) > state.identity.memberCount;
-    if (state.head.timedFrom === 0 && !hasHeardMajority) return;
+    const isFirstWrite = state.head.timedFrom === 0 && !primary.isTimedLogged && state.log.last.op > 0;
+    if (isFirstWrite && !hasHeardMajority && queue.some(({ item }) => WRITES.has(item.command.type))) return;
     must(state.timers.has('batch'), 'I13', () => `member ${id} leaves ${queue.length} commands waiting`);
     if (primary.pace !== null) return;
     if (roomWantedAt !== null && state.head.kvKeptBytes + primary.queueBytes > this.limits.kvBytesMax) return;

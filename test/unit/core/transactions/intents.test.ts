@@ -2,6 +2,7 @@
 
 import { describe, expect, it } from 'vitest';
 import { feedPage } from '../../../../core/replication/reads/feed.ts';
+import { namesPage } from '../../../../core/replication/reads/names.ts';
 import { withWholeLog } from '../../../../core/replication/reads/survivor.ts';
 import { chunksOfWrites } from '../../../../core/replication/state/body-chunks.ts';
 import type { ClientRequest } from '../../../../core/replication/state/client-requests.ts';
@@ -12,6 +13,7 @@ import { appliedPlace } from '../../../../core/replication/state/place.ts';
 import { beginStep } from '../../../../core/replication/state/step.ts';
 import { hasIntents } from '../../../../core/replication/transactions/intents.ts';
 import { ChangeLook } from '../../../../core/replication/watches/changes.ts';
+import { kvEntryKey } from '../../../../core/sharding/entry-key.ts';
 import { afterFailure, beginCall } from '../../../../core/sharding/group-call.ts';
 import { decodeItems, encodeItems } from '../../../../durable-objects/storage/item-codec.ts';
 import { Solo } from '../../../support/solo.ts';
@@ -214,6 +216,36 @@ describe('a locked row', () => {
     );
     finish();
     expect(shards.values('b1')).toEqual(['x']);
+  });
+
+  it('is shown past its TTL to readers that do not wait for the intent, until that is aborted', () => {
+    const shards = new SoloShards();
+    const b = shards.group('b');
+    const since = appliedPlace(b.state);
+    shards.command('b', set('b1', 'x', { ttlMs: 100 }));
+    shards.command('b', prepareOf([{ type: 'touch', key: key('b1'), condition: null, ttlMs: null }]), '');
+    b.now += 200;
+    // Logged time passes the TTL too.
+    shards.command('b', { type: 'delete', key: kvEntryKey('other', 'b2'), condition: null });
+    const all = { namespace: 'ns', prefix: '', after: null, limit: 9 };
+    const question = { room: 'ns', prefix: '', since, atLeast: 0 };
+    const names = { groupsOf: null, after: null, resumeAt: null, limit: 9 };
+    const shown = () => {
+      const page = b.ask({ type: 'page', ...all });
+      const walk = b.ask({ type: 'walk', ...all, eagerBytes: 0, bytesMax: null });
+      const changes = new ChangeLook(b.state, b.store).answer({ question, lookedUpTo: since });
+      const feed = feedPage(b.state, b.store, null, { rows: 9, bytes: 9_999 }, b.now);
+      return [
+        page?.type === 'page' && page.entries.length,
+        walk?.type === 'pairs' && walk.rows.length,
+        namesPage(b.state, b.store, names, b.now).names.length,
+        changes?.pairs.filter(({ etag }) => etag !== null).length,
+        feed?.items.filter(({ type }) => type === 'pair').length,
+      ];
+    };
+    expect(shown()).toEqual([1, 1, 1, 1, 1]);
+    shards.command('b', { type: 'finish', attempt: 'x', part: 0, committedOp: null, keys: [] }, '');
+    expect(shown()).toEqual([0, 0, 0, 0, 0]);
   });
 
   it('keeps its room until it is aborted', () => {
