@@ -1,5 +1,5 @@
-// Builds the pools of the current configuration. Each version gets new balancers, while what was measured is kept by
-// id (backend-state.ts, pool-state.ts).
+// Builds the pools of the current configuration. A pool that changes gets new balancers, while what was measured is kept
+// by id (backend-state.ts, pool-state.ts).
 import type { Pool } from '../../core/config/schema/schema.ts';
 import { CircuitBreaker } from '../../core/load-balancing/attempts/circuit-breaker.ts';
 import { strategyForOthers } from '../../core/load-balancing/selection/others.ts';
@@ -22,6 +22,8 @@ export interface PoolSurroundings {
   readonly env?: object;
 }
 
+type Choosers = Chooser & Pick<RuntimePool, 'others'>;
+
 export class PoolRegistry {
   readonly #surroundings: PoolSurroundings;
   /** By definition: an unchanged snapshot keeps its objects, so each pool of a version is built once. */
@@ -30,6 +32,8 @@ export class PoolRegistry {
   readonly #backendStates = new Map<string, BackendState>();
   /** By pool name. */
   readonly #poolStates = new Map<string, PoolState>();
+  /** By pool name, with the JSON of the pool that they were built for. */
+  readonly #choosers = new Map<string, { readonly definition: string; readonly choosers: Choosers }>();
 
   constructor(surroundings: PoolSurroundings) {
     this.#surroundings = surroundings;
@@ -45,7 +49,9 @@ export class PoolRegistry {
     this.#built.set(config, pool);
     forgetUnused(this.#backendStates, snapshot, this.#surroundings.now());
     for (const other of this.#poolStates.keys()) {
-      if (!Object.hasOwn(snapshot.config.pools, other)) this.#poolStates.delete(other);
+      if (Object.hasOwn(snapshot.config.pools, other)) continue;
+      this.#poolStates.delete(other);
+      this.#choosers.delete(other);
     }
     return pool;
   }
@@ -61,9 +67,9 @@ export class PoolRegistry {
   }
 
   #build(name: string, config: Pool): RuntimePool {
-    const { random, region, env = {} } = this.#surroundings;
-    const chooser = chooserOf(config, region, random);
-    const usesLoad = chooser.balancer.usesLoad === true || config.strategy.boundedLoad > 0;
+    const { env = {} } = this.#surroundings;
+    const choosers = this.#choosersOf(name, config);
+    const usesLoad = choosers.balancer.usesLoad === true || config.strategy.boundedLoad > 0;
     const backends = config.backends.map((backend): RuntimeBackend => {
       const { origin, basePath } = splitOrigin(backend.url);
       const state = this.#stateOfBackend(name, backend.id);
@@ -82,18 +88,12 @@ export class PoolRegistry {
       };
     });
     const unbound = backends.flatMap(({ binding }, index) => (binding?.type === 'unusable' ? index : []));
-    const { type } = config.strategy;
-    const typeForOthers = config.refusals.statuses.length === 0 ? type : strategyForOthers(type);
     return {
       name,
       config,
       backends,
       unbound: unbound.length === 0 ? null : new Set(unbound),
-      ...chooser,
-      others:
-        typeForOthers === type
-          ? null
-          : chooserOf({ ...config, strategy: { ...config.strategy, type: typeForOthers } }, region, random),
+      ...choosers,
       viewAt: (nowMs) => ({
         inFlight(backend) {
           const state = backends[backend]?.state;
@@ -104,6 +104,23 @@ export class PoolRegistry {
       }),
       state: this.#stateOfPool(name, config),
     };
+  }
+
+  /** A change elsewhere in the configuration must not restart this pool's rotation, or rebuild its hash tables. */
+  #choosersOf(name: string, config: Pool): Choosers {
+    const definition = JSON.stringify(config);
+    const known = this.#choosers.get(name);
+    if (known?.definition === definition) return known.choosers;
+    const { random, region } = this.#surroundings;
+    const { type } = config.strategy;
+    const typeForOthers = config.refusals.statuses.length === 0 ? type : strategyForOthers(type);
+    const forOthers = { ...config, strategy: { ...config.strategy, type: typeForOthers } };
+    const choosers = {
+      ...chooserOf(config, region, random),
+      others: typeForOthers === type ? null : chooserOf(forOthers, region, random),
+    };
+    this.#choosers.set(name, { definition, choosers });
+    return choosers;
   }
 
   #stateOfBackend(pool: string, backend: string): BackendState {

@@ -43,6 +43,25 @@ describe('PoolRegistry', () => {
     expect(registry.get(snapshotOf({ web: { backends: [backend('a')] } }), 'web')).not.toBe(pool);
   });
 
+  it('keeps the rotation of a pool while other pools change', () => {
+    const registry = new PoolRegistry({ random: seededRandom(1), now: () => 0, region: null });
+    const next = (web: readonly string[], version: number) => {
+      const pools = {
+        web: { backends: web.map((id) => backend(id)) },
+        api: { backends: [backend(`v${version}`)] },
+      };
+      const snapshot = snapshotOf(pools);
+      const pool = registry.get(snapshot, 'web');
+      if (!pool) throw new Error('There is no pool');
+      const asking = { snapshot, target: targetOf('http://e/'), received: [], clientIp: '192.0.2.1' };
+      const choice = chooseBackend(asking, pool, [], 0);
+      return choice.type === 'backend' ? choice.backend.id : choice.detail;
+    };
+    const served = (web: readonly string[]) => Array.from({ length: 12 }, (_, i) => next(web, i)).join('');
+    expect(served(['a', 'b'])).toMatch(/^(ab){6}$|^(ba){6}$/);
+    expect(served(['a', 'b', 'c'])).toMatch(/^(abc|bca|cab)\1{3}$/);
+  });
+
   it('keeps requests in flight by backend id across versions', () => {
     const registry = new PoolRegistry({ random: seededRandom(1), now: () => 0, region: null });
     const before = registry.get(snapshotOf({ web: { backends: [backend('a'), backend('b')] } }), 'web');
