@@ -1,7 +1,10 @@
 // Without active health checks, events about a dead backend stop when its requests do. That is no recovery.
-import type { Config } from '../config/schema/schema.ts';
 
-const OF_BACKEND = new Set(['backend-ejected', 'origin-unreachable', 'origin-protocol', 'origin-timeout']);
+import type { Config } from '../config/schema/schema.ts';
+import { isInRotation } from '../in-rotation.ts';
+import { FAILURES } from '../metrics/passive-health.ts';
+
+const OF_BACKEND = new Set(['backend-ejected', ...FAILURES]);
 
 /** Whether the cause of an alert remains. `down`: "POOL/BACKEND" of those that fail passive health checks. */
 export function isStillDown(
@@ -12,9 +15,7 @@ export function isStillDown(
   const takersOf = (name = '') => {
     const pool = Object.hasOwn(pools, name) ? pools[name] : undefined;
     if (pool === undefined || pool.health) return [];
-    return pool.backends
-      .filter(({ state, weight }) => state === 'active' && weight > 0)
-      .map(({ id }) => `${name}/${id}`);
+    return pool.backends.filter(isInRotation).map(({ id }) => `${name}/${id}`);
   };
   if (OF_BACKEND.has(type)) return down.has(subject) && takersOf(subject.split('/')[0]).includes(subject);
   if (type !== 'request-failed') return false;

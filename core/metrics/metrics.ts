@@ -1,8 +1,10 @@
 // The names, labels and meaning of every Prometheus metric.
+
 import type { ShardJobStatus } from '../api/shard-job.ts';
 import type { BackupStatus } from '../api/status.ts';
 import type { Config } from '../config/schema/schema.ts';
 import type { EventType } from '../events/event.ts';
+import { isInRotation } from '../in-rotation.ts';
 import type { Incidents } from '../status/known.ts';
 import { ConfiguredNames, OTHER } from './configured-names.ts';
 import { BOUNDS_SECONDS } from './duration-buckets.ts';
@@ -230,7 +232,7 @@ function addBackends(text: Exposition, { config, counted, isUnhealthy, nowMs }: 
       return {
         labels: { pool, backend: id },
         isUp: health ? !isUnhealthy(pool, id) : passive === undefined || !isDown(passive),
-        isActive: state === 'active' && weight > 0,
+        isActive: isInRotation({ state, weight }),
         isEjected: (passive?.ejectedUntil ?? 0) > nowMs,
       };
     }),

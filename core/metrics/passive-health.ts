@@ -32,7 +32,12 @@ const REFRESH_MS = 60_000;
 const TEN_MS = 10_000;
 
 const SUCCESSES = new Set(['answered', 'refused']);
-const FAILURES = new Set(['origin-unreachable', 'origin-protocol', 'origin-timeout']);
+/** Outcomes of an attempt, and the types of their events. */
+export const FAILURES: ReadonlySet<string> = new Set([
+  'origin-unreachable',
+  'origin-protocol',
+  'origin-timeout',
+]);
 
 export const isDown = ({ failures, ejectedUntil }: PassiveHealth): boolean =>
   failures >= FAILURES_TO_BE_DOWN || ejectedUntil > 0;

@@ -3,6 +3,7 @@
 import type { Status } from '../api/status.ts';
 import type { Backend, Pool } from '../config/schema/schema.ts';
 import { detailOf, type EventType, type StoredEvent } from '../events/event.ts';
+import { isInRotation } from '../in-rotation.ts';
 import { BINDING_ADVICE, bindingProblem } from '../origins/binding.ts';
 import { counted, listed, plain } from '../text/plain-text.ts';
 import { backendEjected, backendFails, backendUnhealthy, poolInPanic, sentence } from '../text/sentences.ts';
@@ -40,7 +41,7 @@ export function judgePools(known: Known, commands: Commands): PoolsJudged {
   const summaries: [string, PoolSummary][] = [];
   for (const [name, pool] of Object.entries(config.pools)) {
     const seen = Object.hasOwn(pools, name) ? (pools[name]?.backends ?? {}) : {};
-    const takers = pool.backends.filter(({ state, weight }) => state === 'active' && weight > 0);
+    const takers = pool.backends.filter(isInRotation);
     const troubles = takers.flatMap((backend) => {
       const own = Object.hasOwn(seen, backend.id) ? seen[backend.id] : undefined;
       return troubleOf(name, pool, backend, own, known) ?? [];

@@ -1,7 +1,9 @@
 // The status's problems with those of a pool's backends as one: "25 of 200 backends down in pool web". The API lists
 // only ten backends of a pool and a hundred problems, so the counts come from its totals.
+
 import type { ConfigVersion } from '../../core/api/config.ts';
 import type { BackendHealth, Status } from '../../core/api/status.ts';
+import { isInRotation } from '../../core/in-rotation.ts';
 import type { Problem } from '../../core/status/known.ts';
 import { plain } from '../../core/text/plain-text.ts';
 import { own } from '../plots/series.ts';
@@ -31,7 +33,7 @@ export function groupProblems(status: Judged, config: ConfigVersion | null): rea
     const members = status.problems.filter(({ subject }) => subject.startsWith(`${pool}/`));
     const overflow = status.problems.find(({ subject, what }) => subject === pool && OVERFLOW.test(what));
     const eligible = (own(config.config.pools, pool)?.backends ?? []).filter(
-      ({ state = 'active', weight = 1 }) => state === 'active' && weight > 0,
+      ({ state = 'active', weight = 1 }) => isInRotation({ state, weight }),
     );
     const down = eligible.length - usable;
     const troubled = Math.max(down, members.length + Number(OVERFLOW.exec(overflow?.what ?? '')?.[1] ?? 0));

@@ -1,5 +1,7 @@
 // What this isolate knows of one pool. It is kept by name when the configuration changes.
+
 import type { Pool } from '../../core/config/schema/schema.ts';
+import { isInRotation } from '../../core/in-rotation.ts';
 import { HedgeDelay } from '../../core/load-balancing/attempts/hedge-delay.ts';
 import { RefusalShares } from '../../core/load-balancing/attempts/refusal-shares.ts';
 import { RetryBudget } from '../../core/load-balancing/attempts/retry-budget.ts';
@@ -56,9 +58,7 @@ export function redefinePoolState(
   nowMs: number,
 ): void {
   const all = backends.map(({ id }) => id);
-  const eligible = backends
-    .filter(({ state, weight }) => state === 'active' && weight > 0)
-    .map(({ id }) => id);
+  const eligible = backends.filter(isInRotation).map(({ id }) => id);
   outliers.redefine(outlier, all, eligible, fallbackPool !== undefined);
   reachability.keepOnly(all);
   slowStart.redefine(slowStartParameters, all, eligible, nowMs);

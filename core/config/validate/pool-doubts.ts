@@ -1,4 +1,5 @@
 // Warns about pools without a usable backend, and backends whose URL or Host is probably wrong.
+import { isInRotation } from '../../in-rotation.ts';
 import { parseOriginUrl } from '../schema/origin-url.ts';
 import type { Refuse } from '../schema/refuse.ts';
 import type { Config, Pool } from '../schema/schema.ts';
@@ -37,8 +38,7 @@ export function doubtBackends({ pools, routes }: Config, doubt: Refuse): void {
  */
 export function findTakers(pools: Config['pools']): (name: string) => boolean {
   const known = new Map<string, boolean>();
-  const takes = (name: string): boolean =>
-    pools[name]?.backends.some(({ state, weight }) => state === 'active' && weight > 0) === true;
+  const takes = (name: string): boolean => pools[name]?.backends.some(isInRotation) === true;
   return (name) => {
     const passed: string[] = [];
     let at: string | undefined = name;

@@ -1,5 +1,7 @@
 // How a pool's traffic is distributed according to its configuration, with all backends healthy: the share of each
 // backend, and how many keys a change would move. For dry runs.
+
+import { isInRotation } from '../../in-rotation.ts';
 import { seededRandom } from '../../random.ts';
 import type { Balancer, PoolView } from '../strategies/balancer.ts';
 import { createBalancer } from '../strategies/create-balancer.ts';
@@ -40,7 +42,7 @@ const UNWEIGHTED = ['round-robin', 'random'];
 
 /** The backends that take new keys if all are healthy: the first tier, wherever requests come from. */
 function takers({ backends }: PreviewedPool): PreviewedPool['backends'] {
-  const active = backends.filter(({ state, weight }) => state === 'active' && weight > 0);
+  const active = backends.filter(isInRotation);
   const first = active.reduce(
     (least, { priority = 0 }) => Math.min(least, priority),
     Number.POSITIVE_INFINITY,
