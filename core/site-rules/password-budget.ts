@@ -1,6 +1,6 @@
-// Limits wrong passwords in one isolate. Hashing one blocks all routes for some 20 ms, so hashes have a budget per client
-// and per isolate. Past it, remembered passwords still pass. That would let a client test guesses against them for free,
-// so these lookups are throttled too.
+// Limits wrong passwords in one isolate. Hashing one blocks all routes for some 20 ms, or 150 ms on a CPU without SHA
+// instructions, so hashes have a budget per client and per isolate. Past it, remembered passwords still pass. That would
+// let a client test guesses against them for free, so these lookups are throttled too.
 
 /** A token bucket, kept as the time at which it is full again (GCRA). */
 interface Bucket {
@@ -8,8 +8,8 @@ interface Bucket {
   readonly refillMs: number;
 }
 
-const CLIENT: Bucket = { burst: 8, refillMs: 2_000 };
-/** A tenth of the CPU. */
+const CLIENT: Bucket = { burst: 4, refillMs: 2_000 };
+/** A tenth of a CPU with SHA instructions. */
 const ISOLATE: Bucket = { burst: 60, refillMs: 200 };
 /** Clients with more failures than a few typos leave part of the isolate's budget to the others. */
 const TYPOS: Bucket = { ...CLIENT, burst: 3 };

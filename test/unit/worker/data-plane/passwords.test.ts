@@ -22,7 +22,7 @@ function setUp() {
 it('hashes no more than the budget of a client, which refills even after the clock was set back', async () => {
   const { clock, hashes, check, many } = setUp();
   await many(100, 'a');
-  expect(hashes).toHaveBeenCalledTimes(8);
+  expect(hashes).toHaveBeenCalledTimes(4);
   clock.nowMs = 0;
   expect([await check('a', 'u0:right'), await check('b', 'u0:typo')]).toEqual(['throttled', 'wrong']);
   clock.nowMs += 2_000;
@@ -46,7 +46,7 @@ it("passes a throttled client's own credentials, and does not confirm another's"
 
 it('limits the hashes of all clients, with a reserve for those without failures', async () => {
   const { hashes, check, many } = setUp();
-  for (let i = 0; i < 8; i++) await many(20, `heavy ${i}`);
+  for (let i = 0; i < 15; i++) await many(20, `heavy ${i}`);
   expect(await check('a', 'u0:right')).toBe('right');
   for (let i = 0; i < 100; i++) await many(1, `light ${i}`);
   expect(hashes).toHaveBeenCalledTimes(61);
@@ -71,7 +71,7 @@ it("throttles guesses from a user's own address, right and wrong alike", () => {
   const budget = new PasswordBudget();
   const decide = (remembered: 'own' | 'nothing', client = 'a') =>
     budget.decide({ client, remembered, hasPassed: true }, 0);
-  for (let i = 0; i < 8; i++) budget.failed('a', 0);
+  for (let i = 0; i < 4; i++) budget.failed('a', 0);
   for (let i = 0; i < 1_000; i++) expect(decide('nothing').delayMs).toBe(0);
   expect(decide('own')).toEqual({ verdict: { type: 'right' }, delayMs: 10 });
   expect(decide('nothing').delayMs).toBe(10);
