@@ -1,4 +1,5 @@
 // What every admin command promises: one JSON value with `--json`, one line if the URL is no edge, and a row in the manual.
+// @module-tag slow
 import { spawn } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';

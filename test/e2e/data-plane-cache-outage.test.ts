@@ -1,4 +1,5 @@
 // Request coalescing while no member of the cache's shard can be reached.
+// @module-tag slow
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';

@@ -1,5 +1,6 @@
 // What is no longer needed leaves the members' files, across hibernation and restarts, and the cache keeps to its size.
 // The cost meter's clock lets hours pass, and takes idle objects out of memory as the platform does.
+// @module-tag slow
 import { cpSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -90,7 +91,7 @@ it('a shard that only alarms wake frees everything on all members, and then cost
   expect(await shardCalls()).toEqual([]);
 });
 
-it('the cache follows its size in the configuration, on all members', { tags: 'slow' }, async () => {
+it('the cache follows its size in the configuration, on all members', async () => {
   const { pass, stored } = await startMetered({
     pools: { web: { backends: [{ id: 'a', url: 'http://a.origin.test' }] } },
     routes: [{ id: 'all', pool: 'web', cache: { enabled: true } }],
@@ -118,7 +119,7 @@ const SHARES_CLOCK = onlyIf(
   'sets the clock of one process',
 );
 
-it('a restart does not delay the removal of purged pairs', { ...SHARES_CLOCK, tags: 'slow' }, async () => {
+it('a restart does not delay the removal of purged pairs', SHARES_CLOCK, async () => {
   const product = await startProduct({ entry: 'test/support/later-worker.ts', distancesMs: [0] });
   onTestFinished(() => product.stop());
   const entries = async () =>

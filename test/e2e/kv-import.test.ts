@@ -1,4 +1,5 @@
 // `roundel kv import`, read back by another Worker through the Workers KV binding.
+// @module-tag slow
 import { createHash } from 'node:crypto';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -70,7 +71,7 @@ it('stores values, metadata and expirations, and the same when it is run again',
   }
 });
 
-it('stores a value of 25 MiB', { tags: 'slow' }, async () => {
+it('stores a value of 25 MiB', async () => {
   const value = Buffer.alloc(VALUE_BYTES_MAX, 'not a power of two');
   expect(await imported([{ key: 'large', value: value.toString('base64'), base64: true }])).toMatchObject({
     status: 0,
@@ -78,7 +79,7 @@ it('stores a value of 25 MiB', { tags: 'slow' }, async () => {
   expect(await application.ask('large')).toMatchObject({ digest: digestOf(value) });
 });
 
-it('names every bad entry before it writes anything', { tags: 'slow' }, async () => {
+it('names every bad entry before it writes anything', async () => {
   const good = Array.from({ length: 2_000 }, (_, i) => ({ key: `good-${i}`, value: 'x' }));
   const bad = [
     { key: 'number', value: 5 },

@@ -1,4 +1,5 @@
 // No single file is a point of data loss: each database file of a state is deleted, truncated and set back in turn.
+// @module-tag slow
 import { cpSync, existsSync, mkdtempSync, readdirSync, rmSync, statSync, truncateSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -127,9 +128,8 @@ it('the state has a file of every kind', () => {
   );
 });
 
-describe.concurrent.each(files)('nothing is lost if the file of $owner', ({ file, owner }) => {
-  const tags = owner === 'the Directory' ? [] : ['slow'];
-  it.for(Object.entries(HARMS))('is $0', { tags }, async ([name, harm], { onTestFinished }) => {
+describe.concurrent.each(files)('nothing is lost if the file of $owner', ({ file }) => {
+  it.for(Object.entries(HARMS))('is $0', async ([name, harm], { onTestFinished }) => {
     const stateDir = mkdtempSync(join(folder, 'harmed-'));
     cpSync(join(LATE, 'objects'), join(stateDir, 'objects'), { recursive: true });
     harm(join(stateDir, 'objects', file), join(EARLY, 'objects', file));

@@ -1,5 +1,6 @@
 // The product as a package: npm packs it and installs it offline into a separate folder, where it is used as a command
 // and as a library. Its dependencies are linked from this repository.
+// @module-tag slow
 import { execFile } from 'node:child_process';
 import {
   cpSync,
@@ -133,7 +134,7 @@ describe('the package', PATIENT, () => {
   });
 });
 
-describe('a release branch', { ...PATIENT, tags: 'slow' }, () => {
+describe('a release branch', PATIENT, () => {
   it('installs without a build, and can receive the next release as a new commit', async () => {
     const origin = join(root, 'origin');
     mkdirSync(origin);
@@ -210,9 +211,7 @@ describe('the roundel command', PATIENT, () => {
     expect(await command.ended).toBe(0);
   });
 
-  it('serves the demo from any folder, stores its state there, and writes nothing into the package', {
-    tags: 'slow',
-  }, async () => {
+  it('serves the demo from any folder, stores its state there, and writes nothing into the package', async () => {
     const before = readdirSync(installed, { recursive: true });
     const folder = join(project, 'elsewhere');
     mkdirSync(folder);
@@ -274,7 +273,7 @@ describe("a user's own Worker", PATIENT, () => {
     expect(types.status, types.said).toBe(0);
   });
 
-  it('can extend the responses of the edge, and store data', { tags: 'slow' }, async () => {
+  it('can extend the responses of the edge, and store data', async () => {
     expect(await (await fetch(`${url}/visits`)).text()).toBe('Visit 1. The one before: none.\n');
     expect(await (await fetch(`${url}/visits`)).text()).toMatch(/^Visit 2\. The one before: \d{4}-.*Z\.\n$/);
     const other = await fetch(`${url}/other`);
@@ -294,7 +293,7 @@ describe("a user's own Worker", PATIENT, () => {
     expect(JSON.parse(readFileSync(join(project, $schema), 'utf8'))).toEqual(documentJsonSchema());
   });
 
-  it('passes its own tests, and the one of docs/miniflare.md', { tags: 'slow' }, async () => {
+  it('passes its own tests, and the one of docs/miniflare.md', async () => {
     const page = readFileSync(join(repository, 'docs/miniflare.md'), 'utf8');
     writeFileSync(join(project, 'manual.test.ts'), /^```ts\n(.*?)^```/ms.exec(page)?.[1] ?? '');
     const tests = await runOwn(project, 'vitest/vitest.mjs', 'run');
@@ -302,7 +301,7 @@ describe("a user's own Worker", PATIENT, () => {
     expect(stripVTControlCharacters(tests.said)).toMatch(/Test Files +2 passed.*\n +Tests +4 passed/);
   });
 
-  it('cannot be deployed with an invalid configuration', { tags: 'slow' }, async (test) => {
+  it('cannot be deployed with an invalid configuration', async (test) => {
     const file = join(project, 'roundel.json');
     const valid = readFileSync(file);
     test.onTestFinished(() => writeFileSync(file, valid));

@@ -1,4 +1,5 @@
 // Redis clients of several isolates on one key: every command counts once, and none is refused, whatever fails meanwhile.
+// @module-tag slow
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
 import { type Product, startProduct } from '../support/product.ts';
 import { waitUntil } from '../support/wait-until.ts';

@@ -189,7 +189,9 @@ it('goes on after kill -9, also without the storage of its driver, and refuses a
   expect([await layout(), await stored()]).toEqual([['pairs weur', 'responses weur'], before]);
 });
 
-it('warns of a crowded shard with the command to run, and grows by itself once countMax allows it', async () => {
+it('warns of a crowded shard with the command to run, and grows by itself once countMax allows it', {
+  tags: 'slow',
+}, async () => {
   const before = await stored();
   /** Only the counters of the first shards say so: 700 MB would take minutes to store. */
   const crowd = async (shards: number) => {

@@ -1,5 +1,6 @@
 // `backup` in the configuration: to a folder and to miniflare's R2, from there back with `roundel restore`, and what the
 // operator sees when it fails.
+// @module-tag slow
 import { createCipheriv } from 'node:crypto';
 import {
   existsSync,
@@ -103,7 +104,7 @@ describe('to a folder', () => {
     expect(await restored(context, join(folder, file), pairsOf(0))).toEqual(['text']);
   });
 
-  it('continues after a crash, and a lost driver starts again unasked', { tags: 'slow' }, async (context) => {
+  it('continues after a crash, and a lost driver starts again unasked', async (context) => {
     const { expect } = context;
     const folder = temporary(context);
     const product = await started(context, { backupsFolder: folder });
@@ -136,7 +137,7 @@ describe('to a folder', () => {
     expect(complete()[0]).toBe(file);
   });
 
-  it('completes none and deletes none while a restore is unfinished', { tags: 'slow' }, async (context) => {
+  it('completes none and deletes none while a restore is unfinished', async (context) => {
     const { expect } = context;
     const folder = temporary(context);
     const { api } = await started(context, {
@@ -155,9 +156,7 @@ describe('to a folder', () => {
     await waitUntil(() => !existsSync(join(folder, first.file)), PATIENT);
   });
 
-  it('starts over, and reports no failure, if the shards are resized meanwhile', {
-    tags: 'slow',
-  }, async (context) => {
+  it('starts over, and reports no failure, if the shards are resized meanwhile', async (context) => {
     const { expect } = context;
     const { api, faults } = await started(context, {
       backupsFolder: temporary(context),
@@ -184,9 +183,7 @@ describe('to a folder', () => {
     expect(first).toMatchObject({ type: 'backup-completed', detail: { pairs: 1 } });
   });
 
-  it('keeps the newest, leaves other files alone, and loses none while it fails', {
-    tags: 'slow',
-  }, async (context) => {
+  it('keeps the newest, leaves other files alone, and loses none while it fails', async (context) => {
     const { expect } = context;
     const root = temporary(context);
     const [folder, away] = [join(root, 'backups'), join(root, 'away')];
@@ -227,7 +224,7 @@ describe('to a folder', () => {
   });
 });
 
-it('to R2: a backup of several pieces restores, and older ones go', { tags: 'slow' }, async (context) => {
+it('to R2: a backup of several pieces restores, and older ones go', async (context) => {
   const { expect, onTestFinished } = context;
   const { url, runtime, stop } = await onMiniflare({
     entry: 'worker/index.ts',
@@ -259,9 +256,7 @@ it('to R2: a backup of several pieces restores, and older ones go', { tags: 'slo
   expect(objects.length).toBeGreaterThan(1);
 });
 
-it('without a destination, the status, events, metrics and alerts say so', {
-  tags: 'slow',
-}, async (context) => {
+it('without a destination, the status, events, metrics and alerts say so', async (context) => {
   const { expect, onTestFinished } = context;
   const webhook = await startWebhookReceiver();
   onTestFinished(webhook.close);

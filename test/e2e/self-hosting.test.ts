@@ -1,4 +1,5 @@
 // The files of docs/examples/self-hosting: the unit's commands run the edge, behind a real Caddy.
+// @module-tag slow
 import { execFileSync, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';

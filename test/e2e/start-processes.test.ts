@@ -1,4 +1,5 @@
 // `npm start -- --processes 2`: one port, one state, and what remains when a process is killed.
+// @module-tag slow
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { Agent, createServer, get, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -120,9 +121,7 @@ describe(
       origin.close();
     });
 
-    it('are one edge to a client that purges: none answers with what it still has in memory', {
-      tags: 'slow',
-    }, async () => {
+    it('are one edge to a client that purges: none answers with what it still has in memory', async () => {
       let text = 'old';
       const origin = createServer((_, response) => {
         response.setHeader('Cache-Control', 'max-age=600').end(text);
@@ -164,9 +163,7 @@ describe(
       expect(await command.ended).toBe(0);
     });
 
-    it('leave nothing behind when all or their starter are killed, and the state opens with one process', {
-      tags: 'slow',
-    }, async () => {
+    it('leave nothing behind when all or their starter are killed, and the state opens with one process', async () => {
       for (const victim of ['all', 'the starter']) {
         const command = runStart({ args });
         expect(await pairAt(await command.ready(), victim)).toMatch(/^20\d$/);

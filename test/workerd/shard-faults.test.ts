@@ -1,4 +1,5 @@
 // Shards whose members, or the ways to them, fail: which calls still work, and that nothing acknowledged is lost.
+// @module-tag slow
 
 import { abortAllDurableObjects, runDurableObjectAlarm, runInDurableObject } from 'cloudflare:test';
 import { waitUntil as goOn } from 'cloudflare:workers';

@@ -1,4 +1,5 @@
 // Intents in real objects: they survive hibernation, and the shards end them by alarm when no edge does.
+// @module-tag slow
 
 import { evictDurableObject, runInDurableObject } from 'cloudflare:test';
 import { expect, it } from 'vitest';

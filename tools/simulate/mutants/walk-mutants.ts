@@ -20,6 +20,12 @@ export const WALK_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'pairs that were purged count',
-    edits: [{ file: WALK, find: ".type === 'live')", replace: ".type !== 'expired')" }],
+    edits: [
+      {
+        file: WALK,
+        find: 'isLiveOrLocked({ state, store }, row, t)',
+        replace: 'row.expireAt === null || row.expireAt > t',
+      },
+    ],
   },
 ];

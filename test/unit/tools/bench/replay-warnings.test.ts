@@ -1,4 +1,5 @@
 // The replay says where a log cannot support its result, and routes a request as the edge does.
+// @module-tag slow
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { parseConfig } from '../../../../core/config/validate/parse-config.ts';

@@ -1,4 +1,5 @@
 // The replay of an access log: how its lines are read, what the report says, and the command line.
+// @module-tag slow
 
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
