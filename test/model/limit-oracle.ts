@@ -39,7 +39,10 @@ export function* ttls(one: Case, all: readonly Case[]): Faults {
   ) {
     yield `TTL raised: ${ttl}`;
   }
-  const isPlain = (other: Case) => !other.deliveries.some(({ headers }) => headers.authorization);
+  // A response that is stale on arrival may be personal if its request had cookies.
+  const isStale = source.resource?.headers.age !== undefined;
+  const isPlain = (other: Case) =>
+    !other.deliveries.some(({ headers }) => headers.authorization || (isStale && headers.cookie));
   const mustBeRaised =
     isRaisable && /max-age=[1-9]/.test(directives) && storers.every(hasMinimum) && storers.every(isPlain);
   if (mustBeRaised && ttl <= TTL_MAX) yield `TTL below the minimum: ${ttl}`;

@@ -33,7 +33,7 @@ export function* purgeByAddress({ site, request, status, deliveries }: Case, all
     );
     const routes = holders.map(({ route }) => route);
     if (purge?.by === 'urls') routes.push(routeOf(site, { ...request, method: 'GET' }));
-    const closed = routes.find((route) => route.cache.enabled && !lists(route));
+    const closed = routes.find((route) => route.cache.enabled && !route.respond && !lists(route));
     if (closed || !site.routes.some(lists)) yield `purged without leave: on ${closed?.id}`;
   } else if (site.routes.every(lists) || (status !== 401 && status !== 403)) yield `purge refused: ${status}`;
 }

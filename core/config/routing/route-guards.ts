@@ -17,6 +17,9 @@ import { hostPatternsOf, type RouteMatcher, splitHost } from './route-matcher.ts
 import { type Guard, hasRules, skippedGuardOf } from './rule-order.ts';
 import { compileSelfRedirect } from './self-redirect.ts';
 
+/** Judges the conditions of a route in their place, and returns the first that is not met. */
+export type Unmet = (route: Route) => string | null;
+
 /**
  * Null: the path has too many readings to check. `target`: the URL that the client asked for; `asked`: that of the
  * request. O(readings × routes × length).
@@ -27,6 +30,7 @@ export type FindGuards = (
   method: string,
   asked: Target,
   asker: Asker,
+  unmet?: Unmet,
 ) => readonly Guard[] | null;
 
 const NONE: readonly Route[] = [];
@@ -53,7 +57,7 @@ export function compileGuards(matchers: readonly RouteMatcher[], isGuard = hasRu
     })
     .filter(({ moves, ifSkipped }) => !moves || ifSkipped !== null);
 
-  return (taken, target, method, asked, asker) => {
+  return (taken, target, method, asked, asker, unmet) => {
     if (routes.length === 0 || taken.route.respond !== undefined) return NONE;
     const readings = pathReadings(target.path);
     if (readings === null) return null;
@@ -76,7 +80,8 @@ export function compileGuards(matchers: readonly RouteMatcher[], isGuard = hasRu
         const ways = waysOf(reading, folded) & undecided;
         if (ways === 0 || !methods(readMethod)) continue;
         const isHost = hosts(target);
-        if (!(isHost || isOnOtherPort(target.host, taken.route)) || conditions?.(asked, asker)) continue;
+        if (!(isHost || isOnOtherPort(target.host, taken.route))) continue;
+        if (unmet ? unmet(route) : conditions?.(asked, asker)) continue;
         if (isSelfRedirect?.(asked, readMethod, asker)) {
           if (ifSkipped && !found.includes(ifSkipped)) found.push(ifSkipped);
           continue;

@@ -10,7 +10,7 @@ import type { Target } from '../../http/url/target.ts';
 import { usualSpelling } from '../../http/url/url-spelling.ts';
 import type { Config, Route } from '../schema/schema.ts';
 import { compileBodyLimit } from './body-limit.ts';
-import { compileGuards } from './route-guards.ts';
+import { compileGuards, type Unmet } from './route-guards.ts';
 import { compileMatcher, type RouteMatcher } from './route-matcher.ts';
 import { type Guard, skippedGuardOf } from './rule-order.ts';
 import { compileSelfRedirect } from './self-redirect.ts';
@@ -30,9 +30,6 @@ export interface RouteTable {
    */
   candidates(visited: Target, method: string, asked?: Target): readonly Route[];
 }
-
-/** Judges the conditions of a route in their place, and returns the first that is not met. */
-type Unmet = (route: Route) => string | null;
 
 export interface Routed {
   readonly route: Route;
@@ -98,7 +95,7 @@ export function compileRoutes(routes: readonly Route[]): RouteTable {
           if (guard !== null) skipped.push(guard);
           continue;
         }
-        const found = guardsOf(matcher, seen, method, target, asker);
+        const found = guardsOf(matcher, seen, method, target, asker, unmet);
         const ofSpellings = skipped && found ? without(found, skipped) : found;
         const guards = skipped && ofSpellings ? [...skipped, ...ofSpellings] : ofSpellings;
         const bodyBytesMax = bodyLimitOf?.(matcher, seen, method, target, asker) ?? null;

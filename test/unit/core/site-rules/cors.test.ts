@@ -8,10 +8,16 @@ import { parseTarget, type Target } from '../../../../core/http/url/target.ts';
 const APP = 'https://app.example';
 const cors = { origins: [APP] };
 const parse = (routes: readonly object[]) =>
-  parseConfig({ routes: routes.map((route, index) => ({ id: `r${index}`, respond: {}, ...route })) });
+  parseConfig({
+    pools: { web: { backends: [{ id: 'a', url: 'http://a.example' }] } },
+    routes: routes.map((route, index) => ({
+      id: `r${index}`,
+      ...('pool' in route ? {} : { respond: {} }),
+      ...route,
+    })),
+  });
 
-/** The id of the route that answers. */
-function routeOf(routes: readonly object[], origin = APP, names = ''): string | null {
+function routed(routes: readonly object[], origin = APP, names = '') {
   const parsed = parse(routes);
   if (!parsed.ok) throw new Error(JSON.stringify(parsed.errors));
   const received = [
@@ -21,10 +27,12 @@ function routeOf(routes: readonly object[], origin = APP, names = ''): string | 
   ] as const;
   const target = parseTarget('https://api.example/x?v=1') as Target;
   const asker = { received, peer: { clientIp: '192.0.2.1' } };
-  return (
-    routePreflight(compileRoutes(parsed.config.routes), target, 'OPTIONS', asker)?.routed.route.id ?? null
-  );
+  return routePreflight(compileRoutes(parsed.config.routes), target, 'OPTIONS', asker)?.routed;
 }
+
+/** The id of the route that answers. */
+const routeOf = (...request: Parameters<typeof routed>): string | null =>
+  routed(...request)?.route.id ?? null;
 
 describe('origins', () => {
   // A route with a condition on cookies answers only the preflights that it allows.
@@ -84,4 +92,17 @@ describe('the route of a preflight', () => {
     expect(routeOf([{ match, cors }, { cors }], APP, names)).toBe(withCors);
     expect(routeOf([{ match }, { cors }], APP, names)).toBe(without);
   });
+
+  it.each([
+    [null, '', ['r0']],
+    [null, 'authorization', []],
+    ['*', '', []],
+    ['*', 'authorization', ['r0']],
+  ])(
+    'has the guards of the announced request: Authorization %s, announcing "%s"',
+    (wanted, names, guards) => {
+      const guard = { match: { paths: ['/X'], headers: { Authorization: wanted } } };
+      expect(routed([guard, { pool: 'web', cors }], APP, names)?.guards?.map(({ id }) => id)).toEqual(guards);
+    },
+  );
 });
