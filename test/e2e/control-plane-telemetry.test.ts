@@ -11,7 +11,8 @@ import type { Stats } from '../../core/api/telemetry.ts';
 import { repository } from '../../local/support/repository.ts';
 import { adminCalls } from '../support/admin-calls.ts';
 import { closedUrl } from '../support/closed-url.ts';
-import { type Product, startProduct } from '../support/product.ts';
+import { onlyIf } from '../support/only-if.ts';
+import { defaultWorld, type Product, startProduct } from '../support/product.ts';
 import { needs, programPath } from '../support/program-path.ts';
 import { openRaw } from '../support/raw-http.ts';
 import { waitUntil } from '../support/wait-until.ts';
@@ -211,11 +212,12 @@ describe('the access log', () => {
     expect([requests + unrouted, skipped.requests]).toEqual([lines.length, 0]);
   });
 
+  const plainOnly = onlyIf(defaultWorld === 'plain', 'Cloudflare replaces X-Forwarded-Proto');
   it.each([
     ['GET', '/proxied', true],
     ['PURGE', '/proxied', true],
     ['GET', '/web/direct', false],
-  ])('has the client, scheme and host that routed %s %s', async (method, path, isTrusted) => {
+  ])('has the client, scheme and host that routed %s %s', plainOnly, async (method, path, isTrusted) => {
     const headers = {
       'x-forwarded-for': '192.0.2.7',
       'x-forwarded-proto': 'https',
