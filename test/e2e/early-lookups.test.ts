@@ -152,7 +152,11 @@ it('behind a password and a rate limit, a hit takes one lookup and counts once',
     basicAuth: { users: { ann: hashOf('right') } },
     rateLimit: { requests: 10, windowSeconds: 60 },
   });
-  await waitUntil(async () => (await afterPause('/guarded', basic('ann:right'))).isHit);
+  // The first hit may come from a second lookup, while the response is still being stored.
+  await waitUntil(async () => {
+    const { isHit, calls } = await afterPause('/guarded', basic('ann:right'));
+    return isHit && lookupsOf(calls).join() === 'early lookup';
+  });
   const { isHit, calls, headers } = await afterPause('/guarded', { ...basic('ann:right'), ...ONE_TRIP });
   expect([isHit, ...lookupsOf(calls)]).toEqual([true, 'early lookup']);
   expect(headers.ratelimit).toMatch(/\br=9\b/);
