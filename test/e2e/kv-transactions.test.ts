@@ -121,6 +121,15 @@ describe('the commands of Redis', () => {
     expect(await redis(['DEL', ...keys])).toBe(count);
   });
 
+  it('wait longer for a slow shard if they have many keys', async () => {
+    const shards = await product.api.shards();
+    for (const { id: name } of shards[1]?.members ?? []) {
+      const fault = { type: 'delayed', delayMs: 2_000 };
+      await product.faults('POST', { binding: 'SHARD_REPLICA', name, fault, methods: ['submit'] });
+    }
+    expect(await redis(['MSET', ...range(3_000).flatMap((i) => [`slow-${i}`, i])])).toBe('OK');
+  });
+
   it('refuse more keys than the limit, and say so', async () => {
     expect(await redis(['DEL', ...range(10_001)])).toMatch(/^ERR .*at most 10,?000 keys/i);
   });

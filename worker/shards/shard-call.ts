@@ -133,7 +133,7 @@ interface EndedTry<A> {
 }
 
 /** A primary that takes longer for one try is suspected. */
-const TRY_MS = 1_500;
+export const TRY_MS = 1_500;
 
 const NOTHING_TOLD: ToldInHeader = { suspects: null, relay: false };
 const FIRST_PRIMARY: PrimaryHint = { view: 0, primary: 0 };

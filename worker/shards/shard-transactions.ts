@@ -27,7 +27,7 @@ import type {
 import { type Background, sleep } from '../runtime/waiting.ts';
 import { groupOfKey } from './group-of-key.ts';
 import type { Router } from './router.ts';
-import type { ShardCaller } from './shard-call.ts';
+import { type ShardCaller, TRY_MS } from './shard-call.ts';
 import { type Chunk, orChunksMissing, sendStaged, stage, writeDeadlineMs } from './staging.ts';
 
 export interface TransactionParts extends Background {
@@ -45,6 +45,11 @@ export interface StagedWrite {
 
 /** Of each call, with time for a failover. */
 const CALL_MS = 5_000;
+/**
+ * Each call gets a second more for so many keys of the whole transaction. Its parts go out together and shards may share a
+ * thread, so one call waits for the work of all, and repeating it would only add to that.
+ */
+const KEYS_PER_SECOND = 500;
 
 /** `groupId`: of the home, which has given the result. */
 export function runTransaction(
@@ -55,7 +60,7 @@ export function runTransaction(
 ): Promise<(Transacted & { readonly groupId: string }) | Failed> {
   const writes = staged.map(({ write }) => write);
   return parts.router.routed<Transacted & { groupId: string }>(given, CALL_MS, async ({ map }) => {
-    const leg = new TransactionLeg(parts, map);
+    const leg = new TransactionLeg(parts, map, writes.length);
     const outcome = (await leg.stage(staged)) ?? (await leg.run(transact({ reqId, writes }, leg.around)));
     return outcome.type === 'failed'
       ? outcome
@@ -72,7 +77,7 @@ export function runReadTogether(
   hold: (bytes: number) => Promise<void>,
 ): Promise<ReadTogether> {
   return parts.router.routed<Exclude<ReadTogether, Failed>>(given, CALL_MS, ({ map }) => {
-    const leg = new TransactionLeg(parts, map);
+    const leg = new TransactionLeg(parts, map, keys.length);
     return leg.run(readTogether(keys, withBodies, leg.around), hold);
   });
 }
@@ -82,10 +87,12 @@ class TransactionLeg {
   readonly #parts: TransactionParts;
   readonly #map: ShardMap;
   readonly #chunks = new Map<string, Chunk>();
+  readonly #extraMs: number;
 
-  constructor(parts: TransactionParts, map: ShardMap) {
+  constructor(parts: TransactionParts, map: ShardMap, keyCount: number) {
     this.#parts = parts;
     this.#map = map;
+    this.#extraMs = 1_000 * Math.floor(keyCount / KEYS_PER_SECOND);
     this.around = {
       mapEpoch: map.epoch,
       groupOf: (key) => groupOfKey(map, key).groupId,
@@ -139,7 +146,7 @@ class TransactionLeg {
     const { caller } = this.#parts;
     const group = this.#groupOf(groupId);
     const chunks = chunksOf(command).flatMap((hash) => this.#chunks.get(hash) ?? []);
-    const leftMs = this.#countdown(writeDeadlineMs(chunks));
+    const leftMs = this.#countdown(writeDeadlineMs(chunks) + this.#extraMs);
     const requests = [{ reqId: '', command }];
     const lane = command.type === 'prepare' ? 'other' : 'outcome';
     const outcome = await sendStaged<SubmitAnswer>({ caller, group, chunks, leftMs, isStored: true }, () =>
@@ -150,7 +157,7 @@ class TransactionLeg {
           orChunksMissing<SubmitAnswer>(
             await member.submit({ to, header: { ...header, protocol: RESHARDING_PROTOCOL }, requests }),
           ),
-        { lane, isTypical: false, isAside: command.type !== 'commit' },
+        { lane, tryMs: TRY_MS + this.#extraMs, isTypical: false, isAside: command.type !== 'commit' },
       ),
     );
     if (outcome.type === 'failed') return outcome;
@@ -161,9 +168,9 @@ class TransactionLeg {
   async #read({ groupId, wish }: ReadCall): Promise<SeenPairs | Failed> {
     const outcome = await this.#parts.caller.call(
       this.#groupOf(groupId),
-      CALL_MS,
+      CALL_MS + this.#extraMs,
       (member, to, header) => pairsOf(member, { to, header, ...wish }),
-      { isTypical: false },
+      { tryMs: TRY_MS + this.#extraMs, isTypical: false },
     );
     return outcome.type === 'failed' ? outcome : outcome.answer;
   }
