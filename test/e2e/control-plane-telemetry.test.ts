@@ -11,7 +11,6 @@ import type { Stats } from '../../core/api/telemetry.ts';
 import { repository } from '../../local/support/repository.ts';
 import { adminCalls } from '../support/admin-calls.ts';
 import { closedUrl } from '../support/closed-url.ts';
-import { onlyIf } from '../support/only-if.ts';
 import { defaultWorld, type Product, startProduct } from '../support/product.ts';
 import { needs, programPath } from '../support/program-path.ts';
 import { openRaw } from '../support/raw-http.ts';
@@ -212,27 +211,32 @@ describe('the access log', () => {
     expect([requests + unrouted, skipped.requests]).toEqual([lines.length, 0]);
   });
 
-  const plainOnly = onlyIf(defaultWorld === 'plain', 'Cloudflare replaces X-Forwarded-Proto');
-  it.each([
+  it.for([
     ['GET', '/proxied', true],
     ['PURGE', '/proxied', true],
     ['GET', '/web/direct', false],
-  ])('has the client, scheme and host that routed %s %s', plainOnly, async (method, path, isTrusted) => {
-    const headers = {
-      'x-forwarded-for': '192.0.2.7',
-      'x-forwarded-proto': 'https',
-      'x-forwarded-host': 'shop.example',
-    };
-    await (await fetch(`${product.url}${path}?q=1`, { method, headers })).text();
-    const line = await waitUntil(() =>
-      product.log.find((one) => one.includes(`"method":"${method}"`) && one.includes(`"path":"${path}?q="`)),
-    );
-    expect(JSON.parse(line)).toMatchObject(
-      isTrusted
-        ? { route: 'proxied', client: '192.0.2.7', scheme: 'https', host: 'shop.example' }
-        : { route: 'all', client: '127.0.0.1', scheme: 'http', host: new URL(product.url).host },
-    );
-  });
+  ] as const)(
+    'has the client, scheme and host that routed %s %s',
+    async ([method, path, isTrusted], { skip }) => {
+      skip(isTrusted && defaultWorld === 'cloudflare', 'Cloudflare replaces X-Forwarded-Proto');
+      const headers = {
+        'x-forwarded-for': '192.0.2.7',
+        'x-forwarded-proto': 'https',
+        'x-forwarded-host': 'shop.example',
+      };
+      await (await fetch(`${product.url}${path}?q=1`, { method, headers })).text();
+      const line = await waitUntil(() =>
+        product.log.find(
+          (one) => one.includes(`"method":"${method}"`) && one.includes(`"path":"${path}?q="`),
+        ),
+      );
+      expect(JSON.parse(line)).toMatchObject(
+        isTrusted
+          ? { route: 'proxied', client: '192.0.2.7', scheme: 'https', host: 'shop.example' }
+          : { route: 'all', client: '127.0.0.1', scheme: 'http', host: new URL(product.url).host },
+      );
+    },
+  );
 });
 
 describe('alerts', () => {

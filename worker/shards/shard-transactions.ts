@@ -46,8 +46,8 @@ export interface StagedWrite {
 /** Of each call, with time for a failover. */
 const CALL_MS = 5_000;
 /**
- * Each call gets a second more for so many keys of the whole transaction. Its parts go out together and shards may share a
- * thread, so one call waits for the work of all, and repeating it would only add to that.
+ * Timeouts grow by a second for each this many keys of a transaction. Its parts go out together and shards may share a
+ * thread, so one call waits for the work of all, and a retry would only add to it.
  */
 const KEYS_PER_SECOND = 500;
 

@@ -27,7 +27,7 @@ export function settleEtags(state: ReplicaState, primary: PrimaryState): boolean
   return true;
 }
 
-function makesEtags({ type }: Command): boolean {
+export function makesEtags({ type }: Command): boolean {
   return (
     type === 'put' || type === 'increment' || type === 'atomic' || type === 'prepare' || type === 'commit'
   );

@@ -1,4 +1,5 @@
 // I13: logs, queues and memory stay limited, whatever happens.
+import { makesEtags } from '../../../core/replication/primary/timed-etags.ts';
 import { DEFAULT_LIMITS, type ReplicaLimits } from '../../../core/replication/state/limits.ts';
 import { isNormal } from '../../../core/replication/state/member-condition.ts';
 import type { PrimaryState } from '../../../core/replication/state/primary-state.ts';
@@ -17,9 +18,6 @@ const PENDING_MAX = 20_000;
 
 /** Messages that no request waits for. */
 const GATHERED: ReadonlySet<string> = new Set(['fill', 'expire', 'evict']);
-
-/** Commands that make ETags. */
-const WRITES: ReadonlySet<string> = new Set(['put', 'increment', 'atomic', 'prepare', 'commit']);
 
 export class Bounds {
   private readonly cluster: Cluster;
@@ -85,7 +83,7 @@ export class Bounds {
     if (!isNormal(state) || state.log.last.op > state.head.commit || queue.length === 0 || batchArmed) return;
     const hasHeardMajority = 2 * (state.protocols.size + 1) > state.identity.memberCount;
     const isFirstWrite = state.head.timedFrom === 0 && !primary.isTimedLogged && state.log.last.op > 0;
-    if (isFirstWrite && !hasHeardMajority && queue.some(({ item }) => WRITES.has(item.command.type))) return;
+    if (isFirstWrite && !hasHeardMajority && queue.some(({ item }) => makesEtags(item.command))) return;
     must(state.timers.has('batch'), 'I13', () => `member ${id} leaves ${queue.length} commands waiting`);
     if (primary.pace !== null) return;
     if (roomWantedAt !== null && state.head.kvKeptBytes + primary.queueBytes > this.limits.kvBytesMax) return;
