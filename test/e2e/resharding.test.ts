@@ -30,6 +30,11 @@ beforeAll(async () => {
     pools: { web: { backends: [{ id: 'a', url: product.origins[0]?.url ?? '' }] } },
     routes: [{ id: 'all', pool: 'web', cache: { enabled: true, consistency: 'linearizable' } }],
   };
+  await product.api.batch(
+    'shop',
+    KEYS.map((key) => ({ op: 'put', key, value: key })),
+  );
+  await product.api.text('/v1/kv/shop/large', { method: 'PUT', body: LARGE });
 });
 afterAll(() => product?.stop());
 
@@ -51,7 +56,7 @@ async function cacheStatus(): Promise<string> {
   return response.headers.get('cache-status') ?? '';
 }
 
-/** Keys and ETags of all pairs that the first test has stored. */
+/** Keys and ETags of all pairs that were stored before the first configuration. */
 async function stored(): Promise<string[]> {
   expect((await ask('/v1/kv/shop/large')).body === LARGE).toBe(true);
   return (await product.api.keys('shop', { limit: 1_000 })).keys.map(({ key, etag }) => `${key} ${etag}`);
@@ -76,11 +81,6 @@ async function underWrites(change: () => Promise<unknown>): Promise<void> {
 }
 
 it('starts in the home region, and lets the first configuration move what was stored before it', async () => {
-  await product.api.batch(
-    'shop',
-    KEYS.map((key) => ({ op: 'put', key, value: key })),
-  );
-  await product.api.text('/v1/kv/shop/large', { method: 'PUT', body: LARGE });
   expect(await layout()).toEqual(['pairs oc,apac-se,apac-ne', 'responses oc,apac-se,apac-ne']);
   const before = await stored();
   await product.configure({ ...site, shards: { replicas: 1, regions: ['weur'] } });
@@ -192,6 +192,12 @@ it('goes on after kill -9, also without the storage of its driver, and refuses a
 it('warns of a crowded shard with the command to run, and grows by itself once countMax allows it', {
   tags: 'slow',
 }, async () => {
+  // `npm run test:slow` runs this test without those above.
+  await product.configure({
+    ...site,
+    shards: { count: 1, replicas: 1, regions: ['weur'], cache: { count: 1, warmSeconds: 0 } },
+  });
+  await jobEnded();
   const before = await stored();
   /** Only the counters of the first shards say so: 700 MB would take minutes to store. */
   const crowd = async (shards: number) => {
