@@ -8,6 +8,7 @@ import { doubtsAbout } from '../../../../core/config/validate/doubts.ts';
 import { parseConfig } from '../../../../core/config/validate/parse-config.ts';
 import { createBalancer } from '../../../../core/load-balancing/strategies/create-balancer.ts';
 import { seededRandom } from '../../../../core/random.ts';
+import { buildHashRing } from '../../../../core/sharding/hash-ring.ts';
 import { partsOf, ROWS } from '../../../migration/rows.ts';
 
 function warningsOf(document: unknown): string[] {
@@ -198,6 +199,22 @@ it.each(STRATEGY_TYPES)('weights either apply or cause a warning: %s', (type) =>
   const isIgnored = picksOfFirst(9) - picksOfFirst(1) < 80;
   const warnings = warningsOf(site({ ...backends({ weight: 9 }, {}), strategy: { type } }, {}));
   expect(warnings).toEqual(isIgnored ? [expect.stringContaining("ignores the backends' weights")] : []);
+});
+
+it('warns of a hash ring that takes much memory, with its real size', () => {
+  const members = (length: number) => Array.from({ length }, (_, n) => ({ id: `b${n}`, weight: 1 }));
+  const warnings = (length: number, strategy: object) => {
+    const backends = members(length).map(({ id }) => ({ id, url: `https://${id}.example` }));
+    return warningsOf(site({ backends, strategy: { type: 'consistent-hash', ...strategy } }, {}));
+  };
+  const megabytes = Math.round(buildHashRing(members(130), { maxShare: 1.01, seed: 0 }).bytes / 1e6);
+  expect(warnings(130, { maxShare: 1.01 })).toEqual([
+    expect.stringContaining(`maxShare is 1.01, so the hash ring of 130 backends takes about ${megabytes} MB`),
+  ]);
+  expect([warnings(100, { maxShare: 1.01 }), warnings(1_000, {})]).toEqual([[], []]);
+  expect(warnings(130, { type: 'maglev', maxShare: 1.01 })).toEqual([
+    expect.stringContaining('has no effect'),
+  ]);
 });
 
 describe('a pool', () => {
