@@ -6,6 +6,7 @@ import { describe, expect, it } from 'vitest';
 import { repository } from '../../local/support/repository.ts';
 import type { LiveReport } from '../../tools/bench/live/run-live.ts';
 import { processesOfGroup } from '../support/processes-of-group.ts';
+import { waitUntil } from '../support/wait-until.ts';
 
 describe('npm run bench -- live', () => {
   it('measures the product next to plain Workers and other proxies, and leaves no process behind', async () => {
@@ -65,6 +66,7 @@ describe('npm run bench -- live', () => {
       const isThere = name in environment.versions;
       expect(skipped.some((one) => one.name === name && one.reason !== '')).toBe(!isThere);
     }
-    expect(processesOfGroup(child.pid ?? 0)).toEqual([]);
+    // esbuild's service ends only when it sees that its parent has.
+    await waitUntil(() => processesOfGroup(child.pid ?? 0).length === 0, { what: "the lab's processes end" });
   });
 });
