@@ -2,6 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { availableParallelism, cpus, loadavg } from 'node:os';
+import { basename } from 'node:path';
 import { isPackage, repository } from '../../../local/support/repository.ts';
 
 export interface Environment {
@@ -16,7 +17,7 @@ export interface Environment {
   readonly at: string;
   readonly seed: number;
   readonly quick: boolean;
-  /** The command as it was called. */
+  /** The command as it was called, without the directory of `--html`. */
   readonly command: string;
 }
 
@@ -79,7 +80,9 @@ export function describeEnvironment(
 }
 
 function commandLine(args: readonly string[]): string {
-  const quoted = args.map((arg) =>
+  // Reports are published, and the directory that one was written to means nothing to its readers.
+  const shown = args.map((arg, at) => (args[at - 1] === '--html' ? basename(arg) : arg));
+  const quoted = shown.map((arg) =>
     /^[\w@%+=:,./-]+$/.test(arg) ? arg : `'${arg.replaceAll("'", "'\\''")}'`,
   );
   if (isPackage) return ['roundel bench', ...quoted].join(' ');
