@@ -244,10 +244,9 @@ describe('npm run bench -- … --html', { tags: 'slow' }, () => {
       '--requests',
       '1000',
     ];
-    const page = join(folder, 'out.html');
-    const { stderr, status } = bench(...queues, '--load', '0.5,0.6', '--seed', '9', '--html', page);
+    const { stderr, status } = bench(...queues, '--load', '0.5,0.6', '--seed', '9', '--html', './out.html');
     expect(status, stderr).toBe(0);
-    const html = readFileSync(page, 'utf8');
+    const html = readFileSync(join(folder, 'out.html'), 'utf8');
     const { rows, environment } = JSON.parse(readFileSync(join(folder, 'out.json'), 'utf8'));
     expect(rows).toHaveLength(2 * 2 * 4);
     expect(environment).toMatchObject({
