@@ -98,7 +98,7 @@ export class ShardGates {
     const hasFailed = outcome.type === 'failed' && !outcome.isShed && !outcome.isMoved;
     const leave = () => gate.leave(ticket, hasFailed, now());
     const stream = outcome.type === 'failed' ? null : streamOf(outcome);
-    if (stream !== null) waitUntil(transferred(stream).then(leave));
+    if (stream !== null) waitUntil(transferred(stream, now).then(leave));
     else if (isAdmitted) leave();
     if (outcome.type === 'failed' && outcome.isShed && lane !== 'fill') shed?.(shard);
     return outcome;

@@ -10,13 +10,13 @@ export function holdOf(body: ReadableStream): TransferHold | undefined {
 }
 
 /** Resolves when the call counts as over. The body may go on. */
-export function transferred(body: ReadableStream): Promise<void> {
+export function transferred(body: ReadableStream, now: () => number): Promise<void> {
   return new Promise((resolve) => {
-    const timer = setInterval(() => hold.tick(), TRANSFER_TICK_MS);
+    const timer = setInterval(() => hold.tick(now()), TRANSFER_TICK_MS);
     const hold = new TransferHold(() => {
       clearInterval(timer);
       resolve();
-    });
+    }, now());
     holds.set(body, hold);
   });
 }

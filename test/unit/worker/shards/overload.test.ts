@@ -95,15 +95,21 @@ it('has 128 lookups in flight and 2,048 queued, sheds the rest at once, and lets
   expect([hit.length, shed]).toEqual([128 + 2_048, [0, 0]]);
 });
 
-/** 33 lookups of large bodies, whose readers do `read`. Returns when the last one was sent. */
-async function lastOfLargeSentAfter(read: (body: ReadableStream) => void): Promise<number> {
+/**
+ * 33 lookups of large bodies, whose readers do `read`. Returns when the last one was sent. `lateMs`: how late a busy
+ * event loop fires a timer of 10 ms.
+ */
+async function lastOfLargeSentAfter(read: (body: ReadableStream) => void, lateMs = 0): Promise<number> {
   const bodies: ReadableStream[] = [];
   const { shard, run } = setUp(async () => bodies[bodies.push(new ReadableStream()) - 1]);
   const startedAt = Date.now();
   await run(33, 0, { lane: 'large bounded' });
   expect(bodies).toHaveLength(32);
   bodies.forEach(read);
-  await vi.advanceTimersByTimeAsync(2_000);
+  while (Date.now() - startedAt < 4_000) {
+    vi.setSystemTime(Date.now() + lateMs);
+    await vi.advanceTimersByTimeAsync(10);
+  }
   return (shard.calledAt[32] ?? Number.NaN) - startedAt;
 }
 
@@ -117,6 +123,14 @@ it('streams 32 large bodies at a time, and lets the next wait only for the shard
   expect(await lastOfLargeSentAfter(reading(305, 'readEnds'))).toBeCloseTo(340, -1);
   expect(await lastOfLargeSentAfter(() => {})).toBeCloseTo(40, -1);
   expect(await lastOfLargeSentAfter(reading(60_000, 'end'))).toBeCloseTo(1_000, -1);
+});
+
+it('does not take the clients of a saturated event loop for slow ones, for two seconds', async () => {
+  const waitsForClient = () => {};
+  expect(await lastOfLargeSentAfter(waitsForClient, 10)).toBe(4 * 20);
+  expect(await lastOfLargeSentAfter(waitsForClient, 90)).toBe(2_000 + 3 * 100);
+  const endsAtTenthTurn = (body: ReadableStream) => void setTimeout(() => holdOf(body)?.end(), 100);
+  expect(await lastOfLargeSentAfter(endsAtTenthTurn, 90)).toBe(10 * 100);
 });
 
 it('bypasses a paused shard at once after the first timeout, and hits as soon as it resumes', async () => {
