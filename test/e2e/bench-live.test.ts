@@ -66,7 +66,7 @@ describe('npm run bench -- live', () => {
       const isThere = name in environment.versions;
       expect(skipped.some((one) => one.name === name && one.reason !== '')).toBe(!isThere);
     }
-    // esbuild's service ends only when it sees that its parent has.
+    // A child process can outlive its parent by a moment.
     await waitUntil(() => processesOfGroup(child.pid ?? 0).length === 0, { what: "the lab's processes end" });
   });
 });

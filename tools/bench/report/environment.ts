@@ -81,7 +81,9 @@ export function describeEnvironment(
 
 function commandLine(args: readonly string[]): string {
   // Reports are published, and the directory that one was written to means nothing to its readers.
-  const shown = args.map((arg, at) => (args[at - 1] === '--html' ? basename(arg) : arg));
+  const shown = args.map((arg, at) =>
+    args[at - 1] === '--html' ? basename(arg) : arg.replace(/(?<=^--html=).*/s, (path) => basename(path)),
+  );
   const quoted = shown.map((arg) =>
     /^[\w@%+=:,./-]+$/.test(arg) ? arg : `'${arg.replaceAll("'", "'\\''")}'`,
   );

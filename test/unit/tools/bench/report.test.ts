@@ -259,6 +259,14 @@ describe('npm run bench -- … --html', { tags: 'slow' }, () => {
     expect(html).not.toMatch(/NaN|undefined/);
   });
 
+  it('leaves the directory out of the command also when it follows an equals sign', () => {
+    const queues = ['queues', '--workload', 'homogeneous', '--strategy', 'random', '--requests', '1000'];
+    const { stderr, status } = bench(...queues, `--html=${join(folder, 'joined.html')}`);
+    expect(status, stderr).toBe(0);
+    const { environment } = JSON.parse(readFileSync(join(folder, 'joined.json'), 'utf8'));
+    expect(environment.command).toBe(`npm run bench -- ${queues.join(' ')} --html=joined.html`);
+  });
+
   it('reports with one line that it cannot write the file', () => {
     const environment = describeEnvironment({ seed: 1, quick: true }, []);
     const section = { name: 'planted', summary: '', plots: [], numbers: [], table: '' };
