@@ -1,15 +1,9 @@
-// Warns about load-balancing settings that the strategy or the backends of their pool make ineffective or costly.
-import { pointsForMaxShare } from '../../sharding/hash-ring.ts';
+// Warns about load-balancing settings that the strategy or the backends of their pool make ineffective.
 import { member } from '../schema/json.ts';
 import type { Path, Refuse } from '../schema/refuse.ts';
 import type { Config, ConfigDocument, Pool } from '../schema/schema.ts';
 import { HASHING, UNWEIGHTED } from '../schema/strategy-types.ts';
 import { doubtKeySources } from './name-doubts.ts';
-
-/** With equal weights; different ones add about a tenth. */
-const RING_BYTES_PER_POINT = 10.3;
-/** About 1,200 backends with the default `maxShare`. */
-const RING_MB_MAX = 20;
 
 /** O(size of the document). */
 export function doubtBalancing(config: Config, document: ConfigDocument, doubt: Refuse): void {
@@ -26,18 +20,7 @@ export function doubtBalancing(config: Config, document: ConfigDocument, doubt: 
       doubt([...path, 'strategy', field], `has no effect with the strategy "${type}"`);
     }
     if (pool.backends.length > 0) doubtTiers(pool, given, path, doubt);
-    if (type === 'consistent-hash') doubtRingSize(pool, path, doubt);
   }
-}
-
-function doubtRingSize({ backends, strategy: { maxShare } }: Pool, path: Path, doubt: Refuse): void {
-  const megabytes = Math.round((backends.length * pointsForMaxShare(maxShare) * RING_BYTES_PER_POINT) / 1e6);
-  if (megabytes <= RING_MB_MAX) return;
-  doubt(
-    [...path, 'strategy', 'maxShare'],
-    `is ${maxShare}, so the hash ring of ${backends.length} backends takes about ${megabytes} MB in every isolate, ` +
-      'and Cloudflare allows 128 MB in all: raise it, or use "maglev"',
-  );
 }
 
 function doubtTiers(

@@ -12,6 +12,7 @@ import { doubtBalancing } from './balancing-doubts.ts';
 import { doubtBindings } from './binding-doubts.ts';
 import { doubtFailureHandling } from './failure-doubts.ts';
 import { doubtBackends } from './pool-doubts.ts';
+import { doubtRingSizes } from './ring-doubts.ts';
 import { doubtAsWritten } from './route-defaults-rules.ts';
 import { doubtRoutes } from './route-doubts.ts';
 import { regionsOfCache, shardsAsked, shardsOfNewState } from './shards-of-state.ts';
@@ -61,6 +62,7 @@ function findDoubts(config: Config, document: MergedDocument, doubt: Refuse): vo
     if (health) doubtRegions(['pools', name, 'health', 'vantages'], health.vantages);
   }
   doubtBalancing(config, document, doubt);
+  doubtRingSizes(config, doubt);
   doubtAffinity(config, doubt);
   doubtTelemetry(config, doubt);
   doubtWhatIsOff(document, doubt);

@@ -201,20 +201,54 @@ it.each(STRATEGY_TYPES)('weights either apply or cause a warning: %s', (type) =>
   expect(warnings).toEqual(isIgnored ? [expect.stringContaining("ignores the backends' weights")] : []);
 });
 
-it('warns of a hash ring that takes much memory, with its real size', () => {
-  const members = (length: number) => Array.from({ length }, (_, n) => ({ id: `b${n}`, weight: 1 }));
-  const warnings = (length: number, strategy: object) => {
-    const backends = members(length).map(({ id }) => ({ id, url: `https://${id}.example` }));
-    return warningsOf(site({ backends, strategy: { type: 'consistent-hash', ...strategy } }, {}));
-  };
-  const megabytes = Math.round(buildHashRing(members(130), { maxShare: 1.01, seed: 0 }).bytes / 1e6);
-  expect(warnings(130, { maxShare: 1.01 })).toEqual([
-    expect.stringContaining(`maxShare is 1.01, so the hash ring of 130 backends takes about ${megabytes} MB`),
-  ]);
-  expect([warnings(100, { maxShare: 1.01 }), warnings(1_000, {})]).toEqual([[], []]);
-  expect(warnings(130, { type: 'maglev', maxShare: 1.01 })).toEqual([
-    expect.stringContaining('has no effect'),
-  ]);
+describe('the memory of hash rings', () => {
+  type Each = (n: number) => { weight?: number; region?: string };
+  const pool = (length: number, maxShare: number, each: Each = () => ({})) => ({
+    ...backends(...Array.from({ length }, (_, n) => each(n))),
+    strategy: { type: 'consistent-hash', maxShare },
+  });
+  const warnings = (web: object) => warningsOf(site(web, {}));
+  const saying = (text: string) => [expect.stringContaining(text)];
+
+  it.each<[string, Each]>([
+    ['equal', () => ({})],
+    ['unequal', (n) => ({ weight: n % 2 ? 100 : 1 })],
+  ])('is reported as it is with %s weights', (_, each) => {
+    const members = Array.from({ length: 130 }, (_, n) => ({ id: `b${n}`, weight: 1, ...each(n) }));
+    const [warning = ''] = warnings(pool(130, 1.01, each));
+    const reported = /maxShare is 1.01, so the hash ring of 130 backends takes about (\d+) MB/.exec(warning);
+    const { bytes } = buildHashRing(members, { maxShare: 1.01, seed: 0 });
+    expect((Number(reported?.[1]) * 1e6) / bytes).toBeCloseTo(1, 1);
+  });
+
+  it('names the lowest `maxShare` that is enough', () => {
+    expect(warnings(pool(400, 1.01))).toEqual(saying('raise it to 1.06, or'));
+    expect([warnings(pool(400, 1.05)).length, warnings(pool(400, 1.06))]).toEqual([1, []]);
+  });
+
+  it('counts only backends that are on a ring', () => {
+    expect(warnings(pool(130, 1.01, (n) => ({ weight: n < 100 ? 1 : 0 })))).toEqual([]);
+    const maglev = { ...pool(130, 1.01), strategy: { type: 'maglev', maxShare: 1.01 } };
+    expect(warnings(maglev)).toEqual(saying('has no effect'));
+  });
+
+  it('counts the rings of regions', () => {
+    const regional = pool(100, 1.01, (n) => ({ region: n % 2 ? 'weur' : 'enam' }));
+    expect(warnings({ ...regional, preferRegion: true })).toEqual(saying('about 34 MB'));
+    expect(warnings({ ...regional, preferRegion: false })).toEqual([]);
+  });
+
+  it('adds up the pools, and warns at the largest', () => {
+    const both = (maxShare: number) =>
+      warningsOf({
+        pools: { a: pool(60, maxShare), b: pool(100, maxShare) },
+        routes: ['a', 'b'].map((id) => ({ id, match: { paths: [`/${id}/*`] }, pool: id })),
+      });
+    expect(both(1.01)).toEqual([
+      expect.stringMatching(/^pools\.b\..* rings of 2 pools take about 27 MB .* to 1.04 in each pool/),
+    ]);
+    expect(both(1.04)).toEqual([]);
+  });
 });
 
 describe('a pool', () => {

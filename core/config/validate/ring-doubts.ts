@@ -1,0 +1,47 @@
+// Warns if the hash rings of all pools together take much of an isolate's memory.
+import { pointsForMaxShare } from '../../sharding/hash-ring.ts';
+import type { Refuse } from '../schema/refuse.ts';
+import type { Config, Pool } from '../schema/schema.ts';
+
+const BYTES_PER_POINT = 10.3;
+/** Unequal weights split the ring into more segments. */
+const WEIGHTED_FACTOR = 1.2;
+/** About 1,200 backends with the default `maxShare`. */
+const MEGABYTES_MAX = 20;
+
+/** One warning, at the largest ring. O(backends). */
+export function doubtRingSizes({ pools }: Config, doubt: Refuse): void {
+  const rings = Object.entries(pools)
+    .filter(([, { strategy }]) => strategy.type === 'consistent-hash')
+    .map(([name, pool]) => ({ name, maxShare: pool.strategy.maxShare, ...ringOf(pool) }));
+  const bytesOf = ({ maxShare, bytesPerPoint }: (typeof rings)[number], atLeast = 1) =>
+    bytesPerPoint * pointsForMaxShare(Math.max(maxShare, atLeast));
+  const megabytesWith = (atLeast: number) =>
+    Math.round(rings.reduce((sum, ring) => sum + bytesOf(ring, atLeast), 0) / 1e6);
+  const megabytes = megabytesWith(1);
+  if (megabytes <= MEGABYTES_MAX) return;
+  let percent = 101;
+  while (percent < 200 && megabytesWith(percent / 100) > MEGABYTES_MAX) percent += 1;
+  const largest = rings.reduce((one, other) => (bytesOf(other) > bytesOf(one) ? other : one));
+  const [subject, where] =
+    rings.length === 1
+      ? [`ring of ${largest.members} backends takes`, '']
+      : [`rings of ${rings.length} pools take`, ' in each pool where it is lower'];
+  doubt(
+    ['pools', largest.name, 'strategy', 'maxShare'],
+    `is ${largest.maxShare}, so the hash ${subject} about ${megabytes} MB in every isolate, and Cloudflare ` +
+      `allows 128 MB in all: raise it to ${percent / 100}${where}, or use "maglev"`,
+  );
+}
+
+/** `bytesPerPoint`: for one more point of every member. */
+function ringOf({ backends, preferRegion }: Pool): { members: number; bytesPerPoint: number } {
+  const members = backends.filter(({ weight }) => weight > 0);
+  const isWeighted = members.some(({ weight }) => weight !== members[0]?.weight);
+  // Each tier by distance has a ring besides the one for requests from an unknown region.
+  const copies = preferRegion && new Set(members.map(({ region }) => region)).size > 1 ? 2 : 1;
+  return {
+    members: members.length,
+    bytesPerPoint: members.length * copies * BYTES_PER_POINT * (isWeighted ? WEIGHTED_FACTOR : 1),
+  };
+}
