@@ -128,7 +128,10 @@ it('streams 32 large bodies at a time, and lets the next wait only for the shard
 it('does not take the clients of a saturated event loop for slow ones, for two seconds', async () => {
   const waitsForClient = () => {};
   expect(await lastOfLargeSentAfter(waitsForClient, 10)).toBe(4 * 20);
+  expect(await lastOfLargeSentAfter(waitsForClient, 15)).toBe(2_000 + 3 * 25);
   expect(await lastOfLargeSentAfter(waitsForClient, 90)).toBe(2_000 + 3 * 100);
+  const waitsForShard = (body: ReadableStream) => holdOf(body)?.readBegins();
+  expect(await lastOfLargeSentAfter(waitsForShard, 15)).toBe(100 * 25);
   const endsAtTenthTurn = (body: ReadableStream) => void setTimeout(() => holdOf(body)?.end(), 100);
   expect(await lastOfLargeSentAfter(endsAtTenthTurn, 90)).toBe(10 * 100);
 });
