@@ -2,8 +2,8 @@
 // that key, further parts of the request that the route names tell responses apart, as Vary does.
 import { compileGlob, isListed, isPattern } from '../glob.ts';
 import { type SelectingFields, selectingValue } from '../http/caching/vary.ts';
-import { type Fields, fieldLines, fieldValue } from '../http/fields.ts';
-import { cookieNames, cookieValue, decodedOnce } from '../http/named-values.ts';
+import { type Fields, fieldLines, fieldValue, linesByName } from '../http/fields.ts';
+import { cookiesByName, cookieValue, decodedOnce } from '../http/named-values.ts';
 import type { Target } from '../http/url/target.ts';
 import { usualSpelling } from '../http/url/url-spelling.ts';
 import { httpEntryKey } from '../sharding/entry-key.ts';
@@ -70,8 +70,16 @@ function keyedQuery(query: string, { query: wanted, sortQuery }: UrlOptions): st
     // not contain.
     pieces = pieces.filter((piece) => piece.includes(';') || isWanted(nameOf(piece)));
   }
-  if (sortQuery) pieces.sort((a, b) => compare(nameOf(a), nameOf(b)));
+  if (sortQuery) pieces = sortedByName(pieces);
   return pieces.length === 0 ? '' : `?${pieces.join('&')}`;
+}
+
+/** Decodes each name once, not for each comparison. */
+function sortedByName(pieces: readonly string[]): string[] {
+  return pieces
+    .map((piece) => ({ piece, name: nameOf(piece) }))
+    .sort((a, b) => compare(a.name, b.name))
+    .map(({ piece }) => piece);
 }
 
 function nameOf(piece: string): string {
@@ -129,21 +137,24 @@ export function keyPartsOf(
 /** The headers that a pattern matches, sorted by name. */
 function matchingFields(fields: Fields, pattern: string): string {
   const matches = compileGlob(pattern);
-  const names = [...new Set(fields.map(([name]) => name).filter(matches))].sort();
-  return JSON.stringify(names.map((name) => [name, selectingValue(name, fieldLines(fields, name))]));
+  const lines = linesByName(fields);
+  const names = [...lines.keys()].filter(matches).sort();
+  return JSON.stringify(names.map((name) => [name, selectingValue(name, lines.get(name) ?? [])]));
 }
 
 function matchingCookies(fields: Fields, pattern: string): string {
   const matches = compileGlob(pattern);
-  const names = new Set(cookieNames(fields).filter(matches));
-  return JSON.stringify([...names].sort().map((name) => [name, cookieValue(fields, name)]));
+  const values = cookiesByName(fields);
+  const names = [...values.keys()].filter(matches).sort();
+  return JSON.stringify(names.map((name) => [name, values.get(name)]));
 }
 
 const NO_PARTS: SelectingFields = [];
 
 export type DeviceClass = 'mobile' | 'tablet' | 'desktop';
 
-const TABLET = /ipad|tablet|kindle|silk\/|playbook|android(?!.*\bmobile\b)/i;
+/** Only the last "android" decides, so the search stops at the next one. Otherwise repeating the word is quadratic. */
+const TABLET = /ipad|tablet|kindle|silk\/|playbook|android(?!.*?(?:android|\bmobile\b))/i;
 const MOBILE = /\bmobile\b|iphone|ipod|windows phone|blackberry|opera mini/i;
 
 /** Judged by the User-Agent header; without a hint it is a desktop. O(length). */

@@ -18,3 +18,14 @@ export function fieldLines(fields: Fields, name: string): string[] {
   for (const [fieldName, value] of fields) if (fieldName === name) lines.push(value);
   return lines;
 }
+
+/** The lines of every header, for callers that would otherwise call `fieldLines` for each name. O(n). */
+export function linesByName(fields: Fields): ReadonlyMap<string, readonly string[]> {
+  const byName = new Map<string, string[]>();
+  for (const [name, value] of fields) {
+    const lines = byName.get(name);
+    if (lines === undefined) byName.set(name, [value]);
+    else lines.push(value);
+  }
+  return byName;
+}

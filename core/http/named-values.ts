@@ -31,6 +31,20 @@ export function cookieValue(fields: Fields, name: string): string {
   return '';
 }
 
+/** The `cookieValue` of every name that occurs. O(length). */
+export function cookiesByName(fields: Fields): ReadonlyMap<string, string> {
+  const values = new Map<string, string>();
+  for (const line of fieldLines(fields, 'cookie')) {
+    for (const piece of line.split(';')) {
+      const nameEnd = piece.indexOf('=');
+      if (nameEnd < 0) continue;
+      const name = piece.slice(0, nameEnd).trim();
+      if (!values.get(name)) values.set(name, piece.slice(nameEnd + 1).trim());
+    }
+  }
+  return values;
+}
+
 /** The decoded values of all parameters with a matching name, empty ones as well. O(length). */
 export function queryValues(query: string, isNamed: Glob): string[] {
   if (query.length < 2) return [];

@@ -307,6 +307,8 @@ describe('deviceClass', () => {
     ['Mozilla/5.0 (Linux; Android 15; SM-X910) Chrome/141.0 Safari/537.36', 'tablet'],
     ['Mozilla/5.0 (Linux; Android 15; SM-S921) Chrome/141.0 Mobile Safari/537.36', 'mobile'],
     ['Mozilla/5.0 (Windows NT 10.0; Win64; x64) Chrome/141.0', 'desktop'],
+    ['Android Android Mobile', 'mobile'],
+    ['Android Mobile Android', 'tablet'],
     ['', 'desktop'],
   ])('of %j is %s', (userAgent, expected) => {
     expect(deviceClass(userAgent)).toBe(expected);

@@ -32,6 +32,21 @@ describe('a pattern in a list of names', () => {
     expect(partsOf('ab_1=x; ab_2=y', ['x-ab-c', '2'])).not.toBe(before);
   });
 
+  it('gives the key parts that stored responses have, also for repeated and empty values', () => {
+    const key = { query: 'all', sortQuery: false, headers: ['X-*'], cookies: ['*'], device: false } as const;
+    const fields: Fields = [
+      ['x-b', '1 , 2'],
+      ['cookie', 'b=; bare; a = 1 ; b=2; c='],
+      ['x-a', ''],
+      ['cookie', 'a=3; =4; b=5'],
+      ['x-b', '3'],
+    ];
+    expect(keyPartsOf(key, fields)).toEqual([
+      ['cookie:*', '[["","4"],["a","1"],["b","2"],["c",""]]'],
+      ['x-*', '[["x-a",""],["x-b","1,2,3"]]'],
+    ]);
+  });
+
   it('removes the fields that it covers, both ways', () => {
     const fields: Fields = [
       ['x-internal-a', '1'],
