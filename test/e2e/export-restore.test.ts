@@ -423,7 +423,7 @@ describe('a shard that has lost its majority', { tags: 'slow' }, () => {
   });
 });
 
-describe.each(['97c10e5', 'fda9bbf'])('the state of release %s', (release) => {
+describe.each(['97c10e5', 'fda9bbf', 'a6631618'])('the state of release %s', (release) => {
   it('moves to a new deployment, without its cached responses', async () => {
     const states = join(repository, 'test/states', release);
     const held = JSON.parse(readFileSync(join(states, 'held.json'), 'utf8')) as HeldState;

@@ -1,9 +1,10 @@
 // The second promise to users: what they stored with a release opens completely in today's product. Each folder of
 // test/states contains the stored state of one release.
-import { execFileSync } from 'node:child_process';
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { execFile, execFileSync } from 'node:child_process';
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Stats } from '../../core/api/telemetry.ts';
 import { repository } from '../../local/support/repository.ts';
@@ -18,17 +19,71 @@ const STATES = join(repository, 'test/states');
 const releases = readdirSync(STATES, { withFileTypes: true }).filter((entry) => entry.isDirectory());
 
 const UPGRADES = ['upgraded', 'killed during its migration', 'resized'] as const;
+/** Later releases store their rows in today's layout, so there is no migration to interrupt. */
+const WITH_OLD_ROW_LAYOUT = ['97c10e5', 'fda9bbf'];
 
 for (const { name } of releases) {
   for (const upgrade of UPGRADES) {
+    if (upgrade === 'killed during its migration' && !WITH_OLD_ROW_LAYOUT.includes(name)) continue;
     const tags = upgrade === 'upgraded' ? [] : ['slow'];
     describe(`the state of release ${name}, ${upgrade}`, { tags }, () => testsOf(name, upgrade));
   }
+  const file = join(STATES, name, 'export.jsonl.gz');
+  if (existsSync(file)) describe(`the export of release ${name}`, () => testsOfExport(name, file));
+}
+
+function heldBy(release: string): HeldState {
+  return JSON.parse(readFileSync(join(STATES, release, 'held.json'), 'utf8'));
+}
+
+function testsOfExport(release: string, file: string): void {
+  const held = heldBy(release);
+  let product: Product;
+  const { ask } = adminCalls(() => product);
+
+  beforeAll(async () => {
+    product = await startProduct();
+    const env = { ...process.env, ROUNDEL_URL: product.url, ROUNDEL_TOKEN: product.adminToken };
+    await promisify(execFile)(process.execPath, [join(repository, 'local/cli.ts'), 'restore', file], { env });
+  });
+  afterAll(() => product?.stop());
+
+  it('restores the configuration', async () => {
+    expect((await product.api.config()).config).toEqual(held.configs[0]?.config);
+  });
+
+  it('restores every key, and none that was deleted or has expired', async () => {
+    for (const { key, type, base64 } of held.kv) {
+      const response = await product.admin(`/v1/kv/notes/${key}`);
+      const value = Buffer.from(await response.arrayBuffer()).toString('base64');
+      expect([key, value, response.headers.get('content-type')]).toEqual([key, base64, type]);
+    }
+    expect((await product.api.keys('notes')).keys).toHaveLength(held.kv.length + 1);
+    expect((await ask('/v1/kv/notes/counter')).body).toBe(`${held.counter}`);
+    expect((await ask('/v1/kv/jobs/cart?group=user-7')).body).toBe('in a group');
+  });
+
+  it('restores Redis data of every type', async () => {
+    const { body } = await ask('/redis/redis/pipeline', {
+      method: 'POST',
+      json: held.format2?.redis.commands,
+    });
+    expect(body).toEqual(held.format2?.redis.replies);
+  });
+
+  it('restores a held lock, whose next fencing token is higher', async () => {
+    const take = () =>
+      ask('/v1/kv/jobs/report?ttl=60&hold=1', { method: 'PUT', headers: { 'If-None-Match': '*' } });
+    expect((await take()).status).toBe(412);
+    await ask('/v1/kv/jobs/report', { method: 'DELETE' });
+    const fence = Number((await take()).headers.get('roundel-fence'));
+    expect(fence).toBeGreaterThan(held.format2?.lock.fence ?? Number.NaN);
+  });
 }
 
 /** The order matters: the later tests change what the earlier ones read. */
 function testsOf(release: string, upgrade: (typeof UPGRADES)[number]): void {
-  const held = JSON.parse(readFileSync(join(STATES, release, 'held.json'), 'utf8')) as HeldState;
+  const held = heldBy(release);
   let stateDir = '';
   let product: Product;
   let writtenMeanwhile: string[] = [];

@@ -1,5 +1,15 @@
 // What a stored state holds, as noted when it was made: every later version of the product must find all of it.
 
+/** A stored response that the release served to an anonymous client, for whom it was not meant. */
+export interface UnsafeResponse {
+  readonly path: string;
+  /** Of the request that fetched it. */
+  readonly headers: Readonly<Record<string, string>>;
+  readonly body: string;
+  /** Epoch ms. After this time the response may have expired, and its absence proves nothing. */
+  readonly keptUntilAt: number;
+}
+
 export interface HeldState {
   /** Of all cached responses. */
   readonly host: string;
@@ -39,5 +49,14 @@ export interface HeldState {
     readonly lock: { readonly etag: string; readonly fence: number };
     /** Passes the basic auth of the host "staff.test". */
     readonly authorization: string;
+  };
+  /** Each has a route of its own. Absent in the states before `a6631618`. */
+  readonly unsafe?: {
+    /** Fetched from pool "a". A later version of the configuration switched its route to pool "b". */
+    readonly otherPool?: UnsafeResponse;
+    /** Has `max-age=0`, `stale-if-error` and an ETag, and was fetched with a session cookie. */
+    readonly neverFresh?: UnsafeResponse;
+    /** Has only `Last-Modified`, got the route's `defaultTtlSeconds`, and was fetched with an API key. */
+    readonly apiKey?: UnsafeResponse;
   };
 }

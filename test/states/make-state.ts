@@ -5,7 +5,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, request as httpRequest } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import type { HeldState } from './held-state.ts';
+import type { HeldState, UnsafeResponse } from './held-state.ts';
 
 const HOST = 'shop.test';
 /** A loopback address at which nobody is likely to listen when the state is opened later. */
@@ -13,6 +13,10 @@ const ORIGIN = { host: '127.77.0.1', port: 7077 };
 /** About 68 years: a cache takes no more. */
 const LONG = { 'Cache-Control': 'max-age=2147483648' };
 const TTL_MAX_SECONDS = 3_153_600_000;
+const DAY_MS = 86_400_000;
+const ROUTE_TTL_MAX_SECONDS = 31_536_000;
+/** The default of `staleness.configMs`, and a second more. */
+const CONFIG_STALENESS_MS = 3_000;
 const LARGE = 'Much of the same packs into little.\n'.repeat(70_000);
 
 type Headers = Record<string, string>;
@@ -28,6 +32,15 @@ const PAGES: Readonly<Record<string, Page>> = {
   '/well/listed': [{ ...LONG, 'Cache-Tag': 'list' }, 'All products'],
   '/well/large': [LONG, LARGE],
   '/well/removed': [{ ...LONG, 'Cache-Tag': 'old' }, 'Purged before the end'],
+  '/a/split': [LONG, 'Split to pool a'],
+  '/b/split': [LONG, 'Split to pool b'],
+  '/a/switched': [LONG, 'From pool a'],
+  '/b/switched': [LONG, 'From pool b'],
+  '/a/account': [
+    { 'Cache-Control': 'public, max-age=0, stale-if-error=2147483648', ETag: '"account-1"' },
+    'The account of Alice',
+  ],
+  '/a/report': [{ 'Last-Modified': 'Wed, 01 Jan 2020 00:00:00 GMT' }, 'The report of key 1'],
 };
 
 const [release, target] = process.argv.slice(2).map((path) => resolve(path));
@@ -35,9 +48,10 @@ if (!release || !target) throw new Error('Name a clone of the release and the fo
 const token = 'state-maker';
 const work = mkdtempSync(join(tmpdir(), 'roundel-state-'));
 
+let isOriginUp = true;
 const origin = createServer((request, response) => {
   const language = request.headers['accept-language'];
-  const page = PAGES[language ? `${request.url} ${language}` : `${request.url}`];
+  const page = isOriginUp ? PAGES[language ? `${request.url} ${language}` : `${request.url}`] : undefined;
   response.writeHead(page ? 200 : 503, page?.[0]).end(page?.[1]);
 });
 await new Promise<void>((listening) => origin.listen(ORIGIN.port, ORIGIN.host, listening));
@@ -147,6 +161,51 @@ const staff = {
 };
 await admin('PATCH', 'config', { routes: [...routes, staff] });
 
+// Routes of their own for responses that depend on their pool or on a credential.
+const poolAt = (path: string) => ({
+  backends: [{ id: 'only', url: `${at}${path}` }],
+  strategy: { key: ['header:X-User'] },
+  timeouts: shop.timeouts,
+});
+const routeOf = (id: string, settings: object = {}) => ({
+  id,
+  match: { hosts: [HOST], paths: [`/${id}`] },
+  pool: 'a',
+  cache: { enabled: true },
+  ...settings,
+});
+const routesWith = (switchedPool: string) => [
+  routeOf('switched', { pool: switchedPool }),
+  routeOf('account'),
+  routeOf('report', { cache: { enabled: true, defaultTtlSeconds: ROUTE_TTL_MAX_SECONDS } }),
+  routeOf('split', { split: [{ pool: 'b', weight: 50 }] }),
+  ...routes,
+  staff,
+];
+const outlastConfigStaleness = () => new Promise((later) => setTimeout(later, CONFIG_STALENESS_MS));
+const isHit = ({ status, headers }: Answer) =>
+  status === 200 && `${headers['cache-status']}`.includes('; hit');
+
+/** Has the release store the response of pool a. */
+async function storeUnsafe(path: string, headers: Headers, keptMs: number): Promise<UnsafeResponse> {
+  const keptUntilAt = Date.now() + keptMs;
+  const { text: body } = await ask('GET', path, headers);
+  if (body !== PAGES[`/a${path}`]?.[1]) throw new Error(`GET ${path}: ${body}`);
+  return { path, headers, body, keptUntilAt };
+}
+
+await admin('PATCH', 'config', { pools: { a: poolAt('/a'), b: poolAt('/b') }, routes: routesWith('a') });
+await outlastConfigStaleness();
+const otherPool = await storeUnsafe('/switched', {}, 2 ** 31 * 1_000);
+await outlastConfigStaleness();
+await admin('PATCH', 'config', { routes: routesWith('b') });
+await outlastConfigStaleness();
+const unsafe = {
+  otherPool,
+  neverFresh: await storeUnsafe('/account', { Cookie: 'session=alice' }, 30 * DAY_MS),
+  apiKey: await storeUnsafe('/report', { 'X-API-Key': 'key-1' }, ROUTE_TTL_MAX_SECONDS * 1_000),
+};
+
 // Cached responses, each asked for until it comes from the cache.
 const cached: HeldState['cached'][number][] = [];
 const responses: readonly [path: string, headers?: Headers][] = [
@@ -159,16 +218,30 @@ const responses: readonly [path: string, headers?: Headers][] = [
   ['/removed'],
 ];
 for (const [path, headers = {}] of responses) {
-  await until(`a hit of ${path}`, async () => {
-    const { status, headers: received } = await ask('GET', path, headers);
-    return status === 200 && `${received['cache-status']}`.includes('; hit');
-  });
+  await until(`a hit of ${path}`, async () => isHit(await ask('GET', path, headers)));
   const language = headers['Accept-Language'];
   const [, body = ''] = PAGES[language ? `/well${path} ${language}` : `/well${path}`] ?? [];
   if (path !== '/removed')
     cached.push({ path, headers, body: path === '/large' ? null : body, bytes: body.length });
 }
+// One user for each pool of the split.
+const splitBodies = new Set<string>();
+for (let user = 0; splitBodies.size < 2; user++) {
+  const headers = { 'X-User': `user-${user}` };
+  await until('a hit of /split', async () => isHit(await ask('GET', '/split', headers)));
+  const { text: body } = await ask('GET', '/split', headers);
+  if (!splitBodies.has(body)) cached.push({ path: '/split', headers, body, bytes: body.length });
+  splitBodies.add(body);
+}
 await admin('POST', 'purge', { tags: ['old'] });
+
+// Only what the release serves to an anonymous client, without its origin, is recorded as unsafe.
+isOriginUp = false;
+const served: [string, UnsafeResponse][] = [];
+for (const [name, response] of Object.entries(unsafe)) {
+  if ((await ask('GET', response.path)).text === response.body) served.push([name, response]);
+}
+isOriginUp = true;
 
 // Key-value data.
 const binary = Uint8Array.from({ length: 256 }, (_, i) => i);
@@ -254,13 +327,18 @@ const held: HeldState = {
     lock: { etag: `${lock.headers.etag}`, fence: Number(lock.headers['roundel-fence']) },
     authorization: `Basic ${btoa('staff:sesame')}`,
   },
+  unsafe: Object.fromEntries(served),
 };
+
+mkdirSync(target, { recursive: true });
+execFileSync(process.execPath, [join(release, 'local/cli.ts'), 'export', join(target, 'export.jsonl.gz')], {
+  env: { ...process.env, ROUNDEL_URL: edge.origin, ROUNDEL_TOKEN: token },
+});
 
 product.kill('SIGINT');
 await ended;
 origin.close();
 origin.closeAllConnections();
-mkdirSync(target, { recursive: true });
 writeFileSync(join(target, 'held.json'), `${JSON.stringify(held, null, 2)}\n`);
 // Not the token, nor what names paths of this machine.
 execFileSync('tar', ['-C', join(work, 'state'), '-czf', join(target, 'state.tar.gz'), 'objects']);
