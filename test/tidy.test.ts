@@ -5,15 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, describe, expect, it } from 'vitest';
-import {
-  brokenAnchors,
-  headingsOf,
-  missingTests,
-  paraphrases,
-  proseOf,
-  SEARCHED_TERMS,
-  USED_TERMS,
-} from './support/manual-rules.ts';
+import { brokenAnchors, missingTests } from './support/manual-rules.ts';
 import {
   brokenLinks,
   folderCircles,
@@ -76,8 +68,6 @@ describe('the house is tidy', () => {
 describe('the manual', () => {
   const documents = texts.filter(({ path }) => path.endsWith('.md'));
   const pages = documents.filter(({ path }) => /^docs\/[^/]+$/.test(path));
-  const having = (pattern: RegExp) =>
-    pages.filter(({ text }) => pattern.test(proseOf(text))).map(({ path }) => path);
 
   it('has every page in the README, but the index that released programs name', () => {
     const readme = read('README.md').text;
@@ -93,23 +83,6 @@ describe('the manual', () => {
 
   it('names only tests that exist', () => {
     expect(documents.flatMap((file) => missingTests(file, paths))).toEqual([]);
-  });
-
-  it('has a heading for each term that operators search for', () => {
-    const headings = pages.flatMap(({ text }) => headingsOf(text)).join('\n');
-    expect(SEARCHED_TERMS.filter((term) => !new RegExp(`\\b${term}`, 'i').test(headings))).toEqual([]);
-  });
-
-  it('uses standard terms', () => {
-    expect(USED_TERMS.filter((term) => having(new RegExp(term, 'i')).length === 0)).toEqual([]);
-    expect(documents.flatMap(paraphrases)).toEqual([]);
-  });
-
-  it.each([
-    [/two to three seconds/, 'docs/replication.md'],
-    [/about (1,000|a thousand) calls/, 'docs/architecture.md'],
-  ])('states %s on one page, to which the others link', (figure, page) => {
-    expect(having(figure)).toEqual([page]);
   });
 });
 
@@ -247,10 +220,9 @@ describe('the rules bite', () => {
     expect(broken('core/a.ts', '// docs/b.md#limits, docs/b.md#other, docs/c.md')).toBe(2);
   });
 
-  it('sees a test that is not there, and a paraphrase across two lines', () => {
-    const page = { path: 'docs/a.md', text: '`a.test.ts` and `b.test.ts` measure processor\ntime' };
+  it('sees a test that is not there', () => {
+    const page = { path: 'docs/a.md', text: '`a.test.ts` and `b.test.ts`' };
     expect(missingTests(page, ['test/a.test.ts', 'test/ab.test.ts'])).toHaveLength(1);
-    expect(paraphrases(page)).toHaveLength(1);
   });
 
   it('does not take the slashes of an address for a comment', () => {

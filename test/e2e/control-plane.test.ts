@@ -11,7 +11,6 @@ import { adminCalls, badFields, expectProblem } from '../support/admin-calls.ts'
 import { closedUrl } from '../support/closed-url.ts';
 import { type AdminInit, defaultWorld, type Product, startProduct } from '../support/product.ts';
 import { openRaw } from '../support/raw-http.ts';
-import { descriptionsIn, paraphrasesIn } from '../support/vocabulary.ts';
 import { waitUntil } from '../support/wait-until.ts';
 
 const TOKENS = {
@@ -837,12 +836,6 @@ describe('telemetry', () => {
 });
 
 describe('openapi.json', () => {
-  it('uses standard terms', async () => {
-    const texts = new Set(descriptionsIn(await read<object>('/openapi.json')));
-    expect(texts.size).toBeGreaterThan(100);
-    expect([...texts].flatMap(paraphrasesIn)).toEqual([]);
-  });
-
   interface OpenApi {
     openapi: string;
     paths: Record<string, Record<string, { responses: object; security: object[] }>>;

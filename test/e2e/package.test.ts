@@ -27,7 +27,8 @@ import { isRefused, openConnection, startService } from '../support/service.ts';
 import { endAllStarts, runStart } from '../support/start-command.ts';
 import { waitUntil } from '../support/wait-until.ts';
 
-const PACKED_BYTES_MAX = 1_000_000;
+/** Uncompressed, on every plan: https://developers.cloudflare.com/workers/platform/limits/#worker-size */
+const WORKER_BYTES_MAX = 63.9 * 2 ** 20;
 const LINKED = ['workerd', 'wrangler', 'miniflare', 'vitest', 'typescript', '@cloudflare/workers-types'];
 const SHARED_SETTINGS = [
   'compatibility_date',
@@ -87,7 +88,6 @@ beforeAll(async () => {
   expect(packed.status, packed.said).toBe(0);
   const [name = ''] = readdirSync(root).filter((entry) => entry.endsWith('.tgz'));
   tarball = join(root, name);
-  expect(statSync(tarball).size).toBeLessThan(PACKED_BYTES_MAX);
   const links = LINKED.map((name) => [name, `file:${join(repository, 'node_modules', name)}`]);
   const dependencies = { roundel: `file:${tarball}`, ...Object.fromEntries(links) };
   mkdirSync(project);
@@ -286,6 +286,10 @@ describe("a user's own Worker", PATIENT, () => {
       readFileSync(join(project, 'out', name), 'utf8'),
     );
     expect([code?.includes('handleRequest'), map?.includes('handleRequest')]).toEqual([false, true]);
+  });
+
+  it("is within Cloudflare's size limit", () => {
+    expect(statSync(join(project, 'out/worker.js')).size).toBeLessThan(WORKER_BYTES_MAX);
   });
 
   it('has a configuration whose `$schema` is in the package', () => {

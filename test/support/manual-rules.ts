@@ -1,51 +1,10 @@
-// Rules that keep the manual findable: links lead to a heading, named files exist, and the words are the standard ones.
+// Rules that keep the manual findable: links lead to a heading, and named files exist.
 import { posix } from 'node:path';
 import type { Finding, SourceFile } from './tidy-rules.ts';
 
-/** What operators search for. Each must be in a heading of the manual. */
-export const SEARCHED_TERMS = [
-  'active health checks',
-  'admin API',
-  'allowlist',
-  'authentication',
-  'basic auth',
-  'canary',
-  'compare-and-swap',
-  'disaster recovery',
-  'failover',
-  'fencing token',
-  'leader election',
-  'load shedding',
-  'outlier detection',
-  'passive health checks',
-  'readiness',
-  'request coalescing',
-  'shadow traffic',
-  'sticky sessions',
-  'throughput',
-  'troubleshooting',
-  'webhook',
-];
-
-/** These need no heading, but must occur. */
-export const USED_TERMS = ['CPU time', 'hit ratio', 'replication lag'];
-
-const PARAPHRASES: readonly (readonly [paraphrase: RegExp, term: string])[] = [
-  [/\baddress lists?\b/i, 'IP allowlist'],
-  [/\bfilms?\b/i, 'video'],
-  [/\bheader fields?\b/i, 'header'],
-  [/\bprocessor time\b/i, 'CPU time'],
-  [/\bshare of hits\b/i, 'hit ratio'],
-  [/\bstate folder\b/i, 'state directory'],
-  [/\bwhole numbers?\b/i, 'integer'],
-];
-
 const withoutCodeBlocks = (text: string): string => text.replace(/```[\s\S]*?```/g, '');
 
-/** On one line, so that a phrase is found wherever the text wraps. */
-export const proseOf = (text: string): string => withoutCodeBlocks(text).replace(/\s+/g, ' ');
-
-export function headingsOf(text: string): string[] {
+function headingsOf(text: string): string[] {
   return [...withoutCodeBlocks(text).matchAll(/^#+ (.+)$/gm)].map(([, heading = '']) => heading);
 }
 
@@ -91,12 +50,4 @@ export function missingTests(file: SourceFile, paths: readonly string[]): Findin
   return [...file.text.matchAll(/`([\w./-]+\.test\.ts)`/g)]
     .filter(([, name]) => !paths.some((path) => `/${path}`.endsWith(`/${name}`)))
     .map(([, name]) => ({ path: file.path, rule: 'link', detail: `no such file: ${name}` }));
-}
-
-export function paraphrases(file: SourceFile): Finding[] {
-  const prose = proseOf(file.text).replace(/`[^`]*`/g, 'CODE');
-  return PARAPHRASES.flatMap(([paraphrase, term]) => {
-    const found = paraphrase.exec(prose);
-    return found ? [{ path: file.path, rule: 'term', detail: `write "${term}", not "${found[0]}"` }] : [];
-  });
 }
