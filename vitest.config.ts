@@ -1,12 +1,12 @@
 // Kinds of test: pure ones in plain Node, thousands of simulated runs, a few large files inside workerd, and whole-product
-// ones over HTTP.
+// ones over HTTP. `--mode smoke` and `--mode integration` divide the end-to-end files between them.
 import { fileURLToPath } from 'node:url';
 import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
 import { LongestFirst } from './test/support/longest-first.ts';
 import type { World } from './test/support/product.ts';
 import { ShortReporter } from './test/support/short-reporter.ts';
 import { testWorkers as maxWorkers } from './test/support/test-workers.ts';
-import { TIERS } from './test/support/tiers.ts';
+import { SMOKE_FILES, TIERS } from './test/support/tiers.ts';
 
 // A busy machine is no failure: these limits only end what hangs.
 const patience = { testTimeout: 600_000, hookTimeout: 600_000 };
@@ -38,6 +38,8 @@ const ALL_ON_CLOUDFLARE = [
   'streams',
 ];
 
+const endToEndPath = (file: string): string => `test/e2e/${file}.test.ts`;
+
 const endToEnd = (
   name: string,
   files: readonly string[],
@@ -46,7 +48,8 @@ const endToEnd = (
 ): TestProjectInlineConfiguration => ({
   test: {
     name,
-    include: files.map((file) => `test/e2e/${file}.test.ts`),
+    include: files.map(endToEndPath),
+    exclude: mode === 'integration' && world === 'plain' ? SMOKE_FILES.map(endToEndPath) : [],
     environment: 'node',
     env: { ...env, ROUNDEL_TEST_WORLD: world },
     experimental,
@@ -56,7 +59,7 @@ const endToEnd = (
       ...(world === 'cloudflare' ? ['test/support/slow-file.ts'] : []),
     ],
     // The fast ones mostly wait. The slow ones compute, and too many at once run into the product's own deadlines.
-    maxWorkers: mode === 'test' ? Math.max(6, maxWorkers) : maxWorkers,
+    maxWorkers: ['test', 'smoke', 'integration'].includes(mode) ? Math.max(6, maxWorkers) : maxWorkers,
     // Behind all others, so that nothing that computes disturbs their clocks.
     sequence: { groupOrder: 1 },
     // Each file starts a product of its own, and shares nothing else.
@@ -69,6 +72,8 @@ export default defineConfig(({ mode }) => ({
   test: {
     reporters: [new ShortReporter()],
     tags: TIERS,
+    // The projects in this file add their own setup files to this one.
+    setupFiles: ['test/support/seed-properties.ts'],
     sequence: { sequencer: LongestFirst },
     // Tests that plant faults have the product warn of them: that is of interest where they fail.
     silent: 'passed-only',
@@ -111,7 +116,7 @@ export default defineConfig(({ mode }) => ({
           ]
         : []),
       './test/workerd/vitest.config.ts',
-      endToEnd('e2e', ['**'], 'plain', mode),
+      endToEnd('e2e', mode === 'smoke' ? SMOKE_FILES : ['**'], 'plain', mode),
       endToEnd('e2e-cloudflare', mode === 'whole' ? ALL_ON_CLOUDFLARE : ON_CLOUDFLARE, 'cloudflare', mode),
     ],
   },

@@ -142,7 +142,9 @@ describe.each(MAKERS)('the eviction policy %s', (_, make) => {
     );
   });
 
-  it('uses memory in proportion to the entries held at once, however many pass through', () => {
+  it('uses memory in proportion to the entries held at once, however many pass through', {
+    tags: 'slow',
+  }, () => {
     const policy = new Watched(make(BYTES_MAX));
     const cache = new SizedCache<number>(BYTES_MAX, policy);
     for (let i = 0; i < 5000; i++) cache.set(`key-${i}`, i, 1 + (i % 3));

@@ -13,7 +13,7 @@ import { World } from '../../tools/simulate/engine/world.ts';
 import { put } from '../support/solo.ts';
 
 describe('a seed', () => {
-  it('does the same again', () => {
+  it('does the same again', { tags: 'slow' }, () => {
     for (const profile of ['core', 'invalidation'] as const) {
       const [once, again, other] = [7, 7, 8].map((seed) => runSeed(seed, { profile, operations: 100 }));
       expect(again).toEqual(once);
@@ -21,7 +21,7 @@ describe('a seed', () => {
     }
   });
 
-  it('runs the same code with one member, and with five', () => {
+  it('runs the same code with one member, and with five', { tags: 'slow' }, () => {
     for (let seed = 1; seed <= 5; seed++) {
       for (const members of [1, 5]) {
         const run = runSeed(seed, { profile: 'core', operations: 100, members });

@@ -4,7 +4,7 @@ import type { TestOptions } from 'vitest';
 import { onPath } from '../../tools/bench/harness/neighbours/neighbour.ts';
 import { onlyIf } from './only-if.ts';
 
-/** .ci/run installs those that `npm test` needs. */
+/** .ci/run installs those that its tests need. */
 const PROGRAMS = {
   caddy: { variable: 'ROUNDEL_TEST_CADDY', aliases: [] },
   chromium: {

@@ -47,6 +47,10 @@ export class ShortReporter extends DefaultReporter {
     }
     if (this.#unloadedFiles > 0)
       this.log(`Skipped by tag, and not counted below: ${this.#unloadedFiles} files of test/workerd`);
+    if (this.ctx.config.mode === 'smoke')
+      this.log(
+        'Left to `npm run test:integration`, and not counted below: the other end-to-end and workerd tests',
+      );
     // A failed import or hook fails no test, but the totals must not say "0 failed".
     const brokenSuites = modules
       .flatMap((module) => [module, ...module.children.allSuites()])

@@ -1,5 +1,16 @@
-// The tags that keep a test out of `npm test`. The scripts in package.json select by them.
+// Which command runs a test: by its tags, and for an end-to-end test by its file. The scripts in package.json select by both.
 import type { TestTagDefinition } from 'vitest/config';
+
+/** The files of test/e2e that `npm test` runs. `npm run test:integration` runs all others. */
+export const SMOKE_FILES = [
+  // Load balancing, failover and caching.
+  'data-plane-forwarding',
+  'kill-backend',
+  'data-plane-cache',
+  // Site rules, and the key-value store through the admin API.
+  'site-rules',
+  'control-plane-kv',
+];
 
 export const TIERS = [
   { name: 'registry', description: 'needs the npm registry, left to `npm run test:release`' },

@@ -18,7 +18,7 @@ export default defineConfig({
     name: 'workerd',
     include: ['*.test.ts'],
     tags: TIERS,
-    setupFiles: ['./no-network.ts'],
+    setupFiles: ['./no-network.ts', '../support/seed-properties.ts'],
     maxWorkers: testWorkers,
     // A busy machine is no failure: these limits only end what hangs.
     testTimeout: 600_000,

@@ -20,15 +20,19 @@ it.each([
   ['one bound', { configMs: [2_000] }],
   ['a faulty cache', { cacheFaults: 0.2 }],
   ['bounds that are raised and lowered', { configMs: [2_000, 2_000, 6_000], cacheFaults: 0.05 }],
-])('no request gets a snapshot older than its bound: shared checks, %s', async (_, setting) => {
-  for (let seed = 1; seed <= 5; seed++) {
-    const { tooOld, old, checksRead } = await playSnapshots({ ...BUSY, ...setting, seed });
-    expect({ seed, tooOld }).toEqual({ seed, tooOld: 0 });
-    expect(Math.min(old, checksRead)).toBeGreaterThan(0);
-  }
-});
+])(
+  'no request gets a snapshot older than its bound: shared checks, %s',
+  { tags: 'slow' },
+  async (_, setting) => {
+    for (let seed = 1; seed <= 5; seed++) {
+      const { tooOld, old, checksRead } = await playSnapshots({ ...BUSY, ...setting, seed });
+      expect({ seed, tooOld }).toEqual({ seed, tooOld: 0 });
+      expect(Math.min(old, checksRead)).toBeGreaterThan(0);
+    }
+  },
+);
 
-it.each(SNAPSHOT_MUTANTS)('catches the mutant $name', async (mutant) => {
+it.each(SNAPSHOT_MUTANTS)('catches the mutant $name', { tags: 'slow' }, async (mutant) => {
   const setting = { ...BUSY, configMs: [2_000, 2_000, 6_000], cacheFaults: 0.05 };
   const workerData = { mutant, setting };
   const thread = new Worker(new URL('./mutant-thread.ts', import.meta.url), { workerData });

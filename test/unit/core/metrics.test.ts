@@ -62,7 +62,7 @@ describe('the metrics', () => {
       );
   }
 
-  it('have every backend and replica of the largest configuration', () => {
+  it('have every backend and replica of the largest configuration', { tags: 'slow' }, () => {
     const pools = Object.fromEntries(many(7).map((name) => [name, { backends: backends(many(4_990)) }]));
     expect(Math.round(JSON.stringify({ pools }).length / 10_486)).toBe(99);
     const members = many(5).map((id) => ({ id, role: 'backup', lagOps: 1 }));

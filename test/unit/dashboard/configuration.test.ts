@@ -63,7 +63,7 @@ describe('a mistake', () => {
     expect([lineOf('routes'), lineOf('')]).toEqual([0, 0]);
   });
 
-  it('has a path that is read as it was written', () => {
+  it('has a path that is read as it was written', { tags: 'slow' }, () => {
     const part = fc.oneof(
       fc.nat(20),
       fc.string({ unit: 'binary', minLength: 1 }).filter((name) => !/^\d+$/.test(name)),

@@ -83,7 +83,7 @@ describe('EvictionRanks', () => {
     expect(store.reads()).toBe(1);
   });
 
-  it('tracks a bounded number of rows, and still evicts every row in time', () => {
+  it('tracks a bounded number of rows, and still evicts every row in time', { tags: 'slow' }, () => {
     const store = stored(5_000);
     const ranks = new EvictionRanks(store.read, 100);
     const gone = new Set<string>();

@@ -63,7 +63,7 @@ describe('shard members in one isolate', () => {
     for (const { ranks } of members) expect(ranks.count).toBe(ROWS / 12);
   });
 
-  it('get the share of a member that was garbage-collected', async () => {
+  it('get the share of a member that was garbage-collected', { tags: 'slow' }, async () => {
     setFlagsFromString('--expose_gc');
     const collectGarbage: () => void = runInNewContext('gc');
     const shares = new IsolateShares();

@@ -13,7 +13,7 @@ function filled(ids: number, tablesMax?: number): RunIndex {
   return index;
 }
 
-it('the index names the run of each id, and rarely a wrong one', () => {
+it('the index names the run of each id, and rarely a wrong one', { tags: 'slow' }, () => {
   const ids = 200_000;
   const index = filled(ids);
   let wrong = 0;
@@ -42,7 +42,7 @@ it('the index forgets the runs that were removed, and no others', () => {
   expect(index.runsOf(hashOf(ids - 1))).toEqual([]);
 });
 
-it('a full index forgets the oldest runs, and states up to which one', () => {
+it('a full index forgets the oldest runs, and states up to which one', { tags: 'slow' }, () => {
   const ids = 100_000;
   const index = filled(ids, 2);
   const { forgottenUpTo } = index;

@@ -59,7 +59,7 @@ describe('the dependency on roundel', () => {
   it.each([
     ['nothing records its source, as for a global installation', {}],
     ['its tarball is gone', installedAs('file:gone.tgz')],
-  ])('is a copy in the project if %s', (_, files) => {
+  ])('is a copy in the project if %s', { tags: 'slow' }, (_, files) => {
     const { folder, dependency, created } = installation(files).init('edge');
     const tarball = `roundel-${manifestOf(repository).version}.tgz`;
     expect([dependency, created]).toEqual([`file:${tarball}`, expect.arrayContaining([tarball])]);

@@ -237,7 +237,7 @@ describe('a random latency', () => {
       100 * Math.exp(0.125) * Math.sqrt(Math.exp(0.25) - 1),
     ],
   ];
-  it.each(cases)('of %j has the right mean', (latency, mean, sd) => {
+  it.each(cases)('of %j has the right mean', { tags: 'slow' }, (latency, mean, sd) => {
     const random = seededRandom(7);
     let sum = 0;
     for (let i = 0; i < n; i++) {

@@ -182,7 +182,9 @@ describe('memory for a value', () => {
     expect(budget.reservedBytes).toBe(30 * MIB);
   });
 
-  it('serves all holders that need more, within the budget, however long the queue', async () => {
+  it('serves all holders that need more, within the budget, however long the queue', {
+    tags: 'slow',
+  }, async () => {
     const sizes = fc.array(fc.integer({ min: 1, max: 25 }), { minLength: 1, maxLength: 3 });
     const serveAll = async (clients: number[][]) => {
       const { budget, holder } = isolate();

@@ -63,6 +63,7 @@ async function play(trouble: 'none' | 'dashboard' | 'failures') {
 
 it.each(['none', 'dashboard', 'failures'] as const)(
   'stays far below 1,000 calls in every second, and loses no count. Trouble: %s',
+  { tags: 'slow' },
   async (trouble) => {
     const { sent, counted, peak, firstEventMs } = await play(trouble);
     expect(counted).toBe(sent);

@@ -39,7 +39,7 @@ async function withFault(before: string, after: string): Promise<typeof ShardLin
 }
 
 describe('an export beside writes', () => {
-  it('equals the state of each shard at its last part', async () => {
+  it('equals the state of each shard at its last part', { tags: 'slow' }, async () => {
     const files: string[] = [];
     for (let seed = 1; seed <= SEEDS; seed++) {
       const { file, expected, restored } = await runExport(seed, ShardLinesCollector);

@@ -142,7 +142,7 @@ describe('an export of several shards', () => {
   it.each([
     ['that pause their writers', true, 0.8],
     ['that do not', false, 0.3],
-  ])('shows one instant, with primaries %s', async (_, isPauseKept, busyRatio) => {
+  ])('shows one instant, with primaries %s', { tags: 'slow' }, async (_, isPauseKept, busyRatio) => {
     const files: string[] = [];
     for (let seed = 1; seed <= 40; seed++)
       files.push(await exportBesideWriters(seed, isPauseKept, busyRatio));

@@ -78,7 +78,7 @@ function isOfOneVersion(answer: Answer, newest: number): boolean {
 }
 
 describe('parts and wholes', () => {
-  it.each<Tags>(['strong', 'weak', 'none'])('are never mixed, with %s tags', (tags) => {
+  it.each<Tags>(['strong', 'weak', 'none'])('are never mixed, with %s tags', { tags: 'slow' }, (tags) => {
     let fromCache = 0;
     fc.assert(
       fc.property(fc.array(ACTION, { minLength: 5, maxLength: 30 }), (actions) => {

@@ -483,7 +483,7 @@ describe('a configuration document', () => {
     expect(errorsOf({ pools: nested })).toEqual({ '': 'must not be nested deeper than 32 levels' });
   });
 
-  it('names at most a thousand of very many bad fields', () => {
+  it('names at most a thousand of very many bad fields', { tags: 'slow' }, () => {
     const backends = Array.from({ length: 5_000 }, (_, index) =>
       backend(`b${index}`, { weight: -1, colour: 1 }),
     );

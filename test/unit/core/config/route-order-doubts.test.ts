@@ -80,7 +80,7 @@ it.each([
   expect(warningsOf(open, guarded)).toEqual([]);
 });
 
-it('bounds its work, and spends it on guarded routes first', () => {
+it('bounds its work, and spends it on guarded routes first', { tags: 'slow' }, () => {
   const many = (length: number) => Array.from({ length }, (_, i) => at(`/${i}/*`));
   const shadowed = [at('/0/a'), { ...at('/1/a'), allow }];
   expect(warningsOf(...many(1_000), ...shadowed)).toHaveLength(2);

@@ -37,7 +37,7 @@ function read(pieces: Iterable<string>, method = 'GET', isUpgrade = false): Read
 const SIZED = 'Content-Length: 2\r\n\r\nhi';
 
 describe('an HTTP/1.1 response', () => {
-  it('gives the same result in whatever pieces it arrives', () => {
+  it('gives the same result in whatever pieces it arrives', { tags: 'slow' }, () => {
     fc.assert(
       fc.property(anyAnswer, fc.array(fc.nat({ max: 400 }), { maxLength: 8 }), (answer, cuts) => {
         const at = [0, ...cuts.map((cut) => cut % (answer.length + 1)).sort((a, b) => a - b), answer.length];

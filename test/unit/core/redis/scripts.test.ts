@@ -56,7 +56,7 @@ describe('a limit ends the script in spite of pcall, and nothing is written', ()
     ['a cycle as JSON', 'local t = {} t[1] = t cjson.encode(t)', /JSON is nested deeper/],
     ['deep MessagePack', "cmsgpack.unpack(('\\145'):rep(1e5))", /MessagePack is nested deeper/],
     ['an unsupported function', "loadstring('return 1')", /loadstring is not supported/],
-  ])('%s', (_, body, message) => {
+  ])('%s', { tags: 'slow' }, (_, body, message) => {
     const redis = new ScriptsInMemory();
     const script = `redis.call('set', KEYS[1], 1) pcall(function() ${body} end) return 'went on'`;
     expect(redis.eval(script, ['a', 'set'])).toEqual(error(message));
@@ -79,7 +79,7 @@ it.each<[string, string, RegExp]>([
     `${LARGE} local t = {} for i = 1, 40 do t[i] = s end return t`,
     /reply is too large/,
   ],
-])('refuses %s', (_, script, message) => {
+])('refuses %s', { tags: 'slow' }, (_, script, message) => {
   expect(new ScriptsInMemory().eval(script)).toEqual(error(message));
 });
 

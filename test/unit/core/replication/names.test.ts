@@ -30,7 +30,9 @@ const steps = fc.array(
   { maxLength: 60, size: 'max' },
 );
 
-it('lists exactly the namespaces and groups with a live pair, stored or in memory, with any page size', () => {
+it('lists exactly the namespaces and groups with a live pair, stored or in memory, with any page size', {
+  tags: 'slow',
+}, () => {
   fc.assert(
     fc.property(steps, fc.integer({ min: 1, max: 5 }), (wanted, limit) => {
       const member = new Solo({ limits: { overlayOpsMax: 7 } });
@@ -82,7 +84,7 @@ it('reads a few rows for each namespace, however many pairs it has, and hides in
   expect(reads.mock.results.flatMap(({ value }) => value).length).toBeLessThan(15);
 });
 
-it('searches dead rows in bounded steps, and finds a live pair behind them', () => {
+it('searches dead rows in bounded steps, and finds a live pair behind them', { tags: 'slow' }, () => {
   const member = new Solo();
   fill(member, 'a', 1);
   for (const room of ['b', kvRoom('b', 'g'), 'c']) fill(member, room, 4_500, 60_000);

@@ -125,14 +125,16 @@ describe('a handover beside clients, with drivers that end or overlap anywhere',
     return reached;
   }
 
-  it('loses nothing, does nothing twice, and keeps etags and fencing tokens', () => {
+  it('loses nothing, does nothing twice, and keeps etags and fencing tokens', { tags: 'slow' }, () => {
     const reached = Array.from({ length: 12 }, (_, seed) => [...run(seed + 1)]).flat();
     expect([...new Set(reached)].sort()).toEqual(['purge', 'refusal', 'restart', 'unseal']);
   });
 });
 
 describe('a carried pair', () => {
-  it('keeps its token through 150 moves to groups whose clocks are behind, which use up no generation', () => {
+  it('keeps its token through 150 moves to groups whose clocks are behind, which use up no generation', {
+    tags: 'slow',
+  }, () => {
     const world = new World([0, 2]);
     const locks = KEYS.slice(0, 6);
     const tokens = locks.map((key) =>

@@ -39,7 +39,7 @@ const memberSets = fc.uniqueArray(
 );
 
 describe('a hash ring', () => {
-  it('gives each hash to the member of the least cost, and orders the others by it', () => {
+  it('gives each hash to the member of the least cost, and orders the others by it', { tags: 'slow' }, () => {
     fc.assert(
       fc.property(
         memberSets,
@@ -157,7 +157,7 @@ describe('a hash ring', () => {
     expect(buildHashRing([...members].reverse(), options).shares).toEqual([...shares].reverse());
   });
 
-  it('keeps members apart whose ids have the same hash', () => {
+  it('keeps members apart whose ids have the same hash', { tags: 'slow' }, () => {
     const seen = new Map<number, string>();
     let twins: string[] = [];
     for (let i = 0; twins.length === 0; i++) {
@@ -174,7 +174,9 @@ describe('a hash ring', () => {
 describe('a change of the members', () => {
   const hashes = sampleHashes(4000);
 
-  it('moves the keys of the one that leaves and no others, each to its own next choice', () => {
+  it('moves the keys of the one that leaves and no others, each to its own next choice', {
+    tags: 'slow',
+  }, () => {
     fc.assert(
       fc.property(memberSets, fc.nat(), (members, which) => {
         fc.pre(members.length > 1);
@@ -240,7 +242,9 @@ describe('the evenness of the ring by default', () => {
     },
   );
 
-  it('keeps weights of 1 to 10 within 8 % of their targets among 100, within 5 % at maxShare 1.05', () => {
+  it('keeps weights of 1 to 10 within 8 % of their targets among 100, within 5 % at maxShare 1.05', {
+    tags: 'slow',
+  }, () => {
     const members = Array.from({ length: 100 }, (_, i) => ({ id: `b${i}`, weight: 1 + (i % 10) }));
     for (const [maxShare, bound] of [
       [1.1, 0.08],

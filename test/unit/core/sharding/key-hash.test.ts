@@ -31,7 +31,7 @@ describe('hashKey', () => {
     expect(hashKey('größer 🙂')).toBe(3_343_591_780);
   });
 
-  it('hashes a range as it hashes the slice', () => {
+  it('hashes a range as it hashes the slice', { tags: 'slow' }, () => {
     fc.assert(
       fc.property(
         fc.string({ maxLength: 60, unit: 'binary' }),

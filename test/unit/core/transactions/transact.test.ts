@@ -61,7 +61,7 @@ describe('a transaction across groups', () => {
       'more than a log item holds',
       Array.from({ length: 3_000 }, (_, i) => set(`${'abc'[i % 3]}${i}`, 'v'.repeat(600))),
     ],
-  ])('does what one atomic command does: %s', (_, writes) => {
+  ])('does what one atomic command does: %s', { tags: 'slow' }, (_, writes) => {
     const [shards, one] = [new SoloShards(), new Solo({ limits: { itemBytesMax: Infinity } })];
     for (const name of ['a1', 'a2', 'b1', 'b2', 'c1']) {
       const write = set(name, name.endsWith('1') ? '5' : 'text', { ttlMs: 9_000, tags: ['t'] });
@@ -222,6 +222,7 @@ describe('under contention', () => {
 
   it.each([1, 2, 3, 4, 5, 6, 7, 8])(
     'all end without a timeout, and each read has the same sum (seed %i)',
+    { tags: 'slow' },
     (seed) => {
       const shards = new SoloShards({}, seed);
       const random = seededRandom(seed);
@@ -254,7 +255,7 @@ describe('under contention', () => {
     },
   );
 
-  it('two transactions of many parts in the same groups do not wait for each other', () => {
+  it('two transactions of many parts in the same groups do not wait for each other', { tags: 'slow' }, () => {
     const shards = new SoloShards();
     const names = Array.from({ length: 12 }, (_, i) => `${'ab'[i % 2]}${i}`);
     const told = [names, names.toReversed()].map((order, n) =>

@@ -193,7 +193,9 @@ describe('the comparison of cache policies', () => {
     expect(first?.map(({ name }) => name)).toContain('synthetic-scan-even');
   });
 
-  it('shows that the default policy misses at most 10 % more than S3-FIFO on any synthetic trace, and less on average', () => {
+  it('shows that the default policy misses at most 10 % more than S3-FIFO on any synthetic trace, and less on average', {
+    tags: 'slow',
+  }, () => {
     const ratios = syntheticTraces({ seed: 3, quick: true }).flatMap((trace) =>
       [0.1, 0.25].map((share) => {
         const bytes = capacityBytes({ text: '', share }, trace.distinctBytes);

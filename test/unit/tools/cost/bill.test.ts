@@ -186,7 +186,7 @@ describe('npm run cost', () => {
     ['--cache-replicas', '2'],
     ['--colour', 'blue'],
     ['month'],
-  ])('refuses %s %s with one line', (...flags) => {
+  ])('refuses %s %s with one line', { tags: 'slow' }, (...flags) => {
     const { stdout, stderr, status } = run(...flags);
     expect([stdout, status]).toEqual(['', 1]);
     expect(stderr).toMatch(/^error: .+\n$/);

@@ -22,7 +22,9 @@ const verdictOf = (operations: readonly Operation[]) => findOrder(operations, { 
 const judgeText = (text: string) => judge(readHistory(text), 64 * MIB);
 
 describe('the search for an order', () => {
-  it('gives the same verdict as trying every order, for valid and for spoiled histories', () => {
+  it('gives the same verdict as trying every order, for valid and for spoiled histories', {
+    tags: 'slow',
+  }, () => {
     const seen: Record<Verdict, number> = { linearizable: 0, 'not-linearizable': 0, unknown: 0 };
     fc.assert(
       fc.property(
@@ -49,6 +51,7 @@ describe('the search for an order', () => {
     { what: 'with a different value for each write', distinct: true },
   ])(
     'finds an order for long histories that have one, and refuses the same histories with a stale read at the end: $what',
+    { tags: 'slow' },
     ({ distinct }) => {
       const change = (value: string, at: number): Operation => ({
         action: { type: 'write', value },

@@ -80,7 +80,7 @@ it('waits for a slow shard without a retry, and sheds after ten seconds', async 
   expect([bypass, shard.calledAt.length, shard.shed]).toEqual([[], 120, shed.length]);
 });
 
-it('lets large bodies wait for a minute while the shard sends others', async () => {
+it('lets large bodies wait for a minute while the shard sends others', { tags: 'slow' }, async () => {
   const { hit, shed, bypass } = await setUp(inTurn(100)).run(700, 61_000, { lane: 'large bounded' });
   expect(hit.length).toBeGreaterThanOrEqual(595);
   expect([shed.length, bypass]).toEqual([700 - hit.length, []]);

@@ -178,13 +178,17 @@ function simulate(type: 'round-robin' | 'consistent-hash' | 'least-requests' | '
 }
 
 describe('hedging with one backend 20 times slower', () => {
-  it.each(['least-requests', 'peak-ewma'] as const)('keeps the p99 near the healthy p95 under %s', (type) => {
-    const { healthyP95, p99, hedgedRatio, slowShare } = simulate(type);
-    expect(p99).toBeLessThanOrEqual(2 * healthyP95);
-    expect(hedgedRatio).toBeLessThan(0.12);
-    // Who loses races counts as loaded, so it is hardly chosen any more.
-    expect(slowShare).toBeLessThan(0.08);
-  });
+  it.each(['least-requests', 'peak-ewma'] as const)(
+    'keeps the p99 near the healthy p95 under %s',
+    { tags: 'slow' },
+    (type) => {
+      const { healthyP95, p99, hedgedRatio, slowShare } = simulate(type);
+      expect(p99).toBeLessThanOrEqual(2 * healthyP95);
+      expect(hedgedRatio).toBeLessThan(0.12);
+      // Who loses races counts as loaded, so it is hardly chosen any more.
+      expect(slowShare).toBeLessThan(0.08);
+    },
+  );
 
   it.each(['round-robin', 'consistent-hash'] as const)('stays within the budget under %s', (type) => {
     const { hedgedRatio } = simulate(type);

@@ -61,12 +61,16 @@ function simulate(type: string, boundedLoad: number, exponent: number, count: nu
 }
 
 describe('hot keys', () => {
-  it.each(HASHING)('of Zipf 0.99 and 1.1 stay within 1.25 × the average on 100 backends: %s', (type) => {
-    for (const exponent of [0.99, 1.1]) {
-      // 20 requests a backend on average: 1.25 × is a whole number, and rounding up adds nothing.
-      expect(simulate(type, 1.25, exponent, 100)).toEqual({ worst: 1.25, overBound: 0 });
-    }
-  });
+  it.each(HASHING)(
+    'of Zipf 0.99 and 1.1 stay within 1.25 × the average on 100 backends: %s',
+    { tags: 'slow' },
+    (type) => {
+      for (const exponent of [0.99, 1.1]) {
+        // 20 requests a backend on average: 1.25 × is a whole number, and rounding up adds nothing.
+        expect(simulate(type, 1.25, exponent, 100)).toEqual({ worst: 1.25, overBound: 0 });
+      }
+    },
+  );
 
   it('overload one backend many times without a bound', () => {
     for (const exponent of [0.99, 1.1]) {

@@ -33,7 +33,9 @@ const circumstances = fc.record({
 describe.each(ALL_TYPES)('under %s', (type) => {
   const isHashing = (HASHING as readonly string[]).includes(type);
 
-  it('the choice is the same with and without a record, and the record describes it', () => {
+  it('the choice is the same with and without a record, and the record describes it', {
+    tags: 'slow',
+  }, () => {
     fc.assert(
       fc.property(backends, circumstances, (given, around) => {
         const made = () =>

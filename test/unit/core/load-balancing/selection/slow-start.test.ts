@@ -124,6 +124,7 @@ describe('a backend that warms up', () => {
 
   it.each(SPREADING)(
     'gets the right part of its share, and the others get the rest in proportion: %s',
+    { tags: 'slow' },
     (type) => {
       for (const [weights, warmths] of [
         [

@@ -64,7 +64,9 @@ describe('trafficSplit', () => {
   });
 
   const percentages = fc.array(fc.integer({ min: 1, max: 100 }), { minLength: 3, maxLength: 3 });
-  it('moves a key only to a pool that grew against the one it leaves, and few of them', () => {
+  it('moves a key only to a pool that grew against the one it leaves, and few of them', {
+    tags: 'slow',
+  }, () => {
     fc.assert(
       fc.property(percentages, percentages, (a, b) => {
         const named = (weights: readonly number[]) =>

@@ -18,6 +18,7 @@ const pickWith = (balancer: ReturnType<typeof hashing>) => (key: string) => {
 describe('spreading hot keys', () => {
   it.each(['consistent-hash', 'maglev', 'rendezvous'])(
     'leaves the busiest of 100 backends hardly more than its bound, for two keys in a hundred: %s',
+    { tags: 'slow' },
     (type) => {
       const members = membersOf(...new Array<number>(100).fill(1));
       const plain = measureSpreading(hashing(type, members), 40_000, seededRandom(1));
@@ -28,7 +29,6 @@ describe('spreading hot keys', () => {
       expect(maxShare).toBeLessThan(1.25 + 3 / Math.sqrt(320));
       expect(extraCopies).toBeLessThan(0.02);
     },
-    20_000,
   );
 
   it('gives each backend its part by weight of the hottest key there can be', () => {

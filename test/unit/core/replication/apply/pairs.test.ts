@@ -247,7 +247,7 @@ describe('a page', () => {
     }
   });
 
-  it('a page ends after a limited number of rows, even if it is empty', () => {
+  it('a page ends after a limited number of rows, even if it is empty', { tags: 'slow' }, () => {
     const group = new Solo();
     const clients = Array.from({ length: 5_000 }, (_, i) => put(kvEntryKey('ns', `k${i}`), 'x'));
     for (const command of clients) group.command(command);

@@ -178,7 +178,9 @@ describe.each([1, 3])('a quiet group of %i', (members) => {
 });
 
 describe('a pass through the rows', () => {
-  it('removes an entry full of rows with each commit, and goes on from its cursor after a restart', () => {
+  it('removes an entry full of rows with each commit, and goes on from its cursor after a restart', {
+    tags: 'slow',
+  }, () => {
     const group = new Group(3);
     const { cluster } = group;
     group.write(...range(3_000).map((i) => pair(i, {}, 'aa')));
@@ -210,21 +212,25 @@ describe.each([1, 3])('a full group of %i', (members) => {
     return group;
   };
 
-  it.each([0, 30_000])('takes writes %i ms after its namespace was purged, in their order', (pauseMs) => {
-    const group = filled();
-    expect(group.write(pair('new', { value }))).toEqual(['full']);
-    group.write(FLUSH);
-    group.pass(pauseMs);
-    const key = kvEntryKey('ns', 'new');
-    expect(
-      group.write(pair('new', { value }), { type: 'delete', key, condition: { type: 'exists' } }),
-    ).toEqual(['stored', 'deleted']);
-    // The pause between passes does not hold either.
-    expect(group.write(...range(520).map((i) => pair(i, { value }))).indexOf('full')).toBeGreaterThan(500);
-    group.write(FLUSH);
-    const writes = [{ type: 'put', key, value, condition: null, ttlMs: null, tags: [] }] as const;
-    expect(group.write({ type: 'atomic', writes })).toEqual(['all-done']);
-  });
+  it.each([0, 30_000])(
+    'takes writes %i ms after its namespace was purged, in their order',
+    { tags: 'slow' },
+    (pauseMs) => {
+      const group = filled();
+      expect(group.write(pair('new', { value }))).toEqual(['full']);
+      group.write(FLUSH);
+      group.pass(pauseMs);
+      const key = kvEntryKey('ns', 'new');
+      expect(
+        group.write(pair('new', { value }), { type: 'delete', key, condition: { type: 'exists' } }),
+      ).toEqual(['stored', 'deleted']);
+      // The pause between passes does not hold either.
+      expect(group.write(...range(520).map((i) => pair(i, { value }))).indexOf('full')).toBeGreaterThan(500);
+      group.write(FLUSH);
+      const writes = [{ type: 'put', key, value, condition: null, ttlMs: null, tags: [] }] as const;
+      expect(group.write({ type: 'atomic', writes })).toEqual(['all-done']);
+    },
+  );
 
   it('counts writes in flight when it decides whether the next one needs the room of purged pairs', () => {
     const group = new Group(members, { kvBytesMax: 2_500, entryItemsMax: 2 });
