@@ -65,16 +65,37 @@ export function isPerRequest(value: HeaderValue | undefined): boolean {
   return typeof value === 'object' && /\{(?:id|client-ip)\}/.test(value.template);
 }
 
-/** True for a response header that repeats a per-request value, as many frameworks do with `X-Request-Id`. */
-export function isEcho(
-  [name, value]: readonly [string, string],
+/**
+ * Finds the response headers that repeat a per-request value of the templates, as many frameworks do with
+ * `X-Request-Id`. Null if the templates have no such value.
+ */
+export function echoTest(
   settings: HeaderSettings,
-  filled: FieldChanges,
-): boolean {
-  return Object.entries(filled.setHeaders).some(
-    ([sentName, sent]) =>
-      sent !== '' &&
-      (sentName.toLowerCase() === name ? value.includes(sent) : value === sent) &&
-      isPerRequest(settings.setHeaders[sentName]),
-  );
+  values: TemplateValues,
+): ((value: string) => boolean) | null {
+  const sends = (placeholder: string): boolean =>
+    Object.values(settings.setHeaders).some(
+      (value) => typeof value === 'object' && value.template.includes(placeholder),
+    );
+  const id = sends('{id}') ? values.requestId.toLowerCase() : '';
+  const address = sends('{client-ip}') ? values.clientIp : '';
+  if (id === '' && address === '') return null;
+  return (value) => {
+    // A client on the site's own machine has the address that the site's URLs contain.
+    const text = unescaped(value).toLowerCase().replaceAll(`//${values.target.host}`, '');
+    return (id !== '' && text.includes(id)) || (address !== '' && hasAddress(text, address));
+  };
+}
+
+function unescaped(text: string): string {
+  return text.replace(/%([0-7][\da-f])/gi, (_, hex: string) => String.fromCharCode(Number.parseInt(hex, 16)));
+}
+
+/** 10.0.0.1 is not in 10.0.0.15. */
+function hasAddress(text: string, address: string): boolean {
+  const digit = address.includes(':') ? /[\da-f]/ : /\d/;
+  for (let at = text.indexOf(address); at !== -1; at = text.indexOf(address, at + 1)) {
+    if (!digit.test(text.charAt(at - 1) + text.charAt(at + address.length))) return true;
+  }
+  return false;
 }

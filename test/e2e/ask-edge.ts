@@ -13,6 +13,8 @@ export interface Ask {
   readonly method?: string;
   readonly path?: string;
   readonly headers?: Record<string, string | string[]>;
+  /** The local address to connect from. */
+  readonly from?: string;
   /** A list of strings is sent chunked. */
   readonly body?: string | Buffer | readonly string[];
   /** Called when the first bytes of the response's body come. */
@@ -21,11 +23,11 @@ export interface Ask {
 
 /** Rejects when the response ends early. `url` names the edge's host and port, `host` is the Host field. */
 export function askEdge(url: string, host: string, ask: Ask = {}): Promise<Answer> {
-  const { method = 'GET', path = '/', headers = {}, body, onBytes } = ask;
+  const { method = 'GET', path = '/', headers = {}, body, onBytes, from } = ask;
   const { hostname, port } = new URL(url);
   return new Promise((resolve, reject) => {
     const request = httpRequest(
-      { hostname, port, method, path, headers: { host, ...headers }, agent: false },
+      { hostname, port, method, path, headers: { host, ...headers }, agent: false, localAddress: from },
       (response) => {
         const chunks: Buffer[] = [];
         response.on('data', (chunk: Buffer) => chunks.push(chunk));

@@ -11,6 +11,7 @@ const PROGRAMS = {
     variable: 'ROUNDEL_TEST_BROWSER',
     aliases: ['chromium-browser', 'google-chrome', 'google-chrome-stable'],
   },
+  haproxy: { variable: 'ROUNDEL_TEST_HAPROXY', aliases: [] },
   nginx: { variable: 'ROUNDEL_TEST_NGINX', aliases: [] },
   promtool: { variable: 'ROUNDEL_TEST_PROMTOOL', aliases: [] },
   // A Python that has redis-py. Debian installs it for its own, which need not be the first on PATH.

@@ -34,6 +34,11 @@ export interface TagOptions {
   readonly cacheGroups: boolean;
 }
 
+/** True if tags may be read from this header. `name` in lower case. */
+export function isTagsHeader(name: string, tagsHeader: string): boolean {
+  return name === tagsHeader.toLowerCase() || COMMA_LISTS.has(name) || BLANK_LISTS.has(name);
+}
+
 export type ResponseTags =
   | { readonly type: 'tags'; readonly tags: readonly string[] }
   /** Not stored, because it could not be purged by all of its tags. */

@@ -13,6 +13,7 @@ import type { Target } from '../../http/url/target.ts';
 import { usualSpelling } from '../../http/url/url-spelling.ts';
 import { locationOf } from '../../site-rules/fixed-answer.ts';
 import type { Route } from '../schema/schema.ts';
+import { compileSiteChoice } from './forwarded-host.ts';
 import { hostPatternsOf, type RouteMatcher, splitHost } from './route-matcher.ts';
 import { type Guard, hasRules, skippedGuardOf } from './rule-order.ts';
 import { compileSelfRedirect } from './self-redirect.ts';
@@ -40,12 +41,13 @@ const [EXACT, ANY_CASE, ANY_SLASH, ANY_CASE_AND_SLASH, ALL_WAYS] = [1, 2, 4, 8, 
 
 /** `isGuard`: whether a route has anything to guard with. */
 export function compileGuards(matchers: readonly RouteMatcher[], isGuard = hasRules): FindGuards {
+  const chooseSite = compileSiteChoice(matchers);
   const routes = matchers
     .slice(0, matchers.findLastIndex(({ route }) => isGuard(route)) + 1)
     .map((matcher) => {
       const { route } = matcher;
       const waysOf = compileWays(matcher);
-      const isSelfRedirect = compileSelfRedirect(route);
+      const isSelfRedirect = compileSelfRedirect(route, chooseSite);
       return {
         matcher,
         waysOf,

@@ -1,8 +1,8 @@
 // The compiled routes of a configuration. The first route whose hosts, paths, methods and conditions all match wins,
 // unless it would only redirect the request to its own URL.
 //
-// Behind a proxy that a route trusts, the host is the one that the client asked that proxy for. The Host header of
-// the request counts too, since it may be the name by which the proxy knows the edge.
+// Behind a proxy that a route trusts, the host is the one that the proxy reports, unless Host names another site
+// (forwarded-host.ts). The Host header counts too, since it may be the name by which the proxy knows the edge.
 import type { Fields } from '../../http/fields.ts';
 import { type Asker, mayTellUrl, targetOfVisitor } from '../../http/forwarding/visitor.ts';
 import { upperEscapes } from '../../http/url/path-readings.ts';
@@ -10,6 +10,7 @@ import type { Target } from '../../http/url/target.ts';
 import { usualSpelling } from '../../http/url/url-spelling.ts';
 import type { Config, Route } from '../schema/schema.ts';
 import { compileBodyLimit } from './body-limit.ts';
+import { type ChooseSite, compileSiteChoice } from './forwarded-host.ts';
 import { compileGuards, type Unmet } from './route-guards.ts';
 import { compileMatcher, type RouteMatcher } from './route-matcher.ts';
 import { type Guard, skippedGuardOf } from './rule-order.ts';
@@ -59,10 +60,12 @@ export function routeTableOf(config: Config): RouteTable {
 
 export function compileRoutes(routes: readonly Route[]): RouteTable {
   const sameLists = listsAsOne();
-  const compiled = routes.map((route) => ({
-    ...compileMatcher(route),
-    trusted: sameLists(route.request.trustedProxies),
-    isSelfRedirect: compileSelfRedirect(route),
+  const matchers = routes.map(compileMatcher);
+  const chooseSite = compileSiteChoice(matchers);
+  const compiled = matchers.map((matcher) => ({
+    ...matcher,
+    trusted: sameLists(matcher.route.request.trustedProxies),
+    isSelfRedirect: compileSelfRedirect(matcher.route, chooseSite),
   }));
   const trustsAny = compiled.some(({ trusted }) => trusted.length > 0);
   const guardsOf = compileGuards(compiled);
@@ -81,12 +84,13 @@ export function compileRoutes(routes: readonly Route[]): RouteTable {
     route(target, method, asker, unmet) {
       const { received } = asker;
       const isPath = pathTest(target.path);
-      const seenBy = trustsAny && mayTellUrl(received) ? visitorsTargets(target, asker) : null;
+      const seenBy = trustsAny && mayTellUrl(received) ? visitorsTargets(target, asker, chooseSite) : null;
       let skipped: Guard[] | null = null;
       for (const matcher of compiled) {
         const { route, hosts, paths, methods, conditions, trusted, isSelfRedirect } = matcher;
         if (!isPath(paths) || !methods(method)) continue;
-        const seen = seenBy?.(trusted) ?? target;
+        const urls = seenBy?.(trusted);
+        const seen = urls?.seen ?? target;
         if (!hosts(seen) && (seen === target || !hosts(target))) continue;
         if (unmet ? unmet(route) : conditions?.(target, asker)) continue;
         if (isSelfRedirect?.(target, method, asker)) {
@@ -95,7 +99,12 @@ export function compileRoutes(routes: readonly Route[]): RouteTable {
           if (guard !== null) skipped.push(guard);
           continue;
         }
-        const found = guardsOf(matcher, seen, method, target, asker, unmet);
+        let found = guardsOf(matcher, seen, method, target, asker, unmet);
+        // If the ignored host is the proxy's own report after all, the pages of that host must not lose their rules.
+        if (found && urls && urls.reported.host !== seen.host) {
+          const ofReported = guardsOf(matcher, urls.reported, method, target, asker, unmet);
+          found = ofReported && [...found, ...without(ofReported, found)];
+        }
         const ofSpellings = skipped && found ? without(found, skipped) : found;
         const guards = skipped && ofSpellings ? [...skipped, ...ofSpellings] : ofSpellings;
         const bodyBytesMax = bodyLimitOf?.(matcher, seen, method, target, asker) ?? null;
@@ -111,11 +120,11 @@ export function compileRoutes(routes: readonly Route[]): RouteTable {
     },
     passedOver(target, method, asker, unmet) {
       const isPath = pathTest(target.path);
-      const seenBy = visitorsTargets(target, asker);
+      const seenBy = visitorsTargets(target, asker, chooseSite);
       const reasons: PassedOver[] = [];
       for (const { route, hosts, paths, methods, conditions, trusted, isSelfRedirect } of compiled) {
         const because =
-          (!hosts(seenBy(trusted)) && !hosts(target) && 'host') ||
+          (!hosts(seenBy(trusted).seen) && !hosts(target) && 'host') ||
           (!isPath(paths) && 'path') ||
           (!methods(method) && 'method') ||
           (unmet ? unmet(route) : conditions?.(target, asker)) ||
@@ -144,14 +153,28 @@ function without(guards: readonly Guard[], known: readonly Guard[]): readonly Gu
   return guards.filter((guard) => !known.some(({ id }) => id === guard.id));
 }
 
+interface VisitedUrls {
+  /** What trusted proxies report. */
+  readonly reported: Target;
+  /** What the client is taken to have asked for. */
+  readonly seen: Target;
+}
+
 /** The URL that the client asked for, by whom a route trusts. Each list of proxies is looked at once. */
-function visitorsTargets(target: Target, { received, peer }: Asker): (trusted: readonly string[]) => Target {
-  const told = new Map<readonly string[], Target>();
+function visitorsTargets(
+  target: Target,
+  { received, peer }: Asker,
+  chooseSite: ChooseSite,
+): (trusted: readonly string[]) => VisitedUrls {
+  const told = new Map<readonly string[], VisitedUrls>();
   return (trusted) => {
-    if (trusted.length === 0) return target;
-    const seen = told.get(trusted) ?? targetOfVisitor(target, received, peer, trusted);
-    told.set(trusted, seen);
-    return seen;
+    let urls = told.get(trusted);
+    if (urls === undefined) {
+      const reported = trusted.length === 0 ? target : targetOfVisitor(target, received, peer, trusted);
+      urls = { reported, seen: chooseSite(target, reported) };
+      told.set(trusted, urls);
+    }
+    return urls;
   };
 }
 

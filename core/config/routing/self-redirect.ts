@@ -6,6 +6,7 @@ import type { Target } from '../../http/url/target.ts';
 import { defaultStatus, locationOf, REDIRECTS } from '../../site-rules/fixed-answer.ts';
 import { fillLocation } from '../../site-rules/placeholders.ts';
 import type { Route } from '../schema/schema.ts';
+import type { ChooseSite } from './forwarded-host.ts';
 import { wildcardsOf } from './route-matcher.ts';
 
 /** `asked`: the target that the request names. */
@@ -26,7 +27,7 @@ export function plainRedirectOf({ respond, response }: Route): string | null {
 }
 
 /** Null if the route is never skipped. */
-export function compileSelfRedirect(route: Route): IsSelfRedirect | null {
+export function compileSelfRedirect(route: Route, chooseSite: ChooseSite): IsSelfRedirect | null {
   const template = plainRedirectOf(route);
   // With the request's id in it, every redirect leads to a new URL.
   if (template === null || template.includes('{id}')) return null;
@@ -37,7 +38,7 @@ export function compileSelfRedirect(route: Route): IsSelfRedirect | null {
     const target =
       trustedProxies.length === 0
         ? asked
-        : targetOfVisitor(asked, asker.received, asker.peer, trustedProxies);
+        : chooseSite(asked, targetOfVisitor(asked, asker.received, asker.peer, trustedProxies));
     const filling = { target, requestId: '', status, ...wildcardsOf(route, [target, asked]) };
     return refersTo(fillLocation(template, filling), target);
   };

@@ -68,6 +68,14 @@ export const routeSchema = z.strictObject({
         )
         .max(1_000)
         .default([]),
+      trustedHeaders: z
+        .array(checkedString(rules.requestHeaderNameProblem, 'Header name.'))
+        .max(100)
+        .optional()
+        .describe(
+          'Forwarding headers that the trusted proxies always set or remove, such as `X-Forwarded-Host` or ' +
+            '`X-Forwarded-Prefix`. They are accepted even where a client could misuse them. `*` matches any characters.',
+        ),
       setHeaders: z
         .record(
           checkedString(rules.requestHeaderNameProblem, 'Header name.'),

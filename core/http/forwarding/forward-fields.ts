@@ -1,11 +1,12 @@
 // Which headers are forwarded to an origin, and which are returned to a client: the duties of an intermediary (RFC
 // 9110 §7.6) and the route's changes to requests.
-import { compileGlob, isPattern } from '../../glob.ts';
+import { type Glob, isPattern } from '../../glob.ts';
 import type { Fields } from '../fields.ts';
 import { withoutHopByHop } from '../hop-by-hop.ts';
 import { formatHttpDate } from '../http-date.ts';
 import { cdnLoopValue, hasOwnCdnId } from './cdn-loop.ts';
-import { isClaim, withForwardedFields } from './forwarded.ts';
+import { type ClaimRules, forwardedFields, isClaim } from './forwarded.ts';
+import { anyName, asRead } from './header-names.ts';
 import type { Arrival } from './visitor.ts';
 
 export interface FieldChanges {
@@ -29,31 +30,57 @@ const OF_THE_EDGE = new Set(['host', 'cdn-loop', 'roundel-mirror', 'roundel-expl
  * Request headers for an origin: without Host (the caller sends the backend's) and hop-by-hop headers, with claims
  * checked and Via and CDN-Loop extended, then with the route's changes. Storing and reuse must be decided with these
  * headers too, because Vary refers to what the origin saw, not to what a client claimed. `deployment`: see
- * cdn-loop.ts. `isCached`: the answer may be stored for others. O(n).
+ * cdn-loop.ts. O(n).
  */
 export function fieldsToOrigin(
   request: Arrival &
+    ClaimRules &
     FieldChanges & {
       readonly fields: Fields;
       readonly deployment: string | null;
-      readonly isCached: boolean;
     },
 ): ForwardToOrigin {
   const { fields, deployment } = request;
   // Check this first, because Connection could name the header and so remove it.
   if (hasOwnCdnId(fields, deployment)) return { type: 'loop' };
-  const endToEnd = withoutHopByHop(fields, OF_THE_EDGE);
-  const forwarded = withForwardedFields(endToEnd, request, request.isCached);
-  const marked: Fields = [...forwarded, ['via', VIA], ['cdn-loop', cdnLoopValue(fields, deployment)]];
+  const evadesKey = otherSpellingOf(request.keyedHeaders ?? []);
+  const own = endToEnd(fields).filter(([name]) => !isClaim(name) && !evadesKey(name));
+  const marked: Fields = [
+    ...own,
+    ...forwardedFields(fields, request),
+    ['via', VIA],
+    ['cdn-loop', cdnLoopValue(fields, deployment)],
+  ];
   return { type: 'forward', fields: changed(marked, request) };
 }
 
 /**
  * The client's own part of those headers, created without determining who the client is, which is expensive. For
- * every name that is not `isOfArrival`, the lines are the same as above; for the others they may differ. O(n).
+ * every name that is neither `isOfArrival` nor another spelling of a keyed header, the lines are the same as above. O(n).
  */
 export function ownFieldsToOrigin(fields: Fields, changes: FieldChanges): Fields {
-  return changed(withoutHopByHop(fields, OF_THE_EDGE), changes);
+  return changed(endToEnd(fields), changes);
+}
+
+function endToEnd(fields: Fields): Fields {
+  return withoutHopByHop(fields).filter(([name]) => !OF_THE_EDGE.has(asRead(name)));
+}
+
+/** True for a name that is not in the list, but that an origin may read as one that is. */
+function otherSpellingOf(names: readonly string[]): Glob {
+  const isListed = anyName(names);
+  const isRead = anySpelling(names);
+  return (name) => !isListed(name) && isRead(name);
+}
+
+/** Patterns keep their punctuation, because "*_*" is meant for exactly that. */
+function anySpelling(names: readonly string[]): Glob {
+  const plain = new Set(names.filter((name) => !isPattern(name)).map((name) => asRead(name.toLowerCase())));
+  const matches = anyName(names.filter(isPattern));
+  return (name) => {
+    const read = asRead(name);
+    return !RESERVED.has(name) && (plain.has(read) || matches(name) || matches(read));
+  };
 }
 
 /**
@@ -81,8 +108,10 @@ function changed(fields: Fields, { setHeaders, removeHeaders }: FieldChanges): F
   const set = Object.entries(setHeaders).map(([name, value]) => [name.toLowerCase(), value] as const);
   if (set.length === 0 && removeHeaders.length === 0) return fields;
   const gone = new Set([...removeHeaders.map((name) => name.toLowerCase()), ...set.map(([name]) => name)]);
-  const patterns = removeHeaders.filter(isPattern).map((name) => compileGlob(name.toLowerCase()));
+  const matches = anyName(removeHeaders.filter(isPattern));
+  const isNamed = anySpelling([...gone]);
+  // The rule for "X_Real_IP" is not meant for the X-Real-IP that the edge has checked.
   const isGone = (name: string): boolean =>
-    gone.has(name) || (!RESERVED.has(name) && patterns.some((matches) => matches(name)));
+    gone.has(name) || (isClaim(name) && name === asRead(name) ? matches(name) : isNamed(name));
   return [...fields.filter(([name]) => !isGone(name)), ...set];
 }

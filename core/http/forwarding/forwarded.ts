@@ -2,24 +2,27 @@
 // rebuilt, so that origins do not believe what an untrusted client says about itself.
 import { isToken } from '../field-syntax.ts';
 import type { Fields } from '../fields.ts';
+import { withoutHopByHop } from '../hop-by-hop.ts';
 import { canonicalIp, withoutPort } from '../ip.ts';
+import { hostnameOf } from '../url/target.ts';
+import { anyName, asRead } from './header-names.ts';
 import { type Arrival, type Visitor, visitorOf } from './visitor.ts';
 
-/** Claims about the client, the host or the target that some origins act upon. */
-export const CLAIMS = new Set([
-  'forwarded',
+/** Some origins serve the host or path in these instead of the request's, which the route's rules were checked with. */
+const URL_OVERRIDES = new Set([
   'x-host',
   'x-http-host-override',
   'x-original-host',
-  'x-original-forwarded-for',
-  'x-original-method',
-  'x-original-uri',
   'x-original-url',
   'x-override-url',
   'x-rewrite-url',
   'x-http-destinationurl',
   'x-http-path-override',
-  'x-envoy-original-path',
+]);
+
+const CLIENT_ADDRESSES = new Set([
+  'x-forwarded',
+  'x-original-forwarded-for',
   'x-real-ip',
   'client-ip',
   'fastly-client-ip',
@@ -32,6 +35,16 @@ export const CLAIMS = new Set([
   'x-cluster-client-ip',
   'true-client-ip',
   'cf-connecting-ip',
+]);
+
+/** Claims about the client, the host or the target that some origins act upon. */
+export const CLAIMS = new Set([
+  ...URL_OVERRIDES,
+  ...CLIENT_ADDRESSES,
+  'forwarded',
+  'x-original-method',
+  'x-original-uri',
+  'x-envoy-original-path',
   'front-end-https',
   'x-arr-ssl',
   'x-scheme',
@@ -49,17 +62,7 @@ export const METHOD_OVERRIDES = new Set(['x-http-method', 'x-http-method-overrid
 /** True for headers that are passed on only if the sender is trusted. `name` in lower case. */
 export function isClaim(name: string): boolean {
   const read = asRead(name);
-  return (
-    CLAIMS.has(read) ||
-    METHOD_OVERRIDES.has(read) ||
-    read.startsWith('x-forwarded-') ||
-    read === 'x-forwarded'
-  );
-}
-
-/** CGI and similar interfaces (RFC 3875 §4.1.18) read "X_Forwarded_Host" as X-Forwarded-Host. */
-function asRead(name: string): string {
-  return name.includes('_') ? name.replaceAll('_', '-') : name;
+  return CLAIMS.has(read) || METHOD_OVERRIDES.has(read) || read.startsWith('x-forwarded-');
 }
 
 const REBUILT = new Set([
@@ -76,26 +79,64 @@ const REBUILT = new Set([
  */
 const CONNECTING = 'cf-connecting-ip';
 
-/**
- * Removes or keeps each claim in `fields` according to trust, and rebuilds those that the edge writes. `isCached`:
- * the answer may be stored for others.
- */
-export function withForwardedFields(fields: Fields, arrival: Arrival, isCached: boolean): Fields {
-  const visitor = visitorOf(fields, arrival);
-  const trusted = visitor.proxy !== null;
-  const isRebuilt = (read: string) => REBUILT.has(read) || (arrival.isOnCloudflare && read === CONNECTING);
-  const isKept = ([name, value]: Fields[number]): boolean => {
-    if (!isClaim(name)) return true;
-    const read = asRead(name);
-    // Origins must not believe an address that the edge has ignored.
-    if (read === CONNECTING && canonicalIp(value) !== visitor.clientIp) return false;
-    return trusted ? !isRebuilt(read) : !isCached && METHOD_OVERRIDES.has(read);
-  };
-  const kept = fields.filter(isKept);
-  return [...kept, ...rebuiltFields(visitor, arrival.isOnCloudflare ?? false)];
+export interface ClaimRules {
+  /** The response may be stored for others. */
+  readonly isCached: boolean;
+  /** Names and patterns of the claims that trusted proxies set themselves. Default: none. */
+  readonly trustedHeaders?: readonly string[] | undefined;
+  /** Names and patterns of the headers in the cache key. Default: none. */
+  readonly keyedHeaders?: readonly string[];
 }
 
-function rebuiltFields(visitor: Visitor, isOnCloudflare: boolean): Fields {
+/**
+ * The claims in `received` that the origin gets, followed by those that the edge writes. A proxy passes on whatever it
+ * does not set, so even a trusted one's claim may be a client's.
+ */
+export function forwardedFields(received: Fields, arrival: Arrival & ClaimRules): Fields {
+  const { isCached, isOnCloudflare = false, trustedHeaders = [], keyedHeaders = [] } = arrival;
+  const visitor = visitorOf(received, arrival);
+  const isTrusted = anyName(trustedHeaders);
+  const isKeyed = anyName(keyedHeaders);
+  const isKeptOfProxy = ([name, value]: Fields[number]): boolean => {
+    // A proxy that sets a header overwrites only its usual spelling.
+    if (name !== asRead(name) || REBUILT.has(name) || (isOnCloudflare && name === CONNECTING)) return false;
+    if (isTrusted(name)) return true;
+    // Origins must not believe an address that the edge has ignored.
+    if (CLIENT_ADDRESSES.has(name)) return visitor.clientIp !== '' && canonicalIp(value) === visitor.clientIp;
+    if (isKeyed(name) || value.toLowerCase() === impliedValue(name, visitor)) return true;
+    return !isCached && !URL_OVERRIDES.has(name);
+  };
+  const kept =
+    visitor.proxy === null
+      ? withoutHopByHop(received).filter(([name]) => !isCached && METHOD_OVERRIDES.has(asRead(name)))
+      : received.filter((line) => isClaim(line[0]) && isKeptOfProxy(line));
+  return [...kept, ...rebuiltFields(visitor, isOnCloudflare, isTrusted('x-real-ip'))];
+}
+
+/** The value with which a claim only repeats the URL, and so the cache key. Null if there is none. */
+function impliedValue(name: string, { scheme, host }: Visitor): string | null {
+  switch (name) {
+    case 'x-forwarded-scheme':
+    case 'x-forwarded-protocol':
+    case 'x-scheme':
+    case 'x-url-scheme':
+      return scheme;
+    case 'x-forwarded-ssl':
+    case 'front-end-https':
+      return scheme === 'https' ? 'on' : 'off';
+    case 'x-forwarded-port':
+      return host.slice(hostnameOf(host).length + 1) || (scheme === 'https' ? '443' : '80');
+    case 'x-forwarded-server':
+      return hostnameOf(host);
+    case 'x-host':
+    case 'x-original-host':
+      return host;
+    default:
+      return null;
+  }
+}
+
+function rebuiltFields(visitor: Visitor, isOnCloudflare: boolean, trustsRealIp: boolean): Fields {
   const { clientIp, scheme, host, proxy } = visitor;
   const url = `host=${tokenOrQuoted(host)};proto=${scheme}`;
   const connecting = isOnCloudflare ? (proxy?.furthestIp ?? clientIp) : null;
@@ -112,7 +153,7 @@ function rebuiltFields(visitor: Visitor, isOnCloudflare: boolean): Fields {
     return i === 0 || i === chain.length - 1 ? `${hop};${url}` : hop;
   });
   return [
-    ...ofClient(chain.join(', '), proxy.realIp || proxy.furthestIp, connecting),
+    ...ofClient(chain.join(', '), (trustsRealIp && proxy.realIp) || proxy.furthestIp, connecting),
     ...ofTarget(scheme, host, elements.join(', ')),
   ];
 }

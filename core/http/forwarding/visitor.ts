@@ -1,9 +1,8 @@
 // Determines who the client is and which URL it asked for: from what trusted proxies in front of the edge say
 // (X-Forwarded-*, otherwise Forwarded of RFC 7239), or from the connection itself. Routing, cache keys, origins and
 // balancing strategies all use this result.
-import { listMembers, splitOutsideQuotes } from '../field-syntax.ts';
+import { splitOutsideQuotes } from '../field-syntax.ts';
 import { type Fields, fieldValue } from '../fields.ts';
-import { withoutHopByHop } from '../hop-by-hop.ts';
 import { canonicalIp, isInNetworks, withoutPort } from '../ip.ts';
 import { canonicalHost, type Target, targetAs } from '../url/target.ts';
 
@@ -29,6 +28,8 @@ export interface Arrival extends Peer {
   readonly host: string;
   /** Proxies that are believed: addresses and CIDR ranges. */
   readonly trustedProxies: readonly string[];
+  /** `host` is the one that routing has chosen, so no forwarded host replaces it. Default false. */
+  readonly isHostChosen?: boolean;
 }
 
 export interface Visitor {
@@ -59,10 +60,13 @@ export function mayTellUrl(fields: Fields): boolean {
   return fields.some(([name]) => OF_URL.has(name));
 }
 
-/** `received`: headers of the request. O(length). */
-export function visitorOf(received: Fields, arrival: Arrival): Visitor {
+/**
+ * `fields`: headers of the request, including those that Connection names. Proxies pass a client's Connection on, so it
+ * must not remove what they report. O(length).
+ */
+export function visitorOf(fields: Fields, arrival: Arrival): Visitor {
   const { connectionIp = '', trustedProxies, scheme, host } = arrival;
-  const clientIp = believesConnectingIp(received, arrival) ? arrival.clientIp : connectionIp;
+  const clientIp = believesConnectingIp(fields, arrival) ? arrival.clientIp : connectionIp;
   const isPeerTrusted = isInNetworks(clientIp, trustedProxies);
   if (!isPeerTrusted && !isInNetworks(connectionIp, trustedProxies)) {
     return { clientIp: canonicalIp(clientIp), scheme, host, proxy: null };
@@ -70,9 +74,7 @@ export function visitorOf(received: Fields, arrival: Arrival): Visitor {
   const ip = canonicalIp(isPeerTrusted ? clientIp : connectionIp);
   // A trusted proxy has named the client in CF-Connecting-IP alone.
   const connecting = isPeerTrusted ? '' : canonicalIp(clientIp);
-  // Uses the headers that the origin will get.
-  const fields = withoutHopByHop(received);
-  const chain = listMembers(fieldValue(fields, 'x-forwarded-for') ?? '');
+  const chain = valuesOf(fields, 'x-forwarded-for');
   // Cloudflare has already added the proxy ("will append the IP address of the HTTP proxy connecting to Cloudflare").
   while (canonicalIp(chain.at(-1) ?? '') === ip) chain.pop();
   const told = chain.length > 0 || saysUrl(fields, arrival) ? null : elementsOf(fields);
@@ -85,7 +87,7 @@ export function visitorOf(received: Fields, arrival: Arrival): Visitor {
   const realIp = named === ip ? '' : named;
   const say = (name: string, parameter: string): string =>
     told === null
-      ? (fromHop(listMembers(fieldValue(fields, name) ?? ''), hops) ?? '')
+      ? (fromHop(valuesOf(fields, name), hops) ?? '')
       : (told
           .slice(-hops)
           .find((element) => element.has(parameter))
@@ -94,12 +96,14 @@ export function visitorOf(received: Fields, arrival: Arrival): Visitor {
   // A client that cannot be read must not get the rights of the proxy's address.
   const isHidden =
     reported === undefined ? !furthest && !realIp && hasUnreadableClient(fields) : addressOf(reported) === '';
-  const furthestIp = connecting || furthest || realIp || ip;
+  const furthestIp = connecting || furthest || (isHidden ? '' : realIp) || ip;
+  const forwardedHost = arrival.isHostChosen
+    ? null
+    : canonicalHost(say('x-forwarded-host', 'host'), seenScheme);
   return {
     clientIp: isHidden ? connecting : furthestIp,
     scheme: seenScheme,
-    host:
-      canonicalHost(say('x-forwarded-host', 'host'), seenScheme) ?? canonicalHost(host, seenScheme) ?? host,
+    host: forwardedHost ?? canonicalHost(host, seenScheme) ?? host,
     proxy: { ip, chain: nodes, realIp: connecting === '' ? realIp : '', furthestIp },
   };
 }
@@ -127,7 +131,7 @@ function believesConnectingIp(
   return !fieldValue(received, 'x-forwarded-for') && !elementsOf(received).some((hop) => hop.has('for'));
 }
 
-/** The request's target with the URL that the client asked for. */
+/** The request's target with the URL that trusted proxies report. Its host may be a client's claim (forwarded-host.ts). */
 export function targetOfVisitor(
   target: Target,
   fields: Fields,
@@ -186,9 +190,32 @@ function fromHop(said: readonly string[], hops: number): string | undefined {
   return said[Math.max(0, said.length - hops)];
 }
 
+/** X-Forwarded-* has no quoted strings. A client's open quote must not swallow what a proxy appends. */
+function valuesOf(fields: Fields, name: string): string[] {
+  return (fieldValue(fields, name) ?? '')
+    .split(',')
+    .map((value) => value.trim())
+    .filter((value) => value !== '');
+}
+
+/** Pairs quotes from the end, where the proxies write, because a client may have left one open before that. */
+function membersFromEnd(list: string): string[] {
+  const members: string[] = [];
+  const unescaped = list.replace(/\\["\\]/g, '__');
+  let end = list.length;
+  let isQuoted = false;
+  for (let at = end - 1; at >= -1; at--) {
+    if (unescaped[at] === '"') isQuoted = !isQuoted;
+    if (at >= 0 && (isQuoted || unescaped[at] !== ',')) continue;
+    members.push(list.slice(at + 1, end).trim());
+    end = at;
+  }
+  return members.filter((member) => member !== '').reverse();
+}
+
 /** RFC 7239 §4: parameters by name in lower case, with values without quotes. */
 function elementsOf(fields: Fields): ReadonlyMap<string, string>[] {
-  return listMembers(fieldValue(fields, 'forwarded') ?? '').map(
+  return membersFromEnd(fieldValue(fields, 'forwarded') ?? '').map(
     (member) =>
       new Map(
         splitOutsideQuotes(member, ';').map((pair) => {

@@ -1,18 +1,30 @@
 // Sets aside the response headers in which an origin repeats a per-request value of `request.setHeaders`, such as the
 // request id. Only the client of that request gets them; the cache never sees them.
-import { isEcho } from '../../../core/site-rules/header-templates.ts';
+import { isControl, keepPrivate } from '../../../core/http/caching/keep-private.ts';
+import type { Fields } from '../../../core/http/fields.ts';
+import { echoesIn } from '../../../core/site-rules/echoes.ts';
 import { editHeaders, fieldsOf } from '../request/headers.ts';
 import type { Visit } from '../request/visit.ts';
 import type { OriginResponse } from './origin-message.ts';
 
-export function withEchoesAside({ route, changes }: Visit, response: OriginResponse): OriginResponse {
+export function withEchoesAside(visit: Visit, response: OriginResponse): OriginResponse {
+  const { route, changes } = visit;
   const { fields, platform, webSocket } = response;
   if (changes === route.request || !route.cache.enabled || webSocket !== null) return response;
-  const echoes = fields.filter((line) => isEcho(line, route.request, changes));
-  if (echoes.length === 0) return response;
-  const rest = fields.filter((line) => !echoes.includes(line));
+  const found = echoesIn(fields, route, visit);
+  if (found === null) return response;
+  const echoes = found.aside;
+  const others = fields.filter((line) => !echoes.includes(line));
+  const rest = found.isPrivate ? asPrivate(others) : others;
   if (platform === null) return { ...response, fields: rest, echoes };
   const own = new Response(null, platform);
   editHeaders(own.headers, fields, rest);
   return { ...response, fields: fieldsOf(own.headers), platform: own, echoes };
+}
+
+function asPrivate(fields: Fields): Fields {
+  const controls = new Headers();
+  for (const [name, value] of fields) if (isControl(name)) controls.append(name, value);
+  keepPrivate(controls);
+  return [...fields.filter(([name]) => !isControl(name)), ...fieldsOf(controls)];
 }

@@ -19,7 +19,7 @@ export function outboundFields(
   { deployment }: Pick<EdgeSnapshot, 'deployment'>,
   { setHeaders, removeHeaders }: FieldChanges,
 ): ForwardToOrigin {
-  const { trustedProxies } = request;
+  const { trustedProxies, trustedHeaders } = request;
   return fieldsToOrigin({
     clientIp: peer.clientIp,
     connectionIp: peer.connectionIp ?? '',
@@ -29,10 +29,17 @@ export function outboundFields(
     isCached: cache.enabled,
     scheme,
     host,
+    isHostChosen: true,
     trustedProxies,
+    trustedHeaders,
+    keyedHeaders: cache.enabled ? keyedHeadersOf(cache.key) : [],
     setHeaders,
     removeHeaders,
   });
+}
+
+function keyedHeadersOf({ headers, device }: Route['cache']['key']): readonly string[] {
+  return device ? [...headers, 'user-agent'] : headers;
 }
 
 /** The only upgrade that the runtime passes on (RFC 6455 §4.1). */

@@ -218,7 +218,8 @@ export function requestIdOf(edge: Edge, tally: Pick<Tally, 'id' | 'record'>): st
 }
 
 export function visitorOn({ request }: Route, { scheme, host }: Target, { received, peer }: Asker): Visitor {
-  return visitorOf(received, { ...peer, scheme, host, trustedProxies: request.trustedProxies });
+  const { trustedProxies } = request;
+  return visitorOf(received, { ...peer, scheme, host, isHostChosen: true, trustedProxies });
 }
 
 /** Conditions are about the client's own copy, so fetches for the cache leave them out. */

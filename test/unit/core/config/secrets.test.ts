@@ -17,7 +17,8 @@ const PUBLIC_FIELDS = Object.entries({
   'routes.*': 'id pool split.*.pool mirror.pool allow.* deny.* rateLimit.key.* basicAuth.realm',
   'routes.*.match': 'hosts.* paths.* methods.* clients.*',
   'routes.*.request':
-    'trustedProxies.* removeHeaders.* removeCookies.* keepCookies.* removeQuery.* stripPathPrefix addPathPrefix',
+    'trustedProxies.* trustedHeaders.* removeHeaders.* removeCookies.* keepCookies.* removeQuery.* ' +
+    'stripPathPrefix addPathPrefix',
   'routes.*.cors': 'origins.* methods.* headers.*',
   'routes.*.response': 'removeHeaders.*',
   'routes.*.cache': 'targetedFields.* tagsHeader purgeAllow.*',

@@ -202,7 +202,9 @@ describe('fields that describe the client (Forwarded, X-Forwarded-* and similar)
       ['x_forwarded_for', 'evil'],
       ['x-forwarded-port', '8443'],
     ];
-    const text = JSON.stringify(outgoing(spelled, { trustedProxies: ['203.0.113.7'] }));
+    const text = JSON.stringify(
+      outgoing(spelled, { trustedProxies: ['203.0.113.7'], trustedHeaders: ['X*'] }),
+    );
     expect([text.includes('evil'), text.includes('8443')]).toEqual([false, true]);
   });
 
@@ -254,7 +256,7 @@ describe('fields that describe the client (Forwarded, X-Forwarded-* and similar)
         ['x-forwarded-port', '8080'],
         ['x-real-ip', '198.51.100.9'],
       ],
-      trusting,
+      { ...trusting, trustedHeaders: ['X-Forwarded-Port', 'X-Real-IP'] },
     );
     expect(fieldValue(fields, 'x-forwarded-for')).toBe('198.51.100.9, 192.0.2.1, 203.0.113.7');
     expect(fieldValue(fields, 'x-forwarded-proto')).toBe('http');
@@ -264,6 +266,74 @@ describe('fields that describe the client (Forwarded, X-Forwarded-* and similar)
     expect(fieldValue(fields, 'forwarded')).toBe(
       'for=198.51.100.9;host=public.example;proto=http, for=192.0.2.1, for=203.0.113.7;host=public.example;proto=http',
     );
+  });
+
+  describe('that a trusted proxy may have passed on', () => {
+    const CLIENT = '198.51.100.9';
+    const passes = (name: string, value: string, more: object = {}) =>
+      fieldValue(
+        outgoing(
+          [
+            ['x-forwarded-for', CLIENT],
+            [name, value],
+          ],
+          { ...trusting, ...more },
+        ),
+        name,
+      ) === value;
+
+    it.each(CLAIMS)('%s does not reach the origin of a cached route', (name) => {
+      expect(passes(name, '192.0.2.66', { isHostChosen: true })).toBe(false);
+    });
+
+    it.each(['x-forwarded-prefix', 'x-original-url', 'x-http-method-override', 'surrogate-capability'])(
+      '%s does if it is trusted or part of the key, and came from the proxy',
+      (name) => {
+        for (const rules of [{ trustedHeaders: [name.toUpperCase()] }, { keyedHeaders: [name] }]) {
+          expect(passes(name, '/a', rules)).toBe(true);
+          expect(passes(name, '/a', { ...rules, trustedProxies: [] })).toBe(false);
+        }
+      },
+    );
+
+    it.each([
+      ['x-forwarded-port', '443', '80'],
+      ['x-forwarded-scheme', 'https', 'http'],
+      ['x-forwarded-ssl', 'on', 'off'],
+      ['x-forwarded-server', 'shop.example', 'blog.example'],
+      ['x-host', 'shop.example', 'blog.example'],
+      ['true-client-ip', CLIENT, '192.0.2.66'],
+    ])('%s does if it repeats what the edge knows', (name, right, wrong) => {
+      expect([passes(name, right), passes(name, wrong)]).toEqual([true, false]);
+    });
+
+    it('reach the origin of an uncached route, unless they replace the URL or the address', () => {
+      const names = ['x-forwarded-user', 'x-forwarded-prefix', 'x-original-url', 'x-host', 'true-client-ip'];
+      expect(names.filter((name) => passes(name, '192.0.2.66', { isCached: false }))).toEqual(
+        names.slice(0, 2),
+      );
+    });
+
+    it('are not removed by Connection', () => {
+      const reported: Fields = [
+        ['x-forwarded-for', CLIENT],
+        ['x-forwarded-proto', 'http'],
+        ['x-forwarded-host', 'public.example'],
+        ['x-forwarded-prefix', '/app'],
+      ];
+      const rules = { ...trusting, trustedHeaders: ['X-Forwarded-Prefix'] };
+      const fields = outgoing([['connection', reported.map(([name]) => name).join()], ...reported], rules);
+      expect(fields).toEqual(outgoing(reported, rules));
+      expect(fields).toEqual(expect.arrayContaining(reported.slice(1)));
+    });
+
+    it.each([
+      ['x-forwarded-for', `192.0.2.66, ", ${CLIENT}`],
+      ['forwarded', `for=192.0.2.66;a=", for=${CLIENT}`],
+      ['forwarded', `for=192.0.2.66;a="\\, for="${CLIENT}:1";b="c,\\"d"`],
+    ])('an open quote does not hide what the proxy appends to %s: %s', (name, value) => {
+      expect(fieldValue(outgoing([[name, value]], trusting), 'x-real-ip')).toBe(CLIENT);
+    });
   });
 
   /** What an origin receives: the X-Forwarded-For chain, X-Real-IP, CF-Connecting-IP, and the chain in Forwarded. */
@@ -305,12 +375,13 @@ describe('fields that describe the client (Forwarded, X-Forwarded-* and similar)
     expect(told([['x-forwarded-for', chain]]).slice(1, 3)).toEqual([client, client]);
   });
 
-  it('only a trusted proxy can set X-Real-IP', () => {
+  it('X-Real-IP counts only from a trusted proxy that sends no X-Forwarded-For', () => {
     const named: Fields = [
       ['x-real-ip', '198.51.100.9'],
       ['x-forwarded-for', '192.0.2.1'],
     ];
-    expect(told(named).slice(1, 3)).toEqual(['198.51.100.9', '192.0.2.1']);
+    expect(told(named).slice(1, 3)).toEqual(['192.0.2.1', '192.0.2.1']);
+    expect(told([...named, ['x-forwarded-for', 'unknown']]).slice(1, 3)).toEqual([PROXY, PROXY]);
     expect(told(named.slice(0, 1)).slice(1, 3)).toEqual(['198.51.100.9', '198.51.100.9']);
     expect(told(named, []).slice(0, 3)).toEqual([PROXY, PROXY, PROXY]);
   });
@@ -424,5 +495,37 @@ describe('ownFieldsToOrigin', () => {
       }),
       { seed: 31 },
     );
+  });
+});
+
+describe('other spellings of a name, which CGI reads as the same header', () => {
+  const SPELLINGS = ['x-a-b', 'x_a_b', 'x-a_b', 'x.a.b'];
+  const left = (rules: object, names = SPELLINGS) =>
+    outgoing(
+      names.map((name) => [name, 'client']),
+      rules,
+    ).flatMap(([name, value]) => (value === 'client' ? [name] : []));
+
+  it.each([
+    [{}, SPELLINGS],
+    [{ removeHeaders: ['X-A-B'] }, []],
+    [{ removeHeaders: ['X_A_B'] }, []],
+    [{ removeHeaders: ['X-A-*'] }, []],
+    [{ setHeaders: { 'X-A-B': 'route' } }, []],
+    [{ setHeaders: { X_A_B: 'route' } }, []],
+    [{ removeHeaders: ['*_*'] }, ['x-a-b', 'x.a.b']],
+    [{ keyedHeaders: ['X-A-B'] }, ['x-a-b']],
+    [{ keyedHeaders: ['X-A-*'] }, ['x-a-b']],
+    [{ keyedHeaders: ['X_A_B'] }, ['x_a_b']],
+  ])('%j leaves %j', (rules, names) => {
+    expect(left(rules)).toEqual(names);
+  });
+
+  it("are removed for the edge's own headers", () => {
+    expect(left({}, ['roundel_mirror', 'cdn_loop', 'x_other'])).toEqual(['x_other']);
+  });
+
+  it('can be removed without losing what the edge writes', () => {
+    expect(outgoing([], { removeHeaders: ['X_Real_IP', 'CDN_Loop'] })).toEqual(outgoing([]));
   });
 });

@@ -70,7 +70,8 @@ describe('an address that one route lists', () => {
   });
 
   it('is judged by the routes of the host that a proxy names, and of the one that it asks', () => {
-    const behind = (match: object, cache: object) => ({ match, cache, request: { trustedProxies: [CMS] } });
+    const request = { trustedProxies: [CMS], trustedHeaders: ['X-Forwarded-Host'] };
+    const behind = (match: object, cache: object) => ({ match, cache, request });
     const ask = (other: object) =>
       verdict([behind(other, CLOSED), behind({ hosts: ['h.test'] }, OPEN), behind({}, CLOSED)], '/a', [
         ['x-forwarded-host', 'site.test'],
@@ -78,6 +79,17 @@ describe('an address that one route lists', () => {
     expect(ask({ hosts: ['other.test'], cookies: { a: '*' } })).toBe('allowed');
     expect(ask({ hosts: ['site.test'], cookies: { a: '*' } })).toBe('partly');
     expect(ask({ hosts: ['h.test'], cookies: { a: '*' } })).toBe('partly');
+  });
+
+  it('purges the site in Host, and not one that a proxy has passed on', () => {
+    const site = (host: string, cache: object) => ({
+      match: { hosts: [host] },
+      cache,
+      request: { trustedProxies: [CMS] },
+    });
+    const routes = [site('open.test', OPEN), site('h.test', { ...OPEN, purgeAllow: [] })];
+    const from = (host: string) => verdict(routes, '/a', [['x-forwarded-host', 'open.test']], host);
+    expect([from('h.test'), from('edge.test')]).toEqual(['unlisted', 'allowed']);
   });
 
   it('is not told that tags are purged if no caching route lists it', () => {

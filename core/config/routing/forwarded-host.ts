@@ -1,0 +1,57 @@
+// Decides whether the host that a trusted proxy reports replaces the request's Host. A proxy that keeps the client's Host
+// usually passes on the client's X-Forwarded-Host too. So the report counts only if Host may be the proxy's name for the
+// edge, and not if it is the name of another site.
+import { anyName } from '../../http/forwarding/header-names.ts';
+import { parseIp, withoutPort } from '../../http/ip.ts';
+import { canonicalHost, hostnameOf, type Target, targetAs } from '../../http/url/target.ts';
+import type { Route } from '../schema/schema.ts';
+import { hostPatternsOf, type RouteMatcher } from './route-matcher.ts';
+
+/**
+ * The URL that the client asked for. `asked`: the request's target; `reported`: the same with the scheme and host that
+ * trusted proxies report. O(routes × length) if the hosts differ.
+ */
+export type ChooseSite = (asked: Target, reported: Target) => Target;
+
+export function compileSiteChoice(matchers: readonly RouteMatcher[]): ChooseSite {
+  const sites = matchers.filter(({ route }) => namesSite(route));
+  return (asked, reported) => {
+    if (reported.host === asked.host) return reported;
+    const { scheme } = reported;
+    const own = targetAs(asked, scheme, canonicalHost(asked.host, scheme) ?? asked.host);
+    const ofHost = new Set(sites.filter(({ hosts }) => hosts(asked) || hosts(own)));
+    if (ofHost.size === 0) return reported;
+    const ofReported = new Set(sites.filter(({ hosts }) => hosts(reported)));
+    const isSameSite =
+      [...ofHost].every((site) => ofReported.has(site)) &&
+      [...ofReported].every((site) => ofHost.has(site) || !servesWholeHost(site));
+    // Two private names that both have routes are two sites of an intranet.
+    const isEdge =
+      isAddress(asked.host) || (isPrivate(asked.host) && !(isPrivate(reported.host) && ofReported.size > 0));
+    return isSameSite || isEdge ? reported : own;
+  };
+}
+
+/** A fixed response for some paths, such as that to a proxy's health check, makes no site. */
+function namesSite(route: Route): boolean {
+  const names = hostPatternsOf(route).map(({ name }) => name);
+  if (names.length === 0 || names.includes('*')) return false;
+  if (route.respond !== undefined && route.match.paths.length > 0) return false;
+  return !['x-forwarded-host', 'forwarded'].some(anyName(route.request.trustedHeaders ?? []));
+}
+
+function servesWholeHost({ route: { match, respond }, conditions }: RouteMatcher): boolean {
+  const hasAllPaths = match.paths.length === 0 || match.paths.includes('/*');
+  return respond === undefined && hasAllPaths && match.methods.length === 0 && conditions === null;
+}
+
+function isAddress(host: string): boolean {
+  return hostnameOf(host) === 'localhost' || parseIp(withoutPort(host)) !== null;
+}
+
+/** Names of containers, of private networks and Kubernetes services, and the name that Cloudflare gives a Worker. */
+const PRIVATE = /^[^.]*$|\.(?:internal|local|localhost|localdomain|lan|home\.arpa|svc|workers\.dev)$/;
+
+function isPrivate(host: string): boolean {
+  return PRIVATE.test(hostnameOf(host));
+}

@@ -1,0 +1,17 @@
+// Compares the names of request headers as origins read them.
+import { anyGlob, type Glob } from '../../glob.ts';
+
+const PUNCTUATION = /[^a-z0-9-]/g;
+
+/**
+ * CGI and similar interfaces (RFC 3875 §4.1.18) read "X_Role" as X-Role, and some do so with other punctuation too.
+ * `name` in lower case.
+ */
+export function asRead(name: string): string {
+  return name.replace(PUNCTUATION, '-');
+}
+
+/** `names`: names and patterns in any case. An empty list matches nothing. The result takes a name in lower case. */
+export function anyName(names: readonly string[]): Glob {
+  return names.length === 0 ? () => false : anyGlob(names.map((name) => name.toLowerCase()));
+}
