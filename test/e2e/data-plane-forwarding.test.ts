@@ -568,7 +568,7 @@ describe(
       return { status: answer.status, headers, body: answer.body.toString('latin1') };
     };
 
-    it('gives the same responses as any other backend', async () => {
+    it('gives the same responses as any other backend', { tags: 'slow' }, async () => {
       let answers = 0;
       await fc.assert(
         fc.asyncProperty(anyAnswer, async (answer) => {

@@ -3,13 +3,11 @@ import type { TestTagDefinition } from 'vitest/config';
 
 /** The files of test/e2e that `npm test` runs. `npm run test:integration` runs all others. */
 export const SMOKE_FILES = [
-  // Load balancing, failover and caching.
+  // Load balancing, failover, caching and site rules.
   'data-plane-forwarding',
   'kill-backend',
   'data-plane-cache',
-  // Site rules, and the key-value store through the admin API.
   'site-rules',
-  'control-plane-kv',
 ];
 
 export const TIERS = [
