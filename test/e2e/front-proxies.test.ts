@@ -54,6 +54,7 @@ describe('a trusted proxy', onlyIf(process.platform === 'linux', 'only Linux has
     const client = headers['x-client'];
     response.setHeader('cache-control', 'max-age=600');
     if (client) response.setHeader('x-debug', `node=1; client=${client}`);
+    if (url.endsWith('/varied')) response.setHeader('vary', 'X-Tenant');
     if (url.endsWith('/moved')) response.writeHead(301, { location: `/blocked?ip=${client}` });
     response.end(JSON.stringify({ pool: url.split('/')[1], serial: ++serial, headers }));
   });
@@ -71,18 +72,27 @@ describe('a trusted proxy', onlyIf(process.platform === 'linux', 'only Linux has
     product = await startProduct({
       world: 'plain',
       config: {
-        pools: Object.fromEntries(['blog', 'shop', 'rest'].map((name) => [name, poolOf(name)])),
+        pools: {
+          blog: poolOf('blog'),
+          shop: poolOf('shop'),
+          rest: poolOf('rest'),
+          fetched: { ...poolOf('fetched'), passHost: false },
+        },
         routeDefaults: { request: { trustedProxies: [PROXY] }, cache: { enabled: true } },
         routes: [
           site('blog', { pool: 'blog', cache: { purgeAllow: [STAFF] } }),
           site('shop', { pool: 'shop', cache: { purgeAllow: [PROXY, STAFF] } }),
           site('tenants', { match: { hosts: ['*.tenants.test'] } }),
+          site('fetched', { pool: 'fetched' }),
           site('allow', { allow: [PROXY, STAFF] }),
           site('deny', { deny: [ANN] }),
           site('inside', { match: { hosts: ['clients.test'], clients: [PROXY, STAFF] }, pool: 'shop' }),
           site('limit', { rateLimit: { requests: 1, windowSeconds: 3_600 } }),
           site('roles', { request: { removeHeaders: ['X-User'], setHeaders: { 'X-Role': 'guest' } } }),
-          site('echo', { request: { setHeaders: { 'X-Client': { template: '{client-ip}' } } } }),
+          site('echo', {
+            pool: 'fetched',
+            request: { setHeaders: { 'X-Client': { template: '{client-ip}' } } },
+          }),
           site('keyed', { cache: { key: { headers: ['X-Forwarded-Prefix'] } } }),
           site('edge', { request: { trustedHeaders: ['X-Forwarded-Host', 'X-Forwarded-Prefix'] } }),
           site('private', { match: { hosts: ['edge.internal', PROXY] } }),
@@ -225,6 +235,21 @@ describe('a trusted proxy', onlyIf(process.platform === 'linux', 'only Linux has
       });
     });
   }
+
+  it.each(['blog.test', 'fetched.test'])(
+    'may pass on X_Tenant, which Vary: X-Tenant covers: %s',
+    async (host) => {
+      const tenantOf = (headers = {}) =>
+        waitUntil(async () => {
+          const response = await askEdge(product.url, host, { path: '/varied', headers });
+          return response.headers['cache-status']?.includes('hit')
+            ? [pageOf(response).headers.x_tenant]
+            : null;
+        });
+      expect(await tenantOf({ x_tenant: 'a' })).toEqual(['a']);
+      expect(await tenantOf()).toEqual([undefined]);
+    },
+  );
 
   for (const program of ['nginx', 'haproxy'] as const) {
     it(`leaves clients no say with the manual's settings for ${program}`, needs(program), async () => {

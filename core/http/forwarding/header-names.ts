@@ -1,5 +1,7 @@
 // Compares the names of request headers as origins read them.
 import { anyGlob, type Glob } from '../../glob.ts';
+import { varyNames } from '../caching/vary.ts';
+import type { Fields } from '../fields.ts';
 
 const PUNCTUATION = /[^a-z0-9-]/g;
 
@@ -14,4 +16,17 @@ export function asRead(name: string): string {
 /** `names`: names and patterns in any case. An empty list matches nothing. The result takes a name in lower case. */
 export function anyName(names: readonly string[]): Glob {
   return names.length === 0 ? () => false : anyGlob(names.map((name) => name.toLowerCase()));
+}
+
+/**
+ * The request's other spellings of the names in a response's Vary. The origin may have read X_Tenant as the X-Tenant that
+ * it varies by. O(length).
+ */
+export function unvariedSpellings(response: Fields, request: Fields): readonly string[] {
+  const names = varyNames(response);
+  if (names === '*' || names.length === 0) return [];
+  const [varied, read] = [new Set(names), new Set(names.map(asRead))];
+  return [...new Set(request.map(([name]) => name))].filter(
+    (name) => !varied.has(name) && read.has(asRead(name)),
+  );
 }

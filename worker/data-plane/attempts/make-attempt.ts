@@ -15,6 +15,7 @@ import { forVisitor } from '../origin/for-visitor.ts';
 import type { OriginBody, OriginResponse } from '../origin/origin-message.ts';
 import { hostFor, originTarget } from '../origin/origin-target.ts';
 import { sendToOrigin } from '../origin/send-to-origin.ts';
+import { withVarySpellings } from '../origin/vary-spellings.ts';
 import type { Visit } from '../request/visit.ts';
 import { circuitBroke, enterCircuit, leaveCircuit } from './circuit.ts';
 import { explainFailure, LateLook, lookAfter } from './look-at-backend.ts';
@@ -177,7 +178,10 @@ export async function makeAttempt(
   if (leash !== null && seen === 'success') {
     pool.state.hedgeDelay.record(backend.id, endedAt - startedAt, endedAt);
   }
-  const response = withEchoesAside(visit, forVisitor(visit, pool, backend, end.response));
+  const response = withEchoesAside(
+    visit,
+    withVarySpellings(visit, forVisitor(visit, pool, backend, end.response)),
+  );
   const reading = readFirstBytes(request.method, response, () => {
     limit.allow(idleMs);
     return new Promise((resolve) => {

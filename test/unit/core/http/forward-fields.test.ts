@@ -10,6 +10,7 @@ import {
   isOfArrival,
   ownFieldsToOrigin,
 } from '../../../../core/http/forwarding/forward-fields.ts';
+import { unvariedSpellings } from '../../../../core/http/forwarding/header-names.ts';
 import { withoutHopByHop } from '../../../../core/http/hop-by-hop.ts';
 
 const ARRIVAL = {
@@ -519,6 +520,13 @@ describe('other spellings of a name, which CGI reads as the same header', () => 
     [{ keyedHeaders: ['X_A_B'] }, ['x_a_b']],
   ])('%j leaves %j', (rules, names) => {
     expect(left(rules)).toEqual(names);
+  });
+
+  it('are found for the names in Vary', () => {
+    const request: Fields = [...SPELLINGS, 'x_other'].map((name) => [name, '1']);
+    expect(unvariedSpellings([['vary', 'Accept, X-A-B']], request)).toEqual(SPELLINGS.slice(1));
+    expect(unvariedSpellings([['vary', 'X_A_B, X.A.B']], request)).toEqual(['x-a-b', 'x-a_b']);
+    expect(unvariedSpellings([['vary', 'Accept']], request)).toEqual([]);
   });
 
   it("are removed for the edge's own headers", () => {

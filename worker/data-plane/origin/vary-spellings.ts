@@ -1,0 +1,20 @@
+// Extends an origin's Vary by the other spellings of its names that the request had. Otherwise the response to
+// "X_Tenant: a" would be stored for all who send no X-Tenant.
+import { type Fields, fieldLines } from '../../../core/http/fields.ts';
+import { unvariedSpellings } from '../../../core/http/forwarding/header-names.ts';
+import { editHeaders, fieldsOf } from '../request/headers.ts';
+import type { Visit } from '../request/visit.ts';
+import type { OriginResponse } from './origin-message.ts';
+
+export function withVarySpellings(visit: Visit, response: OriginResponse): OriginResponse {
+  const { fields, platform, webSocket } = response;
+  if (!visit.route.cache.enabled || webSocket !== null) return response;
+  const spellings = unvariedSpellings(fields, visit.fields);
+  if (spellings.length === 0) return response;
+  const vary = [...fieldLines(fields, 'vary'), ...spellings].join(', ');
+  const extended: Fields = [...fields.filter(([name]) => name !== 'vary'), ['vary', vary]];
+  if (platform === null) return { ...response, fields: extended };
+  const own = new Response(null, platform);
+  editHeaders(own.headers, fields, extended);
+  return { ...response, fields: fieldsOf(own.headers), platform: own };
+}
