@@ -58,7 +58,11 @@ export async function answerPurge(
   const response = await purge(id);
   const endedAt = edge.now();
   const route = judged.acceptedBy.id;
-  const visit = { method, clientIp: judged.clientIp, target: visitorOn(judged.acceptedBy, asked, asker) };
+  const visit = {
+    method,
+    clientIp: judged.clientIp,
+    target: visitorOn(judged.acceptedBy, judged.target, asker),
+  };
   const tally = { ...UNFORWARDED, id, record, route, visit };
   logRequest({ request, url, edge, context, startedAt, received, tally }, response, endedAt);
   if (record) {
