@@ -322,9 +322,13 @@ describe("a user's own Worker", PATIENT, () => {
     expect(settings(join(EXAMPLE, 'wrangler.toml'))).toEqual(settings(join(repository, 'wrangler.toml')));
   });
 
-  it.each(readdirSync(VERSIONS))('from the time of %s still works', async (name) => {
+  function serveReleased(name: string): Promise<string> {
     cpSync(join(VERSIONS, name), join(project, name));
-    const url = await serve(name);
+    return serve(name);
+  }
+
+  it('from the time of version 0.1.0 still works', async () => {
+    const url = await serveReleased('version-0-1-0.ts');
     expect(await (await fetch(`${url}/key-value`)).json()).toEqual({
       isFirst: true,
       again: null,
@@ -345,5 +349,27 @@ describe("a user's own Worker", PATIENT, () => {
     const refused = ['not-an-integer', 'invalid', 'invalid', 'invalid', 'invalid', 'invalid'];
     expect(await (await fetch(`${url}/refused`)).json()).toEqual(refused);
     expect((await fetch(`${url}/product`)).status).toBe(404);
+  });
+
+  it('from the time of version 0.2.0 still works', async () => {
+    const url = await serveReleased('version-0-2-0.ts');
+    const read = async (path: string) => (await fetch(`${url}${path}`)).json();
+    expect(await (await fetch(url)).text()).toBe('Shipped');
+    expect(await read('/key-value')).toEqual({
+      taken: null,
+      renewed: [true, false, false],
+      streamed: 'mine',
+      isFenceHigher: true,
+      totals: [[2, 42, 7, 35, 3]],
+      cursor: null,
+    });
+    expect(await read('/binding')).toEqual({
+      value: 'one',
+      metadata: { by: 'me' },
+      names: ['a'],
+      deleted: null,
+    });
+    expect(await read('/testing')).toEqual({ reduced: 8, newVersions: 1 });
+    expect(await (await fetch(url)).text()).toBe('Applied');
   });
 });
