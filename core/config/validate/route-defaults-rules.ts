@@ -84,6 +84,7 @@ export function doubtAsWritten(
     else if (!IS_INEFFECTIVE.test(message)) doubt(path, `${message} (in ${routesText([...routes])})`);
   }
   doubtInheritedSplit(document, doubt);
+  doubtInheritedUsers(document, doubt);
   for (const path of idleNulls) doubt(path, 'removes nothing: `routeDefaults` has no such value');
 }
 
@@ -99,6 +100,23 @@ function doubtInheritedSplit({ routeDefaults, routes = [] }: ConfigDocument, dou
     doubt(
       ['routes', index, 'pool'],
       'gets only what `routeDefaults.split` leaves: to send it every request, add "split": null',
+    );
+  }
+}
+
+/** A route with users of its own is usually meant for them alone, but a staging password in the defaults opens it too. */
+function doubtInheritedUsers({ routeDefaults, routes = [] }: ConfigDocument, doubt: Refuse): void {
+  const inherited = Object.keys(routeDefaults?.basicAuth?.users ?? {});
+  for (const [index, { basicAuth }] of routes.entries()) {
+    const own = basicAuth?.users ?? {};
+    if (Object.values(own).every((hash) => hash === null)) continue;
+    const [first, ...others] = inherited.filter((name) => !Object.hasOwn(own, name));
+    if (first === undefined) continue;
+    const name = JSON.stringify(first);
+    const more = others.length > 0 ? ` and ${others.length} more` : '';
+    doubt(
+      ['routes', index, 'basicAuth', 'users'],
+      `also admits ${name}${more} from \`routeDefaults\`: add ${name}: null to exclude a user, or repeat the user here to confirm it`,
     );
   }
 }

@@ -13,6 +13,7 @@ import {
 import { doubtsAbout } from '../../../../core/config/validate/doubts.ts';
 import { parseConfig } from '../../../../core/config/validate/parse-config.ts';
 import { DOCUMENT_OF_ALL_PARTS } from '../../../../core/config/validate/parser-mark.ts';
+import { hashOf } from '../../../support/site-passwords.ts';
 
 const pools = {
   web: { backends: [{ id: 'a', url: 'http://a.test' }] },
@@ -231,6 +232,25 @@ describe('warnings', () => {
         { pool: 'next', split: null },
       ]),
     ).toEqual([expect.stringMatching(/^routes\[1\].pool gets only what `routeDefaults.split` leaves/)]);
+  });
+
+  it('name a route with users of its own that also admits the default ones', () => {
+    const hash = hashOf('secret');
+    const users = (given: object) => ({ basicAuth: { users: given } });
+    expect(
+      warningsOf(users({ team: hash, guest: hash }), [
+        users({ admin: hash }),
+        users({ admin: hash, team: null }),
+        users({ admin: hash, team: null, guest: hash }),
+        users({ guest: null }),
+        { basicAuth: { realm: 'Staging' } },
+        { basicAuth: null },
+        {},
+      ]),
+    ).toEqual([
+      expect.stringMatching(/^routes\[0\].basicAuth.users also admits "team" and 1 more .* "team": null/),
+      expect.stringMatching(/^routes\[1\].basicAuth.users also admits "guest" from .* "guest": null/),
+    ]);
   });
 });
 
