@@ -1,6 +1,6 @@
 // One request as a line of the access log: JSON, with the names that `npm run bench -- replay` and common tools read.
 import { compileGlob, isListed, isPattern } from '../glob.ts';
-import { type Fields, fieldValue } from '../http/fields.ts';
+import { type Fields, fieldValue, linesByName } from '../http/fields.ts';
 
 export interface RequestSeen {
   /** Epoch ms: when its response began. */
@@ -82,8 +82,9 @@ function namesMatching(listed: string, fields: Fields): readonly string[] {
 
 function headersOf(fields: Fields, names: readonly string[]): string {
   const distinct = new Set(names.flatMap((name) => namesMatching(name.toLowerCase(), fields)));
+  const lines = linesByName(fields);
   const told = [...distinct].flatMap((name) => {
-    const value = fieldValue(fields, name);
+    const value = lines.get(name)?.join(', ');
     return value === undefined ? [] : [`${escaped(name)}:${escaped(value)}`];
   });
   return told.length === 0 ? '' : `,"headers":{${told.join(',')}}`;

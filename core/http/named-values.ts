@@ -15,6 +15,18 @@ export function queryValue(query: string, name: string): string {
   return '';
 }
 
+/** The `queryValue` of every name that has one. O(length). */
+export function queryByName(query: string): ReadonlyMap<string, string> {
+  const values = new Map<string, string>();
+  for (const piece of query.slice(1).split('&')) {
+    const nameEnd = piece.indexOf('=');
+    if (nameEnd < 0 || nameEnd === piece.length - 1) continue;
+    const name = decodedOnce(piece.slice(0, nameEnd));
+    if (!values.has(name)) values.set(name, decodedOnce(piece.slice(nameEnd + 1)));
+  }
+  return values;
+}
+
 /**
  * Value of the first cookie with that name that is not empty (RFC 6265 §4.2.1), including quotes; '' if there is
  * none. Names of cookies are case-sensitive. O(length).

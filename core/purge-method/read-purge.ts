@@ -62,11 +62,10 @@ export function readPurge(
 ): ReadPurge {
   const own = [...new Set(tagHeaders)].map((name) => name.toLowerCase());
   const isPlain = (name: string) => ORDINARY.test(name) || (CREDENTIAL.test(name) && !own.includes(name));
-  const tagFields = fields.filter(
-    ([name]) =>
-      TAG_LISTS.includes(name) || TAG_PATTERNS.includes(name) || (isListed(own, name) && !isPlain(name)),
-  );
-  const rest = fields.filter((field) => !tagFields.includes(field) && !isPlain(field[0]));
+  const listsTags = (name: string) =>
+    TAG_LISTS.includes(name) || TAG_PATTERNS.includes(name) || (isListed(own, name) && !isPlain(name));
+  const tagFields = fields.filter(([name]) => listsTags(name));
+  const rest = fields.filter(([name]) => !listsTags(name) && !isPlain(name));
   const other = rest.find(
     // Some proxies repeat the host in X-Host.
     ([name, value]) =>

@@ -1,7 +1,7 @@
 // The text that hashing strategies hash: the first entry of the pool's key list that the request has.
 import { compileGlob, isPattern } from '../../glob.ts';
-import { type Fields, fieldValue } from '../../http/fields.ts';
-import { cookieNames, cookieValue, queryNames, queryValue } from '../../http/named-values.ts';
+import { type Fields, fieldValue, linesByName } from '../../http/fields.ts';
+import { cookiesByName, cookieValue, queryByName, queryValue } from '../../http/named-values.ts';
 import type { Target } from '../../http/url/target.ts';
 
 export interface KeySource {
@@ -33,34 +33,31 @@ function partOf({ target, received, clientIp }: KeySource, part: string): string
     case 'url':
       return target.canonicalUrl;
     case 'query':
-      return firstOf(
-        name,
-        () => queryNames(target.query),
-        (one) => queryValue(target.query, one),
-      );
+      return isPattern(name) ? firstOf(name, queryByName(target.query)) : queryValue(target.query, name);
     case 'header':
-      return firstOf(
-        name.toLowerCase(),
-        () => received.map(([of]) => of),
-        (one) => fieldValue(received, one) ?? '',
-      );
+      return headerOf(received, name.toLowerCase());
     case 'cookie':
-      return firstOf(
-        name,
-        () => cookieNames(received),
-        (one) => cookieValue(received, one),
-      );
+      return isPattern(name) ? firstOf(name, cookiesByName(received)) : cookieValue(received, name);
     default:
       throw new Error(`Cannot make a key of "${part}": it is no key source`);
   }
 }
 
-/**
- * The value with that name. For a pattern, the value of the first matching name, in alphabetical order, that is not
- * empty.
- */
-function firstOf(name: string, names: () => readonly string[], readOne: (name: string) => string): string {
-  if (!isPattern(name)) return readOne(name);
-  const covered = names().filter(compileGlob(name)).sort();
-  return readOne(covered.find((one) => readOne(one) !== '') ?? name);
+function headerOf(received: Fields, name: string): string {
+  if (!isPattern(name)) return fieldValue(received, name) ?? '';
+  return firstOf(
+    name,
+    [...linesByName(received)].map(([one, lines]) => [one, lines.join(', ')]),
+  );
+}
+
+/** The value of the first matching name, in alphabetical order, that is not empty. O(length). */
+function firstOf(pattern: string, values: Iterable<readonly [name: string, value: string]>): string {
+  const matches = compileGlob(pattern);
+  let [firstName, firstValue] = ['', ''];
+  for (const [name, value] of values) {
+    if (value === '' || !matches(name)) continue;
+    if (firstValue === '' || name < firstName) [firstName, firstValue] = [name, value];
+  }
+  return firstValue;
 }

@@ -97,4 +97,18 @@ describe('a pattern in a list of names', () => {
       '/',
     ]);
   });
+
+  it('skips empty values in a hash key, and takes the first value of a repeated name', () => {
+    const repeated = parseTarget('http://h.test/?u_c=3&u_a=&u%5Fb=1+1&u_b=2&u_a');
+    if (repeated.type !== 'target') throw new Error(repeated.type);
+    const received: Fields = [
+      ['cookie', 'u_c=3; u_a=; u_b=; u_b=1; u_b=2'],
+      ['u-c', '3'],
+      ['u-a', ''],
+      ['u-b', '1'],
+      ['u-b', '2'],
+    ];
+    const keyOf = (part: string) => strategyKey({ target: repeated, received, clientIp: '' }, [part]);
+    expect(['query:u_*', 'cookie:u_*', 'header:U-*'].map(keyOf)).toEqual(['1 1', '1', '1, 2']);
+  });
 });
