@@ -16,7 +16,6 @@ export default {
 
 const known = new WeakMap<DistantEnv, Env>();
 
-/** The same for the same `env`, by which the product keeps what it made of it. */
 function distantEnv(env: DistantEnv): Env {
   let distant = known.get(env);
   if (!distant) {

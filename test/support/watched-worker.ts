@@ -2,7 +2,9 @@
 // `Test-Later-Ms` sets the edge's clock forward. `Test-New-Isolate` has a new isolate of the data center answer, with
 // `Test-Admin-Token` as its secret. `Test-Fail` names a method that fails, and `Test-Hold` one whose answer waits until a
 // lookup has left.
-import product from '../../worker/index.ts';
+import { separateEdge } from '../../worker/isolate/compose.ts';
+import type { Edge } from '../../worker/isolate/edge.ts';
+import { serve } from '../../worker/serve.ts';
 import type { Env } from '../../worker/types/env.ts';
 
 export { Directory, HealthMonitor, PurgeCoordinator, ShardReplica, Telemetry } from './limited-worker.ts';
@@ -13,6 +15,7 @@ Date.now = () => realNow() + aheadMs;
 
 interface Isolate {
   env: Env;
+  edge?: Edge;
   /** Of its latest request. */
   calls: string[];
   headers: Headers;
@@ -34,7 +37,8 @@ export default {
     const isolate = headers.has('test-new-isolate') ? isolateOf({ ...env, ROUNDEL_ADMIN_TOKEN }) : lasting;
     const calls: string[] = [];
     Object.assign(isolate, { calls, headers });
-    const made = await product.fetch(request, isolate.env, context);
+    isolate.edge ??= separateEdge(isolate.env);
+    const made = await serve(request, isolate.edge, context);
     const response = new Response(made.body, made);
     response.headers.set('test-calls', calls.join(', '));
     return response;

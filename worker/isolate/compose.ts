@@ -19,15 +19,17 @@ import type { DirectoryRpc } from '../../durable-objects/interfaces/directory.ts
 import type { HealthMonitorRpc } from '../../durable-objects/interfaces/health-monitor.ts';
 import type { PurgeCoordinatorRpc } from '../../durable-objects/interfaces/purge-coordinator.ts';
 import type { TelemetryRpc } from '../../durable-objects/interfaces/telemetry.ts';
+import { RecentTexts } from '../runtime/recent-texts.ts';
 import { sleep, within } from '../runtime/waiting.ts';
 import { ShardClient } from '../shards/shard-client.ts';
 import { createAccessLog } from '../telemetry/access-log.ts';
 import { GatheredLines } from '../telemetry/gathered-lines.ts';
 import { TelemetryRecorder } from '../telemetry/telemetry-recorder.ts';
 import type { Env } from '../types/env.ts';
-import { affinitySignerWith } from './affinity-signer.ts';
+import { type AffinitySigner, affinitySignerWith } from './affinity-signer.ts';
 import { SnapshotSource } from './config-snapshot.ts';
 import { prefixOf } from './control-prefix.ts';
+import { deploymentKeyOf } from './deployment-key.ts';
 import type { Edge } from './edge.ts';
 import { EndedSessions } from './ended-sessions.ts';
 import { ExplainTokens } from './explain-tokens.ts';
@@ -44,20 +46,44 @@ import { UncacheableKeys } from './uncacheable-keys.ts';
 /** Longest wait for the key that checks a request's token. */
 const EXPLAIN_KEY_WAIT_MS = 1_000;
 
+/** Deployments, and values of one setting, that an isolate remembers beyond the life of their `env`. */
+const REMEMBERED_MAX = 8;
+
+/** Gives the edge for an environment of one deployment. All of these edges share their limits, counters and caches. */
+type Deployment = (env: Env) => Edge;
+
 let edge: Edge | null = null;
-/** A Worker that uses this one as a library may pass several environments. */
-const edges = new WeakMap<Env, Edge>();
+/** A Worker that uses this one as a library may pass several environments, or a new copy with each request. */
+const byEnv = new WeakMap<Env, { readonly key: string; readonly deployment: Deployment }>();
+const byKey = new RecentTexts<Deployment>(REMEMBERED_MAX);
 
 /** The isolate's edge. The first request builds it, since the runtime gives no random numbers before. */
 export function edgeOf(env: Env): Edge {
   if (edge?.env !== env) {
-    edge = edges.get(env) ?? createEdge(env);
-    edges.set(env, edge);
+    const known = byEnv.get(env);
+    const key = known?.key ?? deploymentKeyOf(env);
+    const deployment = known?.deployment ?? byKey.get(key) ?? createDeployment(env);
+    byEnv.set(env, { key, deployment });
+    byKey.set(key, deployment);
+    edge = deployment(env);
   }
   return edge;
 }
 
-function createEdge(env: Env): Edge {
+/** An edge that shares nothing with any other, like that of a new isolate. */
+export function separateEdge(env: Env): Edge {
+  return createDeployment(env)(env);
+}
+
+function remembered<T>(known: RecentTexts<T>, key: string, create: () => T): T {
+  const value = known.get(key) ?? create();
+  known.set(key, value);
+  return value;
+}
+
+function createDeployment(first: Env): Deployment {
+  /** The environment of the latest request. Work that requests share, such as reading the configuration, uses it. */
+  let env = first;
   const now = () => Date.now();
   const [seed = 0] = crypto.getRandomValues(new Uint32Array(1));
   const random = seededRandom(seed);
@@ -74,7 +100,6 @@ function createEdge(env: Env): Edge {
   const directory = () => single<DirectoryRpc>(env.DIRECTORY, 'directory');
   const telemetryObject = () => single<TelemetryRpc>(env.TELEMETRY, 'telemetry');
   const proofs = new ProofLog();
-  const isAllLogged = env.ROUNDEL_ACCESS_LOG === 'all';
   const lines = new GatheredLines((text) => console.log(text));
   const pools = new PoolRegistry({ random, now, region: env.ROUNDEL_REGION || null, env });
   const telemetry = new TelemetryRecorder({
@@ -84,30 +109,39 @@ function createEdge(env: Env): Edge {
     random,
     inFlight: () => pools.inFlight(),
   });
-  const cache = new SealedCache({
-    open: () => caches.open('roundel'),
-    prefix: prefixOf(env),
-    secret: env.ROUNDEL_ADMIN_TOKEN,
+  const open = () => caches.open('roundel');
+  const sealedCaches = new RecentTexts<SealedCache>(REMEMBERED_MAX);
+  const sealed = (): SealedCache => {
+    const [prefix, secret] = [prefixOf(env), env.ROUNDEL_ADMIN_TOKEN];
     // Each deployment's namespace gives the name another id.
-    deployment: () => env.DIRECTORY.idFromName('directory').toString(),
+    const deployment = () => env.DIRECTORY.idFromName('directory').toString();
+    const create = () => new SealedCache({ open, prefix, secret, deployment });
+    return remembered(sealedCaches, JSON.stringify([prefix, secret]), create);
+  };
+  let cache = sealed();
+  const shared = new SharedSnapshots({
+    now,
+    random,
+    cache: {
+      isThere: (user) => cache.isThere(user),
+      read: (...entry) => cache.read(...entry),
+      write: (...entry) => cache.write(...entry),
+    },
   });
-  const shared = new SharedSnapshots({ now, random, cache });
   const snapshots = new SnapshotSource({ now, random, directory, sleep, proofs, shared });
   const fetchKey = async (): Promise<string> => {
     const key = await within(telemetryObject().explainKey(), EXPLAIN_KEY_WAIT_MS);
     if (key === null) throw new Error(`no key within ${EXPLAIN_KEY_WAIT_MS} ms`);
     return key;
   };
-  return {
-    env,
+  const common: Omit<Edge, 'env' | 'pools' | 'affinitySigner' | 'platformCache' | 'accessLog'> = {
+    identity: {},
     now,
     random,
     isolateId,
     newRequestId,
     snapshots,
     targetOf: createTargetMemory(),
-    pools,
-    affinitySigner: affinitySignerWith(env.ROUNDEL_AFFINITY_SECRET),
     earlyKeys: new EarlyKeys(),
     uncacheable: new UncacheableKeys(now),
     rateLimits: new RateLimits(now, random),
@@ -115,12 +149,6 @@ function createEdge(env: Env): Edge {
     flights: new Flights(),
     bypassFetches: new BypassFetches(),
     invalidations: new PendingInvalidations(),
-    platformCache: new PlatformCache({
-      open: () => caches.open('roundel'),
-      now,
-      prefix: prefixOf(env),
-      reserve: (bytes) => loans.reserve(bytes),
-    }),
     renewals: new CopyRenewals(),
     renewalPace: new RenewalPace(),
     budget,
@@ -139,7 +167,10 @@ function createEdge(env: Env): Edge {
     explainTokens: new ExplainTokens({ now, fetchKey }),
     endedSessions: new EndedSessions({ now, directory }),
     shards: new ShardClient({
-      namespace: env.SHARD_REPLICA,
+      namespace: {
+        idFromName: (name) => env.SHARD_REPLICA.idFromName(name),
+        get: (id, options) => env.SHARD_REPLICA.get(id as DurableObjectId, options),
+      },
       now,
       newRequestId,
       waitUntil,
@@ -171,16 +202,41 @@ function createEdge(env: Env): Edge {
       },
     }),
     telemetry,
-    accessLog: createAccessLog({
-      random,
-      isWhole: isAllLogged,
-      // The platform's log keeps them one by one.
-      write: isAllLogged ? (...line) => lines.add(...line) : (line) => console.log(line),
-    }),
     directory,
     healthMonitor: (pool, vantage) => healthMonitor<HealthMonitorRpc>(env.HEALTH_MONITOR, pool, vantage),
     purgeCoordinator: () => single<PurgeCoordinatorRpc>(env.PURGE_COORDINATOR, 'purge-coordinator'),
     backupDriver: () => single<BackupDriverRpc>(env.PURGE_COORDINATOR, 'backup-driver'),
     telemetryObject,
+  };
+
+  const wholeLog = createAccessLog({ random, isWhole: true, write: (...line) => lines.add(...line) });
+  // The platform's log keeps them one by one.
+  const sampledLog = createAccessLog({ random, isWhole: false, write: (line) => console.log(line) });
+  const signers = new RecentTexts<AffinitySigner | null>(REMEMBERED_MAX);
+  const platformCaches = new RecentTexts<PlatformCache>(REMEMBERED_MAX);
+  const reserve = (bytes: number) => loans.reserve(bytes);
+  /** Adds the parts that follow from the settings, secrets and service bindings of one environment. */
+  const createEdge = (own: Env): Edge => {
+    const [prefix, secret = ''] = [prefixOf(own), own.ROUNDEL_AFFINITY_SECRET];
+    return {
+      ...common,
+      env: own,
+      pools: own === first ? pools : pools.seenFrom({ region: own.ROUNDEL_REGION || null, env: own }),
+      affinitySigner: remembered(signers, secret, () => affinitySignerWith(secret)),
+      platformCache: remembered(
+        platformCaches,
+        prefix,
+        () => new PlatformCache({ open, now, prefix, reserve }),
+      ),
+      accessLog: own.ROUNDEL_ACCESS_LOG === 'all' ? wholeLog : sampledLog,
+    };
+  };
+  const edges = new WeakMap<Env, Edge>();
+  return (latest) => {
+    env = latest;
+    cache = sealed();
+    const own = edges.get(env) ?? createEdge(env);
+    edges.set(env, own);
+    return own;
   };
 }

@@ -28,7 +28,7 @@ import type { EndedSessions } from './ended-sessions.ts';
 import type { ExplainTokens } from './explain-tokens.ts';
 import type { Passwords } from './passwords.ts';
 import type { PlatformCache } from './platform-cache.ts';
-import type { PoolRegistry } from './pool-registry.ts';
+import type { PoolSource } from './pool-registry.ts';
 import type { PopularBodies } from './popular-bodies.ts';
 import type { RateLimits } from './rate-limits.ts';
 import type { UncacheableKeys } from './uncacheable-keys.ts';
@@ -38,6 +38,8 @@ export type { EdgeSnapshot } from './edge-snapshot.ts';
 
 export interface Edge {
   readonly env: Env;
+  /** The same for the edges of all copies of `env`. Keep state by this, since each copy has another `Edge`. */
+  readonly identity: object;
   now(): number;
   readonly random: Random;
   /** A random text that identifies the isolate. */
@@ -46,7 +48,7 @@ export interface Edge {
   readonly snapshots: SnapshotSource;
   /** `parseTarget` with a memory. */
   readonly targetOf: (url: string) => ParsedTarget;
-  readonly pools: PoolRegistry;
+  readonly pools: PoolSource;
   /** null without its secret. */
   readonly affinitySigner: AffinitySigner | null;
   readonly earlyKeys: EarlyKeys;

@@ -22,6 +22,11 @@ export interface PoolSurroundings {
   readonly env?: object;
 }
 
+/** What may differ between environments that share the state of their pools. */
+type Environment = Pick<PoolSurroundings, 'region' | 'env'>;
+
+export type PoolSource = Pick<PoolRegistry, 'get'>;
+
 type Choosers = Chooser & Pick<RuntimePool, 'others'>;
 
 export class PoolRegistry {
@@ -56,6 +61,20 @@ export class PoolRegistry {
     return pool;
   }
 
+  /** The same pools, with their rotation and measurements, for an edge with another region or other bindings. */
+  seenFrom(environment: Environment): PoolSource {
+    const known = new WeakMap<RuntimePool, RuntimePool>();
+    return {
+      get: (snapshot, name) => {
+        const pool = this.get(snapshot, name);
+        if (pool === null) return null;
+        const own = known.get(pool) ?? inEnvironment(pool, environment);
+        known.set(pool, own);
+        return own;
+      },
+    };
+  }
+
   /** At every backend that has requests of this isolate. O(backends). */
   inFlight(): [pool: string, backend: string, count: number][] {
     const nowMs = this.#surroundings.now();
@@ -87,12 +106,11 @@ export class PoolRegistry {
         ways: newWaysMet(),
       };
     });
-    const unbound = backends.flatMap(({ binding }, index) => (binding?.type === 'unusable' ? index : []));
     return {
       name,
       config,
       backends,
-      unbound: unbound.length === 0 ? null : new Set(unbound),
+      unbound: unboundOf(backends),
       ...choosers,
       viewAt: (nowMs) => ({
         inFlight(backend) {
@@ -137,6 +155,26 @@ export class PoolRegistry {
     redefinePoolState(state, config, now());
     return state;
   }
+}
+
+function unboundOf(backends: readonly RuntimeBackend[]): RuntimePool['unbound'] {
+  const unbound = backends.flatMap(({ binding }, index) => (binding?.type === 'unusable' ? index : []));
+  return unbound.length === 0 ? null : new Set(unbound);
+}
+
+/** O(backends). */
+function inEnvironment(pool: RuntimePool, { region, env = {} }: Environment): RuntimePool {
+  const backends = pool.backends.map((backend) =>
+    backend.binding === null
+      ? backend
+      : { ...backend, binding: bindingOf<Service>(env, backend.binding.name) },
+  );
+  const inRegion = ({ balancer, layers }: Chooser): Chooser => ({
+    balancer,
+    layers: layers && { ...layers, ownRegion: region },
+  });
+  const others = pool.others && inRegion(pool.others);
+  return { ...pool, ...inRegion(pool), others, backends, unbound: unboundOf(backends) };
 }
 
 function chooserOf(config: Pool, region: string | null, random: Random): Chooser {

@@ -11,7 +11,7 @@ afterEach(() => void vi.useRealTimers());
 function counter() {
   const [entries, commits] = [new Map<string, Entry>(), [] as unknown[]];
   const slowly = <T>(act: () => T) => new Promise<T>((resolve) => setTimeout(() => resolve(act()), 10));
-  const edge = { now: () => Date.now() };
+  const edge = { identity: {}, now: () => Date.now() };
   const database = {
     caller: { edge, context: { waitUntil() {} } },
     kv: { namespace: 'app' },

@@ -8,10 +8,10 @@ interface HostState {
   readonly alerts: FallbackAlerts;
 }
 
-const states = new WeakMap<Edge, HostState>();
+const states = new WeakMap<Edge['identity'], HostState>();
 
 export function hostStateOf(edge: Edge): HostState {
-  const state = states.get(edge) ?? { held: new HeldEvents(), alerts: new FallbackAlerts() };
-  states.set(edge, state);
+  const state = states.get(edge.identity) ?? { held: new HeldEvents(), alerts: new FallbackAlerts() };
+  states.set(edge.identity, state);
   return state;
 }

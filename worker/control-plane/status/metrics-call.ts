@@ -19,7 +19,7 @@ const HEADERS = { 'content-type': 'text/plain; version=0.0.4; charset=utf-8' };
 type Shards = Pick<MetricsSeen, 'shards' | 'job'>;
 
 /** Of this isolate. */
-const shardsSeen = new WeakMap<Edge, { readonly at: number; readonly shards: Shards }>();
+const shardsSeen = new WeakMap<Edge['identity'], { readonly at: number; readonly shards: Shards }>();
 
 export const METRICS_CALL: Operation = operation({
   method: 'GET',
@@ -72,11 +72,11 @@ function nothing<T>(instead: T): (error: unknown) => T {
 
 async function recentShards(call: Call<unknown, unknown>): Promise<Shards> {
   const { edge } = call;
-  const known = shardsSeen.get(edge);
+  const known = shardsSeen.get(edge.identity);
   const nowMs = edge.now();
   if (known && nowMs - known.at < SHARDS_EVERY_MS) return known.shards;
   const [all, state] = await Promise.all([shardsOf(call), shardJobOf(call, JOB_ANSWER_MS)]);
   const shards = { shards: all, job: state?.job };
-  shardsSeen.set(edge, { at: nowMs, shards });
+  shardsSeen.set(edge.identity, { at: nowMs, shards });
   return shards;
 }

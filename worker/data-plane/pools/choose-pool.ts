@@ -8,7 +8,7 @@ import { type TrafficSplit, trafficSplit } from '../../../core/load-balancing/se
 import { strategyKey } from '../../../core/load-balancing/strategies/strategy-key.ts';
 import type { Random } from '../../../core/random.ts';
 import type { AffinitySigner } from '../../isolate/affinity-signer.ts';
-import type { PoolRegistry } from '../../isolate/pool-registry.ts';
+import type { PoolSource } from '../../isolate/pool-registry.ts';
 import type { RuntimePool } from '../../isolate/runtime-pool.ts';
 import { type Asking, selectionQuestion } from './choose-backend.ts';
 import { type ClientAffinity, clientAffinity } from './client-affinity.ts';
@@ -36,7 +36,7 @@ export interface PoolStep {
 
 /** The parts of an edge that are used. */
 interface Pools {
-  readonly pools: PoolRegistry;
+  readonly pools: PoolSource;
   readonly random: Random;
   readonly affinitySigner: AffinitySigner | null;
 }

@@ -79,14 +79,16 @@ export async function affinityCookie(
   return `${name}=${value}; ${affinityAttributes(rules, visitor)}`;
 }
 
-const aliases = new WeakMap<RuntimePool, readonly string[]>();
+const aliases = new WeakMap<AffinitySigner, WeakMap<Pool, readonly string[]>>();
 
-/** The aliases of a pool's backends by index, made once for each version of the pool. */
+/** The aliases of a pool's backends by index, made once for each secret and version of the pool. */
 async function aliasesOf(signer: AffinitySigner, pool: RuntimePool): Promise<readonly string[]> {
-  let made = aliases.get(pool);
+  const ofSigner = aliases.get(signer) ?? new WeakMap<Pool, readonly string[]>();
+  aliases.set(signer, ofSigner);
+  let made = ofSigner.get(pool.config);
   if (!made) {
     made = await Promise.all(pool.backends.map(({ id }) => signer.alias(pool.name, id)));
-    aliases.set(pool, made);
+    ofSigner.set(pool.config, made);
   }
   return made;
 }

@@ -6,16 +6,16 @@ import type { Visit } from './visit.ts';
 /** Any client can cause the event, so it must not crowd out others. */
 const EVERY_MS = 60_000;
 
-const reportedAt = new WeakMap<Edge, number>();
+const reportedAt = new WeakMap<Edge['identity'], number>();
 
 /** Call where the client's address is needed anyway: a plain cache hit does not pay for determining it. */
 export function reportIgnoredAddress(visit: Visit): void {
   const { edge, context, route, startedAt: at } = visit;
   const { clientIp: claimed, connectionIp: peer = '', isOnCloudflare } = visit.asker.peer;
-  if (isOnCloudflare || claimed === peer || at - (reportedAt.get(edge) ?? 0) < EVERY_MS) return;
+  if (isOnCloudflare || claimed === peer || at - (reportedAt.get(edge.identity) ?? 0) < EVERY_MS) return;
   const { clientIp, proxy } = visit.visitor;
   if ([clientIp, proxy?.ip].includes(canonicalIp(claimed))) return;
-  reportedAt.set(edge, at);
+  reportedAt.set(edge.identity, at);
   const detail = { route: route.id, peer: canonicalIp(peer), claimed, clientIp: clientIp || 'unknown' };
   edge.telemetry.event({ at, type: 'client-address-ignored', subject: route.id, detail }, context);
 }

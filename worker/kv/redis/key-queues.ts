@@ -53,11 +53,11 @@ interface Queue {
   leader: Pulse | null;
 }
 
-const isolates = new WeakMap<Edge, KeyQueues>();
+const isolates = new WeakMap<Edge['identity'], KeyQueues>();
 
 export function queuesOf(edge: Edge): KeyQueues {
-  const queues = isolates.get(edge) ?? new KeyQueues(edge.now);
-  isolates.set(edge, queues);
+  const queues = isolates.get(edge.identity) ?? new KeyQueues(edge.now);
+  isolates.set(edge.identity, queues);
   return queues;
 }
 

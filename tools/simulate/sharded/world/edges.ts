@@ -1,7 +1,7 @@
 // The edges of a sharded world: isolates with the product's own code, each with its own map. One may end at any time.
 import { createAdminApi } from '../../../../worker/control-plane/admin-api.ts';
 import { OPERATIONS } from '../../../../worker/control-plane/operations.ts';
-import { edgeOf } from '../../../../worker/isolate/compose.ts';
+import { separateEdge } from '../../../../worker/isolate/compose.ts';
 import type { Edge } from '../../../../worker/isolate/edge.ts';
 import type { Env } from '../../../../worker/types/env.ts';
 import { EDGES_FROM } from '../../engine/network.ts';
@@ -30,13 +30,19 @@ export interface Sent {
   readonly headers?: Readonly<Record<string, string>>;
 }
 
+interface Life {
+  readonly actor: Actor;
+  /** Its first request builds it. */
+  edge?: Edge;
+}
+
 const api = createAdminApi(OPERATIONS);
 const context = { waitUntil() {} } as unknown as ExecutionContext;
 
 export class Edges {
   readonly #platform: Platform;
   readonly #env: Env;
-  readonly #lives = new Map<number, { readonly actor: Actor; readonly env: Env }>();
+  readonly #lives = new Map<number, Life>();
   #started = 0;
 
   constructor(platform: Platform, env: Env) {
@@ -48,14 +54,16 @@ export class Edges {
   serve<T>(index: number, handle: (caller: Caller) => Promise<T>): Promise<T> {
     const platform = this.#platform;
     return new Promise((resolve, reject) => {
-      const { actor, env } = this.#lives.get(index) ?? this.#start(index);
+      const life = this.#lives.get(index) ?? this.#start(index);
+      const { actor } = life;
       const tell = (settle: () => void): void => {
         if (actor.open.delete(fail)) platform.after(platform.outside, 0.1, settle);
       };
       const fail = (): void => tell(() => reject(new EdgeGone()));
       actor.open.add(fail);
       platform.after(actor, 0.1, () => {
-        const edge = edgeOf(env);
+        life.edge ??= separateEdge(this.#env);
+        const { edge } = life;
         if (!edge.shards.isLocated) edge.shards.locate(REGIONS[index] ?? null);
         handle({ edge, context }).then(
           (value) => tell(() => resolve(value)),
@@ -103,12 +111,12 @@ export class Edges {
     actor.end();
   }
 
-  #start(index: number): { readonly actor: Actor; readonly env: Env } {
+  #start(index: number): Life {
     const actor = new Actor(`edge${index}.${++this.#started}`, EDGES_FROM + index);
     actor.strike = () => {
       if (!actor.isGone) this.end(index);
     };
-    const life = { actor, env: { ...this.#env } };
+    const life = { actor };
     this.#lives.set(index, life);
     return life;
   }

@@ -147,6 +147,12 @@ describe('a client of a pool', () => {
     });
   });
 
+  it('gets a cookie for its own secret from a pool that edges with other secrets share', async () => {
+    const shared = poolOf({});
+    await cookieOf(shared, 1, signerOf('other'));
+    expect(await heldBy(poolOf({}), await cookieOf(shared, 1))).toEqual({ index: 1, exclusive: false });
+  });
+
   it('is free again if the cookie has expired, was revoked, is foreign or names an unknown backend', async () => {
     const pool = poolOf({ ttlSeconds: 60 });
     const cookie = await cookieOf(pool, 1);
