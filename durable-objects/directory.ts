@@ -195,6 +195,7 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
       healthEpoch,
       boundSince: this.#bounds.current().since,
       config: question.version === version ? null : this.#config.get().config,
+      ...(question.version !== version && { routedSince: this.#config.routedSince() }),
       health: question.healthEpoch === healthEpoch ? null : this.#verdicts.all(),
       shardMap: question.mapEpoch === shardMap.epoch ? null : shardMap,
       deployment: this.#deployment,

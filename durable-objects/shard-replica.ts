@@ -304,8 +304,15 @@ export class ShardReplica
     await this.#tellOfLeases('renew', to, [{ key, token }, ...more], isRelayed);
   }
 
-  async release(to: MemberAddress, key: string, token: FillToken, isRelayed = false): Promise<void> {
-    await this.#tellOfLeases('release', to, [{ key, token }], isRelayed);
+  async release(
+    to: MemberAddress,
+    key: string,
+    token: FillToken,
+    isRelayed = false,
+    more: readonly Lease[] = [],
+    failedPool?: string,
+  ): Promise<void> {
+    await this.#tellOfLeases('release', to, [{ key, token }, ...more], isRelayed, failedPool);
   }
 
   /** If this member is not the primary, the request is passed on to it. */
@@ -314,14 +321,19 @@ export class ShardReplica
     to: MemberAddress,
     leases: readonly [Lease, ...Lease[]],
     isRelayed: boolean,
+    failedPool?: string,
   ): Promise<void> {
     const ready = this.#booted() ?? (await this.#bear(to));
     if (ready.type !== 'ready') return;
-    const [ask] = await ready.replica.askAll(leases.map(({ key, token }) => ({ type, key, token })));
+    const [ask] = await ready.replica.askAll(
+      leases.map(({ key, token }) => ({ type, key, token, failedPool })),
+    );
     if (isRelayed || ask?.type !== 'answered' || !isForPrimary(ask.answer)) return;
     const [{ key, token }, ...more] = leases;
     await askPrimary(ready, async (primary, address) => ({
-      done: await primary[type](address, key, token, true, more),
+      done: await (type === 'renew'
+        ? primary.renew(address, key, token, true, more)
+        : primary.release(address, key, token, true, more, failedPool)),
     }));
   }
 

@@ -2,6 +2,7 @@
 
 import type { SelectingFields } from '../http/caching/vary.ts';
 import type { Fields } from '../http/fields.ts';
+import type { Credentials } from './request-credentials.ts';
 
 export interface CacheableRequest {
   readonly method: string;
@@ -12,6 +13,8 @@ export interface CacheableRequest {
    * it.
    */
   readonly hasBody?: boolean;
+  /** Default: those that the names in `fields` show. */
+  readonly credentials?: Credentials | undefined;
   /** The cache key drops or reorders parameters of the URL. Default false. */
   readonly isAlias?: boolean | undefined;
 }

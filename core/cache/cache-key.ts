@@ -7,6 +7,7 @@ import { cookiesByName, cookieValue, decodedOnce } from '../http/named-values.ts
 import type { Target } from '../http/url/target.ts';
 import { usualSpelling } from '../http/url/url-spelling.ts';
 import { httpEntryKey } from '../sharding/entry-key.ts';
+import { POOL_PART, ROUTE_PART, type RouteScope } from './route-scope.ts';
 
 /** The `key` settings of a route. */
 export interface KeyOptions {
@@ -93,15 +94,13 @@ function compare(a: string, b: string): number {
 
 /** What else tells responses with the same key apart, besides headers. */
 export interface Apart {
-  /** The pool to which a `split` sends this client. */
-  readonly half: string | null;
+  /** Absent if the caller has only one route and pool. */
+  readonly scope?: RouteScope;
   /** From `keyedUrlOf`. */
   readonly spelling: string | null;
-  /** A route that not every request for the URL takes. */
-  readonly route?: string | null;
 }
 
-const ALIKE: Apart = { half: null, spelling: null };
+const ALIKE: Apart = { spelling: null };
 
 /**
  * Everything that tells responses of one URL apart besides Vary. `fields` as the origin gets them. O(fields × parts).
@@ -109,10 +108,15 @@ const ALIKE: Apart = { half: null, spelling: null };
 export function keyPartsOf(
   { headers, cookies, device }: KeyOptions,
   fields: Fields,
-  { half, spelling, route = null } = ALIKE,
+  { scope, spelling } = ALIKE,
 ): SelectingFields {
-  const isOfAll = half === null && spelling === null && route === null;
-  if (isOfAll && headers.length === 0 && cookies.length === 0 && !device) return NO_PARTS;
+  const ofScope: SelectingFields = scope
+    ? [
+        [ROUTE_PART, scope.route],
+        [POOL_PART, scope.pool],
+      ]
+    : [];
+  if (spelling === null && headers.length === 0 && cookies.length === 0 && !device) return ofScope;
   const parts: (readonly [string, string | null])[] = headers.map((name) => {
     const lower = name.toLowerCase();
     const value = isPattern(lower)
@@ -128,8 +132,7 @@ export function keyPartsOf(
     ]);
   }
   if (device) parts.push(['device:', deviceClass(fieldValue(fields, 'user-agent') ?? '')]);
-  if (half !== null) parts.push(['split:', half]);
-  if (route !== null) parts.push(['route:', route]);
+  parts.push(...ofScope);
   if (spelling !== null) parts.push(['spelling:', spelling]);
   return parts.sort(([a], [b]) => compare(a, b));
 }
@@ -148,8 +151,6 @@ function matchingCookies(fields: Fields, pattern: string): string {
   const names = [...values.keys()].filter(matches).sort();
   return JSON.stringify(names.map((name) => [name, values.get(name)]));
 }
-
-const NO_PARTS: SelectingFields = [];
 
 export type DeviceClass = 'mobile' | 'tablet' | 'desktop';
 

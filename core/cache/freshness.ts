@@ -69,7 +69,7 @@ function heuristicLifetimeMs({
 }
 
 /** In ms, at least 0; null if the response states no lifetime. */
-function explicitLifetimeMs({ control, fields, dateAt, receivedAt }: LifetimeQuestion): number | null {
+export function explicitLifetimeMs({ control, fields, dateAt, receivedAt }: LifetimeQuestion): number | null {
   const { control: cacheControl, isTargeted } = control;
   // "If the cache is shared and the s-maxage response directive is present, use its value, or"
   const sharedSeconds = directiveSeconds(cacheControl, 's-maxage');

@@ -12,6 +12,8 @@ export interface CachePolicy {
   readonly maxTtlSeconds?: number | undefined;
   /** The route's TTLs apply to requests with any cookies, too. Default false. */
   readonly shareWithCookies?: boolean | undefined;
+  /** The same for requests with credentials (request-credentials.ts). Default false. */
+  readonly shareWithCredentials?: boolean | undefined;
   /** RFC 5861 §3 and §4, for responses that do not state it. */
   readonly staleWhileRevalidateSeconds: number;
   /** undefined = a day, but 0 for responses with s-maxage. */
@@ -33,4 +35,17 @@ export const STALE_IF_ERROR_SECONDS = 86_400;
 export type ReusePolicy = Pick<
   CachePolicy,
   'requestDirectives' | 'staleWhileRevalidateSeconds' | 'maxTtlSeconds'
->;
+> & {
+  /** Without it, responses of earlier releases are used only if their key parts are equal to the request's. */
+  readonly legacy?: LegacyRules | undefined;
+};
+
+/** What a shard must know about a route to use responses of earlier releases (legacy-responses.ts). */
+export interface LegacyRules {
+  /** Epoch ms since which only this route and its pools have fetched the route's URLs. */
+  readonly routedSince: number;
+  /** The names of the key parts that those releases left out on this route. */
+  readonly omittedParts: readonly string[];
+  readonly targetedFields: readonly string[];
+  readonly shareWithCredentials: boolean;
+}

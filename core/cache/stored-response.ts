@@ -32,13 +32,18 @@ export interface StoredResponse {
   readonly bornAt: number;
   /** Fresh before this time, epoch ms. If it is not after `bornAt`, the response never was fresh. */
   readonly freshUntilAt: number;
-  /** RFC 9111 §5.2.2.4 `no-cache`: never used without validation. */
+  /** Never used without validation: it has `no-cache` (RFC 9111 §5.2.2.4), or may be personal and was never fresh. */
   readonly alwaysValidate: boolean;
+  /**
+   * The request that fetched or confirmed it had cookies or credentials that other requests for it need not have. Absent in
+   * responses that releases up to 0.2.0 stored.
+   */
+  readonly mayBePersonal?: boolean;
   /**
    * RFC 9111 §5.2.2.2, .8, .10: `must-revalidate`, `proxy-revalidate`, or `s-maxage` without a time for stale use.
    */
   readonly neverStale: boolean;
-  /** RFC 9111 §3.5: `public`, `must-revalidate` or `s-maxage` allow it to answer requests with Authorization. */
+  /** RFC 9111 §3.5: `public`, `must-revalidate` or `s-maxage` allow it to answer requests with Authorization. So does a route that sets that header itself. */
   readonly servesAuthorized: boolean;
   /** RFC 5861 §3 `stale-while-revalidate` and §4 `stale-if-error` in seconds; null if not stated. */
   readonly staleWhileRevalidateSeconds: number | null;

@@ -9,7 +9,7 @@ import {
 import type { Fields } from '../http/fields.ts';
 import type { Lifetime } from './freshness.ts';
 import type { CachePolicy } from './policy.ts';
-import type { RequestCookies } from './request-cookies.ts';
+import type { RequestIdentity } from './request-identity.ts';
 import { HEURISTICALLY_CACHEABLE } from './statuses.ts';
 import { type StoredResponse, staleSince } from './stored-response.ts';
 
@@ -20,8 +20,7 @@ export interface BoundsQuestion {
   readonly cacheControl: CacheControl;
   readonly lifetime: Lifetime;
   /** Of the request that fetched or revalidated the response. */
-  readonly authorized: boolean;
-  readonly cookies: RequestCookies;
+  readonly identity: RequestIdentity;
   readonly bornAt: number;
   readonly receivedAt: number;
 }
@@ -36,16 +35,16 @@ export function boundedFreshUntil(question: BoundsQuestion, policy: CachePolicy)
 }
 
 function mayBeRaised(question: BoundsQuestion): boolean {
-  const { status, fields, cacheControl, lifetime, authorized, cookies, bornAt, receivedAt } = question;
+  const { status, fields, cacheControl, lifetime, identity, bornAt, receivedAt } = question;
   if (lifetime.from !== 'response' && lifetime.from !== 'heuristic') return false;
   // Errors and temporary redirects should not outlast their cause.
   if (status >= 400 || !(HEURISTICALLY_CACHEABLE.has(status) || status === 206)) return false;
   // Revalidation is how an origin checks each client's credentials or session.
-  if (authorized || limitedTo(cacheControl, 'no-cache') === 'all') return false;
+  if (identity.credentials !== 'none' || limitedTo(cacheControl, 'no-cache') === 'all') return false;
   // A targeted header lets the edge keep a private response for the time that it states, and no longer.
   if ([cacheControl, parseCacheControl(fields)].some(forbidsSharing)) return false;
   // `public` proves nothing: some frameworks send "public, max-age=0" with personal pages.
-  return cookies !== 'unkeyed' || bornAt + lifetime.ms > receivedAt;
+  return identity.cookies !== 'unkeyed' || bornAt + lifetime.ms > receivedAt;
 }
 
 function forbidsSharing(control: CacheControl): boolean {

@@ -8,7 +8,7 @@ import { noteActivity, wake } from './primary/idle-group.ts';
 import { knownWrite } from './primary/known-writes.ts';
 import { isPaused, setPause } from './primary/pace.ts';
 import { hearBound } from './primary/staleness-bound.ts';
-import { grantLease, releaseLease, renewLease, tokenOf } from './reads/leases.ts';
+import { grantLease, noteFailedFetch, releaseLease, renewLease, tokenOf } from './reads/leases.ts';
 import { cededRefusal } from './reads/moved.ts';
 import { handlePage } from './reads/pages.ts';
 import { handleRead, notPrimary } from './reads/reads.ts';
@@ -113,9 +113,13 @@ function handleClient(
       reply(step, id, { type: 'renewed', renewed });
       break;
     }
-    case 'release':
-      reply(step, id, { type: 'released', released: releaseLease(primary, request.key, request.token) });
+    case 'release': {
+      const { key, token, failedPool } = request;
+      const released = releaseLease(primary, key, token);
+      if (released && failedPool !== undefined) noteFailedFetch(state, primary, key, failedPool, nowMs);
+      reply(step, id, { type: 'released', released });
       break;
+    }
     case 'stage':
       handleStage(step, primary, id, request);
       break;

@@ -60,6 +60,13 @@ function isLiteral(settings: HeaderSettings): settings is FieldChanges {
   return true;
 }
 
+/** The names, in lower case, of the headers that are set to the same value in all requests for one URL. */
+export function constantHeadersOf({ setHeaders }: Pick<HeaderSettings, 'setHeaders'>): string[] {
+  return Object.keys(setHeaders)
+    .filter((name) => !isPerRequest(setHeaders[name]))
+    .map((name) => name.toLowerCase());
+}
+
 /** True if the value differs between requests for one URL. */
 export function isPerRequest(value: HeaderValue | undefined): boolean {
   return typeof value === 'object' && /\{(?:id|client-ip)\}/.test(value.template);

@@ -1,6 +1,8 @@
 // The current configuration with its defaults. It is kept in memory, since every edge asks for it every second, and
 // in the storage if parsing the document again would take long.
+
 import { type PackedConfig, packConfig, unpackConfig } from '../../core/config/packed-config.ts';
+import { routedSince } from '../../core/config/routing/routing-history.ts';
 import type { Config } from '../../core/config/schema/schema.ts';
 import type { ShardsOfState } from '../../core/config/validate/shards-of-state.ts';
 import type { VersionStore } from './version-store.ts';
@@ -25,6 +27,7 @@ export class CurrentConfig {
   readonly #parts: CurrentConfigParts;
   readonly #kept: ParsedConfigStore;
   #known: Current | null = null;
+  #routed: { readonly version: number; readonly since: readonly number[] } | null = null;
 
   constructor(parts: CurrentConfigParts) {
     this.#parts = parts;
@@ -50,6 +53,18 @@ export class CurrentConfig {
       );
     }
     return this.keep(version, parsed.config);
+  }
+
+  /** For each route, since when it has had its URLs and pools. Throws like `get`. */
+  routedSince(): readonly number[] {
+    const { version, config } = this.get();
+    if (this.#routed?.version !== version) {
+      this.#routed = {
+        version,
+        since: routedSince(this.#parts.versions.recent(), config.staleness.configMs),
+      };
+    }
+    return this.#routed.since;
   }
 
   /** The basis of a change. It is empty if the current version cannot be used, so that it can be replaced. */

@@ -6,6 +6,9 @@ import type { ConfigDocument } from '../../core/config/schema/schema.ts';
 /** Number of versions kept, which is how far a rollback can go back. Each has at most 1 MiB. */
 export const VERSIONS_MAX = 1_000;
 
+/** `recent` stops beyond this many characters, so that a long history does not delay isolates that wait for a snapshot. */
+const RECENT_LENGTH_MAX = 1_048_576;
+
 type VersionRow = { version: number; createdAt: number; createdBy: string };
 
 export class VersionStore {
@@ -40,6 +43,25 @@ export class VersionStore {
     if (row === undefined) return null;
     const { document, ...summary } = row;
     return { ...summary, config: JSON.parse(document) as ConfigDocument };
+  }
+
+  /** The latest versions with their documents, newest first. They are read as the caller takes them. */
+  *recent(): Generator<ConfigVersion> {
+    yield this.#current;
+    let { version } = this.#current;
+    for (let length = 0; length < RECENT_LENGTH_MAX; ) {
+      const [row] = this.#sql
+        .exec<VersionRow & { document: string }>(
+          'SELECT * FROM config_versions WHERE version < ? ORDER BY version DESC LIMIT 1',
+          version,
+        )
+        .toArray();
+      if (row === undefined) return;
+      const { document, ...summary } = row;
+      yield { ...summary, config: JSON.parse(document) as ConfigDocument };
+      version = row.version;
+      length += document.length;
+    }
   }
 
   /** Newest first. */

@@ -50,6 +50,8 @@ export interface SnapshotAnswer {
   /** The version that set the current `staleness.boundMs`; 0 = it was never changed. */
   readonly boundSince: number;
   readonly config: Config | null;
+  /** With `config`, for each of its routes (core/config/routing/routing-history.ts). Earlier releases do not send it. */
+  readonly routedSince?: readonly number[] | undefined;
   readonly health: HealthVerdicts | null;
   readonly shardMap: ShardMap | null;
   /** Id created with the state. A Directory of version 0.1.0 does not send it. */

@@ -258,6 +258,8 @@ export interface LookedUp extends Aged {
   readonly lease: FillToken | null;
   /** The fetch of the key that is under way. */
   readonly takenBy?: FillToken | null;
+  /** With `lease` or `takenBy`: the pool that failed a fetch of the key shortly before that lease was granted. */
+  readonly failedPool?: string;
   /** With `takenBy`: the primary has `awaitFill`. Earlier releases must be polled. */
   readonly holdsLookups?: boolean;
   /** The first miss of a URL whose response is stored only on a second request. No request waits for this fetch. */
@@ -491,8 +493,15 @@ export interface ShardReplicaRpc {
     isRelayed?: boolean,
     more?: readonly Lease[],
   ): Promise<void>;
-  /** The fetch under this lease brought nothing that can be stored. */
-  release(to: MemberAddress, key: string, token: FillToken, isRelayed?: boolean): Promise<void>;
+  /** The fetch under this lease brought nothing that can be stored. Earlier releases ignore `failedPool`. */
+  release(
+    to: MemberAddress,
+    key: string,
+    token: FillToken,
+    isRelayed?: boolean,
+    more?: readonly Lease[],
+    failedPool?: string,
+  ): Promise<void>;
   /** Earlier releases do not have this call. */
   reserve(reservation: Reservation): Promise<void>;
   status(to: MemberAddress): Promise<MemberStatus>;

@@ -3,8 +3,9 @@
 
 import { asksForRange } from '../../core/cache/bypass.ts';
 import type { CacheDecision } from '../../core/cache/decision.ts';
-import { fallbackOf } from '../../core/cache/fallback.ts';
 import { free } from '../../core/cache/flights/segments.ts';
+import { isLegacy, upgradeLegacy } from '../../core/cache/legacy-responses.ts';
+import { haveSameSource } from '../../core/cache/route-scope.ts';
 import { answerFromStored } from '../../core/cache/serving/respond.ts';
 import { decideReuse } from '../../core/cache/serving/reuse.ts';
 import {
@@ -169,7 +170,7 @@ function decide(
 ): LookedUp | TooMuch {
   const { method, fields, keyParts, isAlias, fallback, policy, wantLease, tag } = request;
   const { rows, bookmark, ageMs, boundMs } = answer;
-  const candidates = rows.flatMap((row) => candidateOf(replica, row));
+  const candidates = rows.flatMap((row) => candidateOf(replica, row, request));
   const keyed = { method, fields, keyParts, isAlias, fallback };
   const stored = candidates.map((candidate) => candidate.stored);
   const { decision, index } =
@@ -257,9 +258,9 @@ const CHOSEN: CacheDecision = {
   ttlSeconds: 0,
 };
 
-/** If all variants of a pool depend on the same fields, two of them never answer the same request. */
+/** If all variants of a route and pool depend on the same fields, two of them never answer the same request. */
 function areToldApartAlike(one: StoredResponse, other: StoredResponse): boolean {
-  if (fallbackOf(one) !== fallbackOf(other)) return true;
+  if (!haveSameSource(one, other)) return true;
   return haveSameNames(one.vary, other.vary) && haveSameNames(one.keyParts, other.keyParts);
 }
 
@@ -274,7 +275,11 @@ const decoded = new WeakMap<LiveRow['value'], StoredResponse>();
  * If this code cannot read a row, because older or newer code wrote it, the row counts as absent and will be filled
  * again.
  */
-function candidateOf({ state }: RunningReplica, row: LiveRow): Candidate[] {
+function candidateOf(
+  { state }: RunningReplica,
+  row: LiveRow,
+  { keyParts, policy }: LookupQuery,
+): Candidate[] {
   try {
     let stored = decoded.get(row.value);
     if (stored === undefined) {
@@ -283,7 +288,9 @@ function candidateOf({ state }: RunningReplica, row: LiveRow): Candidate[] {
     }
     const { staleFrom, writtenAt } = row;
     const timed = byOtherClock(stored, ownTime(state, writtenAt));
-    const shown = staleFrom === null ? timed : staleSince(timed, ownTime(state, staleFrom));
+    const usable = policy.legacy && isLegacy(timed) ? upgradeLegacy(timed, keyParts, policy.legacy) : timed;
+    if (usable === null) return [];
+    const shown = staleFrom === null ? usable : staleSince(usable, ownTime(state, staleFrom));
     return [{ row, stored: shown, isAsStored: shown === stored }];
   } catch (error) {
     console.warn(`Cannot use a row of "${row.key}": ${String(error)}`);
@@ -339,9 +346,8 @@ function withLease(
       resolve({ ...looked, isLeaseUnknown: true });
       return;
     }
-    const { type, token } = ask.answer.lease;
-    resolve(
-      type === 'granted' ? { ...looked, lease: token } : { ...looked, takenBy: token, holdsLookups: true },
-    );
+    const { type, token, ...failure } = ask.answer.lease;
+    const lease = type === 'granted' ? { lease: token } : { takenBy: token, holdsLookups: true };
+    resolve({ ...looked, ...lease, ...failure });
   });
 }

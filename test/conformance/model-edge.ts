@@ -98,7 +98,6 @@ export class ModelEdge {
     if (forward.type === 'loop') return edgeError(508);
     const hasBody = request.fields.some(([name]) => name === 'transfer-encoding');
     const keyParts = keyPartsOf(this.key, forward.fields, {
-      half: null,
       spelling: keyedUrlOf(target, this.key).spelling,
     });
     const { method } = request;
@@ -208,7 +207,7 @@ export class ModelEdge {
     const response = this.ask({ ...request, fields }, origin);
     if (response?.status !== 304) return this.settle(request, target, response, requestedAt, selected);
     const times = { requestedAt, receivedAt: this.nowMs };
-    const update = { fields: response.fields, requestFields: request.fields, ...times };
+    const update = { fields: response.fields, request, ...times };
     const freshened = freshen(selected.stored, update, this.policy);
     if (freshened.type === 'mismatch' || !canAnswer(freshened.stored, request, this.nowMs)) {
       const conditions = ['if-none-match', 'if-modified-since'];
@@ -294,8 +293,7 @@ export class ModelEdge {
     requestedAt: number,
     { stored, entry }: Selected,
   ): void {
-    const authorized = request.fields.some(([name]) => name === 'authorization');
-    const head = { status, fields, requestedAt, receivedAt: this.nowMs, authorized };
+    const head = { status, fields, requestedAt, receivedAt: this.nowMs, request };
     const update = judgeHead(stored, entry.body.length, head, this.policy);
     if (update.type === 'renewed') {
       const expireAt = this.nowMs + update.keepMs;

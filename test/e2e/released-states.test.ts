@@ -149,6 +149,17 @@ function testsOf(release: string, upgrade: (typeof UPGRADES)[number]): void {
     expect(await cacheStatus('/removed')).not.toContain('hit');
   });
 
+  // The release itself served each of these to an anonymous client while the origin was down.
+  for (const [name, { path, body }] of Object.entries(held.unsafe ?? {})) {
+    it(`does not serve its unsafe response ${name}`, async () => {
+      for (const headers of [{}, { 'Cache-Control': 'max-stale' }]) {
+        const response = await askEdge(product.url, held.host, { path, headers });
+        expect(response.status).toBeGreaterThanOrEqual(502);
+        expect(response.body.toString()).not.toBe(body);
+      }
+    });
+  }
+
   if (upgrade === 'resized') {
     it('gets other shards only when asked', async () => {
       expect((await product.api.shardJob()).job).toBeNull();

@@ -8,9 +8,9 @@ import { discard } from '../runtime/discard.ts';
 import { holdMemory } from '../runtime/hold-memory.ts';
 import type { Answered } from './attempts/make-attempt.ts';
 import { discardBodies, type Miss } from './cache/cache-answer.ts';
-import { reusePolicyOf } from './cache/cache-lookup.ts';
 import { giveBackLease, holdLease } from './cache/lease.ts';
 import { interpret } from './cache/read-lookup.ts';
+import { reusePolicyOf } from './cache/reuse-policy.ts';
 import { leadFetch } from './cache/without-shard.ts';
 import { fetchForCache } from './refresh.ts';
 import type { Visit } from './request/visit.ts';
@@ -30,7 +30,7 @@ export function bringWhole(visit: Visit, cached: Miss, origin: Answered): WholeB
   const { request, route, fields, edge, context } = visit;
   const { response, requestedAt, receivedAt } = origin;
   const exchange = {
-    request: { method: request.method, fields },
+    request: { method: request.method, fields, credentials: visit.credentials },
     response,
     keyParts: visit.keyPartsBy(fields),
     requestedAt,
@@ -73,14 +73,14 @@ async function fetchWhole(visit: Visit, isBypass: boolean, room: Reservation): P
 
 /** Without a lease: whether the whole is stored, as far as that is known. */
 async function takeLease(visit: Visit, key: string): Promise<Miss | boolean> {
-  const { edge, snapshot, fields, route } = visit;
+  const { edge, snapshot, fields } = visit;
   const lookup = await edge.shards.lookup(snapshot.shardMap, {
     key,
     method: 'GET',
     fields,
     keyParts: visit.keyPartsBy(fields),
     fallback: visit.fallbackNow(),
-    policy: reusePolicyOf(route),
+    policy: reusePolicyOf(visit),
     wish: { level: 'bounded', bookmark: {} },
     wantLease: true,
   });

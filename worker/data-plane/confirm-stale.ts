@@ -3,8 +3,7 @@
 import { fallbackOf } from '../../core/cache/fallback.ts';
 import { answerOnFailure, type OriginFailure } from '../../core/cache/serving/origin-failure.ts';
 import { canAnswer } from '../../core/cache/serving/respond.ts';
-import { fieldsToRevalidate, freshen } from '../../core/cache/storing/revalidation.ts';
-import { fieldValue } from '../../core/http/fields.ts';
+import { fieldsToRevalidate, freshen, isOfIdentity } from '../../core/cache/storing/revalidation.ts';
 import type { RuntimePool } from '../isolate/runtime-pool.ts';
 import { discard } from '../runtime/discard.ts';
 import { fetchOrigin, type OriginOutcome } from './attempts/fetch-origin.ts';
@@ -16,19 +15,25 @@ import { cancelBody } from './origin/first-bytes.ts';
 import type { EdgeError } from './request/edge-error.ts';
 import { type Visit, withoutConditions } from './request/visit.ts';
 
+const ON_ERROR = { keepMs: 0, reason: 'stale-if-error' };
+
 export async function confirmStale(
   visit: Visit,
   cached: CacheForward,
   stale: StaleEntry,
   pool: RuntimePool,
 ): Promise<OriginOutcome | FromStale> {
+  if (cached.skipsOrigin) {
+    const body = await openStale(visit, stale, ON_ERROR);
+    if (body !== null) return { type: 'from-stale', cached, stored: stale.stored, ...body, origin: null };
+  }
   // Only the pool that sent a response can confirm it. A retry may take the question to another one.
   const isFrom = (other: RuntimePool) => fallbackOf(stale.stored) === visit.asFallback(other);
   const isValidated = stale.mayBeConfirmed && isFrom(pool);
   const asked = isValidated ? fieldsToRevalidate(visit.fields, stale.stored) : visit.fields;
   const outcome = await fetchOrigin(visit, pool, asked);
   const isConfirmed = isValidated && outcome.type === 'answered' && outcome.response.status === 304;
-  if (!isConfirmed) return staleInstead(visit, cached, stale, outcome);
+  if (!isConfirmed) return staleInstead(visit, cached, stale, pool, outcome);
   outcome.done();
   const confirmed = isFrom(outcome.pool) ? await confirmedBy(visit, cached, stale, outcome) : null;
   if (confirmed !== null) return confirmed;
@@ -44,15 +49,14 @@ async function confirmedBy(
   origin: Answered,
 ): Promise<FromStale | null> {
   const { requestedAt, receivedAt, response } = origin;
-  const authorized = fieldValue(visit.fields, 'authorization') !== undefined;
-  const { fields: requestFields } = visit;
-  const update = { fields: response.fields, requestFields, requestedAt, receivedAt, authorized };
+  const update = { fields: response.fields, request: visit, requestedAt, receivedAt };
   const freshened = freshen(stale.stored, update, visit.route.cache);
   const request = { method: visit.request.method, fields: visit.fields };
   if (freshened.type !== 'freshened' || !canAnswer(freshened.stored, request, visit.edge.now())) return null;
   const { stored, keepMs, notStoredReason } = freshened;
   const body = await openStale(visit, stale, { keepMs, reason: notStoredReason ?? cached.reason });
-  return body && { type: 'from-stale', cached, stored, ...body, origin };
+  const isWithdrawn = notStoredReason !== null && !isOfIdentity(notStoredReason);
+  return body && { type: 'from-stale', cached, stored, ...body, origin, isWithdrawn };
 }
 
 /** The origin has failed, or sent another response. */
@@ -60,27 +64,27 @@ async function staleInstead(
   visit: Visit,
   cached: CacheForward,
   stale: StaleEntry,
+  pool: RuntimePool,
   outcome: OriginOutcome,
 ): Promise<OriginOutcome | FromStale> {
   const failure: OriginFailure =
     outcome.type === 'failed' ? { type: 'unreachable' } : { type: 'status', status: outcome.response.status };
   const request = { method: visit.request.method, fields: visit.fields };
   const answer = answerOnFailure(stale.stored, request, failure, visit.edge.now(), visit.route.cache);
-  const body =
-    answer === 'serve-stale' ? await openStale(visit, stale, { keepMs: 0, reason: 'stale-if-error' }) : null;
+  const body = answer === 'serve-stale' ? await openStale(visit, stale, ON_ERROR) : null;
   if (body !== null) {
-    giveBackLease(visit, cached);
+    giveBackLease(visit, cached, pool.name);
     if (outcome.type === 'answered') {
       outcome.done();
       cancelBody(outcome.response, outcome.first);
     }
     const { stored } = stale;
     const origin = outcome.type === 'answered' ? outcome : null;
-    return { type: 'from-stale', cached, stored, ...body, origin };
+    return { type: 'from-stale', cached: { ...cached, lease: null }, stored, ...body, origin };
   }
   discard(stale.body);
   if (outcome.type === 'answered') return outcome;
-  giveBackLease(visit, cached);
+  giveBackLease(visit, cached, pool.name);
   return answer === 'cannot-revalidate' ? cannotRevalidate(outcome.error) : outcome;
 }
 

@@ -3,7 +3,7 @@
 
 import type { Explained } from '../../core/api/explain.ts';
 import { keyedUrlOf, keyPartsOf } from '../../core/cache/cache-key.ts';
-import { keptApartAs } from '../../core/config/routing/conditions.ts';
+import { scopeOfRoute } from '../../core/cache/route-scope.ts';
 import { corsVerdictOf, routePreflight } from '../../core/config/routing/cors-routing.ts';
 import { type Asker, routeTableOf } from '../../core/config/routing/route-table.ts';
 import { inRuleOrder } from '../../core/config/routing/rule-order.ts';
@@ -23,8 +23,9 @@ import { isOnCloudflare } from '../runtime/on-cloudflare.ts';
 import { plannedBackends, planOf } from './attempts/plan-attempts.ts';
 import { notRepeatableAs } from './attempts/repetition.ts';
 import { cacheDecisionOf, discardBodies } from './cache/cache-answer.ts';
-import { cannotAsk, reusePolicyOf } from './cache/cache-lookup.ts';
+import { cannotAsk } from './cache/cache-lookup.ts';
 import { interpret } from './cache/read-lookup.ts';
+import { reusePolicyOf } from './cache/reuse-policy.ts';
 import {
   candidateLines,
   NOTHING_EXPLAINED,
@@ -107,11 +108,7 @@ export async function explain(edge: Edge, snapshot: EdgeSnapshot, input: Explain
   const held = await heldHalf(edge.affinitySigner, client, route, edge.now());
   const asking = { ...client, half: held ?? halfOf(edge, client, route) };
   const { spelling, isAlias } = keyedUrlOf(filterQuery(target, route.request), route.cache.key, target);
-  const keyParts = keyPartsOf(route.cache.key, fields, {
-    half: asking.half,
-    spelling,
-    route: keptApartAs(route),
-  });
+  const keyParts = keyPartsOf(route.cache.key, fields, { scope: scopeOfRoute(route, asking.half), spelling });
   const asks = {
     method: input.method,
     target,
@@ -191,7 +188,7 @@ async function explainCache(
       keyParts,
       fallback,
       isAlias,
-      policy: reusePolicyOf(route),
+      policy: reusePolicyOf({ snapshot, route }),
       wish: { level: route.cache.consistency, bookmark: {} },
       wantLease: false,
     });

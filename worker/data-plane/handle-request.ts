@@ -220,10 +220,13 @@ async function answerFromOrigin(visit: Visit, cached: Miss): Promise<Answer> {
     const pool = await selectPool(visit);
     const origin = await forward(visit, cached, pool);
     if (origin.type === 'failed') return origin.error;
-    if (origin.type === 'from-stale') return respondFromStale(visit, origin, storeRenewed(visit, origin));
+    if (origin.type === 'from-stale')
+      return respondFromStale(visit, origin, await storeRenewed(visit, origin));
     const whole = bringWhole(visit, cached, origin);
     const invalidation = await invalidate(visit, cached, origin);
     const stored = store(visit, cached, origin, whole);
+    // The client that sees a page withdrawn does not get it again.
+    if (stored.plan.type === 'none') await stored.plan.removal;
     return await respondFromOrigin(visit, cached, origin, { ...stored, invalidation });
   } finally {
     letGo();

@@ -1,16 +1,15 @@
 // Offers the origin the tags of stored variants, none of which answers the request by itself (RFC 9111 §4.3.3). The
 // variant that the origin chooses is the answer, and is stored for similar requests.
 import { adopt, fieldsToOffer, isOfClient, offeredTag } from '../../core/cache/storing/offer-variants.ts';
-import { fieldValue } from '../../core/http/fields.ts';
 import type { RuntimePool } from '../isolate/runtime-pool.ts';
 import { discard } from '../runtime/discard.ts';
 import type { OriginOutcome } from './attempts/fetch-origin.ts';
 import type { Answered } from './attempts/make-attempt.ts';
 import type { CacheForward } from './cache/cache-answer.ts';
-import { reusePolicyOf } from './cache/cache-lookup.ts';
 import { type FromStale, openStale } from './cache/from-stale.ts';
 import { fetchUnderLease } from './cache/lease.ts';
 import { interpret } from './cache/read-lookup.ts';
+import { reusePolicyOf } from './cache/reuse-policy.ts';
 import type { Visit } from './request/visit.ts';
 
 export async function offerVariants(
@@ -42,7 +41,7 @@ async function adoptVariant(
   const lookup = await edge.shards.lookup(snapshot.shardMap, {
     ...keyed,
     key: cached.key,
-    policy: reusePolicyOf(route),
+    policy: reusePolicyOf(visit),
     wish: { level: route.cache.consistency, bookmark: visit.session ?? {} },
     wantLease: false,
     tag,
@@ -51,9 +50,8 @@ async function adoptVariant(
   if (found.type !== 'forward' || found.stale === null) return null;
   const { stale } = found;
   const { requestedAt, receivedAt, response } = origin;
-  const authorized = fieldValue(fields, 'authorization') !== undefined;
-  const notModified = { fields: response.fields, requestedAt, receivedAt, authorized };
-  const adopted = adopt(stale.stored, keyed, notModified, route.cache);
+  const notModified = { fields: response.fields, requestedAt, receivedAt };
+  const adopted = adopt(stale.stored, { ...keyed, credentials: visit.credentials }, notModified, route.cache);
   const body =
     adopted.type === 'freshened'
       ? await openStale(visit, stale, {

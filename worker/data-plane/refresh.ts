@@ -1,6 +1,6 @@
 // Fetches for the cache's own sake. After a stale response was served (stale-while-revalidate, RFC 5861 §3), one request
-// of all edges asks the origin for a new one. It carries that client's fields, since no other credentials would be
-// right, but not its conditions: they are about the client's own copy.
+// of all edges asks the origin for a new one. It carries that client's headers, but not its conditions: they are about
+// the client's own copy.
 import { fallbackOf } from '../../core/cache/fallback.ts';
 import { fieldsToRefresh } from '../../core/cache/storing/revalidation.ts';
 import { hasValidator } from '../../core/cache/validators.ts';
@@ -57,12 +57,15 @@ function refreshUnderLease(visit: Visit, hit: CacheHit): void {
     stale: mayBeConfirmed
       ? { stored, body, bodyBytes, mayBeConfirmed: hasValidator(stored.fields, stored.receivedAt) }
       : null,
+    revalidates: stored,
     part: null,
     offered: [],
   };
   visit.context.waitUntil(
     renew(
-      visit.forCache((fields) => fieldsToRefresh(fields, stored, visit.route.cache)),
+      visit.forCache((fields) =>
+        fieldsToRefresh({ fields, credentials: visit.credentials }, stored, visit.route.cache),
+      ),
       cached,
     ),
   );
@@ -92,7 +95,7 @@ export async function fetchForCache(visit: Visit, cached: Miss, room?: Reservati
   const leader = cached.type === 'bypass' ? cached.leads?.leader : undefined;
   const isShared = () => !visit.edge.uncacheable.has(leader?.id ?? keyInPool(visit.keyedUrl.key, fallback));
   if (origin.type === 'from-stale') {
-    storeRenewed(visit, origin);
+    await storeRenewed(visit, origin);
     discard(origin.body);
   } else {
     // The copy for the shard is made while the body passes.

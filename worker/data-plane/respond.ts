@@ -17,7 +17,7 @@ import { ReadAlong } from './bodies/send-shared.ts';
 import type { CacheHit, Miss } from './cache/cache-answer.ts';
 import type { FromStale } from './cache/from-stale.ts';
 import { hitHeaders } from './cache/hit-headers.ts';
-import type { Invalidation } from './cache/invalidate.ts';
+import type { Invalidation } from './cache/purge-keys.ts';
 import { isShort, multipartBody, storedBody } from './cache/stored-body.ts';
 import { hasNoContent, type OriginResponse } from './origin/origin-message.ts';
 import { affinityCookie } from './pools/client-affinity.ts';
@@ -65,6 +65,7 @@ export function respondFromStale(visit: Visit, answer: FromStale, isStored: bool
     forward: cached.forward,
     ...(origin ? { forwardStatus: origin.response.status } : {}),
     stored: isStored,
+    collapsed: cached.skipsOrigin ?? false,
     ...detailOf(cached.forward, reason),
   };
   return fromStored(visit, { stored, body, bodyBytes }, cacheStatus, origin);

@@ -14,8 +14,8 @@ import type { Answered } from './attempts/make-attempt.ts';
 import { BodySource } from './bodies/body-source.ts';
 import { stallMsOf } from './bodies/download.ts';
 import type { Recipient, Rest } from './bodies/send-shared.ts';
-import { reusePolicyOf } from './cache/cache-lookup.ts';
 import { readStored } from './cache/read-stored.ts';
+import { reusePolicyOf } from './cache/reuse-policy.ts';
 import { type Visit, withoutConditions } from './request/visit.ts';
 import { selectPool } from './select-pool.ts';
 
@@ -80,13 +80,13 @@ async function fromShard(
   silenceMs: number,
 ): Promise<Rest | null> {
   if (shared.end !== 'whole') return null;
-  const { edge, snapshot, route, fields } = visit;
+  const { edge, snapshot, fields } = visit;
   const lookup = await edge.shards.lookup(snapshot.shardMap, {
     key: visit.keyedUrl.key,
     method: 'GET',
     fields,
     keyParts: withFallback(visit.keyPartsBy(fields), sent.fallback),
-    policy: reusePolicyOf(route),
+    policy: reusePolicyOf(visit),
     wish: { level: 'linearizable', bookmark: {} },
     wantLease: false,
   });

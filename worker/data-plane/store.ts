@@ -2,6 +2,7 @@
 
 import { fallbackOf } from '../../core/cache/fallback.ts';
 import { variantOf } from '../../core/cache/storing/storable.ts';
+import { overwrites } from '../../core/cache/storing/supersede.ts';
 import { idleLimitMs } from '../../core/idle-limit.ts';
 import { keyInPool } from '../isolate/uncacheable-keys.ts';
 import type { Answered } from './attempts/make-attempt.ts';
@@ -10,7 +11,7 @@ import type { BodyEnd } from './bodies/body-source.ts';
 import { pipeBody } from './bodies/pipe-body.ts';
 import { handOverWhole, relayBody } from './bodies/relay-body.ts';
 import type { Miss } from './cache/cache-answer.ts';
-import { type FillPlan, finishFill, planFill, planToStore, shareFill } from './cache/fill.ts';
+import { abandonFill, type FillPlan, finishFill, planFill, planToStore, shareFill } from './cache/fill.ts';
 import type { FromStale } from './cache/from-stale.ts';
 import { updateByHead } from './cache/head-update.ts';
 import { giveBackLease } from './cache/lease.ts';
@@ -51,7 +52,7 @@ export function store(
     done();
     return { plan, whole, body: null };
   }
-  const updating = updateByHead(visit, cached, origin);
+  const updating = plan.type === 'none' && plan.removal ? undefined : updateByHead(visit, cached, origin);
   if (updating) context.waitUntil(updating);
   const leads = cached.type === 'bypass' ? cached.leads : undefined;
   const bypass = leads && shareBypass(visit, leads, origin, whole?.detail === 'whole-follows');
@@ -93,18 +94,24 @@ function bodyFault(end: BodyEnd, lengthBytes: number | null): BodyFault | undefi
 const RENEWED = { cameBytes: null, join: null, isStored: true } as const;
 
 /** Stores a response again after a 304 has renewed it. True if it will be stored. */
-export function storeRenewed(visit: Visit, answer: FromStale): boolean {
-  const { cached, stored, keepMs, buffered } = answer;
+export async function storeRenewed(visit: Visit, answer: FromStale): Promise<boolean> {
+  const { cached, stored, keepMs, buffered, isWithdrawn = false } = answer;
   if (buffered === null) {
     if (answer.reason === 'no-memory') {
       visit.edge.telemetry.noMemory(visit.context);
       // Otherwise the waiting requests would revalidate one after the other.
       visit.edge.uncacheable.remember(keyInPool(cached.key, fallbackOf(stored)));
     }
-    giveBackLease(visit, cached);
+    await abandonFill(visit, cached, isWithdrawn);
     return false;
   }
-  const plan = planToStore(visit, cached, { stored, variant: variantOf(stored), keepMs }, RENEWED);
+  const superseding = cached.stale && !overwrites(stored, cached.stale.stored) ? 'withdrawn' : 'unaffected';
+  const plan = planToStore(
+    visit,
+    cached,
+    { stored, variant: variantOf(stored), keepMs, superseding },
+    RENEWED,
+  );
   if (plan.type === 'none') {
     buffered.close();
     giveBackLease(visit, cached);

@@ -9,6 +9,8 @@ export interface EdgeSnapshot {
   /** The version since which the staleness bound has its value. */
   readonly boundSince: number;
   readonly config: Config;
+  /** For each route of `config`: since when it has had its URLs and pools, epoch ms. Absent if that is unknown. */
+  readonly routedSince?: readonly number[] | undefined;
   readonly health: HealthVerdicts;
   readonly shardMap: ShardMap;
   /**
@@ -52,6 +54,7 @@ export function merge(known: EdgeSnapshot | null, answer: SnapshotNews): EdgeSna
     boundSince: (isNewerConfig ? answer.boundSince : known?.boundSince) ?? 0,
     healthEpoch: isNewerHealth ? answer.healthEpoch : (known?.healthEpoch ?? answer.healthEpoch),
     config,
+    routedSince: isNewerConfig ? answer.routedSince : known?.routedSince,
     health,
     shardMap:
       known && answer.shardMap && answer.shardMap.epoch < known.shardMap.epoch ? known.shardMap : shardMap,

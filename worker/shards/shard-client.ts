@@ -503,12 +503,12 @@ export class ShardClient {
   }
 
   /** Gives a lease back. If this fails, the lease expires. */
-  async release(map: ShardMap, key: string, token: FillToken): Promise<void> {
+  async release(map: ShardMap, key: string, token: FillToken, failedPool?: string): Promise<void> {
     await this.#caller.call(
       groupOfKey(this.newestMap(map), key),
       RELEASE_DEADLINE_MS,
       async (member, to) => {
-        await member.release(to, key, token);
+        await member.release(to, key, token, false, [], failedPool);
         return { type: 'released' };
       },
       { isAside: true },

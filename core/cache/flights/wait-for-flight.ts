@@ -94,6 +94,11 @@ export class WaitForFlight {
     return this.#hasJoined;
   }
 
+  /** True once the request has waited as long as it may. */
+  hasTimedOut(nowMs: number): boolean {
+    return nowMs >= this.#until;
+  }
+
   /** The answer that it may use from a fetch made here, or null if there is none yet. */
   answer(nowMs: number): (SharedAnswer & Confirmation) | null {
     const flight = this.#flight;

@@ -12,9 +12,10 @@ import {
 import { fieldLines } from '../../http/fields.ts';
 import { asksForRange, bypassReason, type CacheableRequest, type KeyedRequest } from '../bypass.ts';
 import type { CacheDecision } from '../decision.ts';
-import { fallbackOf, withFallback } from '../fallback.ts';
+import { withFallback } from '../fallback.ts';
 import { fieldsForRest, isNextTo } from '../parts.ts';
 import type { ReusePolicy } from '../policy.ts';
+import { haveSameSource } from '../route-scope.ts';
 import { ageSecondsOf, isRedirect, type StoredResponse } from '../stored-response.ts';
 import { tagsToOffer } from '../storing/offer-variants.ts';
 import { withinMaxTtl } from '../ttl-bounds.ts';
@@ -80,8 +81,7 @@ function reuseOf(
   const index = selectStored(stored, request);
   const selected = index === null ? undefined : stored[index];
   if (index === null || selected === undefined) {
-    const fallback = fallbackOf(request);
-    if (stored.every((other) => fallbackOf(other) !== fallback)) return miss('uri-miss', 'uri-miss');
+    if (!stored.some((other) => haveSameSource(other, request))) return miss('uri-miss', 'uri-miss');
     const tags = tagsToOffer(request, stored);
     if (tags.length === 0) return miss('vary-miss', 'vary-miss');
     return { decision: { type: 'offer', forward: 'vary-miss', reason: 'vary-miss', tags }, index: null };
@@ -130,7 +130,7 @@ function useOf(
       : { decision: { type: 'miss', forward, reason }, index };
 
   // "the stored response does not contain the no-cache directive, unless it is successfully validated"
-  if (selected.alwaysValidate) return ask('stale', 'no-cache');
+  if (selected.alwaysValidate) return ask('stale', selected.mayBePersonal ? 'personal' : 'no-cache');
 
   // RFC 9111 §5.2.1.4: "the client prefers stored response not be used … without successful validation"; §5.4: Pragma
   // means the same if there is no Cache-Control.

@@ -3,7 +3,7 @@
 import { varyNames } from '../../http/caching/vary.ts';
 import { type Fields, fieldLines } from '../../http/fields.ts';
 import type { CachePolicy } from '../policy.ts';
-import { requestCookies } from '../request-cookies.ts';
+import { type IdentifiedRequest, identityOf } from '../request-identity.ts';
 import type { StoredResponse } from '../stored-response.ts';
 import { entityTagOf } from '../validators.ts';
 import { isSameButForCoding, updatedFields } from './revalidation.ts';
@@ -14,9 +14,7 @@ export interface HeadAnswer {
   readonly fields: Fields;
   readonly requestedAt: number;
   readonly receivedAt: number;
-  readonly authorized: boolean;
-  /** As the origin got them. */
-  readonly requestFields?: Fields;
+  readonly request: IdentifiedRequest;
 }
 
 export type HeadUpdate =
@@ -44,11 +42,10 @@ export function judgeHead(
   if (head.status !== 200 || stored.status !== 200) return { type: 'unrelated' };
   if (!agrees(stored, lengthBytes, head.fields)) return { type: 'outdated' };
   const { keyParts, vary } = stored;
-  const { requestedAt, receivedAt, authorized } = head;
+  const { requestedAt, receivedAt } = head;
   const fields = updatedFields(stored.fields, head);
-  const cookies = requestCookies(head.requestFields ?? [], [...keyParts, ...vary]);
-  const known = { cookies, isConfirmed: true };
-  const context = { keyParts, vary, part: null, authorized, ...known, requestedAt, receivedAt };
+  const identity = identityOf(head.request, [...keyParts, ...vary]);
+  const context = { keyParts, vary, part: null, identity, isConfirmed: true, requestedAt, receivedAt };
   const judged = judge({ status: stored.status, fields }, context, policy);
   if (judged.type === 'not-stored') return { type: 'outdated' };
   return { type: 'renewed', stored: judged.stored, variant: judged.variant, keepMs: judged.keepMs };

@@ -7,7 +7,7 @@ import { isSameSelection, isUndecodable, selectingFields, varyNames } from '../.
 import { type Fields, fieldLines, fieldValue } from '../../http/fields.ts';
 import type { KeyedRequest } from '../bypass.ts';
 import type { CachePolicy } from '../policy.ts';
-import { requestCookies } from '../request-cookies.ts';
+import { identityOf } from '../request-identity.ts';
 import type { StoredResponse } from '../stored-response.ts';
 import { entityTagOf } from '../validators.ts';
 import type { Freshened, NotModified } from './revalidation.ts';
@@ -97,19 +97,20 @@ export function isOfClient(notModified: Fields, requestFields: Fields): boolean 
  */
 export function adopt(
   stored: StoredResponse,
-  { fields: requestFields, keyParts }: KeyedRequest,
+  request: KeyedRequest,
   notModified: NotModified,
   policy: CachePolicy,
 ): Freshened {
+  const { fields: requestFields, keyParts } = request;
   const [theirs, ours] = [entityTagOf(notModified.fields), entityTagOf(stored.fields)];
   if (theirs === null || ours === null || !strongMatch(theirs, ours)) return { type: 'mismatch' };
   const fields = updatedFields(stored.fields, notModified);
   const names = varyNames(fields);
   const vary = names === '*' ? [] : selectingFields(names, requestFields);
   if (names === '*' || isUndecodable(vary)) return { type: 'mismatch' };
-  const { requestedAt, receivedAt, authorized = false } = notModified;
-  const cookies = requestCookies(requestFields, [...keyParts, ...vary]);
-  const context = { keyParts, vary, part: null, authorized, cookies, requestedAt, receivedAt };
+  const { requestedAt, receivedAt } = notModified;
+  const identity = identityOf(request, [...keyParts, ...vary]);
+  const context = { keyParts, vary, part: null, identity, requestedAt, receivedAt };
   const judged = judge({ status: stored.status, fields }, context, policy);
   if (judged.type === 'storable') {
     const { stored: renewed, variant, keepMs } = judged;

@@ -24,7 +24,7 @@ export function decidePostStorable(exchange: Exchange, target: Target, policy: C
   // Judged like the answer to a GET, but only by what the response states itself.
   const fields = request.fields.filter(([name]) => !OF_THE_POST.has(name));
   const explicit = { ...policy, heuristics: false, defaultTtlSeconds: 0, statusTtlSeconds: {} };
-  const verdict = decideStorable({ ...exchange, request: { method: 'GET', fields } }, explicit);
+  const verdict = decideStorable({ ...exchange, request: { ...request, method: 'GET', fields } }, explicit);
   if (verdict.type === 'not-stored' || verdict.stored.freshUntilAt > receivedAt) return verdict;
   return { type: 'not-stored', reason: 'no-freshness' };
 }

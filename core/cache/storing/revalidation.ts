@@ -2,11 +2,16 @@
 
 import { type EntityTag, weakMatch } from '../../http/caching/etag.ts';
 import { isUndecodable, type SelectingFields, selectingFields, varyNames } from '../../http/caching/vary.ts';
-import { type Fields, fieldLines } from '../../http/fields.ts';
+import { type Fields, fieldLines, fieldValue } from '../../http/fields.ts';
 import { withoutHopByHop } from '../../http/hop-by-hop.ts';
 import { formatHttpDate } from '../../http/http-date.ts';
 import type { CachePolicy } from '../policy.ts';
-import { requestCookies, withoutUnkeyedCookies } from '../request-cookies.ts';
+import {
+  anonymousFields,
+  type IdentifiedRequest,
+  identityOf,
+  unsharedIdentity,
+} from '../request-identity.ts';
 import type { StoredResponse } from '../stored-response.ts';
 import { entityTagOf, hasValidator, lastModifiedAt } from '../validators.ts';
 import { decideStorable, judge, type NotStoredReason, variantOf } from './storable.ts';
@@ -16,10 +21,8 @@ export interface NotModified {
   readonly fields: Fields;
   readonly requestedAt: number;
   readonly receivedAt: number;
-  /** Headers of the validating request as the origin got them, for its cookies and for names that the 304 adds to Vary. */
-  readonly requestFields?: Fields;
-  /** The validating request carried Authorization (RFC 9111 §3.5). */
-  readonly authorized?: boolean;
+  /** The validating request, for its cookies and credentials, and for names that the 304 adds to Vary. */
+  readonly request?: IdentifiedRequest;
 }
 
 export type Freshened =
@@ -59,18 +62,24 @@ const CONDITIONS = new Set(['if-none-match', 'if-modified-since']);
 /** RFC 9111 §4.3.4: updates the stored response that a 304 confirms. O(fields). */
 export function freshen(stored: StoredResponse, notModified: NotModified, policy: CachePolicy): Freshened {
   if (!confirms(stored, notModified)) return { type: 'mismatch' };
-  const { requestedAt, receivedAt, authorized = false } = notModified;
+  const { requestedAt, receivedAt, request = { fields: [] } } = notModified;
   const fields = updatedFields(stored.fields, notModified);
   const { keyParts, part } = stored;
-  const vary = varyOf(stored, varyNames(fields), notModified.requestFields ?? []);
+  const vary = varyOf(stored, varyNames(fields), request.fields);
   if (isUndecodable(vary)) return { type: 'mismatch' };
-  const cookies = requestCookies(notModified.requestFields ?? [], [...keyParts, ...vary]);
-  const known = { cookies, isConfirmed: true };
-  const context = { keyParts, vary, part, authorized, ...known, requestedAt, receivedAt };
+  const identity = identityOf(request, [...keyParts, ...vary]);
+  const context = { keyParts, vary, part, identity, isConfirmed: true, requestedAt, receivedAt };
   const judged = judge({ status: stored.status, fields }, context, policy);
   if (judged.type === 'storable') {
     const { stored: renewed, variant, keepMs } = judged;
-    return { type: 'freshened', stored: renewed, variant, keepMs, notStoredReason: null };
+    const reason = wouldBecomePersonal(stored, renewed) ? unsharedIdentity(identity, policy) : null;
+    return {
+      type: 'freshened',
+      stored: renewed,
+      variant,
+      keepMs: reason ? 0 : keepMs,
+      notStoredReason: reason,
+    };
   }
   return {
     type: 'freshened',
@@ -79,6 +88,17 @@ export function freshen(stored: StoredResponse, notModified: NotModified, policy
     keepMs: 0,
     notStoredReason: judged.reason,
   };
+}
+
+/**
+ * Renewing an anonymous response with a TTL of 0 for a known client gains no freshness, and the result could not be served
+ * stale. So the anonymous one stays as it is.
+ */
+function wouldBecomePersonal(stored: StoredResponse, renewed: StoredResponse): boolean {
+  const isKeptForStaleUse = stored.mayBePersonal === false && !stored.alwaysValidate;
+  const hasSameDirectives =
+    fieldValue(stored.fields, 'cache-control') === fieldValue(renewed.fields, 'cache-control');
+  return isKeptForStaleUse && hasSameDirectives && renewed.alwaysValidate;
 }
 
 /**
@@ -156,11 +176,29 @@ const BODY_FIELDS = new Set([
 ]);
 
 /**
- * The headers for a background refresh. If the client's cookies would keep the response from being stored, the stored
- * one was fetched without them, and so is its successor. Otherwise only anonymous clients could refresh it.
+ * The headers for a background refresh. A response that was fetched anonymously is refreshed anonymously: with this client's
+ * cookies or credentials the origin may send a personal page, or a 401 that says nothing about the stored one.
  */
-export function fieldsToRefresh(fields: Fields, stored: StoredResponse, policy: CachePolicy): Fields {
-  const verdict = decideStorable({ ...stored, request: { method: 'GET', fields }, response: stored }, policy);
-  const isPersonal = verdict.type === 'not-stored' && verdict.reason === 'cookie';
-  return isPersonal ? withoutUnkeyedCookies(fields, stored.keyParts) : fields;
+export function fieldsToRefresh(
+  request: IdentifiedRequest,
+  stored: StoredResponse,
+  policy: CachePolicy,
+): Fields {
+  const isRefused = () => {
+    const verdict = decideStorable(
+      { ...stored, request: { ...request, method: 'GET' }, response: stored },
+      policy,
+    );
+    return verdict.type === 'not-stored' && isOfIdentity(verdict.reason);
+  };
+  // A response that this client could not have stored was anonymous too, although a known client has confirmed it since.
+  const isAnonymous = stored.mayBePersonal === false || isRefused();
+  return isAnonymous
+    ? anonymousFields(request, [...stored.keyParts, ...stored.vary], policy)
+    : request.fields;
+}
+
+/** True if a response is not stored only because of the request's cookies or credentials. */
+export function isOfIdentity(reason: NotStoredReason | null): boolean {
+  return reason === 'cookie' || reason === 'credentials';
 }

@@ -23,7 +23,7 @@ import { asksForRange, type BypassReason, bypassReason, type CacheableRequest } 
 import { dateFieldAt, type Lifetime, lifetimeOf } from '../freshness.ts';
 import { PART_FIELDS, partOf, rangeRefusal, wholeInPlaceOf } from '../parts.ts';
 import { type CachePolicy, STALE_IF_ERROR_SECONDS } from '../policy.ts';
-import { type RequestCookies, requestCookies } from '../request-cookies.ts';
+import { identityOf, type RequestIdentity, unsharedIdentity } from '../request-identity.ts';
 import { HEURISTICALLY_CACHEABLE, UNDERSTOOD } from '../statuses.ts';
 import { isRedirect, type StoredResponse } from '../stored-response.ts';
 import { boundedFreshUntil } from '../ttl-bounds.ts';
@@ -54,6 +54,7 @@ export type NotStoredReason =
   | 'fields-undecodable'
   | 'set-cookie'
   | 'cookie'
+  | 'credentials'
   | 'redirect'
   | 'error-to-odd-request'
   | 'event-stream'
@@ -116,10 +117,9 @@ export function decideStorable(exchange: Exchange, policy: CachePolicy): Storabl
 
   if (request.isAlias && isRedirect(response)) return notStored('redirect');
 
-  const authorized = fieldLines(request.fields, 'authorization').length > 0;
-  const cookies = requestCookies(request.fields, [...keyParts, ...vary]);
+  const identity = identityOf(request, [...keyParts, ...vary]);
   const part = response.status === 206 && asksForRange(request) ? partOf(response.fields) : null;
-  return judge(response, { keyParts, vary, part, authorized, cookies, requestedAt, receivedAt }, policy);
+  return judge(response, { keyParts, vary, part, identity, requestedAt, receivedAt }, policy);
 }
 
 export interface ResponseContext {
@@ -127,10 +127,8 @@ export interface ResponseContext {
   readonly vary: SelectingFields;
   /** The part that a 206 contains; null = the body is complete. */
   readonly part: Part | null;
-  /** The request had an Authorization header. */
-  readonly authorized: boolean;
   /** Of the request that fetched or confirmed the response. */
-  readonly cookies: RequestCookies;
+  readonly identity: RequestIdentity;
   /** The response was stored for everyone before, and the origin has only confirmed it. Default false. */
   readonly isConfirmed?: boolean;
   readonly requestedAt: number;
@@ -140,6 +138,7 @@ export interface ResponseContext {
 /** The checks that depend only on the response. Responses that a 304 has renewed pass through here again. */
 export function judge(response: ReceivedResponse, context: ResponseContext, policy: CachePolicy): Storable {
   const { status, fields } = response;
+  const { identity } = context;
   const control = responseControl(fields, policy.targetedFields);
   const { control: cacheControl } = control;
 
@@ -168,10 +167,10 @@ export function judge(response: ReceivedResponse, context: ResponseContext, poli
 
   // "if the cache is shared: the Authorization header field is not present in the request … or a response directive
   // is present that explicitly allows shared caching": RFC 9111 §3.5 names these three.
-  const servesAuthorized = ['must-revalidate', 'public', 's-maxage'].some((name) =>
-    hasDirective(cacheControl, name),
-  );
-  if (context.authorized && !servesAuthorized) return notStored('authorization');
+  const servesAuthorized =
+    identity.authorization === 'route' ||
+    ['must-revalidate', 'public', 's-maxage'].some((name) => hasDirective(cacheControl, name));
+  if (identity.authorization === 'client' && !servesAuthorized) return notStored('authorization');
 
   const noCacheOn = limitedTo(cacheControl, 'no-cache');
   const withheld = [...(privateTo ?? []), ...listOf(noCacheOn)];
@@ -181,7 +180,11 @@ export function judge(response: ReceivedResponse, context: ResponseContext, poli
   const kept = storedFields(fields, withheld, context.receivedAt);
   const dateField = dateFieldAt(fields, context.receivedAt);
   const dateAt = dateField ?? context.receivedAt;
-  const lifetime = lifetimeOf({ status, fields, control, dateAt, receivedAt: context.receivedAt }, policy);
+  // A heuristic TTL would outlast a signature or a revoked key.
+  const lifetime = lifetimeOf(
+    { status, fields, control, dateAt, receivedAt: context.receivedAt },
+    identity.credentials === 'none' ? policy : { ...policy, heuristics: false },
+  );
   // Events are live: only the origin can say that they may be replayed.
   const isReplayable = lifetime.from === 'response' && lifetime.ms > 0 && noCacheOn !== 'all';
   if (!isReplayable && isEventStream(fields)) return notStored('event-stream');
@@ -194,14 +197,17 @@ export function judge(response: ReceivedResponse, context: ResponseContext, poli
   // The route's window is meant for content: it would serve an error long after its cause is gone.
   const refreshSeconds =
     directiveSeconds(cacheControl, 'stale-while-revalidate') ?? (status >= 400 ? 0 : null);
+  const unshared = unsharedIdentity(identity, policy);
+  // With a TTL of 0 the origin relies on seeing every request: frameworks send "public, max-age=0" with personal pages.
+  const personal = lifetime.ms === 0 && freshUntilAt <= context.receivedAt ? unshared : null;
+  const alwaysValidate = noCacheOn === 'all' || personal !== null;
   const staleMs =
-    noCacheOn === 'all' || neverStale ? 0 : staleWindowMs(cacheControl, lifetime, refreshSeconds, policy);
+    alwaysValidate || neverStale ? 0 : staleWindowMs(cacheControl, lifetime, refreshSeconds, policy);
   const refusal =
     lacksGrounds(status, cacheControl, lifetime) ??
     (setsCookie ? forbiddenByCookie(lifetime, context, policy) : null) ??
-    (!context.isConfirmed && mayBePersonal(cacheControl, lifetime, context.cookies, policy)
-      ? 'cookie'
-      : null) ??
+    (context.isConfirmed ? null : forbiddenByIdentity(cacheControl, lifetime, identity, policy)) ??
+    (personal !== null && !hasValidator(kept, context.receivedAt) ? personal : null) ??
     isUseless(kept, lifetime, freshUntilAt + staleMs, context.receivedAt);
   if (refusal !== null) return notStored(refusal);
 
@@ -216,7 +222,8 @@ export function judge(response: ReceivedResponse, context: ResponseContext, poli
     dateAt,
     bornAt,
     freshUntilAt,
-    alwaysValidate: noCacheOn === 'all',
+    alwaysValidate,
+    mayBePersonal: unshared !== null,
     neverStale,
     servesAuthorized,
     staleWhileRevalidateSeconds: refreshSeconds,
@@ -259,23 +266,25 @@ function forbiddenByCookie(
 }
 
 /**
- * Personal pages often have no caching headers, whatever their URLs look like. So if the request had cookies, only the
- * origin can allow sharing, or a route that has dealt with the cookies. Validation does not make it safe: many
+ * Personal pages often have no caching headers, whatever their URLs look like. So if the request had cookies or
+ * credentials, only the origin can allow sharing, or a route that has dealt with them. Validation does not make it safe: many
  * validators name the version of an article, not the user for whom it was rendered.
  */
-function mayBePersonal(
+function forbiddenByIdentity(
   cacheControl: CacheControl,
   { from, ms }: Lifetime,
-  cookies: RequestCookies,
-  { shareWithCookies }: CachePolicy,
-): boolean {
+  identity: RequestIdentity,
+  policy: CachePolicy,
+): NotStoredReason | null {
   const says = (...names: string[]) => names.some((name) => hasDirective(cacheControl, name));
-  if (cookies === 'none' || says('public')) return false;
+  if (says('public')) return null;
   if (from === 'response' && (ms > 0 || says('s-maxage', 'stale-while-revalidate', 'stale-if-error')))
-    return false;
+    return null;
   const isStated =
     from === 'route' || from === 'response' || says('no-cache', 'must-revalidate', 'proxy-revalidate');
-  return !(isStated && (cookies === 'keyed' || shareWithCookies));
+  if (isStated) return unsharedIdentity(identity, policy);
+  if (identity.cookies !== 'none') return 'cookie';
+  return identity.credentials === 'none' ? null : 'credentials';
 }
 
 /**

@@ -20,25 +20,6 @@ interface Condition {
   valuesOf(received: Fields, query: string): readonly string[];
 }
 
-/**
- * Whether the cache must keep a route's responses apart from those of other routes for the same URL: which route a request
- * takes depends on more than its URL, or the route is not for everybody.
- */
-function isKeptApart({ match, allow, basicAuth }: Route): boolean {
-  const { clients, headers, cookies, query } = match;
-  // The scheme is part of the URL.
-  return [clients, headers, cookies, query, allow, basicAuth].some((field) => field !== undefined);
-}
-
-/**
- * The name under which the cache keeps a route's responses apart; null if it need not. With `purgeAllow` the name is
- * another, so that the route serves only responses that have its marks (core/cache/purging/purge-marks.ts).
- */
-export function keptApartAs(route: Route): string | null {
-  if (route.cache.purgeAllow !== undefined) return `${route.id} marked`;
-  return isKeptApart(route) ? route.id : null;
-}
-
 /** Null if the route has none. */
 export function compileConditions(route: Route): Conditions | null {
   const onVisitor = compileVisitor(route);

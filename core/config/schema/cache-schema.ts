@@ -62,6 +62,12 @@ export const cacheSchema = z.strictObject({
     .describe(
       'Apply `defaultTtlSeconds` and `statusTtlSeconds` to requests with cookies that are not in the cache key, and serve those responses to everybody. Only for routes whose responses are never personal, such as static files.',
     ),
+  shareWithCredentials: z
+    .boolean()
+    .default(false)
+    .describe(
+      'Apply `defaultTtlSeconds` and `statusTtlSeconds` to requests with an API key, a token or a URL signature that the cache key does not name. The origin does not check these on a hit, so use it only if the responses are public.',
+    ),
   staleWhileRevalidateSeconds: seconds
     .default(0)
     .describe(

@@ -263,6 +263,7 @@ function copyTerms({ state, store }: Step, command: Command, item: number): Copy
 function followLeases(primary: PrimaryState, command: Command, entry: LogEntry): void {
   switch (command.type) {
     case 'fill':
+      primary.failedFetches.delete(command.key);
       if (command.purges) revokeLease(primary, command.key, entry);
       else releaseLease(primary, command.key, command.token);
       break;

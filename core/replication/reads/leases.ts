@@ -5,9 +5,12 @@ import type { Lease } from '../state/client-requests.ts';
 import type { FillToken } from '../state/commands.ts';
 import { groupTime, ownTime } from '../state/group-time.ts';
 import { TOMBSTONE_LIFE_MS } from '../state/limits.ts';
-import type { HeldLease, PrimaryState } from '../state/primary-state.ts';
+import type { FailedFetch, HeldLease, PrimaryState } from '../state/primary-state.ts';
 import type { ReplicaState } from '../state/replica-state.ts';
 import { isNewer, sameViewstamp, type Viewstamp } from '../state/viewstamp.ts';
+
+/** Leases that are granted this soon after a failed fetch report it. */
+export const FAILURE_MEMORY_MS = 5_000;
 
 /**
  * Gives a token as new as everything logged so far, and at most one unexpired lease for each key. `t` is not below
@@ -29,13 +32,19 @@ export function grantLease(
   const token = tokenOf(state, nowMs);
   // Deleted first, so that the map stays in the order of granting: the oldest lease goes when there are too many.
   leases.delete(key);
-  leases.set(key, { token, until: nowMs + leaseMs, asker });
+  const failed = primary.failedFetches.get(key);
+  const failure = failed !== undefined && isRecent(failed, nowMs) ? { failedPool: failed.pool } : null;
+  leases.set(key, { token, until: nowMs + leaseMs, asker, ...failure });
   dropOldest(leases, nowMs, leaseMs, leasesMax);
-  return { type: 'granted', token };
+  return { type: 'granted', token, ...failure };
 }
 
-function shown({ token, asker: holder }: HeldLease, asker: string | null): Lease {
-  return { type: asker !== null && asker === holder ? 'granted' : 'taken', token };
+function shown({ token, asker: holder, failedPool }: HeldLease, asker: string | null): Lease {
+  return {
+    type: asker !== null && asker === holder ? 'granted' : 'taken',
+    token,
+    ...(failedPool !== undefined && { failedPool }),
+  };
 }
 
 /**
@@ -89,6 +98,26 @@ export function releaseLease(primary: PrimaryState, key: string, token: FillToke
   const held = primary.leases.get(key);
   if (held === undefined || !isOf(held, token)) return false;
   return primary.leases.delete(key);
+}
+
+/** Remembers that `pool` has failed a fetch, so that requests with a stale response need not repeat it. Amortized O(1). */
+export function noteFailedFetch(
+  { limits }: ReplicaState,
+  { failedFetches }: PrimaryState,
+  key: string,
+  pool: string,
+  nowMs: number,
+): void {
+  failedFetches.delete(key);
+  failedFetches.set(key, { pool, at: nowMs });
+  for (const [oldest, failed] of failedFetches) {
+    if (failedFetches.size <= limits.leasesMax && isRecent(failed, nowMs)) return;
+    failedFetches.delete(oldest);
+  }
+}
+
+function isRecent({ at }: FailedFetch, nowMs: number): boolean {
+  return nowMs >= at && nowMs < at + FAILURE_MEMORY_MS;
 }
 
 /** A write or purge at `stamp` makes fetches with older tokens useless, so another request may start a new one. */

@@ -50,8 +50,13 @@ export type ClientRequest =
   | ({ readonly type: 'walk' } & WalkWish)
   /** The fetch under this lease still runs. */
   | { readonly type: 'renew'; readonly key: string; readonly token: FillToken }
-  /** The fetch under this lease brought nothing that can be stored. */
-  | { readonly type: 'release'; readonly key: string; readonly token: FillToken }
+  /** The fetch under this lease brought nothing that can be stored. `failedPool`: because that pool has failed. */
+  | {
+      readonly type: 'release';
+      readonly key: string;
+      readonly token: FillToken;
+      readonly failedPool?: string | undefined;
+    }
   /** A chunk of a large body. It comes before the command that names it, and the caller has checked the hash. */
   | { readonly type: 'stage'; readonly hash: string; readonly bytes: Uint8Array }
   | HandoverRequest
@@ -140,10 +145,13 @@ export interface PageEntry {
 /** `when-absent`: only if the key has no live row. `always`: the caller will ask the origin in any case. */
 export type LeaseWish = 'none' | 'when-absent' | 'always';
 
-export type Lease =
-  | { readonly type: 'granted'; readonly token: FillToken }
-  /** Another request is fetching this key, with that token. */
-  | { readonly type: 'taken'; readonly token: FillToken };
+export interface Lease {
+  /** `taken`: another request is fetching this key, with that token. */
+  readonly type: 'granted' | 'taken';
+  readonly token: FillToken;
+  /** The pool that failed a fetch of this key shortly before the lease was granted. */
+  readonly failedPool?: string;
+}
 
 export interface LiveRow extends Row {
   /** A soft purge made it stale at this logged time; null = as fresh as it says. */

@@ -45,6 +45,14 @@ export interface HeldLease {
   readonly until: number;
   /** The request that holds the lease; null = it was not named. */
   readonly asker: string | null;
+  /** The pool that failed a fetch of the key shortly before the lease was granted. */
+  readonly failedPool?: string | undefined;
+}
+
+export interface FailedFetch {
+  readonly pool: string;
+  /** Epoch ms by this object's clock. */
+  readonly at: number;
 }
 
 export interface DiscardState {
@@ -171,6 +179,8 @@ export interface PrimaryState {
   /** The group's time at which to look for overdue transactions (transactions/overdue). */
   overdueT: number;
   readonly leases: Map<string, HeldLease>;
+  /** The latest failed fetch of each key, oldest first. */
+  readonly failedFetches: Map<string, FailedFetch>;
   /** Leases with an older token have ended, because of a purge of more than one URL. */
   newestPurge: Viewstamp;
   /** The commit index that the backups should know by now. */
@@ -254,6 +264,7 @@ export function primaryState(memberId: number, memberCount: number, lastOp: numb
     mayHavePrepares: false,
     overdueT: Infinity,
     leases: new Map(),
+    failedFetches: new Map(),
     newestPurge: { view: 0, op: 0 },
     announced: 0,
     lastCommitAt: 0,

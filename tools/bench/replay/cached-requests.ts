@@ -33,7 +33,6 @@ export function cachedRequests(): CachedRequests {
       if (fieldValue(fields, 'authorization') !== undefined) return false;
       const url = keyedUrlOf(filterQuery(target, request), cache.key);
       const parts = keyPartsOf(cache.key, filterCookies(fields, request), {
-        half: null,
         spelling: url.spelling,
       });
       const key = url.key + (parts.length === 0 ? '' : ` ${JSON.stringify(parts)}`);

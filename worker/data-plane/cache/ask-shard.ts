@@ -9,6 +9,7 @@ import {
 } from '../../../core/cache/flights/awaited-variant.ts';
 import type { Confirmation } from '../../../core/cache/flights/flights.ts';
 import { type Question, WAIT_LIMITS, WaitForFlight } from '../../../core/cache/flights/wait-for-flight.ts';
+import { answerOnFailure } from '../../../core/cache/serving/origin-failure.ts';
 import { asksForPart, withoutRange } from '../../../core/cache/storing/whole-of-part.ts';
 import { type Fields, fieldValue } from '../../../core/http/fields.ts';
 import { type Bookmark, decodeBookmark, mergeBookmarks } from '../../../core/replication/client/bookmark.ts';
@@ -28,11 +29,12 @@ import {
   discardBodies,
   type KeyedLookup,
 } from './cache-answer.ts';
-import { repeatInvalidations } from './invalidate.ts';
 import { joinFlight, partOfFlight, WAIT } from './join-flight.ts';
 import { withBodyInMemory } from './large-copies.ts';
+import { giveBackLease } from './lease.ts';
 import { noteContact, recall, remember } from './memory-copies.ts';
 import { takeCopy } from './platform-copies.ts';
+import { repeatInvalidations } from './purge-keys.ts';
 import { interpret } from './read-lookup.ts';
 import { RemoteFetch } from './remote-fetch.ts';
 import { staleWhileOtherAsks } from './stale-turns.ts';
@@ -191,6 +193,11 @@ class ShardInquiry {
     const answer = interpret(lookup, this.#keyed.key);
     see(this.#visit, lookup);
     noteContact(edge, lookup, askedAt);
+    if (answer.type === 'forward' && this.#takesStale(answer, lookup)) {
+      wait.ends(false);
+      giveBackLease(this.#visit, answer);
+      return { type: 'answer', answer: { ...answer, lease: null, skipsOrigin: true } };
+    }
     const { isFirst = false, takenBy } = lookup;
     if (answer.type !== 'forward' || answer.lease !== null || !this.#mayWait || isFirst) {
       // This request fetches by itself. The others go on waiting for it, unless it got another variant, or its response
@@ -213,6 +220,22 @@ class ShardInquiry {
     this.#remote.heard(lookup, variant);
     const mayJoin = question !== null && fetchId !== null && wait.confirms(question, fetchId, lookup);
     return { type: mayJoin ? 'join' : 'wait' };
+  }
+
+  /**
+   * True if another request's fetch has shown that the origin is failing, and `stale-if-error` covers this request. A request
+   * that gets the lease without having waited tries the origin itself, so a recovery is noticed at once.
+   */
+  #takesStale({ stale, lease }: CacheForward, { failedPool }: Lookup): boolean {
+    const visit = this.#visit;
+    const { edge, route } = visit;
+    if (stale === null || (lease !== null && !this.#wait.hasJoined)) return false;
+    const hasFailed = failedPool === (visit.fallbackNow() ?? visit.half ?? route.pool);
+    const hangs = lease === null && this.#wait.hasTimedOut(edge.now());
+    if (!hasFailed && !hangs) return false;
+    return (
+      answerOnFailure(stale.stored, visit, { type: 'unreachable' }, edge.now(), route.cache) === 'serve-stale'
+    );
   }
 
   async #keep(lookup: Lookup, hit: CacheHit, askedAt: number): Promise<CacheAnswer> {
@@ -268,7 +291,13 @@ function mayServe({ reason, forward, stale }: CacheForward, hasWaited: boolean):
   return stale === null || stale.stored.freshUntilAt > stale.stored.receivedAt;
 }
 
-const OF_THIS_REQUEST = new Set(['no-cache', 'request-no-cache', 'request-max-age', 'request-min-fresh']);
+const OF_THIS_REQUEST = new Set([
+  'no-cache',
+  'personal',
+  'request-no-cache',
+  'request-max-age',
+  'request-min-fresh',
+]);
 
 /** What the client's session has seen. An unreadable bookmark counts as none. */
 export function sessionOf({ received }: Visit): Bookmark {

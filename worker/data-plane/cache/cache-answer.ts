@@ -41,6 +41,10 @@ export interface CacheForward {
   readonly lease: FillToken | null;
   /** A stored response that may not be used as it is. */
   readonly stale: StaleEntry | null;
+  /** The stored response that this fetch revalidates, if neither `stale` nor `part` holds it. */
+  readonly revalidates?: StoredResponse;
+  /** The origin has just failed another request for this response, so `stale` is served without a fetch. */
+  readonly skipsOrigin?: boolean;
   /** A stored part, to be joined with what the origin sends. */
   readonly part: PartEntry | null;
   /** Tags of stored variants, none of which answers the request by itself. */

@@ -1,8 +1,6 @@
 // Looks a request up in the cache, and tells what follows: answer, ask the origin, or go around the cache.
 
 import { bypassReason } from '../../../core/cache/bypass.ts';
-import type { ReusePolicy } from '../../../core/cache/policy.ts';
-import type { Route } from '../../../core/config/schema/schema.ts';
 import { isPattern } from '../../../core/glob.ts';
 import type { Fields } from '../../../core/http/fields.ts';
 import { isOfArrival } from '../../../core/http/forwarding/forward-fields.ts';
@@ -16,6 +14,7 @@ import type { CacheAnswer, KeyedLookup } from './cache-answer.ts';
 import { heldBytesMax } from './large-copies.ts';
 import { recall } from './memory-copies.ts';
 import { openChunks } from './open-chunks.ts';
+import { reusePolicyOf } from './reuse-policy.ts';
 
 const OFF: CacheAnswer = { type: 'off' };
 
@@ -48,7 +47,7 @@ export function keyedLookupOf(visit: Visit): KeyedLookup {
     key: visit.keyedUrl.key,
     keyParts: visit.keyPartsBy(keyedBy),
     isAlias: visit.keyedUrl.isAlias,
-    policy: reusePolicyOf(route),
+    policy: reusePolicyOf(visit),
     chunksAbove: usesChunks ? heldBytesMax(snapshot.config.l1) : undefined,
   };
 }
@@ -98,7 +97,7 @@ async function withToken(
     method: 'POST',
     fields: [],
     keyParts: visit.keyPartsBy(fields),
-    policy: reusePolicyOf(route),
+    policy: reusePolicyOf(visit),
     wish: { level: 'any', bookmark: {} },
     wantLease: true,
   });
@@ -125,10 +124,4 @@ export function cannotAsk(
 /** An announced length of 0 means that there is no body. */
 function hasBody({ request }: Visit): boolean {
   return request.body !== null && request.headers.get('content-length') !== '0';
-}
-
-/** The part of the route's cache policy that a shard needs. */
-export function reusePolicyOf({ cache }: Route): ReusePolicy {
-  const { requestDirectives, staleWhileRevalidateSeconds, maxTtlSeconds } = cache;
-  return { requestDirectives, staleWhileRevalidateSeconds, maxTtlSeconds };
 }

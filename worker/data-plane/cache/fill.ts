@@ -11,13 +11,14 @@ import { encodeStored, type StoredResponse } from '../../../core/cache/stored-re
 import { type JoinedParts, joinParts } from '../../../core/cache/storing/join-parts.ts';
 import { decidePostStorable } from '../../../core/cache/storing/post-answer.ts';
 import { decideStorable, type NotStoredReason } from '../../../core/cache/storing/storable.ts';
+import { decideSuperseding, type Superseding } from '../../../core/cache/storing/supersede.ts';
 import { isEventStream } from '../../../core/http/event-stream.ts';
 import { fieldValue } from '../../../core/http/fields.ts';
 import type { FillToken } from '../../../core/replication/state/commands.ts';
 import { fetchIdOf } from '../../../core/replication/state/commands.ts';
 import { keyInPool, keyOfDiverted, keyOfPosts } from '../../isolate/uncacheable-keys.ts';
 import { discard } from '../../runtime/discard.ts';
-import { INLINE_BODY_BYTES, type UnstagedCommand } from '../../shards/staging.ts';
+import { INLINE_BODY_BYTES } from '../../shards/staging.ts';
 import type { Answered } from '../attempts/make-attempt.ts';
 import type { BodyEnd, Keeping } from '../bodies/body-source.ts';
 import { bufferStored } from '../bodies/buffer-stored.ts';
@@ -25,6 +26,7 @@ import type { Visit } from '../request/visit.ts';
 import type { CacheAnswer, CacheForward, PartEntry } from './cache-answer.ts';
 import { giveBackLease, holdLeaseAside, holdsLease, release, reportProgress } from './lease.ts';
 import { keepFilled } from './memory-copies.ts';
+import { type PurgingFill, purgeKeys } from './purge-keys.ts';
 
 export type FillPlan =
   | {
@@ -41,9 +43,15 @@ export type FillPlan =
       readonly join: Join | null;
       /** True if the shard has the whole body: only its metadata is new. */
       readonly isStored: boolean;
+      /** What the response means for the stored one that was revalidated. */
+      readonly superseding: Superseding;
     }
-  /** `reason` is for Cache-Status. */
-  | { readonly type: 'none'; readonly reason: string | null };
+  /** `reason` is for Cache-Status. `removal` resolves when the superseded response is gone. */
+  | {
+      readonly type: 'none';
+      readonly reason: string | null;
+      readonly removal?: Promise<unknown> | undefined;
+    };
 
 export type FillToMake = Extract<FillPlan, { type: 'fill' }>;
 
@@ -68,10 +76,25 @@ export function planFill(
     onProgress: reportProgress(visit, key, token),
     onCopyDropped(isUnshareable) {
       if (isUnshareable) rememberUncacheable(visit, key, fallbackOf(plan.stored));
-      giveBackLease(visit, { key, lease: token });
+      abandonFill(visit, { key, lease: token }, plan.superseding !== 'unaffected');
     },
   });
   return { plan, keep };
+}
+
+/**
+ * Ends a fetch that stores nothing. A superseded response is purged, which also revokes the lease: if that were given back
+ * first, a waiting request would revalidate the same response again.
+ */
+export function abandonFill(
+  visit: Visit,
+  leased: Pick<CacheForward, 'key' | 'lease'>,
+  isSuperseded: boolean,
+): Promise<unknown> | undefined {
+  if (!isSuperseded) return void giveBackLease(visit, leased);
+  const removal = purgeKeys(visit, new Set([leased.key]));
+  visit.context.waitUntil(removal);
+  return removal;
 }
 
 interface Sharing extends Pick<Keeping, 'share' | 'onProgress'> {
@@ -107,12 +130,12 @@ export function keepBody(
 }
 
 function planToFill(visit: Visit, cached: CacheForward, origin: Answered): FillPlan {
-  const { request, route, fields, edge } = visit;
+  const { request, route, fields, credentials, edge } = visit;
   const { response, requestedAt, receivedAt, asked = fields } = origin;
   const joined = joinedWith(visit, cached.part, origin);
   const { status, fields: responseFields } = joined?.response ?? response;
   const exchange = {
-    request: { method: request.method, fields: asked, isAlias: visit.keyedUrl.isAlias },
+    request: { method: request.method, fields: asked, credentials, isAlias: visit.keyedUrl.isAlias },
     response: { status, fields: responseFields },
     keyParts: visit.keyPartsIn(origin.pool),
     requestedAt,
@@ -121,12 +144,16 @@ function planToFill(visit: Visit, cached: CacheForward, origin: Answered): FillP
   const fallback = visit.asFallback(origin.pool);
   if (isDiverted(visit, fallback)) edge.uncacheable.remember(keyOfDiverted(cached.key));
   const verdict = decideStorable(exchange, route.cache);
+  const revalidated = revalidatedBy(cached, status);
+  const superseding = revalidated
+    ? decideSuperseding(revalidated, exchange, verdict, route.cache)
+    : 'unaffected';
   const isTooLarge = response.bodyBytes !== null && response.bodyBytes > route.cache.maxObjectBytes;
   if (verdict.type === 'not-stored' || isTooLarge) {
     const isOfRequest = verdict.type === 'not-stored' && OF_THE_REQUEST.has(verdict.reason);
     if (isTooLarge || !isOfRequest) rememberUncacheable(visit, cached.key, fallback);
-    giveBackLease(visit, cached);
-    return { type: 'none', reason: verdict.type === 'not-stored' ? verdict.reason : 'too-large' };
+    const removal = abandonFill(visit, cached, superseding !== 'unaffected');
+    return { type: 'none', reason: verdict.type === 'not-stored' ? verdict.reason : 'too-large', removal };
   }
   edge.uncacheable.forget(keyInPool(cached.key, fallback));
   const { stored, variant, keepMs } = verdict;
@@ -134,11 +161,21 @@ function planToFill(visit: Visit, cached: CacheForward, origin: Answered): FillP
   const plan = planToStore(
     visit,
     cached,
-    { stored, variant, keepMs },
+    { stored, variant, keepMs, superseding },
     { cameBytes: bytesNamed(response), join, isStored: false },
   );
-  if (plan.type === 'none') giveBackLease(visit, cached);
-  return plan;
+  if (plan.type === 'fill') return plan;
+  // Without the lease, another request is fetching the replacement, and a purge would refuse its fill.
+  const isSuperseded = superseding === 'withdrawn' || (superseding === 'replaced' && cached.lease !== null);
+  return { ...plan, removal: abandonFill(visit, cached, isSuperseded) };
+}
+
+/** Fetching more of a fresh part is no revalidation, unless it shows that the resource is gone or protected. */
+function revalidatedBy(
+  { revalidates, stale, part, forward }: CacheForward,
+  status: number,
+): StoredResponse | undefined {
+  return revalidates ?? stale?.stored ?? (forward === 'stale' || status >= 300 ? part?.stored : undefined);
 }
 
 function rememberUncacheable(visit: Visit, key: string, fallback: string | null): void {
@@ -151,20 +188,18 @@ function isDiverted(visit: Visit, fallback: string | null): boolean {
   return visit.attempts?.some(({ kind }) => kind === 'retry') ?? false;
 }
 
-export type PostFill = Extract<UnstagedCommand, { type: 'fill' }>;
-
 /**
  * The response to a POST that a later GET may get, as one command that purges the URL and stores it. null if there is
  * none. The whole body must have come already, since the purge must not wait for it.
  */
-export function planPostFill(visit: Visit, cached: CacheAnswer, origin: Answered): PostFill | null {
+export function planPostFill(visit: Visit, cached: CacheAnswer, origin: Answered): PurgingFill | null {
   const change = cached.type === 'bypass' ? cached.change : undefined;
   if (change === undefined) return null;
   const { request, route, fields, edge, forwarded: target } = visit;
   const { response, requestedAt, receivedAt, first } = origin;
   const { status, fields: responseFields, bodyBytes } = response;
   const exchange = {
-    request: { method: request.method, fields },
+    request: { method: request.method, fields, credentials: visit.credentials },
     response: { status, fields: responseFields },
     keyParts: visit.keyPartsIn(origin.pool),
     requestedAt,
@@ -207,7 +242,7 @@ function joinedWith(visit: Visit, part: PartEntry | null, origin: Answered): Joi
 export function planToStore(
   visit: Visit,
   { key, lease, reason }: CacheForward,
-  stored: Pick<FillToMake, 'stored' | 'variant' | 'keepMs'>,
+  stored: Pick<FillToMake, 'stored' | 'variant' | 'keepMs' | 'superseding'>,
   body: Pick<FillToMake, 'cameBytes' | 'join' | 'isStored'>,
 ): FillPlan {
   if (lease === null) return { type: 'none', reason };
@@ -264,7 +299,8 @@ async function fill(visit: Visit, plan: FillToMake, end: BodyEnd): Promise<void>
   }
   discard(join?.part.body);
   if (came !== null) rememberUncacheable(visit, key, fallbackOf(plan.stored));
-  await release(visit, key, token);
+  // A body that breaks off is a failure of the origin, but the status and headers of a withdrawal have arrived.
+  await (plan.superseding === 'withdrawn' ? purgeKeys(visit, new Set([key])) : release(visit, key, token));
 }
 
 async function write(visit: Visit, plan: FillToMake, body: Segments): Promise<void> {
@@ -275,6 +311,10 @@ async function write(visit: Visit, plan: FillToMake, body: Segments): Promise<vo
   const command = { type: 'fill', key, variant, meta, body, token, ttlMs: keepMs, tags } as const;
   // Sending the chunks can take longer than a lease lasts.
   const letGo = lengthOf(body) > INLINE_BODY_BYTES ? holdLeaseAside(visit, { key, lease: token }) : undefined;
+  if (plan.superseding === 'withdrawn') {
+    await purgeKeys(visit, new Set([key]), [], { ...command, purges: true }).finally(letGo);
+    return;
+  }
   const outcome = await edge.shards
     .write(snapshot.shardMap, key, edge.newRequestId(), command, isStored)
     .finally(letGo);

@@ -22,6 +22,8 @@ export interface FromStale {
   readonly origin: Answered | null;
   /** How long the renewed response is kept; 0 = it is not stored again. */
   readonly keepMs: number;
+  /** The 304 forbids storing the response, so the stored copy must go. Default false. */
+  readonly isWithdrawn?: boolean;
   /** For Cache-Status. */
   readonly reason: string;
 }

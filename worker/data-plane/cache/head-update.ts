@@ -5,14 +5,13 @@ import { fallbackOf } from '../../../core/cache/fallback.ts';
 import { storedTagsOf } from '../../../core/cache/purging/purge-marks.ts';
 import { decodeStored, encodeStored, type StoredResponse } from '../../../core/cache/stored-response.ts';
 import { judgeHead } from '../../../core/cache/storing/head-update.ts';
-import { fieldValue } from '../../../core/http/fields.ts';
 import { forgetCopies } from '../../processes/other-edges.ts';
 import { discard } from '../../runtime/discard.ts';
 import type { Answered } from '../attempts/make-attempt.ts';
 import { bufferStored } from '../bodies/buffer-stored.ts';
 import { type Visit, withoutConditions } from '../request/visit.ts';
 import type { CacheAnswer } from './cache-answer.ts';
-import { reusePolicyOf } from './cache-lookup.ts';
+import { reusePolicyOf } from './reuse-policy.ts';
 
 /** undefined if there is nothing to update. Never rejects. */
 export function updateByHead(visit: Visit, cached: CacheAnswer, origin: Answered): Promise<void> | undefined {
@@ -22,8 +21,7 @@ export function updateByHead(visit: Visit, cached: CacheAnswer, origin: Answered
   if (fallbackOf(stored) !== null || visit.asFallback(origin.pool) !== null) return undefined;
   const { response, requestedAt, receivedAt } = origin;
   const { status, fields } = response;
-  const authorized = fieldValue(visit.fields, 'authorization') !== undefined;
-  const head = { status, fields, requestedAt, receivedAt, authorized, requestFields: visit.fields };
+  const head = { status, fields, requestedAt, receivedAt, request: visit };
   const update = judgeHead(stored, bodyBytes, head, visit.route.cache);
   if (update.type === 'unrelated') return undefined;
   // A response that is stale already needs no purge.
@@ -49,13 +47,13 @@ async function storeAnew(
   before: StoredResponse,
   { stored, variant, keepMs }: { stored: StoredResponse; variant: string; keepMs: number },
 ): Promise<void> {
-  const { edge, snapshot, route } = visit;
+  const { edge, snapshot } = visit;
   const lookup = await edge.shards.lookup(snapshot.shardMap, {
     key,
     method: 'GET',
     fields: withoutConditions(visit.fields),
     keyParts: before.keyParts,
-    policy: reusePolicyOf(route),
+    policy: reusePolicyOf(visit),
     wish: { level: 'bounded', bookmark: {} },
     wantLease: true,
   });

@@ -1,36 +1,15 @@
-// Invalidates what is stored of a URL when a request changes it through the edge (RFC 9111 §4.4). The purge is
-// logged, so a fetch that began before the change cannot store the old response. The client's response waits for the
-// purge, up to a limit: then the client reads nothing older afterwards. What is not confirmed by then goes to the
-// purge coordinator, and this isolate bypasses the shard for those URLs until it is done.
+// Invalidates what a request has changed through the edge (RFC 9111 §4.4, RFC 9875 §3). The request's own route need not
+// cache: forms and admin pages usually have a route that does not.
 import { urlsToInvalidate } from '../../../core/cache/purging/invalidation.ts';
 import { groupTagsToInvalidate } from '../../../core/cache/purging/response-tags.ts';
 import { routeTableOf } from '../../../core/config/routing/route-table.ts';
 import { parseTarget } from '../../../core/http/url/target.ts';
-import { type InvalidationBatch, SENDER_LOST_MS } from '../../../core/purging/pending-invalidations.ts';
-import { marksOfScopes } from '../../../core/purging/plan-purge.ts';
-import type { Edge } from '../../isolate/edge.ts';
-import { forgetCopies, type PurgedHere } from '../../processes/other-edges.ts';
-import { sleep, within } from '../../runtime/waiting.ts';
-import type { ShardFailure } from '../../shards/shard-call.ts';
-import type { WriteOutcome } from '../../shards/shard-client.ts';
-import type { UnstagedCommand } from '../../shards/staging.ts';
 import type { Answered } from '../attempts/make-attempt.ts';
 import type { Visit } from '../request/visit.ts';
 import type { CacheAnswer } from './cache-answer.ts';
-import { type PostFill, planPostFill } from './fill.ts';
+import { planPostFill } from './fill.ts';
 import { keysOfUrl } from './keys-of-url.ts';
-
-const PURGE_WAIT_MS = 3_000;
-const REPEAT_PAUSE_MS = 1_000;
-/** How long one request follows purges that the coordinator has stored. Cloudflare allows 30 s after a response. */
-const FOLLOW_MS = 20_000;
-
-export type Invalidation =
-  | 'nothing-to-do'
-  | 'done'
-  /** The response to the change is stored as what the URL shows now. */
-  | 'done-and-stored'
-  | 'not-confirmed';
+import { type Invalidation, purgeKeys } from './purge-keys.ts';
 
 /** Returns at once if there is nothing to invalidate. */
 export function invalidate(
@@ -38,107 +17,29 @@ export function invalidate(
   cached: CacheAnswer,
   origin: Answered,
 ): Invalidation | Promise<Invalidation> {
-  const { request, target, forwarded, route } = visit;
+  const { request, target, forwarded, route, snapshot } = visit;
   const { response } = origin;
   const exchange = { method: request.method, target, status: response.status, fields: response.fields };
   const urls = urlsToInvalidate(exchange);
-  if (urls.length === 0 || !isCachedSomewhere(visit)) return 'nothing-to-do';
+  if (urls.length === 0) return 'nothing-to-do';
   // The origin has changed what it was asked for, and another route may cache that.
   if (forwarded !== target) urls.push(forwarded.canonicalUrl);
-  const tags = route.cache.cacheGroups ? groupTagsToInvalidate(exchange) : [];
-  return purge(visit, urls, tags, planPostFill(visit, cached, origin));
+  const keys = new Set(urls.flatMap((url) => cachedKeysOf(visit, url)));
+  const groups = route.cache.cacheGroups ? groupTagsToInvalidate(exchange) : [];
+  const tags = groups.length > 0 && snapshot.config.routes.some(({ cache }) => cache.enabled) ? groups : [];
+  if (keys.size === 0 && tags.length === 0) return 'nothing-to-do';
+  return purgeKeys(visit, keys, tags, planPostFill(visit, cached, origin));
 }
 
-async function purge(
-  visit: Visit,
-  urls: readonly string[],
-  tags: readonly string[],
-  fill: PostFill | null,
-): Promise<Invalidation> {
-  const { request, target, edge, snapshot } = visit;
-  const keys = new Set(urls.flatMap((url) => keysOf(visit, url)));
-  const unconfirmed = new Set(keys);
-  let isStored = false;
-  const purges = [...keys].map(async (key) => {
-    const command: UnstagedCommand =
-      key === fill?.key ? fill : { type: 'purge', selector: { type: 'url', key } };
-    const outcome = await edge.shards.write(snapshot.shardMap, key, edge.newRequestId(), command);
-    if (outcome.type === 'result' && outcome.result.type === 'filled') isStored = true;
-    if (outcome.type === 'result') unconfirmed.delete(key);
-    await forgetCopies(edge, { keys: [key], ...placeOf(visit, outcome) });
-    return outcome.type === 'result';
-  });
-  // Tagged responses may be in every shard, so the coordinator purges them.
-  if (tags.length > 0)
-    purges.push(purgeBatch(edge, { purgeId: edge.newRequestId(), keys: [], tags }).then(Boolean));
-  const confirmed = await within(Promise.all(purges), PURGE_WAIT_MS);
-  if (confirmed?.every((isDone) => isDone)) return isStored ? 'done-and-stored' : 'done';
-  edge.invalidations.add(unconfirmed, tags);
-  repeatInvalidations(visit);
-  // Without a shard, isolates reuse their own fetches, and the client reads here next.
-  await forgetCopies(edge, { keys: [...keys], marks: marksOfScopes({ tags }), seen: [] });
-  edge.telemetry.event(
-    {
-      at: edge.now(),
-      type: 'invalidation-not-confirmed',
-      subject: target.canonicalUrl,
-      detail: { method: request.method },
-    },
-    visit.context,
-  );
-  return 'not-confirmed';
-}
-
-/** Sends what is pending in the background, unless another request does. */
-export function repeatInvalidations({ edge, context }: Visit): void {
-  if (edge.invalidations.needsSender(edge.now())) context.waitUntil(sendPending(edge));
-}
-
-async function sendPending(edge: Edge): Promise<void> {
-  const { invalidations } = edge;
-  const endsAt = edge.now() + FOLLOW_MS;
-  while (invalidations.isVolatile || edge.now() < endsAt) {
-    const batch = invalidations.next(edge.newRequestId(), edge.now());
-    if (batch === null) break;
-    const isDone = await within(purgeBatch(edge, batch), SENDER_LOST_MS - 2 * REPEAT_PAUSE_MS);
-    if (isDone !== null) invalidations.answered(batch, isDone);
-    if (!isDone) await sleep(REPEAT_PAUSE_MS);
-  }
-  invalidations.senderEnds();
-}
-
-/** Whether every shard has confirmed. Null if the coordinator may not have the purge. */
-async function purgeBatch(edge: Edge, batch: InvalidationBatch): Promise<boolean | null> {
-  const nothingElse = { prefixes: [], all: false, namespaces: [], soft: false };
-  try {
-    const { type, bookmarks, ownersSince } = await edge
-      .purgeCoordinator()
-      .purge({ ...batch, by: 'origin', ...nothingElse });
-    const seen = Object.entries(bookmarks);
-    for (const [groupId, viewstamp] of seen) edge.shards.sawPurge(groupId, viewstamp);
-    if (type === 'done')
-      await forgetCopies(edge, { keys: batch.keys, marks: marksOfScopes(batch), seen, ownersSince });
-    return type === 'done';
-  } catch {
-    return null;
-  }
-}
-
-function placeOf({ edge, snapshot }: Visit, outcome: WriteOutcome | ShardFailure): Omit<PurgedHere, 'keys'> {
-  const { ownersSince } = edge.shards.newestMap(snapshot.shardMap);
-  return { seen: outcome.type === 'result' ? [[outcome.groupId, outcome.bookmark]] : [], ownersSince };
-}
-
-function keysOf({ snapshot }: Visit, url: string): readonly string[] {
+/** Empty if no route caches the URL. Otherwise shards would get a write for each change of something that none stores. */
+function cachedKeysOf({ route, snapshot, asked }: Visit, url: string): readonly string[] {
   const target = parseTarget(url);
-  return target.type === 'target' ? keysOfUrl(snapshot.config, target) : [];
-}
-
-/** Without this check, shards would get a write for each change of something that no route stores. */
-function isCachedSomewhere({ route, snapshot, target, asked }: Visit): boolean {
-  if (route.cache.enabled) return true;
+  if (target.type !== 'target') return [];
   // Other clients may read the URL through a route that this one does not take.
-  return routeTableOf(snapshot.config)
-    .candidates(target, 'GET', asked)
-    .some(({ cache }) => cache.enabled);
+  const isCached =
+    route.cache.enabled ||
+    routeTableOf(snapshot.config)
+      .candidates(target, 'GET', asked)
+      .some(({ cache }) => cache.enabled);
+  return isCached ? keysOfUrl(snapshot.config, target) : [];
 }

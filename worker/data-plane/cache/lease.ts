@@ -112,12 +112,18 @@ export function reportProgress(visit: Visit, key: string, token: FillToken): () 
   };
 }
 
-export function giveBackLease(visit: Visit, { key, lease }: Pick<CacheForward, 'key' | 'lease'>): void {
-  if (lease !== null) visit.context.waitUntil(release(visit, key, lease));
+/** `failedPool`: the pool that has failed the fetch. The requests that wait for it then get the stale response. */
+export function giveBackLease(visit: Visit, { key, lease }: Leased, failedPool?: string): void {
+  if (lease !== null) visit.context.waitUntil(release(visit, key, lease, failedPool));
 }
 
-export async function release(visit: Visit, key: string, token: FillToken): Promise<void> {
-  if (holdsLease(visit)) await visit.edge.shards.release(visit.snapshot.shardMap, key, token);
+export async function release(
+  visit: Visit,
+  key: string,
+  token: FillToken,
+  failedPool?: string,
+): Promise<void> {
+  if (holdsLease(visit)) await visit.edge.shards.release(visit.snapshot.shardMap, key, token, failedPool);
 }
 
 /** Fetches. If that fails, gives the lease back, and lets go of the stored bodies. */

@@ -5,6 +5,7 @@ import { concat, lengthOf, type Segments } from '../../../core/cache/flights/seg
 import { freshUntil, type Lasting } from '../../../core/cache/memory/held-answers.ts';
 import type { AskingRequest } from '../../../core/cache/memory/memory-tier.ts';
 import { isWorthARenewal } from '../../../core/cache/memory/renewal-pace.ts';
+import { isScopePart } from '../../../core/cache/route-scope.ts';
 import type { StoredResponse } from '../../../core/cache/stored-response.ts';
 import type { CopySource } from '../../../core/replication/client/copy-renewals.ts';
 import { allowsCopies } from '../../../core/replication/client/read-level.ts';
@@ -92,7 +93,7 @@ export function keepFilled(
   const { groupId, copy } = outcome;
   const usableUntil = askedAt + copy.boundMs;
   edge.renewals.filled(groupId, copy, usableUntil);
-  const isOnlyChoice = stored.vary.length === 0 && stored.keyParts.length === 0 && stored.part === null;
+  const isOnlyChoice = stored.vary.length === 0 && stored.keyParts.every(isScopePart) && stored.part === null;
   if (!isOnlyChoice || !allowsCopies(route.cache.consistency) || lengthOf(body) > INLINE_BODY_BYTES) return;
   const source = { groupId, appliedT: copy.appliedT, boundMs: copy.boundMs, marks: marksOfCopy(row) };
   const lasting = lastingBy(edge, source, freshUntil(askedAt, stored.freshUntilAt - askedAt));

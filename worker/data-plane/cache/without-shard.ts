@@ -27,8 +27,8 @@ import { recall } from './memory-copies.ts';
 
 const BYPASS = { type: 'bypass', forward: 'bypass', reason: 'shard-unavailable' } as const;
 
-/** Responses to requests with these often cannot be shared, which must not stop plain requests from sharing. */
-const SPECIAL = new Set(['authorization', 'cookie', 'cache-control', 'range']);
+/** Responses to requests with these or with credentials often cannot be shared, which must not stop plain requests from sharing. */
+const SPECIAL = new Set(['cookie', 'cache-control', 'range']);
 
 export async function withoutShard(visit: Visit, keyed: KeyedLookup): Promise<CacheAnswer> {
   const { edge, route, method, fields } = visit;
@@ -87,6 +87,7 @@ function idOf(visit: Visit, method = visit.method, fields: Fields = visit.fields
     visit.fallbackNow(),
     isAlias,
     special,
+    visit.credentials,
     method,
     asksForPart({ method, fields }),
   ]);
@@ -123,11 +124,11 @@ export function shareBypass(
   origin: Answered,
   bringsWhole: boolean,
 ): SharedBypass | null {
-  const { edge, snapshot, route, method, fields } = visit;
+  const { edge, snapshot, route, method, fields, credentials } = visit;
   const { response, requestedAt, receivedAt } = origin;
   const { key, isAlias } = visit.keyedUrl;
   const isHead = method === 'HEAD';
-  const request = { method: 'GET', fields: isHead ? withoutRange(fields) : fields, isAlias };
+  const request = { method: 'GET', fields: isHead ? withoutRange(fields) : fields, isAlias, credentials };
   const keyParts = withFallback(keyPartsOf(visit), visit.asFallback(origin.pool));
   const exchange = { request, response, keyParts, requestedAt, receivedAt };
   const verdict = decideStorable(exchange, route.cache);

@@ -2,9 +2,10 @@
 
 import { type KeyedUrl, keyedUrlOf, keyPartsOf } from '../../../core/cache/cache-key.ts';
 import { withFallback } from '../../../core/cache/fallback.ts';
+import { type Credentials, credentialsOf } from '../../../core/cache/request-credentials.ts';
+import { scopeOfRoute } from '../../../core/cache/route-scope.ts';
 import type { StoredResponse } from '../../../core/cache/stored-response.ts';
 import { withoutRange } from '../../../core/cache/storing/whole-of-part.ts';
-import { keptApartAs } from '../../../core/config/routing/conditions.ts';
 import { type Asker, routeTableOf } from '../../../core/config/routing/route-table.ts';
 import type { Route } from '../../../core/config/schema/schema.ts';
 import type { SelectingFields } from '../../../core/http/caching/vary.ts';
@@ -16,7 +17,7 @@ import type { Target } from '../../../core/http/url/target.ts';
 import type { AttemptRecord } from '../../../core/load-balancing/attempts/attempt-journal.ts';
 import type { Bookmark } from '../../../core/replication/client/bookmark.ts';
 import type { CorsVerdict } from '../../../core/site-rules/cors.ts';
-import { filledChanges } from '../../../core/site-rules/header-templates.ts';
+import { constantHeadersOf, filledChanges } from '../../../core/site-rules/header-templates.ts';
 import type { Edge, EdgeSnapshot } from '../../isolate/edge.ts';
 import type { RuntimePool } from '../../isolate/runtime-pool.ts';
 import type { Release } from '../../runtime/linger.ts';
@@ -175,8 +176,13 @@ export class Visit {
    */
   keyPartsBy(fields: Fields): SelectingFields {
     const { spelling } = this.keyedUrl;
-    const route = keptApartAs(this.route);
-    return keyPartsOf(this.route.cache.key, fields, { half: this.half, spelling, route });
+    return keyPartsOf(this.route.cache.key, fields, { scope: scopeOfRoute(this.route, this.half), spelling });
+  }
+
+  /** What identifies this client to the origin, besides cookies. */
+  get credentials(): Credentials {
+    const { fields, forwarded, route } = this;
+    return credentialsOf(fields, forwarded.query, route, constantHeadersOf(route.request));
   }
 
   /** The key parts under which a response of `pool` is stored. */

@@ -234,7 +234,11 @@ describe('freshen (RFC 9111 §4.3.4)', () => {
     ];
     const entry = stored([TAG, ['vary', 'Foo, bar']], { request });
     const varyAfter = (...fields: Fields) => {
-      const freshened = freshen(entry, { fields, requestFields: request, ...later }, DEFAULT_CACHE_POLICY);
+      const freshened = freshen(
+        entry,
+        { fields, request: { fields: request }, ...later },
+        DEFAULT_CACHE_POLICY,
+      );
       if (freshened.type !== 'freshened') throw new Error(freshened.type);
       return [fieldLines(freshened.stored.fields, 'vary').join(', '), freshened.stored.vary];
     };
@@ -275,7 +279,13 @@ describe('freshen (RFC 9111 §4.3.4)', () => {
     expect(freshened).toMatchObject({ type: 'freshened', keepMs: 0, notStoredReason: 'private' });
     const publicEntry = stored([['cache-control', 'public, max-age=60'], TAG]);
     const update = { fields: [MINUTE], ...later };
-    expect(freshen(publicEntry, { ...update, authorized: true }, DEFAULT_CACHE_POLICY)).toMatchObject({
+    expect(
+      freshen(
+        publicEntry,
+        { ...update, request: { fields: [['authorization', 'Basic eA==']] } },
+        DEFAULT_CACHE_POLICY,
+      ),
+    ).toMatchObject({
       keepMs: 0,
       notStoredReason: 'authorization',
     });

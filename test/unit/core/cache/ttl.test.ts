@@ -97,8 +97,8 @@ describe('minTtlSeconds', () => {
     ['max-age=90 | age: 80', '', 60],
     [modified(100), '', 60],
     ['max-age=5', COOKIE, 60],
-    ['public, max-age=0', COOKIE, 'no-freshness'],
-    ['public, max-age=0 | etag: "1"', COOKIE, 'stale'],
+    ['public, max-age=0', COOKIE, 'cookie'],
+    ['public, max-age=0 | etag: "1"', COOKIE, 'personal'],
     ['max-age=5 | age: 9', COOKIE, 'stale'],
     ['max-age=0 | cdn-cache-control: max-age=5', '', 60],
     ['private | cdn-cache-control: max-age=5', '', 5],
@@ -113,9 +113,9 @@ describe('minTtlSeconds', () => {
     [`${modified(100)} | set-cookie: a=1`, '', 'set-cookie'],
     ['max-age=0', COOKIE, 'cookie'],
     [modified(100), COOKIE, 'cookie'],
-    ['s-maxage=0 | etag: "1"', COOKIE, 'stale'],
+    ['s-maxage=0 | etag: "1"', COOKIE, 'personal'],
     ['max-age=5', PASSWORD, 'authorization'],
-    ['public, max-age=0 | etag: "1"', PASSWORD, 'stale'],
+    ['public, max-age=0 | etag: "1"', PASSWORD, 'personal'],
     ['max-age=0 | content-type: text/event-stream', '', 'event-stream'],
   ])('for "%s", requested with "%s": %s', (response, request, expected) => {
     expect(ttlOf(MIN, response, request)).toBe(expected);
@@ -136,8 +136,7 @@ describe('minTtlSeconds', () => {
     const ttlsAfter = (request: string) => {
       const answer = {
         fields: fieldsOf('etag: "1"'),
-        requestFields: fieldsOf(request),
-        authorized: request === PASSWORD,
+        request: { fields: fieldsOf(request) },
         ...TIMES,
       };
       const renewals = [
@@ -150,8 +149,8 @@ describe('minTtlSeconds', () => {
     };
     expect(['', COOKIE, PASSWORD].map(ttlsAfter)).toEqual([
       [60, 60],
-      ['stale', 'stale'],
-      ['stale', 'stale'],
+      ['personal', 'personal'],
+      ['personal', 'personal'],
     ]);
   });
 

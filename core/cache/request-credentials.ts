@@ -1,0 +1,100 @@
+// Recognizes the credentials of a request other than cookies: Authorization, API keys, tokens and URL signatures. An origin
+// that checks them often sends no caching headers, so they make a response personal just as cookies do.
+import { compileGlob, isListed } from '../glob.ts';
+import type { SelectingFields } from '../http/caching/vary.ts';
+import type { Fields } from '../http/fields.ts';
+import { isOfArrival } from '../http/forwarding/forward-fields.ts';
+import { decodedOnce } from '../http/named-values.ts';
+import type { KeyOptions } from './cache-key.ts';
+import type { RequestCookies } from './request-cookies.ts';
+
+/** `keyed`: only requests with the same credentials get the response. */
+export type CredentialKeying = RequestCookies;
+
+export interface Credentials {
+  /** The names of the headers that carry one. */
+  readonly headers: readonly string[];
+  readonly query: CredentialKeying;
+}
+
+export interface CredentialRoute {
+  readonly rateLimit?: { readonly key: readonly string[] } | undefined;
+  readonly cache: { readonly key: Pick<KeyOptions, 'query'> };
+}
+
+const PLAIN_ROUTE: CredentialRoute = { cache: { key: { query: 'all' } } };
+
+/** A word of the name ends like this: X-API-Key, apikey, Private-Token, Cf-Access-Jwt-Assertion, X-Remote-User. */
+const HEADER =
+  /(?:key|token|secret|auth|authorization|authentication|bearer|jwt|password|signature|hmac|credentials?|session|sessionid|cert|user|username|userid)(?:$|[-_.])/;
+const HARMLESS_HEADER = /^sec-|user[-_]agent|idempotency/;
+
+/** Stricter than `HEADER`, because parameters such as `sort_key`, `user` and `page_token` select public content. */
+const PARAMETER =
+  /^(?:key|sig|auth|expires|verify|hdnts|hdnea|sid)$|(?:api|access|auth|app|secret|subscription)[-_]?key|(?:signature|hmac|token|secret|jwt|password|credential|sess(?:ion)?[-_]?id)_{0,2}$/;
+const HARMLESS_PARAMETER = /page|next|continuation|cursor/;
+
+/** A rate limit may count by these, but they do not authenticate a client. */
+const DESCRIPTIVE_HEADER = /^(?:host|user-agent|origin|referer|cookie|accept.*|cf-.*)$/;
+
+/**
+ * `fields` and `query` as the origin gets them. `constants`: the headers that the route sets to one value for all clients,
+ * which therefore identify none. O(length).
+ */
+export function credentialsOf(
+  fields: Fields,
+  query = '',
+  route = PLAIN_ROUTE,
+  constants: readonly string[] = [],
+): Credentials {
+  const isRateHeader = rateKeyNames(route, 'header:');
+  const isCredential = (name: string): boolean =>
+    (HEADER.test(name) && !HARMLESS_HEADER.test(name)) ||
+    (isRateHeader(name) && !DESCRIPTIVE_HEADER.test(name) && !isOfArrival(name));
+  const names = new Set(fields.map(([name]) => name));
+  return {
+    headers: [...names].filter((name) => isCredential(name) && !constants.includes(name)),
+    query: keyingOfQuery(query, route),
+  };
+}
+
+/**
+ * A signed URL expires, so being part of the cache key does not make it safe. A parameter counts as keyed only if the route
+ * names it, as it must for a cookie.
+ */
+function keyingOfQuery(query: string, route: CredentialRoute): CredentialKeying {
+  if (query === '') return 'none';
+  const isRateParameter = rateKeyNames(route, 'query:');
+  const found = query
+    .slice(1)
+    .split(/[&;]/)
+    .map((piece) => decodedOnce(piece.split('=', 1)[0] ?? ''))
+    .filter((name) => {
+      const lower = name.toLowerCase();
+      return (PARAMETER.test(lower) && !HARMLESS_PARAMETER.test(lower)) || isRateParameter(lower);
+    });
+  if (found.length === 0) return 'none';
+  const keyed = route.cache.key.query;
+  const included = typeof keyed === 'object' && 'include' in keyed ? keyed.include : [];
+  return found.every((name) => isListed(included, name)) ? 'keyed' : 'unkeyed';
+}
+
+/** Matches, in lower case, the names of one kind by which the route's rate limit tells clients apart. */
+function rateKeyNames({ rateLimit }: CredentialRoute, kind: 'header:' | 'query:'): (name: string) => boolean {
+  const globs = (rateLimit?.key ?? [])
+    .map((part) => part.toLowerCase())
+    .filter((part) => part.startsWith(kind))
+    .map((part) => compileGlob(part.slice(kind.length)));
+  return (name) => globs.some((matches) => matches(name));
+}
+
+/** `selecting`: the key parts and the headers in Vary. */
+export function keyingOf(credentials: Credentials, selecting: SelectingFields): CredentialKeying {
+  if (credentials.headers.length === 0 || credentials.query === 'unkeyed') return credentials.query;
+  return unkeyedHeaders(credentials, selecting).length === 0 ? 'keyed' : 'unkeyed';
+}
+
+export function unkeyedHeaders({ headers }: Credentials, selecting: SelectingFields): readonly string[] {
+  const keyed = selecting.map(([name]) => name);
+  return headers.filter((name) => !isListed(keyed, name));
+}

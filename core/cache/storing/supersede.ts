@@ -1,0 +1,66 @@
+// Decides what the origin's response to a revalidation means for the stored response, if it is not a 304 that confirms it.
+// The stored response must not outlive its successor: stale-while-revalidate and stale-if-error would keep a deleted or
+// protected page public.
+import { limitedTo, namesDirective } from '../../http/caching/cache-control.ts';
+import { responseControl } from '../../http/caching/targeted-control.ts';
+import { asksForRange } from '../bypass.ts';
+import { isLegacy } from '../legacy-responses.ts';
+import type { CachePolicy } from '../policy.ts';
+import { identityOf } from '../request-identity.ts';
+import { haveSameSource } from '../route-scope.ts';
+import type { StoredResponse } from '../stored-response.ts';
+import { type Exchange, type Storable, variantOf } from './storable.ts';
+import { isUnusual } from './unusual-request.ts';
+
+export type Superseding =
+  /** The response says nothing about the stored one. */
+  | 'unaffected'
+  /** Storing the response overwrites the stored one. */
+  | 'replaced'
+  /** The stored response must be removed, and so must the other variants of its URL, which show the same resource. */
+  | 'withdrawn';
+
+/** These are about the timing, the conditions, the size or the rate of one request. */
+const STATUSES_OF_THE_REQUEST = new Set([304, 408, 412, 413, 416, 421, 425, 429, 431]);
+
+/** `storable`: what `decideStorable` says about `exchange`. O(fields). */
+export function decideSuperseding(
+  stored: StoredResponse,
+  exchange: Exchange,
+  storable: Storable,
+  policy: CachePolicy,
+): Superseding {
+  if (!haveSameSource(stored, exchange) || !isAboutResource(stored, exchange)) return 'unaffected';
+  if (statusOfWhole(exchange.response) !== statusOfWhole(stored)) return 'withdrawn';
+  if (storable.type === 'storable') return overwrites(storable.stored, stored) ? 'replaced' : 'withdrawn';
+  // Without a whole body, only the headers can tell whether the resource may still be shared.
+  const lacksBody = ['head', 'range', 'content-range'].includes(storable.reason);
+  return lacksBody && !forbidsSharing(exchange, policy) ? 'unaffected' : 'withdrawn';
+}
+
+/** True if nothing of `stored` can be served any more once `next` is stored. A part hides an older complete response. */
+export function overwrites(next: StoredResponse, stored: StoredResponse): boolean {
+  return !isLegacy(stored) && variantOf({ ...next, part: null }) === variantOf({ ...stored, part: null });
+}
+
+function isAboutResource(
+  { keyParts, vary }: StoredResponse,
+  { request, response: { status } }: Exchange,
+): boolean {
+  if (status >= 500 || STATUSES_OF_THE_REQUEST.has(status)) return false;
+  if (status < 400) return true;
+  if (isUnusual(request.fields)) return false;
+  if (status === 400 || status === 405) return request.method === 'GET' && !asksForRange(request);
+  if (status !== 401 && status !== 407) return true;
+  // Wrong credentials concern only their sender, unless the response was stored for exactly these.
+  return identityOf(request, [...keyParts, ...vary]).credentials !== 'unkeyed';
+}
+
+function statusOfWhole({ status }: { readonly status: number }): number {
+  return status === 206 ? 200 : status;
+}
+
+function forbidsSharing({ response }: Exchange, { targetedFields }: CachePolicy): boolean {
+  const { control } = responseControl(response.fields, targetedFields);
+  return namesDirective(control, 'no-store') || limitedTo(control, 'private') === 'all';
+}

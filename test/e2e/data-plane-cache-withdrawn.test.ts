@@ -1,0 +1,208 @@
+// What a revalidation means for the stored response: it ends unless the origin has failed, and one failure serves all who waited.
+import { describe, expect, it } from 'vitest';
+import { BOUND_MS, FRESH, response, STALE, staleSite } from '../support/stale-site.ts';
+import { outlast, waitUntil } from '../support/wait-until.ts';
+
+const site = staleSite([{ id: 'plain' }, { id: 'background', cache: { staleWhileRevalidateSeconds: 600 } }]);
+
+const TAG = 'ETag: "1"';
+const DOWN = response(503, 'down');
+const LARGE = 'x'.repeat(400_001);
+
+const WITHDRAWALS: readonly [name: string, script: string, status: number][] = [
+  ['a 404', response(404, 'gone'), 404],
+  ['a 410 with no-store', response(410, 'gone', 'Cache-Control: no-store'), 410],
+  ['a 401', response(401, 'sign in'), 401],
+  ['a 403', response(403, 'forbidden'), 403],
+  ['a redirect to the login', response(302, '', 'Location: /login'), 302],
+  ['a private page', response(200, 'members only', 'Cache-Control: private'), 200],
+  ['a private 304', response(304, '', TAG, 'Cache-Control: private'), 200],
+  ['a body above the limit', response(200, LARGE, FRESH), 200],
+  ['a chunked body above the limit', response(200, LARGE, FRESH, 'Transfer-Encoding: chunked'), 200],
+];
+
+async function storedPage(route: string, script = response(200, 'the post', STALE, TAG)) {
+  const page = site.page(route);
+  page.serve(script);
+  await page.store();
+  return page;
+}
+
+type Page = ReturnType<typeof site.page>;
+
+/** The bodies that the two edges serve while the origin is down, once the staleness bound has passed. */
+async function duringOutage(page: Page, headers: Record<string, string> = {}): Promise<string[]> {
+  page.serve(DOWN);
+  await outlast(BOUND_MS);
+  return [(await page.get({ headers })).body, (await page.get({ headers, edge: 1 })).body];
+}
+
+describe.concurrent('a revalidation', () => {
+  it.each(WITHDRAWALS)('ends the stored response with %s', async (_, script, status) => {
+    const page = await storedPage('plain');
+    expect(await duringOutage(page)).toEqual(['the post', 'the post']);
+    page.serve(script);
+    await waitUntil(
+      async () => (await page.get()).status === status && (await page.decision()) === 'uri-miss',
+    );
+    expect(await duringOutage(page)).toEqual(['down', 'down']);
+  });
+
+  it.each(WITHDRAWALS)('in the background ends it at every edge with %s', async (_, script) => {
+    const page = await storedPage('background');
+    expect(await duringOutage(page)).toEqual(['the post', 'the post']);
+    page.serve(script);
+    await waitUntil(async () => (await page.get()) && (await page.decision()) === 'uri-miss');
+    expect(await duringOutage(page)).toEqual(['down', 'down']);
+  });
+
+  it('in the background ends a response whose body is streamed from the shard', async () => {
+    const page = await storedPage('background', response(200, 'y'.repeat(300_000), STALE));
+    page.serve(response(404, 'gone'));
+    await waitUntil(async () => (await page.get()).status === 404);
+    expect(await duringOutage(page)).toEqual(['down', 'down']);
+  });
+
+  it.each([
+    ['HEAD', { method: 'HEAD' }],
+    ['a range request', { headers: { Range: 'bytes=1-2' } }],
+    ['a request with cookies', { headers: { Cookie: 'session=1' } }],
+  ])('by %s ends it before the client has its response', async (_, request) => {
+    const page = await storedPage('plain');
+    page.serve(response(404, 'gone'));
+    expect((await page.get(request)).status).toBe(404);
+    page.serve(DOWN);
+    expect((await page.get()).body).toBe('down');
+  });
+
+  it('that a client asks for ends a fresh response in the memory of another edge', async () => {
+    const page = await storedPage('plain', response(200, 'the post', FRESH));
+    expect(await duringOutage(page)).toEqual(['the post', 'the post']);
+    page.serve(response(404, 'gone'));
+    expect((await page.get({ headers: { 'Cache-Control': 'no-cache' } })).status).toBe(404);
+    expect(await duringOutage(page)).toEqual(['down', 'down']);
+  });
+
+  it('ends the other variants too, and stores a cacheable 404', async () => {
+    const page = await storedPage('plain', response(200, 'the post', STALE, 'Vary: X-Theme'));
+    const dark = { 'X-Theme': 'dark' };
+    await page.store(dark);
+    expect(await duringOutage(page, dark)).toEqual(['the post', 'the post']);
+    page.serve(response(404, 'gone', FRESH, 'Vary: X-Theme'));
+    await waitUntil(async () => (await page.get()).cache.includes('; hit'));
+    expect(await duringOutage(page, dark)).toEqual(['down', 'down']);
+    expect((await page.get()).body).toBe('gone');
+  });
+
+  it('keeps the other variants if the page has only changed', async () => {
+    const page = await storedPage('plain', response(200, 'the post', STALE, 'Vary: X-Theme'));
+    await page.store({ 'X-Theme': 'dark' });
+    page.serve(response(200, 'edited', FRESH, 'Vary: X-Theme'));
+    await waitUntil(async () => (await page.get()).cache.includes('; hit'));
+    expect(await duringOutage(page, { 'X-Theme': 'dark' })).toEqual(['the post', 'the post']);
+  });
+
+  it('keeps a fetch that began before the withdrawal from storing the page again', async () => {
+    const page = await storedPage('plain');
+    page.serve(response(200, 'the post', FRESH));
+    const release = site.origin().hold({ on: page.path, times: 1 });
+    const before = page.fetches().length;
+    const slow = page.get();
+    await waitUntil(() => page.fetches().length > before);
+    page.serve(response(404, 'gone'));
+    expect((await page.get({ edge: 1, headers: { 'Cache-Control': 'no-cache' } })).status).toBe(404);
+    page.serve(response(200, 'the post', FRESH));
+    release();
+    expect((await slow).body).toBe('the post');
+    expect(await duringOutage(page)).toEqual(['down', 'down']);
+  });
+
+  it.each([
+    ['a 429', 429, {}],
+    ['a 507', 507, {}],
+    ['a 401 to a wrong API key', 401, { 'X-API-Key': 'wrong' }],
+    ['a 400 to oddly large headers', 400, { 'X-Padding': 'p'.repeat(8_000) }],
+  ])('keeps the stored response after %s', async (_, status, headers) => {
+    const page = await storedPage('plain');
+    page.serve(response(status, 'refused'));
+    expect((await page.get({ headers })).status).toBe(status);
+    expect(await duringOutage(page)).toEqual(['the post', 'the post']);
+  });
+
+  it("in the background does not send a client's credentials for an anonymous response", async () => {
+    const page = await storedPage('background');
+    page.serve(response(401, 'sign in'));
+    const headers = { 'X-API-Key': 'wrong', Cookie: 'session=1' };
+    await waitUntil(async () => (await page.get({ headers })).status === 401);
+  });
+});
+
+describe('one failed revalidation', () => {
+  /** Requests do not wait for each other if the response was stale on arrival, so this one is made stale by a soft purge. */
+  async function expiredPage(control = FRESH): Promise<Page> {
+    const page = await storedPage('plain', response(200, 'the post', control, TAG));
+    await site.product.api.purge({
+      urls: [`http://plain.test${page.path}`],
+      soft: true,
+      guarantee: 'strict',
+    });
+    return page;
+  }
+
+  /** Twelve requests at two edges. The origin responds once all edges wait for its first fetch. */
+  async function crowd(page: Page, script: string) {
+    page.serve(script);
+    const before = page.fetches().length;
+    const release = site.origin().hold({ on: page.path });
+    const first = page.get();
+    await waitUntil(() => page.fetches().length > before);
+    const others = Array.from({ length: 11 }, (_, i) => page.get({ edge: i % 2 }));
+    // These pass through the same edges after the others, so the others have arrived.
+    for (const edge of [0, 1, 0, 1]) await site.page('plain').get({ edge });
+    release();
+    const responses = await Promise.all([first, ...others]);
+    return { responses, fetches: page.fetches().length - before };
+  }
+
+  it('serves the stale page to all who waited, at every edge', async () => {
+    const { responses, fetches } = await crowd(await expiredPage(), DOWN);
+    expect(new Set(responses.map(({ body }) => body))).toEqual(new Set(['the post']));
+    expect(responses.map(({ cache }) => cache)).toContain(
+      'Roundel; fwd=stale; collapsed; detail=stale-if-error',
+    );
+    // A request that arrives late has not waited, and may try the origin.
+    expect(fetches).toBeLessThanOrEqual(3);
+  });
+
+  it('serves none that must be revalidated', async () => {
+    const { responses } = await crowd(await expiredPage(`${FRESH}, must-revalidate`), DOWN);
+    expect(new Set(responses.map(({ body }) => body))).toEqual(new Set(['down']));
+  });
+
+  it('lets later requests have the stale page while one of them tries the origin', async () => {
+    const page = await expiredPage();
+    page.serve(DOWN);
+    // The shard remembers a failure only for a few seconds, which a busy machine may outlast.
+    await waitUntil(
+      async () => {
+        await page.get();
+        const before = page.fetches().length;
+        const release = site.origin().hold({ on: page.path });
+        const trying = page.get();
+        await Promise.race([
+          trying,
+          waitUntil(() => page.fetches().length > before, { timeoutMs: 5_000 }),
+        ]).catch(() => {});
+        const later = Promise.all([page.get(), page.get({ edge: 1 })]);
+        const served = await Promise.race([later, outlast(3_000)]);
+        const fetches = page.fetches().length - before;
+        release();
+        await Promise.all([trying, later]);
+        return fetches === 1 && served?.every(({ body }) => body === 'the post');
+      },
+      { timeoutMs: 60_000 },
+    );
+    page.serve(response(200, 'recovered', FRESH));
+    await waitUntil(async () => (await page.get()).body === 'recovered');
+  });
+});

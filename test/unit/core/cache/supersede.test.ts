@@ -1,0 +1,71 @@
+// What the response to a revalidation means for the stored response.
+import { describe, expect, it } from 'vitest';
+import type { StoredResponse } from '../../../../core/cache/stored-response.ts';
+import { decideStorable, type Exchange } from '../../../../core/cache/storing/storable.ts';
+import { decideSuperseding } from '../../../../core/cache/storing/supersede.ts';
+import type { Fields } from '../../../../core/http/fields.ts';
+import { DEFAULT_CACHE_POLICY as POLICY } from '../../../support/default-cache-policy.ts';
+
+const FRESH: Fields = [['cache-control', 'max-age=60']];
+const PRIVATE: Fields = [['cache-control', 'private']];
+const GET = { method: 'GET', fields: [] };
+const HEAD = { method: 'HEAD', fields: [] };
+const RANGE = { method: 'GET', fields: [['range', 'bytes=0-1']] } as const;
+const KEYED = { method: 'GET', fields: [['x-api-key', '1']] } as const;
+
+function exchangeOf(
+  request: Exchange['request'],
+  status: number,
+  fields: Fields,
+  keyParts: Fields = [],
+): Exchange {
+  return { request, response: { status, fields }, keyParts, requestedAt: 0, receivedAt: 0 };
+}
+
+function storedOf(exchange: Exchange): StoredResponse {
+  const storable = decideStorable(exchange, POLICY);
+  if (storable.type !== 'storable') throw new Error(storable.reason);
+  return storable.stored;
+}
+
+const PAGE = storedOf(exchangeOf(GET, 200, FRESH));
+const effectOn = (stored: StoredResponse, exchange: Exchange) =>
+  decideSuperseding(stored, exchange, decideStorable(exchange, POLICY), POLICY);
+
+describe('decideSuperseding', () => {
+  it.each<[string, Exchange['request'], number, Fields, string]>([
+    ['a new version', GET, 200, FRESH, 'replaced'],
+    ['a part of a new version', RANGE, 206, [...FRESH, ['content-range', 'bytes 0-1/9']], 'replaced'],
+    ['a version with another Vary', GET, 200, [...FRESH, ['vary', 'x']], 'withdrawn'],
+    ['a cacheable redirect', GET, 301, FRESH, 'withdrawn'],
+    ['a version without a TTL', GET, 200, [], 'withdrawn'],
+    ['a 400', GET, 400, [], 'withdrawn'],
+    ['a 403 to an API key', KEYED, 403, [], 'withdrawn'],
+    ['a private HEAD', HEAD, 200, PRIVATE, 'withdrawn'],
+    ['several private ranges', RANGE, 206, PRIVATE, 'withdrawn'],
+    ['a public HEAD', HEAD, 200, FRESH, 'unaffected'],
+    ['an origin without HEAD', HEAD, 405, [], 'unaffected'],
+    ['a bad range', RANGE, 400, [], 'unaffected'],
+    ['an unsatisfiable range', RANGE, 416, [], 'unaffected'],
+    ["a 304 for the client's own copy", GET, 304, [], 'unaffected'],
+    ['a wrong API key', KEYED, 401, [], 'unaffected'],
+    ['a rate limit', GET, 429, [], 'unaffected'],
+    ["Cloudflare's 522", GET, 522, [], 'unaffected'],
+  ])('for %s', (_, request, status, fields, expected) => {
+    expect(effectOn(PAGE, exchangeOf(request, status, fields))).toBe(expected);
+  });
+
+  it('withdraws the response of an API key that is revoked', () => {
+    const ofKey = storedOf(exchangeOf(KEYED, 200, FRESH, KEYED.fields));
+    expect(effectOn(ofKey, exchangeOf(KEYED, 401, [], KEYED.fields))).toBe('withdrawn');
+  });
+
+  it("lets no fallback pool withdraw the primary pool's response", () => {
+    expect(effectOn(PAGE, exchangeOf(GET, 404, [], [['fallback:', 'spare']]))).toBe('unaffected');
+  });
+
+  it('removes a legacy response, which its successor does not overwrite', () => {
+    const { mayBePersonal: _, ...legacy } = PAGE;
+    expect(effectOn(legacy, exchangeOf(GET, 200, FRESH))).toBe('withdrawn');
+  });
+});

@@ -1,0 +1,107 @@
+// Purges on behalf of a client's request. The purge is logged, so a fetch that began before it cannot store the old response.
+// The caller waits for the purge, up to a limit: then the client reads nothing older afterwards. What is not confirmed by
+// then goes to the purge coordinator, and this isolate bypasses the shard for those URLs until it is done.
+import { type InvalidationBatch, SENDER_LOST_MS } from '../../../core/purging/pending-invalidations.ts';
+import { marksOfScopes } from '../../../core/purging/plan-purge.ts';
+import type { Edge } from '../../isolate/edge.ts';
+import { forgetCopies, type PurgedHere } from '../../processes/other-edges.ts';
+import { sleep, within } from '../../runtime/waiting.ts';
+import type { ShardFailure } from '../../shards/shard-call.ts';
+import type { WriteOutcome } from '../../shards/shard-client.ts';
+import type { UnstagedCommand } from '../../shards/staging.ts';
+import type { Visit } from '../request/visit.ts';
+
+const PURGE_WAIT_MS = 3_000;
+const REPEAT_PAUSE_MS = 1_000;
+/** How long one request follows purges that the coordinator has stored. Cloudflare allows 30 s after a response. */
+const FOLLOW_MS = 20_000;
+
+export type Invalidation =
+  | 'nothing-to-do'
+  | 'done'
+  /** The response to the change is stored as what the URL shows now. */
+  | 'done-and-stored'
+  | 'not-confirmed';
+
+/** A fill with `purges`: one command that purges the URL and stores a response. */
+export type PurgingFill = Extract<UnstagedCommand, { type: 'fill' }>;
+
+/** `fill` takes the place of the purge of its key. Never rejects. */
+export async function purgeKeys(
+  visit: Visit,
+  keys: ReadonlySet<string>,
+  tags: readonly string[] = [],
+  fill: PurgingFill | null = null,
+): Promise<Invalidation> {
+  const { request, target, edge, snapshot } = visit;
+  const unconfirmed = new Set(keys);
+  let isStored = false;
+  const purges = [...keys].map(async (key) => {
+    const command: UnstagedCommand =
+      key === fill?.key ? fill : { type: 'purge', selector: { type: 'url', key } };
+    const outcome = await edge.shards.write(snapshot.shardMap, key, edge.newRequestId(), command);
+    if (outcome.type === 'result' && outcome.result.type === 'filled') isStored = true;
+    if (outcome.type === 'result') unconfirmed.delete(key);
+    await forgetCopies(edge, { keys: [key], ...placeOf(visit, outcome) });
+    return outcome.type === 'result';
+  });
+  // Tagged responses may be in every shard, so the coordinator purges them.
+  if (tags.length > 0)
+    purges.push(purgeBatch(edge, { purgeId: edge.newRequestId(), keys: [], tags }).then(Boolean));
+  const confirmed = await within(Promise.all(purges), PURGE_WAIT_MS);
+  if (confirmed?.every((isDone) => isDone)) return isStored ? 'done-and-stored' : 'done';
+  edge.invalidations.add(unconfirmed, tags);
+  repeatInvalidations(visit);
+  // Without a shard, isolates reuse their own fetches, and the client reads here next.
+  await forgetCopies(edge, { keys: [...keys], marks: marksOfScopes({ tags }), seen: [] });
+  edge.telemetry.event(
+    {
+      at: edge.now(),
+      type: 'invalidation-not-confirmed',
+      subject: target.canonicalUrl,
+      detail: { method: request.method },
+    },
+    visit.context,
+  );
+  return 'not-confirmed';
+}
+
+/** Sends what is pending in the background, unless another request does. */
+export function repeatInvalidations({ edge, context }: Visit): void {
+  if (edge.invalidations.needsSender(edge.now())) context.waitUntil(sendPending(edge));
+}
+
+async function sendPending(edge: Edge): Promise<void> {
+  const { invalidations } = edge;
+  const endsAt = edge.now() + FOLLOW_MS;
+  while (invalidations.isVolatile || edge.now() < endsAt) {
+    const batch = invalidations.next(edge.newRequestId(), edge.now());
+    if (batch === null) break;
+    const isDone = await within(purgeBatch(edge, batch), SENDER_LOST_MS - 2 * REPEAT_PAUSE_MS);
+    if (isDone !== null) invalidations.answered(batch, isDone);
+    if (!isDone) await sleep(REPEAT_PAUSE_MS);
+  }
+  invalidations.senderEnds();
+}
+
+/** Whether every shard has confirmed. Null if the coordinator may not have the purge. */
+async function purgeBatch(edge: Edge, batch: InvalidationBatch): Promise<boolean | null> {
+  const nothingElse = { prefixes: [], all: false, namespaces: [], soft: false };
+  try {
+    const { type, bookmarks, ownersSince } = await edge
+      .purgeCoordinator()
+      .purge({ ...batch, by: 'origin', ...nothingElse });
+    const seen = Object.entries(bookmarks);
+    for (const [groupId, viewstamp] of seen) edge.shards.sawPurge(groupId, viewstamp);
+    if (type === 'done')
+      await forgetCopies(edge, { keys: batch.keys, marks: marksOfScopes(batch), seen, ownersSince });
+    return type === 'done';
+  } catch {
+    return null;
+  }
+}
+
+function placeOf({ edge, snapshot }: Visit, outcome: WriteOutcome | ShardFailure): Omit<PurgedHere, 'keys'> {
+  const { ownersSince } = edge.shards.newestMap(snapshot.shardMap);
+  return { seen: outcome.type === 'result' ? [[outcome.groupId, outcome.bookmark]] : [], ownersSince };
+}
