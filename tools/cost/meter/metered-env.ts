@@ -31,7 +31,7 @@ export function carryCallsBy(carrier: typeof carry): void {
 
 const known = new WeakMap<object, object>();
 
-/** The same object for the same `env`: the product uses it as a key for what it made from it. */
+/** The same object for the same `env`, so that no request pays for wrapping it. */
 export function meteredEnv<E extends object>(env: E): E {
   let metered = known.get(env);
   if (!metered) {

@@ -1,7 +1,9 @@
 // The metered Worker as many isolates in many data centers, for `npm run bench -- world`. It is never deployed.
-// `POST /__meter/world` plays one `WorldRun`. An isolate is an environment of its own, for which the product builds
-// an edge of its own; all of them share the state of modules.
-import product from '../../../worker/index.ts';
+// `POST /__meter/world` plays one `WorldRun`. Each isolate is an edge of its own; all of them share the state of
+// modules.
+import { separateEdge } from '../../../worker/isolate/compose.ts';
+import type { Edge } from '../../../worker/isolate/edge.ts';
+import { serve } from '../../../worker/serve.ts';
 import type { Env } from '../../../worker/types/env.ts';
 import { takeAccount } from './account.ts';
 import { GRAIN_MS, PLACES, placeOf } from './geography.ts';
@@ -41,15 +43,17 @@ async function play(run: WorldRun, env: Env, context: ExecutionContext): Promise
   beginDistances();
   const due = objectsDue(env);
   const { ROUNDEL_ONE_MACHINE: _, ...worldwide } = env;
-  const isolates = centers.map((center) => ({ center, env: meteredEnv({ ...worldwide }) }));
+  const edges: Edge[] = [];
+  /** An isolate begins with its first request. */
+  const edgeAt = (isolate: number) => (edges[isolate] ??= separateEdge(meteredEnv({ ...worldwide })));
   const answers = visits.map((): [Outcome, number] => ['failed', PATIENCE_MS]);
   let [sent, ended] = [0, 0];
 
   const ask = async ([atMs, isolate, target, client]: Visit, number: number): Promise<void> => {
-    const { center, env: own } = isolates[isolate] as (typeof isolates)[number];
+    const center = centers[isolate] as number;
     const request = requestOf(targets[target] as WorldRun['targets'][number], center, client);
     try {
-      const response = await inCenter(center, () => product.fetch(request, own, context));
+      const response = await inCenter(center, () => serve(request, edgeAt(isolate), context));
       await response.arrayBuffer();
       answers[number] = [outcomeOf(response), now() - BEGINNING_MS - atMs];
     } finally {
