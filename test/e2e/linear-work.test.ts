@@ -19,7 +19,7 @@ const RATIO_MAX = 2 * SIZES;
 const ATTEMPTS = 5;
 
 const VARY =
-  'Cookie, Accept-Language, Accept-Encoding, User-Agent, Origin, X-Keyed, X-Forwarded-For, Forwarded, Via';
+  'Cookie, Accept-Language, Accept-Encoding, User-Agent, Origin, X-Keyed, X-Forwarded-For, Forwarded, Via, A-B-C-D-E';
 const response = (more = '') =>
   `HTTP/1.1 200 OK\r\nCache-Control: public, max-age=3600\r\nETag: "1"\r\n${more}Content-Length: 4\r\nConnection: close\r\n\r\npage`;
 

@@ -97,6 +97,14 @@ function manyLines([name, value]: Line, bytes: number): Line[] {
   );
 }
 
+/** Origins may read each of these as "-". */
+const PUNCTUATION = '_.!#$%&*+^';
+
+function spelling(index: number): string {
+  const digits = [...String(index).padStart(4, '0')];
+  return 'a-b-c-d-e'.replaceAll('-', () => PUNCTUATION.charAt(Number(digits.pop())));
+}
+
 /** By a description that tells how to make the request. */
 export const SHAPES: ReadonlyMap<string, Shape> = new Map<string, Shape>([
   ...Object.entries(HEADERS).flatMap(([name, patterns]) =>
@@ -110,6 +118,12 @@ export const SHAPES: ReadonlyMap<string, Shape> = new Map<string, Shape>([
     `the target ${pattern}`,
     (share) => ({ target: filled(pattern, URL_BYTES * share) }),
   ]),
+  [
+    'many spellings of A-B-C-D-E',
+    (share) => ({
+      lines: pieces('a-b-c-d-e: 1\r\n', HEADER_BYTES * share).map((_, index) => [spelling(index), '1']),
+    }),
+  ],
   ['a long header name', (share) => ({ lines: [[filled('x<-ba>', HEADER_BYTES * share), '1']] })],
   [
     'many headers that Connection names',

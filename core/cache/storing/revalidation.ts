@@ -134,8 +134,8 @@ function varyOf(
   names: '*' | readonly string[],
   requestFields: Fields,
 ): SelectingFields {
-  if (names === '*' || names.every((name) => vary.some(([known]) => known === name))) return vary;
   const known = new Map(vary);
+  if (names === '*' || names.every((name) => known.has(name))) return vary;
   return selectingFields(names, requestFields).map(
     ([name, value]) => [name, known.get(name) ?? value] as const,
   );

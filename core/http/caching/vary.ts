@@ -1,6 +1,6 @@
 // Vary (RFC 9110 §12.5.5), and the request values by which it distinguishes variants (RFC 9111 §4.1).
 import { isToken, listMembers, splitOutsideQuotes } from '../field-syntax.ts';
-import { type Fields, fieldLines } from '../fields.ts';
+import { type Fields, fieldLines, linesByName } from '../fields.ts';
 
 /** Names and normalized values of the request's headers. Null = the request does not have the header. */
 export type SelectingFields = readonly (readonly [name: string, value: string | null])[];
@@ -19,7 +19,17 @@ export function varyNames(fields: Fields): '*' | readonly string[] {
 }
 
 export function selectingFields(names: readonly string[], requestFields: Fields): SelectingFields {
-  return names.map((name) => [name, selectingValue(name, fieldLines(requestFields, name))]);
+  const linesOf = lineFinder(requestFields, names.length);
+  return names.map((name) => [name, selectingValue(name, linesOf(name))]);
+}
+
+/** Up to this many searches are cheaper than an index. A client's spellings of a name can add thousands to Vary. */
+const SEARCHES_MAX = 8;
+
+function lineFinder(fields: Fields, searches: number): (name: string) => readonly string[] {
+  if (searches <= SEARCHES_MAX) return (name) => fieldLines(fields, name);
+  const lines = linesByName(fields);
+  return (name) => lines.get(name) ?? [];
 }
 
 /** RFC 9110 §12.5.3, §12.5.4: lists of preferences, whose order, case and inner spaces have no meaning. */
@@ -56,7 +66,8 @@ function normalizedPreference(text: string): string {
  * RFC 9111 §4.1: true if every selecting header of the stored response has the same value in this request. O(fields).
  */
 export function matchesSelecting(stored: SelectingFields, requestFields: Fields): boolean {
-  return stored.every(([name, value]) => selectingValue(name, fieldLines(requestFields, name)) === value);
+  const linesOf = lineFinder(requestFields, stored.length);
+  return stored.every(([name, value]) => selectingValue(name, linesOf(name)) === value);
 }
 
 /** Both must be sorted by name. */
