@@ -85,7 +85,7 @@ export const CACHE_MUTANTS: readonly Mutant[] = [
   mutant(
     'a no-cache response is served without validation',
     `${C}serving/reuse.ts`,
-    "if (selected.alwaysValidate) return ask('stale', 'no-cache');",
+    "if (selected.alwaysValidate) return ask('stale', selected.mayBePersonal ? 'personal' : 'no-cache');",
     '',
   ),
   mutant(
@@ -98,7 +98,7 @@ export const CACHE_MUTANTS: readonly Mutant[] = [
   mutant(
     'Authorization is ignored when a response is stored',
     `${C}storing/storable.ts`,
-    "if (context.authorized && !servesAuthorized) return notStored('authorization');",
+    "if (identity.authorization === 'client' && !servesAuthorized) return notStored('authorization');",
     '',
   ),
   mutant(
@@ -117,8 +117,8 @@ export const CACHE_MUTANTS: readonly Mutant[] = [
   mutant(
     'an old Age survives a 304',
     `${C}storing/revalidation.ts`,
-    'const context = { keyParts, vary, part, authorized, ...known, requestedAt, receivedAt };',
-    'const context = { ...stored, authorized, ...known };',
+    'const context = { keyParts, vary, part, identity, isConfirmed: true, requestedAt, receivedAt };',
+    'const context = { ...stored, identity, isConfirmed: true };',
   ),
   mutant(
     'an error response invalidates stored responses',
