@@ -1,12 +1,11 @@
 // Decides which responses stored by releases up to 0.2.0 are safe to use. These name neither their pool nor, in most cases,
 // their route, and they do not record whether their request was personal.
-import { hasDirective } from '../http/caching/cache-control.ts';
 import { responseControl } from '../http/caching/targeted-control.ts';
 import { isSameSelection, type SelectingFields } from '../http/caching/vary.ts';
 import { fallbackOf, withFallback } from './fallback.ts';
 import { explicitLifetimeMs } from './freshness.ts';
 import type { LegacyRules } from './policy.ts';
-import type { StoredResponse } from './stored-response.ts';
+import { type StoredResponse, staleSince } from './stored-response.ts';
 
 export function isLegacy(stored: StoredResponse): boolean {
   return stored.mayBePersonal === undefined;
@@ -25,12 +24,13 @@ export function upgradeLegacy(
   const wanted = fallbackOf({ keyParts }) === null ? withFallback(keyParts, fallback) : keyParts;
   const legacyParts = wanted.filter(([name]) => !rules.omittedParts.includes(name));
   if (!isSameSelection(stored.keyParts, legacyParts) || stored.requestedAt < rules.routedSince) return null;
-  if (!rules.shareWithCredentials && !isSharedByOrigin(stored, rules)) return null;
-  return { ...stored, keyParts: wanted, neverStale: true };
-}
-
-/** Any other response may have been made for an API key or a signed URL. */
-function isSharedByOrigin(stored: StoredResponse, { targetedFields }: LegacyRules): boolean {
-  const control = responseControl(stored.fields, targetedFields);
-  return hasDirective(control.control, 'public') || explicitLifetimeMs({ ...stored, control }) !== null;
+  const ttlMs = explicitLifetimeMs({
+    ...stored,
+    control: responseControl(stored.fields, rules.targetedFields),
+  });
+  // Without a TTL from the origin, the response may have been made for an API key or a signed URL.
+  if (ttlMs === null && !rules.shareWithCredentials) return null;
+  // `minTtlSeconds` may have raised the TTL of a personal response.
+  const unraised = ttlMs === null ? stored : staleSince(stored, stored.bornAt + ttlMs);
+  return { ...unraised, keyParts: wanted, neverStale: true };
 }

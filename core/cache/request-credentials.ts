@@ -26,12 +26,13 @@ const PLAIN_ROUTE: CredentialRoute = { cache: { key: { query: 'all' } } };
 
 /** A word of the name ends like this: X-API-Key, apikey, Private-Token, Cf-Access-Jwt-Assertion, X-Remote-User. */
 const HEADER =
-  /(?:key|token|secret|auth|authorization|authentication|bearer|jwt|password|signature|hmac|credentials?|session|sessionid|cert|user|username|userid)(?:$|[-_.])/;
-const HARMLESS_HEADER = /^sec-|user[-_]agent|idempotency/;
+  /(?:key|token|secret|auth|authorization|authentication|bearer|jwt|password|signature|hmac|credentials?|session|sessionid|cert|oidc|principal|user|username|userid)(?:$|[-_.])/;
+/** Browsers and video players send these without being signed in. */
+const HARMLESS_HEADER = /^(?:sec|cmcd|x-playback)-|user[-_]agent|idempotency/;
 
 /** Stricter than `HEADER`, because parameters such as `sort_key`, `user` and `page_token` select public content. */
 const PARAMETER =
-  /^(?:key|sig|auth|expires|verify|hdnts|hdnea|sid)$|(?:api|access|auth|app|secret|subscription)[-_]?key|(?:signature|hmac|token|secret|jwt|password|credential|sess(?:ion)?[-_]?id)_{0,2}$/;
+  /^(?:key|auth|authorization|expires|verify|hdnts|hdnea|sid)$|(?:^|[-_])sign?$|(?:api|access|auth|app|secret|subscription)[-_]?key|(?:signature|hmac|token|secret|jwt|password|credential|sess(?:ion)?[-_]?id)_{0,2}$/;
 const HARMLESS_PARAMETER = /page|next|continuation|cursor/;
 
 /** A rate limit may count by these, but they do not authenticate a client. */

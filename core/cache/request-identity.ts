@@ -1,6 +1,7 @@
 // What a request reveals to the origin about its client, and whether that can make the response personal.
 import type { SelectingFields } from '../http/caching/vary.ts';
 import type { Fields } from '../http/fields.ts';
+import { hashKey } from '../sharding/key-hash.ts';
 import type { CachePolicy } from './policy.ts';
 import { type RequestCookies, requestCookies, withoutUnkeyedCookies } from './request-cookies.ts';
 import {
@@ -23,6 +24,8 @@ export interface RequestIdentity {
   readonly authorization: 'none' | 'client' | 'route';
   readonly cookies: RequestCookies;
   readonly credentials: CredentialKeying;
+  /** Of the headers with credentials; undefined if there are none. A collision only costs a cache miss. */
+  readonly credentialsHash: number | undefined;
 }
 
 /** `selecting`: the key parts and the headers in Vary. O(length). */
@@ -35,7 +38,14 @@ export function identityOf(
     authorization: credentials.headers.includes('authorization') ? 'client' : ofRoute,
     cookies: requestCookies(fields, selecting),
     credentials: keyingOf(credentials, selecting),
+    credentialsHash: hashOf(fields, new Set(credentials.headers)),
   };
+}
+
+/** Only 16 bits, because the hash is stored and must not help to guess a password. */
+function hashOf(fields: Fields, names: ReadonlySet<string>): number | undefined {
+  if (names.size === 0) return undefined;
+  return hashKey(JSON.stringify(fields.filter(([name]) => names.has(name)))) & 0xffff;
 }
 
 /** Names what the origin saw of this client but other clients of the same response need not have; null if nothing. */

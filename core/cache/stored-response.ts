@@ -39,6 +39,8 @@ export interface StoredResponse {
    * responses that releases up to 0.2.0 stored.
    */
   readonly mayBePersonal?: boolean;
+  /** Of that request's credentials, to tell a revoked key from a wrong one. */
+  readonly credentialsHash?: number;
   /**
    * RFC 9111 §5.2.2.2, .8, .10: `must-revalidate`, `proxy-revalidate`, or `s-maxage` without a time for stale use.
    */

@@ -244,6 +244,8 @@ export interface LookedUp extends Aged {
   readonly decision: CacheDecision;
   /** The stored response's meta (JSON of a StoredResponse), if the decision names one. */
   readonly meta: string | null;
+  /** With a vary miss: the meta of a variant that the origin's response may show to be withdrawn (core/cache/storing/supersede). */
+  readonly siblingMeta?: string;
   /** Its body, if it may be used; empty for HEAD; a stream over the chunks if it is large. */
   readonly body: Uint8Array | ReadableStream<Uint8Array> | null;
   /** The bytes of `body` were read for this lookup alone, so whoever has passed them on may free them. */

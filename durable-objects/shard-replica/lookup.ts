@@ -16,6 +16,7 @@ import {
   staleSince,
 } from '../../core/cache/stored-response.ts';
 import { storedWithTag } from '../../core/cache/storing/offer-variants.ts';
+import { siblingOf } from '../../core/cache/storing/supersede.ts';
 import { rangeBytes } from '../../core/http/caching/ranges.ts';
 import type { SelectingFields } from '../../core/http/caching/vary.ts';
 import { marksOfCopy } from '../../core/replication/state/change-marks.ts';
@@ -178,11 +179,14 @@ function decide(
       ? decideReuse(keyed, stored, nowMs, policy)
       : { decision: CHOSEN, index: storedWithTag(keyed, stored, tag) };
   const chosen = index === null ? undefined : candidates[index];
-  if (chosen === undefined)
+  if (chosen === undefined) {
+    const hasSiblings = decision.type !== 'hit' && ['vary-miss', 'partial'].includes(decision.reason);
+    const sibling = hasSiblings ? siblingOf(keyed, stored, nowMs) : undefined;
     return {
       type: 'decision',
       decision,
       meta: null,
+      ...(sibling && { siblingMeta: encodeStored(sibling) }),
       body: null,
       bodyBytes: 0,
       span: null,
@@ -193,6 +197,7 @@ function decide(
       boundMs,
       copy: lastingTerms(replica, answer, request, null),
     };
+  }
   const { value } = chosen.row;
   const { body } = value;
   const meta = chosen.isAsStored ? value.meta : encodeStored(chosen.stored);

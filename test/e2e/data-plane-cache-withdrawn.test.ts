@@ -94,6 +94,36 @@ describe.concurrent('a revalidation', () => {
     expect((await page.get()).body).toBe('gone');
   });
 
+  it.each([
+    ['a stale variant', STALE, 'down'],
+    ['no fresh variant of other content', FRESH, 'the post'],
+  ])('of a variant that is not cached ends %s', async (_, control, expected) => {
+    const page = await storedPage('plain', response(200, 'the post', control, 'Vary: X-Theme'));
+    page.serve(response(404, 'gone'));
+    expect((await page.get({ headers: { 'X-Theme': 'dark' } })).cache).toContain(
+      'fwd=vary-miss; fwd-status=404',
+    );
+    expect(await duringOutage(page)).toEqual([expected, expected]);
+  });
+
+  it('ends it although the body of a cacheable 404 breaks off', async () => {
+    const page = await storedPage('plain');
+    page.serve({ answer: response(404, 'g'.repeat(100_000), FRESH), fault: 'short-body' });
+    await page.get().catch(() => {});
+    await waitUntil(async () => (await page.decision()) === 'uri-miss', { timeoutMs: 30_000 });
+  });
+
+  it('ends a fresh part when the whole is gone', async () => {
+    const page = site.page('plain');
+    const headers = { Range: 'bytes=10-12' };
+    page.serve(response(206, 'old', FRESH, TAG, 'Content-Range: bytes 10-12/9000000'));
+    await page.store(headers);
+    expect(await duringOutage(page, headers)).toEqual(['old', 'old']);
+    page.serve(response(404, 'gone'));
+    await page.get();
+    expect(await duringOutage(page, headers)).toEqual(['down', 'down']);
+  });
+
   it('keeps the other variants if the page has only changed', async () => {
     const page = await storedPage('plain', response(200, 'the post', STALE, 'Vary: X-Theme'));
     await page.store({ 'X-Theme': 'dark' });

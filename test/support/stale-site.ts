@@ -2,6 +2,7 @@
 // because of its Age.
 import { afterAll, beforeAll } from 'vitest';
 import type { ConfigDocument } from '../../core/config/schema/schema.ts';
+import type { ScriptInput } from '../../origin-mock/script.ts';
 import type { RunningOrigin } from '../../origin-mock/start-origin.ts';
 import { type Ask, askEdge } from '../e2e/ask-edge.ts';
 import { type Product, startProduct } from './product.ts';
@@ -22,7 +23,7 @@ export function response(status: number, body: string, ...headers: string[]): st
 export function staleSite(routes: Routes) {
   let product: Product;
   let paths = 0;
-  const scripts = { blue: new Map<string, string>(), green: new Map<string, string>() };
+  const scripts = { blue: new Map<string, ScriptInput>(), green: new Map<string, ScriptInput>() };
 
   const configOf = (origins: readonly RunningOrigin[], given: Routes): ConfigDocument => {
     const poolOf = (index: number) => ({
@@ -64,10 +65,10 @@ export function staleSite(routes: Routes) {
       get,
       decision,
       /** Replaces the origin's script for this page. */
-      serve(script: string, pool: 'blue' | 'green' = 'blue') {
-        scripts[pool].set(path, script);
+      serve(script: string | ScriptInput, pool: 'blue' | 'green' = 'blue') {
+        scripts[pool].set(path, { on: path, ...(typeof script === 'string' ? { answer: script } : script) });
         origin(pool).scripts.clear();
-        for (const [on, answer] of scripts[pool]) origin(pool).script({ on, answer });
+        origin(pool).script(...scripts[pool].values());
       },
       fetches: () => origin().ledger.entries({ on: path }),
       /** Requests the page until the shard has it. */

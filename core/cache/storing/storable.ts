@@ -198,8 +198,8 @@ export function judge(response: ReceivedResponse, context: ResponseContext, poli
   const refreshSeconds =
     directiveSeconds(cacheControl, 'stale-while-revalidate') ?? (status >= 400 ? 0 : null);
   const unshared = unsharedIdentity(identity, policy);
-  // With a TTL of 0 the origin relies on seeing every request: frameworks send "public, max-age=0" with personal pages.
-  const personal = lifetime.ms === 0 && freshUntilAt <= context.receivedAt ? unshared : null;
+  // If a response is never fresh, the origin relies on seeing every request: frameworks send "public, max-age=0" with personal pages.
+  const personal = freshUntilAt <= context.receivedAt ? unshared : null;
   const alwaysValidate = noCacheOn === 'all' || personal !== null;
   const staleMs =
     alwaysValidate || neverStale ? 0 : staleWindowMs(cacheControl, lifetime, refreshSeconds, policy);
@@ -224,6 +224,7 @@ export function judge(response: ReceivedResponse, context: ResponseContext, poli
     freshUntilAt,
     alwaysValidate,
     mayBePersonal: unshared !== null,
+    ...(identity.credentialsHash !== undefined && { credentialsHash: identity.credentialsHash }),
     neverStale,
     servesAuthorized,
     staleWhileRevalidateSeconds: refreshSeconds,

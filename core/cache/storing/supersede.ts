@@ -3,7 +3,9 @@
 // protected page public.
 import { limitedTo, namesDirective } from '../../http/caching/cache-control.ts';
 import { responseControl } from '../../http/caching/targeted-control.ts';
-import { asksForRange } from '../bypass.ts';
+import { isSameSelection, matchesSelecting } from '../../http/caching/vary.ts';
+import { asksForRange, type KeyedRequest } from '../bypass.ts';
+import { withFallback } from '../fallback.ts';
 import { isLegacy } from '../legacy-responses.ts';
 import type { CachePolicy } from '../policy.ts';
 import { identityOf } from '../request-identity.ts';
@@ -35,7 +37,40 @@ export function decideSuperseding(
   if (storable.type === 'storable') return overwrites(storable.stored, stored) ? 'replaced' : 'withdrawn';
   // Without a whole body, only the headers can tell whether the resource may still be shared.
   const lacksBody = ['head', 'range', 'content-range'].includes(storable.reason);
-  return lacksBody && !forbidsSharing(exchange, policy) ? 'unaffected' : 'withdrawn';
+  // A reload that cannot be stored because of the client's own headers is no reason to drop a fresh page.
+  const isOwnReload =
+    stored.freshUntilAt > exchange.receivedAt &&
+    ['cookie', 'credentials', 'request-no-store'].includes(storable.reason);
+  return (lacksBody || isOwnReload) && !forbidsSharing(exchange, policy) ? 'unaffected' : 'withdrawn';
+}
+
+/**
+ * The stored variant about which the response to a vary miss, or to a miss beside a part, tells, if any. Another coding is the same page. Other variants may
+ * exist where this one does not, so they count only once they are stale, and would need a revalidation anyway.
+ */
+export function siblingOf(
+  request: KeyedRequest,
+  stored: readonly StoredResponse[],
+  nowMs: number,
+): StoredResponse | undefined {
+  const keyParts = withFallback(request.keyParts, request.fallback ?? null);
+  const isSamePage = ({ vary }: StoredResponse) =>
+    matchesSelecting(
+      vary.filter(([name]) => name !== 'accept-encoding'),
+      request.fields,
+    );
+  return stored.find(
+    (other) =>
+      other.status < 300 &&
+      isSameSelection(other.keyParts, keyParts) &&
+      (other.freshUntilAt <= nowMs || isSamePage(other)),
+  );
+}
+
+/** True if the response to such a miss shows that the page of `sibling` is gone or protected. */
+export function withdrawsSibling(sibling: StoredResponse, exchange: Exchange, policy: CachePolicy): boolean {
+  if (!haveSameSource(sibling, exchange) || !isAboutResource(sibling, exchange)) return false;
+  return exchange.response.status >= 300 || (sibling.part === null && forbidsSharing(exchange, policy));
 }
 
 /** True if nothing of `stored` can be served any more once `next` is stored. A part hides an older complete response. */
@@ -44,7 +79,7 @@ export function overwrites(next: StoredResponse, stored: StoredResponse): boolea
 }
 
 function isAboutResource(
-  { keyParts, vary }: StoredResponse,
+  { keyParts, vary, credentialsHash }: StoredResponse,
   { request, response: { status } }: Exchange,
 ): boolean {
   if (status >= 500 || STATUSES_OF_THE_REQUEST.has(status)) return false;
@@ -53,7 +88,11 @@ function isAboutResource(
   if (status === 400 || status === 405) return request.method === 'GET' && !asksForRange(request);
   if (status !== 401 && status !== 407) return true;
   // Wrong credentials concern only their sender, unless the response was stored for exactly these.
-  return identityOf(request, [...keyParts, ...vary]).credentials !== 'unkeyed';
+  const identity = identityOf(request, [...keyParts, ...vary]);
+  return (
+    identity.credentials !== 'unkeyed' ||
+    (credentialsHash !== undefined && identity.credentialsHash === credentialsHash)
+  );
 }
 
 function statusOfWhole({ status }: { readonly status: number }): number {

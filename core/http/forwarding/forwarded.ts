@@ -33,6 +33,9 @@ const CLIENT_ADDRESSES = new Set([
   'x-remote-addr',
   'x-remote-ip',
   'x-cluster-client-ip',
+  'forwarded-for',
+  'proxy-client-ip',
+  'wl-proxy-client-ip',
   'true-client-ip',
   'cf-connecting-ip',
 ]);
@@ -59,10 +62,22 @@ export const CLAIMS = new Set([
  */
 export const METHOD_OVERRIDES = new Set(['x-http-method', 'x-http-method-override', 'x-method-override']);
 
+/** Applications build their links and redirects from these, so one client's value must not end up in a stored page. */
+const LINK_HINTS = new Set([
+  'x-script-name',
+  'script-name',
+  'x-ingress-path',
+  'x-unencoded-url',
+  'cloudfront-forwarded-proto',
+]);
+
+/** These harm only other clients, so a route without caching passes them on from anybody. */
+const isHarmlessUncached = (name: string): boolean => METHOD_OVERRIDES.has(name) || LINK_HINTS.has(name);
+
 /** True for headers that are passed on only if the sender is trusted. `name` in lower case. */
 export function isClaim(name: string): boolean {
   const read = asRead(name);
-  return CLAIMS.has(read) || METHOD_OVERRIDES.has(read) || read.startsWith('x-forwarded-');
+  return CLAIMS.has(read) || isHarmlessUncached(read) || read.startsWith('x-forwarded-');
 }
 
 const REBUILT = new Set([
@@ -108,7 +123,7 @@ export function forwardedFields(received: Fields, arrival: Arrival & ClaimRules)
   };
   const kept =
     visitor.proxy === null
-      ? withoutHopByHop(received).filter(([name]) => !isCached && METHOD_OVERRIDES.has(asRead(name)))
+      ? withoutHopByHop(received).filter(([name]) => !isCached && isHarmlessUncached(asRead(name)))
       : received.filter((line) => isClaim(line[0]) && isKeptOfProxy(line));
   return [...kept, ...rebuiltFields(visitor, isOnCloudflare, isTrusted('x-real-ip'))];
 }
@@ -118,6 +133,7 @@ function impliedValue(name: string, { scheme, host }: Visitor): string | null {
   switch (name) {
     case 'x-forwarded-scheme':
     case 'x-forwarded-protocol':
+    case 'cloudfront-forwarded-proto':
     case 'x-scheme':
     case 'x-url-scheme':
       return scheme;

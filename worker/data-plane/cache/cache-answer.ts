@@ -43,6 +43,8 @@ export interface CacheForward {
   readonly stale: StaleEntry | null;
   /** The stored response that this fetch revalidates, if neither `stale` nor `part` holds it. */
   readonly revalidates?: StoredResponse;
+  /** Another variant of the page, which ends if this fetch shows that the page is withdrawn. */
+  readonly sibling?: StoredResponse | null;
   /** The origin has just failed another request for this response, so `stale` is served without a fetch. */
   readonly skipsOrigin?: boolean;
   /** A stored part, to be joined with what the origin sends. */

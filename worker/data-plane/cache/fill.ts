@@ -11,7 +11,7 @@ import { encodeStored, type StoredResponse } from '../../../core/cache/stored-re
 import { type JoinedParts, joinParts } from '../../../core/cache/storing/join-parts.ts';
 import { decidePostStorable } from '../../../core/cache/storing/post-answer.ts';
 import { decideStorable, type NotStoredReason } from '../../../core/cache/storing/storable.ts';
-import { decideSuperseding, type Superseding } from '../../../core/cache/storing/supersede.ts';
+import type { Superseding } from '../../../core/cache/storing/supersede.ts';
 import { isEventStream } from '../../../core/http/event-stream.ts';
 import { fieldValue } from '../../../core/http/fields.ts';
 import type { FillToken } from '../../../core/replication/state/commands.ts';
@@ -24,9 +24,10 @@ import type { BodyEnd, Keeping } from '../bodies/body-source.ts';
 import { bufferStored } from '../bodies/buffer-stored.ts';
 import type { Visit } from '../request/visit.ts';
 import type { CacheAnswer, CacheForward, PartEntry } from './cache-answer.ts';
-import { giveBackLease, holdLeaseAside, holdsLease, release, reportProgress } from './lease.ts';
+import { holdLeaseAside, holdsLease, release, reportProgress } from './lease.ts';
 import { keepFilled } from './memory-copies.ts';
 import { type PurgingFill, purgeKeys } from './purge-keys.ts';
+import { abandonFill, supersedingOf } from './superseded.ts';
 
 export type FillPlan =
   | {
@@ -82,21 +83,6 @@ export function planFill(
   return { plan, keep };
 }
 
-/**
- * Ends a fetch that stores nothing. A superseded response is purged, which also revokes the lease: if that were given back
- * first, a waiting request would revalidate the same response again.
- */
-export function abandonFill(
-  visit: Visit,
-  leased: Pick<CacheForward, 'key' | 'lease'>,
-  isSuperseded: boolean,
-): Promise<unknown> | undefined {
-  if (!isSuperseded) return void giveBackLease(visit, leased);
-  const removal = purgeKeys(visit, new Set([leased.key]));
-  visit.context.waitUntil(removal);
-  return removal;
-}
-
 interface Sharing extends Pick<Keeping, 'share' | 'onProgress'> {
   /** `isUnshareable`: further requests should not wait for each other's fetches. */
   onCopyDropped(isUnshareable: boolean): void;
@@ -144,10 +130,7 @@ function planToFill(visit: Visit, cached: CacheForward, origin: Answered): FillP
   const fallback = visit.asFallback(origin.pool);
   if (isDiverted(visit, fallback)) edge.uncacheable.remember(keyOfDiverted(cached.key));
   const verdict = decideStorable(exchange, route.cache);
-  const revalidated = revalidatedBy(cached, status);
-  const superseding = revalidated
-    ? decideSuperseding(revalidated, exchange, verdict, route.cache)
-    : 'unaffected';
+  const superseding = supersedingOf(cached, exchange, verdict, route.cache);
   const isTooLarge = response.bodyBytes !== null && response.bodyBytes > route.cache.maxObjectBytes;
   if (verdict.type === 'not-stored' || isTooLarge) {
     const isOfRequest = verdict.type === 'not-stored' && OF_THE_REQUEST.has(verdict.reason);
@@ -168,14 +151,6 @@ function planToFill(visit: Visit, cached: CacheForward, origin: Answered): FillP
   // Without the lease, another request is fetching the replacement, and a purge would refuse its fill.
   const isSuperseded = superseding === 'withdrawn' || (superseding === 'replaced' && cached.lease !== null);
   return { ...plan, removal: abandonFill(visit, cached, isSuperseded) };
-}
-
-/** Fetching more of a fresh part is no revalidation, unless it shows that the resource is gone or protected. */
-function revalidatedBy(
-  { revalidates, stale, part, forward }: CacheForward,
-  status: number,
-): StoredResponse | undefined {
-  return revalidates ?? stale?.stored ?? (forward === 'stale' || status >= 300 ? part?.stored : undefined);
 }
 
 function rememberUncacheable(visit: Visit, key: string, fallback: string | null): void {

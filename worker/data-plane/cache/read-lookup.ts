@@ -34,6 +34,7 @@ export function interpret(lookup: Lookup | ShardFailure, key: string): CacheAnsw
     reason,
     lease: isFirst ? null : lease,
     offered,
+    sibling: lookup.siblingMeta === undefined ? null : readStored(lookup.siblingMeta),
   } as const;
   if (decision.type === 'extend') {
     const part = stored && { stored, body, bodyBytes, rest: decision.rest };

@@ -61,11 +61,15 @@ describe('upgradeLegacy', () => {
     expect(upgraded({}, { omittedParts: ['split:'] })).toBeNull();
   });
 
-  it('requires that the origin or the route shares it with credentials', () => {
+  it('takes back what minTtlSeconds has added', () => {
+    expect(upgraded({ fields: [['cache-control', 'public, max-age=0']] })?.freshUntilAt).toBe(LEGACY.bornAt);
+  });
+
+  it('requires a TTL from the origin, unless the route shares with credentials', () => {
     const isUsed = (fields: Fields, rules = {}) => upgraded({ fields }, rules) !== null;
     expect(isUsed([])).toBe(false);
     expect(isUsed([], { shareWithCredentials: true })).toBe(true);
-    expect(isUsed([['cache-control', 'public']])).toBe(true);
+    expect(isUsed([['cache-control', 'public']])).toBe(false);
     expect(isUsed([['cdn-cache-control', 'max-age=5']])).toBe(true);
   });
 });

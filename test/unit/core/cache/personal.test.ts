@@ -28,14 +28,16 @@ describe('credentialsOf', () => {
   it('recognizes headers by their names', () => {
     const names =
       'authorization x-api-key x_api_key apikey x-auth-token private-token x-access-token x-goog-api-key ' +
-      'ocp-apim-subscription-key x-client-secret cf-access-jwt-assertion x-session-id x-remote-user x-hub-signature-256';
+      'ocp-apim-subscription-key x-client-secret cf-access-jwt-assertion x-session-id x-remote-user x-hub-signature-256 ' +
+      'x-amzn-oidc-data x-ms-client-principal';
     expect(credentialHeaders(names)).toBe(names);
   });
 
   it('finds none among the headers of browsers, proxies and tracers', () => {
     const names =
       'user-agent accept accept-language cookie referer sec-fetch-user sec-ch-ua sec-websocket-key idempotency-key ' +
-      'x-operamini-user-agent keep-alive x-forwarded-for x-request-id traceparent x-amzn-trace-id cf-ray x-keyboard';
+      'x-operamini-user-agent keep-alive x-forwarded-for x-request-id traceparent x-amzn-trace-id cf-ray x-keyboard ' +
+      'x-playback-session-id cmcd-session';
     expect(credentialHeaders(names)).toBe('');
   });
 
@@ -73,6 +75,9 @@ describe('credentialsOf', () => {
     'api_key=1',
     'apiKey=1',
     'key=1',
+    'temp_url_sig=1',
+    'sign=1',
+    'Authorization=1',
     '__token__=1',
     'md5=1&expires=2',
   ])('recognizes the query %s', (query) => {
@@ -134,6 +139,11 @@ describe('the response to a request with credentials', () => {
     expect(ttlOf(KEY, [], TTL, [['x-api-*', '']])).toBe(60);
     expect(ttlOf(KEY, [['vary', 'X-API-Key']], TTL)).toBe(60);
     expect(ttlOf(KEY, [], { ...TTL, shareWithCredentials: true })).toBe(60);
+  });
+
+  it('is always validated if its TTL had expired on arrival', () => {
+    const late: Fields = [control('public, max-age=5'), ['age', '10'], ['etag', '"1"']];
+    expect([KEY, []].map((request) => stored(request, late).alwaysValidate)).toEqual([true, false]);
   });
 
   it("gets the origin's TTL, which the route does not raise", () => {

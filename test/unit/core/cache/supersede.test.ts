@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import type { StoredResponse } from '../../../../core/cache/stored-response.ts';
 import { decideStorable, type Exchange } from '../../../../core/cache/storing/storable.ts';
-import { decideSuperseding } from '../../../../core/cache/storing/supersede.ts';
+import { decideSuperseding, siblingOf, withdrawsSibling } from '../../../../core/cache/storing/supersede.ts';
 import type { Fields } from '../../../../core/http/fields.ts';
 import { DEFAULT_CACHE_POLICY as POLICY } from '../../../support/default-cache-policy.ts';
 
@@ -60,6 +60,23 @@ describe('decideSuperseding', () => {
     expect(effectOn(ofKey, exchangeOf(KEYED, 401, [], KEYED.fields))).toBe('withdrawn');
   });
 
+  it('tells the key that fetched a shared response from a wrong one', () => {
+    const shared = storedOf(exchangeOf(KEYED, 200, FRESH));
+    const wrong = { method: 'GET', fields: [['x-api-key', '2']] } as const;
+    expect([KEYED, wrong].map((request) => effectOn(shared, exchangeOf(request, 401, [])))).toEqual([
+      'withdrawn',
+      'unaffected',
+    ]);
+  });
+
+  it("keeps a fresh page, but no stale one, if only the client's cookies prevent storing", () => {
+    const reload = exchangeOf({ method: 'GET', fields: [['cookie', '_ga=1']] }, 200, []);
+    expect([0, 60_000].map((receivedAt) => effectOn(PAGE, { ...reload, receivedAt }))).toEqual([
+      'unaffected',
+      'withdrawn',
+    ]);
+  });
+
   it("lets no fallback pool withdraw the primary pool's response", () => {
     expect(effectOn(PAGE, exchangeOf(GET, 404, [], [['fallback:', 'spare']]))).toBe('unaffected');
   });
@@ -67,5 +84,43 @@ describe('decideSuperseding', () => {
   it('removes a legacy response, which its successor does not overwrite', () => {
     const { mayBePersonal: _, ...legacy } = PAGE;
     expect(effectOn(legacy, exchangeOf(GET, 200, FRESH))).toBe('withdrawn');
+  });
+});
+
+describe('a vary miss', () => {
+  const varyingBy = (name: string, status = 200) =>
+    storedOf(exchangeOf(GET, status, [...FRESH, ['vary', name]]));
+  const request = {
+    method: 'GET',
+    fields: [
+      ['accept-encoding', 'br'],
+      ['x-theme', 'dark'],
+    ],
+    keyParts: [],
+  } as const;
+
+  it('tells about another coding of the page, and about a stale variant with the same key parts', () => {
+    const tellsAbout = (stored: StoredResponse, nowMs: number) =>
+      siblingOf(request, [stored], nowMs) === stored;
+    expect(tellsAbout(varyingBy('Accept-Encoding'), 0)).toBe(true);
+    expect(tellsAbout(varyingBy('X-Theme'), 0)).toBe(false);
+    expect(tellsAbout(varyingBy('X-Theme'), 60_000)).toBe(true);
+    expect(tellsAbout(varyingBy('X-Theme', 404), 60_000)).toBe(false);
+    expect(tellsAbout({ ...varyingBy('X-Theme'), keyParts: [['route:', 'other']] }, 60_000)).toBe(false);
+  });
+
+  it('withdraws it only if the page is gone or protected', () => {
+    const responses = [
+      [404, []],
+      [302, []],
+      [200, PRIVATE],
+      [200, []],
+      [429, []],
+      [503, []],
+    ] as const;
+    const withdrawn = responses.map(([status, fields]) =>
+      withdrawsSibling(PAGE, exchangeOf(request, status, fields), POLICY),
+    );
+    expect(withdrawn).toEqual([true, true, true, false, false, false]);
   });
 });

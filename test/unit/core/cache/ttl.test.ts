@@ -99,7 +99,7 @@ describe('minTtlSeconds', () => {
     ['max-age=5', COOKIE, 60],
     ['public, max-age=0', COOKIE, 'cookie'],
     ['public, max-age=0 | etag: "1"', COOKIE, 'personal'],
-    ['max-age=5 | age: 9', COOKIE, 'stale'],
+    ['max-age=5 | age: 9', COOKIE, 'cookie'],
     ['max-age=0 | cdn-cache-control: max-age=5', '', 60],
     ['private | cdn-cache-control: max-age=5', '', 5],
     ['no-store | cdn-cache-control: public, max-age=0', '', 'no-freshness'],

@@ -172,6 +172,8 @@ describe('fields that describe the client (Forwarded, X-Forwarded-* and similar)
     'x-override-url',
     'x-http-host-override',
     'client-ip',
+    'wl-proxy-client-ip',
+    'x-script-name',
     'surrogate-capability',
   ];
 
@@ -188,7 +190,13 @@ describe('fields that describe the client (Forwarded, X-Forwarded-* and similar)
     expect(hidden).not.toContain(value);
   });
 
-  it.each(['x-http-method-override', 'x-http-method', 'x-method-override', 'x_http_method_override'])(
+  it.each([
+    'x-http-method-override',
+    'x-http-method',
+    'x-method-override',
+    'x_http_method_override',
+    'x-ingress-path',
+  ])(
     'an origin receives %s only on routes without a cache, where it cannot falsify a stored response',
     (name) => {
       const fields: Fields = [[name, 'PATCH']];

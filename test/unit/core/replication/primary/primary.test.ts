@@ -1,6 +1,7 @@
 // A primary, step by step: batches, majorities, answers, leases, silence, and backups that are slow, gone or far
 // behind.
 import { describe, expect, it } from 'vitest';
+import { FAILURE_MEMORY_MS } from '../../../../../core/replication/reads/leases.ts';
 import type { FillToken } from '../../../../../core/replication/state/commands.ts';
 import type { MessageBody } from '../../../../../core/replication/state/messages.ts';
 import { replicaStatus } from '../../../../../core/replication/status.ts';
@@ -517,6 +518,30 @@ describe('leases', () => {
     expect(primary.ask({ type: 'lease', key: URL_KEY })).toMatchObject({ lease: { type: 'taken' } });
     primary.now += 10_000;
     expect(primary.ask({ type: 'lease', key: URL_KEY })).toMatchObject({ lease: { type: 'granted' } });
+  });
+
+  it('leases report a failed fetch if they are granted soon after it, and before a fill', () => {
+    const primary = warmedUp();
+    const lease = () => {
+      const reply = primary.ask({ type: 'lease', key: URL_KEY });
+      if (reply?.type !== 'lease') throw new Error('No lease');
+      return reply.lease;
+    };
+    const release = (failedPool?: string) =>
+      primary.ask({ type: 'release', key: URL_KEY, token: lease().token, failedPool });
+    release();
+    expect(lease().failedPool).toBeUndefined();
+    release('web');
+    primary.now += FAILURE_MEMORY_MS - 1;
+    expect(lease()).toMatchObject({ type: 'granted', failedPool: 'web' });
+    primary.now += 1;
+    expect(lease()).toMatchObject({ type: 'taken', failedPool: 'web' });
+    release();
+    expect(lease().failedPool).toBeUndefined();
+    release('web');
+    primary.ask({ type: 'command', reqId: 'fill', command: fill(URL_KEY, 'new', lease().token) });
+    primary.hear(1, ok(2));
+    expect(lease()).toEqual({ type: 'granted', token: expect.anything() });
   });
 
   it('the same asker gets its lease again after a lost answer, and no other request does', () => {

@@ -1,0 +1,40 @@
+// Finds the stored response that a fetch supersedes, and removes it if nothing is stored in its place.
+import type { CachePolicy } from '../../../core/cache/policy.ts';
+import type { Exchange, Storable } from '../../../core/cache/storing/storable.ts';
+import {
+  decideSuperseding,
+  type Superseding,
+  withdrawsSibling,
+} from '../../../core/cache/storing/supersede.ts';
+import type { Visit } from '../request/visit.ts';
+import type { CacheForward } from './cache-answer.ts';
+import { giveBackLease } from './lease.ts';
+import { purgeKeys } from './purge-keys.ts';
+
+export function supersedingOf(
+  { revalidates, stale, part, sibling, forward }: CacheForward,
+  exchange: Exchange,
+  storable: Storable,
+  policy: CachePolicy,
+): Superseding {
+  if (sibling) return withdrawsSibling(sibling, exchange, policy) ? 'withdrawn' : 'unaffected';
+  // Fetching more of a fresh part is no revalidation, unless it shows that the resource is gone or protected.
+  const revalidatesPart = forward === 'stale' || exchange.response.status >= 300;
+  const revalidated = revalidates ?? stale?.stored ?? (revalidatesPart ? part?.stored : undefined);
+  return revalidated ? decideSuperseding(revalidated, exchange, storable, policy) : 'unaffected';
+}
+
+/**
+ * Ends a fetch that stores nothing. A superseded response is purged, which also revokes the lease: if that were given back
+ * first, a waiting request would revalidate the same response again.
+ */
+export function abandonFill(
+  visit: Visit,
+  leased: Pick<CacheForward, 'key' | 'lease'>,
+  isSuperseded: boolean,
+): Promise<unknown> | undefined {
+  if (!isSuperseded) return void giveBackLease(visit, leased);
+  const removal = purgeKeys(visit, new Set([leased.key]));
+  visit.context.waitUntil(removal);
+  return removal;
+}
