@@ -1,8 +1,9 @@
 // Seeded configurations that combine route features, played against the whole product and judged by test/model/oracle.ts.
 // ROUNDEL_TEST_CONFIGS=N plays N of them. ROUNDEL_TEST_SEED=S replays one, or is the first of those N.
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { CACHE_CONTROLS } from '../model/cache-coverage.ts';
 import { casesOf } from '../model/cases.ts';
-import { CONTROLS } from '../model/coverage.ts';
+import { ROUTE_CONTROLS } from '../model/coverage.ts';
 import { generateSite } from '../model/generator.ts';
 import { PROPERTIES, violationsOf } from '../model/oracle.ts';
 import { describeViolation } from '../model/report.ts';
@@ -10,6 +11,7 @@ import { groupOf } from '../model/route-defaults.ts';
 import { type Runner, startRunner } from '../model/runner.ts';
 
 const DEFAULT_CONFIGS = 120;
+const CONTROLS = { ...ROUTE_CONTROLS, ...CACHE_CONTROLS };
 
 function setting(name: string): number | undefined {
   const value = process.env[name];
@@ -27,8 +29,8 @@ if (asked) {
   describe(`in ${DEFAULT_CONFIGS} generated configurations`, { tags: 'slow' }, () =>
     judge(1, DEFAULT_CONFIGS),
   );
-  // Six each of two groups of route defaults.
-  describe('in 12 further configurations', () => judge(155, 12));
+  // Six each of two groups of route defaults, with all themes that are about the cache.
+  describe('in 12 further configurations', () => judge(195, 12));
 }
 
 function judge(firstSeed: number, configs: number): void {
@@ -55,7 +57,7 @@ function judge(firstSeed: number, configs: number): void {
             failures.set(kind, { ...failure, count: failure.count + 1 });
           }
           for (const [name, control] of Object.entries(CONTROLS)) {
-            coverage.set(name, (coverage.get(name) ?? 0) + cases.filter(control).length);
+            coverage.set(name, (coverage.get(name) ?? 0) + cases.filter((one) => control(one, cases)).length);
           }
         }
       }
@@ -72,7 +74,7 @@ function judge(firstSeed: number, configs: number): void {
 
   if (configs < DEFAULT_CONFIGS) return;
   it('hits, refusals, purges, every transport and every feature occurred', () => {
-    console.log(coverage);
+    console.log(Object.fromEntries(coverage));
     expect(Object.keys(CONTROLS).filter((name) => !coverage.get(name))).toEqual([]);
   });
 }

@@ -4,6 +4,7 @@ import type { Delivery, Exchange, History, Route, Site } from './types.ts';
 
 export interface Case extends Exchange {
   readonly site: Site;
+  readonly history: History;
   /** A purge or a CORS preflight that the edge has answered itself follows rules of its own. */
   readonly kind: 'request' | 'purge' | 'preflight';
   readonly route: Route;
@@ -23,17 +24,24 @@ export type Faults = Generator<string>;
 export const isAnswerToPurge = ({ request, headers }: Exchange): boolean =>
   request.method === 'PURGE' && !headers['x-route'];
 
-function kindOf({ routes }: Site, exchange: Exchange): Case['kind'] {
+export function senderOf({ requestId }: Delivery, all: readonly Case[]): Case {
+  const sender = all.find(({ request }) => request.id === requestId);
+  if (!sender) throw new Error(`No client sent request ${requestId}`);
+  return sender;
+}
+
+function kindOf(exchange: Exchange): Case['kind'] {
   if (isAnswerToPurge(exchange)) return 'purge';
-  const { request, headers } = exchange;
-  const hasCors = routes.some(({ id, cors }) => cors && id === headers['x-route']);
+  const { request, period, headers } = exchange;
+  const hasCors = period.routes.some(({ id, cors }) => cors && id === headers['x-route']);
   return request.method === 'OPTIONS' && hasCors ? 'preflight' : 'request';
 }
 
-export function casesOf({ site, exchanges, deliveries: all }: History): Case[] {
+export function casesOf(history: History): Case[] {
+  const { site, exchanges, deliveries: all } = history;
   return exchanges.map((exchange) => {
-    const { request, source, headers } = exchange;
-    const route = routeOf(site, request);
+    const { request, period, source, headers } = exchange;
+    const route = routeOf(period, request);
     const deliveries = all.filter(({ requestId }) => requestId === request.id);
     // Origins answer HEAD with their handler for GET.
     const asGet = request.method === 'HEAD' ? { ...request, method: 'GET' } : request;
@@ -42,17 +50,19 @@ export function casesOf({ site, exchanges, deliveries: all }: History): Case[] {
       ...new Set(
         reached.flatMap(({ resource }) => [
           route,
-          guardOf(site, request, resource),
-          guardOf(site, asGet, resource),
+          guardOf(site, period, request, resource),
+          guardOf(site, period, asGet, resource),
         ]),
       ),
     ];
-    const possibleGuards = request.isOrdinary ? [route, routeOf(site, asGet)] : site.routes;
+    const possibleGuards =
+      request.isOrdinary && !request.claimedHost ? [route, routeOf(period, asGet)] : period.routes;
     const isHit = /; hit/.test(headers['cache-status'] ?? '');
     return {
       ...exchange,
       site,
-      kind: kindOf(site, exchange),
+      history,
+      kind: kindOf(exchange),
       route,
       guards,
       possibleGuards,

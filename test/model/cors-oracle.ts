@@ -1,7 +1,7 @@
 // What `cors` promises: which origins may read a response, and how preflights are answered.
 import type { Case, Faults } from './cases.ts';
 import { isAddressRefused, matches, named, takes } from './route-meaning.ts';
-import type { ClientRequest, Cors, Route, Site } from './types.ts';
+import type { ClientRequest, Cors, Period, Route } from './types.ts';
 
 const ALLOW_ORIGIN = 'access-control-allow-origin';
 /** What the origin servers say by themselves. */
@@ -18,7 +18,7 @@ export function* cors(one: Case): Faults {
   const { request, route, guards, possibleGuards, source, status, headers } = one;
   const { origin } = request.headers;
   const granted = headers[ALLOW_ORIGIN];
-  const surely = request.method === 'OPTIONS' && preflightRoutes(one.site, request);
+  const surely = request.method === 'OPTIONS' && preflightRoutes(one.period, request);
   if (surely && surely.length === 1 && surely[0]?.cors) yield `preflight not answered: ${status}`;
   if (status === 400) return;
   if (!route.cors) {
@@ -48,7 +48,7 @@ function* grant({ request, headers, possibleGuards }: Case, { origins, credentia
 }
 
 /** The routes that may take the announced request, of which only the names of headers are known. The last one surely does. */
-function preflightRoutes({ routes }: Site, request: ClientRequest): Route[] {
+function preflightRoutes({ routes }: Period, request: ClientRequest): Route[] {
   const { 'access-control-request-method': method = '', 'access-control-request-headers': name } =
     request.headers;
   const names = name === undefined ? [] : [[name]];
@@ -75,9 +75,9 @@ function allowsPreflight(cors: Cors, { headers }: ClientRequest): boolean {
 }
 
 export function* preflight(one: Case): Faults {
-  const { site, request, status, headers, deliveries } = one;
+  const { period, request, status, headers, deliveries } = one;
   if (deliveries.length > 0) yield `preflight forwarded: to ${deliveries[0]?.pool}`;
-  const route = preflightRoutes(site, request).find(({ id }) => id === headers['x-route']);
+  const route = preflightRoutes(period, request).find(({ id }) => id === headers['x-route']);
   const isAllowed = route?.cors && allowsPreflight(route.cors, request) && !isAddressRefused(route, request);
   if (status !== (isAllowed ? 204 : 403)) yield `wrong answer to a preflight: ${status}`;
   if (status !== 204 || !route?.cors) return;

@@ -7,7 +7,7 @@ import { defaultsOf, writtenRoute } from './route-defaults.ts';
 import { cookiesOf, forwardedQuery, guardOf, isCookieForwarded, refusalOf, takes } from './route-meaning.ts';
 import type { Delivery } from './types.ts';
 
-type Control = (one: Case) => unknown;
+export type Control = (one: Case, all: readonly Case[]) => unknown;
 
 /** fetch always sends the backend's address as `Host`. */
 const hasSiteHost = ({ headers }: Delivery) => headers.host?.startsWith('site');
@@ -26,15 +26,15 @@ const TRANSPORTS: Record<string, (delivery: Delivery, one: Case) => unknown> = {
 };
 
 /** The serving route would let it pass, but the route of the resource does not. */
-const isStoppedDetour: Control = ({ site, request, route, status, source }) =>
+const isStoppedDetour: Control = ({ site, period, request, route, status, source }) =>
   !source &&
   !refusalOf(route, request) &&
-  status === refusalOf(guardOf(site, request, readPath(site.server, request.path)), request);
+  status === refusalOf(guardOf(site, period, request, readPath(site.server, request.path)), request);
 
 /** Another route would serve the request but for this condition. */
 const isPassedOverBy =
   (condition: 'schemes' | 'clients'): Control =>
-  ({ site: { routes }, request, route }) =>
+  ({ period: { routes }, request, route }) =>
     routes
       .slice(0, routes.indexOf(route))
       .some(({ match: { [condition]: _, ...match } }) => takes(match, request));
@@ -46,7 +46,7 @@ const reached =
   ({ route, source }) =>
     route.pool === pool && !route.split && source;
 
-export const CONTROLS: Record<string, Control> = {
+export const ROUTE_CONTROLS: Record<string, Control> = {
   'ordinary request served': ({ request, source }) => request.isOrdinary && source?.resource,
   'odd spelling served': ({ request, source }) => !request.isOrdinary && source?.resource,
   'served by an allowlist': ({ route, source }) => route.allow && source?.resource,
@@ -67,7 +67,7 @@ export const CONTROLS: Record<string, Control> = {
   'explained hit': ({ explanation }) => explanation?.cache.decision === 'hit',
   'explained refusal': ({ explanation }) => explanation?.cache.decision === 'refused',
   'refused by an inherited password': (one) =>
-    one.status === 401 && one.route.basicAuth && !written(one).basicAuth,
+    !one.source && one.status === 401 && one.route.basicAuth && !written(one).basicAuth,
   'served where null removes a password': (one) => one.source && written(one).basicAuth === null,
   'served by scheme': ({ request, route, source }) =>
     route.match.schemes && request.scheme === 'https' && source,
@@ -110,16 +110,17 @@ export const CONTROLS: Record<string, Control> = {
   'binding missing': reached('unbound'),
 };
 for (const status of [400, 401, 403, 410, 429]) {
-  CONTROLS[`refused with ${status}`] = (one) => one.status === status;
+  ROUTE_CONTROLS[`refused with ${status}`] = (one) => !one.source && one.status === status;
 }
 for (const server of SERVERS) {
-  CONTROLS[`spelling for ${server} stopped`] = (one) => one.site.server === server && isStoppedDetour(one);
+  ROUTE_CONTROLS[`spelling for ${server} stopped`] = (one, all) =>
+    one.site.server === server && isStoppedDetour(one, all);
 }
 for (const by of ['urls', 'prefixes', 'tags']) {
-  CONTROLS[`hit after a purge of ${by}`] = (one) =>
+  ROUTE_CONTROLS[`hit after a purge of ${by}`] = (one) =>
     one.isHit && one.purges.some((purge) => purge.by === by && isCovered(one, purge));
 }
 for (const [name, isUsed] of Object.entries(TRANSPORTS)) {
-  CONTROLS[`${name} behind a password`] = (one) =>
+  ROUTE_CONTROLS[`${name} behind a password`] = (one) =>
     one.route.basicAuth && one.deliveries.some((sent) => isUsed(sent, one));
 }

@@ -20,6 +20,9 @@ export function* routeHeaders(one: Case, all: readonly Case[]): Faults {
   // The origins echo this header.
   const echo = headers['x-request-id'];
   if (echo !== undefined && echo !== id) yield `got another request's id: ${echo}`;
+  const greeting = headers['x-greeting'];
+  if (greeting && !greeting.includes(` ${request.user.address},`))
+    yield `got another client's address: ${greeting}`;
   for (const sent of deliveries) {
     const right = route.request.setHeaders?.['x-request-id'] && id;
     if (sent.headers['x-request-id'] !== right)

@@ -1,5 +1,6 @@
 // What the limits of a route promise: those of request bodies, and those of TTLs.
 import type { Case, Faults } from './cases.ts';
+import { credentialsOf } from './credentials.ts';
 import { isTooLarge, normalPath } from './route-meaning.ts';
 
 export function* bodies({ request, guards, deliveries, source }: Case): Faults {
@@ -29,9 +30,12 @@ export function* ttls(one: Case, all: readonly Case[]): Faults {
   // The minimum is that of the route which stored or revalidated the response.
   const storers = all.filter((other) => normalPath(other.request.path) === normalPath(request.path));
   const hasMinimum = (other: Case) => other.route.cache.minTtlSeconds && !other.route.cache.maxTtlSeconds;
-  const directives = source.resource?.headers['cache-control'] ?? '';
-  const isRaisable = status < 400 && !source.headers.authorization && /max-age/.test(directives);
-  const isEstimated = source.resource?.headers['last-modified'] !== undefined;
+  const directives = source.reply.headers['cache-control'] ?? '';
+  const isRaisable =
+    status < 400 &&
+    !credentialsOf(route, source).some(([name]) => name === 'authorization') &&
+    /max-?age/.test(directives);
+  const isEstimated = source.reply.headers['last-modified'] !== undefined;
   if (
     ttl > TTL_MAX &&
     !isEstimated &&
@@ -40,9 +44,11 @@ export function* ttls(one: Case, all: readonly Case[]): Faults {
     yield `TTL raised: ${ttl}`;
   }
   // A response that is stale on arrival may be personal if its request had cookies.
-  const isStale = source.resource?.headers.age !== undefined;
+  const isStale = source.reply.headers.age !== undefined;
   const isPlain = (other: Case) =>
-    !other.deliveries.some(({ headers }) => headers.authorization || (isStale && headers.cookie));
+    !other.deliveries.some(
+      (sent) => credentialsOf(route, sent).length > 0 || (isStale && sent.headers.cookie),
+    );
   const mustBeRaised =
     isRaisable && /max-age=[1-9]/.test(directives) && storers.every(hasMinimum) && storers.every(isPlain);
   if (mustBeRaised && ttl <= TTL_MAX) yield `TTL below the minimum: ${ttl}`;

@@ -1,17 +1,22 @@
 // The properties that every exchange must have. Nothing here imports the product, even indirectly.
 import type { Case, Faults } from './cases.ts';
 import { cors, preflight } from './cors-oracle.ts';
+import { credentialHeaders } from './credentials.ts';
+import { LOOKALIKES, URL_OVERRIDES } from './front-proxy.ts';
 import { routeHeaders } from './header-oracle.ts';
 import { bodies, ttls } from './limit-oracle.ts';
+import { claims, ownership } from './ownership-oracle.ts';
+import { readPath } from './path-readers.ts';
 import { pools } from './pool-oracle.ts';
 import { AFFINITY_COOKIE } from './pools.ts';
+import { credentialTtls, privacy } from './privacy-oracle.ts';
 import { purgeByAddress, purgeTaken, purging } from './purge-oracle.ts';
 import {
+  asRead,
   cookiesOf,
   forwardedHeaders,
   forwardedQuery,
   isCookieForwarded,
-  isKeptApart,
   isTooLarge,
   keyOf,
   named,
@@ -19,7 +24,10 @@ import {
   refusalOf,
   withoutDotSegments,
 } from './route-meaning.ts';
+import { outage, staleness } from './stale-oracle.ts';
 import type { HeaderMap, Route } from './types.ts';
+import { isRevalidation, withdrawal } from './withdrawal-oracle.ts';
+import { writes } from './write-oracle.ts';
 
 function* access(one: Case, all: readonly Case[]): Faults {
   const { request, guards } = one;
@@ -34,81 +42,65 @@ function* access(one: Case, all: readonly Case[]): Faults {
         (other) =>
           other.request.user === request.user &&
           other.request.edge === request.edge &&
-          other.guards.includes(guard),
+          other.guards.some(({ id }) => id === guard.id),
       );
     // While a shard is slow, an edge counts by itself on top of what it was granted.
     if (passed.length > (scope === 'global' ? 2 : 1) * requests) yield `got past a rate limit: ${guard.id}`;
   }
 }
 
-function* privacy({ request, route, source, status, headers }: Case, all: readonly Case[]): Faults {
-  if (!source) return;
-  const first = all.find((other) => other.request.id === source.requestId);
-  if (first && first.route !== route && [first.route, route].some(isKeptApart)) {
-    yield `got another route's response: ${first.route.id}`;
-  }
-  if (source.user && source.user !== request.user.name) {
-    const { vary, 'cache-control': directives } = source.resource?.headers ?? {};
-    // The route that stored it decides. A TTL of 0 is none.
-    const isSilent = !directives || directives === 'max-age=0';
-    const isOptedIn =
-      first?.route.cache.shareWithCookies && !vary && isSilent && !source.headers.authorization;
-    if (!isOptedIn) yield `got another user's page: ${source.user}`;
-  }
-  const cookie = headers['set-cookie'];
-  if (cookie && cookie !== `visit=${request.id}`) yield `got another request's cookie: ${cookie}`;
-  if (
-    status === 301 &&
-    source.requestId !== request.id &&
-    source.target !== withoutDotSegments(request.path) + request.query
-  ) {
-    yield `got another URL's redirect: ${source.target}`;
-  }
-}
-
 /** Headers that the edge, the cache, the transport or the platform writes. header-oracle.ts checks the request id. */
 const WRITTEN_EN_ROUTE =
   /^(host|via|cdn-loop|forwarded|x-forwarded-.*|x-real-ip|cf-.*|connection|upgrade|sec-websocket-.*|content-length|transfer-encoding|accept-encoding|if-none-match|if-modified-since|roundel-mirror|x-request-id)$/;
+/** ownership-oracle.ts checks these. */
+const CLAIMS = [...URL_OVERRIDES, ...LOOKALIKES];
 const endToEnd = (headers: HeaderMap) =>
   JSON.stringify(
     Object.entries(headers)
-      .filter(([name]) => !WRITTEN_EN_ROUTE.test(name))
+      .filter(([name]) => !WRITTEN_EN_ROUTE.test(name) && !CLAIMS.includes(name))
       .sort(),
   );
 
-/** A background refresh may leave out the cookies that are not in the cache key. */
-function withKeyedCookies(route: Route, { cookie = '', ...others }: HeaderMap): HeaderMap {
+/** A background refresh may leave out the cookies and credentials that do not select the response. */
+function anonymous(
+  route: Route,
+  { cookie = '', ...others }: HeaderMap,
+  vary: readonly string[],
+): HeaderMap[] {
   const key = (headers: HeaderMap) => JSON.stringify(keyOf(route, '', headers));
-  const keyed = cookie.split('; ').filter((one) => key({ cookie: one }) !== key({}));
-  return keyed.length === 0 ? others : { ...others, cookie: keyed.join('; ') };
+  const selects = (name: string, value: string) => vary.includes(name) || key({ [name]: value }) !== key({});
+  const keyed = cookie.split('; ').filter((one) => one && selects('cookie', one));
+  const kept = Object.entries(others).filter(
+    ([name, value]) => !credentialHeaders(route).includes(name) || selects(name, value),
+  );
+  return [others, Object.fromEntries(kept)].flatMap((headers) =>
+    [cookie, keyed.join('; ')].map((left) => (left ? { ...headers, cookie: left } : headers)),
+  );
 }
 
 function* forwarding({ isHit, request, route, guards, possibleGuards, deliveries, source }: Case): Faults {
-  const expected = [guards, possibleGuards].map((routes) =>
-    forwardedHeaders(
-      route,
-      request,
-      routes.some(({ basicAuth }) => basicAuth),
-    ),
-  );
+  const expected = [guards, possibleGuards].map((routes) => {
+    const isPasswordChecked = routes.some(({ basicAuth }) => basicAuth);
+    return forwardedHeaders(route, request, isPasswordChecked);
+  });
+  const vary = source?.reply.headers.vary?.split(', ') ?? [];
   const allowed = isHit
-    ? expected.flatMap((headers) => [headers, withKeyedCookies(route, headers)])
+    ? expected.flatMap((headers) => [headers, ...anonymous(route, headers, vary)])
     : expected;
   const forwarded = forwardedQuery(route, request);
   for (const { pool, target, headers } of deliveries) {
     if (!allowed.map(endToEnd).includes(endToEnd(headers)))
       yield `wrong headers: ${pool} got ${endToEnd(headers)}`;
     if (target !== withoutDotSegments(request.path) + forwarded) yield `wrong target: ${pool} got ${target}`;
-    // Cloudflare removes this header from fetches.
-    const address = headers['x-real-ip'];
-    const isKnown = [request.user.address, ...route.request.trustedProxies].includes(request.peer);
-    if (isKnown && address && address !== request.user.address)
-      yield `wrong client address: ${pool} got ${address}`;
   }
   if (!source) return;
-  const vary = source.resource?.headers.vary?.split(', ');
+  // Origins may read another spelling as the header that they vary by.
+  const varied = Object.keys(source.headers).filter((name) => vary.includes(asRead(name)));
   const variantOf = (query: string, headers: HeaderMap) =>
-    JSON.stringify([keyOf(route, query, headers), named(Object.entries(headers).sort(), vary)]);
+    JSON.stringify([
+      keyOf(route, query, headers),
+      named(Object.entries(headers).sort(), [...vary, ...varied]),
+    ]);
   const [path = '', query = ''] = source.target.split('?');
   const variant = variantOf(query, source.headers);
   if (normalPath(path) !== normalPath(request.path)) yield `response for another path: ${path}`;
@@ -124,7 +116,10 @@ const REFUSALS: Record<string, number> = {
 };
 
 /** `explain` does not count requests, so it foresees no 429. Nor does it know the length of a chunked body. */
-function* explain({ explanation, request, route: taken, status, headers, source, isHit }: Case): Faults {
+function* explain(one: Case, all: readonly Case[]): Faults {
+  const { explanation, request, period, route: taken, status, headers, source, isHit } = one;
+  // Nor can it foresee that the origin will not respond. The service property judges those errors.
+  if (status >= 500 && !source) return;
   if (!explanation || status === 429 || (status === 413 && request.headers['transfer-encoding'])) return;
   const { route, pool, cache } = explanation;
   const said = JSON.stringify({ route, pool, cache });
@@ -144,8 +139,25 @@ function* explain({ explanation, request, route: taken, status, headers, source,
   if (source.requestId === request.id && source.pool !== pool) yield `other pool: ${said}`;
   const cacheStatus = headers['cache-status'];
   if ((cache.decision === 'off') === (cacheStatus !== undefined)) yield `other use of the cache: ${said}`;
-  // The reverse can happen: an earlier response may be stored in between.
-  if (cache.decision === 'hit' && !isHit && !cacheStatus?.includes('shard-unavailable'))
+  // The reverse can happen: an earlier response may be stored in between. And an earlier revalidation may end one.
+  const mayHaveEnded = all.some(
+    (other) =>
+      other !== one &&
+      other.period === period &&
+      other.deliveries.some(
+        (sent) =>
+          sent.resource === source.resource && sent.reply.status !== 304 && isRevalidation(other, sent),
+      ),
+  );
+  // An error is fresh for a few seconds only.
+  const hasExpired = cacheStatus?.includes('fwd=stale') && /^fresh for \d s/.test(cache.reason);
+  if (
+    cache.decision === 'hit' &&
+    !hasExpired &&
+    !isHit &&
+    !mayHaveEnded &&
+    !cacheStatus?.includes('shard-unavailable')
+  )
     yield `no hit: ${said}`;
 }
 
@@ -154,7 +166,7 @@ const BAD_TARGET = /\\|%(2f|5c)(\.|%2e){2}|(\.|%2e){2}(%2f|%5c|;|%3b)/i;
 
 /** Without this, an edge that refuses everything would pass. */
 function* service(
-  { request, route, possibleGuards, source, status, headers }: Case,
+  { site, period, request, route, possibleGuards, source, status, headers }: Case,
   all: readonly Case[],
 ): Faults {
   if (source) {
@@ -165,7 +177,8 @@ function* service(
   const statuses = possibleGuards.map((guard) => refusalOf(guard, request));
   const mayBeLimited = possibleGuards.some((guard) => {
     const counted = all.filter(
-      (other) => other.request.user === request.user && other.possibleGuards.includes(guard),
+      (other) =>
+        other.request.user === request.user && other.possibleGuards.some(({ id }) => id === guard.id),
     );
     // Under a global limit, another edge may hold unused grants.
     return (
@@ -176,6 +189,10 @@ function* service(
   if (mayBeLimited || (statuses.includes(401) && request.headers.authorization)) statuses.push(429);
   if (possibleGuards.some((guard) => isTooLarge(guard, request))) statuses.push(413);
   if (BAD_TARGET.test(request.path)) statuses.push(400);
+  if (period.states[readPath(site.server, withoutDotSegments(request.path))?.path ?? ''] === 'no response')
+    statuses.push(502, 504);
+  const isCached = route.cache.enabled && route.cache.requestDirectives !== false;
+  if (isCached && request.headers['cache-control'] === 'only-if-cached') statuses.push(504);
   if (!statuses.includes(status)) yield `refused without reason: ${status} on ${route.id}`;
 }
 
@@ -185,6 +202,17 @@ type Check = (one: Case, all: readonly Case[]) => Faults;
 export const PROPERTIES: Record<string, Partial<Record<Case['kind'], Check>>> = {
   'a protected resource reaches only a client that passed its rules': { request: access },
   'a response made for one user reaches no other': { request: privacy },
+  'a request with credentials gets no TTL that neither the origin nor the route meant for it': {
+    request: credentialTtls,
+  },
+  'a response reaches only clients of the route, pool and URL that it was fetched for': {
+    request: ownership,
+  },
+  'nobody gets a page after the edge has seen it withdrawn, and the staleness bound': { request: withdrawal },
+  'a stale response is served only where origin, route and client allow it': { request: staleness },
+  'a failing origin is covered by the stale response, without a queue': { request: outage },
+  'a write invalidates what it names, on every route': { request: writes },
+  'origins learn the true client, and none of its claims': { request: claims },
   'origins get the headers that the cache judged, and no credential of the edge': { request: forwarding },
   'no older version is served after a purge and the staleness bound': { request: purging },
   'exactly the listed addresses purge without a token': { request: purgeTaken, purge: purgeByAddress },

@@ -5,11 +5,11 @@ import { once } from 'node:events';
 import { createServer, type IncomingMessage, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { PoolDocument } from '../../core/config/schema/schema.ts';
-import { OWN_CORS } from './cors-oracle.ts';
+import { FAILURES, isIn, PAGE_STATES, type PageState } from './page-states.ts';
 import { readPath } from './path-readers.ts';
 import { BINDING, POOLS } from './pools.ts';
-import type { HeaderMap, History } from './types.ts';
-import { basicAuthOf, USERS } from './users.ts';
+import { replyTo, stateOf } from './replies.ts';
+import type { HeaderMap, History, Reply } from './types.ts';
 
 const PROBE_PATH = '/probe';
 /** One probe for each configuration, which no slow machine can fail. */
@@ -24,19 +24,22 @@ export const headersOf = ({ headersDistinct }: IncomingMessage): HeaderMap =>
   Object.fromEntries(Object.entries(headersDistinct).map(([name, lines = []]) => [name, lines.join(', ')]));
 
 /** `histories`: of the sites being played, by seed. `services`: the address that each binding leads to. */
-export async function startOrigins(histories: ReadonlyMap<number, History>) {
+export async function startOrigins(histories: ReadonlyMap<number, History>, now: () => Date) {
   const servers: Server[] = [];
   const services: Record<string, string> = {};
   const listen = async (name: string, isHealthy = true): Promise<number> => {
     const probed = { status: isHealthy ? 200 : 503, headers: {} };
-    const server = serve((request) =>
-      request.url === PROBE_PATH ? probed : respond(histories, name, request),
+    const server = serve(
+      (request) => (request.url === PROBE_PATH ? probed : respond(histories, name, request)),
+      now,
     );
     servers.push(server);
     await once(server.listen(0, '127.0.0.1'), 'listening');
     return (server.address() as AddressInfo).port;
   };
-  const pools = Object.entries(POOLS).map(async ([pool, { backend, probed, ...settings }]) => {
+  const pools = Object.entries(POOLS).map(async ([pool, { backend, probed, ...given }]) => {
+    // All sites share the pools, so one site's failures must not eject the backend of the others.
+    const settings = { ...given, outlier: { maxEjectedRatio: 0 } };
     let port = await listen(pool, probed !== 'healthy');
     if (backend?.binding === BINDING) {
       services[BINDING] = `127.0.0.1:${port}`;
@@ -61,17 +64,19 @@ export async function startOrigins(histories: ReadonlyMap<number, History>) {
   };
 }
 
-interface Reply {
-  readonly status: number;
-  readonly headers: HeaderMap;
+interface Answer extends Reply, Omit<PageState, 'headers'> {
+  readonly after?: Promise<unknown> | undefined;
 }
 
-function serve(replyTo: (request: IncomingMessage) => Reply): Server {
+function serve(answerTo: (request: IncomingMessage) => Answer, now: () => Date): Server {
   return createServer({ keepAliveTimeout: 0 }, (request, response) => {
-    const { status, headers } = replyTo(request);
-    const body = headers['x-mark'] ?? '';
-    request.resume().on('end', () => {
-      response.writeHead(status, body ? { ...headers, 'content-length': body.length } : headers).end(body);
+    const { status, headers, padding = 0, isChunked, after } = answerTo(request);
+    const body = (headers['x-mark'] ?? '') + ' '.repeat(padding);
+    const length = body && !isChunked ? { 'content-length': body.length } : {};
+    request.resume().on('end', async () => {
+      await after;
+      if (status === 0) request.socket.destroy();
+      else response.writeHead(status, { ...headers, ...length, date: now().toUTCString() }).end(body);
     });
   }).on('upgrade', (request, socket) => {
     const head = [
@@ -79,7 +84,7 @@ function serve(replyTo: (request: IncomingMessage) => Reply): Server {
       'Connection: Upgrade',
       'Upgrade: websocket',
       `Sec-WebSocket-Accept: ${sha1(request.headers['sec-websocket-key'] + WEBSOCKET_GUID)}`,
-      `X-Mark: ${replyTo(request).headers['x-mark']}`,
+      `X-Mark: ${answerTo(request).headers['x-mark']}`,
     ];
     // Clients leave right after the handshake.
     for (const event of ['data', 'end', 'error']) socket.on(event, () => socket.destroy());
@@ -87,21 +92,14 @@ function serve(replyTo: (request: IncomingMessage) => Reply): Server {
   });
 }
 
-function respond(histories: ReadonlyMap<number, History>, pool: string, request: IncomingMessage): Reply {
-  const received = headersOf(request);
-  const requestId = received['x-trace'] ?? '';
+function respond(histories: ReadonlyMap<number, History>, pool: string, request: IncomingMessage): Answer {
+  const headers = headersOf(request);
+  const requestId = headers['x-trace'] ?? '';
   const history = histories.get(Number.parseInt(requestId, 10));
-  // A mirror or a background refresh may outlive its site.
   if (!history) return { status: 410, headers: {} };
-  const { site, version, deliveries } = history;
-  const target = request.url ?? '';
-  const [path = '', query = ''] = target.split('?');
-  const resource = readPath(site.server, path);
-  const credentials = resource?.personalBy?.map((name) => received[name]).join() ?? '';
-  const user = USERS.find(
-    ({ name }) => credentials.includes(name) || credentials.includes(basicAuthOf(name)),
-  )?.name;
-  const mark = `mark ${site.seed} ${deliveries.length}`;
+  const { site, version, period, deliveries } = history;
+  const { method = '', url: target = '' } = request;
+  const resource = readPath(site.server, target.split('?')[0] ?? '');
   const body = { bytes: 0, isComplete: false };
   request.on('data', ({ length }: Buffer) => {
     body.bytes += length;
@@ -109,21 +107,10 @@ function respond(histories: ReadonlyMap<number, History>, pool: string, request:
   request.on('end', () => {
     body.isComplete = true;
   });
-  deliveries.push({ requestId, pool, target, headers: received, body, resource, user, version });
-  if (!resource) return { status: 404, headers: { 'x-mark': mark } };
-
-  const { status = 200 } = resource;
-  const inputs = [pool, target, version, received.cookie, received.authorization, received['x-lang']];
-  const etag = `"${sha1(inputs.join())}"`;
-  const headers: HeaderMap = {
-    ...resource.headers,
-    ...OWN_CORS,
-    ...(received['x-request-id'] ? { 'x-request-id': received['x-request-id'] } : {}),
-    etag,
-    'roundel-cache-tag': `${site.host}/${resource.name}`,
-  };
-  if (status === 200 && received['if-none-match']?.includes(etag)) return { status: 304, headers };
-  if (status === 301) headers.location = `/pub/page?${query}`;
-  if (resource.setsCookie) headers['set-cookie'] = `visit=${requestId}`;
-  return { status, headers: { ...headers, 'x-mark': mark } };
+  const state = stateOf(site, { period, pool, headers, resource });
+  const received = { requestId, period, pool, method, target, headers, body, resource, version, state };
+  const { user, reply } = replyTo(site, received, `mark ${site.seed} ${deliveries.length}`);
+  deliveries.push({ ...received, user, reply });
+  const after = isIn(FAILURES, state) ? history.crowdArrived : undefined;
+  return { ...(state && reply.status !== 304 ? PAGE_STATES[state] : {}), ...reply, after };
 }

@@ -2,6 +2,14 @@
 import type { Case, Faults } from './cases.ts';
 import { DOMAIN, POOLS, servingPool } from './pools.ts';
 import { normalHost } from './route-meaning.ts';
+import type { Route } from './types.ts';
+
+/** The pools that may serve a request on this route. */
+export function poolsOf({ pool = '', split = [] }: Route, heldPool: string | undefined): string[] {
+  const own = [pool, ...split.map((part) => part.pool)];
+  if (heldPool && own.includes(heldPool)) return [heldPool];
+  return (split[0]?.weight === 100 ? own.slice(1) : own).map(servingPool);
+}
 
 export function* pools({
   request,
@@ -12,23 +20,20 @@ export function* pools({
   affinityCookie,
   isHit,
 }: Case): Faults {
-  const own = [route.pool ?? '', ...(route.split ?? []).map(({ pool }) => pool)];
-  const serving = (heldPool && own.includes(heldPool) ? [heldPool] : own).map(servingPool);
+  const serving = poolsOf(route, heldPool);
   for (const { pool, headers } of deliveries) {
     const right = headers['roundel-mirror'] ? [route.mirror?.pool] : serving;
     if (!right.includes(pool)) yield `wrong pool: ${pool} instead of ${right}`;
   }
-  // Routes without a split share their stored responses.
-  if (route.split && source && !serving.includes(source.pool))
-    yield `response of another pool: ${source.pool}`;
 
-  const isFetched = source?.requestId === request.id && !isHit;
+  // A failure pins no client to its backend.
+  const isFetched = source?.requestId === request.id && !isHit && source.reply.status < 500;
   const affinity = isFetched ? POOLS[source.pool]?.affinity : undefined;
   const [hostname = ''] = normalHost(request).split(':');
   const attributes = affinity &&
     heldPool !== source?.pool && [
       'HttpOnly',
-      'Max-Age=3600',
+      `Max-Age=${affinity.ttlSeconds}`,
       'Path=/',
       `SameSite=${affinity.sameSite}`,
       ...(affinity.domain && hostname.endsWith(`.${DOMAIN}`) ? [`Domain=${DOMAIN}`] : []),

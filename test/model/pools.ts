@@ -8,7 +8,7 @@ export interface ModelPool {
   readonly probed?: 'healthy' | 'unhealthy';
   readonly fallbackPool?: string;
   readonly strategy?: { readonly key: string[] };
-  readonly affinity?: { type: 'cookie'; sameSite?: string; domain?: string };
+  readonly affinity?: { type: 'cookie'; ttlSeconds: number; sameSite?: string; domain?: string };
 }
 
 /** The one service that the edge is bound to. */
@@ -17,10 +17,14 @@ export const AFFINITY_COOKIE = 'roundel-affinity';
 /** Covers the hosts of some sites. */
 export const DOMAIN = 'shared.test';
 
+/** It lasts so long that no pause leads to its renewal. */
+const COOKIE = { type: 'cookie', ttlSeconds: 86_400 } as const;
+
 export const POOLS: Readonly<Record<string, ModelPool>> = {
   fetch: {},
   socket: { passHost: true },
   canary: {},
+  neighbor: {},
   disabled: { backend: { state: 'disabled' }, fallbackPool: 'fallback' },
   fallback: {},
   mirror: {},
@@ -29,9 +33,9 @@ export const POOLS: Readonly<Record<string, ModelPool>> = {
   unbound: { backend: { binding: 'ABSENT' }, fallbackPool: 'fallback' },
   healthy: { probed: 'healthy', fallbackPool: 'fallback' },
   unhealthy: { probed: 'unhealthy', fallbackPool: 'fallback' },
-  sticky: { affinity: { type: 'cookie', sameSite: 'Strict', domain: DOMAIN } },
+  sticky: { affinity: { ...COOKIE, sameSite: 'Strict', domain: DOMAIN } },
   // Each request has another key, so only a cookie keeps a user in one pool of the split.
-  'sticky-canary': { affinity: { type: 'cookie', sameSite: 'None' }, strategy: { key: ['header:x-trace'] } },
+  'sticky-canary': { affinity: { ...COOKIE, sameSite: 'None' }, strategy: { key: ['header:x-trace'] } },
 };
 
 /** The pool that takes the requests for `name`. */

@@ -4,8 +4,8 @@ import { forwardedQuery, isListed, normalHost, normalPath, routeOf } from './rou
 import type { Purge, Route } from './types.ts';
 
 /** Whether the purge selects the response, be it done or refused. The method `PURGE` means both schemes. */
-export function isCovered({ site, request, route, source }: Case, { by, value, sender }: Purge): boolean {
-  if (by === 'tags') return value === `${site.host}/${source?.resource?.name}`;
+export function isCovered({ request, route, source }: Case, { by, value, sender }: Purge): boolean {
+  if (by === 'tags') return value === source?.reply.headers['roundel-cache-tag'];
   const query = forwardedQuery(route, request);
   const url = `${sender ? 'http' : request.scheme}://${normalHost(request)}${normalPath(request.path)}${query}`;
   return by === 'urls' ? url === value : url.startsWith(value);
@@ -21,8 +21,11 @@ export function* purging(one: Case): Faults {
 }
 
 /** For the edge's answers to `PURGE`, which never has a token here. */
-export function* purgeByAddress({ site, request, status, deliveries }: Case, all: readonly Case[]): Faults {
-  const purge = site.steps.find((step) => step.purge?.sender === request)?.purge;
+export function* purgeByAddress(
+  { period, step, request, status, deliveries }: Case,
+  all: readonly Case[],
+): Faults {
+  const { purge } = step;
   const lists = ({ cache }: Route) => isListed(cache.purgeAllow, request.user);
   if (deliveries.length > 0) yield `purge forwarded too: to ${deliveries[0]?.pool}`;
   // On a busy machine, it may still be pending.
@@ -31,11 +34,13 @@ export function* purgeByAddress({ site, request, status, deliveries }: Case, all
       (other) =>
         purge && other.request.isOrdinary && other.request.method === 'GET' && isCovered(other, purge),
     );
-    const routes = holders.map(({ route }) => route);
-    if (purge?.by === 'urls') routes.push(routeOf(site, { ...request, method: 'GET' }));
+    // They may have been served under another configuration.
+    const routes = holders.map((holder) => routeOf(period, holder.request));
+    if (purge?.by === 'urls') routes.push(routeOf(period, { ...request, method: 'GET' }));
     const closed = routes.find((route) => route.cache.enabled && !route.respond && !lists(route));
-    if (closed || !site.routes.some(lists)) yield `purged without leave: on ${closed?.id}`;
-  } else if (site.routes.every(lists) || (status !== 401 && status !== 403)) yield `purge refused: ${status}`;
+    if (closed || !period.routes.some(lists)) yield `purged without leave: on ${closed?.id}`;
+  } else if (period.routes.every(lists) || (status !== 401 && status !== 403))
+    yield `purge refused: ${status}`;
 }
 
 /** For `PURGE` that was treated as any other method. */

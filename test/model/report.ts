@@ -1,25 +1,28 @@
-// Describes a violation: its seed, the site's routes, and the requests that led to it.
+// Describes a violation: its seed, and the routes, pauses and requests that led to it.
 import type { Violation } from './oracle.ts';
+import { PAUSES } from './timeline.ts';
 import type { Exchange, History } from './types.ts';
 
 export function describeViolation({ site, exchanges }: History, { requestId, message }: Violation): string {
-  const last = site.steps.findIndex(({ requests, purge }) =>
-    [...requests, purge?.sender].some((one) => one?.id === requestId),
-  );
-  const steps = site.steps
-    .slice(0, last + 1)
-    .flatMap(({ requests, purge }) => [
-      ...exchanges.filter(({ request }) => requests.includes(request)).map(describeExchange),
-      ...(purge ? [`purge ${purge.by} ${purge.value}${purge.isStrict ? ', strict' : ''}`] : []),
-      ...exchanges.filter(({ request }) => request === purge?.sender).map(describeExchange),
-    ]);
-  return [
+  const lines = [
     `Request ${requestId}: ${message}`,
     `Replay with ROUNDEL_TEST_SEED=${site.seed}. Origins read paths like ${site.server}; pools: test/model/pools.ts.`,
-    'The routes, with what they inherit from test/model/route-defaults.ts:',
-    ...site.routes.map((route) => JSON.stringify(route).replace(/\$pbkdf2[^"]*/g, 'HASH')),
-    ...steps,
-  ].join('\n');
+  ];
+  for (const { number, routes, states, steps } of site.periods) {
+    lines.push(`${PAUSES[number]} s later. Pages that are not as usual: ${JSON.stringify(states)}`);
+    if (routes !== site.periods[number - 1]?.routes) {
+      lines.push('The routes, with what they inherit from test/model/route-defaults.ts:');
+      lines.push(...routes.map((route) => JSON.stringify(route).replace(/\$pbkdf2[^"]*/g, 'HASH')));
+    }
+    for (const step of steps) {
+      const done = exchanges.filter((exchange) => exchange.step === step);
+      const { purge } = step;
+      if (purge) lines.push(`purge ${purge.by} ${purge.value}${purge.isStrict ? ', strict' : ''}`);
+      lines.push(...done.map(describeExchange));
+      if (done.some(({ request }) => request.id === requestId)) return lines.join('\n');
+    }
+  }
+  return lines.join('\n');
 }
 
 function describeExchange({ request, status, headers, source, heldPool }: Exchange): string {

@@ -1,12 +1,15 @@
 // The content of every generated site: the same kinds of page in each directory.
+import { KEY_HEADERS, TENANT_HEADER } from './credential-names.ts';
+import { SHORT_TTL } from './timeline.ts';
 
 interface Kind {
   readonly name: string;
   readonly status?: number;
   readonly headers: Readonly<Record<string, string>>;
-  /** Request headers from which the page takes its user. */
+  /** Request headers from which the page takes its user. `signature` stands for a signed URL. */
   readonly personalBy?: readonly string[];
   readonly setsCookie?: boolean;
+  readonly lacksEtag?: boolean;
 }
 
 export interface Resource extends Kind {
@@ -19,8 +22,30 @@ const FRESH = { 'cache-control': 'max-age=3600' };
 /** Stale on arrival, so a hit starts a background refresh without any waiting. */
 const STALE = { 'cache-control': 'max-age=1, stale-while-revalidate=3600', age: '5' };
 const BOTH = ['cookie', 'authorization'];
+const ANY = [...BOTH, ...KEY_HEADERS, TENANT_HEADER, 'signature'];
+const short = (more = '') => ({ 'cache-control': `max-age=${SHORT_TTL}${more}` });
 
-const KINDS: readonly Kind[] = [
+const EXPIRING_KINDS: readonly Kind[] = [
+  { name: 'product', headers: short() },
+  { name: 'notice', headers: short(), lacksEtag: true },
+  { name: 'article', headers: short(', stale-while-revalidate=3600') },
+  { name: 'menu', headers: { ...short(), vary: 'x-lang' } },
+  { name: 'stock', headers: short(', stale-if-error=60') },
+  { name: 'review', headers: short(', stale-if-error=3600') },
+  { name: 'price', headers: short(', must-revalidate') },
+];
+
+/** Personal, and safe in a shared cache only as long as every use is validated. */
+const NEVER_FRESH_KINDS: readonly Kind[] = Object.entries({
+  dashboard: 'public, max-age=0',
+  settings: 'public',
+  history: 's-maxage=0',
+  basket: 'max-age=0, stale-if-error=3600',
+  wishlist: 'max-age=0, stale-while-revalidate=3600',
+}).map(([name, directives]) => ({ name, headers: { 'cache-control': directives }, personalBy: ANY }));
+
+/** Those that behave the same in every period. */
+const LASTING_KINDS: readonly Kind[] = [
   { name: 'page', headers: FRESH },
   { name: 'a%20b+c.txt', headers: FRESH },
   { name: 'translated', headers: { ...FRESH, vary: 'x-lang' } },
@@ -28,16 +53,23 @@ const KINDS: readonly Kind[] = [
   { name: 'moved', status: 301, headers: FRESH },
   { name: 'login', headers: FRESH, setsCookie: true },
   // As in WordPress, these two are personal and say nothing to caches.
-  { name: 'post', headers: {}, personalBy: BOTH },
-  { name: 'draft', headers: { 'last-modified': 'Wed, 01 Jan 2020 00:00:00 GMT' }, personalBy: BOTH },
-  { name: 'profile', headers: { 'cache-control': 'max-age=0' }, personalBy: BOTH },
-  { name: 'orders', headers: { 'cache-control': 'no-cache' }, personalBy: BOTH },
-  { name: 'cart', headers: { vary: 'cookie' }, personalBy: BOTH },
+  { name: 'post', headers: {}, personalBy: ANY },
+  { name: 'draft', headers: { 'last-modified': 'Wed, 01 Jan 2020 00:00:00 GMT' }, personalBy: ANY },
+  { name: 'profile', headers: { 'cache-control': 'max-age=0' }, personalBy: ANY },
+  { name: 'orders', headers: { 'cache-control': 'no-cache' }, personalBy: ANY },
+  { name: 'cart', headers: { vary: 'cookie' }, personalBy: ANY },
   { name: 'account', headers: { ...FRESH, vary: 'cookie, authorization' }, personalBy: BOTH },
   { name: 'feed', headers: { ...STALE, vary: 'cookie, authorization' }, personalBy: BOTH },
-  { name: 'inbox', headers: { 'cache-control': 'private, max-age=3600' }, personalBy: BOTH },
+  { name: 'inbox', headers: { 'cache-control': 'private, max-age=3600' }, personalBy: ANY },
   { name: 'api', headers: FRESH, personalBy: ['authorization'] },
 ];
+
+const KINDS = [...LASTING_KINDS, ...EXPIRING_KINDS, ...NEVER_FRESH_KINDS];
+
+const namesOf = (kinds: readonly Kind[]) => kinds.map(({ name }) => name);
+export const LASTING = namesOf(LASTING_KINDS);
+export const EXPIRING = namesOf(EXPIRING_KINDS);
+export const NEVER_FRESH = namesOf(NEVER_FRESH_KINDS);
 
 export const DIRECTORIES = ['/admin/', '/admin/help/', '/Reports/', '/caf%C3%A9/', '/@team/', '/pub/'];
 

@@ -1,8 +1,21 @@
 // The features that generated routes combine. To add one: its field in types.ts, an entry here, and a rule in
 // oracle.ts if it changes who may get what.
+import { TENANT_HEADER } from './credential-names.ts';
 import type { Dice } from './dice.ts';
+import { OBJECT_BYTES_MAX } from './page-states.ts';
 import type { Route, SetHeaders } from './types.ts';
 import { ACCOUNTS, USERS } from './users.ts';
+
+/** These are about what happens to a cache entry over time. */
+export const CACHE_THEMES = [
+  'withdrawals',
+  'outages',
+  'sessions',
+  'credentials',
+  'proxies',
+  'deployments',
+  'writes',
+] as const;
 
 /** Each site has a theme, whose features most of its routes have. Otherwise rare ones would hardly ever meet. */
 export const THEMES = [
@@ -16,6 +29,10 @@ export const THEMES = [
   'purges',
   'pools',
   'affinity',
+  ...CACHE_THEMES,
+  // These two have the most cases.
+  'access',
+  'withdrawals',
 ] as const;
 export type Theme = (typeof THEMES)[number];
 
@@ -140,6 +157,19 @@ export const ANSWERING: readonly Feature[] = [
   ]),
 ];
 
+const FOR_CREDENTIALS: readonly ((route: Route) => unknown)[] = [
+  ({ cache }) => Object.assign(cache, { shareWithCredentials: true, defaultTtlSeconds: 3_600 }),
+  ({ cache }) => {
+    cache.key = { headers: ['X-API-Key', 'X-Auth-Token'], query: { include: ['page', 'token'] } };
+    cache.defaultTtlSeconds = 3_600;
+  },
+  ({ request }) => Object.assign(request, { setHeaders: { authorization: 'Bearer origin-key' } }),
+  (route) => {
+    const key = [`header:${TENANT_HEADER}`, 'client-ip'];
+    route.rateLimit = { requests: 100, windowSeconds: 86_400, scope: 'edge', key };
+  },
+];
+
 /** For routes without `respond`. pools.ts describes the pools. */
 export const FORWARDING: readonly Feature[] = [
   oneOf(1, route, ...inPools('fetch', 'socket', 'disabled')),
@@ -166,7 +196,9 @@ export const FORWARDING: readonly Feature[] = [
     { removeHeaders: ['Cookie'] },
     { removeHeaders: ['Authorization'] },
     { removeHeaders: ['X-La*'] },
+    { removeHeaders: ['X-Lang', 'X-Site'] },
   ),
+  oneOf(0.08, request, { setHeaders: { 'x-client': template('{client-ip}') } }),
   of('templates', [
     0.03,
     ({ request, response }, { pick }) => {
@@ -217,10 +249,20 @@ export const FORWARDING: readonly Feature[] = [
     oneOf(0.03, cache, { purgeAllow: [user1.network] }, { purgeAllow: [user1.address, user3.network] }),
   ),
   oneOf(0.1, cache, { shareWithCookies: true }),
+  ...(['withdrawals', 'sessions'] as const).map((theme) =>
+    of(theme, oneOf(0.03, cache, { staleWhileRevalidateSeconds: 3_600 }, {})),
+  ),
+  of('withdrawals', oneOf(0.1, cache, { maxObjectBytes: OBJECT_BYTES_MAX })),
+  of(
+    'outages',
+    oneOf(0.1, cache, {}, ...[0, 60, 3_600, 3_600].map((staleIfErrorSeconds) => ({ staleIfErrorSeconds }))),
+  ),
+  of('outages', oneOf(0.3, cache, {}, {}, { requestDirectives: false })),
   oneOf(0.2, cache, { setCookie: 'strip' }, { setCookie: 'bypass' }),
   oneOf(0.3, cache, { consistency: 'linearizable' }, { consistency: 'session' }),
   oneOf(0.4, key, { query: 'none' }, { query: { exclude: ['utm_*'] } }),
   oneOf(0.2, key, { sortQuery: true }),
   oneOf(0.2, key, { headers: ['X-Lang'] }, { headers: ['X-La*'] }, { headers: ['Cookie'] }),
   oneOf(0.3, key, { cookies: ['theme'] }, { cookies: ['session_*'] }, { cookies: ['session_0a1b', 'theme'] }),
+  of('credentials', [0.03, (route, { pick }) => pick(FOR_CREDENTIALS)(route)]),
 ];

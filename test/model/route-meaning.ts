@@ -1,7 +1,7 @@
 // What a configuration means by the manual, for the oracle. It knows nothing of how the product reads odd paths:
 // the origins tell which resource a request reached.
 import type { Resource } from './resources.ts';
-import type { ClientRequest, Conditions, HeaderMap, Route, SetHeaders, Site, User } from './types.ts';
+import type { ClientRequest, Conditions, HeaderMap, Period, Route, SetHeaders, Site, User } from './types.ts';
 
 export type Pairs = readonly (readonly string[])[];
 
@@ -64,19 +64,20 @@ export function takes(match: Route['match'], request: ClientRequest): boolean {
 }
 
 /** The route that serves the request. */
-export function routeOf({ routes }: Site, request: ClientRequest): Route {
+export function routeOf({ routes }: Period, request: ClientRequest): Route {
   const route = routes.find(({ match }) => takes(match, request));
   if (!route) throw new Error('A generated site must end in a catch-all route');
   return route;
 }
 
-/** Such a route shares no stored response with another. */
-export const isKeptApart = ({ match, cache }: Route): boolean =>
-  (match.headers ?? match.cookies ?? match.clients ?? cache.purgeAllow) !== undefined;
-
 /** The route that the request would take by the site's own link to the resource. Origins ignore the port in `Host`. */
-export const guardOf = (site: Site, request: ClientRequest, resource: Resource | undefined): Route =>
-  routeOf(site, resource ? { ...request, host: site.host, path: resource.path } : request);
+export function guardOf(site: Site, period: Period, request: ClientRequest, resource?: Resource): Route {
+  const host = request.host === site.neighbor ? site.neighbor : site.host;
+  return routeOf(period, resource ? { ...request, host, path: resource.path } : request);
+}
+
+/** CGI-style servers read `_` in a header's name as `-`. */
+export const asRead = (name: string): string => name.replaceAll('_', '-');
 
 export const isAddressRefused = ({ allow, deny }: Route, { user }: ClientRequest): boolean =>
   isListed(deny, user) || (allow !== undefined && !isListed(allow, user));
@@ -140,14 +141,25 @@ export function forwardedHeaders(
   const { removeHeaders = [], setHeaders } = route.request;
   const removed = [...removeHeaders, 'proxy-authorization', 'roundel-explain', headers.connection ?? ''];
   if (isPasswordChecked) removed.push('authorization');
-  const kept = Object.entries(headers).filter((header) => named([header], removed).length === 0);
+  const ruled = [
+    ...removeHeaders,
+    ...Object.keys(setHeaders ?? {}),
+    ...((route.cache.enabled && route.cache.key.headers) || []),
+  ];
+  const kept = Object.entries(headers).filter(
+    ([name]) =>
+      named([[name]], removed).length + named([[asRead(name)]], name.includes('_') ? ruled : []).length === 0,
+  );
   return { ...Object.fromEntries(kept), ...filled(setHeaders, request) };
 }
 
 /** What a route's cache key holds of a request to an origin, beside host and path. */
 export function keyOf({ cache: { key } }: Route, query: string, headers: HeaderMap): Pairs {
-  const ignored = key.query === 'none' ? ['*'] : key.query?.exclude;
-  const parameters = [...new URLSearchParams(query)].filter((pair) => named([pair], ignored).length === 0);
+  const { include = ['*'], exclude = [] }: { include?: string[]; exclude?: string[] } =
+    key.query === 'none' ? { include: [] } : (key.query ?? {});
+  const parameters = named([...new URLSearchParams(query)], include).filter(
+    (pair) => named([pair], exclude).length === 0,
+  );
   if (key.sortQuery) parameters.sort();
   return [
     ...parameters,
@@ -155,3 +167,9 @@ export function keyOf({ cache: { key } }: Route, query: string, headers: HeaderM
     ...named(cookiesOf(headers), key.cookies),
   ];
 }
+
+/** Without cookies, `Authorization` and directives. */
+export const isAnonymousGet = ({ method, isWebSocket, headers }: ClientRequest): boolean =>
+  method === 'GET' &&
+  !isWebSocket &&
+  !['cookie', 'authorization', 'cache-control', 'pragma'].some((name) => name in headers);

@@ -1,20 +1,32 @@
 // Plays generated sites against the whole product. Each site has its own host, so many share one configuration and
-// run concurrently, which hides the waits for the staleness bound.
+// run concurrently, which hides the waits for the staleness bound. They share the clock too, so all begin a period together.
 import { Agent, request as httpRequest, type IncomingMessage } from 'node:http';
 import { text } from 'node:stream/consumers';
 import type { ConfigDocument } from '../../core/config/schema/schema.ts';
 import { askEdge } from '../e2e/ask-edge.ts';
-import { fromClient, type Product, startProduct } from '../support/product.ts';
+import { defaultWorld, fromClient, type Product, startProduct } from '../support/product.ts';
 import { outlast, waitUntil } from '../support/wait-until.ts';
 import { isAnswerToPurge } from './cases.ts';
-import { EDGES } from './generator.ts';
+import { Clock, settle, unfinishedAt } from './clock.ts';
 import { headersOf, startOrigins } from './origins.ts';
+import { EDGES } from './plan.ts';
 import { AFFINITY_COOKIE, POOLS, servingPool } from './pools.ts';
 import { defaultsOf, writtenRoute } from './route-defaults.ts';
-import type { ClientRequest, Exchange, Explanation, HeaderMap, History, Purge, Site, User } from './types.ts';
+import { BOUND_MS, PAUSES, RECONFIGURED } from './timeline.ts';
+import type {
+  ClientRequest,
+  Exchange,
+  Explanation,
+  HeaderMap,
+  History,
+  Period,
+  Purge,
+  Site,
+  Step,
+  User,
+} from './types.ts';
 import { ACCOUNTS, basicAuthOf, LOCAL_PROXY } from './users.ts';
 
-const BOUND_MS = 1_000;
 const SETTINGS = { shards: { count: 2, replicas: 1 }, staleness: { boundMs: BOUND_MS } } as const;
 const HANDSHAKE = {
   connection: 'Upgrade',
@@ -31,8 +43,10 @@ export interface Runner {
 
 export async function startRunner(): Promise<Runner> {
   const histories = new Map<number, History>();
-  const origins = await startOrigins(histories);
+  const clock = new Clock();
+  const origins = await startOrigins(histories, () => clock.now());
   const product = await startProduct({
+    entry: 'test/support/stepped-worker.ts',
     edges: EDGES.length,
     services: origins.services,
     env: { ROUNDEL_AFFINITY_SECRET: 'secret of the model' },
@@ -63,12 +77,22 @@ export async function startRunner(): Promise<Runner> {
   return {
     async play(sites) {
       const routeDefaults = defaultsOf(sites[0]?.seed ?? 1);
-      const routes = sites.flatMap((site) => site.routes.map((route) => writtenRoute(route, routeDefaults)));
-      const config = { ...SETTINGS, pools: origins.pools, routeDefaults, routes } as ConfigDocument;
-      await despiteIdleClose(() => product.configure(config));
       histories.clear();
-      for (const site of sites) histories.set(site.seed, { site, exchanges: [], deliveries: [], version: 0 });
-      return Promise.all([...histories.values()].map((history) => playSite(product, history)));
+      for (const site of sites)
+        histories.set(site.seed, { site, exchanges: [], deliveries: [], version: 0, period: 0 });
+      const players = [...histories.values()].map((history) => playerOf(product, history));
+      for (const [number, pause] of PAUSES.entries()) {
+        await clock.advance(product, pause);
+        if (number === 0 || RECONFIGURED.includes(number)) {
+          const meant = sites.flatMap(({ periods }) => periods[number]?.routes ?? []);
+          const routes = meant.map((route) => writtenRoute(route, routeDefaults));
+          const config = { ...SETTINGS, pools: origins.pools, routeDefaults, routes } as ConfigDocument;
+          await despiteIdleClose(() => product.configure(config));
+        }
+        await Promise.all(players.map((play) => play(number)));
+        await settle(product);
+      }
+      return [...histories.values()];
     },
     async stop() {
       await product.stop();
@@ -77,13 +101,14 @@ export async function startRunner(): Promise<Runner> {
   };
 }
 
-async function playSite(product: Product, history: History): Promise<History> {
+/** Returns a function that plays one period of the site. */
+function playerOf(product: Product, history: History): (period: number) => Promise<void> {
   const { site, exchanges, deliveries } = history;
   const agent = new Agent({ keepAlive: true });
   let purges: readonly Purge[] = [];
   const affinities = new Map<User, { readonly pool: string; readonly cookie: string }>();
 
-  const exchange = async (request: ClientRequest): Promise<Exchange> => {
+  const exchange = async (request: ClientRequest, period: Period, step: Step): Promise<Exchange> => {
     // Cloudflare drops a hop-by-hop header before the edge sees it.
     const held = request.headers.connection === 'cookie' ? undefined : affinities.get(request.user);
     const cookie = [request.headers.cookie ?? [], held?.cookie ?? []].flat().join('; ');
@@ -91,18 +116,18 @@ async function playSite(product: Product, history: History): Promise<History> {
     const explanation = request.isExplained ? await explain(product, sent) : undefined;
     // The stand-in for Cloudflare tunnels a connection after any handshake, even a refused one.
     const { body, ...head } = await send(product, request.isWebSocket ? false : agent, sent);
-    const [, seed, number] = /^mark (\d+) (\d+)$/.exec(body || (head.headers['x-mark'] ?? '')) ?? [];
+    const [, seed, number] = /^mark (\d+) (\d+) *$/.exec(body || (head.headers['x-mark'] ?? '')) ?? [];
     if (seed && Number(seed) !== site.seed) throw new Error(`${request.id} got a response of site ${seed}`);
     const source = deliveries[Number(number)];
     const [given] = head.affinityCookie?.split(';') ?? [];
     if (given && source) affinities.set(request.user, { pool: source.pool, cookie: given });
-    return { request, ...head, source, heldPool: held?.pool, explanation, purges };
+    return { request, period, step, ...head, source, heldPool: held?.pool, explanation, purges };
   };
-  const publish = async (purge: Purge): Promise<Purge> => {
+  const publish = async (purge: Purge, period: Period, step: Step): Promise<Purge> => {
     const { by, value, isStrict, sender } = purge;
     history.version++;
     if (sender) {
-      const answer = await exchange(sender);
+      const answer = await exchange(sender, period, step);
       exchanges.push(answer);
       const isRefused = !isAnswerToPurge(answer) || answer.status !== 200;
       if (!isRefused) await outlast(BOUND_MS);
@@ -118,21 +143,47 @@ async function playSite(product: Product, history: History): Promise<History> {
     return purge;
   };
 
-  try {
-    for (const { requests, purge } of site.steps) {
-      const [done, published] = await Promise.all([
-        Promise.all(requests.map(exchange)),
-        purge && publish(purge),
-      ]);
-      exchanges.push(...done);
-      if (published) purges = [...purges, published];
+  /** Resolves when each request of a crowd has its response, or waits at the edge while the origin holds a fetch. */
+  const gather = async (requests: readonly ClientRequest[], answered: ReadonlySet<string>): Promise<void> => {
+    const [first] = requests;
+    if (!first) return;
+    const ids = requests.map(({ id }) => id);
+    const hasGathered = async () => {
+      const isFetching = deliveries.some(({ requestId }) => ids.includes(requestId));
+      const waiting = isFetching ? await unfinishedAt(product, first.edge) : [];
+      return ids.every((id) => answered.has(id) || waiting.includes(id));
+    };
+    await waitUntil(hasGathered, { what: 'a crowd' });
+    // A request waits only once its lookup has found the fetch. The lookups of `explain` queue behind those.
+    for (const request of requests) await explain(product, request);
+  };
+  const playStep = async (period: Period, step: Step): Promise<void> => {
+    const { requests, purge, isCrowd } = step;
+    const answered = new Set<string>();
+    const sending = requests.map((one) => exchange(one, period, step).finally(() => answered.add(one.id)));
+    if (isCrowd) history.crowdArrived = gather(requests, answered);
+    const [done, published] = await Promise.all([
+      Promise.all(sending),
+      purge && publish(purge, period, step),
+      history.crowdArrived,
+    ]);
+    exchanges.push(...done);
+    if (published) purges = [...purges, published];
+  };
+
+  return async (number) => {
+    const period = site.periods[number] as Period;
+    history.period = number;
+    try {
+      for (const step of period.steps) await playStep(period, step);
+    } catch (cause) {
+      throw new Error(`ROUNDEL_TEST_SEED=${site.seed} broke off after ${exchanges.length} requests`, {
+        cause,
+      });
+    } finally {
+      agent.destroy();
     }
-    return history;
-  } catch (cause) {
-    throw new Error(`ROUNDEL_TEST_SEED=${site.seed} broke off after ${exchanges.length} requests`, { cause });
-  } finally {
-    agent.destroy();
-  }
+  };
 }
 
 /**
@@ -165,10 +216,12 @@ async function call(
   return JSON.parse(body);
 }
 
-const sentHeaders = ({ headers, isWebSocket }: ClientRequest): HeaderMap => ({
-  ...headers,
-  ...(isWebSocket ? HANDSHAKE : {}),
-});
+function sentHeaders({ headers, isWebSocket }: ClientRequest): HeaderMap {
+  const { connection = '', ...others } = headers;
+  // Cloudflare would drop the proxy's report before the edge could see it.
+  if (defaultWorld === 'cloudflare' && /forwarded/i.test(connection)) return others;
+  return { ...headers, ...(isWebSocket ? HANDSHAKE : {}) };
+}
 
 async function explain(product: Product, request: ClientRequest): Promise<Explanation> {
   const { method, path, query, peer, edge } = request;

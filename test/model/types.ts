@@ -1,4 +1,5 @@
 // What the parts of the access model exchange: a generated site, and the history of playing it.
+import type { StateName } from './page-states.ts';
 import type { Server } from './path-readers.ts';
 import type { Resource } from './resources.ts';
 
@@ -34,7 +35,7 @@ export interface Route {
   mirror?: { pool: string; unsafeMethods: boolean };
   allow?: string[];
   deny?: string[];
-  rateLimit?: { requests: number; windowSeconds: number; scope: 'edge' | 'global' };
+  rateLimit?: { requests: number; windowSeconds: number; scope: 'edge' | 'global'; key?: string[] };
   basicAuth?: { users: Record<string, string> };
   respond?: { status: number };
   errorPages?: Record<string, { body: string }>;
@@ -57,11 +58,15 @@ export interface Route {
     maxTtlSeconds?: number;
     purgeAllow?: string[];
     staleWhileRevalidateSeconds?: number;
+    staleIfErrorSeconds?: number;
+    requestDirectives?: boolean;
+    maxObjectBytes?: number;
     shareWithCookies?: boolean;
+    shareWithCredentials?: boolean;
     setCookie?: 'strip' | 'bypass';
     consistency?: 'linearizable' | 'session';
     key: {
-      query?: 'none' | { exclude: string[] };
+      query?: 'none' | { exclude: string[] } | { include: string[] };
       sortQuery?: boolean;
       headers?: string[];
       cookies?: string[];
@@ -92,6 +97,8 @@ export interface ClientRequest {
   readonly scheme: Scheme;
   /** As the user wrote it. A proxy may put another name in `headers.host`. */
   readonly host: string;
+  /** The client's own `X-Forwarded-Host`, if a trusted proxy has passed it on. Only its access rules count. */
+  readonly claimedHost: string | undefined;
   readonly path: string;
   /** With its `?`, or empty. */
   readonly query: string;
@@ -118,21 +125,41 @@ export interface Purge {
 export interface Step {
   readonly requests: readonly ClientRequest[];
   readonly purge?: Purge;
+  /** The requests are alike and go to one edge. A failing origin waits until the edge has them all. */
+  readonly isCrowd?: boolean;
+}
+
+/** timeline.ts. */
+export interface Period {
+  readonly number: number;
+  /** With the defaults that they inherit: route-defaults.ts. */
+  readonly routes: readonly Route[];
+  /** By path, for the pages that are not served as usual. */
+  readonly states: Readonly<Partial<Record<string, StateName>>>;
+  readonly steps: readonly Step[];
 }
 
 export interface Site {
   readonly seed: number;
   readonly host: string;
+  /** The host of another site behind the same proxy, with a route and a pool of its own. */
+  readonly neighbor: string | undefined;
   readonly server: Server;
-  /** With the defaults that they inherit: route-defaults.ts. */
-  readonly routes: readonly Route[];
-  readonly steps: readonly Step[];
+  readonly periods: readonly Period[];
+}
+
+export interface Reply {
+  /** 0: none. */
+  readonly status: number;
+  readonly headers: HeaderMap;
 }
 
 /** A request that an origin received, and what it made of it. */
 export interface Delivery {
   readonly requestId: string;
+  readonly period: number;
   readonly pool: string;
+  readonly method: string;
   readonly target: string;
   readonly headers: HeaderMap;
   /** What has arrived so far. */
@@ -142,6 +169,8 @@ export interface Delivery {
   /** The user for whom the response was made, if it is personal. */
   readonly user: string | undefined;
   readonly version: number;
+  readonly state: StateName | undefined;
+  readonly reply: Reply;
 }
 
 export interface Explanation {
@@ -153,6 +182,8 @@ export interface Explanation {
 
 export interface Exchange {
   readonly request: ClientRequest;
+  readonly period: Period;
+  readonly step: Step;
   readonly status: number;
   /** Without the affinity cookie. */
   readonly headers: HeaderMap;
@@ -172,4 +203,7 @@ export interface History {
   readonly deliveries: Delivery[];
   /** Of the site's content: 0, then one more before each purge. */
   version: number;
+  period: number;
+  /** Failing origins wait for this. */
+  crowdArrived?: Promise<unknown>;
 }

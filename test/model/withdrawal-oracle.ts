@@ -1,0 +1,47 @@
+// Once a revalidation has shown that a page is gone or protected, its stored responses are gone too.
+import { type Case, type Faults, senderOf } from './cases.ts';
+import { credentialsOf } from './credentials.ts';
+import { confirmedIn } from './freshness.ts';
+import { isIn, PAGE_STATES, WITHDRAWALS } from './page-states.ts';
+import { keyOf, normalHost } from './route-meaning.ts';
+import type { Delivery } from './types.ts';
+
+/** Equal for the variants of one cache entry. A fallback pool has separate entries for each pool that it stands in for. */
+function entryOf({ route, request }: Case, { pool, target, headers }: Delivery): string {
+  const [path, query = ''] = target.split('?');
+  const place = [route.id, pool, pool === 'fallback' && route.pool, request.scheme, normalHost(request)];
+  return JSON.stringify([...place, path, keyOf(route, query, headers)]);
+}
+
+/** A conditional request alone is none: on a miss, the edge offers the ETags of other variants. */
+export function isRevalidation({ isHit, headers }: Case, sent: Delivery): boolean {
+  const status = headers['cache-status'] ?? '';
+  if (sent.method !== 'GET' || sent.headers['roundel-mirror']) return false;
+  return isHit || /fwd=stale/.test(status) || (/fwd=request/.test(status) && 'if-none-match' in sent.headers);
+}
+
+/** The revalidation by which this request showed the edge that its page is withdrawn. */
+export function withdrawalSeenBy(one: Case): Delivery | undefined {
+  return one.deliveries.find((sent) => {
+    const { state, reply } = sent;
+    if (!state || !isIn(WITHDRAWALS, state) || !isRevalidation(one, sent)) return false;
+    if ('padding' in PAGE_STATES[state]) return one.route.cache.maxObjectBytes !== undefined;
+    // It may only mean that these credentials are wrong.
+    return reply.status !== 401 || credentialsOf(one.route, sent).length === 0;
+  });
+}
+
+/** Of the entry that `sent` fetched or would have renewed, in earlier periods, and so beyond the staleness bound. */
+export function withdrawalsBefore(one: Case, sent: Delivery, all: readonly Case[]): Delivery[] {
+  return all.flatMap((other) => {
+    const seen = other.period.number < one.period.number ? withdrawalSeenBy(other) : undefined;
+    return seen && entryOf(other, seen) === entryOf(senderOf(sent, all), sent) ? [seen] : [];
+  });
+}
+
+export function* withdrawal(one: Case, all: readonly Case[]): Faults {
+  const { source } = one;
+  if (!source || source.period === one.period.number) return;
+  const seen = withdrawalsBefore(one, source, all).find(({ period }) => period > confirmedIn(source, one));
+  if (seen) yield `served after a ${seen.state}: request ${seen.requestId} saw it`;
+}
