@@ -470,24 +470,24 @@ describe("a victim's own page", () => {
     expect(textOf(await own)).toBe('mine');
   });
 
-  it('is not stored by a refresh in the background', async () => {
-    const path = `/own/${++paths}`;
-    const first = 'public, max-age=0, stale-while-revalidate=600';
-    script(path, { times: 1, answer: `200\nCache-Control: ${first}\nETag: "1"\n\nothers` });
-    script(path, { when: ['Authorization'], answer: `200\n${HOUR}\nETag: "2"\n\nmine` });
-    script(path, { when: ['Cookie'], answer: `200\nCache-Control: private\n\nmine` });
-    script(path, { answer: `200\n${HOUR}\nETag: "3"\n\nothers, later` });
-    await ask({ path });
-    for (const headers of [{ authorization: 'Basic x' }, { cookie: 'session=victim' }]) {
-      const before = sentTargets(path).length;
+  it.each<Record<string, string>>([{ authorization: 'Basic x' }, { cookie: 'session=victim' }])(
+    'is not stored by a refresh in the background: %j',
+    async (headers) => {
+      const path = `/own/${++paths}`;
+      const first = 'public, max-age=0, stale-while-revalidate=600';
+      script(path, { times: 1, answer: `200\nCache-Control: ${first}\nETag: "1"\n\nothers` });
+      script(path, { when: ['Authorization'], answer: `200\n${HOUR}\nETag: "2"\n\nmine` });
+      script(path, { when: ['Cookie'], answer: `200\nCache-Control: private\n\nmine` });
+      script(path, { answer: `200\n${HOUR}\nETag: "3"\n\nothers, later` });
+      await ask({ path });
       // The lease of the previous request may still be held.
       await waitUntil(async () => {
         await ask({ path, headers });
-        return sentTargets(path).length > before;
+        return sentTargets(path).length > 1;
       });
-    }
-    for (const answer of await twice({ path })) expect(textOf(answer)).toMatch(/^others/);
-  });
+      for (const answer of await twice({ path })) expect(textOf(answer)).toMatch(/^others/);
+    },
+  );
 });
 
 describe('the variants of one URL', () => {
