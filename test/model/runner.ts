@@ -114,14 +114,16 @@ function playerOf(product: Product, history: History): (period: number) => Promi
     const cookie = [request.headers.cookie ?? [], held?.cookie ?? []].flat().join('; ');
     const sent = held ? { ...request, headers: { ...request.headers, cookie } } : request;
     const explanation = request.isExplained ? await explain(product, sent) : undefined;
+    const sentAt = performance.now();
     // The stand-in for Cloudflare tunnels a connection after any handshake, even a refused one.
     const { body, ...head } = await send(product, request.isWebSocket ? false : agent, sent);
+    const latencyMs = performance.now() - sentAt;
     const [, seed, number] = /^mark (\d+) (\d+) *$/.exec(body || (head.headers['x-mark'] ?? '')) ?? [];
     if (seed && Number(seed) !== site.seed) throw new Error(`${request.id} got a response of site ${seed}`);
     const source = deliveries[Number(number)];
     const [given] = head.affinityCookie?.split(';') ?? [];
     if (given && source) affinities.set(request.user, { pool: source.pool, cookie: given });
-    return { request, period, step, ...head, source, heldPool: held?.pool, explanation, purges };
+    return { request, period, step, latencyMs, ...head, source, heldPool: held?.pool, explanation, purges };
   };
   const publish = async (purge: Purge, period: Period, step: Step): Promise<Purge> => {
     const { by, value, isStrict, sender } = purge;

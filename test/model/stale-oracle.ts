@@ -116,10 +116,13 @@ export const rescuedOf = ({ step, source }: Case, all: readonly Case[]): Case[] 
 
 /** The manual: a request waits for at most two fetches. */
 const FETCHES_MAX = 2;
+/** The manual: another request takes over from a fetch that has shown no sign of life for so long, as on a busy machine. */
+const TAKEOVER_MS = 4_000;
 
 export function* outage(one: Case, all: readonly Case[]): Faults {
   const witness = one.status >= 500 && witnessOf(one, all);
   if (witness) yield `failed although a stale response was at hand: request ${witness.request.id} got it`;
   const fetchers = rescuedOf(one, all).filter(({ deliveries }) => deliveries.some(hasFailed));
+  if (fetchers.some(({ latencyMs }) => latencyMs >= TAKEOVER_MS)) return;
   if (one === fetchers[FETCHES_MAX]) yield `a crowd repeated the failed fetch: ${fetchers.length} times`;
 }

@@ -184,6 +184,7 @@ export interface Exchange {
   readonly request: ClientRequest;
   readonly period: Period;
   readonly step: Step;
+  readonly latencyMs: number;
   readonly status: number;
   /** Without the affinity cookie. */
   readonly headers: HeaderMap;
