@@ -703,14 +703,14 @@ describe('what is stored', () => {
     await waitUntil(async () => (await entry()).headers['cache-status']?.includes('fwd=stale'));
     for (const name of NAMES) origin(name).reset();
     origin('a').script(failFast(path));
-    origin('b').script({ on: path, answer: '200\nCache-Control: no-store\n\nnew' });
-    expect((await entry()).body.toString()).toBe('new');
-    expect(asked()).toEqual([1, 1, 0]);
-    origin('b').reset();
     origin('b').script(failFast(path));
     const { status, headers, body } = await entry();
     expect([status, body.toString()]).toEqual([200, 'a']);
     expect(headers['cache-status']).toContain('detail=stale-if-error');
+    expect(asked()).toEqual([1, 1, 0]);
+    origin('b').reset();
+    origin('b').script({ on: path, answer: '200\nCache-Control: no-store\n\nnew' });
+    expect((await entry()).body.toString()).toBe('new');
     expect(asked()).toEqual([2, 1, 0]);
   });
 });
