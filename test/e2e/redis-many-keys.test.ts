@@ -76,6 +76,33 @@ describe('a pipeline of writes', () => {
     expect(await run(['none', ...keys].map((key) => ['del', key]))).toEqual([0, ...keys.map(() => 1)]);
   });
 
+  it('shares its commits among commands that must read first, and keeps their order', async () => {
+    const keys = named('hashed', 100);
+    const before = await commits();
+    const replies = await run(
+      keys.flatMap((key) => [
+        ['hset', key, 'n', '1'],
+        ['lpush', key, 'x'],
+        ['hincrby', key, 'n', '1'],
+        ['expire', key, '1000'],
+      ]),
+    );
+    expect(replies).toEqual(keys.flatMap(() => [1, expect.stringMatching(/^WRONGTYPE/), 2, 1]));
+    expect((await commits()) - before).toSatisfy((count: number) => count > 0 && count < 100);
+    expect([await io.hget('hashed:99', 'n'), (await io.ttl('hashed:99')) > 0]).toEqual(['2', true]);
+  });
+
+  it('runs each command once, one by one, if together they exceed a limit', async () => {
+    await io.set('long', 'x'.repeat(9_000_000));
+    const keys = named('listed', 16);
+    const reads = Array(4).fill(['getrange', 'long', '0', '-1']);
+    const replies = await run([...keys.map((key) => ['rpush', key, 'x']), ...reads]);
+    expect(replies?.map((reply) => (typeof reply === 'string' ? reply.length : reply))).toEqual([
+      ...keys.map(() => 1),
+      ...reads.map(() => 9_000_000),
+    ]);
+  });
+
   it.each([
     ['a condition that fails', ['set', 'text', 'other', 'NX'], null],
     ['an error', ['incr', 'text'], 'ERR value is not an integer or out of range'],

@@ -1,8 +1,10 @@
 // Commands that came together, answered in their order. Neighbours that only read are read in one call, of one moment, and
-// the most usual writes are written in one.
+// the most usual writes are written in one. Other neighbours share one read and one write, because each call to a shard may
+// cross a continent.
 import { isRead } from '../../../core/redis/command-table.ts';
+import { isScript } from '../../../core/redis/commands/eval.ts';
 import { RedisError, type Reply } from '../../../core/redis/commands/reply.ts';
-import type { Request } from '../../../core/redis/run.ts';
+import { keysOf, type Request } from '../../../core/redis/run.ts';
 import { Problem } from '../../api/problem.ts';
 import { answerCommand } from './answer-command.ts';
 import { quickWrite } from './quick-writes.ts';
@@ -10,6 +12,8 @@ import type { RedisStore } from './redis-store.ts';
 import type { AnyReply } from './reply-chunks.ts';
 
 const TOGETHER_MAX = 100;
+/** A few commands on several keys would conflict with other writers more often, and save little. */
+const BATCH_MIN = 4;
 
 type Together = (store: RedisStore, requests: readonly Request[]) => Promise<readonly Reply[] | null>;
 
@@ -19,10 +23,7 @@ export async function* answerInTurn(
   requests: readonly Request[],
 ): AsyncGenerator<AnyReply> {
   for (let at = 0; at < requests.length; ) {
-    const left = requests.slice(at, at + TOGETHER_MAX);
-    const together = togetherOf(left[0] ?? []);
-    const other = left.findIndex((request) => togetherOf(request) !== together);
-    const alike = left.slice(0, other < 0 ? undefined : other);
+    const { together, alike } = nextGroup(requests.slice(at, at + TOGETHER_MAX));
     const answered = together !== null && alike.length > 1 ? await tried(() => together(store, alike)) : null;
     if (answered !== null) yield* answered;
     else for (const request of alike) yield await answerOne(store, request);
@@ -32,6 +33,31 @@ export async function* answerInTurn(
 
 const readTogether: Together = (store, requests) => store.runTogether(requests);
 const writeTogether: Together = (store, requests) => store.writeInTurn(requests);
+const batchTogether: Together = (store, requests) => store.runBatch(requests);
+
+/** The commands at the start of `left` that go together, and how. */
+function nextGroup(left: readonly Request[]): { together: Together | null; alike: readonly Request[] } {
+  const together = togetherOf(left[0] ?? []);
+  const alike = leading(left, (request) => togetherOf(request) === together);
+  if (together !== null && alike.length >= BATCH_MIN) return { together, alike };
+  const batch = leading(left, isBatchable);
+  if (batch.length >= BATCH_MIN) return { together: batchTogether, alike: batch };
+  return { together, alike: together === null ? alike.slice(0, 1) : alike };
+}
+
+function leading(requests: readonly Request[], isWanted: (request: Request) => boolean): readonly Request[] {
+  const other = requests.findIndex((request) => !isWanted(request));
+  return other < 0 ? requests : requests.slice(0, other);
+}
+
+/** Scripts have a step limit of their own, and commands without keys have nothing to share. */
+function isBatchable(request: Request): boolean {
+  try {
+    return !isScript(request) && keysOf([request]).length > 0;
+  } catch {
+    return false;
+  }
+}
 
 function togetherOf(request: Request): Together | null {
   if (isRead(request[0] ?? '')) return readTogether;

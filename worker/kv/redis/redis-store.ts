@@ -23,7 +23,7 @@ import { kindOf } from './stored-value.ts';
 /** Fewer writes to several shards go one by one: a two-phase commit costs as much as several, and locks its keys. */
 const ACROSS_SHARDS_MIN = 16;
 /** Refusals of a transaction that some of its writes may escape when they go alone. */
-const NOTHING_WRITTEN = ['full', 'too-large', 'shard-unavailable'];
+const NOTHING_WRITTEN = ['full', 'too-large', 'shard-unavailable', 'out-of-memory'];
 
 export class RedisStore {
   readonly caller: Caller;
@@ -96,6 +96,24 @@ export class RedisStore {
         return { error: redisError(error).message };
       }),
     );
+  }
+
+  /** Any commands of a pipeline as one transaction. Null if nothing was written, and they must go one by one. */
+  async runBatch(requests: readonly Request[]): Promise<readonly Reply[] | null> {
+    const keys = keysOf(requests);
+    checkKeyCount(keys.length);
+    const queues = queuesOf(this.caller.edge);
+    if (keys.some((key) => queues.isContended(this.database, key))) return null;
+    if (!(await this.kv.isInOneShard(keys.map(keyOf))) && requests.length < ACROSS_SHARDS_MIN) return null;
+    const outcome = await this.#outcomeOf({ requests, isTransaction: true, keys });
+    if ('replies' in outcome) return outcome.replies;
+    if ('error' in outcome || outcome.thrown instanceof RedisError) return null;
+    const { thrown } = outcome;
+    if (!(thrown instanceof Problem)) throw thrown;
+    // A write whose outcome is unknown must not be repeated.
+    return NOTHING_WRITTEN.includes(thrown.code)
+      ? null
+      : requests.map(() => ({ error: redisError(thrown).message }));
   }
 
   /** As a transaction, since separate shards would not keep the order. Null if nothing was written. */
