@@ -1,9 +1,9 @@
 // Cloudflare as clients meet it, before the Worker: it rewrites the URL, says who the client is, holds its limits, and
-// recodes what the client cannot read.
+// compresses or decompresses responses for the client.
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import type { Duplex } from 'node:stream';
-import { createBrotliDecompress, createGunzip } from 'node:zlib';
+import type { Duplex, Readable } from 'node:stream';
 import { loopWithCloudflare } from './answer-fetch.ts';
+import { recodedFields, recoders, recodingOf } from './content-coding.ts';
 import { deliver, headText, joinTo } from './deliver.ts';
 import { edited, type FieldLine, fieldValue, linesOf, without } from './field-lines.ts';
 import { normalizedTarget } from './normalized-target.ts';
@@ -54,12 +54,16 @@ export async function answerClient(
   answer.on('error', () => response.destroy());
   const { statusCode: status = 0, statusMessage: reason = '' } = answer;
   const fields = edited(without(linesOf(answer), ['cache-tag', 'alt-svc']), { Server: 'cloudflare' });
-  const decoder = isBodiless(request, status) ? null : decoderFor(fields, headers['accept-encoding']);
-  response.writeHead(status, reason, (decoder ? decodedFields(fields) : fields).flat());
+  const recoding = isBodiless(request, status)
+    ? null
+    : recodingOf(status, fields, headers['accept-encoding']);
+  response.writeHead(status, reason, (recoding ? recodedFields(fields, recoding) : fields).flat());
   // Not by flushHeaders, which writes them in UTF-8.
   response.write('', 'latin1');
-  decoder?.on('error', () => response.destroy());
-  (decoder ? answer.pipe(decoder) : answer).pipe(response);
+  let body: Readable = answer;
+  for (const recoder of recoding ? recoders(recoding) : [])
+    body = body.pipe(recoder.on('error', () => response.destroy()));
+  body.pipe(response);
 }
 
 export async function joinClient(
@@ -81,23 +85,6 @@ const targetFor = ({ normalizesUrls }: Door, { url = '/' }: IncomingMessage) =>
 
 const isBodiless = ({ method }: IncomingMessage, status: number) =>
   method === 'HEAD' || status === 204 || status === 304;
-
-/** null = the client reads it as it is. */
-function decoderFor(fields: readonly FieldLine[], accepted: string | string[] = '') {
-  const coding = fieldValue(fields, 'content-encoding')?.toLowerCase() ?? '';
-  if (String(accepted).includes(coding)) return null;
-  if (coding === 'gzip') return createGunzip();
-  return coding === 'br' ? createBrotliDecompress() : null;
-}
-
-function decodedFields(fields: readonly FieldLine[]): FieldLine[] {
-  const tag = fieldValue(fields, 'etag');
-  return edited(without(fields, ['content-encoding', 'content-length', 'transfer-encoding']), {
-    'Transfer-Encoding': 'chunked',
-    // Other bytes than those that the tag was made for.
-    ...(tag === undefined || tag.startsWith('W/') ? {} : { ETag: `W/${tag}` }),
-  });
-}
 
 /** fundamentals/reference/http-headers; workers/runtime-apis/request for `cf`. */
 function fieldsForWorker({ place, scheme }: Door, request: IncomingMessage): FieldLine[] {

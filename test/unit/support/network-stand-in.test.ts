@@ -2,6 +2,7 @@
 // no hosts but those of its own table.
 import { describe, expect, it } from 'vitest';
 import { isCacheable, lifetimeSeconds } from '../../support/network/cache-rules.ts';
+import { recodedFields, recodingOf } from '../../support/network/content-coding.ts';
 import type { FieldLine } from '../../support/network/field-lines.ts';
 import { createNameTable } from '../../support/network/name-table.ts';
 import { normalizedTarget } from '../../support/network/normalized-target.ts';
@@ -93,5 +94,36 @@ describe('a name', () => {
       null,
       null,
     ]);
+  });
+});
+
+describe('a response to a client', () => {
+  const json = { 'Content-Type': 'application/json; charset=utf-8', 'Content-Length': '50' };
+  const gzipped = { ...json, 'Content-Encoding': 'gzip' };
+
+  it.each<[number, Record<string, string>, string | undefined, object | null]>([
+    [200, json, 'gzip, br', { from: null, to: 'br' }],
+    [404, json, 'gzip, br;q=0', { from: null, to: 'gzip' }],
+    [200, { ...json, 'Content-Length': '48' }, 'gzip, br', { from: null, to: 'gzip' }],
+    [200, { ...json, 'Content-Length': '47' }, 'gzip, br', null],
+    [200, { ...json, 'Cache-Control': 'no-store, no-transform' }, 'gzip', null],
+    [200, { 'Content-Type': 'text/event-stream' }, 'gzip', null],
+    [200, json, undefined, null],
+    [412, json, 'gzip', null],
+    [200, gzipped, 'gzip', null],
+    [200, gzipped, 'br', { from: 'gzip', to: 'br' }],
+    [200, gzipped, 'identity', { from: 'gzip', to: null }],
+    [206, gzipped, 'identity', null],
+  ])('with status %i and %j, where it accepts %s, is recoded as %j', (status, fields, accepted, recoding) => {
+    expect(recodingOf(status, Object.entries(fields), accepted)).toEqual(recoding);
+  });
+
+  it.each([
+    ['"a"', 'W/"a"'],
+    ['W/"a"', 'W/"a"'],
+    ['a', undefined],
+  ])('that is recoded has the ETag %s as %s', (tag, expected) => {
+    const fields = recodedFields([['ETag', tag]], { from: null, to: 'gzip' });
+    expect(Object.fromEntries(fields).ETag).toBe(expected);
   });
 });
