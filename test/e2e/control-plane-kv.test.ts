@@ -86,7 +86,7 @@ describe('key-value data', () => {
     const second = (await putValue('cas', '2', { 'If-Match': first })).headers.get('etag') ?? '';
     const lost = await putValue('cas', '3', { 'If-Match': first });
     expect([lost.status, lost.headers.get('etag')]).toEqual([412, second]);
-    expect((await putValue('cas', '3', { 'If-Match': `W/${second}` })).status).toBe(412);
+    expect((await putValue('cas', '3', { 'If-Match': `W/${first}` })).status).toBe(412);
     expect((await putValue('cas', '3', { 'If-Match': `"x", ${second}` })).status).toBe(204);
     expect((await ask(path('cas'), { method: 'DELETE', headers: { 'If-Match': second } })).status).toBe(412);
     expect((await ask(path('cas'), { method: 'DELETE', headers: { 'If-Match': '*' } })).status).toBe(204);

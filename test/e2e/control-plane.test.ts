@@ -191,7 +191,7 @@ describe('the paths of the admin API', () => {
       await fetch(`${product.url}/_roundel/v1/config`),
     ];
     for (const { headers } of answers) {
-      expect(headers.get('cache-control')).toBe('no-store');
+      expect(headers.get('cache-control')).toBe(headers.has('etag') ? 'no-store, no-transform' : 'no-store');
       expect(headers.get('x-content-type-options')).toBe('nosniff');
     }
   });
@@ -294,7 +294,8 @@ describe('the configuration', () => {
     ['a list with the current tag', (v: number) => `"v1x", "v${v}"`, 200],
     ['an old tag', (v: number) => `"v${v - 1}"`, 412],
     ['a tag of the future', (v: number) => `"v${v + 1}"`, 412],
-    ['a weak tag', (v: number) => `W/"v${v}"`, 412],
+    ['the weak form of the current tag', (v: number) => `W/"v${v}"`, 200],
+    ['the weak form of an old tag', (v: number) => `W/"v${v - 1}"`, 412],
     ['an unrelated tag', () => '"abc"', 412],
     ['a malformed tag', (v: number) => `v${v}`, 400],
   ])('obeys If-Match with %s', async (_title, field, status) => {

@@ -1,5 +1,5 @@
 // Reads If-Match and If-None-Match (RFC 9110 §13.1), and compares them with the current tag.
-import { type EntityTag, parseEntityTagList, strongMatch, weakMatch } from '../../core/http/caching/etag.ts';
+import { type EntityTag, parseEntityTagList } from '../../core/http/caching/etag.ts';
 import { Problem } from './problem.ts';
 
 export type TagCondition = '*' | readonly EntityTag[];
@@ -16,21 +16,12 @@ export function tagCondition(headers: Headers, name: 'If-Match' | 'If-None-Match
   });
 }
 
-/** For If-Match. `current`: text of the current, strong tag; null if there is no representation. */
-export function matchesStrongly(condition: TagCondition, current: string | null): boolean {
-  return matches(condition, current, strongMatch);
-}
-
-/** For If-None-Match. */
-export function matchesWeakly(condition: TagCondition, current: string | null): boolean {
-  return matches(condition, current, weakMatch);
-}
-
-function matches(
-  condition: TagCondition,
-  current: string | null,
-  equal: (a: EntityTag, b: EntityTag) => boolean,
-): boolean {
+/**
+ * `current`: text of the current tag; null if there is no representation. `W/` is ignored, also in If-Match, where
+ * RFC 9110 §13.1.1 compares strongly: the API's tags name versions and are all strong, so a weak one has passed a proxy
+ * that compresses.
+ */
+export function matchesTag(condition: TagCondition, current: string | null): boolean {
   if (current === null) return false;
-  return condition === '*' || condition.some((tag) => equal(tag, { weak: false, opaque: current }));
+  return condition === '*' || condition.some(({ opaque }) => opaque === current);
 }

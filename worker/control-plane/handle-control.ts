@@ -37,6 +37,9 @@ export async function handleControl(
   const bindings = { edge, prefix, rawPath, requestId: edge.newRequestId() };
   const answer = (await pageAnswer(request, rawPath)) ?? (await api.fetch(request, bindings, context));
   edge.telemetry.deliver(context);
+  // Cloudflare weakens the ETag of a response that it compresses (cache/reference/etag-headers).
+  if (answer.headers.has('etag') && !answer.headers.has('cache-control'))
+    answer.headers.set('cache-control', 'no-store, no-transform');
   for (const [name, value] of SECURITY_FIELDS) {
     if (!answer.headers.has(name)) answer.headers.set(name, value);
   }

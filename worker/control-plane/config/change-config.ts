@@ -81,12 +81,12 @@ function versionConflict(current: number, more = ''): Problem {
   });
 }
 
-/** null if any version is accepted. A weak tag, or one that is not a version's, matches none. */
+/** null if any version is accepted. A weak tag counts like the strong one, as in `matchesTag`. */
 function acceptedVersions(headers: Headers): number[] | null {
   const condition = tagCondition(headers, 'If-Match');
   if (condition === null || condition === '*') return null;
-  return condition.flatMap(({ opaque, weak }) =>
-    !weak && /^v[1-9]\d{0,14}$/.test(opaque) ? [Number(opaque.slice(1))] : [],
+  return condition.flatMap(({ opaque }) =>
+    /^v[1-9]\d{0,14}$/.test(opaque) ? [Number(opaque.slice(1))] : [],
   );
 }
 

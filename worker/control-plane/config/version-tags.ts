@@ -1,5 +1,5 @@
 // Entity tags of configuration versions.
-import { matchesWeakly, tagCondition } from '../../api/entity-tags.ts';
+import { matchesTag, tagCondition } from '../../api/entity-tags.ts';
 
 export function versionTag(version: number): { etag: string } {
   return { etag: `"v${version}"` };
@@ -8,6 +8,6 @@ export function versionTag(version: number): { etag: string } {
 /** A 304 if If-None-Match names the version, else null. */
 export function notModified(request: Request, version: number): Response | null {
   const condition = tagCondition(request.headers, 'If-None-Match');
-  if (!condition || !matchesWeakly(condition, `v${version}`)) return null;
+  if (!condition || !matchesTag(condition, `v${version}`)) return null;
   return new Response(null, { status: 304, headers: versionTag(version) });
 }

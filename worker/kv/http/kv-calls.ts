@@ -2,7 +2,7 @@
 // conditions and levels of consistency.
 import * as z from 'zod';
 import { BYTES } from '../../../core/pair-rules.ts';
-import { matchesStrongly, matchesWeakly, tagCondition } from '../../api/entity-tags.ts';
+import { matchesTag, tagCondition } from '../../api/entity-tags.ts';
 import { json, type Operation, operation } from '../../api/operation.ts';
 import { readBytes } from '../../api/read-body.ts';
 import { discard } from '../../runtime/discard.ts';
@@ -159,7 +159,7 @@ async function get(store: KvStore, key: string, { headers, method }: Request): P
   const ifNoneMatch = tagCondition(headers, 'If-None-Match');
   const found = await store.open(key, method !== 'HEAD');
   const etag = found.type === 'found' ? found.etag : null;
-  if (ifMatch && !matchesStrongly(ifMatch, etag)) {
+  if (ifMatch && !matchesTag(ifMatch, etag)) {
     if (found.type === 'found') discard(found.body);
     throw refusalOf({ type: 'condition-failed', etag }, store, key);
   }
@@ -172,7 +172,7 @@ async function get(store: KvStore, key: string, { headers, method }: Request): P
       ? {}
       : { 'roundel-expires-in': String(Math.max(0, found.expireAt - found.t) / 1000) }),
   };
-  if (ifNoneMatch && matchesWeakly(ifNoneMatch, etag)) {
+  if (ifNoneMatch && matchesTag(ifNoneMatch, etag)) {
     discard(found.body);
     return new Response(null, { status: 304, headers: answer });
   }

@@ -4,7 +4,7 @@ import * as z from 'zod';
 import { type Entry, entrySchema } from '../../../core/api/kv-entry.ts';
 import { collectionText } from '../../../core/redis/collection-text.ts';
 import { bytesOfBase64, valueText } from '../../../core/value-text.ts';
-import { matchesStrongly, tagCondition } from '../../api/entity-tags.ts';
+import { matchesTag, tagCondition } from '../../api/entity-tags.ts';
 import { json, type Operation, operation } from '../../api/operation.ts';
 import { invalid } from '../../api/problem.ts';
 import { discard } from '../../runtime/discard.ts';
@@ -75,7 +75,7 @@ export const KV_ENTRY_CALLS: readonly Operation[] = [
         return withValueMemory(call.edge, async (memory) => {
           const found = await store.read(key, memory);
           const etag = found.type === 'found' ? found.etag : null;
-          if (found.type === 'absent' || !matchesStrongly(ifMatch, etag))
+          if (found.type === 'absent' || !matchesTag(ifMatch, etag))
             throw refusalOf({ type: 'condition-failed', etag }, store, key);
           const outcome = await store.write(writeOf(key, found, call.body));
           if (outcome.type !== 'done') throw refusalOf(outcome, store, key);

@@ -86,9 +86,7 @@ export const kvWriteHeaders = incrementHeaders.extend({
   'If-None-Match': z.literal('*').optional().describe('Write only if the key does not exist.'),
 });
 
-/**
- * The condition of a write; null if there is none. Weak tags match nothing, so a list of only weak tags always fails.
- */
+/** The condition of a write; null if there is none. A weak tag counts like the strong one, as in `matchesTag`. */
 export function writeCondition(headers: Headers): Condition | null {
   const ifMatch = tagCondition(headers, 'If-Match');
   const ifNoneMatch = tagCondition(headers, 'If-None-Match');
@@ -104,7 +102,7 @@ export function writeCondition(headers: Headers): Condition | null {
 
 export function conditionOf(ifMatch: TagCondition): Condition {
   if (ifMatch === '*') return { type: 'exists' };
-  return { type: 'etag', etags: ifMatch.filter(({ weak }) => !weak).map(({ opaque }) => opaque) };
+  return { type: 'etag', etags: ifMatch.map(({ opaque }) => opaque) };
 }
 
 /** Refuses parts and coded values (RFC 9110 §14.4, §8.4): they would be stored as if they were whole and plain. */

@@ -4,7 +4,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { rolesOf } from '../../../../worker/api/auth.ts';
-import { matchesStrongly, matchesWeakly, tagCondition } from '../../../../worker/api/entity-tags.ts';
+import { matchesTag, tagCondition } from '../../../../worker/api/entity-tags.ts';
 import { pathValues } from '../../../../worker/api/path-values.ts';
 import { Problem } from '../../../../worker/api/problem.ts';
 import { readQuery } from '../../../../worker/api/query.ts';
@@ -100,13 +100,12 @@ describe('conditions (RFC 9110 §13.1)', () => {
     expect(refusal(() => ifMatch(value))).toEqual(['bad-header', 'If-Match']);
   });
 
-  it('compare strongly for If-Match and weakly for If-None-Match', () => {
+  it('take a weak tag for the strong one', () => {
     const weak = ifMatch('W/"a"') ?? [];
-    expect(matchesStrongly(weak, 'a')).toBe(false);
-    expect(matchesWeakly(weak, 'a')).toBe(true);
-    expect(matchesStrongly('*', 'a')).toBe(true);
-    expect(matchesStrongly('*', null)).toBe(false);
-    expect(matchesWeakly('*', null)).toBe(false);
+    expect(matchesTag(weak, 'a')).toBe(true);
+    expect(matchesTag(weak, 'b')).toBe(false);
+    expect(matchesTag('*', 'a')).toBe(true);
+    expect(matchesTag('*', null)).toBe(false);
   });
 });
 
@@ -168,8 +167,8 @@ describe('key-value requests', () => {
     [{}, null],
     [{ 'if-none-match': '*' }, { type: 'absent' }],
     [{ 'if-match': '*' }, { type: 'exists' }],
-    [{ 'if-match': '"a", W/"b"' }, { type: 'etag', etags: ['a'] }],
-    [{ 'if-match': 'W/"b"' }, { type: 'etag', etags: [] }],
+    [{ 'if-match': '"a", W/"b"' }, { type: 'etag', etags: ['a', 'b'] }],
+    [{ 'if-match': 'W/"b"' }, { type: 'etag', etags: ['b'] }],
   ])('turn the headers %j into a condition', (headers, expected) => {
     expect(writeCondition(new Headers(headers as Record<string, string>))).toEqual(expected);
   });
