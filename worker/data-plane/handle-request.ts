@@ -25,6 +25,7 @@ import { forward } from './forward.ts';
 import { logRequest } from './log-request.ts';
 import { lookEarly } from './look-early.ts';
 import { bodyOf } from './origin/origin-message.ts';
+import { answerRange, isRangeOnCloudflare, withRangeCodings } from './range-codings.ts';
 import { refreshInBackground } from './refresh.ts';
 import { acceptTarget, TOO_AMBIGUOUS } from './request/accept-target.ts';
 import { askerOf } from './request/client-address.ts';
@@ -124,7 +125,7 @@ const noConfig = (refusal: string | null): EdgeError => ({
 function takeRoute(arrival: Arrival, asked: Target, snapshot: EdgeSnapshot): Answer | Promise<Answer> {
   const { request, edge, startedAt, received, tally } = arrival;
   const { method } = request;
-  const asker = askerOf(request, received);
+  const asker = askerOf(request, withRangeCodings(request, received));
   const routes = routeTableOf(snapshot.config);
   const preflight = routePreflight(routes, asked, method, asker);
   const routed = preflight?.routed ?? routes.route(asked, method, asker);
@@ -177,12 +178,18 @@ function answerVisit(visit: Visit): Answer | Promise<Answer> {
   const refusal = checkBodySize(visit);
   if (refusal !== null) return refusal;
   const following = visit.followAffinity();
-  return following === null ? answerInPool(visit) : answerAfter(following, visit);
+  return following === null ? answerInCoding(visit) : answerAfter(following, visit);
 }
 
 async function answerAfter(step: Promise<void>, visit: Visit): Promise<Answer> {
   await step;
-  return answerInPool(visit);
+  return answerInCoding(visit);
+}
+
+function answerInCoding(visit: Visit): Answer | Promise<Answer> {
+  return isRangeOnCloudflare(visit.request, visit.received)
+    ? answerRange(visit, answerInPool)
+    : answerInPool(visit);
 }
 
 /** Answers from the cache if possible, else from an origin. */

@@ -11,6 +11,7 @@ import { sessionOf } from './cache/ask-shard.ts';
 import { keyedLookupOf, refusalOf } from './cache/cache-lookup.ts';
 import { recall } from './cache/memory-copies.ts';
 import { takeCopy } from './cache/platform-copies.ts';
+import { withRangeCodings } from './range-codings.ts';
 import { askerOf } from './request/client-address.ts';
 import { type EarlyAsked, EarlyLookup, questionOf } from './request/early-lookup.ts';
 import { Visit, type VisitParts } from './request/visit.ts';
@@ -60,7 +61,7 @@ async function ask(arrival: Arrival, target: Target): Promise<EarlyAsked | null>
 function visitBy(snapshot: EdgeSnapshot, arrival: Arrival, asked: Target): Visit | null {
   const { request, received, tally } = arrival;
   const { method } = request;
-  const client = askerOf(request, received);
+  const client = askerOf(request, withRangeCodings(request, received));
   const routed = routeTableOf(snapshot.config).route(asked, method, client);
   if (!routed?.guards || hasOwnCdnId(received, snapshot.deployment ?? null)) return null;
   const { route, target, guards, bodyBytesMax } = routed;

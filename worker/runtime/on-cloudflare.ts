@@ -8,3 +8,8 @@ export interface FromPlatform {
 export function isOnCloudflare({ cf }: FromPlatform): boolean {
   return (cf as { readonly colo?: string } | undefined)?.colo !== undefined;
 }
+
+/** The Accept-Encoding that the client sent, before Cloudflare replaced it. Empty if it sent none. */
+export function clientAcceptEncoding({ cf }: FromPlatform): string {
+  return (cf as { readonly clientAcceptEncoding?: string } | undefined)?.clientAcceptEncoding ?? '';
+}

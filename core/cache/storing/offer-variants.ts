@@ -2,6 +2,7 @@
 // answer that one of them is what it would send (RFC 9111 §4.3.1, §4.3.2; RFC 9110 §13.1.2). Then no body travels,
 // and that response is stored for requests like this one too.
 
+import { acceptsCoding } from '../../http/accept-encoding.ts';
 import { parseEntityTagList, strongMatch, weakMatch } from '../../http/caching/etag.ts';
 import { isSameSelection, isUndecodable, selectingFields, varyNames } from '../../http/caching/vary.ts';
 import { type Fields, fieldLines, fieldValue } from '../../http/fields.ts';
@@ -56,15 +57,7 @@ function mayBeOffered(stored: StoredResponse, { fields, keyParts }: KeyedRequest
   if (stored.vary.some(([name]) => name === 'cookie' || name === 'authorization')) return false;
   if (fieldLines(fields, 'authorization').length > 0 && !stored.servesAuthorized) return false;
   const coding = fieldValue(stored.fields, 'content-encoding');
-  return coding === undefined || asksFor(coding, fieldValue(fields, 'accept-encoding') ?? '');
-}
-
-/** True if the coding is named and not refused (RFC 9110 §12.5.3). */
-function asksFor(coding: string, acceptEncoding: string): boolean {
-  return acceptEncoding.split(',').some((member) => {
-    const [name = '', ...parameters] = member.split(';').map((text) => text.trim().toLowerCase());
-    return name === coding.toLowerCase() && !parameters.some((text) => /^q=0(?:\.0*)?$/.test(text));
-  });
+  return coding === undefined || acceptsCoding(coding, fieldValue(fields, 'accept-encoding') ?? '');
 }
 
 /** RFC 9111 §4.3.2: "the cache MAY combine the received list with a list of entity tags from its own stored set". */

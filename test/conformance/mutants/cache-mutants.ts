@@ -213,7 +213,7 @@ export const CACHE_MUTANTS: readonly Mutant[] = [
   mutant(
     'a response in a coding that the client does not accept is offered',
     `${C}storing/offer-variants.ts`,
-    "return coding === undefined || asksFor(coding, fieldValue(fields, 'accept-encoding') ?? '');",
+    "return coding === undefined || acceptsCoding(coding, fieldValue(fields, 'accept-encoding') ?? '');",
     'return true;',
   ),
   mutant(

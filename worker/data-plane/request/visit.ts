@@ -215,6 +215,15 @@ export class Visit {
     aside.#half = this.half;
     return aside;
   }
+
+  /** The same client's request without its range, with a tally of its own and without an explanation. */
+  forFullResponse(): Visit {
+    const tally = { ...this.tally, record: null, isPrepared: false };
+    const full = new Visit({ ...this, tally, received: withoutRange(this.received) });
+    full.#fields = withoutRange(this.fields);
+    full.#half = this.half;
+    return full;
+  }
 }
 
 /** One id for backends, the client, the access log and the explanation. Made when first used. */

@@ -1,0 +1,39 @@
+// Content codings and what a client accepts of them (RFC 9110 §12.5.3).
+import type { Fields } from './fields.ts';
+
+/** True if the coding is named and not refused. */
+export function acceptsCoding(coding: string, acceptEncoding: string): boolean {
+  return acceptEncoding.split(',').some((member) => {
+    const [name = '', ...parameters] = member.split(';').map((text) => text.trim().toLowerCase());
+    return name === coding.toLowerCase() && !parameters.some((text) => /^q=0(?:\.0*)?$/.test(text));
+  });
+}
+
+/** What Cloudflare accepts in every client's name (fundamentals/reference/http-headers). */
+const PLATFORM_CODINGS = ['br', 'gzip'];
+
+/** What it decodes for a client that does not name it, except in a 206 (cache/reference/range-requests). */
+const DECODED_CODINGS = new Set([...PLATFORM_CODINGS, 'zstd', 'deflate']);
+
+export function acceptsPlatformCodings(acceptEncoding: string): boolean {
+  return PLATFORM_CODINGS.every((coding) => acceptsCoding(coding, acceptEncoding));
+}
+
+/**
+ * Leaves in Cloudflare's Accept-Encoding only what the client accepts itself. The client's own text is not used,
+ * because each spelling would be a variant in the cache.
+ */
+export function withClientCodings(fields: Fields, clientAcceptEncoding: string): Fields {
+  if (acceptsPlatformCodings(clientAcceptEncoding)) return fields;
+  const accepted = PLATFORM_CODINGS.find((coding) => acceptsCoding(coding, clientAcceptEncoding));
+  return [
+    ...fields.filter(([name]) => name !== 'accept-encoding'),
+    ['accept-encoding', accepted ?? 'identity'],
+  ];
+}
+
+/** True if Cloudflare decodes a full response with this Content-Encoding for the client. */
+export function isDecodedByPlatform(contentEncoding: string | null, clientAcceptEncoding: string): boolean {
+  const coding = contentEncoding?.toLowerCase() ?? '';
+  return DECODED_CODINGS.has(coding) && !acceptsCoding(coding, clientAcceptEncoding);
+}

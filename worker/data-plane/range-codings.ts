@@ -1,0 +1,58 @@
+// Ranges on Cloudflare, which accepts compression in every client's name. It decodes full responses for clients that
+// accept none, but never a 206, so a range must be cut from bytes that the client itself accepts.
+import {
+  acceptsPlatformCodings,
+  isDecodedByPlatform,
+  withClientCodings,
+} from '../../core/http/accept-encoding.ts';
+import { type Fields, fieldValue } from '../../core/http/fields.ts';
+import { discard } from '../runtime/discard.ts';
+import { clientAcceptEncoding, isOnCloudflare } from '../runtime/on-cloudflare.ts';
+import { bodyOf } from './origin/origin-message.ts';
+import type { EdgeError } from './request/edge-error.ts';
+import type { Visit } from './request/visit.ts';
+
+type Answer = Response | EdgeError;
+
+export function isRangeOnCloudflare(request: Request, received: Fields): boolean {
+  return fieldValue(received, 'range') !== undefined && isOnCloudflare(request);
+}
+
+/** The client's headers as the cache and origins must see them. */
+export function withRangeCodings(request: Request, received: Fields): Fields {
+  return isRangeOnCloudflare(request, received)
+    ? withClientCodings(received, clientAcceptEncoding(request))
+    : received;
+}
+
+/**
+ * Some origins have a compressed file only, or compress without Vary. Then the range is ignored (RFC 9110 §14.2), and
+ * `answer` is called a second time for the full response.
+ */
+export async function answerRange(
+  visit: Visit,
+  answer: (visit: Visit) => Answer | Promise<Answer>,
+): Promise<Answer> {
+  const { request, method, tally } = visit;
+  const part = await answer(visit);
+  const mayRepeat = (method === 'GET' || method === 'HEAD') && bodyOf(request) === null;
+  if (!(part instanceof Response) || !mayRepeat) return part;
+  const accepted = clientAcceptEncoding(request);
+  const isDecoded = ({ headers }: Response) => isDecodedByPlatform(headers.get('content-encoding'), accepted);
+  const isUnusable = part.status === 206 && isDecoded(part);
+  // A 416 does not say whether the length that it names is that of a compressed file.
+  const isUncertain = part.status === 416 && !acceptsPlatformCodings(accepted);
+  if (!isUnusable && !isUncertain) return part;
+
+  if (isUnusable) discard(part.body);
+  const second = visit.forFullResponse();
+  const full = await answer(second);
+  if (isUncertain) {
+    if (!(full instanceof Response)) return part;
+    const isPartRight = full.status !== 200 || !isDecoded(full);
+    discard((isPartRight ? full : part).body);
+    if (isPartRight) return part;
+  }
+  Object.assign(tally, second.tally, { record: tally.record });
+  return full;
+}
