@@ -1,5 +1,6 @@
-// The product's Worker for tests, its Durable Objects held to Cloudflare's limits on SQL.
+// The product's Worker for tests, held to Cloudflare's limits on SQL and on `waitUntil`.
 import * as product from '../../worker/index.ts';
+import { withWaitUntilLimit } from './network/wait-until-limit.ts';
 import { limited } from './sql-limits.ts';
 
 export class Directory extends limited(product.Directory) {}
@@ -8,4 +9,6 @@ export class PurgeCoordinator extends limited(product.PurgeCoordinator) {}
 export class ShardReplica extends limited(product.ShardReplica) {}
 export class Telemetry extends limited(product.Telemetry) {}
 
-export { default, KeyValue } from '../../worker/index.ts';
+export { KeyValue } from '../../worker/index.ts';
+
+export default { ...product.default, fetch: withWaitUntilLimit(product.default.fetch) };

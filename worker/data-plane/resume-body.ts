@@ -1,19 +1,21 @@
 // Finds the rest of a body for a slow client whose buffer is in the way: in the shard, or else at the origin. The new copy
 // must begin with the bytes that were sent, so the client gets exactly that copy and never a mix of two versions.
+// It also fetches the copy with which a reader takes over a lost fetch (bodies/take-over.ts).
 
 import { fallbackOf, withFallback } from '../../core/cache/fallback.ts';
 import { checksumOf, EMPTY_CHECKSUM } from '../../core/cache/flights/segments.ts';
 import type { Reader, SharedBody } from '../../core/cache/flights/shared-body.ts';
 import type { StoredResponse } from '../../core/cache/stored-response.ts';
-import type { ReceivedResponse } from '../../core/cache/storing/storable.ts';
-import { fieldValue } from '../../core/http/fields.ts';
+import { fieldsToRefresh } from '../../core/cache/storing/revalidation.ts';
+import { decideStorable, type ReceivedResponse } from '../../core/cache/storing/storable.ts';
+import { type Fields, fieldValue } from '../../core/http/fields.ts';
 import { IDLE_MS_DEFAULT, idleLimitMs } from '../../core/idle-limit.ts';
 import { discard } from '../runtime/discard.ts';
 import { fetchOrigin } from './attempts/fetch-origin.ts';
 import type { Answered } from './attempts/make-attempt.ts';
 import { BodySource } from './bodies/body-source.ts';
 import { stallMsOf } from './bodies/download.ts';
-import type { Recipient, Rest } from './bodies/send-shared.ts';
+import type { Recipient, Rest } from './bodies/recipient.ts';
 import { readStored } from './cache/read-stored.ts';
 import { reusePolicyOf } from './cache/reuse-policy.ts';
 import { type Visit, withoutConditions } from './request/visit.ts';
@@ -55,7 +57,33 @@ class VisitsClient implements Recipient {
       (move === 'origin' ? advance(await fromOrigin(visit, head, body), body, reader) : null)
     );
   };
+
+  refetch(body: SharedBody): Promise<Rest | null> {
+    const [visit, sent] = [this.#visit, this.#sent];
+    const head = headOf(visit, sent);
+    const edit = (fields: Fields): Fields =>
+      'pool' in sent
+        ? fields
+        : fieldsToRefresh({ fields, credentials: visit.credentials }, sent, visit.route.cache);
+    return fromOrigin(visit, head, body, { edit, accepts: (...fetched) => isForAll(head, ...fetched) });
+  }
 }
+
+/** Other clients get the bytes that this one's request has fetched, so the cache's rules for sharing apply. */
+function isForAll(sent: Head, aside: Visit, fields: Fields, origin: Answered): boolean {
+  const { response, pool, requestedAt, receivedAt } = origin;
+  const request = { method: 'GET', fields, credentials: aside.credentials, isAlias: aside.keyedUrl.isAlias };
+  const exchange = { request, response, keyParts: aside.keyPartsIn(pool), requestedAt, receivedAt };
+  return decideStorable(exchange, aside.route.cache).type === 'storable' && agree(response, sent, ['vary']);
+}
+
+/** Who a copy is fetched for decides which request headers are sent, and which responses will do. */
+interface Audience {
+  edit(fields: Fields): Fields;
+  accepts(aside: Visit, fields: Fields, origin: Answered): boolean;
+}
+
+const OWN_CLIENT: Audience = { edit: (fields) => fields, accepts: () => true };
 
 /** The rest must come from the pool that sent the beginning. */
 interface Head extends ReceivedResponse {
@@ -109,9 +137,14 @@ async function fromShard(
   return null;
 }
 
-async function fromOrigin(visit: Visit, sent: Head, shared: SharedBody): Promise<Rest | null> {
-  const aside = visit.forCache();
-  const fields = sent.status === 206 ? withoutConditions(visit.fields) : aside.fields;
+async function fromOrigin(
+  visit: Visit,
+  sent: Head,
+  shared: SharedBody,
+  { edit, accepts } = OWN_CLIENT,
+): Promise<Rest | null> {
+  const aside = visit.forCache(edit);
+  const fields = sent.status === 206 ? edit(withoutConditions(visit.fields)) : aside.fields;
   const origin = await fetchOrigin(aside, await selectPool(aside), fields);
   if (origin.type === 'failed') return null;
   const { response, first, pool, done } = origin;
@@ -124,7 +157,7 @@ async function fromOrigin(visit: Visit, sent: Head, shared: SharedBody): Promise
     (shared.lengthBytes === null || lengthBytes === shared.lengthBytes) &&
     // A private response must not go out under the headers of a public one.
     agree(response, sent, [...IDENTIFYING, 'content-range', 'cache-control']);
-  if (source && isSame) return { source, done };
+  if (source && isSame && accepts(aside, fields, origin)) return { source, done };
   source?.cancel();
   done();
   return null;

@@ -1,6 +1,7 @@
 // A body in memory on its way into the cache, which requests of this isolate read at their own pace. It is plain data.
 // Each reader polls it with its own timers, so no request depends on another. A slow reader whose bytes are in the way
 // is told to get the rest elsewhere, and keeps its place until it has found it: no reader is ever dropped for another.
+// If the fetching request is cancelled, a reader takes over.
 import type { Pressure, Reservation } from '../../memory-budget.ts';
 import { checksumOf, EMPTY_CHECKSUM, free, type Segments, sliceOf } from './segments.ts';
 
@@ -14,7 +15,10 @@ export const WINDOW_BYTES = 2_097_152;
 /** Without room, a body waits this long after each new reader before it frees its first bytes, which others need. */
 export const JOIN_MS = 250;
 const JOIN_MS_MAX = 2_000;
-/** A running fetch reports every second. */
+/** How often a running fetch reports. */
+export const BEAT_MS = 1_000;
+/** A fetch polls readers in other requests, less often the longer none of them moves. */
+export const POLL_MS_MAX = 100;
 export const FETCH_LOST_MS = 5_000;
 /** After a pause of the whole process, the fetch needs a moment to report again. */
 const SECOND_LOOK_MS = 1_000;
@@ -52,8 +56,11 @@ export class SharedBody {
   #capacity = 0;
   /** Of the bytes before `#from`. */
   #checksum = EMPTY_CHECKSUM;
+  /** A copy of the first bytes, once they are freed. */
+  #beginning: Uint8Array | null = null;
+  #fetcher = 0;
   #end: 'open' | 'whole' | 'cut' = 'open';
-  /** `passing`: too large for the cache or the budget. `closed`: the cache is done with it. */
+  /** `passing`: too large for the cache or the budget, or taken over. `closed`: the cache is done with it. */
   #state: 'kept' | 'passing' | 'closed' = 'kept';
   /** As of the last `pace`. */
   #fastest = 0;
@@ -90,6 +97,11 @@ export class SharedBody {
   /** If false, it is held only for its current readers, and no other may enter. */
   get isKept(): boolean {
     return this.#state === 'kept';
+  }
+
+  /** The number of the fetch that may add to the body, end it and close it. An earlier one may only have been late. */
+  get fetcher(): number {
+    return this.#fetcher;
   }
 
   get pressure(): Pressure {
@@ -153,11 +165,29 @@ export class SharedBody {
     return this.#end !== 'open' || nowMs - this.#aliveAt < FETCH_LOST_MS;
   }
 
-  /** True if readers must give up, because no more bytes will come. */
+  /** True if no more bytes will come from the current fetch. */
   isLost(nowMs: number): boolean {
     if (this.isAlive(nowMs)) return this.#end === 'cut';
     this.#missedAt ??= nowMs;
     return nowMs - this.#missedAt >= SECOND_LOOK_MS;
+  }
+
+  /** Starts another fetch in place of a lost one, and returns its number. It serves only the current readers. */
+  takeOver(nowMs: number): number {
+    this.#state = 'passing';
+    this.fetchGoesOn(nowMs);
+    return ++this.#fetcher;
+  }
+
+  /** True if the body is known to have other bytes at this position. Of the freed bytes, only the first are known. */
+  differsAt(at: number, bytes: Uint8Array): boolean {
+    if (differ(this.#beginning?.subarray(at), bytes)) return true;
+    let position = Math.max(at, this.#from);
+    for (const held of this.#slice(position, Math.min(at + bytes.byteLength, this.#received))) {
+      if (differ(held, bytes.subarray(position - at))) return true;
+      position += held.byteLength;
+    }
+    return false;
   }
 
   /** The reader starts with the first byte. */
@@ -235,7 +265,7 @@ export class SharedBody {
   }
 
   /** Of the bytes that the reader has taken. O(bytes held). */
-  checksumAt({ at }: Reader): number {
+  checksumAt({ at }: Pick<Reader, 'at'>): number {
     return this.#slice(this.#from, at).reduce((sum, bytes) => checksumOf(bytes, sum), this.#checksum);
   }
 
@@ -283,6 +313,7 @@ export class SharedBody {
       first && this.#from + first.byteLength <= at;
       first = this.#segments[0]
     ) {
+      this.#beginning ??= first.slice(0, FIRST_BYTES);
       this.#checksum = checksumOf(first, this.#checksum);
       this.#from += first.byteLength;
       this.#segments.shift();
@@ -295,4 +326,9 @@ export class SharedBody {
     this.#from = this.#capacity;
     this.#memory?.release();
   }
+}
+
+/** Compares as many bytes as both have. */
+function differ(known: Uint8Array | undefined, bytes: Uint8Array): boolean {
+  return known?.subarray(0, bytes.byteLength).some((byte, index) => byte !== bytes[index]) ?? false;
 }

@@ -12,6 +12,7 @@ import { doubtBalancing } from './balancing-doubts.ts';
 import { doubtBindings } from './binding-doubts.ts';
 import { doubtFailureHandling } from './failure-doubts.ts';
 import { doubtBackends } from './pool-doubts.ts';
+import { doubtRefreshTimeouts } from './refresh-doubts.ts';
 import { doubtRingSizes } from './ring-doubts.ts';
 import { doubtAsWritten } from './route-defaults-rules.ts';
 import { doubtRoutes } from './route-doubts.ts';
@@ -40,6 +41,7 @@ export function doubtsAbout(
   };
   doubtBindings(config, env, doubt);
   doubtAsWritten({ config, document }, (merged, found) => findDoubts(config, merged, found), doubt);
+  doubtRefreshTimeouts(config, env, doubt);
   const last = doubts[DOUBTS_MAX - 1];
   if (last === undefined || count === DOUBTS_MAX) return doubts;
   return doubts.with(-1, {

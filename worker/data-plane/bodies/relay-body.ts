@@ -4,8 +4,8 @@
 // aborted: it never ends as if it were complete.
 import { BodySource, type RelayOptions } from './body-source.ts';
 import { type Client, Download } from './download.ts';
+import type { Recipient } from './recipient.ts';
 import { relayFill } from './relay-fill.ts';
-import type { Recipient } from './send-shared.ts';
 
 export function relayBody(options: RelayOptions, client: Recipient): BodyInit {
   const { lengthBytes, first, keep } = options;

@@ -1,15 +1,13 @@
 // Passes on a body that may be stored: from the origin into memory, and from there to the request's own client and to
 // others that read along. It is fetched at the origin's pace, even if the client leaves, because requests at other
 // edges may be waiting for it. A body that outgrows the cache's limit or the budget goes on at its fastest reader's pace.
-import { SharedBody } from '../../../core/cache/flights/shared-body.ts';
-import { within } from '../../runtime/waiting.ts';
+import { BEAT_MS, POLL_MS_MAX, SharedBody } from '../../../core/cache/flights/shared-body.ts';
+import { sleep, within } from '../../runtime/waiting.ts';
 import type { BodyEnd, BodySource, Keeping, RelayOptions } from './body-source.ts';
 import type { Download } from './download.ts';
-import { type Recipient, sendShared } from './send-shared.ts';
+import type { Recipient } from './recipient.ts';
+import { sendShared } from './send-shared.ts';
 
-const BEAT_MS = 1_000;
-/** Readers in other requests are polled, less often the longer none of them moves. */
-const POLL_MS_MAX = 100;
 const CLIENT_LEFT = { type: 'cut', reason: 'client-left' } as const;
 
 /** False if the rest of the body is for the request's own client alone, and is left in `source`. */
@@ -17,7 +15,7 @@ export async function relayFill(
   { lengthBytes, keep, now, onEnd }: RelayOptions & { readonly keep: Keeping },
   source: BodySource,
   download: Download,
-  { resume }: Recipient,
+  client: Recipient,
 ): Promise<boolean> {
   const body = new SharedBody(lengthBytes, keep.bytesMax, now(), keep.memory);
   const [arrived, taken] = [new Wakeup(), new Wakeup()];
@@ -25,10 +23,13 @@ export async function relayFill(
   let isDropped = false;
   let isHandedOver = false;
   const own = body.enter(now());
+  const { fetcher } = body;
+  /** After a long stall of this request, a reader may have taken the fetch for lost. */
+  const isTakenOver = (): boolean => body.fetcher !== fetcher;
 
   /** Cancels a fetch that serves neither the cache nor a reader. */
   function isWanted(): boolean {
-    isAbandoned ||= (keep.endsWithReaders || !body.isKept) && !body.isRead(now());
+    isAbandoned ||= isTakenOver() || ((keep.endsWithReaders || !body.isKept) && !body.isRead(now()));
     if (isAbandoned) source.cancel();
     return !isAbandoned;
   }
@@ -52,7 +53,7 @@ export async function relayFill(
     while (isWanted()) {
       const piece = await source.next();
       // A cancelled source ends like a complete one.
-      if (isAbandoned) break;
+      if (isAbandoned || isTakenOver()) break;
       if (piece.type === 'end') return { type: 'complete', bytes: body.finish() };
       if (piece.type === 'cut') return download.isBroken ? CLIENT_LEFT : piece;
       body.add(piece.bytes);
@@ -68,21 +69,21 @@ export async function relayFill(
   download.onBreak = arrived.wake;
   const sent = sendShared(body, own, download, {
     now,
-    resume,
-    more: arrived.wait,
+    client,
+    more: () => (isTakenOver() ? sleep(POLL_MS_MAX) : arrived.wait()),
     taken: taken.wake,
     isHandedOver: () => isHandedOver,
   });
   keep.share(body);
   const beat = setInterval(() => {
-    body.fetchGoesOn(now());
+    if (!isTakenOver()) body.fetchGoesOn(now());
     isWanted();
   }, BEAT_MS);
   try {
     const end = await receive();
     if (end === null) return false;
     if (end.type === 'cut') {
-      body.cut();
+      if (!isTakenOver()) body.cut();
       source.cancel();
     }
     // The fill starts before the client's stream ends, so that the client's next request finds it.
@@ -92,7 +93,7 @@ export async function relayFill(
     return true;
   } finally {
     clearInterval(beat);
-    body.close();
+    if (!isTakenOver()) body.close();
     arrived.wake();
     await sent;
   }

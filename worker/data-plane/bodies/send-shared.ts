@@ -2,26 +2,17 @@
 import type { Move, Reader, SharedBody } from '../../../core/cache/flights/shared-body.ts';
 import { type ByteRange, rangeBytes } from '../../../core/http/caching/ranges.ts';
 import { sleep } from '../../runtime/waiting.ts';
-import type { BodySource } from './body-source.ts';
-import { type Client, Download, WRITE_BYTES_MAX } from './download.ts';
+import { Download, WRITE_BYTES_MAX } from './download.ts';
+import type { Recipient, Rest } from './recipient.ts';
+import { takeOver } from './take-over.ts';
 
 /** How often a reader shows that it is there, and looks whether it is in the way. */
 const LOOK_EVERY_MS = 250;
 const FIRST_PAUSE_MS = 2;
 const PAUSE_MAX_MS = 32;
 
-export interface Rest {
-  readonly source: BodySource;
-  done(): void;
-}
-
-export interface Recipient extends Client {
-  /** Another copy of the body, from the reader's position on. Null if the response has changed or is unavailable. */
-  resume(body: SharedBody, reader: Reader, move: Move): Promise<Rest | null>;
-}
-
 /**
- * Sends a body, or a range of it, that another request is fetching. If that fetch breaks off, this body breaks off,
+ * Sends a body, or a range of it, that another request is fetching. If the origin breaks off, this body breaks off,
  * too.
  */
 export class ReadAlong {
@@ -42,7 +33,7 @@ export class ReadAlong {
     this.#reader.at = range?.first ?? 0;
     let pauseMs = FIRST_PAUSE_MS;
     const sending = sendShared(this.#body, this.#reader, download, {
-      resume: client.resume,
+      client,
       now: this.#now,
       async more() {
         await sleep(pauseMs);
@@ -63,7 +54,8 @@ export class ReadAlong {
   }
 }
 
-export interface Sending extends Pick<Recipient, 'resume'> {
+export interface Sending {
+  readonly client: Recipient;
   now(): number;
   /** Resolves when there may be more to send. */
   more(): Promise<void>;
@@ -102,13 +94,13 @@ async function sendBuffered(
   body: SharedBody,
   reader: Reader,
   download: Download,
-  { now, more, taken, resume, isHandedOver }: Sending,
+  { now, more, taken, client, isHandedOver }: Sending,
   endsAt: number,
 ): Promise<Rest | null> {
   // A paused client's write stays pending, so its reader is moved by a timer.
   let moving = null as Promise<Rest | null> | null;
   const moveTo = async (move: Move): Promise<Rest | null> => {
-    const rest = await resume(body, reader, move).catch(() => null);
+    const rest = await client.resume(body, reader, move).catch(() => null);
     if (rest === null) moving = null;
     else body.leave(reader);
     return rest;
@@ -135,7 +127,8 @@ async function sendBuffered(
         reader.at += piece.byteLength;
         await download.write(copy.subarray(0, piece.byteLength), () => body.isBlockedBy(reader));
         taken();
-      } else if (body.isLost(now())) download.abort("the origin's response was incomplete");
+      } else if (body.end === 'cut') download.abort("the origin's response was incomplete");
+      else if (body.isLost(now())) takeOver(body, client, now);
       else await more();
     }
   } finally {

@@ -11,7 +11,8 @@ import { holdMemory } from '../../runtime/hold-memory.ts';
 import { INLINE_BODY_BYTES } from '../../shards/staging.ts';
 import { BodySource, type StoredBody } from '../bodies/body-source.ts';
 import { Download, stallMsOf } from '../bodies/download.ts';
-import { ReadAlong, type Recipient } from '../bodies/send-shared.ts';
+import type { Recipient } from '../bodies/recipient.ts';
+import { ReadAlong } from '../bodies/send-shared.ts';
 import type { CacheHit } from './cache-answer.ts';
 
 interface Held {

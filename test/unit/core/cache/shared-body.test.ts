@@ -193,6 +193,29 @@ describe('a shared body', () => {
     expect(later).toEqual([false, false, false, true]);
   });
 
+  it('is taken over by one reader, for the current readers only', () => {
+    const { body } = open(MIB, MIB);
+    const lost = body.fetcher;
+    expect([body.isLost(5_000), body.isLost(6_000), body.isKept]).toEqual([false, true, true]);
+    expect(body.takeOver(6_000)).toBe(body.fetcher);
+    expect([body.fetcher === lost, body.isLost(6_000), body.isKept]).toEqual([false, false, false]);
+  });
+
+  it('recognizes another version by the bytes that it holds, and by its first bytes after it has freed them', () => {
+    const { body, add, drain } = open(null, 10);
+    const reader = body.enter(0);
+    add(100_000);
+    drain(reader);
+    add(100_000);
+    expect(() => body.after(0)).toThrow();
+    const changedAt = (at: number) =>
+      pattern.subarray(0, 300_000).map((byte, i) => (i === at ? ~byte : byte));
+    const differs = (at: number, from: number) => body.differsAt(from, changedAt(at).subarray(from));
+    expect([differs(20, 10), differs(100_001, 10), differs(199_999, 150_000)]).toEqual([true, true, true]);
+    expect([differs(-1, 0), differs(5, 10), differs(200_000, 150_000)]).toEqual([false, false, false]);
+    expect(body.differsAt(5_000, pattern.subarray(5_000, 5_010))).toBe(false);
+  });
+
   it('notices that its readers and its fetch were cancelled', () => {
     let nowMs = 0;
     const { body, budget } = open(MIB, MIB, new MemoryBudget(() => nowMs));

@@ -1,0 +1,27 @@
+// Warns about timeouts that a background refresh cannot reach on Cloudflare.
+import type { Refuse } from '../schema/refuse.ts';
+import type { Config } from '../schema/schema.ts';
+
+/** Cloudflare cancels a request's background work this long after its response (workers/platform/limits). */
+const BACKGROUND_MS_MAX = 30_000;
+
+/** `env`: the Worker's bindings. A self-hosted edge has no such limit. O(routes + pools). */
+export function doubtRefreshTimeouts({ routes, pools }: Config, env: object, doubt: Refuse): void {
+  if ('ROUNDEL_ONE_MACHINE' in env) return;
+  const refreshed = new Set(
+    routes
+      .filter(({ cache }) => cache.enabled && cache.staleWhileRevalidateSeconds > 0)
+      .flatMap(({ pool, split }) => [pool, ...(split ?? []).map((share) => share.pool)]),
+  );
+  // The iteration also reaches the pools that it adds.
+  for (const name of refreshed) refreshed.add(pools[name ?? '']?.fallbackPool);
+  for (const [name, { timeouts }] of Object.entries(pools)) {
+    const waitMs = Math.min(timeouts.attemptMs, timeouts.firstByteMs, timeouts.totalMs);
+    if (!refreshed.has(name) || waitMs <= BACKGROUND_MS_MAX) continue;
+    doubt(
+      ['pools', name, 'timeouts'],
+      `allows ${waitMs} ms for a response, but Cloudflare cancels a background refresh after ${BACKGROUND_MS_MAX} ms: ` +
+        'a slower response stays stale until `staleWhileRevalidateSeconds` ends',
+    );
+  }
+}

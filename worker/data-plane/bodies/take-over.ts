@@ -1,0 +1,69 @@
+// Continues a shared body whose fetch was lost with its request: Cloudflare cancels a request 30 s after its client has
+// left. One reader fetches the response again for all. If that begins with the bytes that the body has, the rest is
+// appended, so every reader gets exactly the new response. The lease is gone by then, so nothing is stored.
+import { checksumOf, EMPTY_CHECKSUM } from '../../../core/cache/flights/segments.ts';
+import { BEAT_MS, POLL_MS_MAX, type SharedBody } from '../../../core/cache/flights/shared-body.ts';
+import { sleep } from '../../runtime/waiting.ts';
+import type { BodySource } from './body-source.ts';
+import type { Recipient, Rest } from './recipient.ts';
+
+/** The body stops counting as lost before this returns, so only one reader takes over. */
+export function takeOver(body: SharedBody, client: Recipient, now: () => number): void {
+  client.context.waitUntil(fetchAgain(body, client, now));
+}
+
+async function fetchAgain(body: SharedBody, client: Recipient, now: () => number): Promise<void> {
+  const fetcher = body.takeOver(now());
+  const isWanted = (): boolean => body.fetcher === fetcher && body.isRead(now());
+  let rest = null as Rest | null;
+  const beat = setInterval(() => {
+    if (isWanted()) body.fetchGoesOn(now());
+    else rest?.source.cancel();
+  }, BEAT_MS);
+  try {
+    rest = await client.refetch(body).catch(() => null);
+    if (rest !== null && (await catchUp(body, rest.source))) await append(body, rest.source, isWanted, now);
+  } finally {
+    clearInterval(beat);
+    rest?.source.cancel();
+    rest?.done();
+    // A fetch may fail only because its client has left. The body is then lost again, and the next reader tries.
+    const isLeftToOthers = rest === null && client.signal.aborted && isWanted();
+    if (body.fetcher === fetcher && !isLeftToOthers) body.close();
+  }
+}
+
+/** Skips the bytes that the body has. False if they differ. */
+async function catchUp(body: SharedBody, source: BodySource): Promise<boolean> {
+  const { receivedBytes } = body;
+  const expected = body.checksumAt({ at: receivedBytes });
+  let [at, checksum, differs] = [0, EMPTY_CHECKSUM, false];
+  const isThere = await source.skip(receivedBytes, (bytes) => {
+    // A live stream could take hours to reach the length that the checksum covers.
+    differs ||= body.differsAt(at, bytes);
+    if (differs) source.cancel();
+    checksum = checksumOf(bytes, checksum);
+    at += bytes.byteLength;
+  });
+  return isThere && !differs && checksum === expected;
+}
+
+async function append(
+  body: SharedBody,
+  source: BodySource,
+  isWanted: () => boolean,
+  now: () => number,
+): Promise<void> {
+  for (;;) {
+    const piece = await source.next();
+    // A cancelled source ends like a complete one.
+    if (!isWanted() || piece.type === 'cut') return;
+    if (piece.type === 'end') return void body.finish();
+    body.add(piece.bytes);
+    body.fetchGoesOn(now());
+    for (let pauseMs = 1; isWanted() && body.pace(now()) === 'wait'; ) {
+      await sleep(pauseMs);
+      pauseMs = Math.min(2 * pauseMs, POLL_MS_MAX);
+    }
+  }
+}
