@@ -10,20 +10,37 @@ const TICKS_MAX = 100;
  * for them would saturate it further. Ticks that are this far apart are therefore not held against the client.
  */
 const LATE_TICK_MS = 2 * TRANSFER_TICK_MS;
-/** After this long they are, so that slow clients of a busy isolate cannot keep queued calls waiting. */
-const LATE_EXCUSED_MS = 2_000;
+/**
+ * On Cloudflare a timer sees exactly its scheduled time, however late it fires, so work is counted too. A piece takes
+ * about half a millisecond of CPU time, and at this many a tick the downloads alone keep the event loop busy. It is an
+ * average over the client's wait, since late timers catch up in bursts.
+ */
+const BUSY_PIECES_PER_TICK = 4;
+/** After this long every tick counts, so that slow clients of a busy isolate cannot keep queued calls waiting. */
+const EXCUSED_MS = 2_000;
+
+/** Shared by an isolate's transfers, also by those that have outlasted their hold. */
+export interface Traffic {
+  /** How many pieces they have read in all. */
+  pieces: number;
+}
 
 export class TransferHold {
   /** Idempotent. */
   readonly end: () => void;
+  readonly #traffic: Traffic;
   readonly #beganAt: number;
   #tickedAt: number;
   #ticks = 0;
   /** null while the reader waits for the shard. */
   #idleTicks: number | null = 0;
+  /** The isolate is busy if its traffic has reached this count. It rises with each tick of a wait for the client. */
+  #busyPieces: number;
 
-  constructor(end: () => void, nowMs: number) {
+  constructor(end: () => void, traffic: Traffic, nowMs: number) {
     this.end = end;
+    this.#traffic = traffic;
+    this.#busyPieces = traffic.pieces;
     this.#beganAt = nowMs;
     this.#tickedAt = nowMs;
   }
@@ -34,10 +51,14 @@ export class TransferHold {
 
   readEnds(): void {
     this.#idleTicks = 0;
+    this.#traffic.pieces += 1;
+    this.#busyPieces = this.#traffic.pieces;
   }
 
   tick(nowMs: number): void {
-    const isExcused = nowMs - this.#tickedAt > LATE_TICK_MS && nowMs - this.#beganAt < LATE_EXCUSED_MS;
+    this.#busyPieces += BUSY_PIECES_PER_TICK;
+    const isSaturated = this.#traffic.pieces >= this.#busyPieces || nowMs - this.#tickedAt > LATE_TICK_MS;
+    const isExcused = isSaturated && nowMs - this.#beganAt < EXCUSED_MS;
     this.#tickedAt = nowMs;
     this.#ticks += 1;
     if (this.#idleTicks !== null && !isExcused) this.#idleTicks += 1;

@@ -7,6 +7,7 @@ import {
   LOOKUP_LIMITS,
   type Ticket,
 } from '../../core/overload/call-gate.ts';
+import type { Traffic } from '../../core/overload/transfer-hold.ts';
 import type { Random } from '../../core/random.ts';
 import type { ReadNeed } from '../../core/replication/client/read-level.ts';
 import type { ShardGroup } from '../../durable-objects/interfaces/directory.ts';
@@ -58,6 +59,7 @@ const GATES_MAX = 8_192;
 export class ShardGates {
   readonly #parts: GateParts;
   readonly #gates = new RecentTexts<CallGate>(GATES_MAX);
+  readonly #traffic: Traffic = { pieces: 0 };
 
   constructor(parts: GateParts) {
     this.#parts = parts;
@@ -98,7 +100,7 @@ export class ShardGates {
     const hasFailed = outcome.type === 'failed' && !outcome.isShed && !outcome.isMoved;
     const leave = () => gate.leave(ticket, hasFailed, now());
     const stream = outcome.type === 'failed' ? null : streamOf(outcome);
-    if (stream !== null) waitUntil(transferred(stream, now).then(leave));
+    if (stream !== null) waitUntil(transferred(stream, this.#traffic, now).then(leave));
     else if (isAdmitted) leave();
     if (outcome.type === 'failed' && outcome.isShed && lane !== 'fill') shed?.(shard);
     return outcome;

@@ -136,6 +136,37 @@ it('does not take the clients of a saturated event loop for slow ones, for two s
   expect(await lastOfLargeSentAfter(endsAtTenthTurn, 90)).toBe(10 * 100);
 });
 
+/**
+ * The same on Cloudflare's clock, where no timer is ever late. The clients of the 32 bodies take nothing, while an older
+ * download from another lane reads `piecesAt(tick)` pieces before each tick.
+ */
+async function lastOfLargeSentBeside(piecesAt: (tick: number) => number): Promise<number> {
+  const bodies: ReadableStream[] = [];
+  const { shard, run } = setUp(async () => bodies[bodies.push(new ReadableStream()) - 1]);
+  await run(1, 2_000, { lane: 'large linearizable' });
+  const older = holdOf(bodies[0] as ReadableStream);
+  const startedAt = Date.now();
+  await run(33, 0, { lane: 'large bounded' });
+  for (let tick = 0; tick < 120; tick++) {
+    for (let piece = 0; piece < piecesAt(tick); piece++) older?.readEnds();
+    await vi.advanceTimersByTimeAsync(10);
+  }
+  return (shard.calledAt[33] ?? Number.NaN) - startedAt;
+}
+
+it.each<[string, (tick: number) => number, number]>([
+  ['is quiet', () => 0, 40],
+  ['has little traffic', () => 3, 40],
+  ['is busy', () => 4, 1_000],
+  ['is busy, and its timers catch up in bursts', (tick) => (tick % 10 === 0 ? 40 : 0), 1_000],
+  ['is busy for ten ticks', (tick) => (tick < 10 ? 4 : 0), 140],
+])(
+  'keeps the limit on large bodies by counting work, if the isolate %s',
+  async (_, piecesAt, sentAfterMs) => {
+    expect(await lastOfLargeSentBeside(piecesAt)).toBe(sentAfterMs);
+  },
+);
+
 it('bypasses a paused shard at once after the first timeout, and hits as soon as it resumes', async () => {
   let resume = () => {};
   const paused = new Promise<void>((resolve) => {
