@@ -1,4 +1,5 @@
 // The body formats of alert webhooks, and which one a URL expects. Apart from core/alerts, since the schema needs it too.
+import type { TextOrSecret } from './secret-reference.ts';
 
 export const ALERT_FORMATS = ['json', 'slack', 'discord', 'teams', 'pagerduty'] as const;
 
@@ -18,11 +19,13 @@ const BY_URL: readonly (readonly [RegExp, AlertFormat])[] = [
 ];
 
 interface Target {
-  readonly url: string;
+  /** A secret counts as an unknown host until it is resolved. */
+  readonly url: TextOrSecret;
   readonly format?: AlertFormat | undefined;
 }
 
-function hostAndPath(url: string): string {
+function hostAndPath(url: TextOrSecret): string {
+  if (typeof url !== 'string') return '';
   const [, host = '', path = ''] = /^https?:\/\/(?:[^/?#]*@)?([^/?#:]*)[^/?#]*([^?#]*)/i.exec(url) ?? [];
   return host.toLowerCase().replace(/\.$/, '') + path;
 }

@@ -509,6 +509,9 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
     if (!parsed.ok) return { type: 'invalid', errors: parsed.errors };
     const unsigned = this.env.ROUNDEL_AFFINITY_SECRET ? [] : this.#rules.unsignedAffinities(parsed.config);
     if (unsigned.length > 0) return { type: 'invalid', errors: unsigned };
+    const before = this.#config.orEmpty();
+    const secrets = this.#rules.checkSecrets(parsed, before, this.env);
+    if (secrets.errors.length > 0) return { type: 'invalid', errors: secrets.errors };
     const tooLong = sizeErrors(parsed.document);
     if (tooLong.length > 0) return { type: 'invalid', errors: tooLong };
     const stated = parsed.document.shards;
@@ -527,9 +530,8 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
       };
     }
 
-    const before = this.#config.orEmpty();
     const after = parsed.config;
-    const doubts = [...this.#rules.doubtsAbout(parsed, this.env), ...plan.warnings];
+    const doubts = [...secrets.warnings, ...this.#rules.doubtsAbout(parsed, this.env), ...plan.warnings];
     const warnings = doubts.length > 0 ? { warnings: doubts } : {};
     if (request.dryRun) {
       return {

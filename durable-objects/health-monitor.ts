@@ -143,7 +143,7 @@ export class HealthMonitor extends ResumableObject<HealthMonitorEnv> implements 
       if (said === 'verdict') await this.#report();
       else this.#store.writeState(this.#state);
       await this.#arm();
-      if (said === 'cache' || said === 'limit') return 'pending';
+      if (said !== 'verdict' && said !== 'no-verdict') return 'pending';
       return probedBackend(this.#state, backend)?.health.state === 'unhealthy' ? 'confirmed' : 'refuted';
     });
   }
@@ -223,7 +223,10 @@ export class HealthMonitor extends ResumableObject<HealthMonitorEnv> implements 
   }
 
   /** `verdict`: the result must be reported now, without waiting for slower backends. */
-  async #probeOne(id: string, suspicion?: string): Promise<'verdict' | 'no-verdict' | 'cache' | 'limit'> {
+  async #probeOne(
+    id: string,
+    suspicion?: string,
+  ): Promise<'verdict' | 'no-verdict' | 'cache' | 'limit' | 'secret'> {
     const definition = this.#assignment?.definition;
     const backend = definition?.backends.find((candidate) => candidate.id === id);
     const check = definition?.health;
@@ -233,7 +236,15 @@ export class HealthMonitor extends ResumableObject<HealthMonitorEnv> implements 
     const startedAt = Date.now();
     const vantage = this.#assignment?.vantage;
     const address = probeAddressOf(backend, check, this.env);
-    const result = await probe(address, check, vantage, ways, this.#causeOf(), definition?.refusals);
+    const result = await probe(
+      address,
+      check,
+      vantage,
+      ways,
+      this.#causeOf(),
+      definition?.refusals,
+      this.env,
+    );
     // The definition may have changed in the meantime, so the result is judged by the current one.
     const checkNow = this.#assignment?.definition?.health;
     if (checkNow === undefined) return 'no-verdict';

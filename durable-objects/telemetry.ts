@@ -68,7 +68,7 @@ export class Telemetry extends ResumableObject<TelemetryEnv> implements Telemetr
     this.alerts = new AlertSender({
       storage: ctx.storage,
       snapshot: () => directoryOf(env).snapshot({ version: -1, healthEpoch: -1, mapEpoch: -1 }),
-      secret: env.ROUNDEL_ALERT_SECRET,
+      env,
       record: (event) => this.eventStore.add([event]),
       passiveHealth: (nowMs) => this.passiveHealth.current(nowMs),
     });

@@ -5,7 +5,7 @@ import { hashKey } from '../sharding/key-hash.ts';
 import { plain, visible } from '../text/plain-text.ts';
 import { lasting, sentence } from '../text/sentences.ts';
 import type { Alert } from './alert-book.ts';
-import type { Receiver } from './receiver.ts';
+import type { ResolvedReceiver } from './receiver.ts';
 
 const JSON_TEXT_MAX = 1_000;
 /** Slack splits a longer message. */
@@ -17,10 +17,10 @@ const TEAMS_TEXT_MAX = 2_000;
 const PAGERDUTY_SUMMARY_MAX = 1_024;
 const PAGERDUTY_KEY_MAX = 255;
 
-export const alertBody = (alert: Alert, receiver: Receiver): string =>
+export const alertBody = (alert: Alert, receiver: ResolvedReceiver): string =>
   JSON.stringify(BODIES[formatOf(receiver)](alert, receiver));
 
-const BODIES: Record<AlertFormat, (alert: Alert, receiver: Receiver) => object> = {
+const BODIES: Record<AlertFormat, (alert: Alert, receiver: ResolvedReceiver) => object> = {
   json: jsonBody,
 
   slack: (alert) => ({

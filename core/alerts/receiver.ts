@@ -1,5 +1,8 @@
 // A webhook that gets alerts.
+
+import type { SecretResolver } from '../config/schema/resolve-secret.ts';
 import type { Config } from '../config/schema/schema.ts';
+import { labelOf } from '../secret-reference.ts';
 
 export type Receiver = Readonly<Omit<Config['alerts'][number], 'events'>> & {
   readonly events: readonly string[];
@@ -15,4 +18,21 @@ export const receiversOf = (snapshot: {
 
 /** Identifies a receiver. All PagerDuty services have the same URL. */
 export const keyOf = ({ url, routingKey }: Receiver): string =>
-  routingKey === undefined ? url : `${url} ${routingKey}`;
+  routingKey === undefined ? labelOf(url) : `${labelOf(url)} ${labelOf(routingKey)}`;
+
+/** With the values of its secrets, so it must never be stored. */
+export type ResolvedReceiver = Omit<Receiver, 'url' | 'routingKey' | 'headers'> & {
+  readonly url: string;
+  readonly routingKey?: string | undefined;
+  readonly headers: Readonly<Record<string, string>>;
+};
+
+export function resolveReceiver(receiver: Receiver, secrets: SecretResolver): ResolvedReceiver {
+  const { url, routingKey, headers } = receiver;
+  return {
+    ...receiver,
+    url: secrets.text(url, 'url', ['url']),
+    routingKey: routingKey && secrets.text(routingKey, 'routingKey', ['routingKey']),
+    headers: secrets.headers(headers, ['headers']),
+  };
+}

@@ -5,7 +5,7 @@ import { retryAfterMs } from '../http/retry-after.ts';
 import { VERSION } from '../version.ts';
 import { alertBody } from './alert-body.ts';
 import type { Alert, Failure } from './alert-book.ts';
-import type { Receiver } from './receiver.ts';
+import type { ResolvedReceiver } from './receiver.ts';
 
 export const WEBHOOK_TIMEOUT_MS = 10_000;
 
@@ -22,7 +22,7 @@ export interface Webhook {
   };
 }
 
-export function webhookOf(receiver: Receiver, alert: Alert, nowMs: number): Webhook {
+export function webhookOf(receiver: ResolvedReceiver, alert: Alert, nowMs: number): Webhook {
   const body = alertBody(alert, receiver);
   const seconds = Math.floor(nowMs / 1_000);
   const isDiscord = formatOf(receiver) === 'discord';
@@ -57,7 +57,7 @@ export interface Outcome extends Failure {
 
 /** `body`: its beginning. */
 export function judgeResponse(
-  receiver: Receiver,
+  receiver: ResolvedReceiver,
   { status, retryAfter, body }: { status: number; retryAfter: string | null; body: string },
   nowMs: number,
 ): Outcome {

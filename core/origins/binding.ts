@@ -11,10 +11,12 @@ export type Binding<Service> =
 const OWN =
   /^(?:ROUNDEL_.*|DIRECTORY|SHARD_REPLICA|HEALTH_MONITOR|PURGE_COORDINATOR|TELEMETRY|BYTE_ECHO|BACKUP_FOLDER)$/;
 
+export const isOwnBinding = (name: string): boolean => OWN.test(name);
+
 /** `env`: the Worker's bindings. */
 export function bindingOf<Service>(env: object, name: string): Binding<Service> {
   const unusable = (why: string) => ({ type: 'unusable', name, problem: `binding ${name} ${why}` }) as const;
-  if (OWN.test(name)) return unusable('is reserved for Roundel itself');
+  if (isOwnBinding(name)) return unusable('is reserved for Roundel itself');
   const value = (env as Readonly<Record<string, { readonly fetch?: unknown } | undefined>>)[name];
   if (value === undefined) return unusable('does not exist in this Worker');
   if (typeof value?.fetch !== 'function') return unusable('is not a service binding or VPC service');

@@ -40,6 +40,7 @@ export function judgePurge(config: Config, asked: Target, method: string, asker:
   // The route that a purge takes need not trust the proxies that the route of the page does.
   const anonymous = {
     peer: asker.peer,
+    env: asker.env,
     received: asker.received.filter(([name]) => name !== 'authorization'),
   };
   const seen = [routed, table.route(asked, 'GET', anonymous)].map((found) => found?.target ?? asked);

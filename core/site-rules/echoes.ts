@@ -2,11 +2,11 @@
 import { isTagsHeader } from '../cache/purging/response-tags.ts';
 import { isControl } from '../http/caching/keep-private.ts';
 import type { Fields } from '../http/fields.ts';
-import { echoTest, type HeaderSettings, type TemplateValues } from './header-templates.ts';
+import { echoTest, type RequestHeaderSettings, type TemplateValues } from './header-templates.ts';
 
 /** The parts of a route that matter here. */
 interface EchoSettings {
-  readonly request: HeaderSettings;
+  readonly request: RequestHeaderSettings;
   readonly cache: { readonly tagsHeader: string; readonly setCookie?: string | undefined };
 }
 

@@ -1,15 +1,24 @@
 // Values of `setHeaders` with placeholders. A string is always sent as it is; only `{ "template": … }` is filled.
 import type { FieldChanges } from '../http/forwarding/forward-fields.ts';
 import { hostnameOf, type Target } from '../http/url/target.ts';
+import { isSecretReference, labelOf, type SecretReference } from '../secret-reference.ts';
 import { ascii } from './placeholders.ts';
 
-export type HeaderValue = string | { readonly template: string };
+export type HeaderValue = string | { readonly template: string } | SecretReference;
+
+/** '' if the value is not a template. */
+export function templateOf(value: HeaderValue | undefined): string {
+  return typeof value === 'object' && 'template' in value ? value.template : '';
+}
 
 /** A route's `request` or `response`. */
-export interface HeaderSettings {
-  readonly setHeaders: Readonly<Record<string, HeaderValue>>;
+export interface HeaderSettings<Value = Exclude<HeaderValue, SecretReference>> {
+  readonly setHeaders: Readonly<Record<string, Value>>;
   readonly removeHeaders: readonly string[];
 }
+
+/** Only requests to backends may have secrets. */
+export type RequestHeaderSettings = HeaderSettings<HeaderValue>;
 
 /** Only the values that a template names are read, so they may be getters. */
 export interface TemplateValues {
@@ -45,23 +54,25 @@ function standsFor(text: string, values: TemplateValues, cache: string | undefin
   }
 }
 
-/** Returns `settings` itself, without allocating, if it has no template. */
-export function filledChanges(settings: HeaderSettings, values: TemplateValues): FieldChanges {
+/** Returns `settings` itself, without allocating, if it has only strings. A secret gets its label, not its value. */
+export function filledChanges(settings: RequestHeaderSettings, values: TemplateValues): FieldChanges {
   if (isLiteral(settings)) return settings;
   const filled = Object.entries(settings.setHeaders).map(([name, value]) => [
     name,
-    typeof value === 'string' ? value : fillTemplate(value.template, values),
+    typeof value === 'string' || isSecretReference(value)
+      ? labelOf(value)
+      : fillTemplate(value.template, values),
   ]);
   return { setHeaders: Object.fromEntries(filled), removeHeaders: settings.removeHeaders };
 }
 
-function isLiteral(settings: HeaderSettings): settings is FieldChanges {
+function isLiteral(settings: RequestHeaderSettings): settings is FieldChanges {
   for (const name in settings.setHeaders) if (typeof settings.setHeaders[name] !== 'string') return false;
   return true;
 }
 
 /** The names, in lower case, of the headers that are set to the same value in all requests for one URL. */
-export function constantHeadersOf({ setHeaders }: Pick<HeaderSettings, 'setHeaders'>): string[] {
+export function constantHeadersOf({ setHeaders }: Pick<RequestHeaderSettings, 'setHeaders'>): string[] {
   return Object.keys(setHeaders)
     .filter((name) => !isPerRequest(setHeaders[name]))
     .map((name) => name.toLowerCase());
@@ -69,7 +80,7 @@ export function constantHeadersOf({ setHeaders }: Pick<HeaderSettings, 'setHeade
 
 /** True if the value differs between requests for one URL. */
 export function isPerRequest(value: HeaderValue | undefined): boolean {
-  return typeof value === 'object' && /\{(?:id|client-ip)\}/.test(value.template);
+  return typeof value === 'object' && /\{(?:id|client-ip)\}/.test(templateOf(value));
 }
 
 /**
@@ -77,13 +88,11 @@ export function isPerRequest(value: HeaderValue | undefined): boolean {
  * `X-Request-Id`. Null if the templates have no such value.
  */
 export function echoTest(
-  settings: HeaderSettings,
+  settings: RequestHeaderSettings,
   values: TemplateValues,
 ): ((value: string) => boolean) | null {
   const sends = (placeholder: string): boolean =>
-    Object.values(settings.setHeaders).some(
-      (value) => typeof value === 'object' && value.template.includes(placeholder),
-    );
+    Object.values(settings.setHeaders).some((value) => templateOf(value).includes(placeholder));
   const id = sends('{id}') ? values.requestId.toLowerCase() : '';
   const address = sends('{client-ip}') ? values.clientIp : '';
   if (id === '' && address === '') return null;

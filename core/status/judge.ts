@@ -9,6 +9,7 @@ import { judgeConfig } from './judge-config.ts';
 import { judgeHost, judgeOverload } from './judge-incidents.ts';
 import { judgePools } from './judge-pools.ts';
 import { judgePurges } from './judge-purges.ts';
+import { judgeSecrets } from './judge-secrets.ts';
 import { judgeJob, judgeShards } from './judge-shards.ts';
 import { judgeTraffic } from './judge-traffic.ts';
 import type { Known, Problem } from './known.ts';
@@ -28,6 +29,7 @@ export function judge(known: Known, control: string): Judgement {
     ...judgeHost(known),
     ...judgeSilence(known),
     ...judgeConfig(known, commands),
+    ...judgeSecrets(known),
     ...ofPools,
     ...ofShards,
     ...judgeJob(known, commands),

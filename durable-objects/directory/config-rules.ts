@@ -10,6 +10,7 @@ export { unsignedAffinities } from '../../core/config/schema/affinity-schema.ts'
 export { redactionErrors } from '../../core/config/secrets.ts';
 export { doubtsAbout } from '../../core/config/validate/doubts.ts';
 export { parserMark } from '../../core/config/validate/parser-mark.ts';
+export { checkSecrets } from '../../core/config/validate/secret-rules.ts';
 export { parseConfig };
 
 /** The configuration of an empty document. */

@@ -1,6 +1,6 @@
 // Sends one check's request to a backend, and follows redirects as long as they stay at the backend.
 import { requestPathProblem } from '../../core/config/schema/field-rules.ts';
-import type { ProbeCheck } from '../../core/config/schema/health-checks.ts';
+import type { ResolvedCheck } from '../../core/config/schema/health-checks.ts';
 import type { OriginUrl } from '../../core/config/schema/origin-url.ts';
 import { parseOriginUrl } from '../../core/config/schema/origin-url.ts';
 import { resolveReference } from '../../core/http/url/resolve-reference.ts';
@@ -27,7 +27,7 @@ export class RefusedRedirect extends Error {
  */
 export async function askBackend(
   backend: ProbeAddress,
-  check: ProbeCheck,
+  check: ResolvedCheck,
   vantage: string,
   signal: AbortSignal,
   met: WaysMet,

@@ -1,11 +1,14 @@
 // A probe: sends every check of a pool to one backend, one after the other. Every failure is a result, never an
 // exception.
-import { checksOf, type ProbeCheck, VANTAGE_DEFAULT } from '../../core/config/schema/health-checks.ts';
+
+import { checksOf, type ResolvedCheck, VANTAGE_DEFAULT } from '../../core/config/schema/health-checks.ts';
 import type { HealthCheck } from '../../core/config/schema/health-schema.ts';
+import { SecretResolver } from '../../core/config/schema/resolve-secret.ts';
 import type { Pool } from '../../core/config/schema/schema.ts';
 import { isRefusal } from '../../core/load-balancing/attempts/attempt-outcome.ts';
 import { FailedByPlatform } from '../../core/origins/platform-failure.ts';
 import { newWaysMet, type WaysMet } from '../../core/origins/way.ts';
+import { labelOf } from '../../core/secret-reference.ts';
 import type { ProbeResult, ProbeRound } from '../interfaces/health-monitor.ts';
 import { askBackend, RefusedRedirect } from './ask-backend.ts';
 import type { CauseOfError } from './cause-of-error.ts';
@@ -24,7 +27,7 @@ type Outcome = Pick<ProbeResult, 'status' | 'error' | 'unknownBecause'>;
 /**
  * Never throws. Each check takes at most its `timeoutMs`, body included, and never more than a minute. The first
  * check that fails ends the probe. `met`: what is known about ways to reach the backend. A refusal by `refusals` is a
- * good answer: the backend works, and has enough to do.
+ * good answer: the backend works, and has enough to do. `env`: the Worker's bindings.
  */
 export async function probe(
   backend: ProbeAddress,
@@ -33,14 +36,22 @@ export async function probe(
   met = newWaysMet(),
   causeOf: CauseOfError = async (said) => said,
   refusals: Pool['refusals'] | undefined = undefined,
+  env: object = {},
 ): Promise<ProbeResult> {
   const startedAt = Date.now();
   let outcome: Outcome = { status: null, error: null };
   for (const [index, check] of checksOf(health).entries()) {
-    outcome = await askOnce(backend, check, vantage, met, causeOf, refusals);
+    const secrets = new SecretResolver(env);
+    const path = secrets.text(check.path, 'path', ['health', 'path']);
+    const headers = secrets.headers(check.headers, ['health', 'headers']);
+    // A check that cannot be sent says nothing about the backend.
+    outcome =
+      secrets.problem === null
+        ? await askOnce(backend, { ...check, path, headers }, vantage, met, causeOf, refusals)
+        : { status: null, error: secrets.problem, unknownBecause: 'secret' };
     if (outcome.error === null) continue;
-    const where = index === 0 ? '' : `monitor ${index} (${check.path}): `;
-    outcome = { ...outcome, error: (where + outcome.error).slice(0, ERROR_CHARACTERS_MAX) };
+    const where = index === 0 ? '' : `monitor ${index} (${labelOf(check.path)}): `;
+    outcome = { ...outcome, error: (where + secrets.mask(outcome.error)).slice(0, ERROR_CHARACTERS_MAX) };
     break;
   }
   return { ok: outcome.error === null, ...outcome, tookMs: Date.now() - startedAt };
@@ -48,7 +59,7 @@ export async function probe(
 
 async function askOnce(
   backend: ProbeAddress,
-  check: ProbeCheck,
+  check: ResolvedCheck,
   vantage: string,
   met: WaysMet,
   causeOf: CauseOfError,
@@ -107,6 +118,7 @@ export async function probeAll(
         newWaysMet(),
         causeOf,
         refusals,
+        env,
       );
       if (unknownBecause === 'limit') unprobed.push(backend.id, ...waiting.splice(0).map(({ id }) => id));
       else results.push([backend.id, result]);

@@ -22,7 +22,7 @@ export interface ProbeResult {
    * Set if the result says nothing about the backend: `cache` = Cloudflare's own cache answered; `limit` = Cloudflare
    * lets this invocation make no more requests.
    */
-  readonly unknownBecause?: 'cache' | 'limit';
+  readonly unknownBecause?: 'cache' | 'limit' | 'secret';
 }
 
 /** By backend. `unprobed`: those for which there was no time. */

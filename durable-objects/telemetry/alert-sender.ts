@@ -1,7 +1,6 @@
 // Sends alerts from the object that stores all events, so that each is sent once for all edges. It wakes by an alarm only while
 // something is open, and a deployment without receivers costs nothing.
 
-import { formatOf } from '../../core/alert-formats.ts';
 import {
   type Alert,
   AlertBook,
@@ -15,6 +14,7 @@ import { testAlerts } from '../../core/alerts/test-alerts.ts';
 import type { TestedReceiver } from '../../core/api/alerts.ts';
 import type { EventRecord, NewEvent, StoredEvent } from '../../core/events/event.ts';
 import { isDown, type PassiveHealth } from '../../core/metrics/passive-health.ts';
+import { labelOf } from '../../core/secret-reference.ts';
 import type { SnapshotAnswer } from '../interfaces/directory.ts';
 import { postAlert } from './post-alert.ts';
 
@@ -22,8 +22,8 @@ export interface AlertSenderParts {
   readonly storage: DurableObjectStorage;
   /** With the current configuration. */
   readonly snapshot: () => Promise<SnapshotAnswer>;
-  /** Signs what is sent; undefined: nothing is signed. */
-  readonly secret?: string | undefined;
+  /** The Worker's bindings. Without this secret nothing is signed. */
+  readonly env: { readonly ROUNDEL_ALERT_SECRET?: string };
   readonly record: (event: NewEvent) => void;
   /** By "POOL/BACKEND". */
   readonly passiveHealth: (nowMs: number) => readonly (readonly [string, PassiveHealth])[];
@@ -33,6 +33,9 @@ export interface AlertSenderParts {
 const GATHER_MS = 1_000;
 /** Until the configuration is asked for again, where it could not be read. */
 const ASK_AGAIN_MS = 10_000;
+
+/** Some services have the credential in the host name, so nothing of a secret URL is shown. */
+const hostOf = ({ url }: Receiver): string => (typeof url === 'string' ? new URL(url).host : labelOf(url));
 
 export class AlertSender {
   readonly #parts: AlertSenderParts;
@@ -88,13 +91,13 @@ export class AlertSender {
     const chosen = [...receivers.entries()].filter(([index]) => only === null || index === only);
     return Promise.all(
       chosen.map(async ([index, receiver]) => {
-        const [first, resolution] = testAlerts(receiver, Date.now());
-        let posted = await postAlert(receiver, first, this.#parts.secret);
-        if (posted.isDelivered && resolution)
-          posted = await postAlert(receiver, resolution, this.#parts.secret);
+        const nowMs = Date.now();
+        let posted = await postAlert(receiver, testAlerts(receiver, nowMs)[0], this.#parts.env);
+        const { format } = posted;
+        const [, resolution] = testAlerts({ ...receiver, format }, nowMs);
+        if (posted.isDelivered && resolution) posted = await postAlert(receiver, resolution, this.#parts.env);
         const { isDelivered, status, response } = posted;
-        const { host } = new URL(receiver.url);
-        return { receiver: index, host, format: formatOf(receiver), isDelivered, status, response };
+        return { receiver: index, host: hostOf(receiver), format, isDelivered, status, response };
       }),
     );
   }
@@ -120,21 +123,20 @@ export class AlertSender {
   }
 
   async #send(receiver: Receiver, alert: Alert): Promise<void> {
-    const posted = await postAlert(receiver, alert, this.#parts.secret);
+    const posted = await postAlert(receiver, alert, this.#parts.env);
     const at = Date.now();
     if (posted.isDelivered) {
-      this.#book.sent(receiver, alert, at);
+      this.#book.sent({ ...receiver, format: posted.format }, alert, at);
       return;
     }
     const outcome = this.#book.failed(receiver, alert, at, posted);
     if (outcome === 'again') return;
     // The read token sees events. The rest of the URL is often a secret, and the response body may quote it.
     const reason = posted.status === null ? posted.response : `status ${posted.status}`;
-    const subject = new URL(receiver.url).host;
     this.#parts.record({
       at,
       type: 'alert-failed',
-      subject,
+      subject: hostOf(receiver),
       detail: { reason, isGivenUp: outcome === 'given-up' },
     });
   }

@@ -1,7 +1,10 @@
 // Sends one alert to one receiver.
+
+import { type AlertFormat, formatOf } from '../../core/alert-formats.ts';
 import type { Alert } from '../../core/alerts/alert-book.ts';
-import type { Receiver } from '../../core/alerts/receiver.ts';
+import { type Receiver, type ResolvedReceiver, resolveReceiver } from '../../core/alerts/receiver.ts';
 import { judgeResponse, type Outcome, WEBHOOK_TIMEOUT_MS, webhookOf } from '../../core/alerts/webhook.ts';
+import { SecretResolver } from '../../core/config/schema/resolve-secret.ts';
 
 const RESPONSE_BYTES_MAX = 300;
 
@@ -12,12 +15,22 @@ export interface Posted extends Outcome {
   readonly response: string;
 }
 
-/** Never rejects. */
+/** Never rejects. `env`: the Worker's bindings. The format may depend on a URL that is a secret. */
 export async function postAlert(
   receiver: Receiver,
   alert: Alert,
-  secret: string | undefined,
-): Promise<Posted> {
+  env: { readonly ROUNDEL_ALERT_SECRET?: string },
+): Promise<Posted & { readonly format: AlertFormat }> {
+  const secrets = new SecretResolver(env);
+  const resolved = resolveReceiver(receiver, secrets);
+  const format = formatOf(resolved);
+  if (secrets.problem !== null)
+    return { isDelivered: false, status: null, response: secrets.problem, format };
+  const posted = await post(resolved, alert, env.ROUNDEL_ALERT_SECRET);
+  return { ...posted, response: secrets.mask(posted.response), format };
+}
+
+async function post(receiver: ResolvedReceiver, alert: Alert, secret: string | undefined): Promise<Posted> {
   try {
     const { url, textToSign, init } = webhookOf(receiver, alert, Date.now());
     const mac = secret ? await sign(textToSign, secret) : null;

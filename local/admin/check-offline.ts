@@ -1,4 +1,6 @@
 // `roundel config check` without an edge: the edge's own rules, and a list of those that need the deployment.
+
+import { secretNamesOf } from '../../core/config/credential-fields.ts';
 import { asSavedVersion } from '../../core/config/read-document.ts';
 import { unsignedAffinities } from '../../core/config/schema/affinity-schema.ts';
 import { redactionErrors } from '../../core/config/secrets.ts';
@@ -48,10 +50,12 @@ function check(bytes: Uint8Array): Checked {
   // Whether they exist is not known here.
   const env = Object.fromEntries(bindings.map((name) => [name, { fetch() {} }]));
   const warnings = doubtsAbout(parsed, env);
+  const secrets = secretNamesOf(parsed.config);
   const notChecked = [
     'the differences from the configuration in use',
     saved && `whether version ${saved.version} is still in use`,
     bindings.length > 0 && `whether the Worker has the bindings ${listed(bindings)}`,
+    secrets.length > 0 && `whether the Worker has the secrets ${listed(secrets)}`,
     unsignedAffinities(parsed.config).length > 0 &&
       'whether ROUNDEL_AFFINITY_SECRET is set, which sticky sessions need',
     parsed.document.shards && 'whether `shards` starts a resize, and whether the data fits',

@@ -23,6 +23,7 @@ import { adoptionOf, dropNoteIfMayBeEmpty, type InitialConfig, readConfigFile } 
 import { checkDescriptorLimit, checkPorts } from './preflight.ts';
 import { limitsInFlight, processesToRun } from './processes-to-run.ts';
 import { reloadConfig } from './reload-config.ts';
+import { readDevVars, secretsOf } from './secrets.ts';
 import { handleSignals } from './signals.ts';
 import { startMocks } from './start-mocks.ts';
 import { parseStartOptions, type StartOptions } from './start-options.ts';
@@ -131,6 +132,7 @@ async function start(options: StartOptions): Promise<void> {
     state,
     host: options.host,
     variables: {
+      ...secretsOf(process.env, readDevVars(folder, say)),
       ...settings,
       ROUNDEL_ADMIN_TOKEN: adminToken,
       ROUNDEL_HEARTBEAT_KEY: randomUUID(),

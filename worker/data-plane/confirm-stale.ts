@@ -85,7 +85,8 @@ async function staleInstead(
   discard(stale.body);
   if (outcome.type === 'answered') return outcome;
   giveBackLease(visit, cached, pool.name);
-  return answer === 'cannot-revalidate' ? cannotRevalidate(outcome.error) : outcome;
+  const isOfOrigin = outcome.error.code !== 'secret-unavailable';
+  return answer === 'cannot-revalidate' && isOfOrigin ? cannotRevalidate(outcome.error) : outcome;
 }
 
 function cannotRevalidate(cause: EdgeError): OriginOutcome {

@@ -62,7 +62,7 @@ export async function explain(edge: Edge, snapshot: EdgeSnapshot, input: Explain
   let nothing = { ...NOTHING_EXPLAINED, configVersion, healthEpoch };
   const asked = parseTarget(input.url);
   if (asked.type !== 'target') return { ...nothing, cache: { decision: 'refused', reason: asked.type } };
-  const asker = askerNamed(input);
+  const asker = askerNamed(input, edge.env);
   const { received } = asker;
   const routes = routeTableOf(snapshot.config);
   const preflight = routePreflight(routes, asked, input.method, asker);
@@ -92,6 +92,7 @@ export async function explain(edge: Edge, snapshot: EdgeSnapshot, input: Explain
       clientIp,
       received,
       passwords: edge.passwords,
+      env: edge.env,
     });
     rules.push(...lines.map((line) => (isGuard ? lineOfGuard(line, ruled) : line)));
     if (rules.at(-1)?.passes === false) break;
@@ -147,9 +148,9 @@ export async function explain(edge: Edge, snapshot: EdgeSnapshot, input: Explain
   };
 }
 
-export function askerNamed(input: ExplainInput): Asker {
+export function askerNamed(input: ExplainInput, env: object): Asker {
   const received = Object.entries(input.headers).map(([name, value]) => [name.toLowerCase(), value] as const);
-  return { received, peer: peerNamed(input, received) };
+  return { received, peer: peerNamed(input, received), env };
 }
 
 /** Without `clientIp`, the caller's address counts as that of a trusted proxy. */

@@ -125,7 +125,7 @@ const noConfig = (refusal: string | null): EdgeError => ({
 function takeRoute(arrival: Arrival, asked: Target, snapshot: EdgeSnapshot): Answer | Promise<Answer> {
   const { request, edge, startedAt, received, tally } = arrival;
   const { method } = request;
-  const asker = askerOf(request, withRangeCodings(request, received));
+  const asker = askerOf(request, withRangeCodings(request, received), edge.env);
   const routes = routeTableOf(snapshot.config);
   const preflight = routePreflight(routes, asked, method, asker);
   const routed = preflight?.routed ?? routes.route(asked, method, asker);
@@ -282,7 +282,8 @@ function respondWithError(
   const { code, detail } = error;
   const id = requestIdOf(edge, tally);
   edge.telemetry.measure('refusals', code, at - startedAt);
-  if (isOfOperator(code)) edge.telemetry.failure({ at, id, route, code, detail }, context);
+  if (isOfOperator(code) || code === 'secret-unavailable')
+    edge.telemetry.failure({ at, id, route, code, detail }, context);
   const response = edgeError(request, id, exposes ? error : forVisitor(error, id));
   response.headers.set('date', formatHttpDate(at));
   return response;

@@ -61,7 +61,7 @@ async function ask(arrival: Arrival, target: Target): Promise<EarlyAsked | null>
 function visitBy(snapshot: EdgeSnapshot, arrival: Arrival, asked: Target): Visit | null {
   const { request, received, tally } = arrival;
   const { method } = request;
-  const client = askerOf(request, withRangeCodings(request, received));
+  const client = askerOf(request, withRangeCodings(request, received), arrival.edge.env);
   const routed = routeTableOf(snapshot.config).route(asked, method, client);
   if (!routed?.guards || hasOwnCdnId(received, snapshot.deployment ?? null)) return null;
   const { route, target, guards, bodyBytesMax } = routed;

@@ -16,7 +16,7 @@ export async function explainPurge(
 ): Promise<Explained | null> {
   const asked = parseTarget(input.url);
   if (!isPurgeMethod(input.method) || asked.type !== 'target') return null;
-  const judged = judgePurge(snapshot.config, asked, input.method, askerNamed(input));
+  const judged = judgePurge(snapshot.config, asked, input.method, askerNamed(input, edge.env));
   if (judged.acceptedBy === null) return null;
   const tokens = await tokensIn({ headers: new Headers(input.headers) }, edge.env);
   const { version: configVersion, healthEpoch } = snapshot;

@@ -30,7 +30,7 @@ export async function answerPurge(
   const forward = () => handleRequest(withoutTokens(request, tokens), edge, context);
   const asked = acceptTarget(url, received, edge.targetOf);
   if (snapshot === null || asked.type !== 'target') return forward();
-  const asker = askerOf(request, received);
+  const asker = askerOf(request, received, edge.env);
   const judged = judgePurge(snapshot.config, asked, method, asker);
 
   const purge = async (requestId: string): Promise<Response> => {

@@ -6,17 +6,20 @@ import { type Asker, visitorOf } from '../../http/forwarding/visitor.ts';
 import { isInNetworks } from '../../http/ip.ts';
 import { cookieValues, queryValues } from '../../http/named-values.ts';
 import type { Target } from '../../http/url/target.ts';
+import { isSameText } from '../../same-text.ts';
+import type { TextOrSecret } from '../../secret-reference.ts';
+import { resolveSecret } from '../schema/resolve-secret.ts';
 import type { Route } from '../schema/schema.ts';
 
 /** Null: the request meets all of them. Otherwise the first that it does not meet, such as `header "x-beta"`. */
 export type Conditions = (asked: Pick<Target, 'scheme' | 'host' | 'query'>, asker: Asker) => string | null;
 
-type Wanted = string | readonly string[] | null;
+type Wanted = TextOrSecret | readonly TextOrSecret[] | null;
 
 interface Condition {
   readonly what: string;
   readonly mustBeAbsent: boolean;
-  readonly matches: Glob;
+  matches(value: string, env: object | undefined): boolean;
   valuesOf(received: Fields, query: string): readonly string[];
 }
 
@@ -50,10 +53,10 @@ function compileValues({ headers = {}, cookies = {}, query = {} }: Route['match'
     ...Object.entries(query).map(([name, wanted]) => condition('query parameter', name, wanted)),
   ];
   if (conditions.length === 0) return null;
-  return (asked, { received }) => {
+  return (asked, { received, env }) => {
     const failed = conditions.find(({ mustBeAbsent, matches, valuesOf }) => {
       const values = valuesOf(received, asked.query);
-      return mustBeAbsent ? values.length > 0 : !values.some(matches);
+      return mustBeAbsent ? values.length > 0 : !values.some((value) => matches(value, env));
     });
     return failed?.what ?? null;
   };
@@ -62,13 +65,22 @@ function compileValues({ headers = {}, cookies = {}, query = {} }: Route['match'
 function condition(kind: 'header' | 'cookie' | 'query parameter', name: string, wanted: Wanted): Condition {
   const isNamed = compileGlob(name);
   const fromHeaders = kind === 'header' ? headerValues : cookieValues;
-  const globs = (typeof wanted === 'string' ? [wanted] : (wanted ?? [])).map(compileGlob);
+  const tests = [wanted ?? []].flat().map(compileValue);
   return {
     what: `${kind} "${name}"`,
     mustBeAbsent: wanted === null,
-    matches: (value) => globs.some((glob) => glob(value)),
+    matches: (value, env) => tests.some((test) => test(value, env)),
     valuesOf: (received, query) =>
       kind === 'query parameter' ? queryValues(query, isNamed) : fromHeaders(received, isNamed),
+  };
+}
+
+/** A secret is no pattern. One that is unusable matches nothing, not even an empty value. */
+function compileValue(wanted: TextOrSecret): Condition['matches'] {
+  if (typeof wanted === 'string') return compileGlob(wanted);
+  return (value, env = {}) => {
+    const resolved = resolveSecret(env, wanted, 'header');
+    return resolved.ok && isSameText(value, resolved.value);
   };
 }
 

@@ -38,6 +38,10 @@ export function headerValueProblem(value: string): string | null {
     : 'must be a header value: printable ASCII without spaces at the start or end';
 }
 
+export function routingKeyProblem(key: string): string | null {
+  return /^[!-~]{1,255}$/.test(key) ? null : 'must be an integration key, without spaces';
+}
+
 /** RFC 6265 §4.1.1. */
 export function cookieNameProblem(name: string): string | null {
   return isToken(name) && name.length <= 128

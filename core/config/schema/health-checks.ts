@@ -16,6 +16,12 @@ export type ProbeCheck = Pick<
   'path' | 'method' | 'headers' | 'timeoutMs' | 'expect' | 'followRedirects'
 >;
 
+/** With the values of its secrets. */
+export type ResolvedCheck = Omit<ProbeCheck, 'path' | 'headers'> & {
+  readonly path: string;
+  readonly headers: Readonly<Record<string, string>>;
+};
+
 /** The pool's own check first, then its monitors, with fields that they leave out taken from `health`. */
 export function checksOf(health: HealthCheck): ProbeCheck[] {
   return [

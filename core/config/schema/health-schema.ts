@@ -4,14 +4,14 @@ import * as z from 'zod';
 import { checkedString } from './checked-string.ts';
 import * as rules from './field-rules.ts';
 import { PLACES_TEXT, REGIONS } from './regions.ts';
+import { MAY_BE_SECRET, orSecret } from './secret-schema.ts';
 
 export const PROBE_METHODS = ['GET', 'HEAD', 'OPTIONS'] as const;
 export const TIMEOUT_MS_DEFAULT = 2_000;
 export const INTERVAL_MS_DEFAULT = 10_000;
 
-const path = checkedString(
-  rules.requestPathProblem,
-  "Request path, relative to the backend's base path. It may have a query.",
+const path = orSecret(checkedString(rules.requestPathProblem, 'Request path.')).describe(
+  `Request path, relative to the backend's base path. It may have a query, and ${MAY_BE_SECRET}.`,
 );
 const method = z.enum(PROBE_METHODS).describe('Request method.');
 const timeoutMs = z
@@ -21,7 +21,9 @@ const timeoutMs = z
   .describe('Timeout of the check in milliseconds, including the body.');
 const headerName = checkedString(rules.probeHeaderNameProblem, 'Header name.');
 const headerValue = checkedString(rules.headerValueProblem, 'Header value.');
-const headers = z.record(headerName, headerValue).describe('Request headers. `Host` is allowed.');
+const headers = z
+  .record(headerName, orSecret(headerValue))
+  .describe(`Request headers. \`Host\` is allowed. A value ${MAY_BE_SECRET}.`);
 const followRedirects = z
   .boolean()
   .describe(

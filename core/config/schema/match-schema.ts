@@ -2,20 +2,26 @@
 import * as z from 'zod';
 import { checkedString } from './checked-string.ts';
 import * as rules from './field-rules.ts';
+import { MAY_BE_SECRET, orSecret } from './secret-schema.ts';
 
 const valueGlob = checkedString(rules.valueGlobProblem, 'Value. `*` matches any characters.');
 
-const conditionsOn = (what: string, nameProblem: (name: string) => string | null) =>
+const conditionsOn = <Value extends z.ZodType>(
+  what: string,
+  nameProblem: (name: string) => string | null,
+  value: Value,
+) =>
   z
     .record(
       checkedString(nameProblem, `Name of the ${what}.`),
-      z.union([valueGlob, z.array(valueGlob).min(1).max(100), z.null()]),
+      z.union([value, z.array(value).min(1).max(100), z.null()]),
     )
     .optional()
     .describe(
       `Conditions on each named ${what}: a value, or a list of values of which ` +
         'one must match. `*` matches any characters, in names too, so `"*"` only ' +
-        'requires it to be present. `null`: it must be absent.',
+        'requires it to be present. `null`: it must be absent.' +
+        (value instanceof z.ZodUnion ? ` A value ${MAY_BE_SECRET}.` : ''),
     );
 
 export const matchSchema = z.strictObject({
@@ -40,7 +46,8 @@ export const matchSchema = z.strictObject({
       'Client IP addresses. Other clients fall through to the next route; to reject them, ' +
         'use `allow`. Behind a trusted proxy, the forwarded client IP is used.',
     ),
-  headers: conditionsOn('header', rules.headerNameInRequestProblem),
-  cookies: conditionsOn('cookie', rules.cookieNameProblem),
-  query: conditionsOn('query parameter', rules.parameterNameProblem),
+  headers: conditionsOn('header', rules.headerNameInRequestProblem, orSecret(valueGlob)),
+  cookies: conditionsOn('cookie', rules.cookieNameProblem, orSecret(valueGlob)),
+  // No secrets: URLs are part of cache keys and logs.
+  query: conditionsOn('query parameter', rules.parameterNameProblem, valueGlob),
 });

@@ -8,6 +8,7 @@ import * as rules from './field-rules.ts';
 import { matchSchema } from './match-schema.ts';
 import { mirrorSchema } from './mirror-schema.ts';
 import { poolName } from './names.ts';
+import { MAY_BE_SECRET, secretSchema } from './secret-schema.ts';
 import {
   allowSchema,
   basicAuthSchema,
@@ -18,8 +19,8 @@ import {
 } from './site-rules-schema.ts';
 import { splitSchema } from './split-schema.ts';
 
-const headerValue = (placeholders: readonly string[]) =>
-  z.union([
+const headerValueForms = (placeholders: readonly string[]) =>
+  [
     checkedString(rules.headerValueProblem, 'Literal header value.'),
     z.strictObject({
       template: checkedString(
@@ -27,7 +28,7 @@ const headerValue = (placeholders: readonly string[]) =>
         `Header value with placeholders: \`${placeholders.join('`, `')}\`.`,
       ),
     }),
-  ]);
+  ] as const;
 
 const cookieNames = (does: string) =>
   z
@@ -79,12 +80,12 @@ export const routeSchema = z.strictObject({
       setHeaders: z
         .record(
           checkedString(rules.requestHeaderNameProblem, 'Header name.'),
-          headerValue(REQUEST_PLACEHOLDERS),
+          z.union([...headerValueForms(REQUEST_PLACEHOLDERS), secretSchema]),
         )
         .default({})
         .describe(
           'Headers to set on requests to backends. They replace headers of the same name. A ' +
-            'string is sent literally; `{ "template": "{id}" }` has placeholders.',
+            `string is sent literally; \`{ "template": "{id}" }\` has placeholders. A value ${MAY_BE_SECRET}.`,
         ),
       removeHeaders: z
         .array(checkedString(rules.requestHeaderNameProblem, 'Header name.'))
@@ -128,7 +129,7 @@ export const routeSchema = z.strictObject({
       setHeaders: z
         .record(
           checkedString(rules.responseHeaderNameProblem, 'Header name.'),
-          headerValue(RESPONSE_PLACEHOLDERS),
+          z.union(headerValueForms(RESPONSE_PLACEHOLDERS)),
         )
         .default({})
         .describe(

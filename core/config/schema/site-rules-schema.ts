@@ -8,6 +8,7 @@ import { isJsonObject, member } from './json.ts';
 import { passwordHashProblem } from './password-hash.ts';
 import type { Path, Refuse } from './refuse.ts';
 import { refuseRepeatedHeaders } from './refuse.ts';
+import { MAY_BE_SECRET, orSecret } from './secret-schema.ts';
 
 const BODY_MAX = 65_536;
 const FILLED =
@@ -126,9 +127,9 @@ export const basicAuthSchema = z
     users: z
       .record(
         z.string().regex(/^[^:\p{Cc}]{1,128}$/u, 'must be 1–128 characters without ":"'),
-        checkedString(passwordHashProblem, 'Hash that `roundel hash-password` prints.'),
+        orSecret(checkedString(passwordHashProblem, 'Hash that `roundel hash-password` prints.')),
       )
-      .describe('Password hashes by user name, from `roundel hash-password`.'),
+      .describe(`Password hashes by user name, from \`roundel hash-password\`. A hash ${MAY_BE_SECRET}.`),
   })
   .describe(
     'HTTP basic auth. The edge removes the credentials from the request, so that the ' +

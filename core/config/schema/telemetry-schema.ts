@@ -3,6 +3,7 @@ import * as z from 'zod';
 import { ALERT_FORMATS } from '../../alert-formats.ts';
 import { checkedString } from './checked-string.ts';
 import * as rules from './field-rules.ts';
+import { MAY_BE_SECRET, orSecret } from './secret-schema.ts';
 
 const name = z.string().min(1).max(256);
 
@@ -40,21 +41,22 @@ const headerNames = checkedString(rules.requestHeaderNameProblem, 'Header name.'
 export const alertsSchema = z
   .array(
     z.strictObject({
-      url: z
-        .url({ protocol: /^https?$/, error: 'must be an http or https URL' })
-        .max(2_048)
-        .describe('URL of the webhook. It receives a POST with JSON.'),
+      url: orSecret(
+        z
+          .url({ protocol: /^https?$/, error: 'must be an http or https URL, or { "secret": "NAME" }' })
+          .max(2_048),
+      ).describe(`URL of the webhook, which receives a POST with JSON. It ${MAY_BE_SECRET}.`),
       format: z
         .enum(ALERT_FORMATS)
         .optional()
         .describe(
           '[Format](monitoring.md#formats) of the body. Default: by `url`, and `json` for unknown hosts.',
         ),
-      routingKey: z
-        .string()
-        .regex(/^[!-~]{1,255}$/, 'must be an integration key, without spaces')
+      routingKey: orSecret(checkedString(rules.routingKeyProblem, 'Integration key.'))
         .optional()
-        .describe('For `pagerduty`: the integration key of an Events API v2 integration.'),
+        .describe(
+          `For \`pagerduty\`: the integration key of an Events API v2 integration. It ${MAY_BE_SECRET}.`,
+        ),
       events: z
         .array(name)
         .max(100)
@@ -62,9 +64,9 @@ export const alertsSchema = z
         .describe('Event types; an unknown one gets a warning. Default: all actionable events.'),
       minSeverity: z.enum(['warning', 'error']).default('warning').describe('`error`: send only errors.'),
       headers: z
-        .record(headerNames, checkedString(rules.headerValueProblem, 'Header value.'))
+        .record(headerNames, orSecret(checkedString(rules.headerValueProblem, 'Header value.')))
         .default({})
-        .describe('Extra request headers, such as `Authorization`.'),
+        .describe(`Extra request headers, such as \`Authorization\`. A value ${MAY_BE_SECRET}.`),
     }),
   )
   .max(10)

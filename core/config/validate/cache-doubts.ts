@@ -1,6 +1,6 @@
 // Warns about cache settings that other settings make ineffective.
 import { isListed } from '../../glob.ts';
-import { isPerRequest } from '../../site-rules/header-templates.ts';
+import { isPerRequest, templateOf } from '../../site-rules/header-templates.ts';
 import type { Path, Refuse } from '../schema/refuse.ts';
 import type { Route } from '../schema/schema.ts';
 import { doubtParameterName } from './name-doubts.ts';
@@ -62,7 +62,7 @@ function doubtKeyedHeaders({ cache: { key }, request, basicAuth }: Route, path: 
   const check = (header: string, ...field: Path): void => {
     const name = header.toLowerCase();
     const value = set.get(name);
-    if (typeof value === 'object' && value.template.includes('{id}')) {
+    if (templateOf(value).includes('{id}')) {
       doubt([...path, ...field], `prevents all hits: ${header} contains the request id`);
     }
     if (isPerRequest(value)) return;

@@ -16,6 +16,7 @@ import { doubtRefreshTimeouts } from './refresh-doubts.ts';
 import { doubtRingSizes } from './ring-doubts.ts';
 import { doubtAsWritten } from './route-defaults-rules.ts';
 import { doubtRoutes } from './route-doubts.ts';
+import { doubtSecretVariables } from './secret-rules.ts';
 import { regionsOfCache, shardsAsked, shardsOfNewState } from './shards-of-state.ts';
 import { doubtTelemetry } from './telemetry-doubts.ts';
 
@@ -67,6 +68,7 @@ function findDoubts(config: Config, document: MergedDocument, doubt: Refuse): vo
   doubtRingSizes(config, doubt);
   doubtAffinity(config, doubt);
   doubtTelemetry(config, doubt);
+  doubtSecretVariables(config, doubt);
   doubtWhatIsOff(document, doubt);
   const { shards } = config;
   doubtRegions(['shards', 'regions'], shards.regions);

@@ -2,6 +2,7 @@
 import { isPattern } from '../../glob.ts';
 import { isIdempotent } from '../../http/methods.ts';
 import { canonicalHost, parseTarget } from '../../http/url/target.ts';
+import { labelOf } from '../../secret-reference.ts';
 import type { Path, Refuse } from '../schema/refuse.ts';
 import type { Route } from '../schema/schema.ts';
 import { doubtParameterName } from './name-doubts.ts';
@@ -27,7 +28,7 @@ export function doubtMatch(match: Route['match'], path: Path, doubt: Refuse): vo
     doubtParameterName(name, [...path, 'query', name], doubt);
   for (const kind of ['headers', 'cookies'] as const) {
     for (const [name, wanted] of Object.entries(match[kind] ?? {})) {
-      const values = [wanted ?? []].flat();
+      const values = [wanted ?? []].flat().map(labelOf);
       if (values.some((value) => /^ | $/.test(value))) {
         doubt(
           [...path, kind, name],

@@ -1,6 +1,7 @@
 // Warnings that several parts of the document share: names, keys and header values that are taken literally.
 import { isPattern } from '../../glob.ts';
 import { decodedOnce } from '../../http/named-values.ts';
+import type { TextOrSecret } from '../../secret-reference.ts';
 import type { Path, Refuse } from '../schema/refuse.ts';
 
 /** The usual ways to write a variable: Roundel's and Caddy's braces, nginx's dollar sign. */
@@ -8,6 +9,14 @@ const VARIABLE =
   /(?<!\{)\{(?:host|path|query|scheme|ur[il]|id|status|remote|client|request|http|env)(?:[._][\w.-]{1,64})?\}|\$(?:host|scheme|uri|args|(?:http|proxy|query|remote|request|server|upstream)_\w{1,64})\b/;
 
 export const variableIn = (text: string): string | undefined => VARIABLE.exec(text)?.[0];
+
+/** For a shell's `${NAME}`, also with a default, and for `$NAME` as the last word. Null if there is neither. */
+export function secretVariableWarning(text: string): string | null {
+  const found = /\$\{([A-Za-z_]\w{0,127})(?:\}|:?[-?])|(?:^|[ =/])\$([A-Z][A-Z\d_]{2,127})$/.exec(text);
+  if (found === null) return null;
+  const name = found[1] ?? found[2];
+  return `does not expand the variable "${name}": write { "secret": "${name}" }, with the whole value in that secret`;
+}
 
 export function doubtVariable(text: string, path: Path, doubt: Refuse): void {
   const variable = variableIn(text);
@@ -20,13 +29,13 @@ export function doubtWildcard(text: string, path: Path, doubt: Refuse): void {
 
 /** For headers that are sent exactly as configured. */
 export function doubtFixedHeaders(
-  headers: Readonly<Record<string, string>>,
+  headers: Readonly<Record<string, TextOrSecret>>,
   path: Path,
   doubt: Refuse,
 ): void {
   for (const [name, value] of Object.entries(headers)) {
     doubtWildcard(name, [...path, name], doubt);
-    doubtVariable(value, [...path, name], doubt);
+    if (typeof value === 'string') doubtVariable(value, [...path, name], doubt);
   }
 }
 

@@ -31,6 +31,7 @@ export const DOCUMENT_OF_ALL_PARTS = {
       pool: 'plain',
       mirror: { pool: 'plain' },
       request: {
+        setHeaders: { a: { secret: 'A' } },
         trustedHeaders: ['a'],
         removeCookies: ['a'],
         keepCookies: ['b'],

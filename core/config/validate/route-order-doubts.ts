@@ -1,6 +1,7 @@
 // Warns about routes that earlier routes shadow, above all where that lets clients past an access rule.
 import { compileGlob, type Glob, isPattern } from '../../glob.ts';
 import { coversNetwork, type Network, parseNetwork } from '../../http/ip.ts';
+import { labelOf } from '../../secret-reference.ts';
 import { plainRedirectOf } from '../routing/self-redirect.ts';
 import type { Refuse } from '../schema/refuse.ts';
 import type { Route } from '../schema/schema.ts';
@@ -209,7 +210,7 @@ function matcherOf(route: Route, index: number): Matcher {
   const { match } = route;
   const conditions = (['headers', 'cookies', 'query'] as const).flatMap((kind) =>
     Object.entries(match[kind] ?? {}).map(([name, wanted]) => {
-      const values = wanted === null ? null : patternsOf([wanted].flat());
+      const values = wanted === null ? null : patternsOf([wanted].flat().map(labelOf));
       return [`${kind} ${kind === 'headers' ? name.toLowerCase() : name}`, values] as const;
     }),
   );

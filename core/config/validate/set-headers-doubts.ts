@@ -1,9 +1,10 @@
 // Warns about values of a route's `setHeaders` that are not filled as their author expects, or replace too much.
 import { isListed } from '../../glob.ts';
+import { isSecretReference } from '../../secret-reference.ts';
 import { REQUEST_PLACEHOLDERS, RESPONSE_PLACEHOLDERS } from '../../site-rules/header-templates.ts';
 import type { Path, Refuse } from '../schema/refuse.ts';
 import type { Route } from '../schema/schema.ts';
-import { doubtWildcard, variableIn } from './name-doubts.ts';
+import { doubtWildcard, secretVariableWarning, variableIn } from './name-doubts.ts';
 
 /** Headers to which an author more likely wants to add, and what replacing them does. */
 const IF_REPLACED = new Map([
@@ -28,8 +29,11 @@ export function doubtSetHeaders(route: Route, side: 'request' | 'response', path
         doubt(ofHeader, `sends "${variable}" literally: write { template: … } for placeholders; ${hint}`);
       continue;
     }
+    if (isSecretReference(value)) continue;
     const rest = known.reduce((text, placeholder) => text.replaceAll(placeholder, ' '), value.template);
     const unknown = /\{[a-z][\w.-]{0,64}\}/i.exec(rest)?.[0] ?? variableIn(rest);
-    if (unknown) doubt([...ofHeader, 'template'], `sends "${unknown}" literally: ${hint}`);
+    const ofSecret = side === 'request' ? secretVariableWarning(rest) : null;
+    if (ofSecret !== null) doubt([...ofHeader, 'template'], ofSecret);
+    else if (unknown) doubt([...ofHeader, 'template'], `sends "${unknown}" literally: ${hint}`);
   }
 }

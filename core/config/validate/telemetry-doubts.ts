@@ -4,9 +4,10 @@ import { formatOf } from '../../alert-formats.ts';
 import { definitionOf, EVENT_TYPES, isEventType, resolves } from '../../events/event.ts';
 import { isToken } from '../../http/field-syntax.ts';
 import { meantBy } from '../../text/near-miss.ts';
+import { jsonEquals } from '../schema/json.ts';
 import type { Refuse } from '../schema/refuse.ts';
 import type { Config } from '../schema/schema.ts';
-import { doubtFixedHeaders, doubtParameterName } from './name-doubts.ts';
+import { doubtFixedHeaders, doubtParameterName, secretVariableWarning } from './name-doubts.ts';
 
 export function doubtTelemetry({ accessLog, alerts }: Config, doubt: Refuse): void {
   for (const [index, name] of accessLog.query.entries())
@@ -18,10 +19,12 @@ export function doubtTelemetry({ accessLog, alerts }: Config, doubt: Refuse): vo
     const { url, routingKey, events, minSeverity, headers } = receiver;
     const path = ['alerts', index];
     doubtFixedHeaders(headers, [...path, 'headers'], doubt);
-    const first = alerts.findIndex((other) => other.url === url && other.routingKey === routingKey);
+    const first = alerts.findIndex((other) =>
+      jsonEquals([other.url, other.routingKey ?? null], [url, routingKey ?? null]),
+    );
     if (first < index)
       doubt([...path, 'url'], `is also the URL of alerts[${first}]: alerts may arrive twice`);
-    const keyProblem = routingKeyProblem(routingKey, formatOf(receiver));
+    const keyProblem = routingKeyProblem(receiver);
     if (keyProblem !== null) doubt([...path, 'routingKey'], keyProblem);
     for (const [place, event] of events.entries()) {
       const problem = problemOfListed(event, events, minSeverity);
@@ -30,9 +33,14 @@ export function doubtTelemetry({ accessLog, alerts }: Config, doubt: Refuse): vo
   }
 }
 
-function routingKeyProblem(key: string | undefined, format: string): string | null {
-  if (format !== 'pagerduty') return key === undefined ? null : 'is ignored: `format` is not `pagerduty`';
+function routingKeyProblem(receiver: Config['alerts'][number]): string | null {
+  const { url, format, routingKey: key } = receiver;
+  // The format depends on a URL that is not known here.
+  if (format === undefined && typeof url !== 'string') return null;
+  if (formatOf(receiver) !== 'pagerduty')
+    return key === undefined ? null : 'is ignored: `format` is not `pagerduty`';
   if (key === undefined) return 'is missing: PagerDuty rejects every alert without it';
+  if (typeof key !== 'string' || secretVariableWarning(key) !== null) return null;
   return key.length === 32 ? null : `has ${key.length} characters, but an integration key has 32`;
 }
 

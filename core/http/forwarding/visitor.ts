@@ -20,6 +20,8 @@ export interface Asker {
   readonly received: Fields;
   /** Expensive to determine, and rarely needed. */
   readonly peer: Peer;
+  /** The Worker's bindings, for conditions that name a secret. Without them no such condition is met. */
+  readonly env?: object | undefined;
 }
 
 export interface Arrival extends Peer {

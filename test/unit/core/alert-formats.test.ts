@@ -3,11 +3,11 @@ import { describe, expect, it } from 'vitest';
 import { formatOf } from '../../../core/alert-formats.ts';
 import { alertBody } from '../../../core/alerts/alert-body.ts';
 import type { Alert } from '../../../core/alerts/alert-book.ts';
-import type { Receiver } from '../../../core/alerts/receiver.ts';
+import type { ResolvedReceiver } from '../../../core/alerts/receiver.ts';
 import { judgeResponse, webhookOf } from '../../../core/alerts/webhook.ts';
 import { SERVICES, shownBy } from '../../support/alert-services.ts';
 
-const receiver = (change: Partial<Receiver>): Receiver => ({
+const receiver = (change: Partial<ResolvedReceiver>): ResolvedReceiver => ({
   url: 'https://hooks.example/',
   events: [],
   minSeverity: 'warning',

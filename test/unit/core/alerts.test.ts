@@ -2,12 +2,12 @@
 import { describe, expect, it } from 'vitest';
 import { alertBody } from '../../../core/alerts/alert-body.ts';
 import { AlertBook, newAlertState } from '../../../core/alerts/alert-book.ts';
-import type { Receiver } from '../../../core/alerts/receiver.ts';
+import type { ResolvedReceiver } from '../../../core/alerts/receiver.ts';
 import { isStillDown } from '../../../core/alerts/still-down.ts';
 import { parseConfig } from '../../../core/config/validate/parse-config.ts';
 import type { StoredEvent } from '../../../core/events/event.ts';
 
-const receiver = (change: Partial<Receiver> = {}): Receiver => ({
+const receiver = (change: Partial<ResolvedReceiver> = {}): ResolvedReceiver => ({
   url: 'https://chat.example/hook',
   events: [],
   minSeverity: 'warning',
@@ -36,7 +36,7 @@ function deliver(book: AlertBook, nowMs: number): string[] {
   return told;
 }
 
-function bookWith(...receivers: Receiver[]): AlertBook {
+function bookWith(...receivers: ResolvedReceiver[]): AlertBook {
   const book = new AlertBook(newAlertState());
   book.know(receivers);
   return book;

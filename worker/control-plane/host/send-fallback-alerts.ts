@@ -1,7 +1,10 @@
 // Sends alerts for the supervisor's events from the edge, without any storage.
-import type { Due } from '../../../core/alerts/fallback-alerts.ts';
-import { receiversOf } from '../../../core/alerts/receiver.ts';
+
+import { formatOf } from '../../../core/alert-formats.ts';
+import type { Alert } from '../../../core/alerts/alert-book.ts';
+import { type ResolvedReceiver, receiversOf, resolveReceiver } from '../../../core/alerts/receiver.ts';
 import { judgeResponse, type Outcome, WEBHOOK_TIMEOUT_MS, webhookOf } from '../../../core/alerts/webhook.ts';
+import { SecretResolver } from '../../../core/config/schema/resolve-secret.ts';
 import type { HostEvent } from '../../../core/events/event.ts';
 import type { Call } from '../../api/operation.ts';
 import type { Edge } from '../../isolate/edge.ts';
@@ -12,6 +15,8 @@ import { hostStateOf } from './host-state.ts';
 /** A slower receiver is served in the background. */
 const WAIT_MS = 1_000;
 
+const FAILED: Outcome = { isDelivered: false };
+
 export async function sendFallbackAlerts(
   { edge, context }: Call<unknown, unknown>,
   events: readonly HostEvent[],
@@ -21,15 +26,19 @@ export async function sendFallbackAlerts(
   const { alerts } = hostStateOf(edge);
   const sent = Promise.all(
     alerts.claim(events, receiversOf(snapshot), edge.now()).map(async (due) => {
-      const outcome = await deliver(edge, due).catch((): Outcome => ({ isDelivered: false }));
-      alerts.settle(due, outcome.isDelivered, edge.now(), outcome);
+      const secrets = new SecretResolver(edge.env);
+      const receiver = resolveReceiver(due.receiver, secrets);
+      const outcome =
+        secrets.problem === null ? await deliver(edge, receiver, due.alert).catch(() => FAILED) : FAILED;
+      const settled = { ...due, receiver: { ...due.receiver, format: formatOf(receiver) } };
+      alerts.settle(settled, outcome.isDelivered, edge.now(), outcome);
     }),
   );
   context.waitUntil(sent);
   await within(sent, WAIT_MS);
 }
 
-async function deliver(edge: Edge, { receiver, alert }: Due): Promise<Outcome> {
+async function deliver(edge: Edge, receiver: ResolvedReceiver, alert: Alert): Promise<Outcome> {
   const secret = edge.env.ROUNDEL_ALERT_SECRET;
   const { url, textToSign, init } = webhookOf(receiver, alert, edge.now());
   const mac = secret ? await createRawHmac(secret)(textToSign) : null;

@@ -17,6 +17,7 @@ import { StreamStalled } from '../../runtime/read-stream.ts';
 import { sleep } from '../../runtime/waiting.ts';
 import { cancelBody } from '../origin/first-bytes.ts';
 import type { OriginBody } from '../origin/origin-message.ts';
+import { withSecrets } from '../origin/secret-headers.ts';
 import { type FallBack, fallbackAfter } from '../pools/choose-pool.ts';
 import type { EdgeError } from '../request/edge-error.ts';
 import type { Visit } from '../request/visit.ts';
@@ -33,8 +34,10 @@ import { isFull, mustWait, noPlace, waitForPlace } from './wait-for-place.ts';
 export type OriginOutcome = Answered | { readonly type: 'failed'; readonly error: EdgeError };
 
 /** Never rejects. */
-export async function fetchOrigin(visit: Visit, pool: RuntimePool, fields: Fields): Promise<OriginOutcome> {
+export async function fetchOrigin(visit: Visit, pool: RuntimePool, labeled: Fields): Promise<OriginOutcome> {
   const { edge } = visit;
+  const fields = withSecrets(visit, labeled);
+  if ('code' in fields) return { type: 'failed', error: fields };
   const whyOnce = notRepeatable(visit, pool);
   let body: OriginBody;
   try {

@@ -9,6 +9,7 @@ import { within } from '../../runtime/waiting.ts';
 import { type AttemptFailure, failureOf } from '../origin/attempt.ts';
 import { bodyOf, type OriginResponse } from '../origin/origin-message.ts';
 import { hostFor, originTarget } from '../origin/origin-target.ts';
+import { withSecrets } from '../origin/secret-headers.ts';
 import { sendToOrigin } from '../origin/send-to-origin.ts';
 import { chooseBackend } from '../pools/choose-backend.ts';
 import type { Visit } from '../request/visit.ts';
@@ -63,7 +64,10 @@ function limitMsOf({ timeouts }: RuntimePool['config']): number {
 }
 
 async function sendCopy(visit: Visit, pool: RuntimePool, request: Request): Promise<void> {
-  const { edge, fields, forwarded: target, route } = visit;
+  const { edge, forwarded: target, route } = visit;
+  const fields = withSecrets(visit, visit.fields);
+  // The client's own request reports it.
+  if ('code' in fields) return;
   // Lets the client's own request go first. A slow upload does not use up the copy's time limit.
   const body = await bodyToSend({ request, isUpgrade: false }, pool);
   const choice = chooseBackend(visit, pool, [], edge.now());

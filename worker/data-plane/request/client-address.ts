@@ -26,17 +26,19 @@ export function directClientIp(request: Incoming, received: Fields): string {
 }
 
 /** The peer is determined when it is first needed. */
-export function askerOf(request: Incoming, received: Fields): Asker {
-  return new LazyAsker(request, received);
+export function askerOf(request: Incoming, received: Fields, env: object): Asker {
+  return new LazyAsker(request, received, env);
 }
 
 /** A class: a getter in an object literal would keep the request until a full garbage collection. */
 class LazyAsker implements Asker {
   readonly received: Fields;
+  readonly env: object;
   readonly #request: Incoming;
   #peer: Peer | null = null;
 
-  constructor(request: Incoming, received: Fields) {
+  constructor(request: Incoming, received: Fields, env: object) {
+    this.env = env;
     this.received = received;
     this.#request = request;
   }

@@ -1,6 +1,7 @@
 // The edge's own errors: code, status, and the response as JSON (RFC 9457) or as a small page if the client prefers
 // HTML. Error responses of an origin are passed on unchanged.
 
+import type { Config, Route } from '../../../core/config/schema/schema.ts';
 import type { Fields } from '../../../core/http/fields.ts';
 
 export const EDGE_ERRORS = {
@@ -16,6 +17,7 @@ export const EDGE_ERRORS = {
   'rate-limited': { status: 429, title: 'Too many requests' },
   'fields-too-large': { status: 431, title: 'The request headers are too large' },
   internal: { status: 500, title: 'Internal error' },
+  'secret-unavailable': { status: 500, title: 'A secret of the route is missing or invalid' },
   'origin-unreachable': { status: 502, title: 'The origin is unreachable' },
   'origin-protocol': { status: 502, title: 'The origin sent an invalid HTTP response' },
   'no-backend': { status: 503, title: 'No backend is available' },
@@ -60,6 +62,12 @@ export function forVisitor(error: EdgeError, requestId: string): EdgeError {
   if (!isOfOperator(error.code)) return error;
   const detail = `${OF_OPERATOR[error.code]}The site operator can find the cause in the events under request id ${requestId}`;
   return { ...error, detail };
+}
+
+/** `problem` begins with the field within the route. Clients see it too, so the route has its index and not its id. */
+export function secretUnavailable({ routes }: Config, { id }: Route, problem: string): EdgeError {
+  const index = routes.findIndex((route) => route.id === id);
+  return { code: 'secret-unavailable', detail: `routes[${index}].${problem}` };
 }
 
 export function edgeError(request: Request, requestId: string, error: EdgeError): Response {

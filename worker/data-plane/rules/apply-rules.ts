@@ -58,7 +58,11 @@ function reasonOf(answer: Response | EdgeError | null): string {
 /** A password that the edge checks is for the edge: neither the cache nor the origin sees it. */
 export function withoutPassword(asker: Asker, route: Route, guards: readonly Route[]): Asker {
   if (!route.basicAuth && !guards.some(({ basicAuth }) => basicAuth)) return asker;
-  return { received: asker.received.filter(([name]) => name !== 'authorization'), peer: asker.peer };
+  return {
+    received: asker.received.filter(([name]) => name !== 'authorization'),
+    peer: asker.peer,
+    env: asker.env,
+  };
 }
 
 type Apply = (

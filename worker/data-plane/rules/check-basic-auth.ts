@@ -1,21 +1,26 @@
 // The `basicAuth` rule of a route.
+
+import { SecretResolver } from '../../../core/config/schema/resolve-secret.ts';
 import type { Route } from '../../../core/config/schema/schema.ts';
 import { type Fields, fieldValue } from '../../../core/http/fields.ts';
+import { isSecretReference, type TextOrSecret } from '../../../core/secret-reference.ts';
 import { clientNetwork } from '../../../core/site-rules/client-network.ts';
-import type { EdgeError } from '../request/edge-error.ts';
+import { type EdgeError, secretUnavailable } from '../request/edge-error.ts';
 import type { Visit } from '../request/visit.ts';
 
 /** Null: the request passes. `received`: its headers as the client sent them. */
 export async function checkBasicAuth(
-  { edge }: Visit,
+  { edge, snapshot }: Visit,
   route: Route,
   clientIp: string,
   received: Fields,
 ): Promise<EdgeError | null> {
   const { basicAuth } = route;
   if (basicAuth === undefined) return null;
+  const { users, problem } = hashesOf(basicAuth.users, edge.env);
+  if (problem !== null) return secretUnavailable(snapshot.config, route, problem);
   const given = fieldValue(received, 'authorization') ?? null;
-  const verdict = await edge.passwords.check(given, basicAuth.users, clientNetwork(clientIp));
+  const verdict = await edge.passwords.check(given, users, clientNetwork(clientIp));
   if (verdict.type === 'right') return null;
   if (verdict.type === 'throttled') {
     const retryAfterSeconds = Math.ceil(verdict.retryAfterMs / 1_000);
@@ -28,4 +33,26 @@ export async function checkBasicAuth(
     detail: given === null ? 'Authentication required' : 'Invalid user name or password',
     fields: [['www-authenticate', `Basic realm="${realm}", charset="UTF-8"`]],
   };
+}
+
+/** Returns `users` itself if it has no secret. The problem does not name the user, because clients see it. */
+export function hashesOf(
+  users: Readonly<Record<string, TextOrSecret>>,
+  env: object,
+): { readonly users: Readonly<Record<string, string>>; readonly problem: string | null } {
+  if (isLiteral(users)) return { users, problem: null };
+  const secrets = new SecretResolver(env);
+  const hashes = Object.entries(users).map(([name, hash]) => [
+    name,
+    secrets.text(hash, 'passwordHash', ['basicAuth', 'users']),
+  ]);
+  return { users: Object.fromEntries(hashes), problem: secrets.problem };
+}
+
+/** By object: a route may have thousands of users. */
+const areLiteral = new WeakMap<object, boolean>();
+
+function isLiteral(users: Readonly<Record<string, TextOrSecret>>): users is Readonly<Record<string, string>> {
+  if (!areLiteral.has(users)) areLiteral.set(users, !Object.values(users).some(isSecretReference));
+  return areLiteral.get(users) === true;
 }

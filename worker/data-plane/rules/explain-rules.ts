@@ -12,6 +12,7 @@ import type { Passwords } from '../../isolate/passwords.ts';
 import type { RuleLine } from '../decisions/explanation.ts';
 import { corsReason } from './answer-preflight.ts';
 import { fillingOf } from './apply-rules.ts';
+import { hashesOf } from './check-basic-auth.ts';
 
 interface Asked {
   readonly route: Route;
@@ -20,6 +21,8 @@ interface Asked {
   readonly clientIp: string;
   readonly received: Fields;
   readonly passwords: Passwords;
+  /** The Worker's bindings. */
+  readonly env: object;
 }
 
 /** In their order, as far as the request comes. */
@@ -52,10 +55,12 @@ const EXPLAIN: Record<SiteRule, (asked: Asked) => Verdict | Promise<Verdict>> = 
   },
   cors: ({ cors }) => ({ passes: !cors?.isPreflight, reason: corsReason(cors) }),
   'rate-limit': () => ({ passes: true, reason: 'not counted by explain' }),
-  async 'basic-auth'({ route: { basicAuth }, received, passwords }) {
+  async 'basic-auth'({ route: { basicAuth }, received, passwords, env }) {
+    const { users, problem } = hashesOf(basicAuth?.users ?? {}, env);
+    if (problem !== null) return { passes: false, reason: problem };
     const given = fieldValue(received, 'authorization') ?? null;
     // The caller chooses `clientIp`, so it could get a new budget with each call, or spend a real client's.
-    const { type } = await passwords.check(given, basicAuth?.users ?? {}, 'explain');
+    const { type } = await passwords.check(given, users, 'explain');
     if (type === 'throttled') return { passes: false, reason: 'not checked: too many failed login attempts' };
     const passes = type === 'right';
     return {

@@ -13,18 +13,21 @@ import {
 const PUBLIC_FIELDS = Object.entries({
   'pools.*': 'strategy.key.* affinity.name affinity.sameSite affinity.domain fallbackPool refusals.field',
   'pools.*.backends.*': 'id url binding hostHeader region',
-  'pools.*.health': 'expect.status.* monitors.*.expect.status.*',
-  'routes.*': 'id pool split.*.pool mirror.pool allow.* deny.* rateLimit.key.* basicAuth.realm',
-  'routes.*.match': 'hosts.* paths.* methods.* clients.*',
+  'pools.*.health':
+    'expect.status.* monitors.*.expect.status.* path.secret headers.*.secret monitors.*.path.secret monitors.*.headers.*.secret',
+  'routes.*':
+    'id pool split.*.pool mirror.pool allow.* deny.* rateLimit.key.* basicAuth.realm basicAuth.users.*.secret',
+  'routes.*.match':
+    'hosts.* paths.* methods.* clients.* headers.*.secret headers.*.*.secret cookies.*.secret cookies.*.*.secret',
   'routes.*.request':
     'trustedProxies.* trustedHeaders.* removeHeaders.* removeCookies.* keepCookies.* removeQuery.* ' +
-    'stripPathPrefix addPathPrefix',
+    'stripPathPrefix addPathPrefix setHeaders.*.secret',
   'routes.*.cors': 'origins.* methods.* headers.*',
   'routes.*.response': 'removeHeaders.*',
   'routes.*.cache': 'targetedFields.* tagsHeader purgeAllow.*',
   'routes.*.cache.key': 'query.include.* query.exclude.* headers.* cookies.*',
   accessLog: 'query.* headers.*',
-  'alerts.*': 'events.*',
+  'alerts.*': 'events.* url.secret routingKey.secret headers.*.secret',
 }).flatMap(([parent, fields]) => fields.split(' ').map((field) => `${parent}.${field}`));
 
 /** Fields of an unknown type count as strings. */

@@ -1,0 +1,16 @@
+// Fields that take a secret reference in place of their text.
+import * as z from 'zod';
+import { checkedString } from './checked-string.ts';
+import { secretNameProblem } from './resolve-secret.ts';
+
+export const MAY_BE_SECRET = 'may be a [secret](configuration.md#secrets)';
+
+export const secretSchema = z.strictObject({
+  secret: checkedString(secretNameProblem, 'Name of the secret that holds the whole value.'),
+});
+
+export function orSecret(text: z.ZodType<string, string>) {
+  return z.union([text, secretSchema], {
+    error: ({ input }) => (input === undefined ? undefined : 'must be a string or { "secret": "NAME" }'),
+  });
+}

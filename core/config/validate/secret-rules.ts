@@ -1,0 +1,42 @@
+// Finds references to secrets that the Worker cannot use, and variables that were probably meant as references.
+import { credentialFieldsOf, type UnusableSecret, unusableSecrets } from '../credential-fields.ts';
+import { pathAsWritten } from '../route-defaults.ts';
+import { type FieldError, formatPath } from '../schema/field-error.ts';
+import type { Refuse } from '../schema/refuse.ts';
+import { SECRET_ADVICE } from '../schema/resolve-secret.ts';
+import type { Config } from '../schema/schema.ts';
+import { secretVariableWarning, variableIn } from './name-doubts.ts';
+
+/** A longer list would not help the reader. */
+const LISTED_MAX = 50;
+
+/**
+ * A reference that already fails in the configuration in use is only a warning. Otherwise a deleted secret would block every
+ * other change, such as draining a backend. `env`: the Worker's bindings.
+ */
+export function checkSecrets(
+  { config, document }: { readonly config: Config; readonly document: unknown },
+  inUse: Config,
+  env: object,
+): { readonly errors: FieldError[]; readonly warnings: FieldError[] } {
+  const keyOf = ({ path, subject, problem }: UnusableSecret) => JSON.stringify([path[0], subject, problem]);
+  const known = new Set(unusableSecrets(inUse, env).map(keyOf));
+  const errors = new Map<string, FieldError>();
+  const warnings = new Map<string, FieldError>();
+  for (const unusable of unusableSecrets(config, env)) {
+    const path = formatPath(pathAsWritten(document, unusable.path));
+    const list = known.has(keyOf(unusable)) ? warnings : errors;
+    if (list.size < LISTED_MAX) list.set(path, { path, message: `${unusable.problem}: ${SECRET_ADVICE}` });
+  }
+  return { errors: [...errors.values()], warnings: [...warnings.values()] };
+}
+
+export function doubtSecretVariables(config: Config, doubt: Refuse): void {
+  for (const { path, value, kind } of credentialFieldsOf(config)) {
+    // A header that is sent with something like `${host}` gets the warning about placeholders.
+    if (typeof value !== 'string' || (kind === 'header' && path[2] !== 'match' && variableIn(value)))
+      continue;
+    const warning = secretVariableWarning(value);
+    if (warning !== null) doubt(path, warning);
+  }
+}

@@ -1,0 +1,36 @@
+// Reports secrets that the configuration refers to and the Worker cannot use.
+import { type UnusableSecret, unusableSecrets } from '../config/credential-fields.ts';
+import { formatPath } from '../config/schema/field-error.ts';
+import { SECRET_ADVICE } from '../config/schema/resolve-secret.ts';
+import { counted, plain } from '../text/plain-text.ts';
+import type { Known, Problem } from './known.ts';
+
+function effectOf({ path: [part, , field] }: UnusableSecret): string {
+  if (part === 'alerts') return 'Alerts are not sent';
+  if (part === 'pools') return 'Health checks are not sent, and backends keep their health status';
+  return field === 'match' ? 'A route condition matches no request' : 'Requests fail';
+}
+
+/** One problem for each secret and effect, since `routeDefaults` repeats a reference in every route. */
+export function judgeSecrets({ pools, env = {} }: Known): Problem[] {
+  if (pools.type === 'silent') return [];
+  const found = new Map<string, { readonly first: UnusableSecret; others: number }>();
+  for (const unusable of unusableSecrets(pools.value.config, env)) {
+    const key = `${effectOf(unusable)} ${unusable.problem}`;
+    const same = found.get(key);
+    if (same) same.others++;
+    else found.set(key, { first: unusable, others: 0 });
+  }
+  return [...found.values()].map(({ first, others }) => {
+    const { path, subject, problem } = first;
+    const more = others === 0 ? '' : ` and ${counted(others, 'more field')}`;
+    return {
+      severity: 'error',
+      subject,
+      since: null,
+      what: `${effectOf(first)}: ${problem} (${plain(formatPath(path))}${more})`,
+      todo: `Set the secret: ${SECRET_ADVICE}`,
+      event: null,
+    };
+  });
+}

@@ -1,0 +1,50 @@
+// The variables that a self-hosted configuration may name as secrets. A configuration can arrive at any time, so the Worker
+// gets them all at the start. Whoever has the admin token can send them to any server, so the Worker gets no more than that.
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { secretNameProblem } from '../../core/config/schema/resolve-secret.ts';
+import { sentenceOf } from '../support/start-error.ts';
+
+type Variables = Readonly<Record<string, string | undefined>>;
+
+/** The variables of the system and of common tools, which a process inherits without anybody meaning them for Roundel. */
+const INHERITED =
+  /^(?:_|PATH|HOME|USER|LOGNAME|SHELL|PWD|OLDPWD|INIT_CWD|TMPDIR|TZ|LANG|TERM|\w*_PROXY|(?:LC|LD|DYLD|XDG|SSH|SSL|SUDO|GPG|NODE|NPM|YARN|GIT|GH|GITHUB|ACTIONS|CI|DOCKER|KUBERNETES|VAULT|AWS|AZURE|GOOGLE|CLOUDFLARE|WRANGLER)_\w*)$/i;
+
+/** The environment takes precedence over the file. `ROUNDEL_SECRETS`, if set, lists all that is taken from the environment. */
+export function secretsOf(environment: Variables, file: Variables): Record<string, string> {
+  const listed = environment.ROUNDEL_SECRETS?.split(/[\s,]+/);
+  const isTaken = (name: string) => listed?.includes(name) ?? !INHERITED.test(name);
+  const secrets = new Map(Object.entries(file));
+  for (const [name, value] of Object.entries(environment)) {
+    if (isTaken(name) && (value || !secrets.has(name))) secrets.set(name, value);
+  }
+  return Object.fromEntries(
+    [...secrets].flatMap(([name, value = '']) => (secretNameProblem(name) === null ? [[name, value]] : [])),
+  );
+}
+
+/** Nothing if there is no such file. One that cannot be read does not prevent a start that may need none of it. */
+export function readDevVars(folder: string, say: (line: string) => void): Record<string, string> {
+  try {
+    return parseDevVars(readFileSync(join(folder, '.dev.vars'), 'utf8'));
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'ENOENT') say(`ignoring .dev.vars: ${sentenceOf(error)}`);
+    return {};
+  }
+}
+
+const ASSIGNMENT =
+  /^[ \t\ufeff]*(?:export[ \t]+)?(\w+)[ \t]*=[ \t]*(?:(["'`])((?:\\\2|(?!\2)[\s\S])*)\2[ \t]*(?:#.*)?$|([^#\r\n]*))/gm;
+
+/** The dotenv format, in which wrangler reads the same file. Node has a parser only from 20.12 on. */
+export function parseDevVars(text: string): Record<string, string> {
+  // No environment can hold NUL, and Node's error about that would quote the value.
+  const assignments = [...text.replaceAll('\0', '\ufffd').matchAll(ASSIGNMENT)];
+  return Object.fromEntries(
+    assignments.map(([, name, quote, quoted, bare = '']) => [
+      name,
+      quote === '"' ? quoted?.replaceAll('\\n', '\n').replaceAll('\\r', '\r') : (quoted ?? bare.trim()),
+    ]),
+  );
+}

@@ -1,0 +1,51 @@
+// Which variables a self-hosted Worker gets as secrets.
+import { expect, it } from 'vitest';
+import { parseDevVars, secretsOf } from '../../../local/start/secrets.ts';
+
+const ENVIRONMENT = {
+  ORIGIN_KEY: 'a',
+  AWS_SECRET_ACCESS_KEY: 'b',
+  CLOUDFLARE_API_TOKEN: 'c',
+  npm_config_token: 'd',
+  https_proxy: 'e',
+  PATH: 'f',
+  ROUNDEL_ADMIN_TOKEN: 'g',
+  TELEMETRY: 'h',
+  'ProgramFiles(x86)': 'i',
+};
+
+it("takes no variable of another tool or of Roundel, and none that has a binding's name", () => {
+  expect(secretsOf(ENVIRONMENT, { ROUNDEL_KV_TOKEN: 'j' })).toEqual({ ORIGIN_KEY: 'a' });
+});
+
+it.each([
+  ['AWS_SECRET_ACCESS_KEY, ROUNDEL_ADMIN_TOKEN', { AWS_SECRET_ACCESS_KEY: 'b' }],
+  ['', {}],
+])('with ROUNDEL_SECRETS=%j takes only those', (ROUNDEL_SECRETS, taken) => {
+  expect(secretsOf({ ...ENVIRONMENT, ROUNDEL_SECRETS }, { FILE: 'j' })).toEqual({ ...taken, FILE: 'j' });
+});
+
+it('prefers the environment to the file, unless the variable is empty', () => {
+  expect(secretsOf({ A: '1', B: '', C: '' }, { A: '2', B: '2' })).toEqual({ A: '1', B: '2', C: '' });
+});
+
+it('reads the dotenv format', () => {
+  const lines = [
+    '\ufeffBARE=a b=c # comment',
+    '# SKIPPED=1',
+    'export DOUBLE = "a # b\\n" # comment',
+    "SINGLE='a\\n\"'",
+    'EMPTY=',
+    'LINES="a',
+    'INNER=b"',
+    'OPEN="a\0',
+  ];
+  expect(parseDevVars(lines.join('\r\n'))).toEqual({
+    BARE: 'a b=c',
+    DOUBLE: 'a # b\n',
+    SINGLE: 'a\\n"',
+    EMPTY: '',
+    LINES: 'a\r\nINNER=b',
+    OPEN: '"a\ufffd',
+  });
+});

@@ -1,0 +1,25 @@
+// Puts the values of a route's secrets into a request that is about to be sent. Until then its headers have only labels
+// (core/site-rules/header-templates.ts), so no value can reach the cache, an explanation or a log.
+import { SecretResolver } from '../../../core/config/schema/resolve-secret.ts';
+import type { Fields } from '../../../core/http/fields.ts';
+import { isSecretReference } from '../../../core/secret-reference.ts';
+import { type EdgeError, secretUnavailable } from '../request/edge-error.ts';
+import type { Visit } from '../request/visit.ts';
+
+/** Selects by name and never by label, because a client can send a label too. */
+export function withSecrets({ edge, snapshot, route, changes }: Visit, fields: Fields): Fields | EdgeError {
+  if (changes === route.request) return fields;
+  const references = Object.entries(route.request.setHeaders).flatMap(([name, value]) =>
+    isSecretReference(value) ? [[name, value] as const] : [],
+  );
+  if (references.length === 0) return fields;
+  const secrets = new SecretResolver(edge.env);
+  const values = new Map(
+    references.map(([name, reference]) => [
+      name.toLowerCase(),
+      secrets.text(reference, 'header', ['request', 'setHeaders', name]),
+    ]),
+  );
+  if (secrets.problem !== null) return secretUnavailable(snapshot.config, route, secrets.problem);
+  return fields.map(([name, value]) => [name, values.get(name) ?? value]);
+}
