@@ -29,7 +29,7 @@ function file(content: object | string): string {
 }
 
 beforeAll(async () => {
-  product = await startProduct({ env: { ROUNDEL_READ_TOKEN: 'read' } });
+  product = await startProduct({ env: { ROUNDEL_READ_TOKEN: 'read', ORIGIN_KEY: 'hush' } });
 });
 beforeEach(async () => {
   ({ version } = await product.api.putConfig(site()));
@@ -137,6 +137,19 @@ describe('config check without an edge', () => {
     );
   });
 
+  it('leaves to the edge whether a secret exists', async () => {
+    const path = file(site([A], { request: { setHeaders: { 'x-key': { secret: 'MISSING' } } } }));
+    expect(await runAdmin('config', 'check', path, '--offline')).toMatchObject({
+      status: 0,
+      stdout: expect.stringContaining('MISSING'),
+      stderr: '',
+    });
+    expect(await roundel('config', 'check', path)).toMatchObject({
+      status: 1,
+      stdout: expect.stringMatching(/x-key.*MISSING/),
+    });
+  });
+
   it('is not a substitute for an edge that was named', async () => {
     const ended = await runAdmin('config', 'check', file(site()), '--url', A.url, '--token', 't');
     expect(ended).toMatchObject({
@@ -158,6 +171,12 @@ describe('config put', () => {
     expect((await roundel('config', 'rollback', String(version))).stdout).toMatch(
       /^[^\n]*priority\n {2}- 1\n/,
     );
+  });
+
+  it('prints a secret reference as it is written', async () => {
+    const path = file(site([A], { request: { setHeaders: { 'x-key': { secret: 'ORIGIN_KEY' } } } }));
+    const { stdout } = await roundel('config', 'put', path);
+    expect([stdout.includes('{"secret":"ORIGIN_KEY"}'), stdout.includes('hush')]).toEqual([true, false]);
   });
 
   it('names a changed secret without its value', async () => {

@@ -19,9 +19,9 @@ beforeAll(async () => {
     entry: 'test/support/faulty-worker.ts',
     edges: 2,
     mocks: 1,
-    env: { ROUNDEL_ALERT_SECRET: 'shared', ROUNDEL_READ_TOKEN: 'read-token' },
+    env: { ROUNDEL_ALERT_SECRET: 'shared', ROUNDEL_READ_TOKEN: 'read-token', WEBHOOK: webhook.url },
     config: ([origin]) => ({
-      alerts: [{ url: webhook.url }],
+      alerts: [{ url: { secret: 'WEBHOOK' } }],
       pools: { web: { backends: [{ id: 'a', url: origin?.url ?? '' }] } },
       routes: [{ id: 'all', pool: 'web' }],
     }),

@@ -1,5 +1,6 @@
 // Validates a whole configuration document and fills in the defaults, or names every bad field.
 import type { z } from 'zod';
+import { isSecretReference } from '../../secret-reference.ts';
 import { withRouteDefaults } from '../route-defaults.ts';
 import type { FieldError } from '../schema/field-error.ts';
 import { formatPath } from '../schema/field-error.ts';
@@ -25,6 +26,10 @@ export type ParsedConfig =
 
 /** A longer list would not help the reader, and could be larger than the document. */
 const ERRORS_MAX = 1_000;
+
+const WHERE_SECRETS_GO =
+  '{ "secret": "NAME" } is only for values in `request.setHeaders`, `match.headers`, `match.cookies` and `basicAuth.users`, ' +
+  "a health check's `path` and `headers`, and an alert's `url`, `routingKey` and `headers`";
 
 type Issue = z.core.$ZodIssue;
 type Path = readonly PropertyKey[];
@@ -90,6 +95,9 @@ function fillPoolDefaults(config: Config, document: unknown): Config {
 
 function issueErrors(issue: Issue, prefix: Path, root: unknown): FieldError[] {
   const errors = fieldErrorsOf(issue, prefix);
+  const isOfForm = issue.code === 'invalid_type' || issue.code === 'invalid_union';
+  if (isOfForm && isSecretReference(issue.input))
+    return errors.map(({ path, message }) => ({ path, message: `${message}; ${WHERE_SECRETS_GO}` }));
   return issue.code === 'invalid_key'
     ? [...errors, ...errorsInsideMisnamed([...prefix, ...issue.path], root)]
     : errors;

@@ -106,10 +106,12 @@ it.each([
 
 it.each([
   { response: { setHeaders: { A: KEY } } },
-  { errorPages: { '5xx': { headers: { A: KEY } } } },
+  { pool: undefined, respond: { headers: { A: KEY } } },
   { match: { query: { A: KEY } } },
 ])('%j is refused, because others would see the value', (route) => {
-  expect(errorsOf(withRoute(route))).toHaveLength(1);
+  expect(errorsOf(withRoute(route))).toMatchObject([
+    { message: expect.stringContaining('request.setHeaders') },
+  ]);
 });
 
 it('a route may replace an inherited template by a secret, and an inherited secret is reported once', () => {
