@@ -34,6 +34,7 @@ import { CurrentConfig } from './directory/current-config.ts';
 import { remindOfShards } from './directory/driver-reminder.ts';
 import { EndedSessions } from './directory/ended-sessions.ts';
 import { JobDesk } from './directory/job-desk.ts';
+import { guardJurisdiction } from './directory/jurisdiction-guard.ts';
 import { MetaStore, randomId } from './directory/meta-store.ts';
 import { MonitorOutbox } from './directory/monitor-outbox.ts';
 import { ProofBook } from './directory/proof-book.ts';
@@ -113,8 +114,9 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
   readonly #config: CurrentConfig;
   #retryMs = RETRY_MS_MIN;
 
-  constructor(ctx: DurableObjectState, env: DirectoryEnv) {
-    super(ctx, env, 'Directory');
+  constructor(ctx: DurableObjectState, unconfined: DirectoryEnv) {
+    super(ctx, unconfined, 'Directory');
+    const { env } = this;
     const { sql } = ctx.storage;
     this.#meta = new MetaStore(sql);
     this.#deployment = this.#meta.deployment();
@@ -124,7 +126,11 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
     this.#shards = new ShardRegistry(
       sql,
       this.#meta,
-      () => shardsAsked(this.#versions.current().config.shards, defaultShards(homeOf(env.ROUNDEL_HOME))),
+      () =>
+        shardsAsked(
+          this.#versions.current().config.shards,
+          defaultShards(homeOf(env.ROUNDEL_HOME), ctx.id.jurisdiction),
+        ),
       () => this.#bounds.largestInUse(Date.now()),
     );
     this.#resizer = new Resizer({
@@ -168,6 +174,13 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
       ask: (witness, offer) => witnessOf(env, ctx.id, witness).witness(offer),
       within,
       transaction: (body) => this.#transaction(body),
+      guardCreation: (testimonies) =>
+        guardJurisdiction({
+          env: unconfined,
+          jurisdiction: ctx.id.jurisdiction,
+          home: env.ROUNDEL_HOME,
+          testimonies,
+        }),
       recover: (text, cause) => this.#recover(text, cause, []),
       started: () => {
         this.#adoptShipped();
@@ -210,6 +223,10 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
       configVersion: this.#versions.current().version,
       healthEpoch: this.#verdicts.epoch(),
     };
+  }
+
+  async hasRecord(): Promise<boolean> {
+    return !this.#stored.isEmpty();
   }
 
   async change(request: ChangeRequest): Promise<ChangeAnswer> {

@@ -77,8 +77,9 @@ export class PurgeCoordinator
   readonly #resharding: DriverAlarm | null;
   #retryMs = RETRY_MS_MIN;
 
-  constructor(ctx: DurableObjectState, env: PurgeCoordinatorEnv) {
-    super(ctx, env, 'PurgeCoordinator');
+  constructor(ctx: DurableObjectState, unconfined: PurgeCoordinatorEnv) {
+    super(ctx, unconfined, 'PurgeCoordinator');
+    const { env } = this;
     this.#intents = new SqlIntentStore(ctx.storage);
     this.#book = new PurgeBook(this.#intents);
     this.#shards = new ShardCaller(env.SHARD_REPLICA, () => Date.now(), { next: Math.random });

@@ -148,8 +148,9 @@ export class ShardReplica
   #isForgotten = false;
   #running: (Ready & { readonly peers: PeerCalls }) | null = null;
 
-  constructor(ctx: DurableObjectState, env: ShardReplicaEnv) {
-    super(ctx, env, 'ShardReplica');
+  constructor(ctx: DurableObjectState, unconfined: ShardReplicaEnv) {
+    super(ctx, unconfined, 'ShardReplica');
+    const { env } = this;
     this.#isCounter = RATE_COUNTER_NAMES.some((name) => env.SHARD_REPLICA.idFromName(name).equals(ctx.id));
     try {
       this.#counter();

@@ -57,8 +57,9 @@ export class Telemetry extends ResumableObject<TelemetryEnv> implements Telemetr
   private readonly passiveHealth: PassiveHealthStore;
   #freedSlotsAt = Number.NEGATIVE_INFINITY;
 
-  constructor(ctx: DurableObjectState, env: TelemetryEnv) {
-    super(ctx, env, 'Telemetry');
+  constructor(ctx: DurableObjectState, unconfined: TelemetryEnv) {
+    super(ctx, unconfined, 'Telemetry');
+    const { env } = this;
     this.counters = new CounterStore(ctx.storage.sql, Date.now());
     this.ring = ctx.storage.transactionSync(() => new SecondRing(ctx.storage.sql));
     this.eventStore = new EventStore(ctx.storage.sql);

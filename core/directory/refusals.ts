@@ -1,4 +1,4 @@
-// Why an empty Directory does not serve. Errors cross calls between objects as text, so these are recognized by it.
+// Why the Directory is empty or out of reach. Errors cross calls between objects as text, so these are recognized by it.
 
 const EMPTY = "the Directory's storage is empty";
 
@@ -7,8 +7,20 @@ export const NO_MAP = `${EMPTY} and no witness has a copy, but shards have data`
 export const waitsFor = (silent: readonly string[]): string =>
   `${EMPTY}, and it needs both witnesses to recover or to start afresh: no response from ${silent.join(' and ')}`;
 
+const JURISDICTION = 'ROUNDEL_JURISDICTION cannot be applied';
+
+export const unusableJurisdiction = (problem: string): string => `${JURISDICTION}: ${problem}`;
+
+/** `first`: the jurisdiction that holds the deployment's data, null for none. */
+export const changedJurisdiction = (first: string | null): string =>
+  unusableJurisdiction(
+    `this deployment was created ${first === null ? 'without a jurisdiction' : `in ${first}`}, and its data cannot move. ` +
+      `${first === null ? 'Remove the setting' : `Set it to ${first}`}, or restore an export into a new Worker`,
+  );
+
 /** The refusal in an error of the Directory; null for other errors, which may quote the configuration. */
 export function refusalIn(error: unknown): string | null {
   const text = String(error);
-  return text.includes(EMPTY) ? text.slice(text.indexOf(EMPTY)) : null;
+  const start = [EMPTY, JURISDICTION].find((one) => text.includes(one));
+  return start === undefined ? null : text.slice(text.indexOf(start));
 }

@@ -1,14 +1,17 @@
 // The decisions that let the Directory outlive its storage. Two witnesses keep a copy of its record, and a change is
 // confirmed once one of them has it. So either witness may be behind, and only both together know the newest copy.
-import { REGIONS, type Region } from '../config/schema/regions.ts';
+import { defaultRegions, type Region } from '../config/schema/regions.ts';
 import { continues, isNewer, type Position } from './position.ts';
 
 /** Names of ShardReplica objects. They must never change: an empty Directory knows nothing else. */
 export const WITNESS_NAMES = ['witness-0', 'witness-1'] as const;
 
-/** Away from the Directory, so that one outage does not take two copies. */
+/**
+ * Near the Directory but in other regions, so that one outage does not take two copies. It is only a hint for a new
+ * witness: one that exists is found by its name, wherever it is.
+ */
 export function witnessRegion(witness: number, home: Region): Region {
-  return REGIONS.filter((region) => region !== home)[witness] ?? home;
+  return defaultRegions(home)[witness + 1] ?? home;
 }
 
 export interface Copy {
@@ -21,12 +24,16 @@ export interface Copy {
 export interface Offer {
   readonly position: Position | null;
   readonly text: string | null;
+  /** Of a new deployment, for the witnesses outside it. One that holds nothing yet records it. */
+  readonly jurisdiction?: string;
 }
 
 /** What a witness holds after an offer. It sends `text` only if the Directory lacks something. */
 export interface Testimony {
   readonly position: Position | null;
   readonly text: string | null;
+  /** Instead of a copy: the deployment and its witnesses are in this jurisdiction. */
+  readonly jurisdiction?: string;
 }
 
 /** A witness never gives up a copy for one that does not follow from it. */

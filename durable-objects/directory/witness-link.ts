@@ -56,6 +56,8 @@ export interface WitnessLinkParts {
   /** Null if `promise` has not settled in time. */
   within<T>(promise: Promise<T>, limitMs: number): Promise<T | null>;
   transaction(body: () => void): void;
+  /** Rejects if no deployment may be created, although the Directory and its witnesses are empty. */
+  guardCreation(testimonies: readonly (Testimony | null)[]): Promise<void>;
   /** Makes `text` the Directory's record, within a transaction. Null: it keeps its own. */
   recover(text: string | null, cause: 'lost' | 'rolled-back'): void;
   /** After the first look in this isolate. */
@@ -183,6 +185,7 @@ export class WitnessLink {
       case 'refuse':
         throw new Error(NO_MAP);
       case 'create': {
+        await this.#parts.guardCreation(answers);
         const position = advance(null, null, randomId(), now());
         this.#keep({ position, confirmed: position, fingerprint: record.fingerprint() });
         break;

@@ -133,6 +133,8 @@ export interface DirectoryRpc {
   snapshot(question: SnapshotQuestion): Promise<SnapshotAnswer>;
   /** The numbers of the newest configuration, verdicts and shard map. */
   newest(): Promise<NewestThereIs>;
+  /** Whether its own storage holds a deployment. Unlike every other call, this one never creates one. */
+  hasRecord(): Promise<boolean>;
   change(request: ChangeRequest): Promise<ChangeAnswer>;
   current(): Promise<ConfigVersion>;
   version(version: number): Promise<ConfigVersion | null>;

@@ -5,10 +5,11 @@ import { accepts, type Copy, isAhead, type Offer, type Testimony } from '../../c
 
 /** A row may have 2 MB, and a record holds a configuration of 1 MiB and the map and births of up to 2,560 members. */
 const PART_BYTES = 1_000_000;
-/** Part 0 is the position, so that a look does not read the record. */
+/** Part 0 is the position, so that a look does not read the record. Part -1 is a jurisdiction. */
 const TABLE = 'CREATE TABLE IF NOT EXISTS witnessCopy (part INTEGER PRIMARY KEY, bytes BLOB NOT NULL)';
 
-export function testify(storage: DurableObjectStorage, { position, text }: Offer): Testimony {
+export function testify(storage: DurableObjectStorage, offer: Offer): Testimony {
+  const { position, text } = offer;
   const { sql } = storage;
   sql.exec(TABLE);
   const held = JSON.parse(read(sql, 'part = 0') || 'null') as Position | null;
@@ -16,7 +17,17 @@ export function testify(storage: DurableObjectStorage, { position, text }: Offer
     storage.transactionSync(() => write(sql, { position, text }));
     return { position, text: null };
   }
-  return { position: held, text: held !== null && isAhead(held, position) ? read(sql, 'part > 0') : null };
+  if (held === null) return { position: null, text: null, ...keepJurisdiction(sql, offer.jurisdiction) };
+  return { position: held, text: isAhead(held, position) ? read(sql, 'part > 0') : null };
+}
+
+/** The first jurisdiction that was offered stays. */
+function keepJurisdiction(sql: SqlStorage, offered: string | undefined): Pick<Testimony, 'jurisdiction'> {
+  if (offered !== undefined) {
+    sql.exec('INSERT OR IGNORE INTO witnessCopy VALUES (-1, ?)', new TextEncoder().encode(offered).buffer);
+  }
+  const jurisdiction = read(sql, 'part = -1');
+  return jurisdiction === '' ? {} : { jurisdiction };
 }
 
 function read(sql: SqlStorage, condition: string): string {

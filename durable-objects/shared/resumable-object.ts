@@ -1,15 +1,16 @@
 // The base of all objects: restarts their background work after storage was unwritable. Every alarm handler tolerates
 // an early call and sets the next alarm itself.
 import { DurableObject } from 'cloudflare:workers';
+import { confineObject } from '../../core/config/jurisdiction.ts';
 import type { ResumableRpc } from '../interfaces/resumable.ts';
 import { reportCorruption } from './report-corruption.ts';
 
 const FAR_AHEAD_MS = 60_000;
 
-export class ResumableObject<Env> extends DurableObject<Env> implements ResumableRpc {
-  /** `className`: as in wrangler.toml. */
+export class ResumableObject<Env extends object> extends DurableObject<Env> implements ResumableRpc {
+  /** `className`: as in wrangler.toml. Reach other objects through `this.env`, which keeps to the jurisdiction. */
   constructor(ctx: DurableObjectState, env: Env, className: string) {
-    super(ctx, env);
+    super(ctx, confineObject(env, ctx.id.jurisdiction));
     const key = (env as { readonly ROUNDEL_CORRUPTION_KEY?: string }).ROUNDEL_CORRUPTION_KEY;
     if (key) reportCorruption(ctx, className, key);
   }

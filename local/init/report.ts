@@ -6,7 +6,7 @@ import { OWN_NODE } from './tools.ts';
 
 const PURPOSES: Readonly<Record<string, string>> = {
   '.dev.vars': 'admin token for local development (not for git)',
-  '.dev.vars.example': 'secrets that the Deploy to Cloudflare button asks for',
+  '.dev.vars.example': 'what the Deploy to Cloudflare button asks for',
   'roundel.json': 'the configuration, which ships with the Worker',
   'worker.test.ts': 'tests, with vitest on miniflare',
   'worker.ts': 'the Worker: Roundel and your own code',
@@ -38,7 +38,7 @@ export function reportOf(
       test,
       `${dev}      # http://localhost:8787`,
     ]),
-    'To deploy (needs the Workers Paid plan):',
+    'To deploy (needs the Workers Paid plan), set ROUNDEL_HOME in wrangler.toml, which cannot change later. Then:',
     indented([deploy, 'npx wrangler secret put ROUNDEL_ADMIN_TOKEN']),
   ];
   return `${paragraphs.filter(Boolean).join('\n\n')}\n`;

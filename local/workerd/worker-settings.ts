@@ -5,7 +5,7 @@ import { StartError } from '../support/start-error.ts';
 /** RFC 6750 §2.1 allows less still; the Worker takes any visible ASCII. */
 const UNFIT_FOR_A_TOKEN = /[^\x21-\x7e]/;
 
-/** Throws a StartError for a token that cannot be sent. Settings without a value are left out. */
+/** Throws a StartError for a token that cannot be sent, or a jurisdiction. Settings without a value are left out. */
 export function workerSettings(
   environment: Readonly<Record<string, string | undefined>>,
 ): Record<string, string> {
@@ -16,6 +16,11 @@ export function workerSettings(
     const value = name.endsWith('_SECRET') ? given : given.trimEnd();
     if (name.endsWith('_TOKEN')) checkToken(value, name);
     if (value !== '') settings[name] = value;
+  }
+  if (settings.ROUNDEL_JURISDICTION !== undefined) {
+    throw new StartError(
+      'Cannot use ROUNDEL_JURISDICTION: only Cloudflare has jurisdictions, and all data stays in the state directory; unset it',
+    );
   }
   return settings;
 }

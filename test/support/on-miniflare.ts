@@ -9,6 +9,8 @@ export interface OnMiniflare {
   /** Without a slash at the end. */
   readonly url: string;
   readonly runtime: Miniflare;
+  /** Starts again with other variables, on the same storage. */
+  restart(variables: Readonly<Record<string, string>>): Promise<void>;
   stop(): Promise<void>;
 }
 
@@ -42,7 +44,7 @@ export async function bundleOnMiniflare(
   services: Readonly<Record<string, string>> = {},
 ): Promise<OnMiniflare> {
   const wrangler = readWranglerConfig(config);
-  const runtime = new Miniflare(
+  const optionsWith = (bindings: typeof variables) =>
     convertV4MiniflareOptions({
       workers: [
         {
@@ -55,7 +57,7 @@ export async function bundleOnMiniflare(
             path,
             contents: readFileSync(join(folder, path), 'utf8'),
           })),
-          bindings: { ...variables },
+          bindings: { ...bindings },
           r2Buckets: [...buckets],
           durableObjects: Object.fromEntries(
             wrangler.durableObjects.map(({ name, className }) => [name, { className, useSQLite: true }]),
@@ -70,8 +72,18 @@ export async function bundleOnMiniflare(
           bindings: { NAME: name },
         })),
       ],
-    }),
-  );
-  const url = await runtime.ready;
-  return { url: url.origin, runtime, stop: () => runtime.dispose() };
+    });
+  const runtime = new Miniflare(optionsWith(variables));
+  let url = await runtime.ready;
+  return {
+    get url() {
+      return url.origin;
+    },
+    runtime,
+    async restart(changed) {
+      await runtime.setOptions(optionsWith(changed));
+      url = await runtime.ready;
+    },
+    stop: () => runtime.dispose(),
+  };
 }

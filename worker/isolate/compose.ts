@@ -8,6 +8,7 @@ import { WholeFetches } from '../../core/cache/flights/whole-fetches.ts';
 import { BodyLoans } from '../../core/cache/memory/body-loans.ts';
 import { MemoryTier } from '../../core/cache/memory/memory-tier.ts';
 import { RenewalPace } from '../../core/cache/memory/renewal-pace.ts';
+import { confineWorker, jurisdictionSetting } from '../../core/config/jurisdiction.ts';
 import { healthMonitor, homeOf, type SingleObject, singleObject } from '../../core/config/named-objects.ts';
 import { ProofLog } from '../../core/load-balancing/health/proof-log.ts';
 import { MemoryBudget } from '../../core/memory-budget.ts';
@@ -58,7 +59,8 @@ const byEnv = new WeakMap<Env, { readonly key: string; readonly deployment: Depl
 const byKey = new RecentTexts<Deployment>(REMEMBERED_MAX);
 
 /** The isolate's edge. The first request builds it, since the runtime gives no random numbers before. */
-export function edgeOf(env: Env): Edge {
+export function edgeOf(unconfined: Env): Edge {
+  const env = confineWorker(unconfined);
   if (edge?.env !== env) {
     const known = byEnv.get(env);
     const key = known?.key ?? deploymentKeyOf(env);
@@ -71,7 +73,8 @@ export function edgeOf(env: Env): Edge {
 }
 
 /** An edge that shares nothing with any other, like that of a new isolate. */
-export function separateEdge(env: Env): Edge {
+export function separateEdge(unconfined: Env): Edge {
+  const env = confineWorker(unconfined);
   return createDeployment(env)(env);
 }
 
@@ -84,6 +87,9 @@ function remembered<T>(known: RecentTexts<T>, key: string, create: () => T): T {
 function createDeployment(first: Env): Deployment {
   /** The environment of the latest request. Work that requests share, such as reading the configuration, uses it. */
   let env = first;
+  if (jurisdictionSetting(first).type === 'local') {
+    console.warn('ROUNDEL_JURISDICTION has no effect here: workerd keeps all objects on this machine');
+  }
   const now = () => Date.now();
   const [seed = 0] = crypto.getRandomValues(new Uint32Array(1));
   const random = seededRandom(seed);

@@ -26,6 +26,8 @@ export interface Env {
    * Default: the first of `shards.regions`.
    */
   ROUNDEL_HOME?: string;
+  /** Confines all Durable Objects: "eu", "us", "fedramp" or "fedramp-high". It cannot change after the first request. */
+  ROUNDEL_JURISDICTION?: string;
   /** Path of the control plane. Default: "/_roundel". */
   ROUNDEL_PREFIX?: string;
   /** Signs alerts. */

@@ -42,9 +42,30 @@ const NEIGHBOURS: Readonly<Record<Region, readonly [Region, Region]>> = {
   me: ['enam', 'apac'],
 };
 
+/** The values of the runtime's `DurableObjectJurisdiction`, and the regions of each. The first is its default home. */
+export const JURISDICTION_REGIONS = {
+  eu: ['weur', 'eeur'],
+  us: ['enam', 'wnam'],
+  fedramp: ['enam', 'wnam'],
+  'fedramp-high': ['enam', 'wnam'],
+} as const satisfies Record<string, readonly [Region, Region]>;
+
+export type Jurisdiction = keyof typeof JURISDICTION_REGIONS;
+
+export const isJurisdiction = (value: unknown): value is Jurisdiction =>
+  typeof value === 'string' && Object.hasOwn(JURISDICTION_REGIONS, value);
+
+/** A region outside the jurisdiction becomes the one that is not the home, so that copies stay away from the home. */
+export function regionWithin(jurisdiction: Jurisdiction, home: Region, region: string): Region {
+  const regions = JURISDICTION_REGIONS[jurisdiction];
+  return regions.find((one) => one === region) ?? regions[regions[0] === home ? 1 : 0];
+}
+
 /** The default of `shards.regions` for a new deployment. */
-export function defaultRegions(home: Region): Region[] {
-  return [home, ...NEIGHBOURS[home]];
+export function defaultRegions(home: Region, jurisdiction?: string): Region[] {
+  const regions = [home, ...NEIGHBOURS[home]];
+  if (!isJurisdiction(jurisdiction)) return regions;
+  return regions.map((region) => regionWithin(jurisdiction, home, region));
 }
 
 /** Where an object with this location hint most likely runs. */

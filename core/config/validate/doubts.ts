@@ -11,6 +11,7 @@ import { doubtAffinity } from './affinity-doubts.ts';
 import { doubtBalancing } from './balancing-doubts.ts';
 import { doubtBindings } from './binding-doubts.ts';
 import { doubtFailureHandling } from './failure-doubts.ts';
+import { doubtJurisdiction } from './jurisdiction-doubts.ts';
 import { doubtBackends } from './pool-doubts.ts';
 import { doubtRefreshTimeouts } from './refresh-doubts.ts';
 import { doubtRingSizes } from './ring-doubts.ts';
@@ -41,6 +42,7 @@ export function doubtsAbout(
     if (count <= DOUBTS_MAX) doubts.push({ path: formatPath(path), message });
   };
   doubtBindings(config, env, doubt);
+  doubtJurisdiction(config, document, env, doubt);
   doubtAsWritten({ config, document }, (merged, found) => findDoubts(config, merged, found), doubt);
   doubtRefreshTimeouts(config, env, doubt);
   const last = doubts[DOUBTS_MAX - 1];

@@ -27,8 +27,8 @@ export function shardsOfNewState({ count, replicas, regions }: ShardsConfig): Sh
 }
 
 /** The shards of a new state whose document says nothing about them. */
-export function defaultShards(home: Region): ShardsOfState {
-  return shardsOfNewState({ count: 1, replicas: 3, regions: defaultRegions(home) });
+export function defaultShards(home: Region, jurisdiction?: string): ShardsOfState {
+  return shardsOfNewState({ count: 1, replicas: 3, regions: defaultRegions(home, jurisdiction) });
 }
 
 /**

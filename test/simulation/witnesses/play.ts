@@ -96,6 +96,7 @@ class Run {
       ask: (witness, offer) => this.#ask(witness, offer),
       within: (promise, limitMs) => Promise.race([promise, ticks(limitMs / 50)]),
       transaction: (body) => body(),
+      guardCreation: async () => {},
       recover: (copied, cause) => {
         if (this.#fault === null && !this.met.has('rolled-back') && !this.met.has('lost')) {
           throw new Error('A Directory that lost nothing was recovered');

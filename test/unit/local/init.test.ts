@@ -7,6 +7,7 @@ import { dirname, join } from 'node:path';
 import { parseEnv } from 'node:util';
 import { parse } from 'smol-toml';
 import { afterAll, describe, expect, it } from 'vitest';
+import { REGIONS } from '../../../core/config/schema/regions.ts';
 import { createProject } from '../../../local/init/create-project.ts';
 import { reportOf } from '../../../local/init/report.ts';
 import { OWN_NODE, TOOLS, unsupportedNode } from '../../../local/init/tools.ts';
@@ -146,12 +147,18 @@ describe.each([
   ['this repository', () => repository],
   ['a new project', () => installation(installedAs('^0.2.0')).init('edge').folder],
 ])('the Deploy to Cloudflare button, for %s,', (_, folderOf) => {
-  it('asks for the admin token only, describes it, and suggests no value', () => {
+  it('asks for the admin token and the home region, describes them, and suggests no value', () => {
     const folder = folderOf();
-    expect({ ...parseEnv(read(folder, '.dev.vars.example')) }).toEqual({ ROUNDEL_ADMIN_TOKEN: '' });
+    expect({ ...parseEnv(read(folder, '.dev.vars.example')) }).toEqual({
+      ROUNDEL_ADMIN_TOKEN: '',
+      ROUNDEL_HOME: '',
+    });
     expect(manifestOf(folder).cloudflare.bindings).toEqual({
       ROUNDEL_ADMIN_TOKEN: { description: expect.stringContaining('openssl rand') },
+      ROUNDEL_HOME: { description: expect.any(String) },
     });
+    for (const region of REGIONS)
+      expect(manifestOf(folder).cloudflare.bindings.ROUNDEL_HOME.description).toContain(`\`${region}\``);
     // A pattern such as `.dev.vars*` would keep the example out of git.
     expect(read(folder, '.gitignore').match(/^\.dev\.vars.*/gm)).toEqual(['.dev.vars']);
   });

@@ -162,6 +162,11 @@ describe('settings of the Worker', () => {
     });
   });
 
+  it('refuse a jurisdiction, which could have no effect', () => {
+    expect(() => workerSettings({ ROUNDEL_JURISDICTION: 'eu' })).toThrow('ROUNDEL_JURISDICTION');
+    expect(workerSettings({ ROUNDEL_JURISDICTION: '' })).toEqual({});
+  });
+
   it.each([
     ['my secret', 'a space or line break'],
     ['one\ntwo', 'a space or line break'],

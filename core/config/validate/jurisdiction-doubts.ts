@@ -1,0 +1,31 @@
+// Warns about regions that the deployment's jurisdiction excludes. An export may come from a deployment without one, so
+// this is no reason to refuse a configuration.
+
+import { VANTAGE_DEFAULT } from '../schema/health-checks.ts';
+import type { Refuse } from '../schema/refuse.ts';
+import { isJurisdiction, JURISDICTION_REGIONS } from '../schema/regions.ts';
+import type { Config, ConfigDocument } from '../schema/schema.ts';
+
+/** `env`: the Worker's bindings. O(pools). */
+export function doubtJurisdiction(
+  config: Config,
+  { shards }: ConfigDocument,
+  env: object,
+  doubt: Refuse,
+): void {
+  const { ROUNDEL_JURISDICTION: jurisdiction } = env as { readonly ROUNDEL_JURISDICTION?: unknown };
+  if (!isJurisdiction(jurisdiction)) return;
+  const inside: readonly string[] = JURISDICTION_REGIONS[jurisdiction];
+  const check = (path: readonly string[], regions: readonly (string | undefined)[] = []) => {
+    const outside = regions.filter((one) => one && one !== VANTAGE_DEFAULT && !inside.includes(one));
+    if (outside.length === 0) return;
+    doubt(
+      path,
+      `names ${outside.join(' and ')}, but ROUNDEL_JURISDICTION keeps these objects in ${inside.join(' or ')}`,
+    );
+  };
+  check(['shards', 'regions'], shards?.regions);
+  check(['shards', 'cache', 'region'], [shards?.cache?.region]);
+  for (const [name, { health }] of Object.entries(config.pools))
+    check(['pools', name, 'health', 'vantages'], health?.vantages);
+}

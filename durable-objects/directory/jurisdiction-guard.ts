@@ -1,0 +1,62 @@
+// Keeps an empty Directory from starting a second deployment after ROUNDEL_JURISDICTION has changed. The same names
+// lead to other objects in each jurisdiction, so the only meeting point is outside all of them: the witnesses without
+// a jurisdiction hold either the record of a deployment that has none, or the name of the deployment's jurisdiction.
+import { jurisdictionSetting } from '../../core/config/jurisdiction.ts';
+import { homeOf } from '../../core/config/named-objects.ts';
+import { changedJurisdiction, unusableJurisdiction } from '../../core/directory/refusals.ts';
+import { type Testimony, WITNESS_NAMES } from '../../core/directory/witnesses.ts';
+import { directoryOf, witnessOf } from '../shared/other-objects.ts';
+import { within } from '../shared/within.ts';
+
+interface GuardEnv {
+  readonly DIRECTORY: DurableObjectNamespace;
+  readonly SHARD_REPLICA: DurableObjectNamespace;
+  readonly ROUNDEL_HOME?: string;
+}
+
+export interface NewDirectory {
+  /** As the platform gives it, so its namespaces have no jurisdiction. */
+  readonly env: GuardEnv;
+  /** Of the Directory's id. */
+  readonly jurisdiction: string | undefined;
+  readonly home: string | undefined;
+  /** Of its own witnesses, which are empty. */
+  readonly testimonies: readonly (Testimony | null)[];
+}
+
+const RESPONSE_TIMEOUT_MS = 3_000;
+
+/** Rejects unless the deployment is new. Records the jurisdiction, if there is one. */
+export async function guardJurisdiction({
+  env,
+  jurisdiction,
+  home,
+  testimonies,
+}: NewDirectory): Promise<void> {
+  const setting = jurisdictionSetting(env);
+  if (setting.type === 'invalid') throw new Error(unusableJurisdiction(setting.problem));
+  if (jurisdiction !== (setting.type === 'confined' ? setting.jurisdiction : undefined)) {
+    throw new Error(unusableJurisdiction('the Directory was called in another jurisdiction than it names'));
+  }
+  if (jurisdiction === undefined) {
+    const recorded = testimonies.find((testimony) => testimony?.jurisdiction)?.jurisdiction;
+    if (recorded !== undefined) throw new Error(changedJurisdiction(recorded));
+    return;
+  }
+  const { DIRECTORY, SHARD_REPLICA } = env;
+  const outside = { DIRECTORY, SHARD_REPLICA, ROUNDEL_HOME: homeOf(home) };
+  // The witnesses are empty if the deployment comes straight from a release that has none.
+  if (await responseOf(directoryOf(outside).hasRecord())) throw new Error(changedJurisdiction(null));
+  // In turn, so that two new Directories cannot take one witness each.
+  for (const number of WITNESS_NAMES.keys()) {
+    const witness = witnessOf(outside, DIRECTORY.idFromName('directory'), number);
+    const held: Testimony = await responseOf(witness.witness({ position: null, text: null, jurisdiction }));
+    if (held.jurisdiction !== jurisdiction) throw new Error(changedJurisdiction(held.jurisdiction ?? null));
+  }
+}
+
+async function responseOf<T>(call: Promise<T>): Promise<T> {
+  const response = await within(call, RESPONSE_TIMEOUT_MS).catch(() => null);
+  if (response !== null) return response;
+  throw new Error(unusableJurisdiction('the objects that know of an earlier deployment are not responding'));
+}
