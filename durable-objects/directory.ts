@@ -197,7 +197,10 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
   }
 
   async snapshot(question: SnapshotQuestion): Promise<SnapshotAnswer> {
-    await this.#witnesses.ready();
+    const isProvisional = this.#mayServeProvisional(question);
+    const ready = this.#witnesses.ready();
+    if (isProvisional) this.ctx.waitUntil(ready.catch(() => {}));
+    else await ready;
     if (knowsMore(question, this.#stored.numbers())) await this.#overtake(question);
     const { version } = this.#versions.current();
     if (question.proofs) this.#proofs.take(version, question.version, question.proofs, Date.now());
@@ -213,7 +216,22 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
       shardMap: question.mapEpoch === shardMap.epoch ? null : shardMap,
       deployment: this.#deployment,
       ...(this.#questions.count(Date.now()) && { isBusy: true }),
+      ...(isProvisional && { isProvisional }),
     };
+  }
+
+  /**
+   * A visitor should not wait for the witnesses to start too. An old shard map is as safe as at any edge that is cut
+   * off, since everything that changes the map or admits a replica still waits. What is known to be old is not served.
+   */
+  #mayServeProvisional(question: SnapshotQuestion): boolean {
+    return (
+      question.acceptsProvisional === true &&
+      this.#witnesses.isUnchecked() &&
+      this.#shards.isKnown() &&
+      !this.#adopter.isPending() &&
+      !knowsMore(question, this.#stored.numbers())
+    );
   }
 
   async newest(): Promise<NewestThereIs> {

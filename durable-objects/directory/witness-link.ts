@@ -92,6 +92,11 @@ export class WitnessLink {
     if (!this.#isReady) this.#forgetAnswers();
   }
 
+  /** True while it has a record, but has not yet compared it with the witnesses in this isolate. */
+  isUnchecked(): boolean {
+    return !this.#isReady && this.#standing !== null;
+  }
+
   /** Await before the record is read or changed. Rejects while an empty Directory cannot recover. */
   async ready(): Promise<void> {
     if (!this.#isReady) await (this.#running ?? this.#round());

@@ -41,6 +41,8 @@ export interface SnapshotQuestion {
    * is nothing.
    */
   readonly proofs?: readonly Proof[];
+  /** A visitor is waiting, and the edge knows `isProvisional`. */
+  readonly acceptsProvisional?: true;
 }
 
 /** `config`, `health` and `shardMap` are null if the edge has the current one. */
@@ -58,6 +60,8 @@ export interface SnapshotAnswer {
   readonly deployment?: string;
   /** The Directory gets so many questions that edges should share their checks. */
   readonly isBusy?: true;
+  /** From storage that the witnesses have not vouched for yet, so it may have been rolled back. */
+  readonly isProvisional?: true;
 }
 
 export interface ChangeRequest {

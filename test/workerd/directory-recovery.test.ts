@@ -4,7 +4,7 @@ import { afterEach, describe, expect, it, vi } from 'vitest';
 import { DOCUMENT_BYTES_MAX } from '../../core/config/validate/document-size.ts';
 import { RECOVERY_LEAP } from '../../core/directory/witnesses.ts';
 import { LOOK_EVERY_MS } from '../../durable-objects/directory/witness-link.ts';
-import type { DirectoryRpc } from '../../durable-objects/interfaces/directory.ts';
+import type { DirectoryRpc, SnapshotAnswer } from '../../durable-objects/interfaces/directory.ts';
 import type { WitnessRpc } from '../../durable-objects/interfaces/witness.ts';
 import { eventually } from '../support/eventually.ts';
 import { clearFaults, setFault } from '../support/faults/fault-table.ts';
@@ -254,6 +254,56 @@ describe('a Directory that is set back', () => {
       });
     },
   );
+});
+
+describe('a Directory that has not yet heard from its witnesses', () => {
+  const VISITOR = { ...KNOWS_NOTHING, acceptsProvisional: true } as const;
+
+  /** Rolled back from the pool "new" to "old". Each call is made before a witness can have responded. */
+  async function rolledBack<T>(call: (own: DirectoryRpc) => Promise<T>) {
+    const { directory, stub, rest } = deployment();
+    await replace(directory, named('old'));
+    await directory.shardMap();
+    await rest();
+    const old = await copyOf(stub);
+    await replace(directory, named('new'));
+    await rest();
+    await setBack(stub, old);
+    return { stub, result: await runInDurableObject(stub, (own) => call(own as unknown as DirectoryRpc)) };
+  }
+
+  const poolsIn = ({ config, isProvisional }: SnapshotAnswer) => [
+    Object.keys(config?.pools ?? {}),
+    isProvisional,
+  ];
+
+  it('gives a visitor its stored snapshot as provisional, and recovers without another call', async () => {
+    const { stub, result } = await rolledBack((own) => own.snapshot(VISITOR));
+    expect(poolsIn(result)).toEqual([['old'], true]);
+    await eventually(async () => expect(JSON.stringify(await copyOf(stub))).toContain('"recovery"'));
+    const directory = stub as unknown as DirectoryRpc;
+    await directory.newest();
+    expect(poolsIn(await directory.snapshot(VISITOR))).toEqual([['new'], undefined]);
+  });
+
+  it('lets other callers wait meanwhile, and an edge that knows more', async () => {
+    const { result } = await rolledBack((own) =>
+      Promise.all([VISITOR, KNOWS_NOTHING, { ...VISITOR, version: 3 }].map((one) => own.snapshot(one))),
+    );
+    expect(result.map(poolsIn)).toEqual([
+      [['old'], true],
+      [['new'], undefined],
+      [['new'], undefined],
+    ]);
+  });
+
+  it('has nothing provisional to give if its storage is lost', async () => {
+    const { directory, stub, rest } = deployment();
+    await replace(directory, named('kept'));
+    await rest();
+    await setBack(stub);
+    expect(poolsIn(await directory.snapshot(VISITOR))).toEqual([['kept'], undefined]);
+  });
 });
 
 describe('the witnesses', () => {

@@ -82,6 +82,8 @@ export class SnapshotSource {
   #checkedAt = Number.NEGATIVE_INFINITY;
   /** When a request last waited in vain. */
   #gaveUpAt = Number.NEGATIVE_INFINITY;
+  /** When a Directory that was starting last gave a provisional answer. That is no check, but routing goes by it. */
+  #provisionalAt = Number.NEGATIVE_INFINITY;
   /** Until then no request gives up, unless the check fails. */
   #patientUntil = Number.NEGATIVE_INFINITY;
   #checkStartedAt = Number.NEGATIVE_INFINITY;
@@ -156,15 +158,14 @@ export class SnapshotSource {
 
   #current(background: Background, request: CacheUser | null, nowMs: number): Current {
     if (this.#snapshot === null) return this.#first({ background, request });
-    const { quietMs, trustedMs } = this.#limitsFor(request);
+    const { quietMs } = this.#limitsFor(request);
     const ageMs = nowMs - this.#checkedAt;
     // A busy Directory gets enough proofs from the isolates that ask.
     const hasToTell =
       this.#parts.proofs?.isEmpty === false &&
       !this.#switch.isOn &&
       nowMs - this.#checkStartedAt >= TELL_EVERY_MS;
-    if (ageMs >= trustedMs && nowMs - this.#gaveUpAt >= GAVE_UP_MS)
-      return this.#checked({ background, request });
+    if (this.#mustWait(request, nowMs)) return this.#checked({ background, request });
     if (ageMs >= (this.#newerExists ? 0 : quietMs) || hasToTell) this.#startCheck({ background, request });
     if (nowMs >= this.#keepAt) this.#keep({ background, request });
     return this.#snapshot;
@@ -180,7 +181,8 @@ export class SnapshotSource {
   }
 
   async #first(caller: Caller): Promise<EdgeSnapshot | null> {
-    await this.#waitFor(() => this.#snapshot !== null, FIRST_WAIT_MS, caller);
+    const isUsable = () => caller.request !== null || this.#provisionalAt <= this.#checkedAt;
+    await this.#waitFor(() => this.#snapshot !== null && isUsable(), FIRST_WAIT_MS, caller);
     const sharing = this.#sharingFor(caller);
     // Read again: another isolate may have left a newer one meanwhile.
     const stored = this.#snapshot === null ? await sharing?.shared.read(sharing.user) : null;
@@ -206,17 +208,18 @@ export class SnapshotSource {
     const hasHeadStart = this.#isChecking && now() - this.#checkStartedAt < CHECK_EXPIRES_MS;
     if (!hasHeadStart && !isInTrouble) this.#patientUntil = now() + CHECK_WAIT_MS_MAX;
     const limitAt = now() + limitMs;
-    const isOver = () => !this.#mustWait(caller) || now() >= Math.max(limitAt, this.#patientUntil);
+    const isOver = () => !this.#mustWait(caller.request) || now() >= Math.max(limitAt, this.#patientUntil);
     await this.#waitFor(isOver, Math.max(limitMs, CHECK_WAIT_MS_MAX), caller);
-    if (this.#mustWait(caller)) this.#gaveUpAt = now();
+    if (this.#mustWait(caller.request)) this.#gaveUpAt = now();
     this.#keep(caller);
     return this.#snapshot;
   }
 
-  #mustWait({ request }: Caller): boolean {
-    const nowMs = this.#parts.now();
+  #mustWait(request: CacheUser | null, nowMs = this.#parts.now()): boolean {
     return (
-      nowMs - this.#checkedAt >= this.#limitsFor(request).trustedMs && nowMs - this.#gaveUpAt >= GAVE_UP_MS
+      nowMs - this.#checkedAt >= this.#limitsFor(request).trustedMs &&
+      nowMs - this.#gaveUpAt >= GAVE_UP_MS &&
+      (request === null || nowMs - this.#provisionalAt >= GAVE_UP_MS)
     );
   }
 
@@ -271,7 +274,7 @@ export class SnapshotSource {
       this.#take(this.#snapshot);
     }
     const isBehind = this.#newerExists || (check !== null && knowsMore(check, own));
-    const standing = { ageMs: now() - this.#checkedAt, isBehind, isAwaited: this.#mustWait(caller) };
+    const standing = { ageMs: now() - this.#checkedAt, isBehind, isAwaited: this.#mustWait(caller.request) };
     if (!mustAsk(check, standing, this.#limits, now())) return false;
     // JSON has no −Infinity.
     const claim = { ...own, checkedAt: Math.max(0, this.#checkedAt), claimedAt: now() };
@@ -287,11 +290,20 @@ export class SnapshotSource {
     const known = this.#isStandIn ? null : this.#snapshot;
     const proofs = known && proofLog?.take(known.version, askedAt);
     try {
-      const answer = await directory().snapshot({ ...numbersOf(known), ...(proofs ? { proofs } : {}) });
+      const answer = await directory().snapshot({
+        ...numbersOf(known),
+        ...(proofs ? { proofs } : {}),
+        // A stand-in may be newer than storage that was rolled back, and the Directory could not tell.
+        ...(caller.request !== null && !this.#isStandIn && { acceptsProvisional: true }),
+      });
       this.#backoff.succeeded();
       this.#roundTrip.measured(now() - askedAt);
       this.#take(merge(this.#isStandIn ? null : this.#snapshot, answer));
       this.#isStandIn = false;
+      if (answer.isProvisional) {
+        this.#provisionalAt = now();
+        return;
+      }
       this.#checkedAt = Math.max(this.#checkedAt, askedAt);
       this.#switch.asked(answer.isBusy === true && this.#maySwitchOn(caller));
       caller.background.waitUntil(this.#tellOthers(caller));

@@ -19,6 +19,9 @@ function setUp(configMs = 2_000) {
     fails: false,
     failure: 'unreachable',
     overloaded: false,
+    /** Until then it checks its witnesses, and `storedVersion` is all that it has. */
+    startsUntil: 0,
+    storedVersion: 1,
   };
   const sleep = (ms: number) =>
     new Promise<void>((resolve) => {
@@ -33,6 +36,11 @@ function setUp(configMs = 2_000) {
     directory: () => ({
       async snapshot(question) {
         questions.push(question);
+        if (nowMs < directory.startsUntil && question.acceptsProvisional) {
+          await sleep(1);
+          return { ...answerTo(question, directory.storedVersion, 0, configMs), isProvisional: true };
+        }
+        if (nowMs < directory.startsUntil) await sleep(directory.startsUntil - nowMs);
         const answer = answerTo(question, directory.version, directory.healthEpoch, configMs);
         if (directory.latencyMs === null) return new Promise<never>(() => {});
         await sleep(directory.latencyMs);
@@ -61,11 +69,12 @@ function setUp(configMs = 2_000) {
     await settle();
   };
   /** How long `current()` took, and what it returned, within `limitMs`. */
-  const ask = async (limitMs = 5_000) => {
+  const ask = async (limitMs = 5_000, request: Request | null = null) => {
     const askedAt = nowMs;
     let done: { version: number | null; tookMs: number } | null = null;
     const background: Promise<unknown>[] = [];
-    const current = source.current({ waitUntil: (promise) => background.push(promise) });
+    const context = { waitUntil: (promise: Promise<unknown>) => background.push(promise) };
+    const current = request ? source.forRouting(request, context, nowMs) : source.current(context);
     void Promise.resolve(current).then((snapshot) => {
       done = { version: snapshot?.version ?? null, tookMs: nowMs - askedAt };
     });
@@ -103,6 +112,41 @@ function answerTo(
     shardMap: question.mapEpoch === 1 ? null : { epoch: 1, slots: [], groups: [] },
   };
 }
+
+describe('with a Directory that is starting, on storage that was rolled back,', () => {
+  const START_MS = 1_000;
+  function starting() {
+    const parts = setUp(60_000);
+    Object.assign(parts.directory, { version: 2, startsUntil: 1_000_000 + START_MS });
+    return { ...parts, visit: () => parts.ask(5_000, new Request('http://site.test/')) };
+  }
+
+  it('visitors do not wait, and the isolate polls until it has the recovered version', async () => {
+    const { visit, advance } = starting();
+    expect(await visit()).toEqual({ version: 1, tookMs: 1 });
+    await advance(START_MS);
+    expect(await visit()).toEqual({ version: 1, tookMs: 0 });
+    await advance(10);
+    expect(await visit()).toEqual({ version: 2, tookMs: 0 });
+  });
+
+  it('a long `configMs` does not apply to the provisional snapshot', async () => {
+    const { visit, advance } = starting();
+    await visit();
+    await advance(2_000);
+    expect((await visit()).version).toBe(2);
+  });
+
+  it('other callers wait for the recovered version, also if they come with the first visitor', async () => {
+    const later = starting();
+    await later.visit();
+    expect((await later.ask()).version).toBe(2);
+
+    const { source, ask } = starting();
+    void source.forRouting(new Request('http://site.test/'), { waitUntil() {} }, 1_000_000);
+    expect((await ask()).version).toBe(2);
+  });
+});
 
 describe('SnapshotSource', () => {
   it('does not go by a long `configMs` after a shard has failed', async () => {
