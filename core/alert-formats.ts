@@ -8,12 +8,14 @@ export type AlertFormat = (typeof ALERT_FORMATS)[number];
 /** Power Automate serves both Teams workflows and flows that users wrote for the `json` body. */
 const POWER_AUTOMATE = /^[^/]+\.api\.powerplatform\.com\//;
 
+const TEAMS_CONNECTOR = /^[^/]+\.webhook\.office\.com\//;
+
 /** For host and path. Other paths of these hosts take any JSON: Slack's workflows, PagerDuty's event transformers. */
 const BY_URL: readonly (readonly [RegExp, AlertFormat])[] = [
   [/^hooks\.slack(-gov)?\.com\/services\//, 'slack'],
   [/^(\w+\.)?discord(app)?\.com\/api\/.*\/slack\/?$/, 'slack'],
   [/^(\w+\.)?discord(app)?\.com\/api\//, 'discord'],
-  [/^[^/]+\.webhook\.office\.com\//, 'teams'],
+  [TEAMS_CONNECTOR, 'teams'],
   [POWER_AUTOMATE, 'teams'],
   [/^events(\.eu)?\.pagerduty\.com\/v2\/enqueue\/?$/, 'pagerduty'],
 ];
@@ -38,3 +40,6 @@ export function formatOf({ url, format }: Target): AlertFormat {
 
 export const mayBeOwnFlow = ({ url, format }: Target): boolean =>
   format === undefined && POWER_AUTOMATE.test(hostAndPath(url));
+
+/** Microsoft retired Office 365 connectors in May 2026. */
+export const isRetiredTeamsUrl = ({ url }: Target): boolean => TEAMS_CONNECTOR.test(hostAndPath(url));

@@ -1,6 +1,6 @@
 // Warns about access log and alert settings that select nothing.
 
-import { formatOf } from '../../alert-formats.ts';
+import { formatOf, isRetiredTeamsUrl } from '../../alert-formats.ts';
 import { definitionOf, EVENT_TYPES, isEventType, resolves } from '../../events/event.ts';
 import { isToken } from '../../http/field-syntax.ts';
 import { meantBy } from '../../text/near-miss.ts';
@@ -18,6 +18,11 @@ export function doubtTelemetry({ accessLog, alerts }: Config, doubt: Refuse): vo
   for (const [index, receiver] of alerts.entries()) {
     const { url, routingKey, events, minSeverity, headers } = receiver;
     const path = ['alerts', index];
+    if (isRetiredTeamsUrl(receiver))
+      doubt(
+        [...path, 'url'],
+        'is a Teams connector, which Microsoft has retired: use the URL of a Teams workflow',
+      );
     doubtFixedHeaders(headers, [...path, 'headers'], doubt);
     const first = alerts.findIndex((other) =>
       jsonEquals([other.url, other.routingKey ?? null], [url, routingKey ?? null]),

@@ -5,6 +5,8 @@ import { alertBody } from '../../../core/alerts/alert-body.ts';
 import type { Alert } from '../../../core/alerts/alert-book.ts';
 import type { ResolvedReceiver } from '../../../core/alerts/receiver.ts';
 import { judgeResponse, webhookOf } from '../../../core/alerts/webhook.ts';
+import { doubtsAbout } from '../../../core/config/validate/doubts.ts';
+import { parseConfig } from '../../../core/config/validate/parse-config.ts';
 import { SERVICES, shownBy } from '../../support/alert-services.ts';
 
 const receiver = (change: Partial<ResolvedReceiver>): ResolvedReceiver => ({
@@ -131,4 +133,15 @@ it.each([
   ['teams', 200, 'Microsoft Teams endpoint returned HTTP error 429', { isDelivered: false }],
 ] as const)('%s with status %i %s', (format, status, body, outcome) => {
   expect(judgeResponse(receiver({ format }), { status, retryAfter: '30', body }, 0)).toEqual(outcome);
+});
+
+it.each([
+  ['https://tenant.webhook.office.com/webhookb2/X', true],
+  ['https://TENANT.Webhook.Office.com:443/webhookb2/X', true],
+  ['https://a.environment.api.powerplatform.com/flow', false],
+  ['https://hooks.example/a.webhook.office.com/', false],
+])('the configuration accepts %s, and warns that it is retired: %s', (url, isRetired) => {
+  const parsed = parseConfig({ alerts: [{ url }] });
+  expect(parsed.ok && doubtsAbout(parsed).some(({ path }) => path === 'alerts[0].url')).toBe(isRetired);
+  expect(parsed.ok).toBe(true);
 });
