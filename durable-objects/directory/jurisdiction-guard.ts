@@ -1,8 +1,9 @@
 // Keeps an empty Directory from starting a second deployment after ROUNDEL_JURISDICTION has changed. The same names
 // lead to other objects in each jurisdiction, so the only meeting point is outside all of them: the witnesses without
 // a jurisdiction hold either the record of a deployment that has none, or the name of the deployment's jurisdiction.
-import { jurisdictionSetting } from '../../core/config/jurisdiction.ts';
+
 import { homeOf } from '../../core/config/named-objects.ts';
+import { jurisdictionSetting } from '../../core/directory/jurisdiction.ts';
 import { changedJurisdiction, unusableJurisdiction } from '../../core/directory/refusals.ts';
 import { type Testimony, WITNESS_NAMES } from '../../core/directory/witnesses.ts';
 import { directoryOf, witnessOf } from '../shared/other-objects.ts';

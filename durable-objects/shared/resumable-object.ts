@@ -1,7 +1,7 @@
 // The base of all objects: restarts their background work after storage was unwritable. Every alarm handler tolerates
 // an early call and sets the next alarm itself.
 import { DurableObject } from 'cloudflare:workers';
-import { confineObject } from '../../core/config/jurisdiction.ts';
+import { confineObject } from '../../core/directory/jurisdiction.ts';
 import type { ResumableRpc } from '../interfaces/resumable.ts';
 import { reportCorruption } from './report-corruption.ts';
 

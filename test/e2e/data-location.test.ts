@@ -42,20 +42,25 @@ const hintsOf = (made: readonly MadeStub[], name: RegExp) =>
 const store = () => waitUntil(async () => (await send(KEY, 'PUT', 'kept')).status < 300);
 const expectStored = () => waitUntil(async () => (await send(KEY)).text === '"kept"');
 
-async function expectRefusal(refusal: string): Promise<void> {
-  for (const path of ['/_roundel/v1/config', '/_roundel/ready', '/page']) {
-    await waitUntil(async () => {
-      const { status, text } = await send(path);
-      expect(status).toBe(503);
-      return text.includes(refusal);
-    });
-  }
+async function erase(...names: string[]): Promise<void> {
+  for (const name of names) expect((await send(`/__test/erase?name=${name}`, 'POST')).status).toBe(204);
 }
 
-it('places the witnesses by the home region, and finds the same ones when that changes', async () => {
+async function expectRefusal(refusal: string): Promise<void> {
+  const paths = ['/_roundel/v1/config', '/_roundel/ready', '/page'];
+  // On a slow machine, the first requests may give up before the Directory has responded.
+  const responses = await waitUntil(async () => {
+    const all = await Promise.all(paths.map((path) => send(path)));
+    return all.every(({ status, text }) => status !== 503 || text.includes(refusal)) ? all : null;
+  });
+  expect(responses.map(({ status }) => status)).toEqual([503, 503, 503]);
+}
+
+it('places the witnesses by the home region, and an empty Directory finds them whatever that is', async () => {
   await deploy({ ROUNDEL_HOME: 'oc' });
   await store();
   expect(hintsOf(await stubs(), /witness/)).toEqual(['witness-0 apac-se', 'witness-1 apac-ne']);
+  await erase('directory');
   await redeploy({ ROUNDEL_HOME: 'weur' });
   await expectStored();
   expect(hintsOf(await stubs(), /witness/)).toEqual(['witness-0 eeur', 'witness-1 enam']);
@@ -107,9 +112,13 @@ it('keeps every kind of object in the jurisdiction, except those that record it'
   expect(new Set(shards.match(/\b(weur|eeur|enam)\b/g))).toEqual(new Set(['weur', 'eeur']));
 });
 
-it('refuses a jurisdiction for a deployment that has none, and keeps its data', async () => {
+it.each([
+  ['its Directory', ['witness-0', 'witness-1']],
+  ['its witnesses', ['directory']],
+])('refuses a jurisdiction for a deployment that has none, by the record of %s', async (_, lost) => {
   await deploy({});
   await store();
+  await erase(...lost);
   await redeploy(EU);
   await expectRefusal(changedJurisdiction(null));
   await redeploy({});
@@ -127,6 +136,7 @@ it('refuses to change or remove a jurisdiction, and keeps the data inside it', a
     expect(fromInside.map(({ name }) => name)).toContain('eu:witness-0');
     expect(fromInside.filter(({ name }) => !name.startsWith('eu:'))).toEqual([]);
   }
+  await erase('eu:directory');
   await redeploy(EU);
   await expectStored();
 });

@@ -1,7 +1,7 @@
 // The product with Cloudflare's jurisdictions, which workerd lacks. As "Durable Objects: Data location" says, a name has
 // another id in each jurisdiction, a namespace refuses the ids of others, and `ctx.id.jurisdiction` names the object's.
 // `GET /__test/stubs` lists the stubs that were made, and `POST /__test/wake?name=N` has the Directory of that name
-// start, as an alarm would.
+// start, as an alarm would. `POST /__test/erase?name=N` has the Directory or a witness lose its storage.
 import product, * as objects from '../../worker/index.ts';
 import type { Env } from '../../worker/types/env.ts';
 
@@ -43,6 +43,10 @@ function located<C extends new (...args: any[]) => object>(Base: C): C {
       Object.defineProperty(ctx.id, 'jurisdiction', { value: jurisdictionOf(ctx.id) });
       super(ctx, withJurisdictions(env, ctx.id.name ?? 'an object without a name'));
     }
+
+    erase(): Promise<void> {
+      return (this as unknown as { ctx: DurableObjectState }).ctx.storage.deleteAll();
+    }
   };
 }
 
@@ -63,6 +67,12 @@ export default {
         searchParams.get('name') ?? '',
       ) as unknown as objects.Directory;
       return Response.json(await directory.newest());
+    }
+    if (pathname === '/__test/erase') {
+      const name = searchParams.get('name') ?? '';
+      const object = (name.endsWith('directory') ? env.DIRECTORY : env.SHARD_REPLICA).getByName(name);
+      await (object as unknown as { erase(): Promise<void> }).erase();
+      return new Response(null, { status: 204 });
     }
     edgeEnv ??= withJurisdictions(env, 'edge');
     return product.fetch(request, edgeEnv, context);

@@ -1,8 +1,9 @@
+// The regions of a deployment's objects, and the environment that confines them to a jurisdiction.
 import { expect, it } from 'vitest';
-import { confineObject, confineWorker, jurisdictionSetting } from '../../../core/config/jurisdiction.ts';
 import { defaultRegions, JURISDICTION_REGIONS, REGIONS } from '../../../core/config/schema/regions.ts';
 import { doubtsAbout } from '../../../core/config/validate/doubts.ts';
 import { parseConfig } from '../../../core/config/validate/parse-config.ts';
+import { confineObject, confineWorker, jurisdictionSetting } from '../../../core/directory/jurisdiction.ts';
 import { refusalIn } from '../../../core/directory/refusals.ts';
 import { witnessRegion } from '../../../core/directory/witnesses.ts';
 

@@ -1,14 +1,15 @@
 // Confines a deployment's Durable Objects to a jurisdiction. The Worker and every object replace their environment with
 // the one from here, so no code that makes an id or a stub can forget the jurisdiction.
 // https://developers.cloudflare.com/durable-objects/reference/data-location/
-import { unusableJurisdiction } from '../directory/refusals.ts';
+
 import {
   isJurisdiction,
   JURISDICTION_REGIONS,
   type Jurisdiction,
   type Region,
   regionWithin,
-} from './schema/regions.ts';
+} from '../config/schema/regions.ts';
+import { unusableJurisdiction } from './refusals.ts';
 
 const BINDINGS = ['DIRECTORY', 'SHARD_REPLICA', 'HEALTH_MONITOR', 'PURGE_COORDINATOR', 'TELEMETRY'] as const;
 
