@@ -14,6 +14,7 @@ const HELP = `Usage: roundel <command>
 Admin commands, for the local edge or the one at --url with --token (ROUNDEL_URL, ROUNDEL_TOKEN):
 
   status         current problems and their remedies
+  verify         checks that a deployment works, without changing it
   health, shards, stats, top, cache, events, metrics
   explain URL    route, cache decision and backend for a request
   purge URL      purges cached responses; also --tag, --prefix, --all
@@ -38,7 +39,7 @@ const PROGRAMS: Readonly<Record<string, () => Promise<unknown>>> = {
 };
 
 const OF_AN_EDGE = new Set(
-  'status health shards stats top cache events metrics alerts explain purge backend drain disable enable kv config export restore api'.split(
+  'status verify health shards stats top cache events metrics alerts explain purge backend drain disable enable kv config export restore api'.split(
     ' ',
   ),
 );

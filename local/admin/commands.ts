@@ -34,6 +34,13 @@ command(
   'Lists current problems and their remedies. Exit status 1 if one is an error.',
   async (api, output) => (await look()).showStatus(api, output),
 );
+command<{ timeout: number }>(
+  program,
+  'verify',
+  'Checks that a deployment works, without changing its configuration or data. Exit status 1 if a check fails.',
+  async (api, output, { timeout }) => (await import('./verify.ts')).verify(api, output, timeout),
+  (made) => made.option('--timeout <seconds>', 'time limit of the checks', whole, 75),
+);
 command(program, 'health', 'Shows the health of every backend.', async (api, output) =>
   (await look()).showHealth(api, output),
 );

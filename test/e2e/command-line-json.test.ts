@@ -27,6 +27,7 @@ const failure = (code: string) => ({ error: { code, message: expect.any(String) 
 /** Every command, in an order in which each can run: its arguments, and part of the value that it prints. */
 const COMMANDS: Readonly<Record<string, readonly [args: readonly string[], printed: object]>> = {
   status: [[], { problems: some }],
+  verify: [[], { ok: false, checks: expect.arrayContaining([expect.objectContaining({ result: 'pass' })]) }],
   health: [[], { pools: { web: some } }],
   stats: [[], { totals: some }],
   top: [[], { totals: some }],

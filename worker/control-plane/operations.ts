@@ -24,6 +24,7 @@ import { REPAIR_CALLS } from './status/repair-calls.ts';
 import { SHARDS_CALLS } from './status/shards-call.ts';
 import { STATUS_CALL } from './status/status-call.ts';
 import { TELEMETRY_CALLS } from './status/telemetry-calls.ts';
+import { VERIFY_CALLS } from './verify/verify-calls.ts';
 
 const READY_CALL = operation({
   method: 'GET',
@@ -81,4 +82,5 @@ export const OPERATIONS: readonly Operation[] = [
   CACHE_USE_CALL,
   METRICS_CALL,
   ALERT_TEST_CALL,
+  ...VERIFY_CALLS,
 ];

@@ -1,0 +1,44 @@
+// Responses of the endpoints that `roundel verify` uses.
+import * as z from 'zod';
+import type { Infer } from './common.ts';
+
+const deploymentSchema = z.object({
+  shards: z.array(
+    z.object({
+      id: z.int(),
+      key: z.string().nullable().describe('A key of the namespace `roundel-verify` in this shard.'),
+      page: z.string().nullable().describe('A test page that this shard caches.'),
+    }),
+  ),
+  backends: z.array(z.object({ pool: z.string(), id: z.string(), isDisabled: z.boolean() })),
+  acceptsPurgeMethods: z.boolean().describe('Whether a route accepts `PURGE` and `BAN`.'),
+});
+
+export const verifyPlanSchema = z
+  .object({
+    bindingProblems: z.array(z.object({ problem: z.string(), remedy: z.string() })),
+    deployment: deploymentSchema.nullable().describe('null if the edge has no configuration.'),
+  })
+  .meta({ id: 'VerifyPlan' });
+
+export const backendTestSchema = z
+  .object({
+    responses: z.array(
+      z.object({
+        accept: z.string(),
+        status: z.int().nullable().describe("The backend's status; null if it did not respond."),
+        error: z.string().nullable(),
+      }),
+    ),
+    path: z.string().describe('The requested path, without its query.'),
+    platformCache: z
+      .enum(['answered', 'not-seen', 'unknown'])
+      .describe(
+        "Whether Cloudflare's cache responded instead of the backend; `unknown` if a request failed.",
+      ),
+  })
+  .meta({ id: 'BackendTest' });
+
+export type VerifyPlan = Infer<typeof verifyPlanSchema>;
+export type VerifiedDeployment = Infer<typeof deploymentSchema>;
+export type BackendTest = Infer<typeof backendTestSchema>;

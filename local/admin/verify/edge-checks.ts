@@ -1,0 +1,56 @@
+// Checks of the Worker itself: readiness, bindings, and the methods that must reach it.
+import type { VerifiedDeployment, VerifyPlan } from '../../../core/api/verify.ts';
+import { ApiError } from '../../../worker/api/client.ts';
+import { SEE_STATUS } from './cache-checks.ts';
+import type { Check } from './check.ts';
+import { Fault, NotChecked, type RunSession } from './run-session.ts';
+
+export const READY_FIRST = 'fix the check ready first';
+
+export function edgeChecks(session: RunSession, { bindingProblems, deployment }: VerifyPlan): Check[] {
+  return [
+    {
+      name: 'ready',
+      remedy: `${SEE_STATUS}. On Cloudflare, the account needs the Workers Paid plan`,
+      async run() {
+        const body = await session.json<{ ready?: boolean } | null>('/ready');
+        if (body?.ready !== true) throw new Fault('the response is not that of the readiness probe');
+        if (deployment === null) throw new Fault('the edge had no configuration a moment ago');
+        return 'the edge has its configuration';
+      },
+    },
+    {
+      name: 'bindings',
+      remedy: SEE_STATUS,
+      async run() {
+        const joined = (part: 'problem' | 'remedy') =>
+          [...new Set(bindingProblems.map((one) => one[part]))].join('; ');
+        if (bindingProblems.length > 0) throw new Fault(joined('problem'), joined('remedy'));
+        if (deployment === null)
+          throw new NotChecked('those that the configuration names are unknown', READY_FIRST);
+        // No other check needs the Telemetry object.
+        await session.call('/v1/events', { query: { limit: 1 } });
+        return "Roundel's own and those that the configuration names exist";
+      },
+    },
+  ];
+}
+
+/** The admin API refuses both methods, so they purge nothing, and its refusal shows that they arrived. */
+export function methodChecks(session: RunSession, { acceptsPurgeMethods }: VerifiedDeployment): Check[] {
+  return ['PURGE', 'BAN'].map((method) => ({
+    name: 'method',
+    subject: method,
+    remedy: `allow ${method} in the proxy or firewall in front of Roundel, or let your plugins use the admin API`,
+    async run() {
+      const outcome = await session.call(`/v1/verify/${session.id}`, { method }).catch((error: unknown) => {
+        if (error instanceof ApiError) return error;
+        throw error;
+      });
+      if (outcome instanceof ApiError && outcome.code === 'method-not-allowed') return 'it reaches Roundel';
+      const found = `it does not reach Roundel (${outcome.status === 0 ? 'no response' : `status ${outcome.status}`})`;
+      if (acceptsPurgeMethods) throw new Fault(found);
+      throw new NotChecked(`no route accepts it, and ${found}`);
+    },
+  }));
+}

@@ -1,0 +1,135 @@
+// `roundel verify` against each kind of deployment: the stand-in for Cloudflare, miniflare, `npm start` and `wrangler dev`.
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
+import { repository } from '../../local/support/repository.ts';
+import { startOrigin } from '../../origin-mock/start-origin.ts';
+import { ApiClient } from '../../worker/api/client.ts';
+import { bundleOf } from '../support/bundles.ts';
+import { bundleOnMiniflare } from '../support/on-miniflare.ts';
+import { type Product, startProduct } from '../support/product.ts';
+import { endAllStarts, freePort, runStart } from '../support/start-command.ts';
+import { verifyAt } from '../support/verify-command.ts';
+import { waitUntil } from '../support/wait-until.ts';
+
+const TOKEN = 'verify-token';
+let folder: string;
+
+beforeAll(() => {
+  folder = mkdtempSync(join(tmpdir(), 'roundel-verify-'));
+});
+afterEach(endAllStarts);
+afterAll(() => rmSync(folder, { recursive: true, force: true }));
+
+describe('on the stand-in for Cloudflare', () => {
+  let product: Product;
+  const configure = (...hosts: string[]) =>
+    product.configure({
+      pools: { web: { backends: hosts.map((host, n) => ({ id: `b${n}`, url: `http://${host}` })) } },
+      routes: [{ id: 'all', pool: 'web' }],
+    });
+
+  beforeAll(async () => {
+    product = await startProduct({ world: 'cloudflare', mocks: 1, network: { addressesAllowed: false } });
+    const port = product.origins[0]?.port ?? 0;
+    await product.network?.name('direct.example.com', { port });
+    await product.network?.name('192.0.2.7', { port });
+    await product.network?.name('own.example.com', { port, proxiedBy: 'own-zone' });
+    await product.network?.name('other.example.net', { port, proxiedBy: 'other-zone' });
+  });
+  afterAll(() => product.stop());
+
+  it('passes with backends by name, by address and in its own zone', async () => {
+    await configure('direct.example.com', '192.0.2.7', 'own.example.com');
+    const { failed, notChecked, detailOf, stdout } = await verifyAt(product.url, product.adminToken);
+    // The stand-in is a Node server, which does not know the method BAN.
+    expect([failed, notChecked], stdout).toEqual([[], ['method BAN']]);
+    expect(detailOf('backend web/b1')).toBe(detailOf('backend web/b0'));
+  });
+
+  it("fails a backend without a DNS record, and one behind another zone's cache", async () => {
+    await configure('missing.example.com', 'other.example.net');
+    const { failed, stdout } = await verifyAt(product.url, product.adminToken);
+    expect(failed, stdout).toEqual(['backend web/b0', 'cache-behind web/b1']);
+  });
+});
+
+describe('on miniflare', () => {
+  async function verifyWithout(binding: string) {
+    const config = join(folder, `${binding}.toml`);
+    const whole = readFileSync(join(repository, 'wrangler.toml'), 'utf8');
+    writeFileSync(config, whole.replace(`name = "${binding}"`, 'name = "MISSPELLED"'));
+    const worker = await bundleOnMiniflare(await bundleOf(undefined), config, { ROUNDEL_ADMIN_TOKEN: TOKEN });
+    return verifyAt(worker.url, TOKEN).finally(() => worker.stop());
+  }
+
+  it('names a missing binding that no request needs yet', async () => {
+    const { failed, notChecked, detailOf, stdout } = await verifyWithout('HEALTH_MONITOR');
+    expect([failed, notChecked], stdout).toEqual([['bindings'], ['backend', 'cache-behind']]);
+    expect(detailOf('bindings')).toContain('HEALTH_MONITOR');
+  });
+
+  it('passes nothing without the Directory', async () => {
+    const { failed, passed, detailOf, stdout } = await verifyWithout('DIRECTORY');
+    expect([failed, passed], stdout).toEqual([['ready', 'bindings'], ['cleanup']]);
+    expect(detailOf('bindings')).toContain('DIRECTORY');
+  });
+});
+
+it('names the secrets and the backup destination that a deployment has lost', { tags: 'slow' }, async () => {
+  const stateDir = join(folder, 'lost');
+  const before = await startProduct({
+    world: 'plain',
+    stateDir,
+    backupsFolder: join(folder, 'backups'),
+    env: {
+      ORIGIN_KEY: 'origin-key',
+      ROUNDEL_AFFINITY_SECRET: 'a long secret that signs the affinity cookies',
+    },
+    config: {
+      pools: { web: { backends: [], affinity: { type: 'cookie' } } },
+      routes: [{ id: 'all', pool: 'web', request: { setHeaders: { 'X-Key': { secret: 'ORIGIN_KEY' } } } }],
+      backup: {},
+    },
+  });
+  expect((await verifyAt(before.url, before.adminToken).finally(() => before.stop())).failed).toEqual([]);
+  const after = await startProduct({ world: 'plain', stateDir });
+  const { failed, detailOf } = await verifyAt(after.url, after.adminToken).finally(() => after.stop());
+  expect(failed).toEqual(['bindings']);
+  expect(detailOf('bindings')).toMatch(/ORIGIN_KEY.*ROUNDEL_AFFINITY_SECRET.*backups/);
+});
+
+it('passes against `npm start`', { tags: 'slow' }, async () => {
+  const { url, token } = await runStart({ args: ['--port', '0', '--state', join(folder, 'state')] }).ready();
+  const { failed, notChecked, stdout } = await verifyAt(url, token);
+  expect([failed, notChecked], stdout).toEqual([[], []]);
+});
+
+it('passes against `wrangler dev`', { tags: 'slow' }, async () => {
+  const port = await freePort();
+  // It takes the place of a developer's own .dev.vars.
+  const variables = join(folder, 'variables');
+  writeFileSync(variables, `ROUNDEL_ADMIN_TOKEN=${TOKEN}\n`);
+  const dev = runStart({
+    command: [process.execPath, 'local/dev.ts'],
+    args: [
+      ...['--port', String(port), '--inspector-port', '0'],
+      ...['--persist-to', join(folder, 'dev'), '--env-file', variables],
+    ],
+    env: { ROUNDEL_ADMIN_TOKEN: TOKEN },
+  });
+  await waitUntil(() => dev.stdout().includes('Ready on') || dev.child.exitCode !== null);
+  expect(dev.child.exitCode, dev.stderr()).toBeNull();
+  const url = `http://127.0.0.1:${port}`;
+  const api = new ApiClient({ baseUrl: `${url}/_roundel`, token: TOKEN, fetch });
+  const origin = await startOrigin();
+  try {
+    await api.putConfig({ pools: { web: { backends: [{ id: 'a', url: origin.url }] } } });
+    await waitUntil(async () => (await api.explain({ url })).configVersion > 1);
+    const { failed, notChecked, stdout } = await verifyAt(url, TOKEN);
+    expect([failed, notChecked], stdout).toEqual([[], []]);
+  } finally {
+    await origin.stop();
+  }
+});

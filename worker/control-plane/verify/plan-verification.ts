@@ -1,0 +1,95 @@
+// Tells `roundel verify` what there is to check: missing bindings, the backends, and names that lead to each shard.
+import type { VerifiedDeployment, VerifyPlan } from '../../../core/api/verify.ts';
+import { unusableSecrets } from '../../../core/config/credential-fields.ts';
+import { SECRET_ADVICE } from '../../../core/config/schema/resolve-secret.ts';
+import type { Config } from '../../../core/config/schema/schema.ts';
+import { BINDING_ADVICE, bindingProblem } from '../../../core/origins/binding.ts';
+import { httpEntryKey, kvEntryKey } from '../../../core/sharding/entry-key.ts';
+import { shardOfKey } from '../../../core/sharding/key-owners.ts';
+import { VERIFY_NAMESPACE } from '../../../core/test-page.ts';
+import type { EdgeSnapshot } from '../../isolate/edge.ts';
+import type { Env } from '../../types/env.ts';
+import { urlOfPage } from './serve-test-page.ts';
+
+type BindingProblem = VerifyPlan['bindingProblems'][number];
+
+const OBJECT_BINDINGS = [
+  'DIRECTORY',
+  'SHARD_REPLICA',
+  'HEALTH_MONITOR',
+  'PURGE_COORDINATOR',
+  'TELEMETRY',
+] as const;
+
+/** For each shard of the map. Names miss a shard of average size with a probability of e^-64. */
+const NAMES_PER_SHARD = 64;
+
+export function planVerification(env: Env, snapshot: EdgeSnapshot | null, run: string): VerifyPlan {
+  const missing = OBJECT_BINDINGS.filter((name) => typeof env[name]?.idFromName !== 'function').map(
+    (name) => ({
+      problem: `the Durable Object binding ${name} is missing`,
+      remedy:
+        'copy [[durable_objects.bindings]] and [[migrations]] from the wrangler.toml of the package, and deploy',
+    }),
+  );
+  if (snapshot === null) return { bindingProblems: missing, deployment: null };
+  return {
+    bindingProblems: [...missing, ...configuredProblems(env, snapshot.config)],
+    deployment: deploymentOf(snapshot, run),
+  };
+}
+
+function configuredProblems(
+  env: Env & { readonly BACKUP_FOLDER?: Fetcher },
+  config: Config,
+): BindingProblem[] {
+  const problems = unusableSecrets(config, env).map(({ problem }) => ({ problem, remedy: SECRET_ADVICE }));
+  for (const [name, { backends, affinity }] of Object.entries(config.pools)) {
+    for (const { id, binding, state } of backends) {
+      const problem = state === 'disabled' ? null : bindingProblem(env, binding);
+      if (problem !== null) problems.push({ problem: `${name}/${id}: ${problem}`, remedy: BINDING_ADVICE });
+    }
+    if (affinity.type === 'cookie' && !env.ROUNDEL_AFFINITY_SECRET) {
+      const problem = `${name}: sticky sessions are off without ROUNDEL_AFFINITY_SECRET`;
+      problems.push({ problem, remedy: 'set that secret to a long random value' });
+    }
+  }
+  const hasBucket = typeof env.ROUNDEL_BACKUPS?.createMultipartUpload === 'function';
+  if (config.backup && !hasBucket && !env.BACKUP_FOLDER) {
+    const remedy = 'bind an R2 bucket as ROUNDEL_BACKUPS, or start a self-hosted edge with --backups';
+    problems.push({ problem: 'scheduled backups have no destination', remedy });
+  }
+  return problems;
+}
+
+function deploymentOf({ config, shardMap }: EdgeSnapshot, run: string): VerifiedDeployment {
+  const namesByShard = (nameOf: (n: number) => string, entryKeyOf: (name: string) => string) => {
+    const names = new Map<number, string>();
+    for (let n = 0; n < NAMES_PER_SHARD * shardMap.groups.length; n++) {
+      const name = nameOf(n);
+      names.set(shardOfKey(shardMap, entryKeyOf(name)), name);
+    }
+    return names;
+  };
+  const keys = namesByShard(
+    (n) => `${run}-${n}`,
+    (key) => kvEntryKey(VERIFY_NAMESPACE, key),
+  );
+  const pages = namesByShard(
+    (n) => `shard-${n}.css`,
+    (page) => httpEntryKey(urlOfPage(run, page)),
+  );
+  return {
+    shards: shardMap.groups.flatMap((group) =>
+      group
+        ? { id: group.shard, key: keys.get(group.shard) ?? null, page: pages.get(group.shard) ?? null }
+        : [],
+    ),
+    backends: Object.entries(config.pools).flatMap(([pool, { backends }]) =>
+      backends.map(({ id, state }) => ({ pool, id, isDisabled: state === 'disabled' })),
+    ),
+    acceptsPurgeMethods: config.routes.some(
+      ({ cache }) => cache.purgeMethod || cache.purgeAllow !== undefined,
+    ),
+  };
+}

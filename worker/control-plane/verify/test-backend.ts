@@ -1,0 +1,116 @@
+// Sends a few GET requests to one backend, by the transports that its traffic takes. They count for neither its health
+// status nor the metrics.
+import type { BackendTest } from '../../../core/api/verify.ts';
+import { isPattern } from '../../../core/glob.ts';
+import { fieldValue } from '../../../core/http/fields.ts';
+import { fieldsToOrigin } from '../../../core/http/forwarding/forward-fields.ts';
+import { isFromPlatformCache } from '../../../core/origins/platform-cache.ts';
+import { newWaysMet, openMsOf } from '../../../core/origins/way.ts';
+import { failureOf } from '../../data-plane/origin/attempt.ts';
+import { hostFor, originTarget } from '../../data-plane/origin/origin-target.ts';
+import { sendToOrigin } from '../../data-plane/origin/send-to-origin.ts';
+import { directClientIp } from '../../data-plane/request/client-address.ts';
+import { fieldsOf } from '../../data-plane/request/headers.ts';
+import type { Edge, EdgeSnapshot } from '../../isolate/edge.ts';
+import type { RuntimeBackend, RuntimePool } from '../../isolate/runtime-pool.ts';
+import { discard } from '../../runtime/discard.ts';
+import { isOnCloudflare } from '../../runtime/on-cloudflare.ts';
+import { within } from '../../runtime/waiting.ts';
+
+const RESPONSE_MS_MAX = 10_000;
+
+/** JSON comes first: Cloudflare words its errors by `Accept`, and the first response decides the transport. */
+const ACCEPTS = ['application/json', 'text/html'];
+
+interface Tested {
+  readonly request: Request;
+  readonly edge: Edge;
+  readonly snapshot: EdgeSnapshot;
+  readonly pool: RuntimePool;
+  readonly backend: RuntimeBackend;
+}
+
+type Result = BackendTest['responses'][number] & { readonly isCached: boolean };
+
+export async function testBackend(given: Tested, run: string): Promise<BackendTest> {
+  // It starts without what earlier requests have learned, like a new isolate, and teaches them nothing.
+  const tested = { ...given, backend: { ...given.backend, ways: newWaysMet() } };
+  const { path, host } = destinationOf(tested);
+  const results: Result[] = [];
+  for (const accept of ACCEPTS) results.push(await get(tested, host, path, accept));
+  const responses = results.map(({ isCached: _, ...response }) => response);
+  // By default Cloudflare caches by file extension, also a 404 (cache/how-to/configure-cache-status-code).
+  const file = `${tested.backend.basePath}/roundel-verify-${run}.css`;
+  const hasFailed = () => results.some(({ status }) => status === null);
+  for (let n = 0; n < 2 && !hasFailed(); n++) results.push(await get(tested, host, file, 'text/css'));
+  const isCached = results.some((one) => one.isCached) || Number.isFinite(tested.backend.ways.cacheMetAt);
+  const otherwise = hasFailed() ? 'unknown' : 'not-seen';
+  return { responses, path: path.replace(/\?.*/, ''), platformCache: isCached ? 'answered' : otherwise };
+}
+
+/** The path of the pool's health check, which is known to be harmless, or else the root of its first route. */
+function destinationOf({ request, snapshot, pool, backend }: Tested): { path: string; host: string } {
+  const routes = snapshot.config.routes.filter((route) => route.pool === pool.name);
+  const named = routes.flatMap(({ match }) => match.hosts ?? []).find((host) => !isPattern(host));
+  const { health } = pool.config;
+  const rules = { stripPathPrefix: '', addPathPrefix: routes[0]?.request.addPathPrefix ?? '' };
+  const path =
+    health && health.port === undefined && ['GET', 'HEAD'].includes(health.method)
+      ? backend.basePath + health.path
+      : originTarget('/', rules, backend.basePath);
+  return { path, host: named ?? new URL(request.url).host };
+}
+
+async function get(tested: Tested, host: string, target: string, accept: string): Promise<Result> {
+  const { request, edge, snapshot, pool, backend } = tested;
+  const outbound = fieldsToOrigin({
+    fields: [
+      ['accept', accept],
+      ['accept-encoding', 'br, gzip'],
+      ['user-agent', 'roundel-verify'],
+    ],
+    clientIp: directClientIp(request, fieldsOf(request.headers)),
+    connectionIp: '',
+    isOnCloudflare: isOnCloudflare(request),
+    deployment: snapshot.deployment ?? null,
+    isCached: false,
+    scheme: request.url.startsWith('https:') ? 'https' : 'http',
+    host,
+    isHostChosen: true,
+    trustedProxies: [],
+    trustedHeaders: [],
+    keyedHeaders: [],
+    setHeaders: {},
+    removeHeaders: [],
+  });
+  if (outbound.type === 'loop') throw new Error('Cannot detect a loop in a request without CDN-Loop');
+  const { attemptMs, firstByteMs } = pool.config.timeouts;
+  const limitMs = Math.min(attemptMs, firstByteMs, RESPONSE_MS_MAX);
+  const controller = new AbortController();
+  const failed = (error: string) => ({ accept, status: null, error, isCached: false });
+  try {
+    const sent = sendToOrigin({
+      // Transports take the method from it, and learn from its `cf` whether they are on Cloudflare.
+      request: new Request(request, { method: 'GET', headers: {}, body: null }),
+      backend,
+      host: hostFor(pool, backend, host),
+      target,
+      fields: outbound.fields,
+      body: null,
+      sentAt: edge.now(),
+      signal: controller.signal,
+      isOnce: false,
+      openMs: openMsOf(limitMs),
+    });
+    sent.catch(() => {});
+    const response = await within(sent, limitMs);
+    if (response === null) return failed(`no response headers within ${limitMs} ms`);
+    discard(response.body);
+    const isCached = isFromPlatformCache(fieldValue(response.fields, 'cf-cache-status'));
+    return { accept, status: response.status, error: null, isCached };
+  } catch (error) {
+    return failed(failureOf(error).detail);
+  } finally {
+    controller.abort();
+  }
+}
