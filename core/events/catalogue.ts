@@ -235,7 +235,7 @@ export const CATALOGUE = {
   'mirror-skipped': { severity: 'info', when: 'a request was not mirrored' },
   'answered-by-platform-cache': {
     severity: 'info',
-    when: "Cloudflare's cache responded instead of the backend; `detail` names the cache rule to add",
+    when: "Cloudflare's cache responded instead of the backend; `detail` says how to turn it off",
   },
 
   purged: { severity: 'info', when: 'a purge is complete' },

@@ -1,5 +1,6 @@
 // Responses that Cloudflare sends in place of an origin that it cannot reach. A Worker gets a response where `fetch`
 // in other runtimes rejects; here both count as the same failure. Source: support/troubleshooting/http-status-codes.
+import { type AnswerHead, errorCodeOf, errorFormatOf } from './error-code.ts';
 import { isAddress } from './way.ts';
 
 export interface PlatformFailure {
@@ -22,12 +23,6 @@ export class FailedByPlatform extends Error {
     super(failure.detail);
     this.failure = failure;
   }
-}
-
-export interface AnswerHead {
-  readonly status: number;
-  /** `name` is in lower case; undefined if the header is absent. */
-  readonly field: (name: string) => string | undefined;
 }
 
 /**
@@ -73,33 +68,24 @@ const BY_ERROR_CODE: Readonly<Record<number, string>> = {
 };
 
 const ADDRESS_REFUSED = 1003;
-const ERROR_TEXT = /^error code: (1\d{3})\s*$/;
-/** The text of an error is never longer. */
-export const ERROR_TEXT_BYTES_MAX = 32;
-
-/** True if the body must be read, because it may consist of "error code: 1003" only. */
-export function maySayErrorCode({ status, field }: AnswerHead): boolean {
-  if (status < 400 || field('server') !== 'cloudflare' || field('content-encoding') !== undefined)
-    return false;
-  const isText = field('content-type')?.toLowerCase().startsWith('text/plain') ?? false;
-  return isText && Number(field('content-length') ?? 0) <= ERROR_TEXT_BYTES_MAX;
-}
 
 /**
- * Null if the response is the origin's own. `text`: the whole body if `maySayErrorCode`, otherwise null. `hostname`:
- * the name that was fetched. A status with another `Server` header comes from that server.
+ * Null if the response is the origin's own. `text`: the body if `errorBytesToRead` asks for it, otherwise null.
+ * `hostname`: the name that was fetched. A status with another `Server` header comes from that server.
  */
 export function platformFailure(
-  { status, field }: AnswerHead,
+  head: AnswerHead,
   text: string | null,
   hostname: string,
 ): PlatformFailure | null {
+  const { status, field } = head;
   const server = field('server');
-  // Clients that accept HTML get a page. An origin that is addressed by IP is not behind Cloudflare, so such a page
-  // was created by Cloudflare itself.
-  const isPage = field('content-type')?.startsWith('text/html') ?? false;
-  const isRefusal = isPage && status === 403 && server === 'cloudflare' && isAddress(hostname);
-  const errorCode = isRefusal ? ADDRESS_REFUSED : Number(ERROR_TEXT.exec(text ?? '')?.[1]);
+  // An origin that is addressed by IP is not behind Cloudflare, so such a page was created by Cloudflare itself, also if
+  // it shows no code. Other formats always have one, unless the body is missing, as for HEAD.
+  const format = errorFormatOf(head);
+  const isPage = format === 'html' || (format !== null && format !== 'text' && text === '');
+  const isRefusal = isPage && status === 403 && isAddress(hostname);
+  const errorCode = errorCodeOf(head, text) ?? (isRefusal ? ADDRESS_REFUSED : 0);
   const cause = BY_ERROR_CODE[errorCode];
   const isAddressRefused = errorCode === ADDRESS_REFUSED;
   if (cause !== undefined) {

@@ -56,6 +56,15 @@ export function wayTo(destination: Destination, met: WaysMet, nowMs: number): Wa
   return (isRefused ? wayWithoutSocket(destination) : null) ?? 'socket';
 }
 
+/**
+ * True if `fetch` on Cloudflare is certain to refuse the backend, so that a socket is used at once. A loopback address is
+ * left out: it means that the Worker runs under `wrangler dev`, whose `fetch` accepts it.
+ */
+export function needsSocketOnCloudflare(origin: string): boolean {
+  const hostname = hostnameOf(origin);
+  return isAddress(hostname) && !/^(?:127\.|\[::1\]$)/.test(hostname);
+}
+
 /** True if `fetch` should use `cache: "no-store"`, which adds two headers to the request. O(1). */
 export function mustPassCache({ cacheMetAt }: WaysMet, nowMs: number): boolean {
   return nowMs - cacheMetAt < REFUSED_MS;

@@ -45,10 +45,11 @@ export async function askBackend(
   const wantsBody = check.expect.body !== undefined;
   const base = authorityUrl(origin);
   const { method } = check;
+  const { isOnCloudflare = false } = backend;
 
   let target = origin.basePath + check.path;
   for (let redirects = 0; ; redirects++) {
-    const sent = { origin, base, host, method, target, headers, wantsBody, signal, met };
+    const sent = { origin, base, host, method, target, headers, wantsBody, signal, met, isOnCloudflare };
     const answer = await (backend.binding ? boundAnswer(sent, backend.binding) : sendCheck(sent));
     const location = answer.fields.get('location');
     if (!check.followRedirects || !REDIRECTS.has(answer.status) || location === undefined) return answer;

@@ -1,8 +1,14 @@
 // Sends one request of a check with the runtime's `fetch`, bypassing all caches, or with that of a binding. If
 // Cloudflare answers in place of the backend, that counts as a failure.
 import { type Binding, boundOrigin, failureOfBinding } from '../../core/origins/binding.ts';
-import { cacheAdvice, isFromPlatformCache, UNCACHED } from '../../core/origins/platform-cache.ts';
-import { FailedByPlatform, maySayErrorCode, platformFailure } from '../../core/origins/platform-failure.ts';
+import {
+  boundCacheAdvice,
+  boundCacheStatus,
+  cacheAdvice,
+  isFromPlatformCache,
+  UNCACHED,
+} from '../../core/origins/platform-cache.ts';
+import { FailedByPlatform, platformFailure } from '../../core/origins/platform-failure.ts';
 import { hostnameOf } from '../../core/origins/way.ts';
 import { BodyPrefix } from './body-prefix.ts';
 import type { ProbeAnswer } from './judge-answer.ts';
@@ -35,14 +41,14 @@ export async function fetchAnswer(check: FetchedCheck): Promise<ProbeAnswer> {
   const fields = new Map(response.headers);
   const body = await prefixOf(response.body);
   const head = { status, field: (name: string) => fields.get(name) };
-  const failure = platformFailure(head, maySayErrorCode(head) ? body : null, hostnameOf(base));
+  const failure = platformFailure(head, body, hostnameOf(base));
   if (failure !== null) throw new FailedByPlatform(failure);
   const cacheStatus = fields.get('cf-cache-status');
   if (isFromPlatformCache(cacheStatus)) throw new AnswerOfCache(cacheAdvice(cacheStatus, hostnameOf(base)));
   return { status, fields, body };
 }
 
-/** Every response is the backend's own. `host`: the Host header, if it differs from that of `base`. */
+/** Rejects like `fetchAnswer`. `host`: the Host header, if it differs from that of `base`. */
 export async function boundAnswer(
   { base, host, target, method, headers, signal }: FetchedCheck & { readonly host: string | undefined },
   binding: Binding<Fetcher>,
@@ -55,7 +61,11 @@ export async function boundAnswer(
     .catch((error: unknown) => {
       throw failureOfBinding(binding.name, error);
     });
-  return { status: response.status, fields: new Map(response.headers), body: await prefixOf(response.body) };
+  const fields = new Map(response.headers);
+  const body = await prefixOf(response.body);
+  const cacheStatus = boundCacheStatus([...fields]);
+  if (cacheStatus !== null) throw new AnswerOfCache(boundCacheAdvice(cacheStatus, binding.name));
+  return { status: response.status, fields, body };
 }
 
 /** A body that ends early is a failure too. A long body is cut off. */

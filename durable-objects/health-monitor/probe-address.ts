@@ -5,6 +5,8 @@ import { type Binding, bindingOf } from '../../core/origins/binding.ts';
 
 export interface ProbeAddress extends Pick<Backend, 'url' | 'hostHeader'> {
   readonly binding?: Binding<Fetcher> | undefined;
+  /** Default false. */
+  readonly isOnCloudflare?: boolean;
 }
 
 /** `env`: the Worker's bindings. */
@@ -17,5 +19,7 @@ export function probeAddressOf(
     url: port === undefined ? url : url.replace(/^(\w+:\/\/(?:\[.*?\]|[^:/]*))(?::\d+)?/, `$1:${port}`),
     hostHeader,
     binding: binding === undefined ? undefined : bindingOf(env, binding),
+    // An alarm has no request that could show it, but a self-hosted Worker always has this variable.
+    isOnCloudflare: !('ROUNDEL_SOCKETS_TELL' in env),
   };
 }

@@ -6,6 +6,7 @@ import {
   adviceOnHost,
   hostnameOf,
   isAddress,
+  needsSocketOnCloudflare,
   renamedOrigin,
   SocketNotOpened,
   type WaysMet,
@@ -24,10 +25,12 @@ export interface CheckToSend extends Omit<FetchedCheck, 'resolveOverride'> {
   readonly wantsBody: boolean;
   /** What this check learns is used by the next one. */
   readonly met: WaysMet;
+  readonly isOnCloudflare: boolean;
 }
 
 export async function sendCheck(check: CheckToSend): Promise<ProbeAnswer> {
   const { base, host, target, met } = check;
+  if (check.isOnCloudflare && needsSocketOnCloudflare(base)) return bySocket(check);
   const way = wayTo({ origin: base, host, target }, met, Date.now());
   if (way === 'renamed') return fetchRenamed(check);
   if (way === 'socket') return trySocket(check);

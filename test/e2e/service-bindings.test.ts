@@ -146,13 +146,13 @@ describe('backends with a binding', () => {
   });
 
   it.each([
-    ['/asset', 'asset'],
-    ['/gzip', 'squeezed'],
-  ])('have %s cached', async (path, text) => {
+    ['/asset', 'asset', 'fwd=stale'],
+    ['/gzip', 'squeezed', 'hit'],
+  ])('have %s cached', async (path, text, word) => {
     await waitUntil(async () => {
       const response = await ask('cached', path);
       expect(await response.text()).toBe(text);
-      return response.headers.get('cache-status')?.includes('hit');
+      return response.headers.get('cache-status')?.includes(`; ${word}`);
     });
   });
 

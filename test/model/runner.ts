@@ -51,7 +51,8 @@ export async function startRunner(): Promise<Runner> {
     services: origins.services,
     env: { ROUNDEL_AFFINITY_SECRET: 'secret of the model' },
     // A zone can turn normalization off, and then every spelling reaches the Worker.
-    network: { normalizesUrls: false },
+    // The model knows of one cache only, so its bound Workers have none.
+    network: { normalizesUrls: false, boundWorkersCache: false },
     config: {
       ...SETTINGS,
       pools: origins.pools,

@@ -56,7 +56,7 @@ export interface ProductOptions {
   readonly stateDir?: string;
   /** As `--backups`. */
   readonly backupsFolder?: string;
-  /** Service bindings by name. Each leads to one HOST:PORT whatever the URL, as a VPC service does. */
+  /** Service bindings by name. Each leads to one HOST:PORT whatever the URL; on Cloudflare, through a Worker's cache. */
   readonly services?: Readonly<Record<string, string>>;
   /** More ROUNDEL_… bindings. An empty ROUNDEL_ADMIN_TOKEN leaves the edge without one. */
   readonly env?: Readonly<Record<string, string>>;
@@ -112,6 +112,9 @@ export async function startProduct(options: ProductOptions = {}): Promise<Produc
   const stateDir = options.stateDir ?? mkdtempSync(join(tmpdir(), 'roundel-test-'));
   const config = typeof options.config === 'function' ? options.config(origins) : options.config;
   const backups = options.backupsFolder ? await serveBackupFolder(options.backupsFolder, stateDir) : null;
+  const bound = await Promise.all(
+    Object.entries(options.services ?? {}).map(async ([name, to]) => [name, (await network?.bind(to)) ?? to]),
+  );
   const log: string[] = [];
   const given = { ROUNDEL_ADMIN_TOKEN: TEST_ADMIN_TOKEN, ...env };
   const variables = Object.fromEntries(Object.entries(given).filter(([, value]) => value !== ''));
@@ -134,7 +137,6 @@ export async function startProduct(options: ProductOptions = {}): Promise<Produc
       bundle: await bundleOf(entry),
       network: (number) => {
         const wiring = network?.wiringOf(number);
-        const bound = Object.entries(options.services ?? {});
         return {
           ...wiring,
           services: [

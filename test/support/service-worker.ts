@@ -11,6 +11,13 @@ interface ServiceEnv {
   readonly NAME: string;
 }
 
+/** workers/static-assets/headers */
+const ASSET_HEADERS = {
+  'cache-control': 'public, max-age=0, must-revalidate',
+  etag: '"asset"',
+  'cf-cache-status': 'HIT',
+};
+
 const ledger: ServiceRequest[] = [];
 const gates = new Set<string>();
 
@@ -53,7 +60,7 @@ export default {
       case '/health':
         return new Response(null, {
           status: gates.has('ill') ? 500 : 200,
-          headers: { 'cf-cache-status': 'HIT' },
+          headers: { 'cf-cache-status': 'BYPASS' },
         });
       case '/stream':
         return stream(context);
@@ -64,7 +71,7 @@ export default {
       case '/redirect':
         return Response.redirect(`${origin}/next`);
       case '/asset':
-        return new Response('asset', { headers: { ...cacheable, 'cf-cache-status': 'HIT' } });
+        return new Response('asset', { headers: ASSET_HEADERS });
       case '/gzip':
         return new Response('squeezed', { headers: { ...cacheable, 'content-encoding': 'gzip' } });
       case '/relayed':

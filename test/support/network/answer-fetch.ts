@@ -13,6 +13,8 @@ import {
   NO_ROUTE,
   PlatformError,
   platformErrorOf,
+  prohibitedAddress,
+  workerInZone,
 } from './platform-error.ts';
 import { CF_FIELD, SCHEME_FIELD, withoutSideFields } from './side-fields.ts';
 import { answerFrom, type Cache, freshIn, type StoredResponse } from './stored-response.ts';
@@ -111,7 +113,7 @@ export async function answerFetch(
 }
 
 /** Resolves when the whole body has come. */
-function store(
+export function store(
   { cache, key, seconds }: { cache: Cache; key: string; seconds: number },
   head: Pick<StoredResponse, 'status' | 'reason' | 'fields'>,
   answer: IncomingMessage,
@@ -150,7 +152,7 @@ export async function joinWebSocket(
   } catch (error) {
     const platformError = platformErrorOf(error);
     tell(platformError.message);
-    socket.end(errorText(platformError));
+    socket.end(errorText(platformError, headers.accept));
   }
 }
 
@@ -185,6 +187,8 @@ async function reached({ names, behaviour }: Surroundings, request: IncomingMess
   // "Only if both the URL host and the host specified are within your zone" (workers/runtime-apis/request).
   const isOverridden = resolveOverride !== undefined && isInZone(authority) && isInZone(resolveOverride);
   const host = names.ofUrl(isOverridden ? resolveOverride : authority);
+  if (host.fault === 'prohibited-address') throw prohibitedAddress();
+  if (host.fault === 'worker-in-zone') throw workerInZone();
   if (host.fault === 'no-route') throw new PlatformError(NO_ROUTE);
   if (host.fault === 'no-answer-to-syn') {
     await new Promise((resolve) => setTimeout(resolve, behaviour.connectWithinMs));

@@ -8,7 +8,7 @@ export interface NameRecord {
   /** The Cloudflare zone through which the name is reached ("orange cloud"). Default null: straight to the origin. */
   readonly proxiedBy?: 'own-zone' | 'other-zone' | null;
   /** What no server on one machine can play. A refused connection needs none: stop the server. */
-  readonly fault?: 'no-route' | 'no-answer-to-syn' | null;
+  readonly fault?: 'no-route' | 'no-answer-to-syn' | 'prohibited-address' | 'worker-in-zone' | null;
 }
 
 export type Host = Required<NameRecord>;

@@ -23,8 +23,10 @@ export interface Network {
    * of `caches` only what was asked of which: "caches NAME GET a.example.com/x".
    */
   log(): Promise<readonly string[]>;
-  /** "Purge everything", in all data centers. */
+  /** "Purge everything", in all data centers and bound Workers. */
   forgetResponses(): Promise<void>;
+  /** The HOST:PORT for a service binding to the Worker that the server at `address`, on 127.0.0.1, plays. */
+  bind(address: string): Promise<string>;
   /** For workerd's configuration. */
   wiringOf(edge: number): EdgeNetwork;
   /** Where workerd listens for what comes through each edge's door. */
@@ -33,13 +35,20 @@ export interface Network {
 }
 
 export async function startNetwork(edges: number, options: NetworkOptions = {}): Promise<Network> {
-  const { ports, follow, stop } = await startProcess(edges, { ...BEHAVIOUR, ...options });
+  const behaviour = { ...BEHAVIOUR, ...options };
+  const { ports, follow, replyTo, stop } = await startProcess(edges, behaviour);
   return {
     urls: ports.map(({ door }) => `http://127.0.0.1:${door}`),
     cacheUrls: ports.map(({ caches }) => `http://127.0.0.1:${caches}`),
     name: async (name, record) => void (await follow({ type: 'name', name, record })),
     log: () => follow({ type: 'log' }),
     forgetResponses: async () => void (await follow({ type: 'forgetResponses' })),
+    async bind(address) {
+      if (!behaviour.boundWorkersCache) return address;
+      const reply = await replyTo({ type: 'bind', port: Number(address.split(':').at(-1)) });
+      if (!('port' in reply)) throw new Error('The stand-in for the network named no port');
+      return `127.0.0.1:${reply.port}`;
+    },
     wiringOf: (edge) => wiring(edge, ports[edge]),
     leadTo: async (workerPorts) => void (await follow({ type: 'leadTo', workerPorts })),
     stop,
@@ -72,6 +81,7 @@ async function startProcess(edges: number, behaviour: Behaviour) {
   if (!('ports' in first)) throw new Error('The stand-in for the network named no ports');
   return {
     ports: first.ports,
+    replyTo,
     async follow(order: Order): Promise<readonly string[]> {
       const reply = await replyTo(order);
       return 'log' in reply ? reply.log : [];

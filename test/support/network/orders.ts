@@ -11,6 +11,8 @@ export interface Behaviour {
   readonly addressesAllowed: boolean;
   /** The Worker's zone has a rule "cache everything". */
   readonly cacheEverything: boolean;
+  /** The Workers behind service bindings have `cache.enabled`, as Cloudflare recommends. */
+  readonly boundWorkersCache: boolean;
   /** How long Cloudflare waits for a connection (522) and for the head of a response (524). */
   readonly connectWithinMs: number;
   readonly headWithinMs: number;
@@ -21,6 +23,7 @@ export const BEHAVIOUR: Behaviour = {
   normalizesUrls: true,
   addressesAllowed: true,
   cacheEverything: false,
+  boundWorkersCache: true,
   connectWithinMs: 19_000,
   headWithinMs: 125_000,
 };
@@ -39,8 +42,12 @@ export interface PortsOfEdge {
 export type Order =
   | { readonly type: 'name'; readonly name: string; readonly record: NameRecord | null }
   | { readonly type: 'leadTo'; readonly workerPorts: readonly number[] }
+  | { readonly type: 'bind'; readonly port: number }
   | { readonly type: 'forgetResponses' }
   | { readonly type: 'log' };
 
-/** First the ports, then a reply to each order in turn: the log where that was asked for. */
-export type Reply = { readonly ports: readonly PortsOfEdge[] } | { readonly log: readonly string[] };
+/** First the ports, then a reply to each order in turn: the log or a port where that was asked for. */
+export type Reply =
+  | { readonly ports: readonly PortsOfEdge[] }
+  | { readonly log: readonly string[] }
+  | { readonly port: number };

@@ -1,14 +1,17 @@
 // What stands in for an origin's answer when there is none: Cloudflare gives the Worker a response and throws nothing
 // (support/troubleshooting/http-status-codes/cloudflare-5xx-errors; workers/runtime-apis/fetch).
 import type { ServerResponse } from 'node:http';
+import { errorPage } from './error-page.ts';
 
 export class PlatformError extends Error {
   readonly status: number;
+  readonly code: number;
 
   /** `code`: the number in its text, where that is another than the status. */
   constructor(status: number, code = status) {
     super(`error code: ${code}`);
     this.status = status;
+    this.code = code;
   }
 }
 
@@ -21,6 +24,8 @@ export const UNKNOWN_ERROR = 520;
 
 export const noSuchName = () => new PlatformError(530, 1016);
 export const addressInUrl = () => new PlatformError(403, 1003);
+export const prohibitedAddress = () => new PlatformError(403, 1000);
+export const workerInZone = () => new PlatformError(404, 1042);
 
 /** What an error of Node's client means to Cloudflare. */
 export function platformErrorOf(error: unknown): PlatformError {
@@ -29,21 +34,30 @@ export function platformErrorOf(error: unknown): PlatformError {
   return new PlatformError(code === 'ECONNREFUSED' ? REFUSED : UNKNOWN_ERROR);
 }
 
-const fieldsOf = ({ message }: PlatformError) => [
-  ['Content-Type', 'text/plain; charset=UTF-8'],
-  ['Content-Length', String(message.length)],
-  ['Cache-Control', 'private, no-store, max-age=0'],
-  ['Server', 'cloudflare'],
-];
+/** `accept`: the header of the request. */
+function responseTo({ status, code }: PlatformError, accept: string | undefined) {
+  const { type, body } = errorPage(status, code, accept);
+  const fields = [
+    ['Content-Type', `${type}; charset=utf-8`],
+    ['Content-Length', String(body.length)],
+    ['Cache-Control', 'private, no-store, max-age=0'],
+    ['Server', 'cloudflare'],
+    // support/troubleshooting/http-status-codes/cloudflare-error-headers
+    ['CF-Error-Type', String(code)],
+  ];
+  return { fields, body };
+}
 
 /** Breaks the connection where an answer has already begun. */
 export function answerError(response: ServerResponse, error: PlatformError): void {
+  const { fields, body } = responseTo(error, response.req.headers.accept);
   if (response.headersSent) response.destroy();
-  else response.writeHead(error.status, fieldsOf(error).flat()).end(error.message);
+  else response.writeHead(error.status, fields.flat()).end(body);
 }
 
 /** The same answer as bytes, for a connection that Node has handed over. */
-export function errorText(error: PlatformError): string {
-  const lines = fieldsOf(error).map(([name, value]) => `${name}: ${value}\r\n`);
-  return `HTTP/1.1 ${error.status} Error\r\n${lines.join('')}Connection: close\r\n\r\n${error.message}`;
+export function errorText(error: PlatformError, accept: string | undefined): string {
+  const { fields, body } = responseTo(error, accept);
+  const lines = fields.map(([name, value]) => `${name}: ${value}\r\n`);
+  return `HTTP/1.1 ${error.status} Error\r\n${lines.join('')}Connection: close\r\n\r\n${body}`;
 }

@@ -1,4 +1,5 @@
 // The process of a stand-in: `node run.ts '{"edges": 1, …}'`, told what to do over IPC, gone when its parent is.
+import { type BoundWorker, openBoundWorker } from './bound-worker-cache.ts';
 import { type DataCenter, openDataCenter } from './data-center.ts';
 import { createNameTable } from './name-table.ts';
 import type { Order, Reply, StartArguments } from './orders.ts';
@@ -7,6 +8,7 @@ const { edges, behaviour } = JSON.parse(process.argv[2] ?? '') as StartArguments
 const log: string[] = [];
 const names = createNameTable(behaviour.addressesAllowed);
 const centers: DataCenter[] = [];
+const boundWorkers: BoundWorker[] = [];
 for (let edge = 0; edge < edges; edge++) {
   centers.push(await openDataCenter(edge, { behaviour, names, tell: (line) => log.push(line) }));
 }
@@ -18,13 +20,24 @@ function follow(order: Order): void {
   else if (order.type === 'leadTo') {
     for (const [edge, port] of order.workerPorts.entries()) centers[edge]?.leadTo(port);
   } else if (order.type === 'forgetResponses') {
-    for (const center of centers) center.forgetResponses();
+    for (const cache of [...centers, ...boundWorkers]) cache.forgetResponses();
   }
 }
 
-process.on('disconnect', () => process.exit());
-process.on('message', (order: Order) => {
+async function replyTo(order: Order): Promise<Reply> {
+  if (order.type === 'bind') {
+    const worker = await openBoundWorker(order.port);
+    boundWorkers.push(worker);
+    return { port: worker.port };
+  }
   follow(order);
-  reply({ log: order.type === 'log' ? log : [] });
+  return { log: order.type === 'log' ? log : [] };
+}
+
+process.on('disconnect', () => process.exit());
+// Replies must keep the order of their orders.
+let previous: Promise<unknown> = Promise.resolve();
+process.on('message', (order: Order) => {
+  previous = previous.then(() => replyTo(order)).then(reply);
 });
 reply({ ports: centers.map(({ door, outbound, caches }) => ({ door, outbound, caches })) });

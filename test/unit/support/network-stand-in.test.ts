@@ -3,6 +3,7 @@
 import { describe, expect, it } from 'vitest';
 import { isCacheable, lifetimeSeconds } from '../../support/network/cache-rules.ts';
 import { recodedFields, recodingOf } from '../../support/network/content-coding.ts';
+import { errorPage } from '../../support/network/error-page.ts';
 import type { FieldLine } from '../../support/network/field-lines.ts';
 import { createNameTable } from '../../support/network/name-table.ts';
 import { normalizedTarget } from '../../support/network/normalized-target.ts';
@@ -126,4 +127,17 @@ describe('a response to a client', () => {
     const fields = recodedFields([['ETag', tag]], { from: null, to: 'gzip' });
     expect(Object.fromEntries(fields).ETag).toBe(expected);
   });
+});
+
+it.each([
+  ['application/json', 'application/json'],
+  ['application/problem+json', 'application/problem+json'],
+  ['text/markdown;q=0.9, application/json', 'application/json'],
+  ['text/markdown, application/json', 'text/markdown'],
+  ['text/*', 'text/markdown'],
+  ['text/html, application/json', 'text/html'],
+  ['*/*', 'text/html'],
+  [undefined, 'text/html'],
+])('an error for a request that accepts %s comes as %s', (accept, type) => {
+  expect(errorPage(403, 1003, accept)).toEqual({ type, body: expect.stringContaining('1003') });
 });

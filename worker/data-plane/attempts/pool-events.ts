@@ -1,7 +1,12 @@
 // Records events about pools and backends that many requests would record at the same time, each at most once a
 // second.
 import { fieldValue } from '../../../core/http/fields.ts';
-import { cacheAdvice, isFromPlatformCache } from '../../../core/origins/platform-cache.ts';
+import {
+  boundCacheAdvice,
+  cacheAdvice,
+  isFromPlatformCache,
+  mayBeStaticAsset,
+} from '../../../core/origins/platform-cache.ts';
 import { hostnameOf } from '../../../core/origins/way.ts';
 import type { RuntimeBackend, RuntimePool } from '../../isolate/runtime-pool.ts';
 import type { AttemptFailure } from '../origin/attempt.ts';
@@ -100,13 +105,17 @@ export function tellFailure(
 export function tellPlatformCache(
   { edge, context, route }: Visit,
   { name }: RuntimePool,
-  { id, origin, state }: RuntimeBackend,
+  { id, origin, binding, state }: RuntimeBackend,
   { fields }: OriginResponse,
 ): void {
+  if (binding !== null && mayBeStaticAsset(fields)) return;
   const cacheStatus = fieldValue(fields, 'cf-cache-status');
   const at = edge.now();
   if (!isFromPlatformCache(cacheStatus) || state.events.occurred('platform-cache', at) === 0) return;
-  const advice = cacheAdvice(cacheStatus, hostnameOf(origin));
+  const advice =
+    binding === null
+      ? cacheAdvice(cacheStatus, hostnameOf(origin))
+      : boundCacheAdvice(cacheStatus, binding.name);
   const detail = { pool: name, backend: id, route: route.id, detail: advice };
   edge.telemetry.event({ at, type: 'answered-by-platform-cache', subject: `${name}/${id}`, detail }, context);
 }

@@ -1,7 +1,7 @@
-// Sends a request to a backend through its binding (core/origins/binding.ts). Cloudflare's proxy and cache are not in
-// between, so every response is the backend's own.
+// Sends a request to a backend through its binding (core/origins/binding.ts). Cloudflare's proxy is not in between, so
+// every error is the backend's own. The bound Worker's cache may be.
 import { type Binding, boundOrigin, failureOfBinding } from '../../../core/origins/binding.ts';
-import { UNCACHED } from '../../../core/origins/platform-cache.ts';
+import { boundCacheStatus, UNCACHED } from '../../../core/origins/platform-cache.ts';
 import type { Service } from '../../isolate/runtime-pool.ts';
 import { exactHeaders } from '../request/headers.ts';
 import { isBodyOfGet, type OriginRequest, type OriginResponse, responseOf } from './origin-message.ts';
@@ -26,10 +26,10 @@ export async function sendByBinding(
   } catch (error) {
     throw failureOfBinding(binding.name, error);
   }
-  // It is about the service's own fetch or its static assets. Kept, it would mark the response as not the backend's.
-  if (platform.headers.has('cf-cache-status')) {
-    platform = new Response(platform.body, platform);
-    platform.headers.delete('cf-cache-status');
-  }
-  return responseOf(platform);
+  const response = responseOf(platform);
+  if (!platform.headers.has('cf-cache-status') || boundCacheStatus(response.fields) !== null) return response;
+  // The response is the backend's own, so a static asset's HIT must not keep it out of the cache.
+  const own = new Response(platform.body, platform);
+  own.headers.delete('cf-cache-status');
+  return responseOf(own);
 }

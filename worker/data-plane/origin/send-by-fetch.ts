@@ -1,17 +1,14 @@
 // Sends a request to a backend by the runtime's fetch. Cloudflare's own cache is told not to store anything. If
 // Cloudflare answers instead of the backend, the attempt fails.
 import { fieldValue } from '../../../core/http/fields.ts';
+import { errorBytesToRead } from '../../../core/origins/error-code.ts';
 import { isFromPlatformCache, UNCACHED } from '../../../core/origins/platform-cache.ts';
-import {
-  ERROR_TEXT_BYTES_MAX,
-  FailedByPlatform,
-  maySayErrorCode,
-  platformFailure,
-} from '../../../core/origins/platform-failure.ts';
+import { FailedByPlatform, platformFailure } from '../../../core/origins/platform-failure.ts';
 import { adviceOnHost, hostnameOf, mustPassCache, renamedOrigin } from '../../../core/origins/way.ts';
 import { discard } from '../../runtime/discard.ts';
 import { exactHeaders } from '../request/headers.ts';
 import { isBodyOfGet, type OriginRequest, type OriginResponse, responseOf } from './origin-message.ts';
+import { peekText } from './peek-text.ts';
 
 /** `base`: scheme and authority of the URL; `cf`: settings for Cloudflare. */
 export async function sendByFetch(
@@ -43,7 +40,7 @@ export async function sendByFetch(
     discard(platform.body);
     return sendByFetch(origin, base, cf);
   }
-  return response.status < 400 ? response : ofOrigin(response, base);
+  return response.status < 400 ? response : ofOrigin(platform, base);
 }
 
 /** Uses the Host field's name as the URL's, which reaches the backend if both names are in the Worker's own zone. */
@@ -68,32 +65,12 @@ function isLoop({ status, fields }: OriginResponse): boolean {
 }
 
 /** Rejects with FailedByPlatform if the response is Cloudflare's own. */
-async function ofOrigin(response: OriginResponse, base: string): Promise<OriginResponse> {
-  const { status, fields } = response;
-  const head = { status, field: (name: string) => fieldValue(fields, name) };
-  const { text, body } = maySayErrorCode(head)
-    ? await peek(response.body)
-    : { text: null, body: response.body };
+async function ofOrigin(platform: Response, base: string): Promise<OriginResponse> {
+  const head = { status: platform.status, field: (name: string) => platform.headers.get(name) ?? undefined };
+  const bytesMax = errorBytesToRead(head);
+  const text = bytesMax === 0 ? null : await peekText(platform, bytesMax);
   const failure = platformFailure(head, text, hostnameOf(base));
-  if (failure === null) return body === response.body ? response : { ...response, body };
-  discard(body);
+  if (failure === null) return responseOf(platform);
+  discard(platform.body);
   throw new FailedByPlatform(failure);
-}
-
-/** The text of a body, null if it is too long for one of Cloudflare's errors; and the same body, still unread. */
-async function peek(
-  body: ReadableStream<Uint8Array> | null,
-): Promise<{ readonly text: string | null; readonly body: ReadableStream<Uint8Array> | null }> {
-  if (body === null) return { text: null, body };
-  const [looked, kept] = body.tee();
-  const reader = looked.getReader();
-  const decoder = new TextDecoder();
-  let text = '';
-  while (text.length <= ERROR_TEXT_BYTES_MAX) {
-    const { done, value } = await reader.read();
-    if (done) return { text, body: kept };
-    text += decoder.decode(value, { stream: true });
-  }
-  discard(reader);
-  return { text: null, body: kept };
 }

@@ -7,6 +7,7 @@ import {
   adviceOnHost,
   hostnameOf,
   isAddress,
+  needsSocketOnCloudflare,
   SocketNotOpened,
   wayTo,
   wayWithoutSocket,
@@ -32,10 +33,13 @@ export function sendToOrigin(origin: OriginRequest): Promise<OriginResponse> {
   const way = wayTo(destination, backend.ways, sentAt);
   if (way === 'socket') return trySocket(origin);
   if (way === 'renamed') return sendRenamed(origin);
+  const { hasAnswered } = backend.ways;
+  if (!hasAnswered && needsSocketOnCloudflare(backend.origin) && isOnCloudflare(origin.request))
+    return sendBySocket(origin);
   if (origin.isOnce && isUncertain(origin)) return trySocket(origin).catch(asOfFetch);
   // fetch would give the connection to other clients afterwards.
   if (authenticatesConnection(origin.fields) && !isOnCloudflare(origin.request)) return sendBySocket(origin);
-  return backend.ways.hasAnswered ? sendByFetch(origin) : tryFetch(origin);
+  return hasAnswered ? sendByFetch(origin) : tryFetch(origin);
 }
 
 /** fetch keeps an unused connection this long, and then opens a new one (seen on workerd 1.20261023). */
@@ -57,7 +61,8 @@ function asOfFetch(error: unknown): never {
 }
 
 /**
- * Cloudflare refuses to fetch some IP addresses. Until a backend has answered to fetch, it may have such an address.
+ * Cloudflare refuses to fetch IP addresses, and a request does not always show that it is on Cloudflare: one that another
+ * Worker has made has no `cf`. So until a backend has answered to fetch, a refusal is expected.
  */
 async function tryFetch(origin: OriginRequest): Promise<OriginResponse> {
   const { request, backend, body, sentAt } = origin;

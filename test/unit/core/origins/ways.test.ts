@@ -1,11 +1,13 @@
 // What stands between the edge and its origins on Cloudflare: its errors in an origin's place, its cache, and its ways.
 import { describe, expect, it } from 'vitest';
-import { isFromPlatformCache } from '../../../../core/origins/platform-cache.ts';
-import { maySayErrorCode, platformFailure } from '../../../../core/origins/platform-failure.ts';
+import { errorBytesToRead } from '../../../../core/origins/error-code.ts';
+import { boundCacheStatus, isFromPlatformCache } from '../../../../core/origins/platform-cache.ts';
+import { platformFailure } from '../../../../core/origins/platform-failure.ts';
 import {
   hostnameOf,
   mayShareZone,
   mustPassCache,
+  needsSocketOnCloudflare,
   newWaysMet,
   renamedOrigin,
   wayTo,
@@ -71,15 +73,81 @@ describe("an answer in an origin's place", () => {
     expect(platformFailure(page, null, 'a.example')).toBeNull();
   });
 
-  it('is looked for only in short texts of Cloudflare', () => {
-    expect(maySayErrorCode(head(403, { ...OF_PLATFORM, 'content-length': '16' }))).toBe(true);
-    expect(maySayErrorCode(head(403, OF_PLATFORM))).toBe(true);
-    expect(maySayErrorCode(head(403, { ...OF_PLATFORM, 'content-length': '33' }))).toBe(false);
-    expect(maySayErrorCode(head(403, { ...OF_PLATFORM, server: 'nginx' }))).toBe(false);
-    expect(maySayErrorCode(head(403, { ...OF_PLATFORM, 'content-type': 'text/html' }))).toBe(false);
-    expect(maySayErrorCode(head(403, { ...OF_PLATFORM, 'content-encoding': 'gzip' }))).toBe(false);
-    expect(maySayErrorCode(head(200, OF_PLATFORM))).toBe(false);
+  it('is the refusal of an IP address if a HEAD request gets it as JSON', () => {
+    const json = head(403, { server: 'cloudflare', 'content-type': 'application/json' });
+    expect(platformFailure(json, '', '192.0.2.1')?.isAddressRefused).toBe(true);
+    expect(platformFailure(json, '{"error":"not for you"}', '192.0.2.1')).toBeNull();
   });
+
+  it.each([
+    ['application/json; charset=utf-8', '{"error_code":1000,"cloudflare_error":true}', true],
+    ['application/problem+json', '{"error_code":1000,"cloudflare_error":true}', true],
+    ['application/json', '{"error_code":1015,"cloudflare_error":true}', false],
+    ['application/json', '{"error_code":1000}', false],
+    ['application/json', 'null', false],
+    ['text/markdown', '---\nerror_code: 1000\ncloudflare_error: true\n---\n', true],
+    ['text/markdown', '# Errors\nerror_code: 1000\ncloudflare_error: true\n', false],
+    ['text/html', '<span class="cf-error-code">1000</span>', true],
+    ['text/html', '<span data-translate="error">Error</span>\n  <span>1000</span>', true],
+    ['text/html', '<h1>Error 1000</h1>', false],
+  ])('as %s with the body %j is a failure: %s', (type, text, isFailure) => {
+    const failure = platformFailure(
+      head(403, { server: 'cloudflare', 'content-type': type }),
+      text,
+      'a.example',
+    );
+    expect(failure !== null).toBe(isFailure);
+  });
+
+  it('is known by CF-Error-Type without its body', () => {
+    const named = (code: string, server = 'cloudflare') => head(403, { server, 'cf-error-type': code });
+    expect(platformFailure(named('1000'), null, 'a.example')?.detail).toContain('1000');
+    expect(platformFailure(named('1020'), null, 'a.example')).toBeNull();
+    expect(platformFailure(named('1000', 'nginx'), null, 'a.example')).toBeNull();
+  });
+
+  it.each<[number, Record<string, string>, boolean]>([
+    [403, {}, true],
+    [403, { 'content-length': '16' }, true],
+    [403, { 'content-length': '33' }, false],
+    [403, { 'content-type': 'text/html', 'content-length': '8000' }, true],
+    [403, { 'content-type': 'text/html', 'content-length': '80000' }, false],
+    [403, { 'content-type': 'image/png' }, false],
+    [403, { 'cf-error-type': '1003' }, false],
+    [403, { server: 'nginx' }, false],
+    [200, {}, false],
+  ])('with status %i and %j is looked for in the body: %s', (status, fields, isRead) => {
+    expect(errorBytesToRead(head(status, { ...OF_PLATFORM, ...fields })) > 0).toBe(isRead);
+  });
+});
+
+const ASSET = {
+  'cf-cache-status': 'HIT',
+  etag: '"a"',
+  'cache-control': 'public, max-age=0, must-revalidate',
+};
+
+it.each<[Record<string, string>, string | null]>([
+  [ASSET, null],
+  [{ 'cf-cache-status': 'MISS' }, null],
+  [{ 'cf-cache-status': 'HIT' }, 'HIT'],
+  [{ ...ASSET, age: '0' }, 'HIT'],
+  [{ ...ASSET, 'cf-cache-status': 'STALE' }, 'STALE'],
+  [{ ...ASSET, 'cache-control': 'max-age=600' }, 'HIT'],
+  [{ ...ASSET, 'cache-control': 'max-age=0, must-revalidate, s-maxage=600' }, 'HIT'],
+  [{ ...ASSET, 'cdn-cache-control': 'max-age=600' }, 'HIT'],
+])("a bound Worker's response with %j has the cache status %s", (fields, expected) => {
+  expect(boundCacheStatus(Object.entries(fields))).toBe(expected);
+});
+
+it.each([
+  ['http://192.0.2.1:8080', true],
+  ['https://[2001:db8::1]', true],
+  ['http://127.0.0.1:8080', false],
+  ['http://[::1]:8080', false],
+  ['http://a.example', false],
+])('%s needs a socket on Cloudflare: %s', (origin, expected) => {
+  expect(needsSocketOnCloudflare(origin)).toBe(expected);
 });
 
 it.each([

@@ -1,0 +1,67 @@
+// Workers Cache in front of a Worker that is called through a service binding (workers/cache/configuration and
+// cache-keys). A server of the test plays the Worker. The caller's `cf` settings do not apply (workers/cache/limitations).
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import { store } from './answer-fetch.ts';
+import { lifetimeSeconds } from './cache-rules.ts';
+import { deliver, headText, joinTo } from './deliver.ts';
+import { edited, fieldValue, linesOf, without } from './field-lines.ts';
+import { listen } from './listen.ts';
+import { answerFrom, type Cache, freshIn } from './stored-response.ts';
+
+export interface BoundWorker {
+  /** Of 127.0.0.1. */
+  readonly port: number;
+  forgetResponses(): void;
+}
+
+/** Without these, a stale response is served for as long as the Worker fails. */
+const NEVER_STALE = /s-maxage|must-revalidate|proxy-revalidate|stale-if-error=0/i;
+
+export async function openBoundWorker(workerPort: number): Promise<BoundWorker> {
+  const cache: Cache = new Map();
+  const { server, port } = await listen((request, response) =>
+    // The binding throws if its Worker does.
+    callWorker(cache, workerPort, request, response).catch(() => void response.destroy()),
+  );
+  server.on('upgrade', (request, socket, first) => {
+    const head = Buffer.from(headText(request, request.url ?? '/', linesOf(request)), 'latin1');
+    joinTo(workerPort, socket, Buffer.concat([head, first])).catch(() => socket.destroy());
+  });
+  return { port, forgetResponses: () => cache.clear() };
+}
+
+async function callWorker(
+  cache: Cache,
+  port: number,
+  request: IncomingMessage,
+  response: ServerResponse,
+): Promise<void> {
+  // The key has neither the host nor the method.
+  const { method, url: key = '/', headers } = request;
+  const isRead = method === 'GET' || method === 'HEAD';
+  const fresh = isRead ? freshIn(cache, key) : null;
+  if (fresh) return answerFrom(fresh, request, response, 'HIT');
+  const stale = isRead ? cache.get(key) : undefined;
+  const mayServeStale = stale && !NEVER_STALE.test(fieldValue(stale.fields, 'cache-control') ?? '');
+  const answer = await deliver(request, response, { port, target: key, fields: linesOf(request) }).catch(
+    () => null,
+  );
+  const { statusCode: status = 500, statusMessage: reason = '' } = answer ?? {};
+  if (status >= 500 && mayServeStale) {
+    answer?.destroy();
+    return answerFrom(stale, request, response, 'STALE');
+  }
+  if (answer === null) throw new Error('The Worker threw');
+  answer.on('error', () => response.destroy());
+  const fields = without(linesOf(answer), ['cache-tag']);
+  const judged = { status, fields, hasAuthorization: headers.authorization !== undefined, now: Date.now() };
+  const seconds = method === 'GET' && status !== 206 ? lifetimeSeconds(judged, {}) : 0;
+  if (seconds > 0) store({ cache, key, seconds }, { status, reason, fields }, answer).catch(() => {});
+  // Static assets come with a status of their own (workers/static-assets/headers).
+  const own = fieldValue(fields, 'cf-cache-status');
+  const cacheStatus = own ?? (seconds === 0 ? 'BYPASS' : stale ? 'EXPIRED' : 'MISS');
+  response.writeHead(status, reason, edited(fields, { 'CF-Cache-Status': cacheStatus }).flat());
+  // Not by flushHeaders, which writes them in UTF-8.
+  response.write('', 'latin1');
+  answer.pipe(response);
+}
