@@ -157,6 +157,7 @@ describe('with its secrets', () => {
     await show('explain', '/v1/explain', { method: 'POST', json: { url: `${product.url}/page` } });
     await show('diff', '/v1/config?dryRun=1', { method: 'PUT', json: {} });
     await show('probe', '/v1/pools/echo/probe', { method: 'POST' });
+    await show('verify', '/v1/verify/0123456789abcdef/pools/echo/backends/a', { method: 'POST' });
     await show('alert test', '/v1/alerts/test', { method: 'POST' });
     await waitUntil(() => product.log.some((line) => line.includes('/explained')));
     shown.set('log', product.log.join('\n'));
@@ -183,6 +184,7 @@ describe('with its secrets', () => {
       ]),
     );
     expect(shown.get('alert test')).toContain('Cannot POST [secret]');
+    expect(JSON.parse(shown.get('verify') ?? '')).toMatchObject({ path: '/' });
     expect(shown.get('probe')).toContain('[secret]');
   });
 

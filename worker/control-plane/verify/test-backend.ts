@@ -48,14 +48,17 @@ export async function testBackend(given: Tested, run: string): Promise<BackendTe
   return { responses, path: path.replace(/\?.*/, ''), platformCache: isCached ? 'answered' : otherwise };
 }
 
-/** The path of the pool's health check, which is known to be harmless, or else the root of its first route. */
+/**
+ * The path of the pool's health check, which is known to be harmless, or else the root of its first route. A path that is a
+ * secret is not used, because the result shows the path.
+ */
 function destinationOf({ request, snapshot, pool, backend }: Tested): { path: string; host: string } {
   const routes = snapshot.config.routes.filter((route) => route.pool === pool.name);
   const named = routes.flatMap(({ match }) => match.hosts ?? []).find((host) => !isPattern(host));
   const { health } = pool.config;
   const rules = { stripPathPrefix: '', addPathPrefix: routes[0]?.request.addPathPrefix ?? '' };
   const path =
-    health && health.port === undefined && ['GET', 'HEAD'].includes(health.method)
+    typeof health?.path === 'string' && health.port === undefined && ['GET', 'HEAD'].includes(health.method)
       ? backend.basePath + health.path
       : originTarget('/', rules, backend.basePath);
   return { path, host: named ?? new URL(request.url).host };
