@@ -1,12 +1,15 @@
 // The one memory budget of an isolate. Whatever buffers a body or a value reserves its bytes here first, and the memory
 // tier gets what is left. The runtime can cancel a request without running `finally`, so reservations expire.
+// On Cloudflare, replicas may run in the edge's isolate. Their memory then comes out of the same budget.
 
 const MIB = 1_048_576;
-/** Buffers and memory tier together. Code, connections and garbage need the other half of Cloudflare's 128 MB. */
+/** Buffers, memory tier and replicas together. Code, connections and garbage need the other half of Cloudflare's 128 MB. */
 export const BUDGET_BYTES = 64 * MIB;
 /** The share that buffers may take, so that a burst of misses cannot empty the memory tier. */
 export const BUFFER_BYTES_MAX = 48 * MIB;
-/** Lent beyond that share to fetches that several requests read, so that coalescing outlasts a full budget. */
+/** What the replicas in an edge's isolate may keep in memory together. */
+export const REPLICA_BYTES_MAX = BUDGET_BYTES - BUFFER_BYTES_MAX;
+/** Lent beyond the buffers' share to fetches that several requests read, so that coalescing outlasts a full budget. */
 const BORROWED_BYTES_MAX = 12 * MIB;
 /** A buffer must leave a multiple of its size free, so that large bodies cannot crowd out small ones. */
 const HEADROOM_FACTOR = 4;
@@ -44,6 +47,14 @@ export interface Evictable {
   limitTo(bytes: number): void;
 }
 
+/** The replicas in this isolate. They come and go without the edge. */
+export interface Replicas {
+  /** The most that they keep in memory; 0 while there are none. */
+  readonly bytesMax: number;
+  /** Lowers that for good, also for replicas that start later. */
+  limitTo(bytes: number): void;
+}
+
 interface Entry {
   bytes: number;
   /** Part of `bytes`. */
@@ -60,9 +71,15 @@ export class MemoryBudget {
   #refusedAt = Number.NEGATIVE_INFINITY;
   #sweptAt = Number.NEGATIVE_INFINITY;
   #tier: Evictable | null = null;
+  readonly #replicas: Replicas | null;
+  /** As last counted. */
+  #replicaBytes = 0;
 
-  constructor(now: () => number) {
+  /** `replicas`: null if their memory does not count. */
+  constructor(now: () => number, replicas: Replicas | null = null) {
     this.#now = now;
+    this.#replicas = replicas;
+    replicas?.limitTo(REPLICA_BYTES_MAX);
   }
 
   get reservedBytes(): number {
@@ -108,8 +125,9 @@ export class MemoryBudget {
     return this.#fits(bytes, limitFor(bytes));
   }
 
-  /** Drops expired reservations. O(reservations) once a second, otherwise O(1). */
+  /** Drops expired reservations, and counts the replicas again. O(reservations) once a second, otherwise O(1). */
   sweep(): void {
+    if (this.#replicas !== null && this.#replicas.bytesMax !== this.#replicaBytes) this.#count(0, 0);
     if (this.#entries.size === 0) return;
     const nowMs = this.#now();
     if (Math.abs(nowMs - this.#sweptAt) < SWEEP_EVERY_MS) return;
@@ -166,7 +184,9 @@ export class MemoryBudget {
   #count(bytes: number, borrowedBytes: number): void {
     this.#reservedBytes += bytes;
     this.#borrowedBytes += borrowedBytes;
-    this.#tier?.limitTo(Math.max(0, Math.max(BUDGET_BYTES, this.#tier.bytesMax) - this.#reservedBytes));
+    this.#replicaBytes = this.#replicas?.bytesMax ?? 0;
+    const takenBytes = this.#reservedBytes + this.#replicaBytes;
+    this.#tier?.limitTo(Math.max(0, Math.max(BUDGET_BYTES, this.#tier.bytesMax) - takenBytes));
   }
 }
 

@@ -1,6 +1,7 @@
 // The Worker's module: its handler, and the Durable Object classes that the platform looks for here.
 import { PurgeCoordinator as Coordinator } from '../durable-objects/purge-coordinator.ts';
-import { edgeOf } from './isolate/compose.ts';
+import { MEMBER_SHARES } from '../durable-objects/storage/isolate-shares.ts';
+import { edgeOf, shareMemoryWith } from './isolate/compose.ts';
 import type { CombinerAnswer, CombinerRequest } from './kv/redis/call-combiner.ts';
 import { serve } from './serve.ts';
 import type { Env } from './types/env.ts';
@@ -11,6 +12,8 @@ export { ShardReplica } from '../durable-objects/shard-replica.ts';
 export { Telemetry } from '../durable-objects/telemetry.ts';
 
 export { KeyValue } from './kv/bindings/kv-namespace.ts';
+
+shareMemoryWith(MEMBER_SHARES);
 
 /** The combiners of hot Redis keys are objects of this class too, so a deployment needs no migration for them. */
 export class PurgeCoordinator extends Coordinator {

@@ -1,6 +1,11 @@
 // How much of an isolate's memory each of its members may use. Objects of one class may run in the same isolate and
 // share its 128 MB (Cloudflare's documents, "Durable Objects pricing", on duration). So the memory of all members
-// together is limited: each has an equal share, and a single one has all of it.
+// together is limited: each has an equal share, and a single one has all of it. An edge in the same isolate lowers
+// the limit, and counts it against its own budget.
+import type { Replicas } from '../../core/memory-budget.ts';
+
+/** What all parts add up to: 16 MiB each of recently read rows, unwritten changes and eviction ranks. */
+export const ALL_PARTS_BYTES = 48 * 1024 * 1024;
 
 /** An object whose memory grows and shrinks with its share. */
 export interface Sharer {
@@ -8,13 +13,23 @@ export interface Sharer {
   resize(part: number): void;
 }
 
-export class IsolateShares {
+export class IsolateShares implements Replicas {
+  #bytesMax = ALL_PARTS_BYTES;
   readonly #sharers = new Set<WeakRef<Sharer>>();
   /** No event tells when an object leaves memory. Its share goes to the others once it is collected. */
   readonly #collected = new FinalizationRegistry<WeakRef<Sharer>>((ref) => {
     this.#sharers.delete(ref);
     this.#share();
   });
+
+  get bytesMax(): number {
+    return this.#sharers.size === 0 ? 0 : this.#bytesMax;
+  }
+
+  limitTo(bytes: number): void {
+    this.#bytesMax = Math.min(this.#bytesMax, bytes);
+    this.#share();
+  }
 
   join(sharer: Sharer): void {
     const ref = new WeakRef(sharer);
@@ -25,7 +40,7 @@ export class IsolateShares {
 
   #share(): void {
     const alive = [...this.#sharers].flatMap((ref) => ref.deref() ?? []);
-    for (const sharer of alive) sharer.resize(1 / alive.length);
+    for (const sharer of alive) sharer.resize(this.#bytesMax / ALL_PARTS_BYTES / alive.length);
   }
 }
 

@@ -11,7 +11,7 @@ import { RenewalPace } from '../../core/cache/memory/renewal-pace.ts';
 import { healthMonitor, homeOf, type SingleObject, singleObject } from '../../core/config/named-objects.ts';
 import { confineWorker, jurisdictionSetting } from '../../core/directory/jurisdiction.ts';
 import { ProofLog } from '../../core/load-balancing/health/proof-log.ts';
-import { MemoryBudget } from '../../core/memory-budget.ts';
+import { MemoryBudget, type Replicas } from '../../core/memory-budget.ts';
 import { PendingInvalidations } from '../../core/purging/pending-invalidations.ts';
 import { seededRandom } from '../../core/random.ts';
 import { CopyRenewals } from '../../core/replication/client/copy-renewals.ts';
@@ -58,13 +58,22 @@ let edge: Edge | null = null;
 const byEnv = new WeakMap<Env, { readonly key: string; readonly deployment: Deployment }>();
 const byKey = new RecentTexts<Deployment>(REMEMBERED_MAX);
 
+let replicasOfIsolate: Replicas | null = null;
+
+/** Call before the first request. */
+export function shareMemoryWith(replicas: Replicas): void {
+  replicasOfIsolate = replicas;
+}
+
 /** The isolate's edge. The first request builds it, since the runtime gives no random numbers before. */
 export function edgeOf(unconfined: Env): Edge {
   const env = confineWorker(unconfined);
   if (edge?.env !== env) {
     const known = byEnv.get(env);
     const key = known?.key ?? deploymentKeyOf(env);
-    const deployment = known?.deployment ?? byKey.get(key) ?? createDeployment(env);
+    // Only Cloudflare limits an isolate's memory.
+    const replicas = env.ROUNDEL_ONE_MACHINE === undefined ? replicasOfIsolate : null;
+    const deployment = known?.deployment ?? byKey.get(key) ?? createDeployment(env, replicas);
     byEnv.set(env, { key, deployment });
     byKey.set(key, deployment);
     edge = deployment(env);
@@ -75,7 +84,7 @@ export function edgeOf(unconfined: Env): Edge {
 /** An edge that shares nothing with any other, like that of a new isolate. */
 export function separateEdge(unconfined: Env): Edge {
   const env = confineWorker(unconfined);
-  return createDeployment(env)(env);
+  return createDeployment(env, null)(env);
 }
 
 function remembered<T>(known: RecentTexts<T>, key: string, create: () => T): T {
@@ -84,7 +93,7 @@ function remembered<T>(known: RecentTexts<T>, key: string, create: () => T): T {
   return value;
 }
 
-function createDeployment(first: Env): Deployment {
+function createDeployment(first: Env, replicas: Replicas | null): Deployment {
   /** The environment of the latest request. Work that requests share, such as reading the configuration, uses it. */
   let env = first;
   if (jurisdictionSetting(first).type === 'local') {
@@ -95,7 +104,7 @@ function createDeployment(first: Env): Deployment {
   const random = seededRandom(seed);
   const isolateId = crypto.randomUUID().replaceAll('-', '');
   let requests = 0;
-  const budget = new MemoryBudget(now);
+  const budget = new MemoryBudget(now, replicas);
   const loans = new BodyLoans(budget);
   let memory = new MemoryTier(0);
   const newRequestId = () => `${isolateId}-${(requests++).toString(36)}`;

@@ -2,9 +2,14 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { describe, expect, it } from 'vitest';
+import { BUDGET_BYTES, BUFFER_BYTES_MAX, MemoryBudget } from '../../../core/memory-budget.ts';
 import type { Row } from '../../../core/replication/state/store.ts';
 import { EvictionRanks } from '../../../durable-objects/storage/eviction-ranks.ts';
-import { IsolateShares, type Sharer } from '../../../durable-objects/storage/isolate-shares.ts';
+import {
+  ALL_PARTS_BYTES,
+  IsolateShares,
+  type Sharer,
+} from '../../../durable-objects/storage/isolate-shares.ts';
 import { RecentMap } from '../../../durable-objects/storage/recent-map.ts';
 import { RowMemory } from '../../../durable-objects/storage/row-memory.ts';
 import { waitUntil } from '../../support/wait-until.ts';
@@ -76,5 +81,45 @@ describe('shard members in one isolate', () => {
       collectGarbage();
       return parts.at(-1) === 1;
     });
+  });
+});
+
+describe('an edge in the isolate of shard members', () => {
+  const MIB = 2 ** 20;
+
+  function edgeBeside(shares: IsolateShares) {
+    const budget = new MemoryBudget(() => 0, shares);
+    const tier = {
+      bytesMax: BUDGET_BYTES,
+      limit: 0,
+      limitTo(bytes: number) {
+        tier.limit = bytes;
+      },
+    };
+    budget.attach(tier);
+    return { budget, tier };
+  }
+
+  it.each([
+    [1, 0],
+    [0, 3],
+    [6, 6],
+  ])('shares one budget with %i members that start before it and %i after', (before, after) => {
+    const shares = new IsolateShares();
+    const members = Array.from({ length: before + after }, () => new Member());
+    for (const member of members.slice(0, before)) shares.join(member);
+    const { budget, tier } = edgeBeside(shares);
+    for (const member of members.slice(before)) shares.join(member);
+    for (const member of members) member.work();
+    budget.sweep();
+    const memberBytes = (sum(members, ({ ranks }) => ranks.count) / ROWS) * ALL_PARTS_BYTES;
+    expect(memberBytes).toBeGreaterThan(15 * MIB);
+    expect(memberBytes + tier.limit).toBeLessThanOrEqual(BUDGET_BYTES);
+    expect(budget.open().resize(BUFFER_BYTES_MAX, true)).toBe(true);
+    expect(memberBytes + tier.limit + budget.reservedBytes).toBeLessThanOrEqual(BUDGET_BYTES);
+  });
+
+  it('has the whole budget while there are none', () => {
+    expect(edgeBeside(new IsolateShares()).tier.limit).toBe(BUDGET_BYTES);
   });
 });
