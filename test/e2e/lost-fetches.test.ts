@@ -40,7 +40,7 @@ beforeAll(async () => {
     config: {
       // No idle timeout closes a fetch while a test waits for that.
       pools: { web: { backends, timeouts: { idleMs: 600_000, attemptMs: 600_000 } } },
-      routes: [{ id: 'all', pool: 'web', cache: { enabled: true } }],
+      routes: [{ id: 'all', pool: 'web', cache: { enabled: true, maxObjectBytes: 100_000 } }],
       shards: { count: 1, replicas: 1 },
     },
   });
@@ -172,6 +172,27 @@ describe.concurrent('when the request that runs a shared fetch is cancelled', ()
     readers[fetching]?.leave();
     (await url.respond(2, SIZED, WHOLE)).end();
     expect(await readers[1 - fetching]?.result).toEqual(complete(WHOLE));
+  });
+
+  it.each([
+    ['is completed', 'a', true],
+    ['is aborted if a byte differs that is no longer in memory', 'x', false],
+  ])('a body that has outgrown the cache %s', async (_, byte, isComplete) => {
+    const url = resource();
+    const first = url.download();
+    const response = await url.respond(0, UNSIZED, START);
+    await first.has(START);
+    const reader = url.download();
+    let sent = START;
+    for (const more of [WHOLE, MIDDLE]) {
+      await Promise.all([first.has(sent), reader.has(sent)]);
+      response.write(more);
+      sent += more;
+    }
+    await reader.has(sent);
+    first.leave();
+    (await url.respond(1, UNSIZED, sent.slice(0, 10_000) + byte + sent.slice(10_001) + END)).end();
+    expect(await reader.result).toEqual({ isComplete, text: isComplete ? sent + END : sent });
   });
 
   it('a request that waits in another isolate fetches for itself', async () => {
