@@ -32,9 +32,10 @@ export const backendTestSchema = z
     ),
     path: z.string().describe('The requested path, without its query.'),
     platformCache: z
-      .enum(['answered', 'not-seen', 'unknown'])
+      .enum(['answered', 'or-static-asset', 'not-seen', 'unknown'])
       .describe(
-        "Whether Cloudflare's cache responded instead of the backend; `unknown` if a request failed.",
+        "Whether Cloudflare's cache responded instead of the backend. `or-static-asset`: a bound Worker's " +
+          'hit that may be either. `unknown`: a request failed.',
       ),
   })
   .meta({ id: 'BackendTest' });

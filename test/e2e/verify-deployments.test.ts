@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { repository } from '../../local/support/repository.ts';
-import { startOrigin } from '../../origin-mock/start-origin.ts';
+import { type RunningOrigin, startOrigin } from '../../origin-mock/start-origin.ts';
 import { ApiClient } from '../../worker/api/client.ts';
 import { bundleOf } from '../support/bundles.ts';
 import { bundleOnMiniflare } from '../support/on-miniflare.ts';
@@ -48,11 +48,53 @@ describe('on the stand-in for Cloudflare', () => {
     expect(detailOf('backend web/b1')).toBe(detailOf('backend web/b0'));
   });
 
-  it("fails a backend without a DNS record, and one behind another zone's cache", async () => {
-    await configure('missing.example.com', 'other.example.net');
+  it("fails backends that Cloudflare cannot or may not reach, and one behind another zone's cache", async () => {
+    await product.network?.name('worker.example.com', {
+      port: product.origins[0]?.port ?? 0,
+      fault: 'worker-in-zone',
+    });
+    await configure('missing.example.com', 'other.example.net', 'worker.example.com');
     const { failed, stdout } = await verifyAt(product.url, product.adminToken);
-    expect(failed, stdout).toEqual(['backend web/b0', 'cache-behind web/b1']);
+    expect(failed, stdout).toEqual(['backend web/b0', 'cache-behind web/b1', 'backend web/b2']);
   });
+});
+
+it('fails a bound Worker with a cache, and leaves one open whose hits may be static assets', async () => {
+  const [cached, uncached, assets] = await Promise.all([
+    startOrigin({ scripts: [{ answer: ['200', 'Cache-Control: max-age=600'] }] }),
+    startOrigin({ scripts: [{ answer: ['200', 'Cache-Control: no-store'] }] }),
+    startOrigin({
+      scripts: [{ answer: ['200', 'Cache-Control: max-age=600', 'ETag: "a"', 'CF-Cache-Status: HIT'] }],
+    }),
+  ]);
+  const verifyBound = async (boundWorkersCache: boolean, bound: Readonly<Record<string, RunningOrigin>>) => {
+    const backends = Object.keys(bound).map((id) => ({
+      id,
+      url: 'http://shop.test',
+      binding: id.toUpperCase(),
+    }));
+    const product = await startProduct({
+      world: 'cloudflare',
+      network: { boundWorkersCache },
+      services: Object.fromEntries(
+        Object.entries(bound).map(([id, { port }]) => [id.toUpperCase(), `127.0.0.1:${port}`]),
+      ),
+      config: { pools: { web: { backends } }, staleness: { boundMs: 1_000 } },
+    });
+    return verifyAt(product.url, product.adminToken).finally(() => product.stop());
+  };
+  try {
+    expect(await verifyBound(true, { cached, uncached })).toMatchObject({
+      failed: ['cache-behind web/cached'],
+      notChecked: ['method BAN'],
+    });
+    expect(await verifyBound(false, { assets })).toMatchObject({
+      failed: [],
+      notChecked: ['method BAN', 'cache-behind web/assets'],
+    });
+  } finally {
+    await Promise.all([cached, uncached, assets].map((origin) => origin.stop()));
+  }
 });
 
 describe('on miniflare', () => {

@@ -50,6 +50,10 @@ function checksOf(session: RunSession, { pool, id, isDisabled }: Backend): Check
           throw error instanceof NotChecked ? error : unreached;
         });
         if (platformCache === 'unknown') throw unreached;
+        if (platformCache === 'or-static-asset') {
+          const remedy = 'make sure that the bound Worker does not have cache.enabled';
+          throw new NotChecked("the bound Worker's cache and its static assets report hits alike", remedy);
+        }
         if (platformCache === 'answered')
           throw new Fault("Cloudflare's cache responded instead of the backend");
         return "no response came from Cloudflare's cache";

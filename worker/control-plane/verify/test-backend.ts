@@ -4,7 +4,7 @@ import type { BackendTest } from '../../../core/api/verify.ts';
 import { isPattern } from '../../../core/glob.ts';
 import { fieldValue } from '../../../core/http/fields.ts';
 import { fieldsToOrigin } from '../../../core/http/forwarding/forward-fields.ts';
-import { isFromPlatformCache } from '../../../core/origins/platform-cache.ts';
+import { isFromPlatformCache, mayBeStaticAsset } from '../../../core/origins/platform-cache.ts';
 import { newWaysMet, openMsOf } from '../../../core/origins/way.ts';
 import { failureOf } from '../../data-plane/origin/attempt.ts';
 import { hostFor, originTarget } from '../../data-plane/origin/origin-target.ts';
@@ -22,6 +22,8 @@ const RESPONSE_MS_MAX = 10_000;
 /** JSON comes first: Cloudflare words its errors by `Accept`, and the first response decides the transport. */
 const ACCEPTS = ['application/json', 'text/html'];
 
+const WORST_FIRST = ['answered', 'unknown', 'or-static-asset'] as const;
+
 interface Tested {
   readonly request: Request;
   readonly edge: Edge;
@@ -30,7 +32,7 @@ interface Tested {
   readonly backend: RuntimeBackend;
 }
 
-type Result = BackendTest['responses'][number] & { readonly isCached: boolean };
+type Result = BackendTest['responses'][number] & { readonly cache: BackendTest['platformCache'] };
 
 export async function testBackend(given: Tested, run: string): Promise<BackendTest> {
   // It starts without what earlier requests have learned, like a new isolate, and teaches them nothing.
@@ -38,14 +40,16 @@ export async function testBackend(given: Tested, run: string): Promise<BackendTe
   const { path, host } = destinationOf(tested);
   const results: Result[] = [];
   for (const accept of ACCEPTS) results.push(await get(tested, host, path, accept));
-  const responses = results.map(({ isCached: _, ...response }) => response);
+  const responses = results.map(({ cache: _, ...response }) => response);
   // By default Cloudflare caches by file extension, also a 404 (cache/how-to/configure-cache-status-code).
   const file = `${tested.backend.basePath}/roundel-verify-${run}.css`;
   const hasFailed = () => results.some(({ status }) => status === null);
   for (let n = 0; n < 2 && !hasFailed(); n++) results.push(await get(tested, host, file, 'text/css'));
-  const isCached = results.some((one) => one.isCached) || Number.isFinite(tested.backend.ways.cacheMetAt);
-  const otherwise = hasFailed() ? 'unknown' : 'not-seen';
-  return { responses, path: path.replace(/\?.*/, ''), platformCache: isCached ? 'answered' : otherwise };
+  const seen = results.map(({ cache }) => cache);
+  // Then a request was repeated in a way that passes the cache.
+  if (Number.isFinite(tested.backend.ways.cacheMetAt)) seen.push('answered');
+  const platformCache = WORST_FIRST.find((one) => seen.includes(one)) ?? 'not-seen';
+  return { responses, path: path.replace(/\?.*/, ''), platformCache };
 }
 
 /**
@@ -90,7 +94,7 @@ async function get(tested: Tested, host: string, target: string, accept: string)
   const { attemptMs, firstByteMs } = pool.config.timeouts;
   const limitMs = Math.min(attemptMs, firstByteMs, RESPONSE_MS_MAX);
   const controller = new AbortController();
-  const failed = (error: string) => ({ accept, status: null, error, isCached: false });
+  const failed = (error: string): Result => ({ accept, status: null, error, cache: 'unknown' });
   try {
     const sent = sendToOrigin({
       // Transports take the method from it, and learn from its `cf` whether they are on Cloudflare.
@@ -109,8 +113,10 @@ async function get(tested: Tested, host: string, target: string, accept: string)
     const response = await within(sent, limitMs);
     if (response === null) return failed(`no response headers within ${limitMs} ms`);
     discard(response.body);
+    const hit =
+      backend.binding !== null && mayBeStaticAsset(response.fields) ? 'or-static-asset' : 'answered';
     const isCached = isFromPlatformCache(fieldValue(response.fields, 'cf-cache-status'));
-    return { accept, status: response.status, error: null, isCached };
+    return { accept, status: response.status, error: null, cache: isCached ? hit : 'not-seen' };
   } catch (error) {
     return failed(failureOf(error).detail);
   } finally {
