@@ -39,9 +39,12 @@ export async function answerRange(
   if (!(part instanceof Response) || !mayRepeat) return part;
   const accepted = clientAcceptEncoding(request);
   const isDecoded = ({ headers }: Response) => isDecodedByPlatform(headers.get('content-encoding'), accepted);
-  const isUnusable = part.status === 206 && isDecoded(part);
-  // A 416 does not say whether the length that it names is that of a compressed file.
-  const isUncertain = part.status === 416 && !acceptsPlatformCodings(accepted);
+  // A 416 does not say whether the length that it names is that of a compressed file. A stored response does.
+  const stored = part.status === 416 ? tally.stored : null;
+  const isUnusable = stored
+    ? isDecodedByPlatform(fieldValue(stored.fields, 'content-encoding') ?? null, accepted)
+    : part.status === 206 && isDecoded(part);
+  const isUncertain = part.status === 416 && stored === null && !acceptsPlatformCodings(accepted);
   if (!isUnusable && !isUncertain) return part;
 
   if (isUnusable) discard(part.body);
