@@ -221,6 +221,8 @@ describe('the roundel command', PATIENT, () => {
     const hello = await fetch(`${url}/hello`);
     expect(await hello.text()).toMatch(/^Hello from origin [a-d]: GET \/hello\n$/);
     expect(readFileSync(join(folder, '.roundel/state/admin-token'), 'utf8').trim()).toBe(token);
+    const verify = runStart({ command: ['npx', 'roundel', 'verify'], args: [], folder, env: { ...env } });
+    expect(await verify.ended, verify.stdout() + verify.stderr()).toBe(0);
     expect(readdirSync(installed, { recursive: true })).toEqual(before);
     start.signalGroup('SIGINT');
     await start.ended;

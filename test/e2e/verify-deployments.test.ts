@@ -143,7 +143,9 @@ it('names the secrets and the backup destination that a deployment has lost', { 
 });
 
 it('passes against `npm start`', { tags: 'slow' }, async () => {
-  const { url, token } = await runStart({ args: ['--port', '0', '--state', join(folder, 'state')] }).ready();
+  const { url, token } = await runStart({
+    args: ['--port', '0', '--mock-port', '0', '--state', join(folder, 'state')],
+  }).ready();
   const { failed, notChecked, stdout } = await verifyAt(url, token);
   expect([failed, notChecked], stdout).toEqual([[], []]);
 });
