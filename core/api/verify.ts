@@ -10,7 +10,9 @@ const deploymentSchema = z.object({
       page: z.string().nullable().describe('A test page that this shard caches.'),
     }),
   ),
-  backends: z.array(z.object({ pool: z.string(), id: z.string(), isDisabled: z.boolean() })),
+  backends: z.array(
+    z.object({ pool: z.string(), id: z.string(), isDisabled: z.boolean(), isUnhealthy: z.boolean() }),
+  ),
   acceptsPurgeMethods: z.boolean().describe('Whether a route accepts `PURGE` and `BAN`.'),
 });
 

@@ -119,6 +119,12 @@ describe('on miniflare', () => {
   });
 });
 
+it('names a home region that is ignored', async () => {
+  const product = await startProduct({ world: 'plain', env: { ROUNDEL_HOME: 'europe' } });
+  const { failed, detailOf } = await verifyAt(product.url, product.adminToken).finally(() => product.stop());
+  expect([failed, detailOf('bindings')]).toEqual([['bindings'], expect.stringContaining('ROUNDEL_HOME')]);
+});
+
 it('names the secrets and the backup destination that a deployment has lost', { tags: 'slow' }, async () => {
   const stateDir = join(folder, 'lost');
   const before = await startProduct({

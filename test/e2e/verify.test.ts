@@ -281,6 +281,14 @@ describe('a backend', () => {
     });
   });
 
+  it('fails if it responds but is unhealthy', async () => {
+    const health = { path: '/status/404', intervalMs: 1_000, fall: 1 };
+    await withConfig({ ...configWith([]), pools: { web: { backends: [backendA()], health } } }, async () => {
+      await waitUntil(async () => (await product.api.text('/v1/verify/run')).includes('"isUnhealthy":true'));
+      expect((await verify()).failed).toEqual(['backend web/a']);
+    });
+  });
+
   it('gets the path of its health check and its Host header', async () => {
     const [a] = product.origins;
     const config = configWith([{ id: 'a', url: `${a?.url}/base`, hostHeader: 'shop.test' }]);

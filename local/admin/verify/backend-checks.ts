@@ -15,7 +15,7 @@ export function backendChecks(session: RunSession, { backends }: VerifiedDeploym
   }));
 }
 
-function checksOf(session: RunSession, { pool, id, isDisabled }: Backend): Check[] {
+function checksOf(session: RunSession, { pool, id, isDisabled, isUnhealthy }: Backend): Check[] {
   const subject = `${pool}/${id}`;
   const path = `/v1/verify/${session.id}/pools/${encodeURIComponent(pool)}/backends/${encodeURIComponent(id)}`;
   let tested: Promise<BackendTest> | null = null;
@@ -36,6 +36,8 @@ function checksOf(session: RunSession, { pool, id, isDisabled }: Backend): Check
           const { accept, status, error } = failed;
           throw new Fault(`GET ${path} with Accept: ${accept}: ${error ?? `status ${status}`}`);
         }
+        if (isUnhealthy)
+          throw new Fault('it responds, but fails its health check', 'run `roundel health` to see why');
         return `GET ${path}: ${responses.map(({ accept, status }) => `${status} for ${accept}`).join(', ')}`;
       },
     },

@@ -1,6 +1,7 @@
 // Tells `roundel verify` what there is to check: missing bindings, the backends, and names that lead to each shard.
 import type { VerifiedDeployment, VerifyPlan } from '../../../core/api/verify.ts';
 import { unusableSecrets } from '../../../core/config/credential-fields.ts';
+import { homeProblem } from '../../../core/config/named-objects.ts';
 import { SECRET_ADVICE } from '../../../core/config/schema/resolve-secret.ts';
 import type { Config } from '../../../core/config/schema/schema.ts';
 import { BINDING_ADVICE, bindingProblem } from '../../../core/origins/binding.ts';
@@ -34,9 +35,17 @@ export function planVerification(env: Env, snapshot: EdgeSnapshot | null, run: s
   );
   if (snapshot === null) return { bindingProblems: missing, deployment: null };
   return {
-    bindingProblems: [...missing, ...configuredProblems(env, snapshot.config)],
+    bindingProblems: [...missing, ...homeProblems(env), ...configuredProblems(env, snapshot.config)],
     deployment: deploymentOf(snapshot, run),
   };
+}
+
+function homeProblems({ ROUNDEL_HOME: home }: Env): BindingProblem[] {
+  const problem = homeProblem(home);
+  if (problem === null) return [];
+  const remedy =
+    'correct it. Objects stay where they were created, so deploy under a new Worker name if their location matters';
+  return [{ problem: `ROUNDEL_HOME is ignored: it ${problem}`, remedy }];
 }
 
 function configuredProblems(
@@ -62,7 +71,7 @@ function configuredProblems(
   return problems;
 }
 
-function deploymentOf({ config, shardMap }: EdgeSnapshot, run: string): VerifiedDeployment {
+function deploymentOf({ config, health, shardMap }: EdgeSnapshot, run: string): VerifiedDeployment {
   const namesByShard = (nameOf: (n: number) => string, entryKeyOf: (name: string) => string) => {
     const names = new Map<number, string>();
     for (let n = 0; n < NAMES_PER_SHARD * shardMap.groups.length; n++) {
@@ -86,7 +95,12 @@ function deploymentOf({ config, shardMap }: EdgeSnapshot, run: string): Verified
         : [],
     ),
     backends: Object.entries(config.pools).flatMap(([pool, { backends }]) =>
-      backends.map(({ id, state }) => ({ pool, id, isDisabled: state === 'disabled' })),
+      backends.map(({ id, state }) => ({
+        pool,
+        id,
+        isDisabled: state === 'disabled',
+        isUnhealthy: health[pool]?.[id]?.state === 'unhealthy',
+      })),
     ),
     acceptsPurgeMethods: config.routes.some(
       ({ cache }) => cache.purgeMethod || cache.purgeAllow !== undefined,
