@@ -34,7 +34,7 @@ it("the minimum raises the TTL at the edge, and clients get the origin's Cache-C
   expect(Number(headers.age)).toBeGreaterThanOrEqual(7);
 });
 
-it('the minimum does not apply when a HEAD with cookies renews a response', async () => {
+it('a HEAD with cookies gives a response with a TTL of 0 neither the minimum nor its headers', async () => {
   const answer = (renewed: number) =>
     `200\nCache-Control: max-age=0, stale-if-error=600\nX-Renewed: ${renewed}\n\nx`;
   product.origins[0]?.script({ on: 'GET /head', answer: answer(0) }, { on: 'HEAD /head', answer: answer(1) });
@@ -42,11 +42,15 @@ it('the minimum does not apply when a HEAD with cookies renews a response', asyn
   const ask = (method: string, headers: Record<string, string>) =>
     askEdge(product.url, 'site.test', { method, path: '/head', headers });
   await ask('HEAD', { 'cache-control': 'no-cache', cookie: 'session=1' });
-  const renewed = await waitUntil(async () => {
+  const stale = await waitUntil(async () => {
     const { headers } = await ask('GET', { 'cache-control': 'max-stale' });
-    return headers['x-renewed'] === '1' ? headers : null;
+    return /; hit; ttl=(0|-\d+)\b/.test(String(headers['cache-status'])) ? headers : null;
   });
-  expect(renewed['cache-status']).toMatch(/; hit; ttl=(0|-\d+)\b/);
+  expect(stale['x-renewed']).toBe('0');
+  await ask('HEAD', {});
+  await waitUntil(
+    async () => (await ask('GET', { 'cache-control': 'max-stale' })).headers['x-renewed'] === '1',
+  );
 });
 
 it('a new maximum applies to what is in memory and in the shard', async () => {

@@ -22,8 +22,8 @@ export type Superseding =
   /** The stored response must be removed, and so must the other variants of its URL, which show the same resource. */
   | 'withdrawn';
 
-/** These are about the timing, the conditions, the size or the rate of one request. */
-const STATUSES_OF_THE_REQUEST = new Set([304, 408, 412, 413, 416, 421, 425, 429, 431]);
+/** These are about the preferences, the timing, the conditions, the size or the rate of one request. */
+const STATUSES_OF_THE_REQUEST = new Set([304, 406, 408, 412, 413, 416, 421, 425, 429, 431]);
 
 /** `storable`: what `decideStorable` says about `exchange`. O(fields). */
 export function decideSuperseding(
@@ -45,8 +45,9 @@ export function decideSuperseding(
 }
 
 /**
- * The stored variant about which the response to a vary miss, or to a miss beside a part, tells, if any. Another coding is the same page. Other variants may
- * exist where this one does not, so they count only once they are stale, and would need a revalidation anyway.
+ * For a request that no stored variant or part can serve: a stored response that ends if the origin has withdrawn the page.
+ * Another coding or a part is the same page. Other variants may exist where the requested one does not, so they count only
+ * once they are stale, and would need a revalidation anyway.
  */
 export function siblingOf(
   request: KeyedRequest,

@@ -49,6 +49,7 @@ describe('decideSuperseding', () => {
     ['an unsatisfiable range', RANGE, 416, [], 'unaffected'],
     ["a 304 for the client's own copy", GET, 304, [], 'unaffected'],
     ['a wrong API key', KEYED, 401, [], 'unaffected'],
+    ['an unacceptable Accept', GET, 406, [], 'unaffected'],
     ['a rate limit', GET, 429, [], 'unaffected'],
     ["Cloudflare's 522", GET, 522, [], 'unaffected'],
   ])('for %s', (_, request, status, fields, expected) => {
