@@ -4,7 +4,7 @@ import type { TestTagDefinition } from 'vitest/config';
 /** The files of test/e2e that `npm test` runs. `npm run test:integration` runs all others. */
 export const SMOKE_FILES = [
   // Load balancing, failover, caching and site rules.
-  'data-plane-forwarding',
+  'data-plane-layers',
   'kill-backend',
   'data-plane-cache',
   'site-rules',
