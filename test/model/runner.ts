@@ -1,5 +1,6 @@
 // Plays generated sites against the whole product. Each site has its own host, so many share one configuration and
 // run concurrently, which hides the waits for the staleness bound. They share the clock too, so all begin a period together.
+
 import { Agent, request as httpRequest, type IncomingMessage } from 'node:http';
 import { text } from 'node:stream/consumers';
 import type { ConfigDocument } from '../../core/config/schema/schema.ts';
@@ -13,6 +14,7 @@ import { EDGES } from './plan.ts';
 import { AFFINITY_COOKIE, POOLS, servingPool } from './pools.ts';
 import { defaultsOf, writtenRoute } from './route-defaults.ts';
 import { BOUND_MS, PAUSES, RECONFIGURED } from './timeline.ts';
+import { Turns } from './turns.ts';
 import type {
   ClientRequest,
   Exchange,
@@ -81,7 +83,8 @@ export async function startRunner(): Promise<Runner> {
       histories.clear();
       for (const site of sites)
         histories.set(site.seed, { site, exchanges: [], deliveries: [], version: 0, period: 0 });
-      const players = [...histories.values()].map((history) => playerOf(product, history));
+      const turns = new Turns();
+      const players = [...histories.values()].map((history) => playerOf(product, history, turns));
       for (const [number, pause] of PAUSES.entries()) {
         await clock.advance(product, pause);
         if (number === 0 || RECONFIGURED.includes(number)) {
@@ -103,7 +106,7 @@ export async function startRunner(): Promise<Runner> {
 }
 
 /** Returns a function that plays one period of the site. */
-function playerOf(product: Product, history: History): (period: number) => Promise<void> {
+function playerOf(product: Product, history: History, turns: Turns): (period: number) => Promise<void> {
   const { site, exchanges, deliveries } = history;
   const agent = new Agent({ keepAlive: true });
   let purges: readonly Purge[] = [];
@@ -130,7 +133,7 @@ function playerOf(product: Product, history: History): (period: number) => Promi
     const { by, value, isStrict, sender } = purge;
     history.version++;
     if (sender) {
-      const answer = await exchange(sender, period, step);
+      const answer = await turns.take('purge', () => exchange(sender, period, step));
       exchanges.push(answer);
       const isRefused = !isAnswerToPurge(answer) || answer.status !== 200;
       if (!isRefused) await outlast(BOUND_MS);
@@ -141,7 +144,7 @@ function playerOf(product: Product, history: History): (period: number) => Promi
       purgeId: `model-${site.seed}-${history.version}`,
       ...(isStrict ? { guarantee: 'strict' } : {}),
     };
-    await call(product, '/v1/purge', json, 0);
+    await turns.take('purge', () => call(product, '/v1/purge', json, 0));
     if (!isStrict) await outlast(BOUND_MS);
     return purge;
   };
@@ -178,7 +181,12 @@ function playerOf(product: Product, history: History): (period: number) => Promi
     const period = site.periods[number] as Period;
     history.period = number;
     try {
-      for (const step of period.steps) await playStep(period, step);
+      for (const step of period.steps) {
+        // A write may invalidate a cache group, which is a purge by tag.
+        const writes = step.requests.some(({ method }) => !['GET', 'HEAD', 'OPTIONS'].includes(method));
+        const kind = writes ? 'purge' : step.isCrowd && !step.purge ? 'crowd' : null;
+        await (kind === null ? playStep(period, step) : turns.take(kind, () => playStep(period, step)));
+      }
     } catch (cause) {
       throw new Error(`ROUNDEL_TEST_SEED=${site.seed} broke off after ${exchanges.length} requests`, {
         cause,
