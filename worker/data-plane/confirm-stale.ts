@@ -80,6 +80,7 @@ async function staleInstead(
     }
     const { stored } = stale;
     const origin = outcome.type === 'answered' ? outcome : null;
+    // The lease is left out, so that no second release can arrive first and hide the failure from those who wait.
     return { type: 'from-stale', cached: { ...cached, lease: null }, stored, ...body, origin };
   }
   discard(stale.body);

@@ -27,7 +27,7 @@ import { recall } from './memory-copies.ts';
 
 const BYPASS = { type: 'bypass', forward: 'bypass', reason: 'shard-unavailable' } as const;
 
-/** Responses to requests with these or with credentials often cannot be shared, which must not stop plain requests from sharing. */
+/** Requests with these headers, or with credentials, fetch apart from plain ones: their responses often cannot be shared. */
 const SPECIAL = new Set(['cookie', 'cache-control', 'range']);
 
 export async function withoutShard(visit: Visit, keyed: KeyedLookup): Promise<CacheAnswer> {
