@@ -11,7 +11,14 @@ import {
 } from '../config/schema/regions.ts';
 import { unusableJurisdiction } from './refusals.ts';
 
-const BINDINGS = ['DIRECTORY', 'SHARD_REPLICA', 'HEALTH_MONITOR', 'PURGE_COORDINATOR', 'TELEMETRY'] as const;
+/** The bindings of Roundel's Durable Object namespaces. */
+export const OBJECT_BINDINGS = [
+  'DIRECTORY',
+  'SHARD_REPLICA',
+  'HEALTH_MONITOR',
+  'PURGE_COORDINATOR',
+  'TELEMETRY',
+] as const;
 
 /** The part of a Durable Object namespace that Roundel uses. */
 interface Namespace {
@@ -20,7 +27,7 @@ interface Namespace {
   jurisdiction(name: string): Namespace;
 }
 
-interface LocationEnv extends Partial<Record<(typeof BINDINGS)[number], Namespace>> {
+interface LocationEnv extends Partial<Record<(typeof OBJECT_BINDINGS)[number], Namespace>> {
   readonly ROUNDEL_HOME?: string | undefined;
   readonly ROUNDEL_JURISDICTION?: string | undefined;
 }
@@ -44,7 +51,7 @@ export function jurisdictionSetting(env: object): JurisdictionSetting {
   if (home && !regions.includes(home))
     return invalid(`with ${value}, ROUNDEL_HOME must be ${regions.join(' or ')}`);
   try {
-    for (const binding of BINDINGS) (env as LocationEnv)[binding]?.jurisdiction(value);
+    for (const binding of OBJECT_BINDINGS) (env as LocationEnv)[binding]?.jurisdiction(value);
   } catch (error) {
     return /not implemented in workerd/.test(String(error)) ? { type: 'local' } : invalid(String(error));
   }
@@ -109,7 +116,7 @@ function replaced<Env extends object>(
   replace: (namespace: Namespace) => Namespace,
   settings: LocationEnv = {},
 ): Env {
-  const namespaces = BINDINGS.flatMap((binding) => {
+  const namespaces = OBJECT_BINDINGS.flatMap((binding) => {
     const namespace = (env as LocationEnv)[binding];
     // A missing binding is reported where it is used.
     return namespace === undefined ? [] : [[binding, replace(namespace)]];

@@ -4,6 +4,7 @@ import { unusableSecrets } from '../../../core/config/credential-fields.ts';
 import { homeProblem } from '../../../core/config/named-objects.ts';
 import { SECRET_ADVICE } from '../../../core/config/schema/resolve-secret.ts';
 import type { Config } from '../../../core/config/schema/schema.ts';
+import { OBJECT_BINDINGS } from '../../../core/directory/jurisdiction.ts';
 import { BINDING_ADVICE, bindingProblem } from '../../../core/origins/binding.ts';
 import { httpEntryKey, kvEntryKey } from '../../../core/sharding/entry-key.ts';
 import { shardOfKey } from '../../../core/sharding/key-owners.ts';
@@ -13,14 +14,6 @@ import type { Env } from '../../types/env.ts';
 import { urlOfPage } from './serve-test-page.ts';
 
 type BindingProblem = VerifyPlan['bindingProblems'][number];
-
-const OBJECT_BINDINGS = [
-  'DIRECTORY',
-  'SHARD_REPLICA',
-  'HEALTH_MONITOR',
-  'PURGE_COORDINATOR',
-  'TELEMETRY',
-] as const;
 
 /** For each shard of the map. Names miss a shard of average size with a probability of e^-64. */
 const NAMES_PER_SHARD = 64;
