@@ -6,6 +6,7 @@ import { KeysNotLoaded, type Keyspace } from './commands/keyspace.ts';
 import { RedisError, type Reply } from './commands/reply.ts';
 import { replyBytes } from './limits.ts';
 import { type Request, runAll, runOne } from './run.ts';
+import { SLICE_STEPS } from './work.ts';
 
 export interface Job {
   readonly requests: readonly Request[];
@@ -15,9 +16,8 @@ export interface Job {
 /** One reply for each request, or why nothing was written. */
 export type JobResult = { readonly replies: readonly Reply[] } | { readonly error: string };
 
-/** Further jobs wait for the next commit once the replies have this size, or scripts have taken so many steps. */
+/** Further jobs wait for the next commit once the replies have this size, or a slice of work is done. */
 const REPLIES_BYTES_MAX = 1_048_576;
-const STEPS_MAX = 1_000_000;
 
 /** What must be read of each key before the requests run. Throws for a command that cannot run. */
 export function needsOf(requests: readonly Request[]): Map<string, Need> {
@@ -53,7 +53,7 @@ export function runInOrder(space: Keyspace, jobs: readonly Job[]): JobResult[] {
       else if (error instanceof KeysNotLoaded && results.length > 0) break;
       else throw error;
     }
-    if (bytes > REPLIES_BYTES_MAX || space.scriptSteps > STEPS_MAX) break;
+    if (bytes > REPLIES_BYTES_MAX || space.work.spent > SLICE_STEPS) break;
   }
   return results;
 }

@@ -23,13 +23,13 @@ export function runOne(space: Keyspace, [name = '', ...args]: Request): Reply {
 /** As Redis does: one that fails leaves the others as they are. Throws if they exceed a limit; then nothing is written. */
 export function runAll(space: Keyspace, requests: readonly Request[]): Reply[] {
   let bytes = 0;
-  const { scriptSteps } = space;
+  const { spent } = space.work;
   return requests.map((request) => {
     const reply = replyOrError(space, request);
     bytes += replyBytes(reply);
     checkReplyBytes(bytes);
     checkTransactionBytes(space.addedStringBytes);
-    checkTransactionSteps(space.scriptSteps - scriptSteps);
+    checkTransactionSteps(space.work.spent - spent);
     return reply;
   });
 }

@@ -1,5 +1,6 @@
 // The keys that one command or transaction works on: read before it runs, changed by it in memory, and written together
 // afterwards if they are still as they were read. So every command is atomic, whatever it does with its keys.
+import { WorkMeter } from '../work.ts';
 import { wrongType } from './reply.ts';
 
 export interface Values {
@@ -68,8 +69,8 @@ export class Keyspace {
   readonly changes = new Map<string, Change>();
   /** Net growth of all strings. A short SETRANGE or COPY can add megabytes. */
   addedStringBytes = 0;
-  /** Of all scripts that have run over it. */
-  scriptSteps = 0;
+  /** Of all commands and scripts that have run over it. */
+  readonly work = new WorkMeter();
   readonly #entries: Map<string, Head | null>;
   readonly #isAbsent: (key: string) => boolean;
   readonly #undos: Undo[] = [];

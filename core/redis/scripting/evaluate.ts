@@ -47,7 +47,7 @@ export function evaluate(space: Keyspace, call: ScriptCall): Reply {
     const why = error instanceof Abort ? error.message : 'the script is nested too deeply';
     throw new RedisError(`ERR ${why}: nothing was written. script: ${script.sha}`);
   } finally {
-    space.scriptSteps += stepsUsed();
+    space.work.spend(stepsUsed());
     running = undefined;
     unwind(0);
     for (const name of ['KEYS', 'ARGV']) environment.globals.set(name, false);
