@@ -27,6 +27,7 @@ import type { JobRequest, JobView } from '../core/resharding/job/job.ts';
 import { eventsOfJob } from '../core/resharding/job/job-events.ts';
 import { layoutText } from '../core/resharding/job/layout-text.ts';
 import { hasPoolInTrouble } from '../core/resharding/job/origin-trouble.ts';
+import { within } from '../runtime/waiting.ts';
 import { type ReminderEnv, remindOfBackups } from './directory/backup-reminder.ts';
 import { BoundBook } from './directory/bound-book.ts';
 import { ConfigAdopter } from './directory/config-adopter.ts';
@@ -60,7 +61,6 @@ import type {
 } from './interfaces/directory.ts';
 import { healthMonitorOf, recordEvents, retire, witnessOf } from './shared/other-objects.ts';
 import { ResumableObject } from './shared/resumable-object.ts';
-import { within } from './shared/within.ts';
 
 type ConfigRules = typeof import('./directory/config-rules.ts');
 

@@ -8,6 +8,7 @@ import type { SuspicionAnswer } from '../core/load-balancing/health/suspicion-pa
 import { aliveEveryMs } from '../core/load-balancing/health/vantage-majority.ts';
 import { newWaysMet, type WaysMet } from '../core/origins/way.ts';
 import { type Random, seededRandom } from '../core/random.ts';
+import { within } from '../runtime/waiting.ts';
 import { askVantages } from './health-monitor/ask-vantages.ts';
 import { type CauseOfError, lookForCause } from './health-monitor/cause-of-error.ts';
 import { type Assignment, MonitorStore } from './health-monitor/monitor-store.ts';
@@ -30,7 +31,6 @@ import { SuspicionGate } from './health-monitor/suspicion-gate.ts';
 import type { BackendProbeState, HealthMonitorRpc, ProbeRound } from './interfaces/health-monitor.ts';
 import { directoryOf, healthMonitorOf } from './shared/other-objects.ts';
 import { ResumableObject } from './shared/resumable-object.ts';
-import { within } from './shared/within.ts';
 
 interface HealthMonitorEnv {
   readonly DIRECTORY: DurableObjectNamespace;

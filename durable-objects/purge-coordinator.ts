@@ -22,6 +22,7 @@ import {
 } from '../core/purging/purge-book.ts';
 import { inOrder, type PurgeSelection, selectionText } from '../core/purging/purge-selection.ts';
 import { afterLeg, beginRoute } from '../core/sharding/rerouting.ts';
+import { sleep, within } from '../runtime/waiting.ts';
 import { BackupDriver, type BackupEnv } from './backups/backup-driver.ts';
 import type { BackupDriverRpc } from './interfaces/backup-driver.ts';
 import type { ShardGroup, ShardMap } from './interfaces/directory.ts';
@@ -38,7 +39,6 @@ import { DriverAlarm } from './resharding/driver-alarm.ts';
 import { directoryOf, recordEvents } from './shared/other-objects.ts';
 import { ResumableObject } from './shared/resumable-object.ts';
 import { ShardCaller } from './shared/shard-caller.ts';
-import { sleep, within } from './shared/within.ts';
 
 interface PurgeCoordinatorEnv extends BackupEnv {
   readonly PURGE_COORDINATOR: DurableObjectNamespace;

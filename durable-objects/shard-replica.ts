@@ -15,6 +15,7 @@ import { beginStep } from '../core/replication/state/step.ts';
 import type { Identity } from '../core/replication/state/store.ts';
 import { logEndIn, replicaStatus } from '../core/replication/status.ts';
 import { RATE_COUNTER_NAMES } from '../core/site-rules/rate-counters.ts';
+import { within } from '../runtime/waiting.ts';
 import type {
   AwaitFillAnswer,
   AwaitFillRequest,
@@ -97,7 +98,6 @@ import { testify } from './shard-replica/witness.ts';
 import { countedSql, WorkCount } from './shard-replica/work-count.ts';
 import { directoryOf, recordEvents } from './shared/other-objects.ts';
 import { ResumableObject } from './shared/resumable-object.ts';
-import { within } from './shared/within.ts';
 import { MigratingStorage } from './storage/row-migration.ts';
 import { createTables } from './storage/schema.ts';
 import { SqliteStore } from './storage/sqlite-store.ts';

@@ -112,6 +112,16 @@ describe('the rules bite', () => {
     expect(rulesBroken('core/planted.ts', "const x = import('hono');")).toEqual(['arrow']);
   });
 
+  it('lets the Worker and the objects share runtime/, which knows neither', () => {
+    const imports = (path: string, target: string) =>
+      rulesBroken(path, `import type { X } from '../${target}';`);
+    expect(imports('worker/planted.ts', 'runtime/waiting.ts')).toEqual([]);
+    expect(imports('durable-objects/planted.ts', 'runtime/waiting.ts')).toEqual([]);
+    expect(imports('core/planted.ts', 'runtime/waiting.ts')).toEqual(['arrow']);
+    expect(imports('runtime/planted.ts', 'worker/serve.ts')).toEqual(['arrow']);
+    expect(imports('runtime/planted.ts', 'durable-objects/interfaces/directory.ts')).toEqual(['arrow']);
+  });
+
   it('refuses neighbours in core that must not know one another', () => {
     expect(
       rulesBroken('core/replication/planted.ts', "import type { Config } from '../config/schema.ts';"),

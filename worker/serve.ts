@@ -1,13 +1,13 @@
 // Passes each request to the data plane or the control plane.
 
+import { withDrainProbes } from '../runtime/drain.ts';
+import { lingering } from '../runtime/linger.ts';
 import { handleRequest } from './data-plane/handle-request.ts';
 import { clientRegion } from './isolate/client-region.ts';
 import { isControlPlane } from './isolate/control-prefix.ts';
 import type { Edge } from './isolate/edge.ts';
 import { answerHeartbeat, isHeartbeat } from './processes/heartbeat.ts';
 import { hearOthers } from './processes/other-edges.ts';
-import { withDrainProbes } from './runtime/drain.ts';
-import { lingering } from './runtime/linger.ts';
 
 export function serve(request: Request, edge: Edge, context: ExecutionContext): Response | Promise<Response> {
   // Clients reach the data center nearest to them.

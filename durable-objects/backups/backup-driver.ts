@@ -19,11 +19,11 @@ import {
   statusOf,
   stopped,
 } from '../../core/backup/schedule.ts';
+import { within } from '../../runtime/waiting.ts';
 import type { ShardMap } from '../interfaces/directory.ts';
 import { firstExportPart, nextExportPart } from '../shared/export-part.ts';
 import { directoryOf, recordEvents } from '../shared/other-objects.ts';
 import type { ShardCaller } from '../shared/shard-caller.ts';
-import { within } from '../shared/within.ts';
 import { BackupStore, type Gained } from './backup-store.ts';
 import { type Destination, type DestinationEnv, destinationOf } from './destination.ts';
 

@@ -2,8 +2,8 @@
 // driver has lost its storage and its alarm. Without `backup` in the configuration, nothing is called and no alarm is set.
 import { homeOf, singleObject } from '../../core/config/named-objects.ts';
 import type { Config } from '../../core/config/schema/schema.ts';
+import { within } from '../../runtime/waiting.ts';
 import type { BackupDriverRpc } from '../interfaces/backup-driver.ts';
-import { within } from '../shared/within.ts';
 
 export interface ReminderEnv {
   readonly PURGE_COORDINATOR: DurableObjectNamespace;

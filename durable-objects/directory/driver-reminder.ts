@@ -2,8 +2,8 @@
 // its alarm. Without work, nothing is called and no alarm is set.
 import { homeOf, singleObject } from '../../core/config/named-objects.ts';
 import type { JobBook } from '../../core/resharding/job/job.ts';
+import { within } from '../../runtime/waiting.ts';
 import type { ShardDriverRpc } from '../interfaces/shard-driver.ts';
-import { within } from '../shared/within.ts';
 import type { ReminderEnv } from './backup-reminder.ts';
 
 /** Also how long writes may stay paused if the driver is lost while the groups are sealed. */

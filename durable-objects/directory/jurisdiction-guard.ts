@@ -6,8 +6,8 @@ import { homeOf } from '../../core/config/named-objects.ts';
 import { jurisdictionSetting } from '../../core/directory/jurisdiction.ts';
 import { changedJurisdiction, unusableJurisdiction } from '../../core/directory/refusals.ts';
 import { type Testimony, WITNESS_NAMES } from '../../core/directory/witnesses.ts';
+import { within } from '../../runtime/waiting.ts';
 import { directoryOf, witnessOf } from '../shared/other-objects.ts';
-import { within } from '../shared/within.ts';
 
 interface GuardEnv {
   readonly DIRECTORY: DurableObjectNamespace;

@@ -1,7 +1,7 @@
 // Asks all vantages of a pool about a suspicion at the same time, and returns as soon as a majority agrees.
 import type { SuspicionAnswer } from '../../core/load-balancing/health/suspicion-pacer.ts';
 import { majorityAnswer } from '../../core/load-balancing/health/vantage-majority.ts';
-import { within } from '../shared/within.ts';
+import { within } from '../../runtime/waiting.ts';
 
 /** As long as an edge waits. A vantage that does not answer must not delay the next suspicion. */
 const ANSWER_WAIT_MS = 10_000;

@@ -1,7 +1,7 @@
 // Explains why a check failed. A test connection to the backend can tell more than the runtime's error.
 import { connect } from 'cloudflare:sockets';
 import { findCause } from '../../core/origins/failure-cause.ts';
-import { sleep } from '../shared/within.ts';
+import { sleep } from '../../runtime/waiting.ts';
 
 export type CauseOfError = (said: string, backendUrl: string, limitMs: number) => Promise<string>;
 

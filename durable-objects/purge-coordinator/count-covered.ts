@@ -1,9 +1,9 @@
 // Asks the shards how many entries a purge would cover. Only a primary knows, so members are asked until one does.
 import type { ShardPurge } from '../../core/purging/plan-purge.ts';
+import { within } from '../../runtime/waiting.ts';
 import type { ShardGroup } from '../interfaces/directory.ts';
 import type { PurgedMemberRpc } from '../interfaces/shard-replica.ts';
 import { memberAt } from '../shared/shard-caller.ts';
-import { within } from '../shared/within.ts';
 
 const ANSWER_MS = 1_000;
 

@@ -4,9 +4,9 @@ import type { OwnCall } from '../../core/resharding/driver/drive.ts';
 import { giveWay, mayWait } from '../../core/resharding/driver/give-way.ts';
 import type { FrameCall, Steps } from '../../core/resharding/job/calls.ts';
 import type { JobView } from '../../core/resharding/job/job.ts';
+import { sleep, within } from '../../runtime/waiting.ts';
 import { directoryOf, retire } from '../shared/other-objects.ts';
 import { ShardCaller, statusOfMembers } from '../shared/shard-caller.ts';
-import { sleep, within } from '../shared/within.ts';
 
 export interface DriverEnv {
   readonly PURGE_COORDINATOR: DurableObjectNamespace;

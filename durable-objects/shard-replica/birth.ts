@@ -2,9 +2,10 @@
 // have an identity to vote with. If the Directory has another nonce on record, this storage has replaced a lost one.
 // Then the Directory raises the incarnation, and the member does not vote before its group has readmitted it
 // (core/replication).
+
+import { within } from '../../runtime/waiting.ts';
 import type { BirthAnswer, DirectoryRpc, ShardMember } from '../interfaces/directory.ts';
 import type { MemberAddress } from '../interfaces/shard-replica.ts';
-import { within } from '../shared/within.ts';
 import type { SqliteStore } from '../storage/sqlite-store.ts';
 
 export type BirthOutcome =

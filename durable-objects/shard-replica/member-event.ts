@@ -1,8 +1,8 @@
 // Records what a member reports about itself. It knows the number that its shard had at its birth, and a cache group gets
 // another when the number of key-value shards changes, so the Directory is asked for today's.
 import type { NewEvent } from '../../core/events/event.ts';
+import { within } from '../../runtime/waiting.ts';
 import { directoryOf, recordEvents } from '../shared/other-objects.ts';
-import { within } from '../shared/within.ts';
 
 type Env = Parameters<typeof directoryOf>[0] & Parameters<typeof recordEvents>[0];
 

@@ -2,6 +2,7 @@
 // only: a relayed request does not ask to be relayed again.
 import { relayTarget } from '../../core/replication/backup/relay.ts';
 import type { FailedTry } from '../../core/sharding/group-call.ts';
+import { within } from '../../runtime/waiting.ts';
 import type {
   EdgeHeader,
   MemberAddress,
@@ -9,7 +10,6 @@ import type {
   MemberWork,
   ShardReplicaRpc,
 } from '../interfaces/shard-replica.ts';
-import { within } from '../shared/within.ts';
 import type { RunningReplica } from './run-effects.ts';
 
 export interface Ready {

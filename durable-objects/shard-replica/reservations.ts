@@ -1,8 +1,8 @@
 // A writer that reads first would always lose against a stream of writes that do not, such as EXPIRE against INCR. It may
 // reserve the key: then those wait here for a moment. To the replication that is only a slow network, so nothing is stored.
 import type { Command, PairWrite } from '../../core/replication/state/commands.ts';
+import { within } from '../../runtime/waiting.ts';
 import type { BatchOp, GatheredOp, Reservation } from '../interfaces/shard-replica.ts';
-import { within } from '../shared/within.ts';
 
 /** Time for a read and a write across regions, and well below the time after which callers suspect the primary. */
 const RESERVED_MS = 500;

@@ -9,9 +9,9 @@ import { nameOf, namespaceOf } from '../../core/sharding/entry-key.ts';
 import { shardOfKey } from '../../core/sharding/key-owners.ts';
 import type { CommandCall, Reply } from '../../core/transactions/actions.ts';
 import { settleOverdue } from '../../core/transactions/settle.ts';
+import { within } from '../../runtime/waiting.ts';
 import type { ShardMap } from '../interfaces/directory.ts';
 import { ShardCaller } from '../shared/shard-caller.ts';
-import { within } from '../shared/within.ts';
 import type { RunningReplica } from './run-effects.ts';
 
 export interface SettlerParts {

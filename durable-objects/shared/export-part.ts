@@ -4,9 +4,9 @@ import type { ExportCall, LinesAnswer } from '../../core/backup/export-calls.ts'
 import type { DraftPart, ExportFailure, ExportPart } from '../../core/backup/export-parts.ts';
 import { firstPart, nextPart } from '../../core/backup/make-export.ts';
 import { inExportOrder } from '../../core/backup/restore-marker.ts';
+import { sleep } from '../../runtime/waiting.ts';
 import type { ShardGroup, ShardMap } from '../interfaces/directory.ts';
 import type { ShardCaller } from './shard-caller.ts';
-import { sleep } from './within.ts';
 
 /** Time for a failover. */
 const DEADLINE_MS = 9_000;

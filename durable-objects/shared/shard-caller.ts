@@ -28,6 +28,7 @@ import {
   unanswered,
 } from '../../core/sharding/group-call.ts';
 import { Relays } from '../../core/sharding/relays.ts';
+import { within } from '../../runtime/waiting.ts';
 import type { ShardGroup } from '../interfaces/directory.ts';
 import type {
   EdgeHeader,
@@ -36,7 +37,6 @@ import type {
   ShardReplicaRpc,
   SubmitRequest,
 } from '../interfaces/shard-replica.ts';
-import { within } from './within.ts';
 
 export type Submitted =
   | {

@@ -1,8 +1,8 @@
 // A member knows the number that its shard had at its birth, but cache shards are renumbered when the counts change. An
 // operator who acts on an event must find the same shard under that number, so it is looked up by the group's id.
 import type { EventRecord } from '../../core/events/event.ts';
+import { within } from '../../runtime/waiting.ts';
 import type { ShardMap } from '../interfaces/directory.ts';
-import { within } from '../shared/within.ts';
 
 const OF_MEMBERS: ReadonlySet<string> = new Set([
   'state-differs',

@@ -71,7 +71,7 @@ export async function buildBundle({
 }
 
 function digestOfSources(main: string, config: string): string {
-  const folders = ['core', 'worker', 'durable-objects', 'dashboard'];
+  const folders = ['core', 'runtime', 'worker', 'durable-objects', 'dashboard'];
   if (!folders.includes(main.split('/')[0] ?? '')) folders.push(dirname(main));
   const files = folders.flatMap((name) =>
     globSync(`${name}/**/*.{ts,tsx,js,css,html,svg,wasm,json}`, { cwd: repository }),

@@ -5,7 +5,7 @@ import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { createServer as createTlsServer } from 'node:tls';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it, type TestContext } from 'vitest';
-import { PIECE_BYTES_MIN } from '../../worker/runtime/read-stream.ts';
+import { PIECE_BYTES_MIN } from '../../runtime/read-stream.ts';
 import { closedUrl } from '../support/closed-url.ts';
 import { onlyIf } from '../support/only-if.ts';
 import { defaultWorld, type Product, startProduct } from '../support/product.ts';

@@ -17,14 +17,15 @@ export interface Finding {
 /** What each room may import, besides itself. A room is a top-level folder, or a folder of tools/. */
 const ARROWS: Record<string, readonly string[]> = {
   core: [],
-  worker: ['core', 'durable-objects'],
-  'durable-objects': ['core'],
+  runtime: ['core'],
+  worker: ['core', 'runtime', 'durable-objects'],
+  'durable-objects': ['core', 'runtime'],
   'origin-mock': [],
   // One of its contenders is the Worker without its telemetry. The world lab runs on the cost meter.
   bench: ['core', 'origin-mock', 'local', 'worker', 'cost'],
   linearize: [],
   // It judges what clients of the simulated cluster saw by the checker's pure part. Its sharded world runs the whole product.
-  simulate: ['core', 'linearize', 'worker', 'durable-objects'],
+  simulate: ['core', 'linearize', 'runtime', 'worker', 'durable-objects'],
   dashboard: ['core'],
   local: ['core', 'origin-mock'],
   package: ['core', 'local', 'bench'],
@@ -178,7 +179,7 @@ export function brokenLinks(file: SourceFile, exists: (path: string) => boolean)
     const target = posix.normalize(posix.join(posix.dirname(file.path), link.split('#')[0] ?? ''));
     if (!exists(target)) findings.push({ path: file.path, rule: 'link', detail: `leads nowhere: ${link}` });
   }
-  const named = /`((?:core|worker|durable-objects|dashboard|local|tools|test|docs)\/[\w./-]*)`/g;
+  const named = /`((?:core|runtime|worker|durable-objects|dashboard|local|tools|test|docs)\/[\w./-]*)`/g;
   for (const [, path = ''] of text.matchAll(named)) {
     if (!exists(path)) findings.push({ path: file.path, rule: 'link', detail: `no such file: ${path}` });
   }

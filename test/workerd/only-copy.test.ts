@@ -10,7 +10,7 @@ import { httpEntryKey, kvEntryKey } from '../../core/sharding/entry-key.ts';
 import type { DirectoryRpc, ShardGroup, ShardMap } from '../../durable-objects/interfaces/directory.ts';
 import type { PurgeCoordinatorRpc } from '../../durable-objects/interfaces/purge-coordinator.ts';
 import type { TelemetryRpc } from '../../durable-objects/interfaces/telemetry.ts';
-import { sleep } from '../../worker/runtime/waiting.ts';
+import { sleep } from '../../runtime/waiting.ts';
 import { type Lookup, ShardClient } from '../../worker/shards/shard-client.ts';
 import { DEFAULT_CACHE_POLICY } from '../support/default-cache-policy.ts';
 import { clearFaults, setFault } from '../support/faults/fault-table.ts';

@@ -17,7 +17,7 @@ import '../../durable-objects/directory/config-rules.ts';
 import type { DirectoryRpc, ShardGroup, ShardMap } from '../../durable-objects/interfaces/directory.ts';
 import type { PurgeAnswer, PurgeCoordinatorRpc } from '../../durable-objects/interfaces/purge-coordinator.ts';
 import type { MemberStatus, ShardReplicaRpc } from '../../durable-objects/interfaces/shard-replica.ts';
-import { sleep } from '../../worker/runtime/waiting.ts';
+import { sleep } from '../../runtime/waiting.ts';
 import { type Lookup, ShardClient } from '../../worker/shards/shard-client.ts';
 import type { UnstagedCommand } from '../../worker/shards/staging.ts';
 import { DEFAULT_CACHE_POLICY } from '../support/default-cache-policy.ts';

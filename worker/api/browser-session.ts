@@ -2,9 +2,9 @@
 // signed with that token and kept nowhere: a token that is changed ends all its sessions. Only those that were ended before
 // their time are remembered.
 import { isSameText } from '../../core/same-text.ts';
+import { createHmac } from '../../runtime/hmac.ts';
 import { splitUrl } from '../isolate/control-prefix.ts';
 import type { EndedSessions } from '../isolate/ended-sessions.ts';
-import { createHmac } from '../runtime/hmac.ts';
 import { type Role, rolesOf, type Secrets, tokensOf } from './auth.ts';
 import { Problem } from './problem.ts';
 

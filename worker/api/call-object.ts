@@ -1,8 +1,8 @@
 // Calls Durable Objects with a time limit. A failure becomes a 503 that says what could not be reached.
 import type { DirectoryRpc, ShardMap } from '../../durable-objects/interfaces/directory.ts';
 import type { TelemetryRpc } from '../../durable-objects/interfaces/telemetry.ts';
+import type { Background } from '../../runtime/waiting.ts';
 import type { Edge, EdgeSnapshot } from '../isolate/edge.ts';
-import type { Background } from '../runtime/waiting.ts';
 import type { Call } from './operation.ts';
 import { Problem, type ProblemCode } from './problem.ts';
 

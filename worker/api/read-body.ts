@@ -7,7 +7,7 @@ import {
   StreamStalled,
   StreamTooLong,
   unlessStalled,
-} from '../runtime/read-stream.ts';
+} from '../../runtime/read-stream.ts';
 import { invalid, Problem } from './problem.ts';
 
 /** A body that is too large is read up to this limit, so that the client gets to read the error. */

@@ -4,8 +4,8 @@
 
 import { wishForWhole } from '../../core/cache/storing/whole-of-part.ts';
 import type { Reservation } from '../../core/memory-budget.ts';
-import { discard } from '../runtime/discard.ts';
-import { holdMemory } from '../runtime/hold-memory.ts';
+import { discard } from '../../runtime/discard.ts';
+import { holdMemory } from '../../runtime/hold-memory.ts';
 import type { Answered } from './attempts/make-attempt.ts';
 import { discardBodies, type Miss } from './cache/cache-answer.ts';
 import { giveBackLease, holdLease } from './cache/lease.ts';

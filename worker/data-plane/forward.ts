@@ -2,8 +2,8 @@
 // confirmed, a part completed, or stored variants offered.
 
 import { fallbackOf } from '../../core/cache/fallback.ts';
+import { discard } from '../../runtime/discard.ts';
 import type { RuntimePool } from '../isolate/runtime-pool.ts';
-import { discard } from '../runtime/discard.ts';
 import { fetchOrigin, type OriginOutcome } from './attempts/fetch-origin.ts';
 import { mirror } from './attempts/mirror.ts';
 import type { Miss } from './cache/cache-answer.ts';

@@ -1,8 +1,8 @@
 // Offers the origin the tags of stored variants, none of which answers the request by itself (RFC 9111 §4.3.3). The
 // variant that the origin chooses is the answer, and is stored for similar requests.
 import { adopt, fieldsToOffer, isOfClient, offeredTag } from '../../core/cache/storing/offer-variants.ts';
+import { discard } from '../../runtime/discard.ts';
 import type { RuntimePool } from '../isolate/runtime-pool.ts';
-import { discard } from '../runtime/discard.ts';
 import type { OriginOutcome } from './attempts/fetch-origin.ts';
 import type { Answered } from './attempts/make-attempt.ts';
 import type { CacheForward } from './cache/cache-answer.ts';

@@ -6,8 +6,8 @@ import {
   withClientCodings,
 } from '../../core/http/accept-encoding.ts';
 import { type Fields, fieldValue } from '../../core/http/fields.ts';
-import { discard } from '../runtime/discard.ts';
-import { clientAcceptEncoding, isOnCloudflare } from '../runtime/on-cloudflare.ts';
+import { discard } from '../../runtime/discard.ts';
+import { clientAcceptEncoding, isOnCloudflare } from '../../runtime/on-cloudflare.ts';
 import { bodyOf } from './origin/origin-message.ts';
 import type { EdgeError } from './request/edge-error.ts';
 import type { Visit } from './request/visit.ts';

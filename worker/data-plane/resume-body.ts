@@ -10,7 +10,7 @@ import { fieldsToRefresh } from '../../core/cache/storing/revalidation.ts';
 import { decideStorable, type ReceivedResponse } from '../../core/cache/storing/storable.ts';
 import { type Fields, fieldValue } from '../../core/http/fields.ts';
 import { IDLE_MS_DEFAULT, idleLimitMs } from '../../core/idle-limit.ts';
-import { discard } from '../runtime/discard.ts';
+import { discard } from '../../runtime/discard.ts';
 import { fetchOrigin } from './attempts/fetch-origin.ts';
 import type { Answered } from './attempts/make-attempt.ts';
 import { BodySource } from './bodies/body-source.ts';

@@ -10,8 +10,8 @@ import {
   unsignedAffinity,
 } from '../../core/load-balancing/selection/affinity.ts';
 import { isSameText } from '../../core/same-text.ts';
-import { createHmac } from '../runtime/hmac.ts';
-import { RecentTexts } from '../runtime/recent-texts.ts';
+import { createHmac } from '../../runtime/hmac.ts';
+import { RecentTexts } from '../../runtime/recent-texts.ts';
 
 const REMEMBERED_MAX = 1_000;
 

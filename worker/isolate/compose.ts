@@ -20,8 +20,8 @@ import type { DirectoryRpc } from '../../durable-objects/interfaces/directory.ts
 import type { HealthMonitorRpc } from '../../durable-objects/interfaces/health-monitor.ts';
 import type { PurgeCoordinatorRpc } from '../../durable-objects/interfaces/purge-coordinator.ts';
 import type { TelemetryRpc } from '../../durable-objects/interfaces/telemetry.ts';
-import { RecentTexts } from '../runtime/recent-texts.ts';
-import { sleep, within } from '../runtime/waiting.ts';
+import { RecentTexts } from '../../runtime/recent-texts.ts';
+import { sleep, within } from '../../runtime/waiting.ts';
 import { ShardClient } from '../shards/shard-client.ts';
 import { createAccessLog } from '../telemetry/access-log.ts';
 import { GatheredLines } from '../telemetry/gathered-lines.ts';

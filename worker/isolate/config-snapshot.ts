@@ -13,7 +13,7 @@ import { Backoff, type BackoffRange, isOverloaded, OVERLOAD_BACKOFF } from '../.
 import type { Random } from '../../core/random.ts';
 import { RoundTrip } from '../../core/round-trip.ts';
 import type { DirectoryRpc, ShardMap } from '../../durable-objects/interfaces/directory.ts';
-import type { Background } from '../runtime/waiting.ts';
+import type { Background } from '../../runtime/waiting.ts';
 import type { NewestNews } from '../shards/shard-client.ts';
 import { type EdgeSnapshot, merge, newsIn, numbersOf } from './edge-snapshot.ts';
 import { type CacheUser, SEALED_READ_MS } from './sealed-cache.ts';

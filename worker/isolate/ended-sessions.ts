@@ -1,7 +1,7 @@
 // Which sessions of browsers were ended. The Directory keeps them; an isolate asks it once in a while for each session that it
 // meets, and never for other requests.
 import type { DirectoryRpc } from '../../durable-objects/interfaces/directory.ts';
-import { within } from '../runtime/waiting.ts';
+import { within } from '../../runtime/waiting.ts';
 
 /** So long may a copied cookie still work in other isolates. */
 const ASK_AGAIN_MS = 30_000;

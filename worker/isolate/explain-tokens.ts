@@ -4,8 +4,8 @@
 
 import { readExplainToken, signedExplainToken, unsignedExplainToken } from '../../core/explain-token.ts';
 import { isSameText } from '../../core/same-text.ts';
-import { createHmac } from '../runtime/hmac.ts';
-import { RecentTexts } from '../runtime/recent-texts.ts';
+import { createHmac } from '../../runtime/hmac.ts';
+import { RecentTexts } from '../../runtime/recent-texts.ts';
 
 export interface ExplainTokenParts {
   now(): number;

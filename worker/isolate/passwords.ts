@@ -6,10 +6,10 @@ import {
   PasswordBudget,
   type PasswordVerdict,
 } from '../../core/site-rules/password-budget.ts';
-import { DoneTogether } from '../runtime/done-together.ts';
-import { createHmac } from '../runtime/hmac.ts';
-import { RecentTexts } from '../runtime/recent-texts.ts';
-import { sleep } from '../runtime/waiting.ts';
+import { DoneTogether } from '../../runtime/done-together.ts';
+import { createHmac } from '../../runtime/hmac.ts';
+import { RecentTexts } from '../../runtime/recent-texts.ts';
+import { sleep } from '../../runtime/waiting.ts';
 
 const REMEMBERED_MAX = 2_000;
 const CLIENTS_MAX = 10_000;

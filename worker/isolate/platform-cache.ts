@@ -10,10 +10,10 @@ import type { Reservation } from '../../core/memory-budget.ts';
 import type { SharedSource } from '../../core/replication/client/copy-renewals.ts';
 import { CHUNK_BYTES } from '../../core/replication/state/sizes.ts';
 import { urlOf } from '../../core/sharding/entry-key.ts';
-import { discard } from '../runtime/discard.ts';
-import { DoneTogether } from '../runtime/done-together.ts';
-import { holdMemory } from '../runtime/hold-memory.ts';
-import { within } from '../runtime/waiting.ts';
+import { discard } from '../../runtime/discard.ts';
+import { DoneTogether } from '../../runtime/done-together.ts';
+import { holdMemory } from '../../runtime/hold-memory.ts';
+import { within } from '../../runtime/waiting.ts';
 
 export interface PlatformCopy extends SharedSource {
   readonly stored: StoredResponse;

@@ -1,6 +1,6 @@
 // Chooses the hits whose large body is read into memory: the second of a key within a short time, and one at a time.
 // Reading it whole delays that response, and a body that is requested once would only evict others.
-import { RecentTexts } from '../runtime/recent-texts.ts';
+import { RecentTexts } from '../../runtime/recent-texts.ts';
 
 const KEYS_MAX = 64;
 /** A request that reads for longer than this is taken to be gone. */

@@ -10,7 +10,7 @@ import {
   RateWindows,
 } from '../../core/site-rules/rate-windows.ts';
 import type { SpendRequest } from '../../durable-objects/interfaces/shard-replica.ts';
-import { type Background, sleep, within } from '../runtime/waiting.ts';
+import { type Background, sleep, within } from '../../runtime/waiting.ts';
 
 /** Even a near counter may have to start first. */
 const TIMEOUT_MS_MIN = 1_000;

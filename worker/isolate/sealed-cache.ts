@@ -3,9 +3,9 @@
 // what only this deployment has, even in an isolate that has never reached an object.
 import { hexOf } from '../../core/hex.ts';
 import { VERSION } from '../../core/version.ts';
-import { createRawHmac } from '../runtime/hmac.ts';
-import { type FromPlatform, isOnCloudflare } from '../runtime/on-cloudflare.ts';
-import { within } from '../runtime/waiting.ts';
+import { createRawHmac } from '../../runtime/hmac.ts';
+import { type FromPlatform, isOnCloudflare } from '../../runtime/on-cloudflare.ts';
+import { within } from '../../runtime/waiting.ts';
 import type { CacheOfRuntime } from './platform-cache.ts';
 
 /** The request on whose behalf the cache is used. Entries are under its host, as Cloudflare advises. */

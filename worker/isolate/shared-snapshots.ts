@@ -8,7 +8,7 @@ import {
   STORED_LIFE_MS,
 } from '../../core/directory/shared-checks.ts';
 import type { Random } from '../../core/random.ts';
-import { DoneTogether } from '../runtime/done-together.ts';
+import { DoneTogether } from '../../runtime/done-together.ts';
 import { type EdgeSnapshot, numbersOf } from './edge-snapshot.ts';
 import { type CacheUser, SEALED_READ_MS, type SealedCache } from './sealed-cache.ts';
 

@@ -1,6 +1,6 @@
 // Remembers the parsed form of recent URLs, since most requests repeat one.
 import { type ParsedTarget, parseTarget } from '../../core/http/url/target.ts';
-import { RecentTexts } from '../runtime/recent-texts.ts';
+import { RecentTexts } from '../../runtime/recent-texts.ts';
 
 /** Longer URLs are rare, would take much memory, and are parsed every time. */
 const LENGTH_MAX = 1_024;

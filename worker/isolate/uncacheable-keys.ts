@@ -1,6 +1,6 @@
 // Remembers for ten seconds that a key's last response could not be stored. Requests for such a key do not wait for each
 // other's fetches. A forgotten key only costs a wait.
-import { RecentTexts } from '../runtime/recent-texts.ts';
+import { RecentTexts } from '../../runtime/recent-texts.ts';
 
 const KEYS_MAX = 1_000;
 const LIFE_MS = 10_000;

@@ -1,9 +1,9 @@
 // Answers the supervisor's heartbeat (local/supervision/heartbeat.ts). It calls no object, so it shows only that this process runs.
 // The request stays open, and a byte in its body announces the drain.
 
+import { beginDrain } from '../../runtime/drain.ts';
+import { sleep, within } from '../../runtime/waiting.ts';
 import type { Edge } from '../isolate/edge.ts';
-import { beginDrain } from '../runtime/drain.ts';
-import { sleep, within } from '../runtime/waiting.ts';
 import { GATHER_MS } from '../telemetry/gathered-lines.ts';
 
 const TELEMETRY_TIMEOUT_MS = 500;

@@ -1,8 +1,8 @@
 // Where several processes of one machine serve the same port, a client may come to another one with its next request. So
 // what one of them has had purged, all forget before the client has its answer.
 import type { Viewstamp } from '../../core/replication/state/viewstamp.ts';
+import { within } from '../../runtime/waiting.ts';
 import type { Edge } from '../isolate/edge.ts';
-import { within } from '../runtime/waiting.ts';
 
 export interface PurgedHere {
   /** Of cached responses. */

@@ -1,6 +1,6 @@
 // Calls that came together and are answered as they end: a slow one delays the answers of others by a moment only.
 import { isOverloaded } from '../../core/overload/backoff.ts';
-import { within } from '../runtime/waiting.ts';
+import { within } from '../../runtime/waiting.ts';
 import type { CallAnswers, CallOutcome } from './door-protocol.ts';
 
 const PATIENCE_MS = 10;

@@ -1,6 +1,7 @@
 // Handles the methods PURGE and BAN, which plugins for Varnish, nginx and Fastly send to the site itself. The edge
 // answers them for routes that accept purges. Elsewhere they go to the origin, but never with a token of the edge.
 import { type JudgedPurge, judgePurge } from '../../core/purge-method/judge-purge.ts';
+import { discard } from '../../runtime/discard.ts';
 import type { Role } from '../api/auth.ts';
 import { Problem, problemResponse } from '../api/problem.ts';
 import { explainToken, recordByToken, tellExplainId } from '../data-plane/decisions/start-explanation.ts';
@@ -11,7 +12,6 @@ import { askerOf } from '../data-plane/request/client-address.ts';
 import { fieldsOf } from '../data-plane/request/headers.ts';
 import { visitorOn } from '../data-plane/request/visit.ts';
 import type { Edge } from '../isolate/edge.ts';
-import { discard } from '../runtime/discard.ts';
 import type { PurgeReport } from './purge-selected.ts';
 import { authorize, explainedPurge, tokensIn, withoutTokens } from './purge-sender.ts';
 

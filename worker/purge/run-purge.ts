@@ -3,13 +3,13 @@
 import type { Purged, PurgePreview } from '../../core/api/purge.ts';
 import { marksOfScopes } from '../../core/purging/plan-purge.ts';
 import type { PurgeSelection } from '../../core/purging/purge-selection.ts';
+import type { Background } from '../../runtime/waiting.ts';
 import type { Role } from '../api/auth.ts';
 import { callObject, snapshotOf } from '../api/call-object.ts';
 import { invalid, Problem } from '../api/problem.ts';
 import type { Session } from '../api/session.ts';
 import type { Edge } from '../isolate/edge.ts';
 import { forgetCopies } from '../processes/other-edges.ts';
-import type { Background } from '../runtime/waiting.ts';
 import { type PurgeWish, selectionOf } from './purge-wish.ts';
 
 /** The coordinator stops waiting earlier, and says what is missing. */

@@ -2,7 +2,7 @@
 import type { Random } from '../../core/random.ts';
 import { afterLeg, beginRoute, MapPace, type Route } from '../../core/sharding/rerouting.ts';
 import type { ShardGroup, ShardMap } from '../../durable-objects/interfaces/directory.ts';
-import { sleep } from '../runtime/waiting.ts';
+import { sleep } from '../../runtime/waiting.ts';
 import type { CallFailed } from './shard-gates.ts';
 
 export interface MapSource {

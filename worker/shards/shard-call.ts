@@ -30,8 +30,8 @@ import type {
   MemberWork,
   ShardReplicaRpc,
 } from '../../durable-objects/interfaces/shard-replica.ts';
-import { RecentTexts } from '../runtime/recent-texts.ts';
-import { sleep, within } from '../runtime/waiting.ts';
+import { RecentTexts } from '../../runtime/recent-texts.ts';
+import { sleep, within } from '../../runtime/waiting.ts';
 import { Gatherer, type GatherParts } from './gather.ts';
 import { type CommonOp, type CommonOutcome, callGathered, kindOf } from './gathered-call.ts';
 import { LateAnswers } from './late-answers.ts';

@@ -38,9 +38,9 @@ import type {
   NamedChunks,
   Reservation,
 } from '../../durable-objects/interfaces/shard-replica.ts';
-import { discard } from '../runtime/discard.ts';
-import { RecentTexts } from '../runtime/recent-texts.ts';
-import { sleep } from '../runtime/waiting.ts';
+import { discard } from '../../runtime/discard.ts';
+import { RecentTexts } from '../../runtime/recent-texts.ts';
+import { sleep } from '../../runtime/waiting.ts';
 import type { GatherParts } from './gather.ts';
 import type { CommonOp, CommonOutcome } from './gathered-call.ts';
 import { groupOfKey } from './group-of-key.ts';

@@ -11,8 +11,8 @@ import type { Traffic } from '../../core/overload/transfer-hold.ts';
 import type { Random } from '../../core/random.ts';
 import type { ReadNeed } from '../../core/replication/client/read-level.ts';
 import type { ShardGroup } from '../../durable-objects/interfaces/directory.ts';
-import { RecentTexts } from '../runtime/recent-texts.ts';
-import { type Background, sleep } from '../runtime/waiting.ts';
+import { RecentTexts } from '../../runtime/recent-texts.ts';
+import { type Background, sleep } from '../../runtime/waiting.ts';
 import { transferred } from './transfer.ts';
 import { waitPatiently } from './wait-patiently.ts';
 

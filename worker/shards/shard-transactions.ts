@@ -24,7 +24,7 @@ import type {
   ShardReplicaRpc,
   SubmitAnswer,
 } from '../../durable-objects/interfaces/shard-replica.ts';
-import { type Background, sleep } from '../runtime/waiting.ts';
+import { type Background, sleep } from '../../runtime/waiting.ts';
 import { groupOfKey } from './group-of-key.ts';
 import type { Router } from './router.ts';
 import { type ShardCaller, TRY_MS } from './shard-call.ts';

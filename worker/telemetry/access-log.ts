@@ -1,6 +1,6 @@
 // Decides which requests are logged, and writes them to the console, which `npm start` and the platform's log read.
 import { AccessLines, type RequestSeen, type Wanted } from '../../core/access-log/access-line.ts';
-import type { Background } from '../runtime/waiting.ts';
+import type { Background } from '../../runtime/waiting.ts';
 
 /** Failed requests that are logged for one route and status in a second, whatever the sample. */
 const FAILED_MAX = 10;

@@ -1,6 +1,6 @@
 // Lines for the console of plain workerd, several at a time: each call of it costs more than making its line.
-import { isDraining } from '../runtime/drain.ts';
-import { type Background, sleep } from '../runtime/waiting.ts';
+import { isDraining } from '../../runtime/drain.ts';
+import { type Background, sleep } from '../../runtime/waiting.ts';
 
 export const GATHER_MS = 100;
 /** So many usual lines take less than 64 KiB, which a pipe has room for. */

@@ -16,7 +16,7 @@ import type {
   TelemetryBatch,
   TelemetryRpc,
 } from '../../durable-objects/interfaces/telemetry.ts';
-import { type Background, sleep } from '../runtime/waiting.ts';
+import { type Background, sleep } from '../../runtime/waiting.ts';
 import { CacheUse, type CacheUser } from './cache-use.ts';
 import { DurationCounts } from './duration-counts.ts';
 

@@ -1,6 +1,6 @@
 // Work that one request does for others, and what the others do if it is gone.
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { DoneTogether } from '../../../worker/runtime/done-together.ts';
+import { DoneTogether } from '../../../runtime/done-together.ts';
 
 const LIMIT_MS = 50;
 

@@ -2,11 +2,11 @@
 import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { BUFFER_BYTES_MAX, MemoryBudget, RESERVATION_TTL_MS } from '../../../core/memory-budget.ts';
+import { API_IDLE_MS, streamChunks } from '../../../runtime/read-stream.ts';
+import { sleep } from '../../../runtime/waiting.ts';
+import { writeStream } from '../../../runtime/write-stream.ts';
 import { readBytes } from '../../../worker/api/read-body.ts';
 import { ValueMemory } from '../../../worker/kv/store/value-memory.ts';
-import { API_IDLE_MS, streamChunks } from '../../../worker/runtime/read-stream.ts';
-import { sleep } from '../../../worker/runtime/waiting.ts';
-import { writeStream } from '../../../worker/runtime/write-stream.ts';
 
 const MIB = 2 ** 20;
 

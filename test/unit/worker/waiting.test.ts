@@ -1,6 +1,6 @@
 // A time limit that is set again and again, with a clock of the test's own.
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { PauseLimit, TimeLimit } from '../../../worker/runtime/waiting.ts';
+import { PauseLimit, TimeLimit } from '../../../runtime/waiting.ts';
 
 beforeEach(() => vi.useFakeTimers());
 afterEach(() => vi.useRealTimers());

@@ -6,13 +6,13 @@ import type { DraftPart, ExportFailure } from '../../../core/backup/export-parts
 import { firstPart, nextPart } from '../../../core/backup/make-export.ts';
 import { inExportOrder } from '../../../core/backup/restore-marker.ts';
 import type { ShardGroup } from '../../../durable-objects/interfaces/directory.ts';
+import { sleep } from '../../../runtime/waiting.ts';
 import { askDirectory, latestShardMap } from '../../api/call-object.ts';
 import { EXPORT_HEADERS } from '../../api/client.ts';
 import { type Call, type Operation, operation } from '../../api/operation.ts';
 import { Problem } from '../../api/problem.ts';
 import type { Edge } from '../../isolate/edge.ts';
 import { failureProblem } from '../../kv/store/kv-writes.ts';
-import { sleep } from '../../runtime/waiting.ts';
 
 const query = z.object({
   cursor: z

@@ -6,10 +6,10 @@ import { type ResolvedReceiver, receiversOf, resolveReceiver } from '../../../co
 import { judgeResponse, type Outcome, WEBHOOK_TIMEOUT_MS, webhookOf } from '../../../core/alerts/webhook.ts';
 import { SecretResolver } from '../../../core/config/schema/resolve-secret.ts';
 import type { HostEvent } from '../../../core/events/event.ts';
+import { createRawHmac } from '../../../runtime/hmac.ts';
+import { within } from '../../../runtime/waiting.ts';
 import type { Call } from '../../api/operation.ts';
 import type { Edge } from '../../isolate/edge.ts';
-import { createRawHmac } from '../../runtime/hmac.ts';
-import { within } from '../../runtime/waiting.ts';
 import { hostStateOf } from './host-state.ts';
 
 /** A slower receiver is served in the background. */

@@ -2,10 +2,10 @@
 
 import type { Job } from '../../../core/resharding/job/job.ts';
 import { JOB_NAMES } from '../../../core/status/job-sentences.ts';
+import { sleep } from '../../../runtime/waiting.ts';
 import { askDirectory, shardMapOf } from '../../api/call-object.ts';
 import type { Call } from '../../api/operation.ts';
 import { Problem } from '../../api/problem.ts';
-import { sleep } from '../../runtime/waiting.ts';
 
 const WAIT_MS = 10_000;
 const POLL_MS = 100;

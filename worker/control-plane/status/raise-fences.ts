@@ -1,10 +1,10 @@
 // Lets the fencing tokens of an empty deployment continue above those of the one whose data it is about to get.
 import { generationAbove, generationOf } from '../../../core/replication/state/fence.ts';
 import { mayHold } from '../../../core/sharding/key-owners.ts';
+import { sleep } from '../../../runtime/waiting.ts';
 import { askDirectory, latestShardMap, shardMapOf } from '../../api/call-object.ts';
 import type { Call } from '../../api/operation.ts';
 import { Problem } from '../../api/problem.ts';
-import { sleep } from '../../runtime/waiting.ts';
 import { forgetAll } from './repair-calls.ts';
 
 /** An edge's map is less than two seconds old while the Directory answers. */

@@ -4,11 +4,11 @@ import * as z from 'zod';
 import { type ShardJobStatus, shardJobStateSchema } from '../../../core/api/shard-job.ts';
 import { type Shard, shardSchema } from '../../../core/api/status.ts';
 import type { ShardMap } from '../../../durable-objects/interfaces/directory.ts';
+import { isOnCloudflare } from '../../../runtime/on-cloudflare.ts';
+import { sleep } from '../../../runtime/waiting.ts';
 import { askDirectory, callObject, shardMapOf } from '../../api/call-object.ts';
 import { type Call, json, type Operation, operation } from '../../api/operation.ts';
 import { Problem } from '../../api/problem.ts';
-import { isOnCloudflare } from '../../runtime/on-cloudflare.ts';
-import { sleep } from '../../runtime/waiting.ts';
 import type { ShardStatus } from '../../shards/shard-client.ts';
 import { describeShard } from './describe-shard.ts';
 

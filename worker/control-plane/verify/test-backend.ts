@@ -6,6 +6,9 @@ import { fieldValue } from '../../../core/http/fields.ts';
 import { fieldsToOrigin } from '../../../core/http/forwarding/forward-fields.ts';
 import { isFromPlatformCache, mayBeStaticAsset } from '../../../core/origins/platform-cache.ts';
 import { newWaysMet, openMsOf } from '../../../core/origins/way.ts';
+import { discard } from '../../../runtime/discard.ts';
+import { isOnCloudflare } from '../../../runtime/on-cloudflare.ts';
+import { within } from '../../../runtime/waiting.ts';
 import { failureOf } from '../../data-plane/origin/attempt.ts';
 import { hostFor, originTarget } from '../../data-plane/origin/origin-target.ts';
 import { sendToOrigin } from '../../data-plane/origin/send-to-origin.ts';
@@ -13,9 +16,6 @@ import { directClientIp } from '../../data-plane/request/client-address.ts';
 import { fieldsOf } from '../../data-plane/request/headers.ts';
 import type { Edge, EdgeSnapshot } from '../../isolate/edge.ts';
 import type { RuntimeBackend, RuntimePool } from '../../isolate/runtime-pool.ts';
-import { discard } from '../../runtime/discard.ts';
-import { isOnCloudflare } from '../../runtime/on-cloudflare.ts';
-import { within } from '../../runtime/waiting.ts';
 
 const RESPONSE_MS_MAX = 10_000;
 

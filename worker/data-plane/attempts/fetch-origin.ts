@@ -12,9 +12,9 @@ import {
   type Retry,
   type RetryFacts,
 } from '../../../core/load-balancing/attempts/retry-decision.ts';
+import { StreamStalled } from '../../../runtime/read-stream.ts';
+import { sleep } from '../../../runtime/waiting.ts';
 import type { RuntimePool } from '../../isolate/runtime-pool.ts';
-import { StreamStalled } from '../../runtime/read-stream.ts';
-import { sleep } from '../../runtime/waiting.ts';
 import { cancelBody } from '../origin/first-bytes.ts';
 import type { OriginBody } from '../origin/origin-message.ts';
 import { withSecrets } from '../origin/secret-headers.ts';

@@ -2,8 +2,8 @@
 // cancelled. Hedges use the retry budget and count in `attemptsMax`. A cancelled attempt counts as load on its
 // backend, not as a failure.
 import { isPlainAnswer } from '../../../core/load-balancing/attempts/retry-decision.ts';
+import { within } from '../../../runtime/waiting.ts';
 import type { RuntimePool } from '../../isolate/runtime-pool.ts';
-import { within } from '../../runtime/waiting.ts';
 import { cancelBody } from '../origin/first-bytes.ts';
 import type { Visit } from '../request/visit.ts';
 import { type Attempt, type Leash, makeAttempt, noteAttempt, type Sending } from './make-attempt.ts';

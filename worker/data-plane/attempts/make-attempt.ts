@@ -5,9 +5,9 @@ import type { AttemptRecord, NextStep } from '../../../core/load-balancing/attem
 import { isRefusal } from '../../../core/load-balancing/attempts/attempt-outcome.ts';
 import { openMsOf } from '../../../core/origins/way.ts';
 import type { AttemptOutcome } from '../../../durable-objects/interfaces/telemetry.ts';
+import { TimeLimit } from '../../../runtime/waiting.ts';
 import { isPassedOver } from '../../isolate/backend-condition.ts';
 import type { RuntimeBackend, RuntimePool } from '../../isolate/runtime-pool.ts';
-import { TimeLimit } from '../../runtime/waiting.ts';
 import { type AttemptFailure, attemptOnce } from '../origin/attempt.ts';
 import { withEchoesAside } from '../origin/echoes.ts';
 import { cancelBody, type FirstBytes, isWhole, readFirstBytes } from '../origin/first-bytes.ts';

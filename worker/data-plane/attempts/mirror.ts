@@ -3,9 +3,9 @@
 // counters of requests. The number of copies at once is limited, so that a pool that hangs cannot fill the isolate's
 // memory.
 import { openMsOf } from '../../../core/origins/way.ts';
+import { within } from '../../../runtime/waiting.ts';
 import type { MirrorCopy } from '../../isolate/pool-state.ts';
 import type { RuntimePool } from '../../isolate/runtime-pool.ts';
-import { within } from '../../runtime/waiting.ts';
 import { type AttemptFailure, failureOf } from '../origin/attempt.ts';
 import { bodyOf, type OriginResponse } from '../origin/origin-message.ts';
 import { hostFor, originTarget } from '../origin/origin-target.ts';

@@ -4,8 +4,8 @@
 import { type Fields, fieldValue } from '../../../core/http/fields.ts';
 import { idleLimitMs } from '../../../core/idle-limit.ts';
 import { type NotRepeatable, whyNotRepeatable } from '../../../core/load-balancing/attempts/repeatable.ts';
+import { readStream } from '../../../runtime/read-stream.ts';
 import type { RuntimePool } from '../../isolate/runtime-pool.ts';
-import { readStream } from '../../runtime/read-stream.ts';
 import { bodyOf, isBodyOfGet, type OriginBody } from '../origin/origin-message.ts';
 import type { Visit } from '../request/visit.ts';
 

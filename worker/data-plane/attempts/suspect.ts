@@ -2,8 +2,8 @@
 // confirms the failure, all edges soon get its verdict, and this one fetches it at once.
 import { vantagesOf } from '../../../core/config/schema/health-checks.ts';
 import type { SuspicionAnswer } from '../../../core/load-balancing/health/suspicion-pacer.ts';
+import { within } from '../../../runtime/waiting.ts';
 import type { RuntimePool } from '../../isolate/runtime-pool.ts';
-import { within } from '../../runtime/waiting.ts';
 import type { Visit } from '../request/visit.ts';
 
 /** Longer than a probe should take. */

@@ -1,8 +1,8 @@
 // A short queue for a pool whose backends are all full: in order of arrival, limited in length and time. A waiting
 // request looks for a place by its own timer, since a promise that another request resolves can hang.
 import { pauseMs } from '../../../core/load-balancing/attempts/wait-line.ts';
+import { sleep } from '../../../runtime/waiting.ts';
 import type { RuntimePool } from '../../isolate/runtime-pool.ts';
-import { sleep } from '../../runtime/waiting.ts';
 import type { Choice } from '../pools/choose-backend.ts';
 import type { EdgeError } from '../request/edge-error.ts';
 import type { Visit } from '../request/visit.ts';

@@ -1,7 +1,7 @@
 // Measures whose time passes while a long body is uploaded to an origin. Only the origin's time counts for the
 // attempt: a slow client is not cut off, and a silent one has as long as a silent origin.
 
-import type { TimeLimit } from '../../runtime/waiting.ts';
+import type { TimeLimit } from '../../../runtime/waiting.ts';
 import { bodyBytesOf, isBodyOfGet, type OriginBody } from '../origin/origin-message.ts';
 import { watchedBody } from '../origin/send-body.ts';
 import { fieldsOf } from '../request/headers.ts';

@@ -4,9 +4,9 @@ import type { Segments } from '../../../core/cache/flights/segments.ts';
 import type { SharedBody } from '../../../core/cache/flights/shared-body.ts';
 import type { Reservation } from '../../../core/memory-budget.ts';
 import type { TransferHold } from '../../../core/overload/transfer-hold.ts';
-import { discard } from '../../runtime/discard.ts';
-import { bufferAfter, PIECE_BYTES_MAX, PIECE_BYTES_MIN } from '../../runtime/read-stream.ts';
-import { PauseLimit } from '../../runtime/waiting.ts';
+import { discard } from '../../../runtime/discard.ts';
+import { bufferAfter, PIECE_BYTES_MAX, PIECE_BYTES_MIN } from '../../../runtime/read-stream.ts';
+import { PauseLimit } from '../../../runtime/waiting.ts';
 import { holdOf } from '../../shards/transfer.ts';
 import type { ChunkResult, FirstBytes } from '../origin/first-bytes.ts';
 

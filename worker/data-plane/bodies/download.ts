@@ -1,7 +1,7 @@
 // A response body on its way to one client, which must keep reading it.
 import { stallLimitMs } from '../../../core/stall-limit.ts';
-import { StreamStalled } from '../../runtime/read-stream.ts';
-import { ClientWriter, type IsInTheWay } from '../../runtime/write-stream.ts';
+import { StreamStalled } from '../../../runtime/read-stream.ts';
+import { ClientWriter, type IsInTheWay } from '../../../runtime/write-stream.ts';
 import type { BodySource } from './body-source.ts';
 
 export const WRITE_BYTES_MAX = 131_072;

@@ -1,5 +1,5 @@
 // Joins a stored beginning and the rest from an origin into one stream.
-import { discard } from '../../runtime/discard.ts';
+import { discard } from '../../../runtime/discard.ts';
 import type { FirstBytes } from '../origin/first-bytes.ts';
 import type { OriginResponse } from '../origin/origin-message.ts';
 import type { StoredBody } from './body-source.ts';

@@ -1,6 +1,6 @@
 // Lets the runtime move an origin's body to the client, for pools with `idleMs: 0`. No piece passes through JavaScript,
 // so no pause can be timed. The pipe in between still tells when and how the body ends.
-import { sleep } from '../../runtime/waiting.ts';
+import { sleep } from '../../../runtime/waiting.ts';
 import type { RelayOptions } from './body-source.ts';
 import type { Client } from './download.ts';
 

@@ -2,7 +2,7 @@
 // others that read along. It is fetched at the origin's pace, even if the client leaves, because requests at other
 // edges may be waiting for it. A body that outgrows the cache's limit or the budget goes on at its fastest reader's pace.
 import { BEAT_MS, POLL_MS_MAX, SharedBody } from '../../../core/cache/flights/shared-body.ts';
-import { sleep, within } from '../../runtime/waiting.ts';
+import { sleep, within } from '../../../runtime/waiting.ts';
 import type { BodyEnd, BodySource, Keeping, RelayOptions } from './body-source.ts';
 import type { Download } from './download.ts';
 import type { Recipient } from './recipient.ts';

@@ -1,7 +1,7 @@
 // Sends a shared body to one client, at that client's pace.
 import type { Move, Reader, SharedBody } from '../../../core/cache/flights/shared-body.ts';
 import { type ByteRange, rangeBytes } from '../../../core/http/caching/ranges.ts';
-import { sleep } from '../../runtime/waiting.ts';
+import { sleep } from '../../../runtime/waiting.ts';
 import { Download, WRITE_BYTES_MAX } from './download.ts';
 import type { Recipient, Rest } from './recipient.ts';
 import { takeOver } from './take-over.ts';

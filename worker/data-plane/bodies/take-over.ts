@@ -3,7 +3,7 @@
 // appended, so every reader gets exactly the new response. The lease is gone by then, so nothing is stored.
 import { checksumOf, EMPTY_CHECKSUM } from '../../../core/cache/flights/segments.ts';
 import { BEAT_MS, POLL_MS_MAX, type SharedBody } from '../../../core/cache/flights/shared-body.ts';
-import { sleep } from '../../runtime/waiting.ts';
+import { sleep } from '../../../runtime/waiting.ts';
 import type { BodySource } from './body-source.ts';
 import type { Recipient, Rest } from './recipient.ts';
 

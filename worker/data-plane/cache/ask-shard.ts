@@ -16,8 +16,8 @@ import { type Bookmark, decodeBookmark, mergeBookmarks } from '../../../core/rep
 import { bookmarkUnder } from '../../../core/replication/client/bookmark-epoch.ts';
 import { allowsCopies, type Consistency } from '../../../core/replication/client/read-level.ts';
 import { fetchIdOf } from '../../../core/replication/state/commands.ts';
+import { sleep } from '../../../runtime/waiting.ts';
 import { keyInPool, keyOfDiverted } from '../../isolate/uncacheable-keys.ts';
-import { sleep } from '../../runtime/waiting.ts';
 import type { ShardFailure } from '../../shards/shard-call.ts';
 import type { Lookup, LookupWish } from '../../shards/shard-client.ts';
 import { type EarlyAnswer, questionOf } from '../request/early-lookup.ts';

@@ -9,7 +9,7 @@ import type { ForwardReason } from '../../../core/http/caching/cache-status.ts';
 import type { ByteRange } from '../../../core/http/caching/ranges.ts';
 import type { SelectingFields } from '../../../core/http/caching/vary.ts';
 import type { FillToken } from '../../../core/replication/state/commands.ts';
-import { discard } from '../../runtime/discard.ts';
+import { discard } from '../../../runtime/discard.ts';
 import type { StoredBody } from '../bodies/body-source.ts';
 import type { ReadAlong } from '../bodies/send-shared.ts';
 import type { CacheDecision } from '../decisions/explanation.ts';

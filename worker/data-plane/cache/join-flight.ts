@@ -8,7 +8,7 @@ import { withoutRange } from '../../../core/cache/storing/whole-of-part.ts';
 import { requestedRanges } from '../../../core/http/caching/ranges.ts';
 import { fieldValue } from '../../../core/http/fields.ts';
 import { fetchIdOf } from '../../../core/replication/state/commands.ts';
-import { discard } from '../../runtime/discard.ts';
+import { discard } from '../../../runtime/discard.ts';
 import { ReadAlong } from '../bodies/send-shared.ts';
 import type { Visit } from '../request/visit.ts';
 import type { CacheHit, KeyedLookup } from './cache-answer.ts';

@@ -5,7 +5,7 @@ import type { ChunkedBody } from '../../../core/cache/memory/chunked-body.ts';
 import { answerFromStored } from '../../../core/cache/serving/respond.ts';
 import { rangeBytes } from '../../../core/http/caching/ranges.ts';
 import { CHUNK_BYTES } from '../../../core/replication/state/sizes.ts';
-import { holdMemory } from '../../runtime/hold-memory.ts';
+import { holdMemory } from '../../../runtime/hold-memory.ts';
 import { WRITE_BYTES_MAX } from '../bodies/download.ts';
 import type { Visit } from '../request/visit.ts';
 import type { CacheHit, KeyedLookup } from './cache-answer.ts';

@@ -3,9 +3,9 @@
 // then goes to the purge coordinator, and this isolate bypasses the shard for those URLs until it is done.
 import { type InvalidationBatch, SENDER_LOST_MS } from '../../../core/purging/pending-invalidations.ts';
 import { marksOfScopes } from '../../../core/purging/plan-purge.ts';
+import { sleep, within } from '../../../runtime/waiting.ts';
 import type { Edge } from '../../isolate/edge.ts';
 import { forgetCopies, type PurgedHere } from '../../processes/other-edges.ts';
-import { sleep, within } from '../../runtime/waiting.ts';
 import type { ShardFailure } from '../../shards/shard-call.ts';
 import type { WriteOutcome } from '../../shards/shard-client.ts';
 import type { UnstagedCommand } from '../../shards/staging.ts';

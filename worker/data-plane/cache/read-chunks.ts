@@ -5,7 +5,7 @@ import type { ChunkedBody } from '../../../core/cache/memory/chunked-body.ts';
 import { hexOf } from '../../../core/hex.ts';
 import { type ByteRange, rangeBytes } from '../../../core/http/caching/ranges.ts';
 import { CHUNK_BYTES } from '../../../core/replication/state/sizes.ts';
-import { discard } from '../../runtime/discard.ts';
+import { discard } from '../../../runtime/discard.ts';
 import { BodySource } from '../bodies/body-source.ts';
 
 type Stream = ReadableStream<Uint8Array>;

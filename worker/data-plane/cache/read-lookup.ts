@@ -1,5 +1,5 @@
 // Reads what a shard answered to a lookup.
-import { discard } from '../../runtime/discard.ts';
+import { discard } from '../../../runtime/discard.ts';
 import type { ShardFailure } from '../../shards/shard-call.ts';
 import type { Lookup } from '../../shards/shard-client.ts';
 import type { CacheAnswer } from './cache-answer.ts';

@@ -2,7 +2,7 @@
 // decoding, and lets hit-headers.ts find the headers made for it.
 
 import { decodeStored, type StoredResponse } from '../../../core/cache/stored-response.ts';
-import { RecentTexts } from '../../runtime/recent-texts.ts';
+import { RecentTexts } from '../../../runtime/recent-texts.ts';
 
 /** About 2 MiB in all. */
 const recent = new RecentTexts<StoredResponse>(512, 2_048);

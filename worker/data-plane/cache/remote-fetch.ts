@@ -14,8 +14,8 @@ import { noticePauseMs, type WaitForFlight } from '../../../core/cache/flights/w
 import { allowsCopies } from '../../../core/replication/client/read-level.ts';
 import { HOLD_MS } from '../../../core/replication/reads/held-lookups.ts';
 import type { FillToken } from '../../../core/replication/state/commands.ts';
-import { discard } from '../../runtime/discard.ts';
-import { sleep, within } from '../../runtime/waiting.ts';
+import { discard } from '../../../runtime/discard.ts';
+import { sleep, within } from '../../../runtime/waiting.ts';
 import type { HeldLookup, Lookup, LookupWish } from '../../shards/shard-client.ts';
 import type { Visit } from '../request/visit.ts';
 import type { CacheHit, KeyedLookup } from './cache-answer.ts';

@@ -16,7 +16,7 @@ import type { SelectingFields } from '../../../core/http/caching/vary.ts';
 import { type Fields, fieldValue } from '../../../core/http/fields.ts';
 import { allowsCopies } from '../../../core/replication/client/read-level.ts';
 import { BOUND_MS } from '../../../core/replication/state/limits.ts';
-import { sleep } from '../../runtime/waiting.ts';
+import { sleep } from '../../../runtime/waiting.ts';
 import type { Answered } from '../attempts/make-attempt.ts';
 import type { BodyEnd, Keeping } from '../bodies/body-source.ts';
 import type { Visit } from '../request/visit.ts';

@@ -3,8 +3,8 @@
 import { AnswerCutShort, Http1ProtocolError } from '../../../core/http/wire/response-head.ts';
 import { FailedByPlatform } from '../../../core/origins/platform-failure.ts';
 import { SocketNotOpened } from '../../../core/origins/way.ts';
-import { discard } from '../../runtime/discard.ts';
-import type { TimeLimit } from '../../runtime/waiting.ts';
+import { discard } from '../../../runtime/discard.ts';
+import type { TimeLimit } from '../../../runtime/waiting.ts';
 import type { OriginResponse } from './origin-message.ts';
 
 export interface AttemptFailure {

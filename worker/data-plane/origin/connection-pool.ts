@@ -5,7 +5,7 @@
 import { isIdleTimeout } from '../../../core/http/wire/keep-alive.ts';
 import { AnswerCutShort, Http1ProtocolError } from '../../../core/http/wire/response-head.ts';
 import { SocketNotOpened } from '../../../core/origins/way.ts';
-import { discard } from '../../runtime/discard.ts';
+import { discard } from '../../../runtime/discard.ts';
 import { Connection } from './connection.ts';
 import { MESSAGE_HEADER, type PoolAnswer, type PoolFailure, type PoolRequest } from './pool-messages.ts';
 import { exchange, type Release, type SocketRequest, type SocketResponse } from './socket-fetch.ts';

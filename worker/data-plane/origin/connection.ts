@@ -1,7 +1,7 @@
 // One connection to a backend over a plain socket.
 import { connect } from 'cloudflare:sockets';
 import { SocketNotOpened } from '../../../core/origins/way.ts';
-import { bufferAfter, PIECE_BYTES_MIN } from '../../runtime/read-stream.ts';
+import { bufferAfter, PIECE_BYTES_MIN } from '../../../runtime/read-stream.ts';
 
 export interface SocketAddress {
   readonly isTls: boolean;

@@ -1,6 +1,6 @@
 // Reads the first bytes of a short body before anything goes to the client. Mostly they are the whole body. If they
 // do not come, the request can still be tried elsewhere.
-import { discard } from '../../runtime/discard.ts';
+import { discard } from '../../../runtime/discard.ts';
 import { hasNoContent, type OriginResponse } from './origin-message.ts';
 
 export type ChunkResult = ReadableStreamReadResult<Uint8Array>;

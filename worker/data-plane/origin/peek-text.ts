@@ -1,6 +1,6 @@
 // Reads a short body from a copy of its response, so that the response can still be passed on.
-import { discard } from '../../runtime/discard.ts';
-import { within } from '../../runtime/waiting.ts';
+import { discard } from '../../../runtime/discard.ts';
+import { within } from '../../../runtime/waiting.ts';
 
 /** A body that is still being produced must not hold back its headers. */
 const PEEK_MS_MAX = 1_000;

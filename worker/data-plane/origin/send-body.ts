@@ -1,6 +1,6 @@
 // Sends a client's body to an origin piece by piece, and tells which side is being waited for: the client for the
 // next piece, or the origin for taking the last.
-import type { Release } from '../../runtime/linger.ts';
+import type { Release } from '../../../runtime/linger.ts';
 import type { OriginBody } from './origin-message.ts';
 
 export interface BodyWatch {

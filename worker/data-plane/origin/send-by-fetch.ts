@@ -5,7 +5,7 @@ import { errorBytesToRead } from '../../../core/origins/error-code.ts';
 import { isFromPlatformCache, UNCACHED } from '../../../core/origins/platform-cache.ts';
 import { FailedByPlatform, platformFailure } from '../../../core/origins/platform-failure.ts';
 import { adviceOnHost, hostnameOf, mustPassCache, renamedOrigin } from '../../../core/origins/way.ts';
-import { discard } from '../../runtime/discard.ts';
+import { discard } from '../../../runtime/discard.ts';
 import { exactHeaders } from '../request/headers.ts';
 import { isBodyOfGet, type OriginRequest, type OriginResponse, responseOf } from './origin-message.ts';
 import { peekText } from './peek-text.ts';

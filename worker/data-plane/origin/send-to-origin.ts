@@ -12,7 +12,7 @@ import {
   wayTo,
   wayWithoutSocket,
 } from '../../../core/origins/way.ts';
-import { isOnCloudflare } from '../../runtime/on-cloudflare.ts';
+import { isOnCloudflare } from '../../../runtime/on-cloudflare.ts';
 import { isBodyOfGet, type OriginRequest, type OriginResponse } from './origin-message.ts';
 import { sendByBinding } from './send-by-binding.ts';
 import { sendByFetch, sendRenamed } from './send-by-fetch.ts';

@@ -3,7 +3,7 @@ import type { Asker } from '../../../core/config/routing/route-table.ts';
 import { type Fields, fieldValue } from '../../../core/http/fields.ts';
 import { type Peer, visitorOf } from '../../../core/http/forwarding/visitor.ts';
 import { parseIp, withoutPort } from '../../../core/http/ip.ts';
-import { isOnCloudflare } from '../../runtime/on-cloudflare.ts';
+import { isOnCloudflare } from '../../../runtime/on-cloudflare.ts';
 
 export interface Incoming {
   /** What the runtime knows of the connection. Reading it is expensive. */

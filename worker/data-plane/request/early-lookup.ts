@@ -3,7 +3,7 @@
 // checked configuration and has passed its rules, would ask the same group the same question.
 import { jsonEquals } from '../../../core/config/schema/json.ts';
 import type { ShardMap } from '../../../durable-objects/interfaces/directory.ts';
-import { discard } from '../../runtime/discard.ts';
+import { discard } from '../../../runtime/discard.ts';
 import type { ShardFailure } from '../../shards/shard-call.ts';
 import type { Lookup, LookupWish, ShardClient } from '../../shards/shard-client.ts';
 

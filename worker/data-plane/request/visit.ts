@@ -18,9 +18,9 @@ import type { AttemptRecord } from '../../../core/load-balancing/attempts/attemp
 import type { Bookmark } from '../../../core/replication/client/bookmark.ts';
 import type { CorsVerdict } from '../../../core/site-rules/cors.ts';
 import { constantHeadersOf, filledChanges } from '../../../core/site-rules/header-templates.ts';
+import type { Release } from '../../../runtime/linger.ts';
 import type { Edge, EdgeSnapshot } from '../../isolate/edge.ts';
 import type { RuntimePool } from '../../isolate/runtime-pool.ts';
-import type { Release } from '../../runtime/linger.ts';
 import type { DecisionRecord } from '../decisions/decision-record.ts';
 import { fallbackInUse, halfOf } from '../pools/choose-pool.ts';
 import { type ClientAffinity, withoutAffinityCookies } from '../pools/client-affinity.ts';

@@ -2,7 +2,7 @@
 // https://developers.cloudflare.com/kv/platform/limits/
 
 import { LARGE_VALUE_MAX_BYTES, METADATA_MAX_BYTES } from '../../../core/pair-rules.ts';
-import { API_IDLE_MS, readStream, StreamTooLong } from '../../runtime/read-stream.ts';
+import { API_IDLE_MS, readStream, StreamTooLong } from '../../../runtime/read-stream.ts';
 import type { GetOptions, KvListOptions, KvPutOptions, ValueType } from '../../types/kv-namespace-options.ts';
 import { bytesIn } from '../store/kv-value.ts';
 import type { ValueMemory } from '../store/value-memory.ts';

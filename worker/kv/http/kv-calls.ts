@@ -2,12 +2,12 @@
 // conditions and levels of consistency.
 import * as z from 'zod';
 import { BYTES } from '../../../core/pair-rules.ts';
+import { discard } from '../../../runtime/discard.ts';
+import { API_IDLE_MS, streamChunks } from '../../../runtime/read-stream.ts';
+import { writeStream } from '../../../runtime/write-stream.ts';
 import { matchesTag, tagCondition } from '../../api/entity-tags.ts';
 import { json, type Operation, operation } from '../../api/operation.ts';
 import { readBytes } from '../../api/read-body.ts';
-import { discard } from '../../runtime/discard.ts';
-import { API_IDLE_MS, streamChunks } from '../../runtime/read-stream.ts';
-import { writeStream } from '../../runtime/write-stream.ts';
 import { VALUE_MAX_BYTES } from '../store/kv-address.ts';
 import type { KvStore } from '../store/kv-store.ts';
 import type { Done, Write } from '../store/kv-writes.ts';

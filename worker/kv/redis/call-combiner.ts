@@ -2,8 +2,8 @@
 // which it could know a repeat.
 import { NO_RUNTIME_RETRIES } from '../../../core/overload/backoff.ts';
 import type { Job, JobResult } from '../../../core/redis/jobs.ts';
+import { within } from '../../../runtime/waiting.ts';
 import { Problem, type ProblemCode } from '../../api/problem.ts';
-import { within } from '../../runtime/waiting.ts';
 import { placeOfKey } from '../store/kv-contention.ts';
 import type { Database } from './database.ts';
 import { keyOf } from './redis-errors.ts';

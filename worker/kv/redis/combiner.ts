@@ -3,8 +3,8 @@
 // and the primary runs no commands or scripts.
 import { RedisError } from '../../../core/redis/commands/reply.ts';
 import { keysOf } from '../../../core/redis/run.ts';
+import { RecentTexts } from '../../../runtime/recent-texts.ts';
 import { Problem } from '../../api/problem.ts';
-import { RecentTexts } from '../../runtime/recent-texts.ts';
 import type { Caller } from '../store/kv-store.ts';
 import { withValueMemory } from '../store/value-memory.ts';
 import type { CombinerAnswer, CombinerRequest } from './call-combiner.ts';

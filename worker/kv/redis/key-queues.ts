@@ -3,10 +3,10 @@
 // key for which other isolates compete is hot: its jobs go to the shard's combiner, where they meet in such a queue again.
 import type { Job, JobResult } from '../../../core/redis/jobs.ts';
 import { requestBytes } from '../../../core/redis/limits.ts';
+import { RecentTexts } from '../../../runtime/recent-texts.ts';
+import { sleep, within } from '../../../runtime/waiting.ts';
 import { Problem } from '../../api/problem.ts';
 import type { Edge } from '../../isolate/edge.ts';
-import { RecentTexts } from '../../runtime/recent-texts.ts';
-import { sleep, within } from '../../runtime/waiting.ts';
 import { callCombiner } from './call-combiner.ts';
 import type { Database, Watched } from './database.ts';
 import { type Batch, type BatchEnd, runJobs } from './run-jobs.ts';

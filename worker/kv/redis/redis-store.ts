@@ -5,8 +5,8 @@ import { notAnInteger, RedisError, type Reply, wrongType } from '../../../core/r
 import { databaseOf } from '../../../core/redis/databases.ts';
 import { checkKeyCount } from '../../../core/redis/limits.ts';
 import { keysOf, type Request } from '../../../core/redis/run.ts';
+import { discard } from '../../../runtime/discard.ts';
 import { Problem } from '../../api/problem.ts';
-import { discard } from '../../runtime/discard.ts';
 import type { Caller, KvStore } from '../store/kv-store.ts';
 import { valueStream } from '../store/kv-value.ts';
 import type { Declined, Done, Write, Outcome as WriteOutcome } from '../store/kv-writes.ts';

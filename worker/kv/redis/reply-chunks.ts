@@ -3,7 +3,7 @@
 import { type PlainReply, plainReply, type Reply } from '../../../core/redis/commands/reply.ts';
 import { replyBytes } from '../../../core/redis/limits.ts';
 import { replyPieces } from '../../../core/redis/resp.ts';
-import { API_IDLE_MS, streamChunks } from '../../runtime/read-stream.ts';
+import { API_IDLE_MS, streamChunks } from '../../../runtime/read-stream.ts';
 import { binaryOf, bytesOf, textOf } from './binary-text.ts';
 
 /** Short replies to commands that came together leave together, up to this size. */

@@ -3,12 +3,12 @@
 // commands are buffered.
 import { PIPELINE_BYTES_MAX } from '../../../core/redis/limits.ts';
 import { encodeReply, ProtocolError, RespReader } from '../../../core/redis/resp.ts';
+import { isDraining, onDrain } from '../../../runtime/drain.ts';
+import { API_IDLE_MS, StreamStalled, unlessStalled } from '../../../runtime/read-stream.ts';
+import { TimeLimit, within } from '../../../runtime/waiting.ts';
+import { ClientWriter } from '../../../runtime/write-stream.ts';
 import { Problem } from '../../api/problem.ts';
 import type { Edge } from '../../isolate/edge.ts';
-import { isDraining, onDrain } from '../../runtime/drain.ts';
-import { API_IDLE_MS, StreamStalled, unlessStalled } from '../../runtime/read-stream.ts';
-import { TimeLimit, within } from '../../runtime/waiting.ts';
-import { ClientWriter } from '../../runtime/write-stream.ts';
 import { ValueMemory } from '../store/value-memory.ts';
 import { binaryOf, bytesOf } from './binary-text.ts';
 import { RedisConnection } from './connection.ts';

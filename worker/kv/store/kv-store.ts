@@ -9,13 +9,13 @@ import type { PageEntry } from '../../../core/replication/state/client-requests.
 import type { Viewstamp } from '../../../core/replication/state/viewstamp.ts';
 import { kvEntryKey, kvRoom } from '../../../core/sharding/entry-key.ts';
 import type { ShardMap } from '../../../durable-objects/interfaces/directory.ts';
+import { discard } from '../../../runtime/discard.ts';
+import { API_IDLE_MS, readStream } from '../../../runtime/read-stream.ts';
+import type { Background } from '../../../runtime/waiting.ts';
 import { shardMapOf } from '../../api/call-object.ts';
 import { Problem } from '../../api/problem.ts';
 import type { Session } from '../../api/session.ts';
 import type { Edge } from '../../isolate/edge.ts';
-import { discard } from '../../runtime/discard.ts';
-import { API_IDLE_MS, readStream } from '../../runtime/read-stream.ts';
-import type { Background } from '../../runtime/waiting.ts';
 import type { WriteOutcome } from '../../shards/shard-client.ts';
 import { holdersOf, type KvOp } from '../../shards/shard-kv-calls.ts';
 import type { UnstagedCommand } from '../../shards/staging.ts';

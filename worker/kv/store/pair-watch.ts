@@ -7,8 +7,8 @@ import { withEpoch } from '../../../core/replication/client/bookmark-epoch.ts';
 import { WatchProgress } from '../../../core/replication/watches/watch-progress.ts';
 import type { ShardGroup, ShardMap } from '../../../durable-objects/interfaces/directory.ts';
 import type { ToldPair, WatchAnswer, WatchQuestion } from '../../../durable-objects/interfaces/watch.ts';
-import { onDrain } from '../../runtime/drain.ts';
-import { sleep, within } from '../../runtime/waiting.ts';
+import { onDrain } from '../../../runtime/drain.ts';
+import { sleep, within } from '../../../runtime/waiting.ts';
 import type { ShardClient } from '../../shards/shard-client.ts';
 import { holdersOf } from '../../shards/shard-kv-calls.ts';
 

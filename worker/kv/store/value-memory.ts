@@ -10,9 +10,9 @@ import {
   RESERVATION_TTL_MS,
   type Reservation,
 } from '../../../core/memory-budget.ts';
+import { API_IDLE_MS } from '../../../runtime/read-stream.ts';
+import { sleep } from '../../../runtime/waiting.ts';
 import { Problem } from '../../api/problem.ts';
-import { API_IDLE_MS } from '../../runtime/read-stream.ts';
-import { sleep } from '../../runtime/waiting.ts';
 
 const MIB = 1_048_576;
 /** Ordinary values never wait. */

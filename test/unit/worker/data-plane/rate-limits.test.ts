@@ -1,8 +1,8 @@
 // Global rate limits at an edge whose counter is distant, slow or unreachable.
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { RateWindows } from '../../../../core/site-rules/rate-windows.ts';
+import { sleep } from '../../../../runtime/waiting.ts';
 import { type GlobalCounter, RateLimits } from '../../../../worker/isolate/rate-limits.ts';
-import { sleep } from '../../../../worker/runtime/waiting.ts';
 
 const RULE = { requests: 10, windowMs: 60_000, version: 1 };
 

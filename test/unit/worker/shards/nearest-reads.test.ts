@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { seededRandom } from '../../../../core/random.ts';
 import type { ShardMap } from '../../../../durable-objects/interfaces/directory.ts';
 import type { EdgeHeader } from '../../../../durable-objects/interfaces/shard-replica.ts';
-import { sleep } from '../../../../worker/runtime/waiting.ts';
+import { sleep } from '../../../../runtime/waiting.ts';
 import { type LookupWish, ShardClient } from '../../../../worker/shards/shard-client.ts';
 import type { UnstagedCommand } from '../../../../worker/shards/staging.ts';
 

@@ -4,7 +4,7 @@ import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { CallGate, LOOKUP_LIMITS } from '../../../../core/overload/call-gate.ts';
 import { seededRandom } from '../../../../core/random.ts';
 import type { ShardGroup } from '../../../../durable-objects/interfaces/directory.ts';
-import { sleep } from '../../../../worker/runtime/waiting.ts';
+import { sleep } from '../../../../runtime/waiting.ts';
 import { type CallOptions, ShardCaller } from '../../../../worker/shards/shard-call.ts';
 import { holdOf } from '../../../../worker/shards/transfer.ts';
 

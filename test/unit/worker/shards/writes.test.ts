@@ -9,7 +9,7 @@ import type {
   GatheredOp,
   GatheredRequest,
 } from '../../../../durable-objects/interfaces/shard-replica.ts';
-import { sleep } from '../../../../worker/runtime/waiting.ts';
+import { sleep } from '../../../../runtime/waiting.ts';
 import { ShardClient } from '../../../../worker/shards/shard-client.ts';
 import type { KvOp } from '../../../../worker/shards/shard-kv-calls.ts';
 import { INLINE_BODY_BYTES } from '../../../../worker/shards/staging.ts';

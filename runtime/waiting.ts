@@ -1,5 +1,5 @@
-// All that waits in the edge: for a value, for a time, or for both. Each wait has a timer of the request that waits,
-// since a promise that another request resolves can hang if that request is cancelled.
+// Timers and timeouts. Each wait has a timer of the request that waits, since a promise that another request resolves
+// can hang if that request is cancelled.
 
 /** What a request's ExecutionContext offers for work that goes on after its response. */
 export interface Background {

@@ -1,5 +1,5 @@
 // Writes to a client no faster than it reads, and gives up on one that has stopped.
-import { stallLimitMs } from '../../core/stall-limit.ts';
+import { stallLimitMs } from '../core/stall-limit.ts';
 import { API_IDLE_MS, StreamStalled } from './read-stream.ts';
 import { PauseLimit } from './waiting.ts';
 

@@ -1,6 +1,6 @@
 // Whether this process is shutting down. workerd waits for every open request, so those that never end by themselves
 // (watches, Redis connections) must learn of it. Never set on Cloudflare.
-import { isEventStream } from '../../core/http/event-stream.ts';
+import { isEventStream } from '../core/http/event-stream.ts';
 
 const PROBE_INTERVAL_MS = 500;
 
