@@ -37,8 +37,8 @@ import { countCovered } from './purge-coordinator/count-covered.ts';
 import { SqlIntentStore } from './purge-coordinator/intent-store.ts';
 import { DriverAlarm } from './resharding/driver-alarm.ts';
 import { directoryOf, recordEvents } from './shared/other-objects.ts';
+import { PrimaryClient } from './shared/primary-client.ts';
 import { ResumableObject } from './shared/resumable-object.ts';
-import { ShardCaller } from './shared/shard-caller.ts';
 
 interface PurgeCoordinatorEnv extends BackupEnv {
   readonly PURGE_COORDINATOR: DurableObjectNamespace;
@@ -70,7 +70,7 @@ export class PurgeCoordinator
 {
   readonly #intents: SqlIntentStore;
   readonly #book: PurgeBook;
-  readonly #shards: ShardCaller;
+  readonly #shards: PrimaryClient;
   /** Rounds in progress, by purge id. */
   readonly #rounds = new Map<string, Promise<void>>();
   readonly #backups: BackupDriver | null;
@@ -82,7 +82,7 @@ export class PurgeCoordinator
     const { env } = this;
     this.#intents = new SqlIntentStore(ctx.storage);
     this.#book = new PurgeBook(this.#intents);
-    this.#shards = new ShardCaller(env.SHARD_REPLICA, () => Date.now(), { next: Math.random });
+    this.#shards = new PrimaryClient(env.SHARD_REPLICA, () => Date.now(), { next: Math.random });
     const isNamed = (name: SingleObject): boolean => env.PURGE_COORDINATOR.idFromName(name).equals(ctx.id);
     this.#backups = isNamed('backup-driver') ? new BackupDriver(ctx.storage, env, this.#shards) : null;
     this.#resharding = isNamed('shard-driver') ? new DriverAlarm(ctx.storage, env) : null;

@@ -23,7 +23,7 @@ import { within } from '../../runtime/waiting.ts';
 import type { ShardMap } from '../interfaces/directory.ts';
 import { firstExportPart, nextExportPart } from '../shared/export-part.ts';
 import { directoryOf, recordEvents } from '../shared/other-objects.ts';
-import type { ShardCaller } from '../shared/shard-caller.ts';
+import type { PrimaryClient } from '../shared/primary-client.ts';
 import { BackupStore, type Gained } from './backup-store.ts';
 import { type Destination, type DestinationEnv, destinationOf } from './destination.ts';
 
@@ -53,12 +53,12 @@ const REMOVALS_PER_STEP = 100;
 export class BackupDriver {
   readonly #storage: DurableObjectStorage;
   readonly #env: BackupEnv;
-  readonly #shards: ShardCaller;
+  readonly #shards: PrimaryClient;
   readonly #store: BackupStore;
   readonly #destination: Destination | null;
   #isReminded = false;
 
-  constructor(storage: DurableObjectStorage, env: BackupEnv, shards: ShardCaller) {
+  constructor(storage: DurableObjectStorage, env: BackupEnv, shards: PrimaryClient) {
     this.#storage = storage;
     this.#env = env;
     this.#shards = shards;

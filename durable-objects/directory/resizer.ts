@@ -7,7 +7,7 @@ import type { ShardsOfState } from '../../core/config/validate/shards-of-state.t
 import { layoutAsked, type Stated, unusedShards } from '../../core/resharding/job/asked-layout.ts';
 import { costOf, grownLayout, type Sizes, tooFewShards } from '../../core/resharding/job/fullness.ts';
 import { layoutText } from '../../core/resharding/job/layout-text.ts';
-import { statusOfMembers } from '../shared/shard-caller.ts';
+import { statusOfMembers } from '../shared/primary-client.ts';
 import type { MetaStore } from './meta-store.ts';
 import type { ShardRegistry } from './shard-registry.ts';
 import type { VersionStore } from './version-store.ts';

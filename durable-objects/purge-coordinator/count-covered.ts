@@ -3,7 +3,7 @@ import type { ShardPurge } from '../../core/purging/plan-purge.ts';
 import { within } from '../../runtime/waiting.ts';
 import type { ShardGroup } from '../interfaces/directory.ts';
 import type { PurgedMemberRpc } from '../interfaces/shard-replica.ts';
-import { memberAt } from '../shared/shard-caller.ts';
+import { memberAt } from '../shared/primary-client.ts';
 
 const ANSWER_MS = 1_000;
 

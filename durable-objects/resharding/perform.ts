@@ -6,7 +6,7 @@ import type { FrameCall, Steps } from '../../core/resharding/job/calls.ts';
 import type { JobView } from '../../core/resharding/job/job.ts';
 import { sleep, within } from '../../runtime/waiting.ts';
 import { directoryOf, retire } from '../shared/other-objects.ts';
-import { ShardCaller, statusOfMembers } from '../shared/shard-caller.ts';
+import { PrimaryClient, statusOfMembers } from '../shared/primary-client.ts';
 
 export interface DriverEnv {
   readonly PURGE_COORDINATOR: DurableObjectNamespace;
@@ -26,7 +26,7 @@ const EMPTY_TIMEOUT_MS = 15_000;
 
 export class Performer {
   readonly #env: DriverEnv;
-  readonly #shards: ShardCaller;
+  readonly #shards: PrimaryClient;
   /** Of the newest map that the Directory has shown. */
   #mapEpoch = 0;
   #view: JobView | null = null;
@@ -36,7 +36,7 @@ export class Performer {
 
   constructor(env: DriverEnv) {
     this.#env = env;
-    this.#shards = new ShardCaller(env.SHARD_REPLICA, () => Date.now(), { next: Math.random });
+    this.#shards = new PrimaryClient(env.SHARD_REPLICA, () => Date.now(), { next: Math.random });
   }
 
   async run<Result>(steps: Steps<Result, OwnCall>): Promise<Result> {

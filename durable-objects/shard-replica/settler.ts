@@ -11,7 +11,7 @@ import type { CommandCall, Reply } from '../../core/transactions/actions.ts';
 import { settleOverdue } from '../../core/transactions/settle.ts';
 import { within } from '../../runtime/waiting.ts';
 import type { ShardMap } from '../interfaces/directory.ts';
-import { ShardCaller } from '../shared/shard-caller.ts';
+import { PrimaryClient } from '../shared/primary-client.ts';
 import type { RunningReplica } from './run-effects.ts';
 
 export interface SettlerParts {
@@ -26,7 +26,7 @@ const KEYS_TOLD_MAX = 20;
 
 export class Settler {
   readonly #parts: SettlerParts;
-  #caller: ShardCaller | null = null;
+  #caller: PrimaryClient | null = null;
 
   constructor(parts: SettlerParts) {
     this.#parts = parts;
@@ -61,7 +61,7 @@ export class Settler {
 
   /** One call for each group. */
   async #send(calls: readonly CommandCall[], map: ShardMap): Promise<Reply[]> {
-    this.#caller ??= new ShardCaller(this.#parts.namespace, () => Date.now(), seededRandom(Date.now()));
+    this.#caller ??= new PrimaryClient(this.#parts.namespace, () => Date.now(), seededRandom(Date.now()));
     const caller = this.#caller;
     const replies = new Map<CommandCall, Reply>();
     await Promise.all(

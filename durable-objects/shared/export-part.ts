@@ -6,7 +6,7 @@ import { firstPart, nextPart } from '../../core/backup/make-export.ts';
 import { inExportOrder } from '../../core/backup/restore-marker.ts';
 import { sleep } from '../../runtime/waiting.ts';
 import type { ShardGroup, ShardMap } from '../interfaces/directory.ts';
-import type { ShardCaller } from './shard-caller.ts';
+import type { PrimaryClient } from './primary-client.ts';
 
 /** Time for a failover. */
 const DEADLINE_MS = 9_000;
@@ -17,7 +17,7 @@ export function firstExportPart(map: ShardMap, config: object, nowMs: number): P
 }
 
 export async function nextExportPart(
-  caller: Pick<ShardCaller, 'exportLines'>,
+  caller: Pick<PrimaryClient, 'exportLines'>,
   map: ShardMap,
   cursor: string,
   now: () => number = Date.now,

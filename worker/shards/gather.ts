@@ -7,8 +7,8 @@ import { headerBlockBytes } from '../../core/http/request-limits.ts';
 import type { Patience } from '../../core/overload/call-gate.ts';
 import { commandBytes } from '../../core/replication/state/sizes.ts';
 import { RecentTexts } from '../../runtime/recent-texts.ts';
+import { waitPatiently } from '../../runtime/wait-patiently.ts';
 import type { CommonOp, CommonOutcome } from './gathered-call.ts';
-import { waitPatiently } from './wait-patiently.ts';
 
 export interface GatherParts {
   now(): number;

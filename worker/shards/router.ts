@@ -2,8 +2,8 @@
 import type { Random } from '../../core/random.ts';
 import { afterLeg, beginRoute, MapPace, type Route } from '../../core/sharding/rerouting.ts';
 import type { ShardGroup, ShardMap } from '../../durable-objects/interfaces/directory.ts';
+import type { CallFailed } from '../../runtime/retry-loop.ts';
 import { sleep } from '../../runtime/waiting.ts';
-import type { CallFailed } from './shard-gates.ts';
 
 export interface MapSource {
   newest(): ShardMap | null;

@@ -1,42 +1,30 @@
-// Calls a shard's group for one request: the primary or the nearest member first, then the member that an answer names,
-// with the same content until the deadline. Each try makes a stub of its own, since a stub is dead after an exception
-// and belongs to the request that made it. Gathered operations share the stub of the request that leads.
-import { hostRegionOf } from '../../core/config/schema/regions.ts';
-import { regionDistanceKm } from '../../core/load-balancing/selection/region-distance.ts';
+// Calls a shard's replica group from the edge, through its gates and the retry loop. Each attempt makes a stub of its own,
+// since a stub is dead after an exception and belongs to the request that made it. Batched operations share the stub of
+// the request that sends the batch.
 import { NO_RUNTIME_RETRIES } from '../../core/overload/backoff.ts';
 import { type Patience, SILENCE_MAX_MS } from '../../core/overload/call-gate.ts';
-import { primaryOf } from '../../core/replication/state/quorum.ts';
-import {
-  afterFailure,
-  asksRelay,
-  beginCall,
-  betterHint,
-  type FailedTry,
-  type GroupCall,
-  isFailure,
-  isMoved,
-  type PrimaryHint,
-  thrown,
-  unanswered,
-} from '../../core/sharding/group-call.ts';
-import { NearestMember } from '../../core/sharding/nearest-member.ts';
-import { Relays } from '../../core/sharding/relays.ts';
-import { firstTarget } from '../../core/sharding/rerouting.ts';
+import { asksRelay, type FailedTry, type GroupCall, thrown } from '../../core/sharding/group-call.ts';
 import type { ShardGroup } from '../../durable-objects/interfaces/directory.ts';
 import type {
   EdgeHeader,
   MemberAddress,
-  MemberRefusal,
   MemberWork,
   ShardReplicaRpc,
 } from '../../durable-objects/interfaces/shard-replica.ts';
 import { RecentTexts } from '../../runtime/recent-texts.ts';
-import { sleep, within } from '../../runtime/waiting.ts';
+import {
+  type Admission,
+  type CallFailed,
+  type Replied,
+  RetryLoop,
+  type RetryOptions,
+  type TryCall,
+} from '../../runtime/retry-loop.ts';
+import { waitPatiently } from '../../runtime/wait-patiently.ts';
+import { within } from '../../runtime/waiting.ts';
 import { Gatherer, type GatherParts } from './gather.ts';
 import { type CommonOp, type CommonOutcome, callGathered, kindOf } from './gathered-call.ts';
-import { LateAnswers } from './late-answers.ts';
-import { type Admission, type CallFailed, type GateParts, type Lane, ShardGates } from './shard-gates.ts';
-import { waitPatiently } from './wait-patiently.ts';
+import { type GateParts, type Lane, ShardGates } from './shard-gates.ts';
 
 export type ShardFailure = {
   readonly detail: string;
@@ -68,10 +56,7 @@ export interface ShardCallParts extends GatherParts, GateParts {
 /** One try at one member. */
 export type Attempt<A> = (member: ShardReplicaRpc, to: MemberAddress, header: EdgeHeader) => Promise<A>;
 
-export type CallOutcome<A> =
-  /** `maybeDone`: an earlier try may have been carried out. */
-  | { readonly type: 'answered'; readonly answer: Exclude<A, MemberRefusal>; readonly maybeDone: boolean }
-  | CallFailed;
+export type CallOutcome<A> = Replied<A> | CallFailed;
 
 interface AnyAnswer {
   readonly type: string;
@@ -81,26 +66,12 @@ interface AnyAnswer {
   readonly body?: unknown;
 }
 
-export interface CallOptions<A> {
+export interface CallOptions<A> extends RetryOptions<A> {
   readonly lane?: Lane;
   /** Finds out, without effects, whether a shard that was silent serves this lane again. */
   readonly probe?: Attempt<AnyAnswer>;
-  /** Time limit for one member, unless the shard is slow. */
-  readonly tryMs?: number;
-  /** True if a backup may answer as well: then the nearest member is asked first. */
-  readonly anyMember?: boolean;
-  /** True if backups may lack what the caller has just written: then the primary is asked first all the same. */
-  readonly prefersPrimary?: boolean;
-  /** Of the leg (router.ts). */
-  readonly turn?: number;
-  /** False if the call's duration says nothing about how near the member is. */
-  readonly isTypical?: boolean;
   /** True if the call is part of an operation that has been counted. */
   readonly isAside?: boolean;
-  /** True if the answer to a try that timed out still counts until the deadline. */
-  readonly takesLateAnswers?: boolean;
-  /** Gets each answer that is not used. */
-  readonly discard?: (unused: A) => void;
 }
 
 /** Header fields that are meant for one member. */
@@ -119,45 +90,25 @@ export interface AskOptions<A> extends Omit<CallOptions<A>, 'isTypical' | 'isAsi
   readonly read?: (outcome: Answered<CommonOutcome>) => A;
 }
 
-/** Makes one try. `onLate` gets what comes after `patience` has ended. */
-type TryCall<A> = (
-  call: GroupCall,
-  patience: Patience,
-  onLate: (answer: A | FailedTry) => void,
-) => Promise<A | FailedTry>;
-
-interface EndedTry<A> {
-  readonly call: GroupCall;
-  readonly startedAt: number;
-  readonly answer: A | FailedTry;
-}
-
-/** A primary that takes longer for one try is suspected. */
-export const TRY_MS = 1_500;
-
 const NOTHING_TOLD: ToldInHeader = { suspects: null, relay: false };
-const FIRST_PRIMARY: PrimaryHint = { view: 0, primary: 0 };
-/** More names and groups than a shard map has. */
-const REMEMBERED_MAX = 4_096;
+/** More names than a shard map has. */
+const IDS_MAX = 4_096;
 const ONE_CALL: MemberWork = { objectCalls: 1, rowsWritten: 0 };
 
 export class ShardCaller {
   readonly #parts: ShardCallParts;
   readonly #gatherer: Gatherer<Answered<CommonOutcome>>;
-  /** The last known primary of each group. */
-  readonly #hints = new RecentTexts<PrimaryHint>(REMEMBERED_MAX);
   /** Object ids by name: the runtime hashes the name for each. */
-  readonly #ids = new RecentTexts<object>(REMEMBERED_MAX);
+  readonly #ids = new RecentTexts<object>(IDS_MAX);
   readonly #gates: ShardGates;
-  readonly #nearest = new NearestMember();
-  readonly #relays = new Relays();
-  /** The region of this isolate; null if unknown. */
-  region: string | null = null;
+  /** It knows each group's primary and nearest replica. */
+  readonly retries: RetryLoop;
 
   constructor(parts: ShardCallParts) {
     this.#parts = parts;
     this.#gatherer = new Gatherer(parts);
     this.#gates = new ShardGates(parts);
+    this.retries = new RetryLoop(parts);
   }
 
   /** Calls the group by itself. */
@@ -188,10 +139,6 @@ export class ShardCaller {
     );
   }
 
-  knownPrimary({ groupId }: ShardGroup): number {
-    return (this.#hints.get(groupId) ?? FIRST_PRIMARY).primary;
-  }
-
   /** Tries a given member once. Rejects as the call does, or if it takes longer than `deadlineMs`. */
   async callMember<A>(
     group: ShardGroup,
@@ -215,7 +162,7 @@ export class ShardCaller {
     deadlineMs: number,
     attempt: Attempt<A>,
   ): Promise<A | null> {
-    if (this.#relays.isInUse(group.groupId)) return null;
+    if (this.retries.usesRelay(group)) return null;
     const askedAt = this.#parts.now();
     const answer = await this.callMember(group, member, deadlineMs, attempt).catch(() => null);
     if (answer !== null) this.#take(answer, askedAt);
@@ -229,10 +176,12 @@ export class ShardCaller {
     tryCall: TryCall<A>,
   ): Promise<CallOutcome<A>> {
     const { lane = 'other', probe, anyMember = false } = options;
+    // A cache lookup has the origin to turn to.
+    const seeksSurvivor = anyMember && lane === 'other';
     return this.#gates.pass(group, {
       lane,
       deadlineMs,
-      run: (admission) => this.#untilAnswered(admission, group, deadlineMs, options, tryCall),
+      run: (admission) => this.retries.run(admission, group, deadlineMs, options, tryCall, seeksSurvivor),
       streamOf: ({ answer: { body } }) => (body instanceof ReadableStream ? body : null),
       probe: probe && ((admission) => this.#probe(admission, group, probe, anyMember)),
     });
@@ -246,108 +195,14 @@ export class ShardCaller {
     anyMember: boolean,
   ): Promise<unknown> {
     const options = { anyMember, tryMs: SILENCE_MAX_MS / group.members.length, takesLateAnswers: true };
-    return this.#untilAnswered(admission, group, SILENCE_MAX_MS, options, (call, patience, onLate) =>
-      this.#tryAlone(group, call, patience, attempt, onLate),
+    return this.retries.run(
+      admission,
+      group,
+      SILENCE_MAX_MS,
+      options,
+      (call, patience, onLate) => this.#tryAlone(group, call, patience, attempt, onLate),
+      anyMember,
     );
-  }
-
-  async #untilAnswered<A extends AnyAnswer>(
-    { gate, ticket }: Admission,
-    group: ShardGroup,
-    deadlineMs: number,
-    options: CallOptions<A>,
-    tryCall: TryCall<A>,
-  ): Promise<CallOutcome<A>> {
-    const { groupId, members, shard } = group;
-    const {
-      tryMs = TRY_MS,
-      anyMember = false,
-      isTypical = true,
-      takesLateAnswers = false,
-      discard,
-    } = options;
-    const { now, random } = this.#parts;
-    // A cache lookup has the origin to turn to.
-    const seeksSurvivor = anyMember && (options.lane ?? 'other') === 'other';
-    let deadlineAt = now() + deadlineMs;
-    const via = this.#relays.via(groupId, now());
-    let call = beginCall(this.#hints.get(groupId) ?? FIRST_PRIMARY, via);
-    if (anyMember && via === null) {
-      if (options.turn) call = firstTarget(call, options.turn, members.length);
-      else if (!options.prefersPrimary) call = this.#toNearest(group, call);
-    }
-    const late = new LateAnswers<EndedTry<A>>(this.#parts, ({ answer }) => {
-      if (!isFailure(answer)) discard?.(answer);
-    });
-    if (!takesLateAnswers) late.close();
-    for (;;) {
-      const begun = { call, startedAt: now() };
-      const leftMs = Math.max(1, deadlineAt - begun.startedAt);
-      const limitMs = Math.min(leftMs, tryMs);
-      const hear = (answer: A | FailedTry): EndedTry<A> => {
-        const nowMs = now();
-        if (!isFailure(answer)) gate.answered(isTypical ? nowMs - begun.startedAt : 0, nowMs);
-        else if (isMoved(answer)) gate.answered(0, nowMs);
-        else if (answer.type === 'threw' && answer.overloaded) gate.overloaded(nowMs);
-        return { ...begun, answer: answer.type === 'timed-out' ? unanswered(ticket) : answer };
-      };
-      const trying = tryCall(call, gate.patience(ticket, limitMs, leftMs <= tryMs), (answer) => {
-        if (!isFailure(answer)) late.add(hear(answer));
-      }).then(hear);
-      const first = await (takesLateAnswers && call.tries > 0 ? late.orElse(trying) : trying);
-      const ended = isFailure(first.answer) ? (late.take() ?? first) : first;
-      const { answer } = ended;
-      if (!isFailure(answer)) {
-        late.close();
-        this.#learnFrom(group, ended, answer.view ?? 0, options);
-        return { type: 'answered', answer: answer as never, maybeDone: call.maybeDone };
-      }
-      if (call.isShortcut && !isMoved(answer))
-        this.#nearest.failed(groupId, call.target, call.hint.primary, now() - begun.startedAt);
-      // Waiting for a slow member, or for this isolate's own event loop, leaves the other members their time.
-      deadlineAt += Math.max(0, now() - begun.startedAt - limitMs);
-      if (answer.type === 'not-primary' || answer.type === 'deposed') this.#remember(groupId, answer);
-      if (asksRelay(call) && !isMoved(answer)) this.#relays.forget(groupId);
-      let move = afterFailure(call, answer, deadlineAt - now(), members.length, random.next(), seeksSurvivor);
-      if (move.type === 'try' && move.afterMs > 0) {
-        await sleep(move.afterMs);
-        // A try that has no time left would only make the outcome unknown.
-        if (now() >= deadlineAt) move = afterFailure(call, answer, 0, members.length);
-      }
-      if (move.type === 'give-up') {
-        late.close();
-        const { maybeDone, isShed, detail } = move;
-        const failed = { type: 'failed', maybeDone, isShed, detail: `shard ${shard}: ${detail}` } as const;
-        return move.isMoved ? { ...failed, isMoved: true } : failed;
-      }
-      call = move.call;
-    }
-  }
-
-  #toNearest({ groupId, members }: ShardGroup, call: GroupCall): GroupCall {
-    const here = this.region;
-    if (here !== null) {
-      this.#nearest.locate(groupId, () =>
-        members.map(({ region }) => regionDistanceKm(here, hostRegionOf(region))),
-      );
-    }
-    const target = this.#nearest.choose(groupId, call.target, members.length);
-    return target === call.target ? call : { ...call, target, isShortcut: here !== null };
-  }
-
-  /** Remembers which member answered, how soon, and by which way. */
-  #learnFrom<A>(
-    { groupId, members }: ShardGroup,
-    { call, startedAt }: EndedTry<A>,
-    view: number,
-    { anyMember = false, isTypical = true }: CallOptions<A>,
-  ): void {
-    const { now } = this.#parts;
-    if (anyMember && isTypical) this.#nearest.answered(groupId, call.target, now() - startedAt);
-    // If not any member may answer, the primary did, perhaps by way of another member.
-    if (!anyMember) this.#remember(groupId, { view, primary: primaryOf(view, members.length) });
-    if (asksRelay(call)) this.#relays.served(groupId, call.target, now());
-    else if (call.target === call.hint.primary) this.#relays.forget(groupId);
   }
 
   async #tryAlone<A extends AnyAnswer>(
@@ -427,10 +282,6 @@ export class ShardCaller {
     const id = this.#ids.get(name) ?? this.#parts.namespace.idFromName(name);
     this.#ids.set(name, id);
     return id;
-  }
-
-  #remember(groupId: string, told: PrimaryHint): void {
-    this.#hints.set(groupId, betterHint(this.#hints.get(groupId) ?? FIRST_PRIMARY, told));
   }
 
   #take({ header, work }: AnyAnswer, askedAt: number): void {

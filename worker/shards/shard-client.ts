@@ -40,6 +40,7 @@ import type {
 } from '../../durable-objects/interfaces/shard-replica.ts';
 import { discard } from '../../runtime/discard.ts';
 import { RecentTexts } from '../../runtime/recent-texts.ts';
+import type { CallFailed } from '../../runtime/retry-loop.ts';
 import { sleep } from '../../runtime/waiting.ts';
 import type { GatherParts } from './gather.ts';
 import type { CommonOp, CommonOutcome } from './gathered-call.ts';
@@ -56,7 +57,7 @@ import {
   type ShardCallParts,
   type ShardFailure,
 } from './shard-call.ts';
-import type { CallFailed, GateParts } from './shard-gates.ts';
+import type { GateParts } from './shard-gates.ts';
 import {
   type KvBatch,
   type KvCallParts,
@@ -215,7 +216,7 @@ export class ShardClient {
   /** Says in which region this isolate runs, so that reads begin at the nearest member. Null: unknown. */
   locate(region: string | null): void {
     this.#isLocated = true;
-    this.#caller.region = region;
+    this.#caller.retries.region = region;
   }
 
   /** Remembers a purge that this isolate requested: its later lookups read nothing older. */
@@ -398,7 +399,7 @@ export class ShardClient {
     const group = groupOfKey(map, key);
     const op = { type: 'command', reqId, command } as const;
     const lane = command.type === 'fill' ? 'fill' : 'other';
-    if (lane === 'fill' && this.#caller.region !== null) this.#filledAt.set(key, this.#now());
+    if (lane === 'fill' && this.#caller.retries.region !== null) this.#filledAt.set(key, this.#now());
     const outcome = await sendStaged<Answered<CommonOutcome>>(
       { caller: this.#caller, group, chunks, leftMs, isStored },
       () => this.#caller.ask(group, leftMs(), op, { lane, read: orChunksMissing }),
@@ -519,7 +520,7 @@ export class ShardClient {
   async reserve(map: ShardMap, reservation: Reservation): Promise<void> {
     const group = groupOfKey(map, reservation.key);
     await this.#caller
-      .callMember(group, this.#caller.knownPrimary(group), RELEASE_DEADLINE_MS, (member) =>
+      .callMember(group, this.#caller.retries.knownPrimary(group), RELEASE_DEADLINE_MS, (member) =>
         member.reserve(reservation),
       )
       .catch(() => {});

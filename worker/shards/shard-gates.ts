@@ -1,4 +1,5 @@
 // Takes an isolate's shard operations through their gates (core/overload/call-gate.ts).
+
 import {
   CALL_LIMITS,
   CallGate,
@@ -12,9 +13,10 @@ import type { Random } from '../../core/random.ts';
 import type { ReadNeed } from '../../core/replication/client/read-level.ts';
 import type { ShardGroup } from '../../durable-objects/interfaces/directory.ts';
 import { RecentTexts } from '../../runtime/recent-texts.ts';
+import type { Admission, CallFailed } from '../../runtime/retry-loop.ts';
+import { waitPatiently } from '../../runtime/wait-patiently.ts';
 import { type Background, sleep } from '../../runtime/waiting.ts';
 import { transferred } from './transfer.ts';
-import { waitPatiently } from './wait-patiently.ts';
 
 /**
  * Each lane of a shard has its own gate. So purges never queue behind lookups or fills, and a shard without a majority
@@ -27,20 +29,6 @@ export interface GateParts extends Background {
   readonly random: Random;
   /** Called for each operation that fails because its shard is overloaded, except fills. */
   shed?(shard: number): void;
-}
-
-export interface Admission {
-  readonly gate: CallGate;
-  readonly ticket: Ticket;
-}
-
-export interface CallFailed {
-  readonly type: 'failed';
-  readonly maybeDone: boolean;
-  readonly isShed?: boolean;
-  /** The group does not serve the keys: not yet, not now, or no longer. */
-  readonly isMoved?: boolean | undefined;
-  readonly detail: string;
 }
 
 interface Operation<O> {
@@ -96,7 +84,7 @@ export class ShardGates {
       await waitPatiently(woken, gate.queuePatience(ticket, deadlineMs, wake), now);
     }
     const isAdmitted = ticket.state === 'admitted';
-    const outcome = isAdmitted ? await run({ gate, ticket }) : refusal(shard, ticket);
+    const outcome = isAdmitted ? withShardNamed(shard, await run({ gate, ticket })) : refusal(shard, ticket);
     const hasFailed = outcome.type === 'failed' && !outcome.isShed && !outcome.isMoved;
     const leave = () => gate.leave(ticket, hasFailed, now());
     const stream = outcome.type === 'failed' ? null : streamOf(outcome);
@@ -117,6 +105,13 @@ export class ShardGates {
 function limitsOf(lane: Lane): GateLimits {
   if (lane.startsWith('large')) return LARGE_LOOKUP_LIMITS;
   return lane.startsWith('lookup') ? LOOKUP_LIMITS : CALL_LIMITS;
+}
+
+function withShardNamed<O extends { readonly type: 'answered' }>(
+  shard: number,
+  outcome: O | CallFailed,
+): O | CallFailed {
+  return outcome.type === 'failed' ? { ...outcome, detail: `shard ${shard}: ${outcome.detail}` } : outcome;
 }
 
 function refusal(shard: number, { state }: Ticket): CallFailed {

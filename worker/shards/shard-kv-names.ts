@@ -4,9 +4,9 @@ import { mayHold } from '../../core/sharding/key-owners.ts';
 import { mergePages, type Page } from '../../core/sharding/merge-pages.ts';
 import type { ShardGroup, ShardMap } from '../../durable-objects/interfaces/directory.ts';
 import type { KvNamesAnswer } from '../../durable-objects/interfaces/shard-replica.ts';
+import type { CallFailed } from '../../runtime/retry-loop.ts';
 import { failureAmong, type Leg } from './router.ts';
 import type { ShardCaller, ShardFailure } from './shard-call.ts';
-import type { CallFailed } from './shard-gates.ts';
 import type { KvCallParts } from './shard-kv-calls.ts';
 
 export type NamesWanted = Omit<NamesWish, 'resumeAt'>;

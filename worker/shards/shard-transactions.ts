@@ -24,10 +24,11 @@ import type {
   ShardReplicaRpc,
   SubmitAnswer,
 } from '../../durable-objects/interfaces/shard-replica.ts';
+import { TRY_MS } from '../../runtime/retry-loop.ts';
 import { type Background, sleep } from '../../runtime/waiting.ts';
 import { groupOfKey } from './group-of-key.ts';
 import type { Router } from './router.ts';
-import { type ShardCaller, TRY_MS } from './shard-call.ts';
+import type { ShardCaller } from './shard-call.ts';
 import { type Chunk, orChunksMissing, sendStaged, stage, writeDeadlineMs } from './staging.ts';
 
 export interface TransactionParts extends Background {

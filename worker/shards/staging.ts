@@ -9,8 +9,8 @@ import { DEFAULT_LIMITS } from '../../core/replication/state/limits.ts';
 import { CHUNK_BYTES } from '../../core/replication/state/sizes.ts';
 import type { ShardGroup } from '../../durable-objects/interfaces/directory.ts';
 import type { MemberRefusal } from '../../durable-objects/interfaces/shard-replica.ts';
+import type { CallFailed } from '../../runtime/retry-loop.ts';
 import type { CallOutcome, ShardCaller } from './shard-call.ts';
-import type { CallFailed } from './shard-gates.ts';
 
 export type UnstagedCommand =
   | Unstaged<Extract<Command, { type: 'put' }>, Uint8Array>

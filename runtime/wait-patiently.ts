@@ -1,6 +1,6 @@
 // Waits by the ticks of a `Patience`.
-import type { Patience } from '../../core/overload/call-gate.ts';
-import { within } from '../../runtime/waiting.ts';
+import type { Patience } from '../core/overload/call-gate.ts';
+import { within } from './waiting.ts';
 
 /** null if the patience ends first. Rejects as `promise` does. */
 export async function waitPatiently<T>(

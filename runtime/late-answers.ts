@@ -1,6 +1,6 @@
 // Keeps listening to members whose try has timed out, while the next member is asked. Without this, a group that needs a
 // little longer than one try, because it is busy or far away, would never be heard.
-import { type Background, within } from '../../runtime/waiting.ts';
+import { type Background, within } from './waiting.ts';
 
 /** Another request may bring the answer, so the waiting one looks for it by a timer of its own. */
 const LOOK_EVERY_MS = 20;

@@ -1,0 +1,230 @@
+// The retry loop of all shard calls, from the edge and from objects. It calls the primary or the nearest replica first, then
+// the replica that a refusal names, until the deadline. core/sharding/group-call.ts decides what follows each failure.
+import { hostRegionOf } from '../core/config/schema/regions.ts';
+import { regionDistanceKm } from '../core/load-balancing/selection/region-distance.ts';
+import type { CallGate, Patience, Ticket } from '../core/overload/call-gate.ts';
+import type { Random } from '../core/random.ts';
+import { primaryOf } from '../core/replication/state/quorum.ts';
+import {
+  afterFailure,
+  asksRelay,
+  beginCall,
+  betterHint,
+  type FailedTry,
+  type GroupCall,
+  isFailure,
+  isMoved,
+  type PrimaryHint,
+  unanswered,
+} from '../core/sharding/group-call.ts';
+import { NearestMember } from '../core/sharding/nearest-member.ts';
+import { Relays } from '../core/sharding/relays.ts';
+import { firstTarget } from '../core/sharding/rerouting.ts';
+import { LateAnswers } from './late-answers.ts';
+import { RecentTexts } from './recent-texts.ts';
+import { type Background, sleep } from './waiting.ts';
+
+export interface RetryParts extends Background {
+  now(): number;
+  readonly random: Random;
+}
+
+interface ReplicaGroup {
+  readonly groupId: string;
+  readonly members: readonly { readonly region: string }[];
+}
+
+export interface Reply {
+  readonly type: string;
+  readonly view?: number;
+}
+
+export interface Replied<A> {
+  readonly type: 'answered';
+  readonly answer: Exclude<A, FailedTry>;
+  /** An earlier attempt may have been carried out, in whole or in part. */
+  readonly maybeDone: boolean;
+}
+
+export interface Admission {
+  readonly gate: CallGate;
+  readonly ticket: Ticket;
+}
+
+export interface CallFailed {
+  readonly type: 'failed';
+  readonly maybeDone: boolean;
+  readonly isShed?: boolean;
+  /** The group does not serve the keys: not yet, not now, or no longer. */
+  readonly isMoved?: boolean | undefined;
+  readonly detail: string;
+}
+
+export interface RetryOptions<A> {
+  /** The timeout of one attempt, unless the shard is slow. */
+  readonly tryMs?: number;
+  /** True if a backup may reply as well. The nearest replica is then called first. */
+  readonly anyMember?: boolean;
+  /** True if backups may lack what the caller has just written. The primary is then called first all the same. */
+  readonly prefersPrimary?: boolean;
+  /** How often the call has been routed again by the same map (core/sharding/rerouting.ts). */
+  readonly turn?: number;
+  /** False if the call's duration says nothing about how near the replica is. */
+  readonly isTypical?: boolean;
+  /** True if the reply to an attempt that timed out still counts until the deadline. */
+  readonly takesLateAnswers?: boolean;
+  /** True if an attempt that outlasts its timeout does not extend the deadline. */
+  readonly isDeadlineFixed?: boolean;
+  /** Receives each reply that is not used. */
+  readonly discard?: (unused: A) => void;
+}
+
+/** Makes one attempt. `onLate` receives a reply that arrives after the timeout. */
+export type TryCall<A> = (
+  call: GroupCall,
+  patience: Patience,
+  onLate: (answer: A | FailedTry) => void,
+) => Promise<A | FailedTry>;
+
+interface EndedTry<A> {
+  readonly call: GroupCall;
+  readonly startedAt: number;
+  readonly answer: A | FailedTry;
+}
+
+/** A primary that takes longer for one attempt is suspected to be down. */
+export const TRY_MS = 1_500;
+
+const FIRST_PRIMARY: PrimaryHint = { view: 0, primary: 0 };
+/** More groups than a shard map has. */
+const HINTS_MAX = 4_096;
+
+export class RetryLoop {
+  readonly #parts: RetryParts;
+  /** The last known primary of each group. */
+  readonly #hints = new RecentTexts<PrimaryHint>(HINTS_MAX);
+  readonly #nearest = new NearestMember();
+  readonly #relays = new Relays();
+  /** The caller's region; null if it is unknown. */
+  region: string | null = null;
+
+  constructor(parts: RetryParts) {
+    this.#parts = parts;
+  }
+
+  knownPrimary({ groupId }: ReplicaGroup): number {
+    return (this.#hints.get(groupId) ?? FIRST_PRIMARY).primary;
+  }
+
+  /** True if the caller reaches the primary only through another replica. */
+  usesRelay({ groupId }: ReplicaGroup): boolean {
+    return this.#relays.isInUse(groupId);
+  }
+
+  /**
+   * Repeats `tryCall` until a replica replies, a failure is final, or the deadline has passed. `seeksSurvivor`: one
+   * replica may reply although the majority is lost.
+   */
+  async run<A extends Reply>(
+    { gate, ticket }: Admission,
+    group: ReplicaGroup,
+    deadlineMs: number,
+    options: RetryOptions<A>,
+    tryCall: TryCall<A>,
+    seeksSurvivor = false,
+  ): Promise<Replied<A> | CallFailed> {
+    const { groupId, members } = group;
+    const {
+      tryMs = TRY_MS,
+      anyMember = false,
+      isTypical = true,
+      takesLateAnswers = false,
+      isDeadlineFixed = false,
+      discard,
+    } = options;
+    const { now, random } = this.#parts;
+    let deadlineAt = now() + deadlineMs;
+    const via = this.#relays.via(groupId, now());
+    let call = beginCall(this.#hints.get(groupId) ?? FIRST_PRIMARY, via);
+    if (anyMember && via === null) {
+      if (options.turn) call = firstTarget(call, options.turn, members.length);
+      else if (!options.prefersPrimary) call = this.#toNearest(group, call);
+    }
+    const late = new LateAnswers<EndedTry<A>>(this.#parts, ({ answer }) => {
+      if (!isFailure(answer)) discard?.(answer);
+    });
+    if (!takesLateAnswers) late.close();
+    for (;;) {
+      const begun = { call, startedAt: now() };
+      const leftMs = Math.max(1, deadlineAt - begun.startedAt);
+      const limitMs = Math.min(leftMs, tryMs);
+      const record = (answer: A | FailedTry): EndedTry<A> => {
+        const nowMs = now();
+        if (!isFailure(answer)) gate.answered(isTypical ? nowMs - begun.startedAt : 0, nowMs);
+        else if (isMoved(answer)) gate.answered(0, nowMs);
+        else if (answer.type === 'threw' && answer.overloaded) gate.overloaded(nowMs);
+        return { ...begun, answer: answer.type === 'timed-out' ? unanswered(ticket) : answer };
+      };
+      const trying = tryCall(call, gate.patience(ticket, limitMs, leftMs <= tryMs), (answer) => {
+        if (!isFailure(answer)) late.add(record(answer));
+      }).then(record);
+      const first = await (takesLateAnswers && call.tries > 0 ? late.orElse(trying) : trying);
+      const ended = isFailure(first.answer) ? (late.take() ?? first) : first;
+      const { answer } = ended;
+      if (!isFailure(answer)) {
+        late.close();
+        this.#learnFrom(group, ended, answer.view ?? 0, options);
+        return { type: 'answered', answer: answer as never, maybeDone: call.maybeDone };
+      }
+      if (call.isShortcut && !isMoved(answer))
+        this.#nearest.failed(groupId, call.target, call.hint.primary, now() - begun.startedAt);
+      // Time spent on a slow replica, or on this isolate's own event loop, is not taken from the other replicas.
+      if (!isDeadlineFixed) deadlineAt += Math.max(0, now() - begun.startedAt - limitMs);
+      if (answer.type === 'not-primary' || answer.type === 'deposed') this.#remember(groupId, answer);
+      if (asksRelay(call) && !isMoved(answer)) this.#relays.forget(groupId);
+      let move = afterFailure(call, answer, deadlineAt - now(), members.length, random.next(), seeksSurvivor);
+      if (move.type === 'try' && move.afterMs > 0) {
+        await sleep(move.afterMs);
+        // A try that has no time left would only make the outcome unknown.
+        if (now() >= deadlineAt) move = afterFailure(call, answer, 0, members.length);
+      }
+      if (move.type === 'give-up') {
+        late.close();
+        const { maybeDone, isShed, detail } = move;
+        const failed = { type: 'failed', maybeDone, isShed, detail } as const;
+        return move.isMoved ? { ...failed, isMoved: true } : failed;
+      }
+      call = move.call;
+    }
+  }
+
+  #toNearest({ groupId, members }: ReplicaGroup, call: GroupCall): GroupCall {
+    const here = this.region;
+    if (here !== null) {
+      this.#nearest.locate(groupId, () =>
+        members.map(({ region }) => regionDistanceKm(here, hostRegionOf(region))),
+      );
+    }
+    const target = this.#nearest.choose(groupId, call.target, members.length);
+    return target === call.target ? call : { ...call, target, isShortcut: here !== null };
+  }
+
+  /** Remembers which replica replied, how soon, and whether it relayed the call. */
+  #learnFrom<A>(
+    { groupId, members }: ReplicaGroup,
+    { call, startedAt }: EndedTry<A>,
+    view: number,
+    { anyMember = false, isTypical = true }: RetryOptions<A>,
+  ): void {
+    const { now } = this.#parts;
+    if (anyMember && isTypical) this.#nearest.answered(groupId, call.target, now() - startedAt);
+    // Unless any replica may reply, the primary did, perhaps by way of a relay.
+    if (!anyMember) this.#remember(groupId, { view, primary: primaryOf(view, members.length) });
+    if (asksRelay(call)) this.#relays.served(groupId, call.target, now());
+    else if (call.target === call.hint.primary) this.#relays.forget(groupId);
+  }
+
+  #remember(groupId: string, hint: PrimaryHint): void {
+    this.#hints.set(groupId, betterHint(this.#hints.get(groupId) ?? FIRST_PRIMARY, hint));
+  }
+}
