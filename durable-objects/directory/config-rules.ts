@@ -6,11 +6,9 @@ import { configSchema } from '../../core/config/schema/schema.ts';
 import { parseConfig } from '../../core/config/validate/parse-config.ts';
 
 export { asSavedVersion } from '../../core/config/read-document.ts';
-export { unsignedAffinities } from '../../core/config/schema/affinity-schema.ts';
 export { redactionErrors } from '../../core/config/secrets.ts';
-export { doubtsAbout } from '../../core/config/validate/doubts.ts';
 export { parserMark } from '../../core/config/validate/parser-mark.ts';
-export { checkSecrets } from '../../core/config/validate/secret-rules.ts';
+export { eventsOfChange, planConfigChange } from '../../core/directory/plan-config-change.ts';
 export { parseConfig };
 
 /** The configuration of an empty document. */

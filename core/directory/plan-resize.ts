@@ -1,0 +1,84 @@
+// Decides what a change of the configuration means for the shards: nothing, a new first layout, or a resize job.
+import type { ResizePreview } from '../api/shard-job.ts';
+import type { ConfigEdit } from '../config/edit.ts';
+import type { FieldError } from '../config/schema/field-error.ts';
+import { jsonEquals } from '../config/schema/json.ts';
+import type { ShardsOfState } from '../config/validate/shards-of-state.ts';
+import { layoutAsked, type Stated, unusedShards } from '../resharding/job/asked-layout.ts';
+import { costOf, type Sizes, tooFewShards } from '../resharding/job/fullness.ts';
+import type { Job } from '../resharding/job/job.ts';
+import { layoutText } from '../resharding/job/layout-text.ts';
+
+/** The shards before the change. */
+export interface CurrentShards {
+  readonly layout: ShardsOfState;
+  readonly job: Pick<Job, 'id' | 'layout' | 'isCancelled'> | null;
+  /** Once a replica has registered, only a job can change the layout. */
+  hasReplicas(): boolean;
+  /** Null until a plan needs them, because measuring them calls every replica. */
+  readonly sizes: Sizes | null;
+}
+
+export type AcceptedResize =
+  | { readonly type: 'none'; readonly warnings: readonly FieldError[] }
+  | {
+      /** `recreate` means that no replica has registered, so there is no data to move. */
+      readonly type: 'recreate' | 'job';
+      readonly layout: ShardsOfState;
+      readonly preview: ResizePreview;
+      readonly warnings: readonly FieldError[];
+    };
+
+export type ResizePlan =
+  | AcceptedResize
+  | { readonly type: 'needs-sizes' }
+  | { readonly type: 'too-full' | 'job-running'; readonly error: FieldError };
+
+export interface ShardsEdit {
+  readonly edit: ConfigEdit;
+  /** `shards` in the previous document or, if `isFile`, in the previous file. */
+  readonly before: Stated;
+  /** `shards` in the edited document. */
+  readonly stated: Stated;
+  /** The document is the start command's file. */
+  readonly isFile: boolean;
+}
+
+export function planResize({ edit, before, stated, isFile }: ShardsEdit, shards: CurrentShards): ResizePlan {
+  const { job, sizes } = shards;
+  const from = targetLayout(shards);
+  const layout = layoutAsked(edit, before, stated, from);
+  if (jsonEquals(layout, from)) return { type: 'none', warnings: unusedShards(stated, from) };
+  if (job !== null) {
+    const message = `cannot change while job ${job.id} is resharding to ${layoutText(job.layout)}`;
+    // Refusing the file would make the start fail, and then the job could never finish.
+    if (isFile)
+      return { type: 'none', warnings: [{ path: 'shards', message }, ...unusedShards(stated, from)] };
+    return {
+      type: 'job-running',
+      error: { path: 'shards', message: `${message}: wait for it, or cancel it` },
+    };
+  }
+  const isUsed = shards.hasReplicas();
+  if (isUsed && sizes === null) return { type: 'needs-sizes' };
+  const error = tooFewShards(from, layout, sizes ?? []);
+  if (error !== null) return { type: 'too-full', error };
+  const preview = { to: layout, toText: layoutText(layout), ...costOf(from, layout, sizes ?? []) };
+  return { type: isUsed ? 'job' : 'recreate', layout, preview, warnings: unusedShards(stated, layout) };
+}
+
+/** A shipped configuration chooses the first layout only: no deployment, and no rollback of one, starts a job. */
+export function planShippedLayout(edit: ConfigEdit, stated: Stated, shards: CurrentShards): AcceptedResize {
+  const from = targetLayout(shards);
+  const isFixed = shards.job !== null || shards.hasReplicas();
+  const layout = isFixed ? from : layoutAsked(edit, undefined, stated, from);
+  const warnings = unusedShards(stated, layout);
+  if (jsonEquals(layout, from)) return { type: 'none', warnings };
+  const preview = { to: layout, toText: layoutText(layout), ...costOf(from, layout, []) };
+  return { type: 'recreate', layout, preview, warnings };
+}
+
+/** The layout that the shards will have when the running job, if any, has ended. */
+function targetLayout({ job, layout }: CurrentShards): ShardsOfState {
+  return job === null || job.isCancelled ? layout : job.layout;
+}

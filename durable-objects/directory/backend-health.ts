@@ -1,0 +1,35 @@
+// The Directory's side of health checks. It combines the health statuses that the monitors report, and passes on to the
+// monitors which backends have just served the edges well and need no probe.
+import type { HealthVerdict, SnapshotQuestion } from '../interfaces/directory.ts';
+import type { DirectoryState } from './directory-state.ts';
+import { ProofBook } from './proof-book.ts';
+import { eventOfVerdict } from './verdict-event.ts';
+
+export class BackendHealth {
+  readonly #state: DirectoryState;
+  readonly #proofs = new ProofBook();
+
+  constructor(state: DirectoryState) {
+    this.#state = state;
+  }
+
+  async report(pool: string, vantage: string, statuses: Record<string, HealthVerdict>): Promise<void> {
+    const state = this.#state;
+    await state.witnesses.ready();
+    const { config } = state.config.get();
+    const definition = Object.hasOwn(config.pools, pool) ? config.pools[pool] : undefined;
+    if (definition === undefined) return;
+    const changes = state.transaction(() =>
+      state.healthStatuses.take(pool, definition, vantage, statuses, Date.now()),
+    );
+    state.recordEvents(changes.flatMap((change) => eventOfVerdict(pool, change, Date.now()) ?? []));
+  }
+
+  addProofs({ version, proofs }: SnapshotQuestion): void {
+    if (proofs) this.#proofs.take(this.#state.versions.current().version, version, proofs, Date.now());
+  }
+
+  async proofsOf(pool: string): Promise<(readonly [string, number])[]> {
+    return this.#proofs.of(this.#state.versions.current().version, pool, Date.now());
+  }
+}

@@ -1,0 +1,165 @@
+// The Directory's configuration versions. core/directory/plan-config-change.ts decides on each change, and this class
+// stores the result.
+import type { ConfigVersion, VersionSummary } from '../../core/api/config.ts';
+import { homeProblem } from '../../core/config/named-objects.ts';
+import type { FieldError } from '../../core/config/schema/field-error.ts';
+import type { AcceptedChange, ChangeSource } from '../../core/directory/plan-config-change.ts';
+import { type Stated, statedAs } from '../../core/resharding/job/asked-layout.ts';
+import type { Sizes } from '../../core/resharding/job/fullness.ts';
+import type { ChangeAnswer, ChangeRequest } from '../interfaces/directory.ts';
+import type { DirectoryState } from './directory-state.ts';
+import type { ShardJobs } from './shard-jobs.ts';
+
+type Source =
+  | { readonly type: Exclude<ChangeSource, 'file'> }
+  | { readonly type: 'file'; readonly digest: string };
+
+export class Configuration {
+  readonly #state: DirectoryState;
+  readonly #jobs: ShardJobs;
+
+  constructor(state: DirectoryState, jobs: ShardJobs) {
+    this.#state = state;
+    this.#jobs = jobs;
+  }
+
+  async current(): Promise<ConfigVersion> {
+    await this.#state.witnesses.ready();
+    return this.#state.versions.current();
+  }
+
+  async version(version: number): Promise<ConfigVersion | null> {
+    await this.#state.witnesses.ready();
+    return this.#state.versions.find(version);
+  }
+
+  async versions(): Promise<VersionSummary[]> {
+    await this.#state.witnesses.ready();
+    return this.#state.versions.list();
+  }
+
+  async change(request: ChangeRequest): Promise<ChangeAnswer> {
+    return this.#changeAndConfirm(request, { type: 'api' });
+  }
+
+  async adoptFile(document: unknown, digest: string): Promise<ChangeAnswer> {
+    const { witnesses, meta, versions } = this.#state;
+    await witnesses.ready();
+    if (meta.read('fileDigest') === digest)
+      return { type: 'unchanged', version: summaryOf(versions.current()) };
+    return this.#changeAndConfirm(replacement(document, 'file'), { type: 'file', digest });
+  }
+
+  /** Makes the document that ships with the Worker the current version, or returns why not. */
+  applyShipped(shipped: unknown): readonly FieldError[] {
+    const { rules } = this.#state;
+    const document = rules.asSavedVersion(shipped)?.config ?? shipped;
+    const redacted = rules.redactionErrors(document);
+    if (redacted.length > 0) return redacted;
+    const result = this.#change(replacement(document, 'deployment'), { type: 'deployment' }, null);
+    return result.type === 'invalid' ? result.errors : [];
+  }
+
+  /** After a cancelled resize the document must state the real shards, so that sending the old one starts it again. */
+  revertShards(): void {
+    const { config } = this.#state.versions.current();
+    if (config.shards === undefined) return;
+    const document = { ...config, shards: statedAs(config.shards, this.#state.shards.settings()) };
+    this.#change(replacement(document, 'cancel'), { type: 'cancel' }, null);
+  }
+
+  /** Reports each wrong value once. Everything still works, but the objects may be created far from their users. */
+  reportInvalidHome(): void {
+    const { env, meta } = this.#state;
+    const value = env.ROUNDEL_HOME ?? '';
+    const problem = homeProblem(value);
+    if (problem === null || meta.read('uselessHome') === value) return;
+    meta.write('uselessHome', value);
+    const detail = { value: value.slice(0, 100), problem };
+    this.#state.recordEvents([{ at: Date.now(), type: 'setting-ignored', subject: 'ROUNDEL_HOME', detail }]);
+  }
+
+  async #changeAndConfirm(request: ChangeRequest, source: Source): Promise<ChangeAnswer> {
+    const { witnesses } = this.#state;
+    await witnesses.ready();
+    let result = this.#change(request, source, null);
+    while (result.type === 'needs-sizes') result = this.#change(request, source, await this.#jobs.sizes());
+    if (result.type === 'changed' || result.type === 'unchanged') await witnesses.confirm();
+    return result;
+  }
+
+  /**
+   * A change happens completely or not at all: there is no `await` between reading the current version and writing
+   * the next.
+   */
+  #change(
+    request: ChangeRequest,
+    source: Source,
+    sizes: Sizes | null,
+  ): ChangeAnswer | { readonly type: 'needs-sizes' } {
+    const { ctx, env, rules, versions, config, shards, deliveries } = this.#state;
+    const plan = rules.planConfigChange(request, source.type, {
+      current: versions.current(),
+      currentConfig: () => config.orEmpty(),
+      findVersion: (version) => versions.find(version)?.config ?? null,
+      shardsInFile: () => this.#shardsInFile(),
+      shards: {
+        layout: shards.settings(),
+        job: shards.book().job,
+        hasReplicas: () => shards.hasBirths(),
+        sizes,
+      },
+      env,
+    });
+    if (plan.type !== 'accepted') return plan;
+    this.#state.transaction(() => this.#store(plan, request.by, source));
+
+    const { warnings } = plan;
+    const version = summaryOf(versions.current());
+    const job = plan.resize.type === 'job' ? this.#jobs.status() : null;
+    const accepted = { version, ...(warnings.length > 0 && { warnings }), ...(job && { job }) };
+    if (plan.isUnchanged) return { type: 'unchanged', ...accepted };
+    deliveries.start();
+    // A shard that is near capacity may be idle, and so send no report. If this fails, its next report does the same.
+    if (plan.hasNewCountMax) ctx.waitUntil(this.#jobs.growIfNearCapacity().catch(() => {}));
+    this.#state.recordEvents(rules.eventsOfChange(version, request.edit, plan.newWarnings));
+    return { type: 'changed', ...accepted };
+  }
+
+  /** Call within a transaction. */
+  #store(plan: AcceptedChange, by: string, source: Source): void {
+    const { meta, versions, config, bounds, shards, healthStatuses, outbox } = this.#state;
+    const { document, before, after, resize } = plan;
+    if (source.type === 'file') {
+      meta.write('fileDigest', source.digest);
+      meta.write('fileShards', document.shards ?? {});
+    }
+    if (resize.type === 'recreate') shards.recreateWith(resize.layout);
+    if (resize.type === 'job') this.#jobs.beginResize(by, resize.layout, resize.preview.bytes);
+    if (plan.hasNewCountMax) this.#jobs.resumeGrowth();
+    if (plan.isUnchanged) return;
+    const { version } = versions.append(document, by, Date.now());
+    bounds.keep(after.staleness.boundMs, version, Date.now());
+    healthStatuses.keepOnly(after, Date.now());
+    outbox.add(before, after, version);
+    config.keep(version, after);
+  }
+
+  /** Earlier releases kept only the versions, and made none for a file that equalled the current one. */
+  #shardsInFile(): Stated {
+    const { meta, versions } = this.#state;
+    const kept = meta.read('fileShards') as Stated;
+    if (kept !== undefined) return kept;
+    const version = versions.list().find(({ createdBy }) => createdBy === 'file')?.version;
+    const file = version === undefined ? null : versions.find(version);
+    return { ...versions.current().config.shards, ...file?.config.shards };
+  }
+}
+
+function replacement(document: unknown, by: string): ChangeRequest {
+  return { edit: { type: 'replace', document }, by, ifMatch: null, dryRun: false };
+}
+
+function summaryOf({ version, createdAt, createdBy }: ConfigVersion): VersionSummary {
+  return { version, createdAt, createdBy };
+}

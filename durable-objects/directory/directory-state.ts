@@ -1,0 +1,226 @@
+// What the parts of the Directory share: its stores, its transactions, and the witnesses that keep a copy of whatever
+// could not be learnt again (core/directory). It also recovers from that copy.
+import { homeOf } from '../../core/config/named-objects.ts';
+import type { FieldError } from '../../core/config/schema/field-error.ts';
+import { defaultShards, shardsAsked } from '../../core/config/validate/shards-of-state.ts';
+import { knowsMore, type RunningNumbers } from '../../core/directory/witnesses.ts';
+import { CATALOGUE } from '../../core/events/catalogue.ts';
+import type { NewEvent } from '../../core/events/event.ts';
+import { within } from '../../runtime/waiting.ts';
+import type { ShardMap } from '../interfaces/directory.ts';
+import { healthMonitorOf, recordEvents, retire, witnessOf } from '../shared/other-objects.ts';
+import type { ReminderEnv } from './backup-reminder.ts';
+import { BoundBook } from './bound-book.ts';
+import { ConfigAdopter } from './config-adopter.ts';
+import { CurrentConfig } from './current-config.ts';
+import { Deliveries } from './deliveries.ts';
+import { EndedSessions } from './ended-sessions.ts';
+import { JobDesk } from './job-desk.ts';
+import { guardJurisdiction } from './jurisdiction-guard.ts';
+import { MetaStore, randomId } from './meta-store.ts';
+import { MonitorOutbox } from './monitor-outbox.ts';
+import { RecordStore } from './record-store.ts';
+import { ShardRegistry } from './shard-registry.ts';
+import { VerdictStore } from './verdict-store.ts';
+import { VersionStore } from './version-store.ts';
+import { type Acquaintance, newAcquaintance, WitnessLink } from './witness-link.ts';
+
+export interface DirectoryEnv extends ReminderEnv {
+  readonly DIRECTORY: DurableObjectNamespace;
+  readonly SHARD_REPLICA: DurableObjectNamespace;
+  readonly HEALTH_MONITOR: DurableObjectNamespace;
+  readonly TELEMETRY: DurableObjectNamespace;
+  /** The edges use the same environment, so what is set here is set there. */
+  readonly ROUNDEL_AFFINITY_SECRET?: string;
+  readonly ROUNDEL_HOME?: string;
+  /** Set by the local start if it has found files of replicas. */
+  readonly ROUNDEL_HAS_MEMBERS?: string;
+  /** Set by the local start, whose processes all run the same release. */
+  readonly ROUNDEL_ONE_RELEASE?: string;
+}
+
+export interface DirectoryStateOptions {
+  readonly ctx: DurableObjectState;
+  readonly env: DirectoryEnv;
+  /** The same environment, with namespaces that are not confined to the Directory's jurisdiction. */
+  readonly unconfined: DirectoryEnv;
+  /** Makes the shipped document the current version, or returns why not. */
+  applyShipped(document: unknown): readonly FieldError[];
+}
+
+/** This cache is keyed by object id and outlives hibernation, so waking up costs no call to the witnesses. */
+const witnessCaches = new Map<string, Acquaintance>();
+
+export class DirectoryState {
+  readonly ctx: DurableObjectState;
+  readonly env: DirectoryEnv;
+  readonly meta: MetaStore;
+  readonly versions: VersionStore;
+  readonly config: CurrentConfig;
+  readonly bounds: BoundBook;
+  readonly shards: ShardRegistry;
+  readonly jobProgress: JobDesk;
+  readonly healthStatuses: VerdictStore;
+  readonly outbox: MonitorOutbox;
+  readonly endedSessions: EndedSessions;
+  /** The part of the stores that the witnesses copy. */
+  readonly record: RecordStore;
+  readonly adopter: ConfigAdopter;
+  readonly witnesses: WitnessLink;
+  readonly deliveries: Deliveries;
+  /** The Directory loads them before its first call. */
+  rules!: typeof import('./config-rules.ts');
+  #deployment: string;
+
+  constructor({ ctx, env, unconfined, applyShipped }: DirectoryStateOptions) {
+    const { sql } = ctx.storage;
+    this.ctx = ctx;
+    this.env = env;
+    const meta = new MetaStore(sql);
+    this.meta = meta;
+    this.#deployment = meta.deployment();
+    this.endedSessions = new EndedSessions(meta);
+    this.versions = new VersionStore(sql, Date.now());
+    this.bounds = new BoundBook(meta);
+    this.shards = new ShardRegistry(
+      sql,
+      meta,
+      () =>
+        shardsAsked(
+          this.versions.current().config.shards,
+          defaultShards(homeOf(env.ROUNDEL_HOME), ctx.id.jurisdiction),
+        ),
+      () => this.bounds.largestInUse(Date.now()),
+    );
+    const { versions, shards, endedSessions } = this;
+    this.config = new CurrentConfig({
+      sql,
+      versions,
+      rules: () => this.rules,
+      shards: () => shards.settings(),
+    });
+    this.healthStatuses = new VerdictStore(sql, meta);
+    this.outbox = new MonitorOutbox(sql, (pool, vantage) =>
+      healthMonitorOf(env.HEALTH_MONITOR, pool, vantage),
+    );
+    this.record = new RecordStore({ meta, versions, shards, verdicts: this.healthStatuses, endedSessions });
+    this.jobProgress = new JobDesk(meta, this.record.isEmpty(), Date.now());
+    this.adopter = new ConfigAdopter({
+      meta,
+      apply: applyShipped,
+      record: (event) => this.recordEvents([event]),
+    });
+    this.witnesses = this.#linkWitnesses(unconfined);
+    const { config, outbox, witnesses } = this;
+    this.deliveries = new Deliveries({ ctx, env, config, shards, outbox, witnesses });
+  }
+
+  #linkWitnesses(unconfined: DirectoryEnv): WitnessLink {
+    const { ctx, env } = this;
+    // With an empty cache the first call waits for `started`, which adopts the shipped configuration.
+    const known = (this.adopter.isPending() ? null : witnessCaches.get(`${ctx.id}`)) ?? newAcquaintance();
+    witnessCaches.set(`${ctx.id}`, known);
+    return new WitnessLink({
+      record: this.record,
+      known,
+      hasMembers: env.ROUNDEL_HAS_MEMBERS !== undefined,
+      now: () => Date.now(),
+      randomId,
+      ask: (witness, offer) => witnessOf(env, ctx.id, witness).witness(offer),
+      within,
+      transaction: (body) => this.transaction(body),
+      guardCreation: (testimonies) =>
+        guardJurisdiction({
+          env: unconfined,
+          jurisdiction: ctx.id.jurisdiction,
+          home: env.ROUNDEL_HOME,
+          testimonies,
+        }),
+      recover: (text, cause) => this.#recover(text, cause, []),
+      started: () => {
+        this.#adoptShipped();
+        this.#resumeWork();
+      },
+      unsettled: () => this.deliveries.retryLater(),
+      warn: (line) => console.warn(line),
+    });
+  }
+
+  /** The id that was created with the state. */
+  get deployment(): string {
+    return this.#deployment;
+  }
+
+  /** If the transaction fails, the object restarts, because its memory may be ahead of its storage. */
+  transaction<T>(body: () => T): T {
+    try {
+      return this.ctx.storage.transactionSync(body);
+    } catch (error) {
+      this.ctx.abort(`Cannot write to the Directory's storage: ${String(error)}`);
+      throw error;
+    }
+  }
+
+  /** Makes a change in one transaction, and resolves when a witness has it. */
+  async witnessed<T>(change: () => T): Promise<T> {
+    await this.witnesses.ready();
+    const result = this.transaction(change);
+    await this.witnesses.confirm();
+    return result;
+  }
+
+  /** Creates the map on first use. That need not wait for a witness: no replica can register before one has it. */
+  map(): ShardMap {
+    if (this.shards.isKnown()) return this.shards.map();
+    const map = this.shards.map();
+    this.ctx.waitUntil(this.witnesses.confirm().catch(() => {}));
+    return map;
+  }
+
+  recordEvents(events: readonly NewEvent[]): void {
+    this.ctx.waitUntil(recordEvents(this.env, events, this.shards.settings().regions));
+  }
+
+  /** Moves past an edge's numbers. The edge would ignore older snapshots, even if the witnesses know no newer ones. */
+  async overtake(edge: RunningNumbers): Promise<void> {
+    await this.witnesses.look();
+    this.map();
+    if (!knowsMore(edge, this.record.numbers())) return;
+    this.transaction(() => this.#recover(null, 'rolled-back', [edge]));
+    await this.witnesses.confirm().catch(() => {});
+  }
+
+  /** Call within a transaction. */
+  #recover(text: string | null, cause: 'lost' | 'rolled-back', others: readonly RunningNumbers[]): void {
+    const at = Date.now();
+    const before = this.config.orEmpty();
+    const detail = { cause, version: this.record.recover(text, others, at) };
+    const after = this.config.orEmpty();
+    this.#deployment = this.meta.deployment();
+    for (const group of this.shards.replaceOnlyCopies())
+      this.ctx.waitUntil(retire(this.env.SHARD_REPLICA, group));
+    this.healthStatuses.keepOnly(after, at);
+    this.outbox.add(before, after, this.versions.current().version);
+    this.jobProgress.recovered(at);
+    // The recovered record may be older than the deployment, so adopt again after this transaction.
+    queueMicrotask(() => this.#adoptShipped());
+    this.#resumeWork();
+    const event = { at, type: 'directory-recovered', subject: 'directory' } as const;
+    // The terminal shows no events from before the start was complete.
+    console.warn(CATALOGUE[event.type].message({ ...event, ...detail }));
+    this.recordEvents([{ ...event, detail }]);
+  }
+
+  /** Every monitor is contacted again: witnesses keep no health statuses, so a rollback of those would go unnoticed. */
+  #resumeWork(): void {
+    this.outbox.addAll(this.config.orEmpty(), this.versions.current().version);
+    const { job, retired } = this.shards.book();
+    const hasDrivers = this.config.orEmpty().backup || job !== null || retired.length > 0;
+    if (!this.outbox.isEmpty() || hasDrivers) this.deliveries.start();
+  }
+
+  /** No request waits for a witness here, because a Directory that loses the change adopts again. */
+  #adoptShipped(): void {
+    if (this.adopter.adopt()) this.ctx.waitUntil(this.witnesses.confirm().catch(() => {}));
+  }
+}

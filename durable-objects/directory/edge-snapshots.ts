@@ -1,0 +1,67 @@
+// Serves the edges' polls: each gets the configuration, the health statuses and the shard map, unless it has them already.
+import { QuestionRate } from '../../core/directory/shared-checks.ts';
+import { knowsMore } from '../../core/directory/witnesses.ts';
+import type { NewestThereIs, SnapshotAnswer, SnapshotQuestion } from '../interfaces/directory.ts';
+import type { BackendHealth } from './backend-health.ts';
+import type { DirectoryState } from './directory-state.ts';
+
+export class EdgeSnapshots {
+  readonly #state: DirectoryState;
+  readonly #health: BackendHealth;
+  readonly #pollRate = new QuestionRate();
+
+  constructor(state: DirectoryState, health: BackendHealth) {
+    this.#state = state;
+    this.#health = health;
+  }
+
+  async snapshot(edge: SnapshotQuestion): Promise<SnapshotAnswer> {
+    const state = this.#state;
+    const isProvisional = this.#mayServeProvisional(edge);
+    const ready = state.witnesses.ready();
+    if (isProvisional) state.ctx.waitUntil(ready.catch(() => {}));
+    else await ready;
+    if (knowsMore(edge, state.record.numbers())) await state.overtake(edge);
+    const { version } = state.versions.current();
+    this.#health.addProofs(edge);
+    const healthEpoch = state.healthStatuses.epoch();
+    const shardMap = state.map();
+    return {
+      version,
+      healthEpoch,
+      boundSince: state.bounds.current().since,
+      config: edge.version === version ? null : state.config.get().config,
+      ...(edge.version !== version && { routedSince: state.config.routedSince() }),
+      health: edge.healthEpoch === healthEpoch ? null : state.healthStatuses.all(),
+      shardMap: edge.mapEpoch === shardMap.epoch ? null : shardMap,
+      deployment: state.deployment,
+      ...(this.#pollRate.count(Date.now()) && { isBusy: true }),
+      ...(isProvisional && { isProvisional }),
+    };
+  }
+
+  async newest(): Promise<NewestThereIs> {
+    const state = this.#state;
+    await state.witnesses.ready();
+    return {
+      mapEpoch: state.map().epoch,
+      configVersion: state.versions.current().version,
+      healthEpoch: state.healthStatuses.epoch(),
+    };
+  }
+
+  /**
+   * A visitor should not wait for the witnesses to start too. An old shard map is as safe as at any edge that is cut
+   * off, since everything that changes the map or admits a replica still waits. What is known to be old is not served.
+   */
+  #mayServeProvisional(edge: SnapshotQuestion): boolean {
+    const { witnesses, shards, adopter, record } = this.#state;
+    return (
+      edge.acceptsProvisional === true &&
+      witnesses.isUnchecked() &&
+      shards.isKnown() &&
+      !adopter.isPending() &&
+      !knowsMore(edge, record.numbers())
+    );
+  }
+}

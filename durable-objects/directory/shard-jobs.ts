@@ -1,0 +1,136 @@
+// The Directory's side of resizes and restores. It stores each step of the job (core/resharding/job), which the resize
+// driver carries out, and starts a resize by itself when a shard is near capacity.
+import type { ShardsOfState } from '../../core/config/validate/shards-of-state.ts';
+import type { Progress } from '../../core/resharding/job/calls.ts';
+import { describeJob } from '../../core/resharding/job/describe-job.ts';
+import { costOf, grownLayout, type Sizes } from '../../core/resharding/job/fullness.ts';
+import type { JobRequest, JobView } from '../../core/resharding/job/job.ts';
+import { eventsOfJob } from '../../core/resharding/job/job-events.ts';
+import { layoutText } from '../../core/resharding/job/layout-text.ts';
+import { hasPoolInTrouble } from '../../core/resharding/job/origin-trouble.ts';
+import type { ShardJob } from '../interfaces/directory.ts';
+import { statusOfMembers } from '../shared/primary-client.ts';
+import type { DirectoryState } from './directory-state.ts';
+
+/** The author of a resize that automatic growth has started. */
+const BY_GROWTH = 'growth';
+/** Without this pause, the next report of a full shard would undo an operator's cancel. */
+const PAUSE_AFTER_CANCEL_MS = 24 * 3_600_000;
+
+export class ShardJobs {
+  readonly #state: DirectoryState;
+
+  constructor(state: DirectoryState) {
+    this.#state = state;
+  }
+
+  async job(request: JobRequest, progress?: Progress): Promise<JobView> {
+    const { env, shards, versions, jobProgress, healthStatuses } = this.#state;
+    // A read waits for a witness too: the driver acts on it, and a recovery must not take that back.
+    const { state, isAccepted } = await this.#state.witnessed(() => ({
+      isAccepted: this.#decide(request, progress),
+      state: shards.state(),
+    }));
+    const config = this.#state.config.orEmpty();
+    return {
+      ...state,
+      isAccepted,
+      nowMs: Date.now(),
+      settledAt: env.ROUNDEL_ONE_RELEASE ? 0 : jobProgress.settledAt(),
+      warmSeconds: versions.current().config.shards?.cache?.warmSeconds ?? null,
+      isOriginInTrouble:
+        state.job?.cache?.phase === 'moving' && hasPoolInTrouble(config, healthStatuses.all(), Date.now()),
+    };
+  }
+
+  async describe(): Promise<ShardJob> {
+    await this.#state.witnesses.ready();
+    const layout = this.#state.shards.settings();
+    return { job: this.status(), layout, layoutText: layoutText(layout), map: this.#state.map() };
+  }
+
+  status(): ShardJob['job'] {
+    const { job } = this.#state.shards.book();
+    return job && describeJob(job, this.#state.jobProgress.progress(job));
+  }
+
+  /** `revertConfig` runs in the same transaction, if the job is a resize that a change of the configuration began. */
+  async cancel(revertConfig: () => void): Promise<'cancelled' | 'no-job' | 'too-late'> {
+    const { shards, meta } = this.#state;
+    return this.#state.witnessed(() => {
+      const { job } = shards.book();
+      if (job === null) return 'no-job';
+      if (job.isCancelled) return 'cancelled';
+      if (!this.#decide({ type: 'cancel', jobId: job.id })) return 'too-late';
+      if (job.by === BY_GROWTH) meta.write('growthPausedUntil', Date.now() + PAUSE_AFTER_CANCEL_MS);
+      else if (job.kind === 'resize') revertConfig();
+      return 'cancelled';
+    });
+  }
+
+  /** Call within a transaction. `bytes` is how much the job will copy, if that is known. */
+  beginResize(by: string, layout: ShardsOfState, bytes: number | null): void {
+    this.#decide({ type: 'begin', kind: 'resize', by, layout }, { totalBytes: bytes ?? 0 });
+  }
+
+  /** Calls every replica. */
+  sizes(): Promise<Sizes> {
+    const { shards, env } = this.#state;
+    return Promise.all(
+      shards.map().groups.map(async (group) => {
+        const replicas = (await statusOfMembers(env.SHARD_REPLICA, group)).filter(
+          (status) => status !== null,
+        );
+        const [newest] = replicas.toSorted((a, b) => b.applied - a.applied);
+        if (newest === undefined) return null;
+        const { entries, bytes, pairBytes = group.holds === 'responses' ? 0 : bytes } = newest;
+        const isCrowded = replicas.some((status) => status.isCrowded);
+        return { ...(group.holds && { holds: group.holds }), entries, pairBytes, isCrowded };
+      }),
+    );
+  }
+
+  async reportNearCapacity(groupId: string): Promise<void> {
+    await this.#state.witnesses.ready();
+    if (this.#state.map().groups.some((group) => group.groupId === groupId)) await this.growIfNearCapacity();
+  }
+
+  async growIfNearCapacity(): Promise<void> {
+    const { shards } = this.#state;
+    if (!this.#mayGrow() || !shards.hasBirths()) return;
+    const from = shards.settings();
+    const sizes = await this.sizes();
+    await this.#state.witnessed(() => {
+      const layout = grownLayout(shards.settings(), this.#countMax(), sizes);
+      // Another job may have begun, or even ended, while the shards were measured.
+      if (layout === null || from !== shards.settings() || !this.#mayGrow()) return;
+      this.beginResize(BY_GROWTH, layout, costOf(from, layout, sizes).bytes);
+    });
+  }
+
+  resumeGrowth(): void {
+    this.#state.meta.write('growthPausedUntil', 0);
+  }
+
+  #mayGrow(): boolean {
+    const { meta, shards } = this.#state;
+    const isPaused = Date.now() < ((meta.read('growthPausedUntil') as number | undefined) ?? 0);
+    return shards.book().job === null && shards.settings().count < this.#countMax() && !isPaused;
+  }
+
+  #countMax(): number {
+    return this.#state.versions.current().config.shards?.countMax ?? 0;
+  }
+
+  /** Call within a transaction. Returns false if the request is refused. */
+  #decide(request: JobRequest, progress?: Progress): boolean {
+    const { shards, jobProgress, deliveries } = this.#state;
+    const before = shards.book().job;
+    const isAccepted = shards.decide(request);
+    const { job } = shards.book();
+    if (progress !== undefined || job !== before) jobProgress.report(job, progress ?? {});
+    this.#state.recordEvents(eventsOfJob(before, job, Date.now()));
+    if (isAccepted && ['begin', 'loaded', 'cancel'].includes(request.type)) deliveries.start();
+    return isAccepted;
+  }
+}

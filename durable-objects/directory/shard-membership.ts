@@ -1,0 +1,76 @@
+// The Directory's calls about the shard map: replicas register their storage here, and operators declare a replica
+// lost or reset a shard.
+import type { LoggedPurge } from '../../core/purging/only-copy.ts';
+import { withoutEndedBound } from '../../core/resharding/job/groups.ts';
+import type { BirthAnswer, RebirthAnswer, ShardMap } from '../interfaces/directory.ts';
+import type { DirectoryState } from './directory-state.ts';
+
+export class ShardMembership {
+  readonly #state: DirectoryState;
+
+  constructor(state: DirectoryState) {
+    this.#state = state;
+  }
+
+  async shardMap(): Promise<ShardMap> {
+    await this.#state.witnesses.ready();
+    return withoutEndedBound(this.#state.map(), Date.now());
+  }
+
+  async registerReplica(shard: number, member: number, nonce: string, name?: string): Promise<BirthAnswer> {
+    const { shards } = this.#state;
+    const replica = { shard, member, nonce, name };
+    const { reset, result } = await this.#state.witnessed(() => ({
+      reset: shards.replaceLostCache(replica),
+      result: shards.registerBirth(replica, Date.now()),
+    }));
+    if (reset !== null) this.#recordReset(reset, 'system');
+    return result;
+  }
+
+  async keepPurges(newest: Readonly<Record<string, LoggedPurge>>): Promise<readonly string[]> {
+    await this.#state.witnesses.ready();
+    return this.#state.transaction(() => this.#state.shards.keepPurges(newest));
+  }
+
+  async declareLost(shard: number, member: number, by: string): Promise<boolean> {
+    const isKnown = await this.#state.witnessed(() => this.#state.shards.declareLost(shard, member));
+    if (isKnown) {
+      const detail = { shard, member, by };
+      this.#state.recordEvents([
+        { at: Date.now(), type: 'member-declared-lost', subject: `shard-${shard}`, detail },
+      ]);
+    }
+    return isKnown;
+  }
+
+  async resetShard(
+    shard: number,
+    groupId: string,
+    by: string,
+    leastGeneration: number,
+  ): Promise<RebirthAnswer> {
+    const result = await this.#state.witnessed(() =>
+      this.#state.shards.rebirth(shard, groupId, leastGeneration),
+    );
+    // Only a restore requests a generation.
+    this.#recordReset(result, by, leastGeneration > 0);
+    return result;
+  }
+
+  #recordReset(result: RebirthAnswer, by: string, isForRestore = false): void {
+    if (result.type !== 'reborn') return;
+    const { before, after, epoch } = result;
+    const { shard } = before;
+    const detail = {
+      shard,
+      before: before.groupId,
+      after: after.groupId,
+      epoch,
+      by,
+      isForRestore,
+      isKept: false,
+    };
+    this.#state.recordEvents([{ at: Date.now(), type: 'shard-reborn', subject: `shard-${shard}`, detail }]);
+  }
+}
