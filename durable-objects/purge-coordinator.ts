@@ -1,31 +1,16 @@
-// Carries out all purges. It stores what was asked for, has every shard concerned commit it, and reports "done" only
-// when all have. Its alarm continues with whatever a deadline or a restart left open. A purge that is sent again
-// joins the running one or gets its report; it is never carried out twice.
+// The deployed class of four roles, since a class for each would need a migration in every user's wrangler.toml. It only
+// dispatches, and the object's name decides its role:
 //
-// Two more objects of this class get no purges: "backup-driver" drives the scheduled backups, and "shard-driver" the
-// changes of the shards.
+//   purge-coordinator   carries out purges         purge-coordinator/purges.ts
+//   backup-driver       the backup driver          backups/backup-driver.ts
+//   shard-driver        the resize driver          resharding/resize-driver.ts
+//   combiner-…          a Redis combiner           worker/kv/redis/combiner.ts, added by worker/index.ts
 
 import type { BackupStatus } from '../core/api/status.ts';
 import type { SingleObject } from '../core/config/named-objects.ts';
-import type { NewEvent } from '../core/events/event.ts';
-import { hexOf } from '../core/hex.ts';
-import type { Intent } from '../core/purging/intent.ts';
-import { isOnlyCopyOfResponses, type LoggedPurge } from '../core/purging/only-copy.ts';
-import { type NamedCommand, planPurge, type ShardPurge } from '../core/purging/plan-purge.ts';
-import {
-  mismatch,
-  mustBePurged,
-  OPEN_MAX,
-  PurgeBook,
-  type PurgeRound,
-  type ShardCommitted,
-} from '../core/purging/purge-book.ts';
-import { inOrder, type PurgeSelection, selectionText } from '../core/purging/purge-selection.ts';
-import { afterLeg, beginRoute } from '../core/sharding/rerouting.ts';
-import { sleep, within } from '../runtime/waiting.ts';
+import type { PurgeSelection } from '../core/purging/purge-selection.ts';
 import { BackupDriver, type BackupEnv } from './backups/backup-driver.ts';
 import type { BackupDriverRpc } from './interfaces/backup-driver.ts';
-import type { ShardGroup, ShardMap } from './interfaces/directory.ts';
 import type {
   PurgeAnswer,
   PurgeCoordinatorRpc,
@@ -33,286 +18,82 @@ import type {
   WaitingPurges,
 } from './interfaces/purge-coordinator.ts';
 import type { ShardDriverRpc } from './interfaces/shard-driver.ts';
-import { countCovered } from './purge-coordinator/count-covered.ts';
-import { SqlIntentStore } from './purge-coordinator/intent-store.ts';
-import { DriverAlarm } from './resharding/driver-alarm.ts';
-import { directoryOf, recordEvents } from './shared/other-objects.ts';
+import { Purges, type PurgesEnv } from './purge-coordinator/purges.ts';
+import { ResizeDriver } from './resharding/resize-driver.ts';
 import { PrimaryClient } from './shared/primary-client.ts';
 import { ResumableObject } from './shared/resumable-object.ts';
 
-interface PurgeCoordinatorEnv extends BackupEnv {
+interface PurgeCoordinatorEnv extends PurgesEnv, BackupEnv {
   readonly PURGE_COORDINATOR: DurableObjectNamespace;
-  readonly DIRECTORY: DurableObjectNamespace;
-  readonly SHARD_REPLICA: DurableObjectNamespace;
-  readonly TELEMETRY: DurableObjectNamespace;
 }
 
-/** How long a caller waits, which is also how long one round of attempts lasts. */
-const ROUND_MS = 5_000;
-/** Pause between the alarm's rounds. It doubles after each round that leaves something open. */
-const RETRY_MS_MIN = 1_000;
-const RETRY_MS_MAX = 60_000;
-const DIRECTORY_TIMEOUT_MS = 3_000;
-const COMMANDS_PER_CALL = 100;
-/** Purges with which one alarm continues at the same time. */
-const ROUNDS_AT_ONCE = 16;
-/** How long a handover waits for the purges of pairs that are under way. */
-const DRAIN_MS = 1_000;
-const HELD_POLL_MS = 20;
-
-interface CommittedAt extends ShardCommitted {
-  readonly purge: LoggedPurge;
-}
+type Role = Purges | BackupDriver | ResizeDriver;
 
 export class PurgeCoordinator
   extends ResumableObject<PurgeCoordinatorEnv>
   implements PurgeCoordinatorRpc, BackupDriverRpc, ShardDriverRpc
 {
-  readonly #intents: SqlIntentStore;
-  readonly #book: PurgeBook;
-  readonly #shards: PrimaryClient;
-  /** Rounds in progress, by purge id. */
-  readonly #rounds = new Map<string, Promise<void>>();
-  readonly #backups: BackupDriver | null;
-  readonly #resharding: DriverAlarm | null;
-  #retryMs = RETRY_MS_MIN;
+  #openRole: Role | null = null;
 
   constructor(ctx: DurableObjectState, unconfined: PurgeCoordinatorEnv) {
     super(ctx, unconfined, 'PurgeCoordinator');
-    const { env } = this;
-    this.#intents = new SqlIntentStore(ctx.storage);
-    this.#book = new PurgeBook(this.#intents);
-    this.#shards = new PrimaryClient(env.SHARD_REPLICA, () => Date.now(), { next: Math.random });
-    const isNamed = (name: SingleObject): boolean => env.PURGE_COORDINATOR.idFromName(name).equals(ctx.id);
-    this.#backups = isNamed('backup-driver') ? new BackupDriver(ctx.storage, env, this.#shards) : null;
-    this.#resharding = isNamed('shard-driver') ? new DriverAlarm(ctx.storage, env) : null;
   }
 
-  async purge({ purgeId, by, guarantee, counts = false, ...selected }: PurgeRequest): Promise<PurgeAnswer> {
-    const selection = inOrder(selected);
-    const digest = await digestOf(selectionText(selection));
-    // Set the alarm first: one without work does no harm, but a stored purge without an alarm would wait for the next
-    // caller.
-    if (!this.#book.knows(purgeId)) await this.#armAlarm();
-    // There is no `await` from here to the round, so that of two equal calls the second finds the first one's purge.
-    const taken = this.#book.take({ purgeId, by, digest }, selection, Date.now());
-    if (taken === 'mismatch') return mismatch(purgeId);
-    if (taken === 'full') throw new Error(`${OPEN_MAX} purges are already waiting for shards`);
-    if (taken !== 'done') await within(this.#round(purgeId, counts), ROUND_MS);
-    const report = this.#book.report(purgeId, Date.now());
-    if (report === null) throw new Error(`Cannot report on purge "${purgeId}": it was abandoned`);
-    if (guarantee !== 'strict' || report.type !== 'done') return report;
-    const { waitMs, answer } = this.#book.strictly(report, Date.now());
-    if (waitMs > 0) await sleep(waitMs);
-    return answer;
+  /** The role is created at its first call, so a combiner, which gets none of these calls, creates no tables. */
+  #role(): Role {
+    this.#openRole ??= this.#createRole();
+    return this.#openRole;
+  }
+
+  #createRole(): Role {
+    const { ctx, env } = this;
+    const isNamed = (name: SingleObject): boolean => env.PURGE_COORDINATOR.idFromName(name).equals(ctx.id);
+    if (isNamed('shard-driver')) return new ResizeDriver(ctx.storage, env);
+    const shards = new PrimaryClient(env.SHARD_REPLICA, () => Date.now(), { next: Math.random });
+    return isNamed('backup-driver')
+      ? new BackupDriver(ctx.storage, env, shards)
+      : new Purges(ctx, env, shards);
+  }
+
+  #as<R extends Role>(expected: new (...args: never[]) => R): R {
+    const role = this.#role();
+    if (role instanceof expected) return role;
+    throw new Error('Cannot serve this call: it is for a PurgeCoordinator with another name');
+  }
+
+  override async alarm(): Promise<void> {
+    return this.#role().alarm();
+  }
+
+  async purge(request: PurgeRequest): Promise<PurgeAnswer> {
+    return this.#as(Purges).purge(request);
   }
 
   async preview(selection: PurgeSelection): Promise<number | null> {
-    return countCovered(this.env.SHARD_REPLICA, planPurge(await this.#map(), 'preview', inOrder(selection)));
+    return this.#as(Purges).preview(selection);
   }
 
   async waiting(limit: number): Promise<WaitingPurges> {
-    return this.#book.waiting(limit);
+    return this.#as(Purges).waiting(limit);
   }
 
   async holdPairPurges(): Promise<boolean> {
-    const book = this.#book;
-    book.barrier.hold(Date.now());
-    const rounds = book
-      .pairsUnderWay(Date.now())
-      .slice(0, ROUNDS_AT_ONCE)
-      .map((purgeId) => this.#round(purgeId));
-    if (rounds.length > 0) await within(Promise.all(rounds), DRAIN_MS);
-    const isClear = book.pairsUnderWay(Date.now()).length === 0;
-    if (!isClear) book.barrier.release();
-    this.#intents.touch();
-    return isClear;
+    return this.#as(Purges).holdPairPurges();
   }
 
   async releasePairPurges(): Promise<void> {
-    this.#book.barrier.release();
+    return this.#as(Purges).releasePairPurges();
   }
 
   async remindOfBackups(): Promise<void> {
-    await this.#backups?.remind();
-  }
-
-  async remindOfShards(): Promise<void> {
-    await this.#resharding?.remind();
+    return this.#as(BackupDriver).remind();
   }
 
   async backupStatus(everyHours: number, version: number): Promise<BackupStatus> {
-    if (this.#backups === null) throw new Error('Cannot report on backups: this object is not their driver');
-    return this.#backups.status(everyHours, version);
+    return this.#as(BackupDriver).status(everyHours, version);
   }
 
-  /** Continues open purges, forgets old ones, and sets the next alarm if one is needed. */
-  override async alarm(): Promise<void> {
-    if (this.#backups !== null) return this.#backups.alarm();
-    if (this.#resharding !== null) return this.#resharding.ring();
-    try {
-      const open = this.#book.nextOpen(ROUNDS_AT_ONCE, Date.now());
-      await Promise.all(open.map((purgeId) => this.#round(purgeId)));
-      this.#forget(Date.now());
-    } catch (error) {
-      console.error(`Cannot continue the purges: ${String(error)}`);
-    }
-    const { hasOpen, forgetsAt } = this.#book;
-    this.#retryMs = hasOpen ? Math.min(2 * this.#retryMs, RETRY_MS_MAX) : RETRY_MS_MIN;
-    if (hasOpen) await this.ctx.storage.setAlarm(Date.now() + this.#retryMs);
-    else if (forgetsAt !== null) await this.ctx.storage.setAlarm(forgetsAt + RETRY_MS_MIN);
+  async remindOfShards(): Promise<void> {
+    return this.#as(ResizeDriver).remind();
   }
-
-  /** The alarm comes after the first round, unless one is set for an earlier time. */
-  async #armAlarm(): Promise<void> {
-    const { storage } = this.ctx;
-    const atMs = Date.now() + ROUND_MS + RETRY_MS_MIN;
-    const setFor = await storage.getAlarm();
-    if (setFor === null || setFor > atMs) await storage.setAlarm(atMs);
-  }
-
-  /** Runs one round for a purge at a time; further calls join it. Never throws. */
-  #round(purgeId: string, counts = false): Promise<void> {
-    let round = this.#rounds.get(purgeId);
-    if (round === undefined) {
-      round = this.#runRound(purgeId, counts)
-        .catch((error: unknown) => console.warn(`Cannot complete purge "${purgeId}": ${String(error)}`))
-        .finally(() => this.#rounds.delete(purgeId));
-      this.#rounds.set(purgeId, round);
-    }
-    return round;
-  }
-
-  async #runRound(purgeId: string, counts: boolean): Promise<void> {
-    while (this.#book.barrier.holds(purgeId, Date.now())) await sleep(HELD_POLL_MS);
-    for (let route = beginRoute(Date.now() + ROUND_MS); ; ) {
-      const map = await this.#map();
-      const isMoved = await this.#askShards(purgeId, map, route.deadlineAt, counts);
-      const next = afterLeg(
-        route,
-        { maybeDone: false, isMoved },
-        map.epoch,
-        map.epoch,
-        Date.now(),
-        Math.random(),
-      );
-      if (next.type === 'give-up') return;
-      ({ route } = next);
-      await sleep(next.waitMs);
-    }
-  }
-
-  async #map(): Promise<ShardMap> {
-    const map = await within(directoryOf(this.env).shardMap(), DIRECTORY_TIMEOUT_MS);
-    if (map === null) throw new Error(`the Directory did not respond within ${DIRECTORY_TIMEOUT_MS} ms`);
-    return map;
-  }
-
-  /** True if a group answered `moved`. */
-  async #askShards(purgeId: string, map: ShardMap, deadlineAt: number, counts: boolean): Promise<boolean> {
-    const round = this.#book.round(purgeId, map);
-    if (round === null) return false;
-    let isMoved = false;
-    const onlyCopies = new Map<ShardGroup, CommittedAt>();
-    await Promise.all(
-      round.open.map(async (purge) => {
-        // If an earlier round was incomplete, part of the purge may be done already, so the count would be too low.
-        const toCount = counts && round.isFirst;
-        const committed = await this.#purgeShard(purgeId, purge, map.epoch, deadlineAt, toCount);
-        isMoved ||= committed === 'moved';
-        if (committed === null || committed === 'moved') return;
-        if (isOnlyCopyOfResponses(purge.group)) onlyCopies.set(purge.group, committed);
-        else round.committed(purge.group.shard, committed);
-      }),
-    );
-    for (const [{ shard }, committed] of await this.#kept(onlyCopies)) round.committed(shard, committed);
-    if (round.end(Date.now())) this.#recordDone(round, Date.now());
-    return isMoved;
-  }
-
-  /**
-   * Stores these purges in the Directory, in one call, so that a shard with a single replica cannot lose them
-   * unnoticed. Returns those that are stored.
-   */
-  async #kept(onlyCopies: ReadonlyMap<ShardGroup, CommittedAt>): Promise<[ShardGroup, CommittedAt][]> {
-    if (onlyCopies.size === 0) return [];
-    const newest = [...onlyCopies].map(([{ groupId }, { purge }]) => [groupId, purge] as const);
-    const keeping = directoryOf(this.env).keepPurges(Object.fromEntries(newest));
-    const kept = await within(keeping, DIRECTORY_TIMEOUT_MS).catch((error: unknown) => {
-      console.warn(`Cannot keep the newest purges: ${String(error)}`);
-      return null;
-    });
-    return [...onlyCopies].filter(([{ groupId }]) => kept?.includes(groupId));
-  }
-
-  /** Where the shard committed the purge, or null if it has not yet. */
-  async #purgeShard(
-    purgeId: string,
-    { group, commands }: ShardPurge<ShardGroup>,
-    mapEpoch: number,
-    deadlineAt: number,
-    counts: boolean,
-  ): Promise<CommittedAt | 'moved' | null> {
-    let bookmark: LoggedPurge | null = null;
-    let limitMs = 0;
-    let matched: number | null = 0;
-    for (const batch of batchesOf(commands)) {
-      const submitted = await this.#shards.submit(group, mapEpoch, batch, deadlineAt, counts);
-      if (submitted.type === 'failed') {
-        if (submitted.isMoved) return 'moved';
-        console.warn(`Purge "${purgeId}" is missing shard ${group.shard}: ${submitted.detail}`);
-        return null;
-      }
-      mustBePurged(group.shard, submitted.results);
-      bookmark = { view: submitted.bookmark.view, op: submitted.bookmark.op, t: submitted.t ?? null };
-      limitMs = Math.max(limitMs, submitted.limitMs);
-      matched = matched === null || submitted.matched == null ? null : matched + submitted.matched;
-    }
-    if (bookmark === null) return null;
-    const { view, op } = bookmark;
-    return { bookmark: { view, op }, purge: bookmark, limitMs, matched };
-  }
-
-  #recordDone({ intent, selection, shards }: PurgeRound<ShardGroup>, doneAt: number): void {
-    const { purgeId, by, createdAt } = intent;
-    const { keys, tags, responseTags = [], prefixes, all, namespaces, soft } = selection;
-    this.#record({
-      at: doneAt,
-      type: 'purged',
-      subject: purgeId,
-      detail: {
-        by,
-        all,
-        urls: keys.length,
-        tags: tags.length + responseTags.length,
-        prefixes: prefixes.length,
-        namespaces: namespaces.length,
-        soft,
-        shards,
-        tookMs: doneAt - createdAt,
-      },
-    });
-  }
-
-  #forget(nowMs: number): void {
-    const givenUp: readonly Intent[] = this.#book.forget(nowMs);
-    for (const { purgeId, by, createdAt } of givenUp) {
-      this.#record({ at: nowMs, type: 'purge-given-up', subject: purgeId, detail: { by, createdAt } });
-    }
-  }
-
-  #record(event: NewEvent): void {
-    this.ctx.waitUntil(recordEvents(this.env, [event]));
-  }
-}
-
-function* batchesOf(commands: readonly NamedCommand[]): Generator<readonly NamedCommand[]> {
-  for (let first = 0; first < commands.length; first += COMMANDS_PER_CALL) {
-    yield commands.slice(first, first + COMMANDS_PER_CALL);
-  }
-}
-
-async function digestOf(text: string): Promise<string> {
-  const digest = await crypto.subtle.digest('SHA-256', new TextEncoder().encode(text));
-  return hexOf(new Uint8Array(digest));
 }

@@ -15,7 +15,7 @@ export { KeyValue } from './kv/bindings/kv-namespace.ts';
 
 shareMemoryWith(MEMBER_SHARES);
 
-/** The combiners of hot Redis keys are objects of this class too, so a deployment needs no migration for them. */
+/** Adds the role of the Redis combiner, which runs the edge's code and so cannot be in durable-objects/. */
 export class PurgeCoordinator extends Coordinator {
   async combine(request: CombinerRequest): Promise<CombinerAnswer> {
     const { combine } = await import('./kv/redis/combiner.ts');

@@ -1,4 +1,4 @@
-// Reminds the shard driver for as long as it has work, so that a job goes on even if the driver has lost its storage and
+// Reminds the resize driver for as long as it has work, so that a job goes on even if the driver has lost its storage and
 // its alarm. Without work, nothing is called and no alarm is set.
 import { homeOf, singleObject } from '../../core/config/named-objects.ts';
 import type { JobBook } from '../../core/resharding/job/job.ts';
@@ -27,7 +27,7 @@ export async function remindOfShards(env: ReminderEnv, book: () => JobBook): Pro
       );
       await within(driver.remindOfShards(), TIMEOUT_MS);
     } catch (error) {
-      console.warn(`Cannot remind the shard driver: ${String(error)}`);
+      console.warn(`Cannot remind the resize driver: ${String(error)}`);
     }
   }
   // The book is read again, since a job may have begun during the call.

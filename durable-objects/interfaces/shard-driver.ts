@@ -1,5 +1,5 @@
-// The calls of the object that drives changes of the shards: a PurgeCoordinator named "shard-driver". A class of its own
-// would need a migration in every user's wrangler.toml.
+// The calls of the resize driver: a PurgeCoordinator named "shard-driver". A class of its own would need a migration in
+// every user's wrangler.toml.
 
 export interface ShardDriverRpc {
   /** Has it read the Directory's job and do what is due. */

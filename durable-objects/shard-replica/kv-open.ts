@@ -1,11 +1,16 @@
-// A read of one pair in a call of its own, which can stream a large value.
+// Key-value reads that have a call of their own: one key, whose value may be streamed, or many keys at one instant.
+
+import { type PairsWish, readPairs, type SeenPairs } from '../../core/replication/reads/read-pairs.ts';
 import type { Body } from '../../core/replication/state/commands.ts';
 import { bodyBytes, CHUNK_BYTES } from '../../core/replication/state/sizes.ts';
+import { beginStep } from '../../core/replication/state/step.ts';
+import type { ReplicaStore } from '../../core/replication/state/store.ts';
 import type { KvOpened, KvReadRequest, MemberRefusal } from '../interfaces/shard-replica.ts';
 import { joinBody, type ReadChunk } from './join-body.ts';
 import { askKvs, describeKv } from './kv-read.ts';
 import { openBody } from './read-body.ts';
-import type { RunningReplica } from './run-effects.ts';
+import { refusalOf } from './refusal.ts';
+import type { Ask, RunningReplica } from './run-effects.ts';
 
 /** A stream holds one chunk at a time, so it would save nothing for smaller values. */
 export const isStreamed = (body: Body): boolean => bodyBytes(body) > CHUNK_BYTES;
@@ -22,4 +27,24 @@ export async function readKv(
   const [found] = await askKvs(replica, [key], need, (ask) => describeKv(replica, ask, read));
   if (found === undefined) throw new Error('A read has no answer');
   return found;
+}
+
+/**
+ * A read of an unused key makes sure that this replica is the primary, and waits for the intents on the keys. They are
+ * then read in the turn of its reply.
+ */
+export async function readKvPairs(
+  replica: RunningReplica,
+  store: ReplicaStore,
+  wish: PairsWish,
+): Promise<SeenPairs | MemberRefusal> {
+  const look = (read: Ask) => {
+    if (read.type !== 'answered' || read.answer.type !== 'rows') return refusalOf(read);
+    const step = beginStep(replica.state, store, Date.now());
+    return readPairs(step, wish, (body) => joinBody(body, (hash) => store.chunk(hash)));
+  };
+  const span = { type: 'keys', keys: wish.keys, lockedBy: wish.lockedBy } as const;
+  const [seen] = await askKvs(replica, [''], { level: 'linearizable' }, look, span);
+  if (seen === undefined) throw new Error('A read has no answer');
+  return seen;
 }

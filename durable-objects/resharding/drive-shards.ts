@@ -1,5 +1,5 @@
-// Runs the turns of core/resharding/driver by alarm. It stores nothing but that alarm, which the Directory renews for as
-// long as there is work, so the loss of this object's storage costs some seconds.
+// One alarm of the resize driver, which runs the turns of core/resharding/driver. The driver stores nothing but its alarm,
+// which the Directory renews for as long as there is work, so the loss of its storage costs some seconds.
 import { drive } from '../../core/resharding/driver/drive.ts';
 import { type DriverEnv, Performer } from './perform.ts';
 

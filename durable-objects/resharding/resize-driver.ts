@@ -1,7 +1,8 @@
-// The alarm of the shard driver. The driver's code is loaded when it first rings, since most deployments never need it.
+// The resize driver: the object that carries out the Directory's job, step by step, in its alarm. The steps' code is
+// loaded at the first alarm, since most deployments never need it.
 import type { DriverEnv } from './perform.ts';
 
-export class DriverAlarm {
+export class ResizeDriver {
   readonly #storage: DurableObjectStorage;
   readonly #env: DriverEnv;
   #isRunning = false;
@@ -17,13 +18,13 @@ export class DriverAlarm {
     if (!this.#isRunning) await this.#storage.setAlarm(Date.now());
   }
 
-  async ring(): Promise<void> {
+  async alarm(): Promise<void> {
     if (this.#isRunning) return;
     this.#isRunning = true;
     this.#isReminded = false;
     let atMs: number | null;
     try {
-      const { driveShards } = await import('./shard-driver.ts');
+      const { driveShards } = await import('./drive-shards.ts');
       atMs = await driveShards(this.#env);
     } finally {
       this.#isRunning = false;

@@ -1,0 +1,58 @@
+// Pages of keys, namespaces and key groups inside the replica. A read of an unused key comes first: it makes sure that
+// the replica may serve the page, and shows how fresh it is.
+import { promiseOf } from '../../core/replication/client/read-level.ts';
+import { type NamesPage, namesPage } from '../../core/replication/reads/names.ts';
+import { survivingState } from '../../core/replication/reads/survivor.ts';
+import { beginStep } from '../../core/replication/state/step.ts';
+import type { ReplicaStore } from '../../core/replication/state/store.ts';
+import type {
+  KvNamesRequest,
+  KvPageAnswer,
+  KvPageRequest,
+  MemberRefusal,
+} from '../interfaces/shard-replica.ts';
+import { refusalOf } from './refusal.ts';
+import type { RunningReplica } from './run-effects.ts';
+
+export type KvPage = Omit<Extract<KvPageAnswer, { type: 'page' }>, 'header' | 'groupId' | 'view'>;
+
+/** One page of a namespace's keys, in the same turn as the read. */
+export function pageKv(
+  replica: RunningReplica,
+  { need, namespace, prefix, after, limit }: KvPageRequest,
+): Promise<KvPage | MemberRefusal> {
+  return new Promise((resolve, reject) => {
+    const span = { type: 'prefix', room: namespace, prefix } as const;
+    replica.askThen({ type: 'read', key: '', lease: 'none', span, ...promiseOf(need) }, (read) => {
+      if (read.type !== 'answered' || read.answer.type !== 'rows') {
+        settle(() => refusalOf(read));
+        return;
+      }
+      replica.askThen({ type: 'page', namespace, prefix, after, limit }, (ask) =>
+        settle(() => (ask.type === 'answered' && ask.answer.type === 'page' ? ask.answer : refusalOf(ask))),
+      );
+    });
+
+    function settle(answer: () => KvPage | MemberRefusal): void {
+      try {
+        resolve(answer());
+      } catch (error) {
+        reject(error);
+      }
+    }
+  });
+}
+
+/** One page of namespaces or key groups. */
+export async function listNames(
+  replica: RunningReplica,
+  store: ReplicaStore,
+  request: KvNamesRequest,
+): Promise<({ readonly type: 'names' } & NamesPage) | MemberRefusal> {
+  const span = { type: 'all' } as const;
+  const read = await replica.ask({ type: 'read', key: '', lease: 'none', span, ...promiseOf(request.need) });
+  if (read.type !== 'answered' || read.answer.type !== 'rows') return refusalOf(read);
+  if (replica.state.isInstalling) return { type: 'not-ready', reason: 'installing' };
+  const { state, nowMs } = survivingState(beginStep(replica.state, store, Date.now()));
+  return { type: 'names', ...namesPage(state, store, request, nowMs) };
+}

@@ -1,0 +1,191 @@
+// The lifecycle of one replica in its Durable Object: it opens the storage, registers it with the Directory, boots the
+// replication core, and restarts the object after a failure. Nothing is served before these steps, in this order.
+
+import { OnlyCopy } from '../../core/purging/only-copy.ts';
+import { PROTOCOLS_UNDERSTOOD } from '../../core/replication/state/messages.ts';
+import type { Identity } from '../../core/replication/state/store.ts';
+import { within } from '../../runtime/waiting.ts';
+import type { EdgeHeader, MemberAddress } from '../interfaces/shard-replica.ts';
+import { directoryOf, recordEvents } from '../shared/other-objects.ts';
+import { MigratingStorage } from '../storage/row-migration.ts';
+import { createTables } from '../storage/schema.ts';
+import { SqliteStore } from '../storage/sqlite-store.ts';
+import { Birth, BirthRecord } from './birth.ts';
+import { checked } from './chunk-hash.ts';
+import { FillWaiters } from './fill-waiters.ts';
+import { MemoryShare } from './memory-share.ts';
+import { NewestVersions } from './newest-versions.ts';
+import { PeerCalls } from './peer-calls.ts';
+import type { Readiness, Ready, Told } from './relay.ts';
+import { CrowdingReport, recordMemberEvent } from './reports.ts';
+import { type ReplicaSurroundings, RunningReplica } from './run-effects.ts';
+import { Watchers } from './watchers.ts';
+import { countedSql, WorkCount } from './work-count.ts';
+
+export interface ReplicaEnv {
+  readonly DIRECTORY: DurableObjectNamespace;
+  readonly SHARD_REPLICA: DurableObjectNamespace;
+  readonly TELEMETRY: DurableObjectNamespace;
+}
+
+export interface ReplicaHostParts {
+  readonly ctx: DurableObjectState;
+  readonly env: ReplicaEnv;
+  /** Empties the object's storage and restarts the object. */
+  forget(to: MemberAddress): Promise<void>;
+  /** True between `forget` and the restart, when every write fails. */
+  isForgotten(): boolean;
+}
+
+/** How long a call waits for the Directory to register the storage. */
+const REGISTRATION_WAIT_MS = 1_000;
+/** How long a failed replica waits for its event to be recorded. */
+const REPORT_WAIT_MS = 1_000;
+
+export class ReplicaHost {
+  readonly store: SqliteStore;
+  readonly storage: MigratingStorage;
+  readonly onlyCopy: OnlyCopy;
+  readonly watchers: Watchers;
+  readonly fillWaiters = new FillWaiters();
+  readonly work = new WorkCount();
+  readonly #parts: ReplicaHostParts;
+  readonly #registrationRecord: BirthRecord;
+  readonly #registration: Birth;
+  readonly #memory: MemoryShare;
+  readonly #newestVersions: NewestVersions;
+  readonly #crowding: CrowdingReport;
+  #running: (Ready & { readonly peers: PeerCalls }) | null = null;
+
+  constructor(parts: ReplicaHostParts) {
+    const { ctx, env } = parts;
+    this.#parts = parts;
+    const sql = countedSql(ctx.storage.sql, this.work);
+    createTables(sql);
+    this.store = new SqliteStore(sql);
+    this.storage = new MigratingStorage(ctx.storage, sql);
+    this.onlyCopy = new OnlyCopy(this.store);
+    this.#registrationRecord = new BirthRecord(ctx.storage.sql);
+    this.#registration = new Birth(this.#registrationRecord, this.store, {
+      now: () => Date.now(),
+      directory: () => directoryOf(env),
+      isNamed: (name) => env.SHARD_REPLICA.idFromName(name).equals(ctx.id),
+      transaction: (body) => ctx.storage.transactionSync(body),
+    });
+    this.#memory = new MemoryShare(this.store);
+    this.watchers = new Watchers(ctx, this.store);
+    this.#newestVersions = new NewestVersions(() => directoryOf(env).newest());
+    this.#crowding = new CrowdingReport(async (groupId) => directoryOf(env).reportCrowded(groupId));
+  }
+
+  /** Boots or registers the replica if necessary, and passes on what the edge's header reports. */
+  async ready(to: MemberAddress, header: EdgeHeader): Promise<Readiness> {
+    if (!PROTOCOLS_UNDERSTOOD.has(header.protocol)) return { type: 'unknown-protocol' };
+    this.#newestVersions.hear(header, Date.now());
+    const calls = this.#running?.peers.tooDeep.take(Date.now()) ?? 0;
+    if (calls > 0) this.#report('calls-too-deep', to.name, { shard: to.shard, member: to.member, calls });
+    const ready = this.booted() ?? (await this.register(to));
+    if (ready.type === 'ready' && this.onlyCopy.lacks(to.newestPurge)) {
+      this.#report('member-rolled-back', to.name, { shard: to.shard, member: to.member });
+      await this.#parts.forget(to);
+      return { type: 'not-ready', reason: 'majority-lost' };
+    }
+    if (ready.type === 'ready' && header.cacheBytesMax !== undefined) {
+      ready.replica.hearCacheSize(header.cacheBytesMax, header.configVersion);
+    }
+    if (ready.type === 'ready' && typeof header.suspects === 'number') {
+      ready.replica.suspect(header.suspects);
+    }
+    if (ready.type === 'ready' && header.staleness !== undefined) ready.replica.hearBound(header.staleness);
+    return ready;
+  }
+
+  /** Null until the Directory has registered this storage. */
+  booted(): Ready | null {
+    if (this.#running !== null) return this.#running;
+    const members = this.#registrationRecord.members();
+    const head = members === null ? null : this.store.head();
+    if (members === null || head === null) return null;
+    const peers = new PeerCalls(this.#parts.env.SHARD_REPLICA, head.identity.shard, members, this.work);
+    this.storage.resume();
+    const replica = new RunningReplica(this.store, {
+      now: () => Date.now(),
+      nonce: crypto.randomUUID(),
+      isWatched: this.watchers.isWatched,
+      stepped: (state) => {
+        this.watchers.look(state);
+        this.fillWaiters.look(state);
+        this.#crowding.look(state);
+      },
+      storage: this.storage,
+      deliver: async (message) => checked(await peers.deliver(message)),
+      tell: this.#report,
+      lose: () => this.#lose(),
+      fail: (error) => this.#fail(head.identity, String(error)),
+    });
+    this.#running = { type: 'ready', replica, peers };
+    this.#memory.holds(replica);
+    return this.#running;
+  }
+
+  async register(to: MemberAddress): Promise<Readiness> {
+    const outcome = await within(this.#registration.attempt(to), REGISTRATION_WAIT_MS);
+    const isFirst = this.#running === null;
+    const booted = outcome?.type === 'born' ? this.booted() : null;
+    if (isFirst && outcome?.type === 'born' && outcome.incarnation > 1) {
+      const { shard, member, name } = to;
+      this.#report('member-lost', name, { shard, member, incarnation: outcome.incarnation });
+    }
+    return booted ?? { type: 'not-ready', reason: outcome?.type === 'moved' ? 'moved' : 'unborn' };
+  }
+
+  readonly #report: ReplicaSurroundings['tell'] = (type, subject, detail) =>
+    this.#parts.ctx.waitUntil(
+      recordMemberEvent(this.#parts.env, this.#running?.replica.state.identity.groupId, {
+        at: Date.now(),
+        type,
+        subject,
+        detail: { ...detail },
+      }),
+    );
+
+  /**
+   * The stored data stays: a replica that waits for readmission may start with it. An abort loses what is not durable
+   * yet, and the replica sends nothing more meanwhile.
+   */
+  #lose(): void {
+    this.#parts.ctx.storage.transactionSync(() => this.#registrationRecord.renew());
+    const abort = (): void =>
+      this.#parts.ctx.abort("This replica's storage was replaced: it must be readmitted");
+    this.#parts.ctx.storage.sync().then(abort, abort);
+  }
+
+  /** The abort would end the report, so it comes after it. No other event reaches the object meanwhile. */
+  #fail({ shard, memberId: member, groupId: group }: Identity, cause: string): void {
+    if (this.#parts.isForgotten()) return;
+    console.error(`Replica ${member} of shard ${shard} failed and is restarting: ${cause}`);
+    const subject = `shard-${shard}/member-${member}`;
+    const event = {
+      at: Date.now(),
+      type: 'member-failed',
+      subject,
+      detail: { shard, member, group, cause },
+    } as const;
+    void this.#parts.ctx.blockConcurrencyWhile(async () => {
+      await within(recordEvents(this.#parts.env, [event]), REPORT_WAIT_MS);
+      this.#parts.ctx.abort(`A replica must restart: ${cause}`);
+    });
+  }
+
+  /** Adds what every reply carries: the newest known versions, the work done, and the group and view. */
+  reply<A extends object>(result: A): Told<A> {
+    const state = this.#running?.replica.state;
+    return {
+      ...result,
+      header: this.#newestVersions.current(Date.now()),
+      work: this.work.take(),
+      groupId: state?.identity.groupId ?? '',
+      view: state?.view ?? 0,
+    };
+  }
+}

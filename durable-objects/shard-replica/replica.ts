@@ -1,0 +1,323 @@
+// The calls that one replica of a shard serves. Each becomes an event of the running replica (replica-host.ts), or is
+// relayed to the primary. core/replication decides about the protocol, core/cache about stored responses.
+
+import { unfinishedRestore } from '../../core/backup/restore-marker.ts';
+import { free } from '../../core/cache/flights/segments.ts';
+import { isCrowded } from '../../core/replication/primary/crowding.ts';
+import { heldTotals } from '../../core/replication/reads/survivor.ts';
+import type { FillToken, PurgeSelector } from '../../core/replication/state/commands.ts';
+import { isRetired } from '../../core/replication/state/gate.ts';
+import { NEWEST_PROTOCOL } from '../../core/replication/state/messages.ts';
+import { beginStep } from '../../core/replication/state/step.ts';
+import { logEndIn, replicaStatus } from '../../core/replication/status.ts';
+import type {
+  AwaitFillAnswer,
+  AwaitFillRequest,
+  BatchAnswer,
+  BatchRequest,
+  CountedMessage,
+  EdgeHeader,
+  GatheredAnswer,
+  GatheredRequest,
+  HandOverAnswer,
+  HandOverRequest,
+  KvExportAnswer,
+  KvExportRequest,
+  KvFoldAnswer,
+  KvFoldRequest,
+  KvNamesAnswer,
+  KvNamesRequest,
+  KvPageAnswer,
+  KvPageRequest,
+  KvPairsAnswer,
+  KvPairsRequest,
+  KvReadAnswer,
+  KvReadRequest,
+  Lease,
+  LookupAnswer,
+  LookupRequest,
+  LookupsAnswer,
+  LookupsRequest,
+  MemberAddress,
+  MemberStatus,
+  PackedMessage,
+  Reservation,
+  StageAnswer,
+  SubmitAnswer,
+  SubmitRequest,
+} from '../interfaces/shard-replica.ts';
+import { directoryOf, recordEvents } from '../shared/other-objects.ts';
+import type { SqliteStore } from '../storage/sqlite-store.ts';
+import { runBatch } from './batch.ts';
+import { checked, checkStaged } from './chunk-hash.ts';
+import { countPurged, countSelected } from './count-purged.ts';
+import { runGathered } from './gathered.ts';
+import { answerDriver } from './hand-over.ts';
+import { foldKv } from './kv-aggregate.ts';
+import { exportKv } from './kv-export.ts';
+import { listNames, pageKv } from './kv-list.ts';
+import { readKv, readKvPairs } from './kv-open.ts';
+import { cancelBody, freeOnceSent, lookUp, lookUpEach } from './lookup.ts';
+import { lookUpNamed } from './named-chunks.ts';
+import { unpack } from './packed-message.ts';
+import { refusalOf } from './refusal.ts';
+import { askPrimary, isForPrimary, Relay, withoutRelay } from './relay.ts';
+import { ReplicaHost, type ReplicaHostParts } from './replica-host.ts';
+import { Reservations } from './reservations.ts';
+import type { RunningReplica } from './run-effects.ts';
+import { Settler } from './settler.ts';
+import { submitAll } from './submit.ts';
+
+export class Replica {
+  readonly #host: ReplicaHost;
+  readonly #store: SqliteStore;
+  readonly #settler: Settler;
+  readonly #reservations = new Reservations();
+  readonly #relay = new Relay({
+    ready: (to, header) => this.#host.ready(to, header),
+    answer: (result) => this.#host.reply(result),
+  });
+  readonly #readChunk = (hash: string): Uint8Array | undefined => this.#store.chunk(hash);
+
+  /** Throws if the storage cannot be opened. */
+  constructor(parts: ReplicaHostParts) {
+    const { env } = parts;
+    this.#host = new ReplicaHost(parts);
+    this.#store = this.#host.store;
+    this.#settler = new Settler({
+      namespace: env.SHARD_REPLICA,
+      shardMap: () => directoryOf(env).shardMap(),
+      record: (event) => recordEvents(env, [event]),
+    });
+  }
+
+  async deliver(to: MemberAddress, sent: PackedMessage): Promise<CountedMessage | null> {
+    const message = unpack(sent);
+    const ready = this.#host.booted() ?? (await this.#host.register(to));
+    if (ready.type !== 'ready')
+      throw new Error(`Cannot accept a message: this replica is not ready (${ready.type})`);
+    const { body } = message;
+    const answer = ready.replica.receive(body.type === 'chunk' ? await checked(message) : message);
+    if (body.type === 'chunk') free(body.bytes);
+    return answer && this.#host.work.tellWith(answer);
+  }
+
+  submit(request: SubmitRequest): Promise<SubmitAnswer> {
+    return this.#relay.whole('submit', request, async (replica) => {
+      const { requests, counts } = request;
+      const matched = counts ? await countPurged(replica.state, this.#store, requests) : null;
+      const done = await submitAll(replica, requests);
+      return done.type === 'results'
+        ? { ...done, matched, t: this.#host.onlyCopy.timeOf(done.bookmark) }
+        : done;
+    });
+  }
+
+  async lookup(request: LookupRequest): Promise<LookupAnswer> {
+    const { named } = request;
+    const serve = (replica: RunningReplica) =>
+      named === undefined
+        ? lookUp(replica, this.#store, request, Date.now())
+        : lookUpNamed(replica, this.#store, request, named, Date.now());
+    const answer = await this.#relay.whole('lookup', request, serve, cancelBody);
+    freeOnceSent([answer]);
+    return answer;
+  }
+
+  async lookups(request: LookupsRequest): Promise<LookupsAnswer> {
+    const answer = await this.#relay.each(
+      'looked-up',
+      request,
+      request.queries,
+      (replica) => lookUpEach(replica, this.#store, request.queries, Date.now()),
+      (primary, addressed, queries) => primary.lookups({ ...addressed, queries }),
+    );
+    if (answer.type === 'looked-up') freeOnceSent(answer.outcomes);
+    return answer;
+  }
+
+  async awaitFill(request: AwaitFillRequest): Promise<AwaitFillAnswer> {
+    const ready = await this.#host.ready(request.to, request.header);
+    if (ready.type !== 'ready') return this.#host.reply(ready);
+    return this.#host.reply(await this.#host.fillWaiters.answer(ready.replica, this.#store, request));
+  }
+
+  kvRead(request: KvReadRequest): Promise<KvReadAnswer> {
+    return this.#relay.whole('kvRead', request, (own) => readKv(own, this.#readChunk, request), cancelBody);
+  }
+
+  gathered(request: GatheredRequest): Promise<GatheredAnswer> {
+    return this.#relay.each(
+      'gathered',
+      request,
+      request.ops,
+      (replica) =>
+        this.#reservations.after(request.ops, () => runGathered(replica, this.#readChunk, request.ops)),
+      (primary, addressed, ops) => primary.gathered({ ...addressed, ops }),
+    );
+  }
+
+  kvBatch(request: BatchRequest): Promise<BatchAnswer> {
+    return this.#relay.whole('kvBatch', request, (replica) =>
+      this.#reservations.after(request.ops, () => runBatch(replica, this.#readChunk, request)),
+    );
+  }
+
+  async reserve(reservation: Reservation): Promise<void> {
+    this.#reservations.set(reservation);
+  }
+
+  kvPairs(request: KvPairsRequest): Promise<KvPairsAnswer> {
+    return this.#relay.whole('kvPairs', request, (replica) => readKvPairs(replica, this.#store, request));
+  }
+
+  kvNames(request: KvNamesRequest): Promise<KvNamesAnswer> {
+    return this.#relay.whole('kvNames', request, (replica) => listNames(replica, this.#store, request));
+  }
+
+  kvPage(request: KvPageRequest): Promise<KvPageAnswer> {
+    return this.#relay.whole('kvPage', request, (replica) => pageKv(replica, request));
+  }
+
+  kvFold(request: KvFoldRequest): Promise<KvFoldAnswer> {
+    return this.#relay.whole('kvFold', request, (replica) => foldKv(replica, this.#readChunk, request));
+  }
+
+  kvExport(request: KvExportRequest): Promise<KvExportAnswer> {
+    return this.#relay.whole('kvExport', request, (replica) => exportKv(replica, this.#store, request));
+  }
+
+  handOver(request: HandOverRequest): Promise<HandOverAnswer> {
+    return this.#relay.whole('handOver', request, (replica) => answerDriver(replica, request.request));
+  }
+
+  async stage(to: MemberAddress, header: EdgeHeader, hash: string, bytes: Uint8Array): Promise<StageAnswer> {
+    const ready = await this.#host.ready(to, header);
+    if (ready.type !== 'ready') return ready;
+    await checkStaged(bytes, hash);
+    const ask = await ready.replica.ask({ type: 'stage', hash, bytes });
+    if (ask.type === 'answered' && ask.answer.type === 'staged') {
+      free(bytes); // It is written, and the calls to the backups have copied it.
+      return ask.answer;
+    }
+    const own = refusalOf(ask);
+    if (!header.relay || !isForPrimary(own)) return own;
+    const passed = withoutRelay(header);
+    return (
+      (await askPrimary(ready, (primary, address) => primary.stage(address, passed, hash, bytes))) ?? own
+    );
+  }
+
+  async renew(
+    to: MemberAddress,
+    key: string,
+    token: FillToken,
+    isRelayed = false,
+    more: readonly Lease[] = [],
+  ): Promise<void> {
+    await this.#updateLeases('renew', to, [{ key, token }, ...more], isRelayed);
+  }
+
+  async release(
+    to: MemberAddress,
+    key: string,
+    token: FillToken,
+    isRelayed = false,
+    more: readonly Lease[] = [],
+    failedPool?: string,
+  ): Promise<void> {
+    await this.#updateLeases('release', to, [{ key, token }, ...more], isRelayed, failedPool);
+  }
+
+  /** If this replica is not the primary, the request is passed on to it. */
+  async #updateLeases(
+    type: 'renew' | 'release',
+    to: MemberAddress,
+    leases: readonly [Lease, ...Lease[]],
+    isRelayed: boolean,
+    failedPool?: string,
+  ): Promise<void> {
+    const ready = this.#host.booted() ?? (await this.#host.register(to));
+    if (ready.type !== 'ready') return;
+    const [ask] = await ready.replica.askAll(
+      leases.map(({ key, token }) => ({ type, key, token, failedPool })),
+    );
+    if (isRelayed || ask?.type !== 'answered' || !isForPrimary(ask.answer)) return;
+    const [{ key, token }, ...more] = leases;
+    await askPrimary(ready, async (primary, address) => ({
+      done: await (type === 'renew'
+        ? primary.renew(address, key, token, true, more)
+        : primary.release(address, key, token, true, more, failedPool)),
+    }));
+  }
+
+  async status(to: MemberAddress): Promise<MemberStatus> {
+    const ready = this.#host.booted() ?? (await this.#host.register(to));
+    const { member } = to;
+    const protocol = NEWEST_PROTOCOL;
+    if (ready.type !== 'ready') {
+      const empty = { view: 0, op: 0, commit: 0, applied: 0, entries: 0, bytes: 0 };
+      return { member, groupId: null, role: 'backup', state: 'unborn', ...empty, protocol };
+    }
+    const { groupId, view, role, state, op, commit, applied, isMajorityLost } = replicaStatus(
+      ready.replica.state,
+    );
+    const totals = heldTotals(beginStep(ready.replica.state, this.#store, Date.now()));
+    const status = {
+      member,
+      groupId,
+      view,
+      role,
+      state,
+      op,
+      commit,
+      applied,
+      ...totals,
+      ...logEndIn(ready.replica.state),
+      pairBytes: ready.replica.state.head.kvBytes,
+      isCrowded: isCrowded(ready.replica.state),
+      isMajorityLost,
+      protocol,
+    };
+    const restore =
+      role === 'primary' && state === 'normal' && unfinishedRestore(ready.replica.state, this.#store);
+    return restore ? { ...status, restore } : status;
+  }
+
+  async covered(to: MemberAddress, selectors: readonly PurgeSelector[]): Promise<number | null> {
+    const ready = this.#host.booted() ?? (await this.#host.register(to));
+    return ready.type === 'ready' ? countSelected(ready.replica.state, this.#store, selectors) : null;
+  }
+
+  async alarm(): Promise<void> {
+    this.#host.storage.resume();
+    const replica = this.#host.booted()?.replica;
+    replica?.alarm();
+    if (replica) await this.#settler.settle(replica, this.#store);
+  }
+
+  async fetch(request: Request): Promise<Response> {
+    const to = new URL(request.url).searchParams.get('to');
+    if (to === null || request.headers.get('upgrade') !== 'websocket') {
+      return new Response('Only watchers of key-value data connect here', { status: 426 });
+    }
+    const ready = this.#host.booted() ?? (await this.#host.register(JSON.parse(to)));
+    if (ready.type !== 'ready') return new Response('This replica is not ready', { status: 503 });
+    if (isRetired({ state: ready.replica.state, store: this.#store }))
+      return new Response('This shard has been replaced', { status: 503 });
+    const response = this.#host.watchers.accept();
+    if (response.status === 101) ready.replica.hasWatchers();
+    return response;
+  }
+
+  async webSocketMessage(socket: WebSocket, message: string | ArrayBuffer): Promise<void> {
+    const ready = this.#host.booted();
+    // The watcher connects again, and finds out what has become of the replica.
+    if (ready === null) socket.close(1012, 'This replica is not ready');
+    else this.#host.watchers.ask(socket, String(message), ready.replica.state);
+  }
+
+  webSocketClose(socket: WebSocket): void {
+    this.#host.watchers.forget(socket);
+  }
+}
