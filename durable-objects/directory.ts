@@ -2,6 +2,7 @@
 // the shard map and its replicas. It is one object, and each change is one synchronous transaction, so if two
 // administrators change the same version, exactly one succeeds. This class only dispatches to the parts in directory/.
 import type { ConfigVersion, VersionSummary } from '../core/api/config.ts';
+import type { RetentionRequest } from '../core/backup/retention.ts';
 import type { LoggedPurge } from '../core/purging/only-copy.ts';
 import type { Progress } from '../core/resharding/job/calls.ts';
 import type { JobRequest, JobView } from '../core/resharding/job/job.ts';
@@ -19,6 +20,7 @@ import type {
   HealthVerdict,
   NewestThereIs,
   RebirthAnswer,
+  RetentionView,
   ShardJob,
   ShardMap,
   SnapshotAnswer,
@@ -101,6 +103,10 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
 
   rebirth(shard: number, groupId: string, by: string, leastGeneration = 0): Promise<RebirthAnswer> {
     return this.#membership.resetShard(shard, groupId, by, leastGeneration);
+  }
+
+  retention(request: RetentionRequest): Promise<RetentionView> {
+    return this.#membership.retention(request);
   }
 
   job(request: JobRequest, progress?: Progress): Promise<JobView> {

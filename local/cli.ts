@@ -24,6 +24,7 @@ Admin commands, for the local edge or the one at --url with --token (ROUNDEL_URL
   config         get, check (also offline), diff, put, history, rollback
   export FILE    saves all key-value data and the configuration
   restore FILE   fills an empty deployment from an export; --replace replaces its data
+  backups        held, release FILE: the backups that are held after a shard reset
   alerts test    sends a test alert to the webhooks
   api            calls any endpoint of the admin API
 
@@ -39,7 +40,7 @@ const PROGRAMS: Readonly<Record<string, () => Promise<unknown>>> = {
 };
 
 const OF_AN_EDGE = new Set(
-  'status verify health shards stats top cache events metrics alerts explain purge backend drain disable enable kv config export restore api'.split(
+  'status verify health shards stats top cache events metrics alerts explain purge backend drain disable enable kv config export restore backups api'.split(
     ' ',
   ),
 );

@@ -1,5 +1,6 @@
 // Responses about the state of a deployment: status, health of backends, probes and shards.
 import * as z from 'zod';
+import { heldBackupSchema } from './backup.ts';
 import { type Infer, timeForPeople } from './common.ts';
 import { versionSummarySchema } from './config.ts';
 import { shardJobSchema } from './shard-job.ts';
@@ -61,6 +62,10 @@ export const statusSchema = z
     shards: z.object({ total: z.int(), working: z.int().describe('Shards that accept writes.') }).nullable(),
     config: z.union([versionSummarySchema, z.null()]),
     backup: backupStatusSchema.nullable().optional(),
+    heldBackups: z
+      .array(heldBackupSchema)
+      .optional()
+      .meta({ description: 'Absent unless a restore is outstanding after a shard reset.' }),
     job: shardJobSchema.optional().meta({ description: 'Absent unless a resharding job is running.' }),
   })
   .meta({ id: 'Status' });

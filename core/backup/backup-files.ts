@@ -10,30 +10,38 @@ export const backupPrefix = (deployment: string): string => `roundel-${deploymen
 
 /** Names sort by time: "roundel-3f9c…-20261225T031500000Z.jsonl.gz". */
 export const backupFile = (deployment: string, startedAt: number): string =>
-  `${backupPrefix(deployment)}${new Date(startedAt).toISOString().replace(/[-:.]/g, '')}.jsonl.gz`;
+  backupPrefix(deployment) + suffixOf(startedAt);
+
+export const isStartedAt = (file: string, startedAt: number): boolean => file.endsWith(suffixOf(startedAt));
+
+const suffixOf = (startedAt: number): string =>
+  `${new Date(startedAt).toISOString().replace(/[-:.]/g, '')}.jsonl.gz`;
 
 export const withoutPartial = (name: string): string =>
   name.endsWith(PARTIAL) ? name.slice(0, -PARTIAL.length) : name;
 
 /**
  * This deployment's backups beyond `keep`, and what abandoned ones have left. None unless `newest`, the backup that was just
- * completed, is there; it stays even if a clock was set back.
+ * completed, is there; it stays even if a clock was set back. Files that are `held` or dated after `newest` stay too, and
+ * do not count: a clock that was ahead says nothing about their age.
  */
 export function obsoleteFiles(
   names: readonly string[],
   deployment: string,
   newest: string,
   keep: number,
+  held: readonly string[],
 ): string[] {
   if (!names.includes(newest)) return [];
   const own = names.filter(
     (name) =>
       name !== newest && name.startsWith(backupPrefix(deployment)) && BACKUP_FILE.test(withoutPartial(name)),
   );
+  const isExempt = (name: string) => held.includes(name) || (name > newest && !name.endsWith(PARTIAL));
   const kept = own
-    .filter((name) => !name.endsWith(PARTIAL))
+    .filter((name) => !name.endsWith(PARTIAL) && !isExempt(name))
     .sort()
     .reverse()
     .slice(0, keep - 1);
-  return own.filter((name) => !kept.includes(name));
+  return own.filter((name) => !kept.includes(name) && !isExempt(name));
 }

@@ -2,6 +2,7 @@
 // is stored after every step, so a backup continues wherever hibernation or a restart has left it.
 import type { BackupStatus } from '../api/status.ts';
 import type { NewEvent } from '../events/event.ts';
+import type { CompletedBackup } from './retention.ts';
 
 export interface Schedule {
   /** Null while `backup` is not configured. */
@@ -9,6 +10,8 @@ export interface Schedule {
   /** When that interval was set. No backup is due earlier. */
   readonly since: number;
   readonly last: BackupStatus['last'];
+  /** The `revision` of that backup's run. It names the file, because earlier releases replace `last` alone. */
+  readonly lastRun?: Pick<Run, 'file' | 'revision'> | undefined;
   readonly run: Run | null;
   /** Old backups are still to be deleted. */
   readonly mustPrune: boolean;
@@ -23,6 +26,8 @@ export interface Schedule {
 export interface Run {
   readonly file: string;
   readonly startedAt: number;
+  /** Of the held backups when it began (retention.ts). Earlier releases store none. */
+  readonly revision?: number | undefined;
   readonly destination: BackupStatus['destination'];
   /** The destination's id for the unfinished file. */
   readonly upload: string;
@@ -136,7 +141,7 @@ export const advanced = (schedule: Schedule, run: Run): Outcome => ({
 
 export function completed(
   schedule: Schedule,
-  { file, startedAt, bytes, pairs }: Run,
+  { file, startedAt, revision, bytes, pairs }: Run,
   nowMs: number,
 ): Outcome {
   const last = { file, startedAt, completedAt: nowMs, bytes, pairs };
@@ -144,6 +149,7 @@ export function completed(
     schedule: {
       ...schedule,
       last,
+      lastRun: { file, revision },
       run: null,
       mustPrune: true,
       failure: null,
@@ -152,6 +158,13 @@ export function completed(
     },
     events: [{ at: nowMs, type: 'backup-completed', subject: SUBJECT, detail: { path: file, bytes, pairs } }],
   };
+}
+
+/** What the Directory must know about the newest backup before older ones are deleted. */
+export function reportOf({ last, lastRun }: Schedule): CompletedBackup | null {
+  if (last === null) return null;
+  const revision = lastRun?.file === last.file ? (lastRun.revision ?? null) : null;
+  return { type: 'completed', file: last.file, startedAt: last.startedAt, revision };
 }
 
 export const pruned = (schedule: Schedule): Outcome => ({
@@ -185,9 +198,9 @@ export function failed(
 }
 
 /** `backup` is not in the configuration. The files stay. */
-export function stopped({ everyMs, last }: Schedule, nowMs: number): Outcome {
+export function stopped({ everyMs, last, lastRun }: Schedule, nowMs: number): Outcome {
   return {
-    schedule: { ...NO_SCHEDULE, last },
+    schedule: { ...NO_SCHEDULE, last, lastRun },
     events: everyMs === null ? [] : [{ at: nowMs, type: 'backup-stopped', subject: SUBJECT, detail: {} }],
   };
 }

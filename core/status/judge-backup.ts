@@ -1,4 +1,4 @@
-// Reports an unfinished restore, and a scheduled backup that fails, is overdue or has no destination.
+// Reports an unfinished or outstanding restore, and a scheduled backup that fails, is overdue or has no destination.
 
 import { RESTORE_UNFINISHED } from '../backup/restore-marker.ts';
 import { plain } from '../text/plain-text.ts';
@@ -21,6 +21,30 @@ export function judgeRestore({ restore }: Known, commands: Commands): Problem[] 
       event: null,
     },
   ];
+}
+
+/** One problem for each held file, oldest first. */
+export function judgeHeldBackups({ heldBackups = [] }: Known, commands: Commands): Problem[] {
+  return [...new Set(heldBackups.map(({ file }) => file))].map((file) => {
+    const resets = heldBackups.filter((held) => held.file === file);
+    const shards = [...new Set(resets.map(({ shard }) => shard))];
+    const reset =
+      shards.length === 1 ? `shard ${shards[0]} was reset` : `shards ${shards.join(', ')} were reset`;
+    const isKept = resets.every((held) => held.isKept);
+    const cause = isKept
+      ? `A restore may be outstanding: ${reset} to a surviving replica's data, which can lack writes`
+      : `A restore is outstanding: ${reset} to empty`;
+    return {
+      severity: isKept ? 'warning' : 'error',
+      subject: 'restore',
+      since: Math.min(...resets.map(({ resetAt }) => resetAt)),
+      what: `${cause}. The last backup from before that is ${plain(file)}`,
+      todo:
+        'Restore that file with `roundel restore FILE --replace`, which discards all later writes. It is exempt from ' +
+        `retention until then. To keep the data as it is instead: ${commands.delete('backups', 'held', file)}`,
+      event: null,
+    };
+  });
 }
 
 export function judgeBackup({ backup, events, nowMs }: Known): Problem[] {

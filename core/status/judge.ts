@@ -4,7 +4,7 @@ import type { Status } from '../api/status.ts';
 import { counted, plain } from '../text/plain-text.ts';
 import { Commands } from './commands.ts';
 import { judgeAlerts } from './judge-alerts.ts';
-import { judgeBackup, judgeRestore } from './judge-backup.ts';
+import { judgeBackup, judgeHeldBackups, judgeRestore } from './judge-backup.ts';
 import { judgeConfig } from './judge-config.ts';
 import { judgeHost, judgeOverload } from './judge-incidents.ts';
 import { judgePools } from './judge-pools.ts';
@@ -35,6 +35,7 @@ export function judge(known: Known, control: string): Judgement {
     ...judgeJob(known, commands),
     ...judgePurges(known, commands),
     ...judgeRestore(known, commands),
+    ...judgeHeldBackups(known, commands),
     ...judgeBackup(known),
     ...judgeOverload(known, commands),
     ...ofTraffic,
@@ -52,6 +53,7 @@ export function judge(known: Known, control: string): Judgement {
     config: known.version.type === 'known' ? known.version.value : null,
     ...(known.job && { job: known.job }),
     ...(known.backup && { backup: known.backup.type === 'known' ? known.backup.value : null }),
+    ...(known.heldBackups?.length ? { heldBackups: known.heldBackups } : {}),
   };
 }
 

@@ -1,6 +1,7 @@
 // The information from which the status is derived: the answers of the product's objects, or the reason why one is
 // missing.
 
+import type { HeldBackup } from '../api/backup.ts';
 import type { VersionSummary } from '../api/config.ts';
 import type { ShardJobStatus } from '../api/shard-job.ts';
 import type { BackendHealth, BackupStatus, Member, Shard, StatusProblem } from '../api/status.ts';
@@ -79,6 +80,8 @@ export interface Known {
   readonly job?: ShardJobStatus | undefined;
   /** Absent unless `backup` is configured. */
   readonly backup?: Answer<BackupStatus> | undefined;
+  /** The shard resets whose data is still to be restored. */
+  readonly heldBackups?: readonly HeldBackup[] | undefined;
 }
 
 export type Problem = Omit<StatusProblem, 'sinceTime'>;

@@ -57,6 +57,8 @@ export function byRoundel(todo: string, { roundel, flags }: Caller): string {
     const isPlain = method === undefined && body === undefined;
     if (isPlain && path === 'shards') return say('shards');
     if (method === 'DELETE' && path === 'shards/job') return say('shards cancel');
+    const held = method === 'DELETE' ? /^backups\/held\/(.+)/.exec(path)?.[1] : undefined;
+    if (held !== undefined) return say('backups release', held);
     const count = path === 'config' ? /'{"shards":{"count":(\d+)}}'/.exec(data)?.[1] : undefined;
     if (count !== undefined) return say('shards resize --count', count);
     const back = path === 'config/rollback' ? /"version":(\d+)/.exec(data)?.[1] : undefined;

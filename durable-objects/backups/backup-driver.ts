@@ -3,6 +3,7 @@
 import type { BackupStatus } from '../../core/api/status.ts';
 import { backupFile, backupPrefix, obsoleteFiles } from '../../core/backup/backup-files.ts';
 import { REPLACED } from '../../core/backup/export-parts.ts';
+import { heldFiles } from '../../core/backup/retention.ts';
 import {
   advanced,
   type Circumstances,
@@ -13,6 +14,7 @@ import {
   type Outcome,
   observe,
   pruned,
+  reportOf,
   type Schedule,
   type Step,
   startedOver,
@@ -20,7 +22,7 @@ import {
   stopped,
 } from '../../core/backup/schedule.ts';
 import { within } from '../../runtime/waiting.ts';
-import type { ShardMap } from '../interfaces/directory.ts';
+import type { RetentionView, ShardMap } from '../interfaces/directory.ts';
 import { firstExportPart, nextExportPart } from '../shared/export-part.ts';
 import { directoryOf, recordEvents } from '../shared/other-objects.ts';
 import type { PrimaryClient } from '../shared/primary-client.ts';
@@ -38,6 +40,8 @@ interface Setup {
   readonly keep: number;
   readonly version: number;
   readonly map: ShardMap;
+  /** Of the held backups, at the same instant as `map`. */
+  readonly revision: number;
   readonly deployment: string;
 }
 
@@ -106,6 +110,8 @@ export class BackupDriver {
         failure(error instanceof Error ? error.message : String(error)),
       );
       await this.#apply(done ?? failure('timeout'));
+      // The next backup needs a revision from after the report of this one.
+      if (step.type === 'prune') break;
     }
     return Date.now();
   }
@@ -113,9 +119,22 @@ export class BackupDriver {
   /** Null if `backup` is not configured. */
   async #setup(): Promise<Setup | null> {
     const asking = directoryOf(this.#env).snapshot({ version: 0, healthEpoch: -1, mapEpoch: -1 });
-    const { config, shardMap: map, version, deployment } = (await within(asking, DIRECTORY_TIMEOUT_MS)) ?? {};
-    if (!config || !map || !version || !deployment) throw new Error('the Directory did not respond');
-    return config.backup === undefined ? null : { ...config.backup, version, map, deployment };
+    const { config, version, deployment } = (await within(asking, DIRECTORY_TIMEOUT_MS)) ?? {};
+    if (!config || !version || !deployment) throw new Error('the Directory did not respond');
+    if (config.backup === undefined) return null;
+    const view = await within(this.#retention(deployment), DIRECTORY_TIMEOUT_MS);
+    if (!view) throw new Error('the Directory did not respond');
+    return { ...config.backup, version, map: view.map, revision: view.retention.revision, deployment };
+  }
+
+  /** First reports a backup that the Directory does not know, such as one that an earlier release wrote. */
+  async #retention(deployment: string): Promise<RetentionView> {
+    const directory = directoryOf(this.#env);
+    const view = await directory.retention({ type: 'read' });
+    const report = reportOf(this.#store.schedule());
+    const isOwn = report?.file.startsWith(backupPrefix(deployment));
+    if (!report || !isOwn || report.file === view.retention.last?.file) return view;
+    return directory.retention(report);
   }
 
   /** Stores nothing, so a step that ends after its timeout has no effect here. */
@@ -132,6 +151,7 @@ export class BackupDriver {
         const begun = {
           file,
           startedAt,
+          revision: setup.revision,
           destination: destination.kind,
           upload: await destination.begin(file),
         };
@@ -163,7 +183,17 @@ export class BackupDriver {
         return completed(schedule, step.run, Date.now());
       case 'prune': {
         const names = await destination.list(backupPrefix(setup.deployment));
-        const obsolete = obsoleteFiles(names, setup.deployment, step.newest, setup.keep);
+        if (!names.includes(step.newest) || !step.newest.startsWith(backupPrefix(setup.deployment)))
+          return pruned(schedule);
+        // A reset after this report holds the newest backup, which is not deleted here.
+        const { retention } = await directoryOf(this.#env).retention(reportOf(schedule) ?? { type: 'read' });
+        const obsolete = obsoleteFiles(
+          names,
+          setup.deployment,
+          step.newest,
+          setup.keep,
+          heldFiles(retention),
+        );
         for (const file of obsolete.slice(0, REMOVALS_PER_STEP)) await destination.remove(file);
         return obsolete.length > REMOVALS_PER_STEP ? { schedule } : pruned(schedule);
       }

@@ -1,8 +1,9 @@
 // The Directory's calls about the shard map: replicas register their storage here, and operators declare a replica
-// lost or reset a shard.
+// lost or reset a shard, which holds the last backup.
+import type { RetentionRequest } from '../../core/backup/retention.ts';
 import type { LoggedPurge } from '../../core/purging/only-copy.ts';
 import { withoutEndedBound } from '../../core/resharding/job/groups.ts';
-import type { BirthAnswer, RebirthAnswer, ShardMap } from '../interfaces/directory.ts';
+import type { BirthAnswer, RebirthAnswer, RetentionView, ShardMap } from '../interfaces/directory.ts';
 import type { DirectoryState } from './directory-state.ts';
 
 export class ShardMembership {
@@ -56,6 +57,13 @@ export class ShardMembership {
     // Only a restore requests a generation.
     this.#recordReset(result, by, leastGeneration > 0);
     return result;
+  }
+
+  async retention(request: RetentionRequest): Promise<RetentionView> {
+    const apply = () => ({ ...this.#state.shards.retention.apply(request), map: this.#state.map() });
+    if (request.type !== 'read') return this.#state.witnessed(apply);
+    await this.#state.witnesses.ready();
+    return apply();
   }
 
   #recordReset(result: RebirthAnswer, by: string, isForRestore = false): void {

@@ -7,8 +7,10 @@ import { isNewer } from '../../core/replication/state/viewstamp.ts';
 import { type Circumstances, firstMap, groupsOf } from '../../core/resharding/job/groups.ts';
 import { EMPTY_BOOK, type JobBook, type JobRequest, type JobState } from '../../core/resharding/job/job.ts';
 import { decide, rebirth } from '../../core/resharding/job/transitions.ts';
+import { mayHold } from '../../core/sharding/key-owners.ts';
 import type { BirthAnswer, RebirthAnswer, ShardGroup, ShardMap } from '../interfaces/directory.ts';
 import { type MetaStore, randomId } from './meta-store.ts';
+import { RetentionStore } from './retention-store.ts';
 
 interface BirthCall {
   readonly shard: number;
@@ -29,6 +31,8 @@ export interface Births {
 const NO_NONCE = '';
 
 export class ShardRegistry {
+  /** Each reset of a key-value shard holds the last backup. */
+  readonly retention: RetentionStore;
   readonly #sql: SqlStorage;
   readonly #meta: MetaStore;
   readonly #defaults: () => ShardsOfState;
@@ -45,6 +49,7 @@ export class ShardRegistry {
     this.#boundMs = boundMs;
     this.#sql = sql;
     this.#meta = meta;
+    this.retention = new RetentionStore(meta);
     this.#defaults = defaults;
     this.#settings = readSettings(meta);
     this.#map = (meta.read('shardMap') as ShardMap | undefined) ?? null;
@@ -99,8 +104,12 @@ export class ShardRegistry {
   /** Call within a transaction. False if the request is refused. */
   decide(request: JobRequest): boolean {
     const state = decide(this.state(), request, this.#circumstances());
-    if (state !== null) this.#keepState(state);
-    return state !== null;
+    if (state === null) return false;
+    this.#keepState(state);
+    if (request.type === 'publish' && state.job?.kind === 'rebirth') {
+      for (const { shard } of state.job.pairs?.targets ?? []) this.retention.recordReset(shard, true);
+    }
+    return true;
   }
 
   #circumstances(): Circumstances {
@@ -206,6 +215,8 @@ export class ShardRegistry {
     if (before === undefined) return { type: 'unknown-shard' };
     if (before.groupId !== groupId) return { type: 'other-group', groupId: before.groupId };
     this.#keepState(rebirth(this.state(), before, leastGeneration, this.#circumstances()));
+    // Only a restore sets a generation, and it resets shards that have no keys.
+    if (mayHold(before, 'pairs') && leastGeneration === 0) this.retention.recordReset(shard, false);
     const { epoch, groups } = this.map();
     return { type: 'reborn', epoch, before, after: groups[shard] as ShardGroup };
   }

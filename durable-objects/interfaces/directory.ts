@@ -2,6 +2,7 @@
 
 import type { ConfigVersion, VersionSummary } from '../../core/api/config.ts';
 import type { ResizePreview, ShardJobState, ShardJobStatus } from '../../core/api/shard-job.ts';
+import type { Retention, RetentionRequest } from '../../core/backup/retention.ts';
 import type { ConfigDiff } from '../../core/config/diff.ts';
 import type { ConfigEdit } from '../../core/config/edit.ts';
 import type { ConfigPreview } from '../../core/config/preview.ts';
@@ -133,6 +134,13 @@ export interface ShardJob extends ShardJobState {
   readonly map: ShardMap;
 }
 
+export interface RetentionView {
+  readonly retention: Retention;
+  readonly isChanged: boolean;
+  /** The map at the same instant, so that a backup is known to be from before a reset or after it. */
+  readonly map: ShardMap;
+}
+
 export interface DirectoryRpc {
   snapshot(question: SnapshotQuestion): Promise<SnapshotAnswer>;
   /** The numbers of the newest configuration, verdicts and shard map. */
@@ -188,6 +196,8 @@ export interface DirectoryRpc {
   cancelJob(): Promise<'cancelled' | 'no-job' | 'too-late'>;
   /** Called by a primary whose pairs call for more shards. Starts a job if `shards.countMax` allows it. */
   reportCrowded(groupId: string): Promise<void>;
+  /** Reads or changes which backups are held. All but a read wait for a witness. Earlier releases lack this call. */
+  retention(request: RetentionRequest): Promise<RetentionView>;
   /** Of a browser. `until`: when it would have ended by itself, epoch ms. */
   endSession(id: string, until: number): Promise<void>;
   isSessionEnded(id: string): Promise<boolean>;

@@ -95,6 +95,20 @@ command<{ keep?: true; loseData?: true; force?: true }>(
       .option('--force', 'also if replicas are only unreachable, or the shard still works'),
 );
 
+const backups = program
+  .command('backups')
+  .description('Lists or releases the backups held after a shard reset.');
+const heldBackups = () => import('./held-backups.ts');
+command(backups, 'held', 'Lists the backups that await a restore.', async (api, output) =>
+  (await heldBackups()).showHeld(api, output),
+);
+command(
+  backups,
+  'release <file>',
+  'Lets retention delete a held backup that you will not restore.',
+  async (api, output, _, [file = '']) => (await heldBackups()).release(api, output, file),
+);
+
 command(
   program,
   'stats',

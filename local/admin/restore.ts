@@ -13,6 +13,7 @@ import { UnreadableFile } from '../support/named-file.ts';
 import { callersFolder } from '../support/repository.ts';
 import { StartError } from '../support/start-error.ts';
 import { faultLines } from './config.ts';
+import { endingHolds } from './held-backups.ts';
 import { type Output, show } from './look.ts';
 import { Progress, pairsText, thousands } from './progress.ts';
 
@@ -42,7 +43,9 @@ export async function restoreFrom(
   const done = {
     file,
     exportedAt,
-    ...(await (options.replace ? replace : write)(api, path, verified, config)),
+    ...(await endingHolds(api, verified.header.startedAt, () =>
+      (options.replace ? replace : write)(api, path, verified, config),
+    )),
   };
   show(output, done, ({ configVersion }) => {
     const configured = configVersion === null ? '' : `; configuration ${configVersion} is in use`;

@@ -61,6 +61,8 @@ const COMMANDS: Readonly<Record<string, readonly [args: readonly string[], print
   'kv import': [['shop', BULK], { imported: 1 }],
   export: [[EXPORT], { file: EXPORT }],
   restore: [[EXPORT, '--dry-run'], { file: EXPORT }],
+  'backups held': [[], { held: [] }],
+  'backups release': [['none.jsonl.gz'], failure('not-found')],
   'shards list': [[], { shards: some }],
   'shards resize': [['--count', '2', '--dry-run'], { valid: true }],
   'shards wait': [[], { job: null }],

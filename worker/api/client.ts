@@ -1,7 +1,7 @@
 // The client of the admin API, for the command line, the dashboard, the tools and the tests. It runs in Node 20 and in
 // browsers, and imports only types, so that no schema is bundled with it.
 import type { AlertTest } from '../../core/api/alerts.ts';
-import type { RestoreBegun } from '../../core/api/backup.ts';
+import type { HeldBackups, RestoreBegun } from '../../core/api/backup.ts';
 import type { ProblemDocument, Session } from '../../core/api/common.ts';
 import type { ConfigChanged, ConfigHistory, ConfigVersion, DryRun } from '../../core/api/config.ts';
 import type { Explained, ExplainToken, Explanation } from '../../core/api/explain.ts';
@@ -265,6 +265,13 @@ export class ApiClient<R extends Reply = Response> {
   readonly restorePairs = (id: string, body: FetchInit['body'], options: Pick<CallOptions, 'signal'> = {}) =>
     this.text(`/v1/restores/${id}/pairs`, { method: 'POST', body, ...options });
   readonly finishRestore = (id: string) => this.text(`/v1/restores/${id}/finish`, { method: 'POST' });
+
+  readonly heldBackups = () => this.json<HeldBackups>('/v1/backups/held');
+  readonly releaseBackup = (file: string) =>
+    this.json<HeldBackups>(`/v1/backups/held/${segment(file)}`, { method: 'DELETE' });
+  /** `revision` is from `heldBackups` before the restore, and `startedAt` from the file's header. */
+  readonly reportRestored = (revision: number, startedAt: number) =>
+    this.#post<HeldBackups>('/v1/backups/restored', { revision, startedAt });
 
   /** Without a token, renews the session of the cookie. */
   readonly openSession = (token?: string) =>

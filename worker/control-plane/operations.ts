@@ -8,6 +8,7 @@ import { KV_ENTRY_CALLS } from '../kv/http/kv-entry.ts';
 import { CLOUDFLARE_PURGE_CALLS } from '../purge/cloudflare-purge.ts';
 import { PURGE_CALL } from '../purge/purge-call.ts';
 import { EXPORT_CALL } from './backup/export-call.ts';
+import { HELD_BACKUP_CALLS } from './backup/held-calls.ts';
 import { RESTORE_CALLS } from './backup/restore-calls.ts';
 import { CONFIG_CALLS } from './config/config-calls.ts';
 import { POOL_CALLS } from './config/pool-calls.ts';
@@ -77,6 +78,7 @@ export const OPERATIONS: readonly Operation[] = [
   ...KV_ENTRY_CALLS,
   EXPORT_CALL,
   ...RESTORE_CALLS,
+  ...HELD_BACKUP_CALLS,
   ...TELEMETRY_CALLS,
   HOST_EVENTS_CALL,
   CACHE_USE_CALL,

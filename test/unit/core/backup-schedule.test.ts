@@ -151,11 +151,21 @@ describe('deleting old backups', () => {
 
   it('keeps the newest, and every file that is not a backup of this deployment', () => {
     const foreign = [backupFile('ab123', START), `${a}.copy`, 'roundel-ab12-notes.txt', 'photo.jpg'];
-    expect(obsoleteFiles([d, a, c + PARTIAL, b, ...foreign], 'ab12', d, 2)).toEqual([a, c + PARTIAL]);
+    expect(obsoleteFiles([d, a, c + PARTIAL, b, ...foreign], 'ab12', d, 2, [])).toEqual([a, c + PARTIAL]);
   });
 
   it('deletes nothing if the new backup is missing, and never the new one', () => {
-    expect(obsoleteFiles([a, b, c], 'ab12', d, 1)).toEqual([]);
-    expect(obsoleteFiles([a, b, c], 'ab12', a, 1)).toEqual([b, c]);
+    expect(obsoleteFiles([a, b, c], 'ab12', d, 1, [])).toEqual([]);
+    expect(obsoleteFiles([a, b, c], 'ab12', c, 1, [])).toEqual([a, b]);
+  });
+
+  it('neither counts nor deletes backups that are dated ahead', () => {
+    expect(obsoleteFiles([a, b, c, d, d + PARTIAL], 'ab12', b, 2, [])).toEqual([d + PARTIAL]);
+    expect(obsoleteFiles([a, b, c, d], 'ab12', b, 1, [])).toEqual([a]);
+  });
+
+  it('neither counts nor deletes held backups', () => {
+    expect(obsoleteFiles([a, b, c, d], 'ab12', d, 1, [a])).toEqual([b, c]);
+    expect(obsoleteFiles([a, b, c, d], 'ab12', d, 2, [c])).toEqual([a]);
   });
 });

@@ -2,6 +2,7 @@
 // answers into sentences.
 
 import { type Status, statusSchema } from '../../../core/api/status.ts';
+import { awaitingRestore } from '../../../core/backup/retention.ts';
 import { backupSchema } from '../../../core/config/schema/backup-schema.ts';
 import { judge } from '../../../core/status/judge.ts';
 import type { Answer, Known } from '../../../core/status/known.ts';
@@ -45,15 +46,23 @@ export const STATUS_CALL: Operation = operation({
 
 async function gather(call: Call<unknown, unknown>): Promise<Known> {
   const { edge } = call;
-  const [{ version, backup }, pools, { shards, restore }, purges, [stats, events, incidents], changing] =
-    await Promise.all([
-      configAndBackup(call),
-      answer('read the health status', () => healthOf(call)),
-      shardsAndRestore(call),
-      answer('read the pending purges', () => edge.purgeCoordinator().waiting(PURGES)),
-      telemetryOf(call),
-      shardJobOf(call, ANSWER_MS),
-    ]);
+  const [
+    { version, backup },
+    pools,
+    { shards, restore },
+    purges,
+    [stats, events, incidents],
+    changing,
+    held,
+  ] = await Promise.all([
+    configAndBackup(call),
+    answer('read the health status', () => healthOf(call)),
+    shardsAndRestore(call),
+    answer('read the pending purges', () => edge.purgeCoordinator().waiting(PURGES)),
+    telemetryOf(call),
+    shardJobOf(call, ANSWER_MS),
+    answer('read the held backups', () => edge.directory().retention({ type: 'read' })),
+  ]);
   return {
     nowMs: edge.now(),
     env: edge.env,
@@ -64,6 +73,8 @@ async function gather(call: Call<unknown, unknown>): Promise<Known> {
     job: changing?.job ?? undefined,
     purges,
     backup,
+    // A Directory that does not respond is reported already, and one of an earlier release holds nothing.
+    heldBackups: held.type === 'known' ? awaitingRestore(held.value.retention) : undefined,
     stats,
     events,
     incidents,

@@ -1,0 +1,182 @@
+// Which backups are held after shard resets, when a hold ends, and what the status says about it.
+import { describe, expect, it } from 'vitest';
+import { backupFile } from '../../../../core/backup/backup-files.ts';
+import {
+  afterRequest,
+  afterReset,
+  awaitingRestore,
+  heldFiles,
+  NO_RETENTION,
+  type RetentionRequest,
+} from '../../../../core/backup/retention.ts';
+import { completed, NO_SCHEDULE, type Run, reportOf, stopped } from '../../../../core/backup/schedule.ts';
+import { Commands } from '../../../../core/status/commands.ts';
+import { judgeHeldBackups } from '../../../../core/status/judge-backup.ts';
+import type { Known } from '../../../../core/status/known.ts';
+import { byRoundel } from '../../../../core/status/status-text.ts';
+
+class Deployment {
+  state = NO_RETENTION;
+  nowMs = Date.UTC(2026, 0, 1);
+
+  send(request: RetentionRequest): void {
+    this.state = afterRequest(this.state, request);
+  }
+
+  begin() {
+    const startedAt = ++this.nowMs;
+    const { revision } = this.state;
+    return { type: 'completed', file: backupFile('ab12', startedAt), startedAt, revision } as const;
+  }
+
+  backUp() {
+    const backup = this.begin();
+    this.send(backup);
+    return backup;
+  }
+
+  reset(shard = 0, isKept = false): void {
+    this.state = afterReset(this.state, { shard, isKept, resetAt: ++this.nowMs });
+  }
+
+  restore({ startedAt }: { startedAt: number }, revision = this.state.revision): void {
+    this.send({ type: 'restored', startedAt, revision });
+  }
+
+  held = () => [...new Set(heldFiles(this.state))];
+  outstanding = () => [...new Set(awaitingRestore(this.state).map(({ file }) => file))];
+}
+
+function afterLoss() {
+  const deployment = new Deployment();
+  deployment.backUp();
+  const good = deployment.backUp();
+  deployment.reset();
+  return { deployment, good, partial: deployment.backUp() };
+}
+
+describe('a reset', () => {
+  it('holds the last backup before it, and each further reset its own', () => {
+    const { deployment, good, partial } = afterLoss();
+    expect(deployment.held()).toEqual([good.file]);
+    deployment.reset(1);
+    deployment.reset(2);
+    deployment.backUp();
+    expect(deployment.outstanding()).toEqual([good.file, partial.file]);
+    deployment.send({ type: 'release', file: good.file });
+    expect(deployment.held()).toEqual([partial.file]);
+  });
+
+  it.for([0, 1])('holds a backup that completes after it, with %i before', (earlier) => {
+    const deployment = new Deployment();
+    if (earlier > 0) deployment.backUp();
+    const running = deployment.begin();
+    deployment.reset();
+    deployment.send(running);
+    deployment.backUp();
+    expect(deployment.held()).toEqual([running.file]);
+  });
+
+  it('holds nothing without a backup before it, and leaves no growing record', () => {
+    const deployment = new Deployment();
+    for (let i = 0; i < 5; i++) deployment.reset();
+    expect(deployment.state.holds).toHaveLength(1);
+    deployment.backUp();
+    expect(deployment.state.holds).toEqual([]);
+  });
+
+  it('holds the right backup although the clock is set back', () => {
+    const deployment = new Deployment();
+    const ahead = deployment.backUp();
+    deployment.nowMs -= 1_000;
+    deployment.reset();
+    deployment.nowMs -= 1_000;
+    deployment.backUp();
+    expect(deployment.outstanding()).toEqual([ahead.file]);
+    deployment.restore(ahead);
+    expect(deployment.outstanding()).toEqual([]);
+  });
+
+  it('ignores the older report of a driver that was rolled back', () => {
+    const deployment = new Deployment();
+    const [older, good] = [deployment.backUp(), deployment.backUp()];
+    deployment.reset();
+    deployment.send(older);
+    deployment.send({ ...older, revision: null });
+    expect(deployment.held()).toEqual([good.file]);
+  });
+
+  it('places the backups of an earlier release by their time', () => {
+    const deployment = new Deployment();
+    const good = deployment.begin();
+    deployment.reset();
+    deployment.send({ ...good, revision: null });
+    deployment.send({ ...deployment.begin(), revision: null });
+    expect(deployment.held()).toEqual([good.file]);
+  });
+});
+
+describe('a restore', () => {
+  it('leaves the file held until a backup that began after it is complete', () => {
+    const { deployment, good } = afterLoss();
+    const running = deployment.begin();
+    deployment.restore(good);
+    deployment.send(running);
+    expect([deployment.outstanding(), deployment.held()]).toEqual([[], [good.file]]);
+    deployment.backUp();
+    expect(deployment.held()).toEqual([]);
+  });
+
+  it('is outstanding again after a reset that precedes the next backup', () => {
+    const { deployment, good } = afterLoss();
+    deployment.restore(good);
+    deployment.reset();
+    deployment.backUp();
+    deployment.backUp();
+    expect(deployment.outstanding()[0]).toBe(good.file);
+    deployment.restore(good);
+    deployment.backUp();
+    expect(deployment.held()).toEqual([]);
+  });
+
+  it('ends only the holds of resets after its export', () => {
+    const { deployment, good, partial } = afterLoss();
+    deployment.reset();
+    deployment.restore(partial);
+    deployment.backUp();
+    expect(deployment.held()).toEqual([good.file]);
+    deployment.restore({ startedAt: good.startedAt - 1 });
+    expect(deployment.outstanding()).toEqual([]);
+  });
+
+  it('ends no hold if a shard was reset meanwhile', () => {
+    const { deployment, good, partial } = afterLoss();
+    const { revision } = deployment.state;
+    deployment.reset(1);
+    deployment.restore(good, revision);
+    expect(deployment.outstanding()).toEqual([good.file, partial.file]);
+  });
+});
+
+it("the driver reports a backup's revision, unless an earlier release wrote it", () => {
+  const run = { file: 'a', startedAt: 5, revision: 7, bytes: 1, pairs: 1 } as Run;
+  const { schedule } = stopped(completed(NO_SCHEDULE, run, 6).schedule, 7);
+  expect(reportOf(schedule)).toEqual({ type: 'completed', file: 'a', startedAt: 5, revision: 7 });
+  const last = { file: 'b', startedAt: 8, completedAt: 9, bytes: 1, pairs: 1 };
+  expect(reportOf({ ...schedule, last })).toMatchObject({ file: 'b', revision: null });
+});
+
+it('the status names each held file once, with the command that releases it', () => {
+  const { deployment, good, partial } = afterLoss();
+  deployment.reset(1, true);
+  deployment.reset(2, true);
+  const known: Partial<Known> = { heldBackups: awaitingRestore(deployment.state) };
+  const problems = judgeHeldBackups(known as Known, new Commands('http://edge.test/_roundel'));
+  expect(problems).toMatchObject([
+    { severity: 'error', what: expect.stringContaining(good.file) },
+    { severity: 'warning', what: expect.stringContaining(partial.file) },
+  ]);
+  expect(byRoundel(problems[0]?.todo ?? '', { roundel: 'roundel', flags: '' })).toContain(
+    `roundel backups release ${good.file}`,
+  );
+});
