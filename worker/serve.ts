@@ -11,7 +11,7 @@ import { hearOthers } from './processes/other-edges.ts';
 
 export function serve(request: Request, edge: Edge, context: ExecutionContext): Response | Promise<Response> {
   // Clients reach the data center nearest to them.
-  if (!edge.shards.isLocated) edge.shards.locate(clientRegion({ request }));
+  if (!edge.shards.caller.isLocated) edge.shards.caller.locate(clientRegion({ request }));
   if (isControlPlane(request.url, edge.env)) return control(request, edge, context);
   if (request.method === 'PURGE' || request.method === 'BAN') return purge(request, edge, context);
   const response = handleRequest(request, edge, context);

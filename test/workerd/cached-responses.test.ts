@@ -9,7 +9,7 @@ import type { Lease } from '../../durable-objects/interfaces/shard-replica.ts';
 import { RunningReplica } from '../../durable-objects/shard-replica/run-effects.ts';
 import type { CacheHit } from '../../worker/data-plane/cache/cache-answer.ts';
 import { freeCopiedBody } from '../../worker/data-plane/cache/stored-body.ts';
-import type { Lookup } from '../../worker/shards/shard-client.ts';
+import type { Lookup } from '../../worker/shards/cache-client.ts';
 import { INLINE_BODY_BYTES, type UnstagedCommand } from '../../worker/shards/staging.ts';
 import { DEFAULT_CACHE_POLICY } from '../support/default-cache-policy.ts';
 import { clearFaults, setFault } from '../support/faults/fault-table.ts';
@@ -206,7 +206,7 @@ describe('cached responses', () => {
       await bytesOf(others.at(-1)?.body ?? null);
       const lease = others.flatMap(({ lease }) => lease ?? []);
       expect(lease).toHaveLength(1);
-      await client.release(map, none, lease[0] as FillToken);
+      await client.cache.release(map, none, lease[0] as FillToken);
     }
   });
 
@@ -216,7 +216,7 @@ describe('cached responses', () => {
     const lookups = await Promise.all(Array.from({ length: 8 }, () => lookUp(key)));
     const leases = lookups.flatMap(({ lease }) => (lease === null ? [] : [lease]));
     expect(leases.length).toBe(1);
-    await client.release(map, key, leases[0] as FillToken);
+    await client.cache.release(map, key, leases[0] as FillToken);
     expect((await lookUp(key)).lease).not.toBeNull();
   });
 
@@ -226,7 +226,7 @@ describe('cached responses', () => {
     const asked = vi.spyOn(RunningReplica.prototype, 'askAll');
     onTestFinished(() => asked.mockRestore());
     const renewals = leases.map((lease) => ({ type: 'renew', ...lease }));
-    await Promise.all(leases.map(({ key, token }) => client.renew(map, key, token)));
+    await Promise.all(leases.map(({ key, token }) => client.cache.renew(map, key, token)));
     expect(asked.mock.calls[0]).toEqual([renewals]);
 
     asked.mockClear();
@@ -257,10 +257,10 @@ describe('cached responses', () => {
   it('a response that purges its URL is visible at the edge that stored it', async () => {
     const key = urlKeyIn(1, 5, 'posted');
     const { groupId } = groupOf(1);
-    const before = client.lastPurgeIn(groupId);
+    const before = client.cache.lastPurgeIn(groupId);
     const posted = { ...fill(key, tokenOf(await lookUp(key)), 'x'), purges: true } as UnstagedCommand;
     expect(await write(key, posted)).toEqual({ type: 'filled' });
-    const seen = client.lastPurgeIn(groupId);
+    const seen = client.cache.lastPurgeIn(groupId);
     expect(seen).not.toBeNull();
     expect(seen).not.toEqual(before);
   });
@@ -279,12 +279,12 @@ describe('cached responses', () => {
     lookup = await lookUp(key, noCache);
     for (const index of [0, 1, 2])
       setFault(memberId(3, index), { type: 'unreachable' }, { methods: ['stage'] });
-    expect(await client.write(map, key, newRequestId(), large(3), true)).toMatchObject({
+    expect(await client.cache.write(map, key, newRequestId(), large(3), true)).toMatchObject({
       result: { type: 'filled' },
     });
     clearFaults();
     lookup = await lookUp(key, noCache);
-    expect(await client.write(map, key, newRequestId(), large(5), true)).toMatchObject({
+    expect(await client.cache.write(map, key, newRequestId(), large(5), true)).toMatchObject({
       result: { type: 'filled' },
     });
     const bytes = await bytesOf((await lookUp(key)).body);

@@ -6,7 +6,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { LINEARIZABLE } from '../../core/replication/client/read-level.ts';
 import { HeldLookups } from '../../core/replication/reads/held-lookups.ts';
 import type { FillToken } from '../../core/replication/state/commands.ts';
-import type { HeldLookup } from '../../worker/shards/shard-client.ts';
+import type { HeldLookup } from '../../worker/shards/cache-client.ts';
 import { DEFAULT_CACHE_POLICY } from '../support/default-cache-policy.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import {
@@ -28,7 +28,7 @@ useShards();
 async function untilEnded(key: string, token: FillToken): Promise<HeldLookup> {
   const asked = { key, method: 'GET', fields: [], keyParts: [], policy: DEFAULT_CACHE_POLICY };
   for (;;) {
-    const held = await client.awaitFill(map, { ...asked, wish: LINEARIZABLE, wantLease: true }, token);
+    const held = await client.cache.awaitFill(map, { ...asked, wish: LINEARIZABLE, wantLease: true }, token);
     if (held.type !== 'fetching') return held;
   }
 }
@@ -57,7 +57,7 @@ describe('a held lookup', () => {
   });
 
   it.each<[string, (key: string, token: FillToken) => Promise<unknown>]>([
-    ['a release', (key, token) => client.release(map, key, token)],
+    ['a release', (key, token) => client.cache.release(map, key, token)],
     ['a purge', (key) => purge('while-held', [key])],
     [
       'a fill that is stale already',

@@ -5,6 +5,7 @@ import { waitUntil as goOn } from 'cloudflare:workers';
 import { describe, expect, it } from 'vitest';
 import { isKept } from '../../core/replication/apply/rows.ts';
 import { kvEntryKey } from '../../core/sharding/entry-key.ts';
+import { shardOfKey } from '../../core/sharding/key-owners.ts';
 import { tagsIn } from '../../durable-objects/storage/row-codec.ts';
 import { edgeOf } from '../../worker/isolate/compose.ts';
 import { createKeyValue } from '../../worker/kv/bindings/key-value.ts';
@@ -14,7 +15,7 @@ import { ValueMemory } from '../../worker/kv/store/value-memory.ts';
 import type { Env } from '../../worker/types/env.ts';
 import { clearFaults } from '../support/faults/fault-table.ts';
 import { waitUntil } from '../support/wait-until.ts';
-import { backupsOf, client, cutOff, env, map, memberStub, primaryOf, useShards } from './use-shards.ts';
+import { backupsOf, cutOff, env, map, memberStub, primaryOf, useShards } from './use-shards.ts';
 
 useShards();
 
@@ -61,7 +62,7 @@ describe('a key with a TTL', () => {
 });
 
 it('Workers KV reads need a quorum, unless cacheTtl accepts a stale value', async () => {
-  const shard = client.shardOf(map, kvEntryKey('app', 'flag'));
+  const shard = shardOfKey(map, kvEntryKey('app', 'flag'));
   // Repeated if the staleness bound ran out first: then every kind of read fails, which proves nothing.
   const reads = await waitUntil(async () => {
     clearFaults();

@@ -7,11 +7,14 @@ import { afterEach, beforeAll, beforeEach, expect, it } from 'vitest';
 import { encodeStored } from '../../core/cache/stored-response.ts';
 import { decideStorable } from '../../core/cache/storing/storable.ts';
 import { httpEntryKey, kvEntryKey } from '../../core/sharding/entry-key.ts';
+import { shardOfKey } from '../../core/sharding/key-owners.ts';
 import type { DirectoryRpc, ShardGroup, ShardMap } from '../../durable-objects/interfaces/directory.ts';
 import type { PurgeCoordinatorRpc } from '../../durable-objects/interfaces/purge-coordinator.ts';
 import type { TelemetryRpc } from '../../durable-objects/interfaces/telemetry.ts';
 import { sleep } from '../../runtime/waiting.ts';
-import { type Lookup, ShardClient } from '../../worker/shards/shard-client.ts';
+import type { Lookup } from '../../worker/shards/cache-client.ts';
+import { eraseReplica } from '../../worker/shards/shard-admin.ts';
+import { createShardClients } from '../../worker/shards/shard-clients.ts';
 import { DEFAULT_CACHE_POLICY } from '../support/default-cache-policy.ts';
 import { clearFaults, setFault } from '../support/faults/fault-table.ts';
 import { waitUntil } from '../support/wait-until.ts';
@@ -28,7 +31,7 @@ const purges = () => stubOf(env.PURGE_COORDINATOR, 'purge-coordinator');
 let requests = 0;
 const newRequestId = () => `test-${++requests}`;
 let map: ShardMap;
-const client = new ShardClient({
+const client = createShardClients({
   random: { next: () => 0 },
   namespace: env.SHARD_REPLICA,
   now: () => Date.now(),
@@ -48,7 +51,7 @@ const responses = ({ groups }: ShardMap): ShardGroup => {
 const memberStub = () => stubOf(env.SHARD_REPLICA, responses(map).members[0]?.name ?? '');
 
 const lookUp = () =>
-  client.lookup(map, {
+  client.cache.lookup(map, {
     key: KEY,
     method: 'GET',
     fields: [],
@@ -80,7 +83,7 @@ async function store(): Promise<void> {
     DEFAULT_CACHE_POLICY,
   );
   if (storable.type !== 'storable' || lease === null) throw new Error('Cannot store the response');
-  const outcome = await client.write(map, KEY, newRequestId(), {
+  const outcome = await client.cache.write(map, KEY, newRequestId(), {
     type: 'fill',
     key: KEY,
     variant: storable.variant,
@@ -180,7 +183,7 @@ it('a single member whose storage was set back shows nothing that was purged, an
 
 it('a single member whose storage was lost starts again empty too, but a group of key-value pairs never does', async () => {
   const { shard, members } = responses(map);
-  await client.forget(responses(map), 0);
+  await eraseReplica(client.caller, responses(map), 0);
   await waitUntil(async () => {
     await lookUp();
     return responses(await directory().shardMap()).groupId !== responses(map).groupId;
@@ -189,7 +192,7 @@ it('a single member whose storage was lost starts again empty too, but a group o
   const name = members[0]?.name;
   expect(await directory().registerBirth(shard, 0, 'late', name, true)).toEqual({ type: 'unknown-member' });
 
-  const pairs = map.groups[client.shardOf(map, kvEntryKey('n', 'k'))];
+  const pairs = map.groups[shardOfKey(map, kvEntryKey('n', 'k'))];
   const register = (nonce: string) =>
     directory().registerBirth(pairs?.shard ?? -1, 0, nonce, pairs?.members[0]?.name, true);
   await register('first');

@@ -8,7 +8,7 @@ import { LINEARIZABLE } from '../../core/replication/client/read-level.ts';
 import type { ShardGroup, ShardMap } from '../../durable-objects/interfaces/directory.ts';
 import { PeerCalls } from '../../durable-objects/shard-replica/peer-calls.ts';
 import { WorkCount } from '../../durable-objects/shard-replica/work-count.ts';
-import { ShardClient } from '../../worker/shards/shard-client.ts';
+import { createShardClients } from '../../worker/shards/shard-clients.ts';
 import { DEFAULT_CACHE_POLICY } from '../support/default-cache-policy.ts';
 import { clearFaults, setFault } from '../support/faults/fault-table.ts';
 import { waitUntil } from '../support/wait-until.ts';
@@ -98,7 +98,7 @@ describe('a shard whose primary cannot be reached', () => {
     cutOff(2, old);
     const startedAt = Date.now();
     await waitUntil(
-      async () => (await client.write(map, during, 'failover', put(during, 'during'))).type === 'result',
+      async () => (await client.kv.write(map, during, 'failover', put(during, 'during'))).type === 'result',
     );
     expect(Date.now() - startedAt).toBeLessThan(15_000);
     expect([await read(before), await read(during)]).toEqual(['before', 'during']);
@@ -114,7 +114,7 @@ describe('a shard whose primary cannot be reached', () => {
 describe('an edge that cannot reach the primary', () => {
   /** The edge's own calls to the object fail; those of other members do not. */
   const cutOffFrom = (name: string) =>
-    new ShardClient({
+    createShardClients({
       random: { next: () => 0 },
       namespace: {
         idFromName: (asked) => env.SHARD_REPLICA.idFromName(asked),
@@ -140,29 +140,29 @@ describe('an edge that cannot reach the primary', () => {
     const primary = await primaryOf(3);
     const edge = cutOffFrom(nameOf(3, primary));
     const [key, large] = [keyIn(3, 60), keyIn(3, 61)];
-    const written = await edge.write(map, key, newRequestId(), put(key, 'by way of another'));
+    const written = await edge.kv.write(map, key, newRequestId(), put(key, 'by way of another'));
     expect(written).toMatchObject({ type: 'result', result: { type: 'stored' } });
     calls = 0;
-    expect(await edge.write(map, large, newRequestId(), put(large, pattern(1_500_000)))).toMatchObject({
+    expect(await edge.kv.write(map, large, newRequestId(), put(large, pattern(1_500_000)))).toMatchObject({
       type: 'result',
       result: { type: 'stored' },
     });
-    const found = await edge.kvRead(map, key, LINEARIZABLE, true);
+    const found = await edge.kv.read(map, key, LINEARIZABLE, true);
     if (found.type !== 'found') throw new Error(found.type);
     expect(await new Response(found.body).text()).toBe('by way of another');
     const url = urlKeyIn(3, 60);
     const query = { method: 'GET', fields: [], keyParts: [], policy: DEFAULT_CACHE_POLICY };
     const wish = { level: 'linearizable', bookmark: {} } as const;
-    const looked = await edge.lookup(map, { key: url, ...query, wish, wantLease: true });
+    const looked = await edge.cache.lookup(map, { key: url, ...query, wish, wantLease: true });
     if (looked.type !== 'decision') throw new Error(looked.detail);
     expect(looked.lease).not.toBeNull();
-    await edge.write(map, url, newRequestId(), fill(url, tokenOf(looked), pattern(1_200_000)));
-    const hit = await edge.lookup(map, { key: url, ...query, wish, wantLease: true });
+    await edge.cache.write(map, url, newRequestId(), fill(url, tokenOf(looked), pattern(1_200_000)));
+    const hit = await edge.cache.lookup(map, { key: url, ...query, wish, wantLease: true });
     if (hit.type !== 'decision') throw new Error(hit.detail);
     expect((await bytesOf(hit.body)).byteLength).toBe(1_200_000);
     const together = await Promise.all(
       [url, url, urlKeyIn(3, 63)].map((one) =>
-        edge.lookup(map, { key: one, ...query, wish, wantLease: false }),
+        edge.cache.lookup(map, { key: one, ...query, wish, wantLease: false }),
       ),
     );
     expect(together.map((one) => one.type === 'decision' && one.decision.type)).toEqual([
@@ -170,12 +170,12 @@ describe('an edge that cannot reach the primary', () => {
       'hit',
       'miss',
     ]);
-    const batch = await edge.kvBatch(map, [{ type: 'read', key }], LINEARIZABLE);
+    const batch = await edge.kv.batch(map, [{ type: 'read', key }], LINEARIZABLE);
     expect(batch.outcomes).toMatchObject([{ type: 'found' }]);
     const other = urlKeyIn(3, 61);
-    const leased = await edge.lookup(map, { key: other, ...query, wish, wantLease: true });
+    const leased = await edge.cache.lookup(map, { key: other, ...query, wish, wantLease: true });
     if (leased.type !== 'decision') throw new Error(leased.detail);
-    await edge.release(map, other, tokenOf(leased));
+    await edge.cache.release(map, other, tokenOf(leased));
     expect((await lookUp(other)).lease).not.toBeNull();
     expect(calls).toBe(0);
     expect(await primaryOf(3)).toBe(primary);
@@ -217,7 +217,7 @@ describe('an edge that cannot reach the primary', () => {
     const edge = cutOffFrom(nameOf(3, primary));
     // A new primary takes over, and the edge finds it.
     const reqId = newRequestId();
-    await waitUntil(async () => (await edge.write(map, key, reqId, put(key, 'x'))).type === 'result');
+    await waitUntil(async () => (await edge.kv.write(map, key, reqId, put(key, 'x'))).type === 'result');
     clearFaults();
     expect(await primaryOf(3)).not.toBe(primary);
   });
@@ -243,7 +243,7 @@ describe('a caller', () => {
     const orphans: ShardMap = { ...map, groups: map.groups.map(() => orphan), slots: map.slots.map(() => 0) };
     const key = keyIn(0);
     const impatient = clientWith(1, () => 10 * Date.now());
-    const outcome = await impatient.write(orphans, key, 'x', put(key, 'x'));
+    const outcome = await impatient.kv.write(orphans, key, 'x', put(key, 'x'));
     expect(outcome).toMatchObject({ type: 'unavailable', detail: expect.stringContaining('unborn') });
   });
 });
@@ -262,7 +262,7 @@ describe('members that are restarted', () => {
     const keys = Array.from({ length: 12 }, (_, n) => keyIn(n % 4, 50 + n));
     let acknowledged = 0;
     const outcomes = keys.map(async (key, n) => {
-      const outcome = await client.write(map, key, `abort-${n}`, put(key, `value ${n}`)).catch(() => null);
+      const outcome = await client.kv.write(map, key, `abort-${n}`, put(key, `value ${n}`)).catch(() => null);
       if (outcome?.type === 'result') acknowledged += 1;
       return outcome;
     });
@@ -299,8 +299,8 @@ describe('shards without a majority', () => {
     cutOff(0, backup);
     const change = (key: string) => put(key, 'after', { condition: { type: 'exists' } });
     const [first, second, pending] = await Promise.all([
-      client.write(map, cut, 'open-1', change(cut)),
-      client.write(map, crippled, 'open-2', change(crippled)),
+      client.kv.write(map, cut, 'open-1', change(cut)),
+      client.kv.write(map, crippled, 'open-2', change(crippled)),
       askPurge('pending', { keys: urls }),
     ]);
     expect([first.type, second.type]).toEqual(['outcome-unknown', 'outcome-unknown']);
@@ -308,7 +308,7 @@ describe('shards without a majority', () => {
     expect(Object.keys(pending.bookmarks)).toEqual([groupOf(1).groupId]);
     // A member without a majority does not say what is true now either.
     for (const key of [cut, crippled]) {
-      expect(await client.kvRead(map, key, LINEARIZABLE, true)).toMatchObject({ type: 'unavailable' });
+      expect(await client.kv.read(map, key, LINEARIZABLE, true)).toMatchObject({ type: 'unavailable' });
     }
 
     clearFaults();

@@ -7,8 +7,9 @@ import { describe, expect, it } from 'vitest';
 import { LINEARIZABLE, type ReadNeed } from '../../core/replication/client/read-level.ts';
 import { kvEntryKey } from '../../core/sharding/entry-key.ts';
 import type { BatchOp } from '../../durable-objects/interfaces/shard-replica.ts';
-import { ShardClient } from '../../worker/shards/shard-client.ts';
-import type { KvOp } from '../../worker/shards/shard-kv-calls.ts';
+import type { KvOp } from '../../worker/shards/kv-client.ts';
+import { statusOfShards } from '../../worker/shards/shard-admin.ts';
+import { createShardClients } from '../../worker/shards/shard-clients.ts';
 import { stageable } from '../../worker/shards/staging.ts';
 import { DEFAULT_CACHE_POLICY } from '../support/default-cache-policy.ts';
 import { clearFaults, setFault } from '../support/faults/fault-table.ts';
@@ -75,19 +76,19 @@ describe('a shard', () => {
   });
 
   it('every member describes itself', async () => {
-    const shards = await client.status(map);
+    const shards = await statusOfShards(client.caller, map);
     expect(shards.map(({ shard }) => shard)).toEqual(map.groups.map(({ shard }) => shard));
     for (const { members } of shards) {
       expect(members.map(({ status }) => status?.state)).toEqual(['normal', 'normal', 'normal']);
     }
     setFault(memberId(0, 2), { type: 'unreachable' });
-    const [first] = await client.status(map);
+    const [first] = await statusOfShards(client.caller, map);
     expect(first?.members.map(({ status }) => status === null)).toEqual([false, false, true]);
   });
 
   it('an answer states the work behind it: calls between objects, and rows that all members wrote', async () => {
     const sum = { operations: 0, objectCalls: 0, rowsWritten: 0 };
-    const counting = new ShardClient({
+    const counting = createShardClients({
       random: { next: () => 0 },
       namespace: env.SHARD_REPLICA,
       now: () => Date.now(),
@@ -109,7 +110,7 @@ describe('a shard', () => {
     const key = keyIn(0, 40);
     const writes = 20;
     await write(key, put(key, 'before'));
-    for (let i = 0; i < writes; i++) await counting.write(map, key, newRequestId(), put(key, `${i}`));
+    for (let i = 0; i < writes; i++) await counting.kv.write(map, key, newRequestId(), put(key, `${i}`));
     expect(sum.operations).toBe(writes);
     // The write's own call and two prepares. Each member writes an entry, and later the row and the request ids.
     expect(sum.objectCalls).toBeGreaterThanOrEqual(3 * (writes - 1));
@@ -117,7 +118,7 @@ describe('a shard', () => {
     expect(sum.rowsWritten).toBeGreaterThanOrEqual(3 * (writes - 1));
     expect(sum.rowsWritten).toBeLessThan(50 * writes);
     const before = { ...sum };
-    await counting.kvRead(map, key, LINEARIZABLE, true);
+    await counting.kv.read(map, key, LINEARIZABLE, true);
     expect(sum.operations).toBe(before.operations + 1);
   });
 
@@ -175,9 +176,9 @@ describe('a shard', () => {
 
   it('members tell callers about a newer configuration', async () => {
     const key = keyIn(2);
-    await clientWith(41).kvRead(map, key, LINEARIZABLE, false);
+    await clientWith(41).kv.read(map, key, LINEARIZABLE, false);
     heard.length = 0;
-    await client.kvRead(map, key, LINEARIZABLE, false);
+    await client.kv.read(map, key, LINEARIZABLE, false);
     expect(heard).toEqual([[41, 1]]);
   });
 
@@ -249,7 +250,7 @@ describe('a shard', () => {
       }),
     ).toMatchObject({ reason: 'chunks-missing' });
     await waitUntil(async () => {
-      const { outcomes } = await client.kvBatch(map, writes as KvOp[], LINEARIZABLE);
+      const { outcomes } = await client.kv.batch(map, writes as KvOp[], LINEARIZABLE);
       return outcomes.every(({ type }) => type === 'result');
     });
     expect((await read(key))?.slice(0, 20)).toBe('later');
@@ -293,7 +294,7 @@ describe('a shard', () => {
       const key = keyIn(1, 10 + n);
       const value = pattern(size);
       expect(await write(key, put(key, value))).toMatchObject({ type: 'stored' });
-      const found = await client.kvRead(map, key, LINEARIZABLE, true);
+      const found = await client.kv.read(map, key, LINEARIZABLE, true);
       if (found.type !== 'found') throw new Error(found.type);
       expect(found.bodyBytes).toBe(size);
       expect(found.body instanceof ReadableStream).toBe(size > 1_048_576);
@@ -317,9 +318,9 @@ describe('a shard', () => {
 
   it('a read of an unreachable shard fails instead of saying "absent"', async () => {
     cutOff(0, 0, 1, 2);
-    const answer = await client.kvRead(map, keyIn(0), LINEARIZABLE, true);
+    const answer = await client.kv.read(map, keyIn(0), LINEARIZABLE, true);
     expect(answer).toMatchObject({ type: 'unavailable' });
     clearFaults();
-    expect((await client.kvRead(map, keyIn(0), LINEARIZABLE, true)).type).toBe('absent');
+    expect((await client.kv.read(map, keyIn(0), LINEARIZABLE, true)).type).toBe('absent');
   });
 });

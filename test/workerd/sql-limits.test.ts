@@ -322,7 +322,7 @@ describe('a member that cannot store a write', () => {
     await inPrimary(
       "CREATE TRIGGER IF NOT EXISTS planted BEFORE INSERT ON log BEGIN SELECT RAISE(ABORT, 'Planted: no room'); END",
     );
-    const attempt = client.write(map, key, 'failing', put(key, 'after'));
+    const attempt = client.kv.write(map, key, 'failing', put(key, 'after'));
     const telemetry = () => stubOf(env.TELEMETRY, 'telemetry') as unknown as TelemetryRpc;
     const event = await waitUntil(async () =>
       (await telemetry().events(null, 100)).events.find(({ type }) => type === 'member-failed'),

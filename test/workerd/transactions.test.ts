@@ -8,11 +8,11 @@ import { RESHARDING_PROTOCOL } from '../../core/replication/state/messages.ts';
 import type { CommandCall, Reply } from '../../core/transactions/actions.ts';
 import { transact } from '../../core/transactions/transact.ts';
 import { SqliteStore } from '../../durable-objects/storage/sqlite-store.ts';
+import { groupOfKey } from '../../worker/shards/group-of-key.ts';
 import { stageable } from '../../worker/shards/staging.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import {
   address,
-  client,
   HEADER,
   keyIn,
   map,
@@ -46,7 +46,7 @@ async function dieAfter(rounds: number, keys: readonly string[]): Promise<void> 
   const writes = await Promise.all(
     keys.map(async (key) => (await stageable(put(key, 'new'))).logged as PairWrite),
   );
-  const groupOf = (key: string) => client.groupOf(map, key).groupId;
+  const groupOf = (key: string) => groupOfKey(map, key).groupId;
   const work = transact(
     { reqId: newRequestId(), writes },
     { groupOf, mapEpoch: map.epoch, now: Date.now, random: () => 0, newId: newRequestId },

@@ -12,13 +12,15 @@ import type { ReadLevel } from '../../core/replication/state/client-requests.ts'
 import type { CommandResult, FillToken } from '../../core/replication/state/commands.ts';
 import { PROTOCOL_VERSION } from '../../core/replication/state/messages.ts';
 import { httpEntryKey, kvEntryKey } from '../../core/sharding/entry-key.ts';
+import { shardOfKey } from '../../core/sharding/key-owners.ts';
 // The Directory imports this while it blocks its calls, which ends after 30 s: too soon to compile it on a busy machine.
 import '../../durable-objects/directory/config-rules.ts';
 import type { DirectoryRpc, ShardGroup, ShardMap } from '../../durable-objects/interfaces/directory.ts';
 import type { PurgeAnswer, PurgeCoordinatorRpc } from '../../durable-objects/interfaces/purge-coordinator.ts';
 import type { MemberStatus, ShardReplicaRpc } from '../../durable-objects/interfaces/shard-replica.ts';
 import { sleep } from '../../runtime/waiting.ts';
-import { type Lookup, ShardClient } from '../../worker/shards/shard-client.ts';
+import type { Lookup } from '../../worker/shards/cache-client.ts';
+import { createShardClients } from '../../worker/shards/shard-clients.ts';
 import type { UnstagedCommand } from '../../worker/shards/staging.ts';
 import { DEFAULT_CACHE_POLICY } from '../support/default-cache-policy.ts';
 import { clearFaults, setFault } from '../support/faults/fault-table.ts';
@@ -77,7 +79,7 @@ export const newRequestId = () => `test-${++requests}`;
 export const nextTurn = () => sleep(0);
 
 export const clientWith = (configVersion: number, now = () => Date.now()) =>
-  new ShardClient({
+  createShardClients({
     random: { next: () => 0 },
     namespace: env.SHARD_REPLICA,
     now,
@@ -112,7 +114,7 @@ export function keyIn(shard: number, n = 0, make = (i: number) => kvEntryKey('te
   let left = n;
   for (let i = 0; ; i++) {
     const key = make(i);
-    if (client.shardOf(map, key) === shard && left-- === 0) return key;
+    if (shardOfKey(map, key) === shard && left-- === 0) return key;
   }
 }
 
@@ -175,7 +177,8 @@ export const put = (key: string, value: string | Uint8Array, more: object = {}):
 /** Repeated with the same id while the outcome is unknown: a new primary may take its time. */
 export function write(key: string, command: UnstagedCommand, reqId = newRequestId()): Promise<CommandResult> {
   return waitUntil(async () => {
-    const outcome = await client.write(map, key, reqId, command);
+    const writer = command.type === 'fill' || command.type === 'purge' ? client.cache : client.kv;
+    const outcome = await writer.write(map, key, reqId, command);
     if (outcome.type !== 'result') throw new Error(`Not written: ${JSON.stringify(outcome)}`);
     return outcome.result;
   });
@@ -184,7 +187,7 @@ export function write(key: string, command: UnstagedCommand, reqId = newRequestI
 /** Repeated while no member can answer. */
 export async function read(key: string) {
   const answer = await waitUntil(async () => {
-    const answer = await client.kvRead(map, key, LINEARIZABLE, true);
+    const answer = await client.kv.read(map, key, LINEARIZABLE, true);
     if (answer.type === 'unavailable' || answer.type === 'outcome-unknown') throw new Error(answer.detail);
     return answer;
   });
@@ -198,7 +201,7 @@ export async function lookUp(
   key: string,
   { method = 'GET', fields = [] as Fields, wantLease = true, level = 'linearizable' as ReadLevel } = {},
 ): Promise<Lookup> {
-  const answer = await client.lookup(map, {
+  const answer = await client.cache.lookup(map, {
     key,
     method,
     fields,

@@ -9,6 +9,7 @@ import { Watchers } from '../../durable-objects/shard-replica/watchers.ts';
 import { edgeOf } from '../../worker/isolate/compose.ts';
 import { watchPairs } from '../../worker/kv/http/kv-list.ts';
 import { KvStore } from '../../worker/kv/store/kv-store.ts';
+import { watchSocket } from '../../worker/shards/watch-socket.ts';
 import type { Env } from '../../worker/types/env.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { client, env, groupOf, keyIn, memberStub, put, statusOf, useShards, write } from './use-shards.ts';
@@ -22,7 +23,7 @@ interface Watcher {
 }
 
 async function watcherOf(shard: number, member: number): Promise<Watcher> {
-  const socket = await client.watch(groupOf(shard), member);
+  const socket = await watchSocket(client.caller, groupOf(shard), member);
   const answers: WatchAnswer[] = [];
   socket.addEventListener('message', ({ data }) => {
     answers.push(JSON.parse(String(data)));

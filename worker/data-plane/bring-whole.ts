@@ -74,7 +74,7 @@ async function fetchWhole(visit: Visit, isBypass: boolean, room: Reservation): P
 /** Without a lease: whether the whole is stored, as far as that is known. */
 async function takeLease(visit: Visit, key: string): Promise<Miss | boolean> {
   const { edge, snapshot, fields } = visit;
-  const lookup = await edge.shards.lookup(snapshot.shardMap, {
+  const lookup = await edge.shards.cache.lookup(snapshot.shardMap, {
     key,
     method: 'GET',
     fields,

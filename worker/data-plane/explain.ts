@@ -79,7 +79,7 @@ export async function explain(edge: Edge, snapshot: EdgeSnapshot, input: Explain
   if (outbound.type === 'loop')
     return { ...nothing, route: route.id, cache: { decision: 'refused', reason: 'loop' } };
   const fields = withoutAffinityCookies(snapshot.config, outbound.fields);
-  const place = placeOf(edge, snapshot, target, route);
+  const place = placeOf(snapshot, target, route);
   const cors = corsVerdictOf(routed, preflight, input.method, received);
   const rules: RuleLine[] = [];
   for (const ruled of inRuleOrder(route, guards)) {
@@ -182,7 +182,7 @@ async function explainCache(
   if (key === null) return cacheDecisionOf(method, { type: 'off' });
   let answer = cannotAsk(method, target, fields, { hasBody: false, isUpgrade });
   if (answer === null) {
-    const lookup = await edge.shards.lookup(snapshot.shardMap, {
+    const lookup = await edge.shards.cache.lookup(snapshot.shardMap, {
       key,
       method,
       fields,

@@ -197,7 +197,7 @@ function answerInPool(visit: Visit): Answer | Promise<Answer> {
   const { edge, snapshot, target, route, method, tally } = visit;
   const looked = lookUp(visit);
   return whenKnown(looked, (cached) => {
-    tally.record?.cached(placeOf(edge, snapshot, target, route), cacheDecisionOf(method, cached));
+    tally.record?.cached(placeOf(snapshot, target, route), cacheDecisionOf(method, cached));
     if (cached.type === 'hit') {
       refreshInBackground(visit, cached);
       const response = respondFromCache(

@@ -7,6 +7,7 @@ import type { Target } from '../../core/http/url/target.ts';
 import { allowsCopies } from '../../core/replication/client/read-level.ts';
 import { isOnCloudflare } from '../../runtime/on-cloudflare.ts';
 import type { EdgeSnapshot } from '../isolate/edge.ts';
+import { groupOfKey } from '../shards/group-of-key.ts';
 import { sessionOf } from './cache/ask-shard.ts';
 import { keyedLookupOf, refusalOf } from './cache/cache-lookup.ts';
 import { recall } from './cache/memory-copies.ts';
@@ -50,11 +51,11 @@ async function ask(arrival: Arrival, target: Target): Promise<EarlyAsked | null>
     wish: { level: consistency, bookmark: consistency === 'session' ? sessionOf(visit) : {} },
     wantLease: false,
     isEarly: true,
-    seenT: edge.renewals.seenIn(edge.shards.groupOf(snapshot.shardMap, keyed.key).groupId),
+    seenT: edge.renewals.seenIn(groupOfKey(snapshot.shardMap, keyed.key).groupId),
   };
   const askedAt = edge.now();
-  const lookup = await edge.shards.lookup(snapshot.shardMap, wish);
-  return { lookup, askedAt, wish, question: questionOf(edge.shards, snapshot.shardMap, wish) };
+  const lookup = await edge.shards.cache.lookup(snapshot.shardMap, wish);
+  return { lookup, askedAt, wish, question: questionOf(snapshot.shardMap, wish) };
 }
 
 /** Null if the cache would not be asked. */

@@ -38,7 +38,7 @@ async function adoptVariant(
 ): Promise<FromStale | null> {
   const { edge, snapshot, request, fields, route } = visit;
   const keyed = { method: request.method, fields, keyParts: visit.keyPartsIn(origin.pool) };
-  const lookup = await edge.shards.lookup(snapshot.shardMap, {
+  const lookup = await edge.shards.cache.lookup(snapshot.shardMap, {
     ...keyed,
     key: cached.key,
     policy: reusePolicyOf(visit),

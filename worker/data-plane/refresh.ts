@@ -7,7 +7,7 @@ import { hasValidator } from '../../core/cache/validators.ts';
 import type { Reservation } from '../../core/memory-budget.ts';
 import { discard } from '../../runtime/discard.ts';
 import { keyInPool } from '../isolate/uncacheable-keys.ts';
-import type { LookupWish } from '../shards/shard-client.ts';
+import type { LookupWish } from '../shards/cache-client.ts';
 import { type CacheForward, type CacheHit, discardBodies, type Miss } from './cache/cache-answer.ts';
 import { giveBackLease, holdLeaseAside } from './cache/lease.ts';
 import { interpret } from './cache/read-lookup.ts';
@@ -27,7 +27,7 @@ export function refreshInBackground(visit: Visit, hit: CacheHit): void {
 }
 
 async function leaseAndRefresh(visit: Visit, wish: LookupWish): Promise<void> {
-  const lookup = await visit.edge.shards.lookup(visit.snapshot.shardMap, { ...wish, wantLease: true });
+  const lookup = await visit.edge.shards.cache.lookup(visit.snapshot.shardMap, { ...wish, wantLease: true });
   const answer = interpret(lookup, wish.key);
   if (answer.type === 'hit') {
     refreshUnderLease(visit, answer);

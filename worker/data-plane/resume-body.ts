@@ -109,7 +109,7 @@ async function fromShard(
 ): Promise<Rest | null> {
   if (shared.end !== 'whole') return null;
   const { edge, snapshot, fields } = visit;
-  const lookup = await edge.shards.lookup(snapshot.shardMap, {
+  const lookup = await edge.shards.cache.lookup(snapshot.shardMap, {
     key: visit.keyedUrl.key,
     method: 'GET',
     fields,

@@ -22,7 +22,7 @@ import type { PurgeCoordinatorRpc } from '../../durable-objects/interfaces/purge
 import type { TelemetryRpc } from '../../durable-objects/interfaces/telemetry.ts';
 import { RecentTexts } from '../../runtime/recent-texts.ts';
 import { sleep, within } from '../../runtime/waiting.ts';
-import { ShardClient } from '../shards/shard-client.ts';
+import { createShardClients } from '../shards/shard-clients.ts';
 import { createAccessLog } from '../telemetry/access-log.ts';
 import { GatheredLines } from '../telemetry/gathered-lines.ts';
 import { TelemetryRecorder } from '../telemetry/telemetry-recorder.ts';
@@ -181,7 +181,7 @@ function createDeployment(first: Env, replicas: Replicas | null): Deployment {
     proofs,
     explainTokens: new ExplainTokens({ now, fetchKey }),
     endedSessions: new EndedSessions({ now, directory }),
-    shards: new ShardClient({
+    shards: createShardClients({
       namespace: {
         idFromName: (name) => env.SHARD_REPLICA.idFromName(name),
         get: (id, options) => env.SHARD_REPLICA.get(id as DurableObjectId, options),

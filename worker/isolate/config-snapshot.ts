@@ -14,7 +14,7 @@ import type { Random } from '../../core/random.ts';
 import { RoundTrip } from '../../core/round-trip.ts';
 import type { DirectoryRpc, ShardMap } from '../../durable-objects/interfaces/directory.ts';
 import type { Background } from '../../runtime/waiting.ts';
-import type { NewestNews } from '../shards/shard-client.ts';
+import type { NewestNews } from '../shards/shard-clients.ts';
 import { type EdgeSnapshot, merge, newsIn, numbersOf } from './edge-snapshot.ts';
 import { type CacheUser, SEALED_READ_MS } from './sealed-cache.ts';
 import type { SharedSnapshots } from './shared-snapshots.ts';

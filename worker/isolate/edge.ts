@@ -18,7 +18,7 @@ import type { DirectoryRpc } from '../../durable-objects/interfaces/directory.ts
 import type { HealthMonitorRpc } from '../../durable-objects/interfaces/health-monitor.ts';
 import type { PurgeCoordinatorRpc } from '../../durable-objects/interfaces/purge-coordinator.ts';
 import type { TelemetryRpc } from '../../durable-objects/interfaces/telemetry.ts';
-import type { ShardClient } from '../shards/shard-client.ts';
+import type { ShardClients } from '../shards/shard-clients.ts';
 import type { AccessLog } from '../telemetry/access-log.ts';
 import type { TelemetryRecorder } from '../telemetry/telemetry-recorder.ts';
 import type { Env } from '../types/env.ts';
@@ -71,7 +71,7 @@ export interface Edge {
   readonly proofs: ProofLog;
   readonly explainTokens: ExplainTokens;
   readonly endedSessions: EndedSessions;
-  readonly shards: ShardClient;
+  readonly shards: ShardClients;
   readonly telemetry: TelemetryRecorder;
   readonly accessLog: AccessLog;
   readonly directory: () => DirectoryRpc;

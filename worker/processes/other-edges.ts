@@ -42,13 +42,13 @@ export async function hearOthers(request: Request, edge: Edge): Promise<Response
   const roles = await rolesOf(request, edge.env).catch(() => new Set());
   if (!roles.has('admin')) return null;
   const purged = (await request.json()) as PurgedHere;
-  for (const [groupId, viewstamp] of purged.seen) edge.shards.sawPurge(groupId, viewstamp);
+  for (const [groupId, viewstamp] of purged.seen) edge.shards.cache.sawPurge(groupId, viewstamp);
   forgetOwn(edge, purged);
   return new Response(null, { status: 204 });
 }
 
 function forgetOwn(edge: Edge, { keys, marks = [], ownersSince }: PurgedHere): void {
-  edge.shards.sawPurgeUnder(ownersSince);
+  edge.shards.cache.sawPurgeUnder(ownersSince);
   const config = edge.snapshots.peek()?.config;
   // Nothing has been kept before the first configuration.
   if (config === undefined) return;

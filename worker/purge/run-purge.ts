@@ -50,7 +50,7 @@ export async function purgeSelection(
   const seen = Object.entries(answer.bookmarks);
   for (const [groupId, viewstamp] of seen) {
     session?.saw(groupId, viewstamp);
-    edge.shards.sawPurge(groupId, viewstamp);
+    edge.shards.cache.sawPurge(groupId, viewstamp);
   }
   const { ownersSince } = answer;
   session?.wentBy(ownersSince);

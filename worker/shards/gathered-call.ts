@@ -13,6 +13,7 @@ import type {
   MemberAddress,
   ShardReplicaRpc,
 } from '../../durable-objects/interfaces/shard-replica.ts';
+import { discard } from '../../runtime/discard.ts';
 
 /** What concurrent requests of an isolate can ask together. */
 export type CommonOp = GatheredOp | { readonly type: 'lookup'; readonly query: LookupQuery };
@@ -79,4 +80,9 @@ async function callWithOps(
 export function kindOf(op: CommonOp, place: string): string {
   if (op.type === 'command') return op.type;
   return op.type === 'read' ? op.need.level : `lookup ${op.query.level} ${place}`;
+}
+
+/** Cancels the body of a reply that nobody will read. */
+export function discardBody(answer: CommonOutcome): void {
+  if (answer.type === 'decision' || answer.type === 'found') discard(answer.body);
 }

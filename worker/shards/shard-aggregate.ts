@@ -7,9 +7,9 @@ import type { Folded, FoldWish } from '../../core/sharding/fold-pairs.ts';
 import { REDUCERS } from '../../core/sharding/reducers.ts';
 import type { ShardGroup, ShardMap } from '../../durable-objects/interfaces/directory.ts';
 import type { KvFoldAnswer } from '../../durable-objects/interfaces/shard-replica.ts';
+import { holdersOf } from './kv-client.ts';
 import type { Replaced, Router } from './router.ts';
 import type { ShardCaller, ShardFailure } from './shard-call.ts';
-import { holdersOf } from './shard-kv-calls.ts';
 
 export interface KvTotals {
   readonly type: 'totals';

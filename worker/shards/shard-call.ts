@@ -90,6 +90,9 @@ export interface AskOptions<A> extends Omit<CallOptions<A>, 'isTypical' | 'isAsi
   readonly read?: (outcome: Answered<CommonOutcome>) => A;
 }
 
+/** It leaves time for a failover: key-value data has no other source, and the shard of a large body has just replied. */
+export const READ_DEADLINE_MS = 5_000;
+
 const NOTHING_TOLD: ToldInHeader = { suspects: null, relay: false };
 /** More names than a shard map has. */
 const IDS_MAX = 4_096;
@@ -103,12 +106,23 @@ export class ShardCaller {
   readonly #gates: ShardGates;
   /** It knows each group's primary and nearest replica. */
   readonly retries: RetryLoop;
+  #isLocated = false;
 
   constructor(parts: ShardCallParts) {
     this.#parts = parts;
     this.#gatherer = new Gatherer(parts);
     this.#gates = new ShardGates(parts);
     this.retries = new RetryLoop(parts);
+  }
+
+  get isLocated(): boolean {
+    return this.#isLocated;
+  }
+
+  /** Sets the region of this isolate, so that reads begin at the nearest replica. It is null if unknown. */
+  locate(region: string | null): void {
+    this.#isLocated = true;
+    this.retries.region = region;
   }
 
   /** Calls the group by itself. */
@@ -137,6 +151,20 @@ export class ShardCaller {
     return this.#admitted(group, deadlineMs, options, async (call, patience, onLate) =>
       answerOf(await this.#tryTogether(group, call, patience, op, (late) => onLate(answerOf(late)))),
     );
+  }
+
+  /** Sends `op` in a batch. A reply that is too large for the batch is requested again by a call of its own. */
+  async askOrCall<A extends Answered<CommonOutcome>>(
+    group: ShardGroup,
+    deadlineMs: number,
+    op: CommonOp,
+    alone: Attempt<A>,
+    options: Omit<AskOptions<Answered<CommonOutcome>>, 'read'>,
+    aloneOptions = options,
+  ): Promise<CallOutcome<Answered<CommonOutcome> | A>> {
+    const outcome = await this.ask(group, deadlineMs, op, options);
+    if (outcome.type !== 'answered' || outcome.answer.type !== 'too-much') return outcome;
+    return this.call(group, READ_DEADLINE_MS, alone, { ...aloneOptions, isAside: true });
   }
 
   /** Tries a given member once. Rejects as the call does, or if it takes longer than `deadlineMs`. */

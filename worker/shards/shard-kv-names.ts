@@ -6,16 +6,14 @@ import type { ShardGroup, ShardMap } from '../../durable-objects/interfaces/dire
 import type { KvNamesAnswer } from '../../durable-objects/interfaces/shard-replica.ts';
 import type { CallFailed } from '../../runtime/retry-loop.ts';
 import { failureAmong, type Leg } from './router.ts';
-import type { ShardCaller, ShardFailure } from './shard-call.ts';
-import type { KvCallParts } from './shard-kv-calls.ts';
+import type { ClientParts } from './send-command.ts';
+import { READ_DEADLINE_MS, type ShardCaller, type ShardFailure } from './shard-call.ts';
 
 export type NamesWanted = Omit<NamesWish, 'resumeAt'>;
 export type KvNames = { readonly type: 'names' } & Page<{ readonly name: string }>;
 
-const READ_DEADLINE_MS = 5_000;
-
 export async function kvNames(
-  { caller, router }: KvCallParts,
+  { caller, router }: Pick<ClientParts, 'caller' | 'router'>,
   map: ShardMap,
   wanted: NamesWanted,
 ): Promise<KvNames | ShardFailure> {

@@ -78,7 +78,7 @@ async function perform(edge: Edge, call: ExportCall<ShardGroup>): Promise<LinesA
   if (call.type === 'sleep') return void (await sleep(call.ms));
   const answers = await Promise.all(
     call.wishes.map(async ({ group, level, from, pauseMs }) => {
-      const lines = await edge.shards.kvExport(group, level, from, pauseMs);
+      const lines = await edge.shards.kv.exportLines(group, level, from, pauseMs);
       return lines.type === 'lines' ? lines : ({ type: 'failed', detail: lines.detail } as const);
     }),
   );

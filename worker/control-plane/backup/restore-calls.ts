@@ -122,14 +122,14 @@ function idOf({ path: { id = '' } }: AnyCall): string {
 }
 
 async function markerOf({ edge }: AnyCall, map: ShardMap): Promise<{ id: string; etag: string } | null> {
-  const read = await edge.shards.kvRead(map, MARKER, LINEARIZABLE, true);
+  const read = await edge.shards.kv.read(map, MARKER, LINEARIZABLE, true);
   if (read.type === 'absent') return null;
   if (read.type !== 'found') throw failureProblem(read);
   return { id: await new Response(read.body).text(), etag: read.etag };
 }
 
 async function writeMarker({ edge }: AnyCall, map: ShardMap, write: Write): Promise<void> {
-  const outcome = await edge.shards.write(map, MARKER, edge.newRequestId(), commandOf(MARKER_ROOM, write));
+  const outcome = await edge.shards.kv.write(map, MARKER, edge.newRequestId(), commandOf(MARKER_ROOM, write));
   if (outcome.type !== 'result') throw failureProblem(outcome);
 }
 
@@ -141,7 +141,7 @@ async function mustBeUnderWay(call: AnyCall, map: ShardMap): Promise<void> {
 /** Expired and purged rows may still be stored, so the count of rows does not tell. */
 async function hasPairs({ edge }: AnyCall, group: ShardGroup): Promise<boolean> {
   for (let from: FeedCursor | null = null; ; ) {
-    const lines = await edge.shards.kvExport(group, 'linearizable', from);
+    const lines = await edge.shards.kv.exportLines(group, 'linearizable', from);
     if (lines.type !== 'lines') throw failureProblem(lines);
     if (lines.pairs > 0 || lines.isCurrent) return lines.pairs > 0;
     from = lines.cursor;

@@ -23,7 +23,7 @@ export async function isInUse(
     );
     if (job === null || job.isCancelled || !job.pairs?.targets.some(isIt)) {
       if (!map.groups.some(isIt)) return 'dropped';
-      await call.edge.shards.mapOfEpoch(await shardMapOf(call), map.epoch, WAIT_MS);
+      await call.edge.shards.router.atLeast(await shardMapOf(call), map.epoch, WAIT_MS);
       return 'in-use';
     }
     if (call.edge.now() >= until) return 'pending';

@@ -2,7 +2,7 @@
 
 import type { Shard } from '../../../core/api/status.ts';
 import type { MemberStatus } from '../../../durable-objects/interfaces/shard-replica.ts';
-import type { ShardStatus } from '../../shards/shard-client.ts';
+import type { ShardStatus } from '../../shards/shard-admin.ts';
 
 /** Values are null, not zero, if the members that know them did not answer. */
 export function describeShard({ shard, groupId, holds, members }: ShardStatus): Shard {

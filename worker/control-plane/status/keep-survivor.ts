@@ -5,7 +5,7 @@ import type { ShardGroup } from '../../../durable-objects/interfaces/directory.t
 import { askDirectory, latestShardMap } from '../../api/call-object.ts';
 import type { Call } from '../../api/operation.ts';
 import { Problem } from '../../api/problem.ts';
-import type { ShardStatus } from '../../shards/shard-client.ts';
+import type { ShardStatus } from '../../shards/shard-admin.ts';
 import { isInUse, jobRuns } from './await-job.ts';
 
 /** null: there are no pairs to keep. A repeat joins the job of the first call. */

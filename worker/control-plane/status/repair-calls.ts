@@ -7,7 +7,8 @@ import type { ShardGroup } from '../../../durable-objects/interfaces/directory.t
 import { askDirectory, callObject, latestShardMap } from '../../api/call-object.ts';
 import { type Call, json, type Operation, operation } from '../../api/operation.ts';
 import { Problem } from '../../api/problem.ts';
-import type { ShardStatus } from '../../shards/shard-client.ts';
+import type { ShardStatus } from '../../shards/shard-admin.ts';
+import { eraseReplica, statusOfShards } from '../../shards/shard-admin.ts';
 import { isMajorityLost } from './describe-shard.ts';
 import { keepSurvivor } from './keep-survivor.ts';
 
@@ -94,7 +95,7 @@ export const REPAIR_CALLS: readonly Operation[] = [
         directory.declareLost(group.shard, member, call.role ?? 'admin'),
       );
       await callObject('shard-unavailable', `notify replica ${member}`, FORGET_TIMEOUT_MS, () =>
-        call.edge.shards.forget(group, member),
+        eraseReplica(call.edge.shards.caller, group, member),
       );
       return json({ shard: group.shard, member, emptied: true });
     },
@@ -162,7 +163,7 @@ function numberIn(text: string | undefined): number {
 
 async function statusOf(call: AnyCall, group: ShardGroup): Promise<ShardStatus> {
   const statuses = await callObject('shard-unavailable', 'reach the shard', STATUS_TIMEOUT_MS, () =>
-    call.edge.shards.status({ epoch: 0, slots: [], groups: [group] }),
+    statusOfShards(call.edge.shards.caller, { epoch: 0, slots: [], groups: [group] }),
   );
   const [status] = statuses;
   if (status === undefined) throw unknown(`shard ${group.shard}`);
@@ -172,7 +173,7 @@ async function statusOf(call: AnyCall, group: ShardGroup): Promise<ShardStatus> 
 /** Names of the members that did not answer. */
 export async function forgetAll(call: AnyCall, group: ShardGroup): Promise<string[]> {
   const told = await Promise.allSettled(
-    group.members.map((_, index) => call.edge.shards.forget(group, index)),
+    group.members.map((_, index) => eraseReplica(call.edge.shards.caller, group, index)),
   );
   return group.members.flatMap(({ name }, index) => (told[index]?.status === 'rejected' ? [name] : []));
 }

@@ -9,7 +9,8 @@ import { sleep } from '../../../runtime/waiting.ts';
 import { askDirectory, callObject, shardMapOf } from '../../api/call-object.ts';
 import { type Call, json, type Operation, operation } from '../../api/operation.ts';
 import { Problem } from '../../api/problem.ts';
-import type { ShardStatus } from '../../shards/shard-client.ts';
+import type { ShardStatus } from '../../shards/shard-admin.ts';
+import { statusOfShards } from '../../shards/shard-admin.ts';
 import { describeShard } from './describe-shard.ts';
 
 type AnyCall = Call<unknown, unknown>;
@@ -117,6 +118,6 @@ export async function shardsOf(call: AnyCall, map?: ShardMap): Promise<Shard[]> 
 export async function shardStatusesOf(call: AnyCall, map?: ShardMap): Promise<readonly ShardStatus[]> {
   const asked = map ?? (await shardMapOf(call));
   return callObject('shard-unavailable', 'reach the shards', STATUS_TIMEOUT_MS, () =>
-    call.edge.shards.status(asked),
+    statusOfShards(call.edge.shards.caller, asked),
   );
 }

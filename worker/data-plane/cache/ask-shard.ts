@@ -16,10 +16,12 @@ import { type Bookmark, decodeBookmark, mergeBookmarks } from '../../../core/rep
 import { bookmarkUnder } from '../../../core/replication/client/bookmark-epoch.ts';
 import { allowsCopies, type Consistency } from '../../../core/replication/client/read-level.ts';
 import { fetchIdOf } from '../../../core/replication/state/commands.ts';
+import { shardOfKey } from '../../../core/sharding/key-owners.ts';
 import { sleep } from '../../../runtime/waiting.ts';
 import { keyInPool, keyOfDiverted } from '../../isolate/uncacheable-keys.ts';
+import type { Lookup, LookupWish } from '../../shards/cache-client.ts';
+import { groupOfKey } from '../../shards/group-of-key.ts';
 import type { ShardFailure } from '../../shards/shard-call.ts';
-import type { Lookup, LookupWish } from '../../shards/shard-client.ts';
 import { type EarlyAnswer, questionOf } from '../request/early-lookup.ts';
 import type { Visit } from '../request/visit.ts';
 import {
@@ -163,7 +165,7 @@ class ShardInquiry {
       wantLease: method === 'GET',
       asker: this.#asker,
       storesFromSecond: route.cache.storeOnSecondRequest,
-      seenT: edge.renewals.seenIn(edge.shards.groupOf(snapshot.shardMap, this.#keyed.key).groupId),
+      seenT: edge.renewals.seenIn(groupOfKey(snapshot.shardMap, this.#keyed.key).groupId),
     };
   }
 
@@ -251,11 +253,7 @@ class ShardInquiry {
     if (failure.type === 'unavailable' && failure.isShed) return { type: 'shed' };
     const { edge, snapshot, context } = this.#visit;
     edge.snapshots.doubt();
-    edge.telemetry.shardTrouble(
-      'cache-bypassed',
-      edge.shards.shardOf(snapshot.shardMap, this.#keyed.key),
-      context,
-    );
+    edge.telemetry.shardTrouble('cache-bypassed', shardOfKey(snapshot.shardMap, this.#keyed.key), context);
     return withoutShard(this.#visit, this.#keyed);
   }
 }
@@ -266,14 +264,14 @@ async function lookUpOnce(
   askedAt: number,
   wish: LookupWish,
 ): Promise<EarlyAnswer> {
-  const early = tally.early && (await tally.early.take(questionOf(edge.shards, snapshot.shardMap, wish)));
-  return early ?? { lookup: await edge.shards.lookup(snapshot.shardMap, wish), askedAt };
+  const early = tally.early && (await tally.early.take(questionOf(snapshot.shardMap, wish)));
+  return early ?? { lookup: await edge.shards.cache.lookup(snapshot.shardMap, wish), askedAt };
 }
 
 /** Adds a group's place to the bookmark of the client's session. */
 function see(visit: Visit, { groupId, bookmark }: Confirmation): void {
   if (visit.route.cache.consistency !== 'session') return;
-  const map = visit.edge.shards.newestMap(visit.snapshot.shardMap);
+  const map = visit.edge.shards.router.newest(visit.snapshot.shardMap);
   visit.session = bookmarkUnder(mergeBookmarks(sessionOf(visit), { [groupId]: bookmark }), map);
 }
 

@@ -92,7 +92,7 @@ async function withToken(
   const { key } = visit.keyedUrl;
   const isReadHere = visit.routeFor('GET')?.id === route.id;
   if (answer.forward !== 'method' || !isReadHere || edge.uncacheable.has(keyOfPosts(key))) return answer;
-  const asked = edge.shards.lookup(snapshot.shardMap, {
+  const asked = edge.shards.cache.lookup(snapshot.shardMap, {
     key,
     method: 'POST',
     fields: [],

@@ -290,7 +290,7 @@ async function write(visit: Visit, plan: FillToMake, body: Segments): Promise<vo
     await purgeKeys(visit, new Set([key]), [], { ...command, purges: true }).finally(letGo);
     return;
   }
-  const outcome = await edge.shards
+  const outcome = await edge.shards.cache
     .write(snapshot.shardMap, key, edge.newRequestId(), command, isStored)
     .finally(letGo);
   keepFilled(visit, { key, tags }, { stored, body }, outcome, sentAt);

@@ -32,7 +32,7 @@ export function updateByHead(visit: Visit, cached: CacheAnswer, origin: Answered
 }
 
 async function markStale({ edge, snapshot }: Visit, key: string): Promise<void> {
-  await edge.shards.write(snapshot.shardMap, key, edge.newRequestId(), {
+  await edge.shards.cache.write(snapshot.shardMap, key, edge.newRequestId(), {
     type: 'purge',
     selector: { type: 'url', key },
     soft: true,
@@ -48,7 +48,7 @@ async function storeAnew(
   { stored, variant, keepMs }: { stored: StoredResponse; variant: string; keepMs: number },
 ): Promise<void> {
   const { edge, snapshot } = visit;
-  const lookup = await edge.shards.lookup(snapshot.shardMap, {
+  const lookup = await edge.shards.cache.lookup(snapshot.shardMap, {
     key,
     method: 'GET',
     fields: withoutConditions(visit.fields),
@@ -63,13 +63,13 @@ async function storeAnew(
   const read = storedTagsOf(stored.fields, key, visit);
   if (!isSame || token === null || read.type === 'refused') {
     discard(body);
-    if (token !== null) await edge.shards.release(snapshot.shardMap, key, token);
+    if (token !== null) await edge.shards.cache.release(snapshot.shardMap, key, token);
     return;
   }
   const buffered = await bufferStored(edge, body, bodyBytes);
   if (buffered === null || buffered === 'no-memory') {
     discard(body);
-    await edge.shards.release(snapshot.shardMap, key, token);
+    await edge.shards.cache.release(snapshot.shardMap, key, token);
     return;
   }
   const meta = encodeStored({ ...stored, sentAt: edge.now() });
@@ -84,5 +84,7 @@ async function storeAnew(
     ttlMs: keepMs,
     tags,
   } as const;
-  await edge.shards.write(snapshot.shardMap, key, edge.newRequestId(), command, true).finally(buffered.close);
+  await edge.shards.cache
+    .write(snapshot.shardMap, key, edge.newRequestId(), command, true)
+    .finally(buffered.close);
 }

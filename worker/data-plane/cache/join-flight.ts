@@ -69,7 +69,7 @@ export async function partOfFlight(
   const localFetch = edge.flights.heldHere(key, edge.now());
   if (localFetch === null || localFetch.answer === null || !isNear(visit, localFetch.answer)) return null;
   // As for all that join a fetch, a majority must confirm that no purge came between.
-  const lookup = await edge.shards.lookup(snapshot.shardMap, {
+  const lookup = await edge.shards.cache.lookup(snapshot.shardMap, {
     key,
     method,
     fields: withoutRange(fields),
@@ -82,7 +82,8 @@ export async function partOfFlight(
   if (lookup.type !== 'decision') return null;
   discard(lookup.body);
   // The fetch has ended meanwhile, so this lookup got the lease.
-  if (lookup.lease !== null) context.waitUntil(edge.shards.release(snapshot.shardMap, key, lookup.lease));
+  if (lookup.lease !== null)
+    context.waitUntil(edge.shards.cache.release(snapshot.shardMap, key, lookup.lease));
   const nowMs = edge.now();
   const { answer } = localFetch;
   const isConfirmed = lookup.takenBy && fetchIdOf(lookup.takenBy) === localFetch.fetchId;

@@ -1,7 +1,7 @@
 // Reads a popular large body from its shard into memory, so that it can be kept like a small one.
 import type { HeldResponse } from '../../../core/cache/memory/memory-tier.ts';
 import { holdMemory } from '../../../runtime/hold-memory.ts';
-import type { Lookup } from '../../shards/shard-client.ts';
+import type { Lookup } from '../../shards/cache-client.ts';
 import { INLINE_BODY_BYTES } from '../../shards/staging.ts';
 import { BodySource } from '../bodies/body-source.ts';
 import type { Visit } from '../request/visit.ts';

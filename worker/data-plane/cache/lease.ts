@@ -74,7 +74,7 @@ function holdBypassFetch(visit: Visit, running: BypassFetch): () => void {
 function keepLease(visit: Visit, key: string, lease: FillToken, goesOn: () => void): () => void {
   return keepAlive(visit, () => {
     goesOn();
-    visit.context.waitUntil(visit.edge.shards.renew(visit.snapshot.shardMap, key, lease));
+    visit.context.waitUntil(visit.edge.shards.cache.renew(visit.snapshot.shardMap, key, lease));
   });
 }
 
@@ -108,7 +108,7 @@ export function reportProgress(visit: Visit, key: string, token: FillToken): () 
     const nowMs = edge.now();
     if (nowMs - toldAt < RENEW_EVERY_MS) return;
     toldAt = nowMs;
-    context.waitUntil(edge.shards.renew(snapshot.shardMap, key, token));
+    context.waitUntil(edge.shards.cache.renew(snapshot.shardMap, key, token));
   };
 }
 
@@ -123,7 +123,8 @@ export async function release(
   token: FillToken,
   failedPool?: string,
 ): Promise<void> {
-  if (holdsLease(visit)) await visit.edge.shards.release(visit.snapshot.shardMap, key, token, failedPool);
+  if (holdsLease(visit))
+    await visit.edge.shards.cache.release(visit.snapshot.shardMap, key, token, failedPool);
 }
 
 /** Fetches. If that fails, gives the lease back, and lets go of the stored bodies. */

@@ -11,8 +11,10 @@ import type { CopySource } from '../../../core/replication/client/copy-renewals.
 import { allowsCopies } from '../../../core/replication/client/read-level.ts';
 import { marksOfCopy } from '../../../core/replication/state/change-marks.ts';
 import type { Edge } from '../../isolate/edge.ts';
+import type { Lookup } from '../../shards/cache-client.ts';
+import { groupOfKey } from '../../shards/group-of-key.ts';
+import type { WriteOutcome } from '../../shards/send-command.ts';
 import type { ShardFailure } from '../../shards/shard-call.ts';
-import type { Lookup, WriteOutcome } from '../../shards/shard-client.ts';
 import { INLINE_BODY_BYTES } from '../../shards/staging.ts';
 import type { Visit } from '../request/visit.ts';
 import type { CacheHit, KeyedLookup } from './cache-answer.ts';
@@ -55,13 +57,13 @@ async function renew(
   { key, policy }: KeyedLookup,
   groupId: string,
 ): Promise<void> {
-  const group = edge.shards.groupOf(snapshot.shardMap, key);
+  const group = groupOfKey(snapshot.shardMap, key);
   // The key has moved, so its copy ends, and its lookup would tell nothing about the others.
   if (group.groupId !== groupId) return;
   const hasBackups = group.members.length > 1;
   for (const level of hasBackups ? (['bounded', 'linearizable'] as const) : (['linearizable'] as const)) {
     const askedAt = edge.now();
-    const lookup = await edge.shards.lookup(snapshot.shardMap, {
+    const lookup = await edge.shards.cache.lookup(snapshot.shardMap, {
       key,
       method: 'HEAD',
       fields: [],

@@ -73,7 +73,7 @@ function placesOf(visit: Visit, { key, keyParts, policy }: KeyedLookup, body: Ch
     keep: (hash, bytes) => context.waitUntil(edge.platformCache.keepChunk(key, hash, bytes)),
     async fromShard(span) {
       const asked = { key, keyParts, policy, fields: visit.forCache().fields, fallback: visit.fallbackNow() };
-      const sent = await edge.shards.chunks(snapshot.shardMap, asked, { body, span });
+      const sent = await edge.shards.cache.chunks(snapshot.shardMap, asked, { body, span });
       if (!(sent?.body instanceof ReadableStream)) return null;
       return { body: sent.body, span: sent.span ?? { first: 0, last: sent.bodyBytes - 1 } };
     },

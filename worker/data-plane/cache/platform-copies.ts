@@ -7,7 +7,8 @@ import { decideReuse } from '../../../core/cache/serving/reuse.ts';
 import type { SharedSource } from '../../../core/replication/client/copy-renewals.ts';
 import type { Edge } from '../../isolate/edge.ts';
 import type { PlatformCopy } from '../../isolate/platform-cache.ts';
-import type { Lookup } from '../../shards/shard-client.ts';
+import type { Lookup } from '../../shards/cache-client.ts';
+import { groupOfKey } from '../../shards/group-of-key.ts';
 import type { Visit } from '../request/visit.ts';
 import type { CacheHit, KeyedLookup } from './cache-answer.ts';
 import { heldBytesMax, hitOfCopy, maySend } from './large-copies.ts';
@@ -17,14 +18,15 @@ export async function takeCopy(visit: Visit, keyed: KeyedLookup): Promise<CacheH
   const { key, keyParts, isAlias, policy } = keyed;
   const { edge, snapshot, request, fields } = visit;
   const askedAt = edge.now();
-  const { groupId } = edge.shards.groupOf(snapshot.shardMap, key);
+  const { groupId } = groupOfKey(snapshot.shardMap, key);
   // Without a recent contact no copy could be used, so none is looked for.
-  if (!edge.renewals.mayShare(groupId, askedAt) || edge.shards.isBehindPurge(snapshot.shardMap)) return null;
+  if (!edge.renewals.mayShare(groupId, askedAt) || edge.shards.cache.isBehindPurge(snapshot.shardMap))
+    return null;
   const copy = await edge.platformCache.find(key);
   const nowMs = edge.now();
   if (copy === null || copy.groupId !== groupId) return null;
   const { stored, body, ...source } = copy;
-  const usableUntil = edge.renewals.sharedUntil(source, edge.shards.lastPurgeIn(groupId));
+  const usableUntil = edge.renewals.sharedUntil(source, edge.shards.cache.lastPurgeIn(groupId));
   if (nowMs >= usableUntil || !maySend(visit, keyed, body)) return null;
   const { decision } = decideReuse(
     { method: request.method, fields, keyParts, isAlias, fallback: visit.fallbackNow() },

@@ -6,8 +6,8 @@ import { marksOfScopes } from '../../../core/purging/plan-purge.ts';
 import { sleep, within } from '../../../runtime/waiting.ts';
 import type { Edge } from '../../isolate/edge.ts';
 import { forgetCopies, type PurgedHere } from '../../processes/other-edges.ts';
+import type { WriteOutcome } from '../../shards/send-command.ts';
 import type { ShardFailure } from '../../shards/shard-call.ts';
-import type { WriteOutcome } from '../../shards/shard-client.ts';
 import type { UnstagedCommand } from '../../shards/staging.ts';
 import type { Visit } from '../request/visit.ts';
 
@@ -39,7 +39,7 @@ export async function purgeKeys(
   const purges = [...keys].map(async (key) => {
     const command: UnstagedCommand =
       key === fill?.key ? fill : { type: 'purge', selector: { type: 'url', key } };
-    const outcome = await edge.shards.write(snapshot.shardMap, key, edge.newRequestId(), command);
+    const outcome = await edge.shards.cache.write(snapshot.shardMap, key, edge.newRequestId(), command);
     if (outcome.type === 'result' && outcome.result.type === 'filled') isStored = true;
     if (outcome.type === 'result') unconfirmed.delete(key);
     await forgetCopies(edge, { keys: [key], ...placeOf(visit, outcome) });
@@ -92,7 +92,7 @@ async function purgeBatch(edge: Edge, batch: InvalidationBatch): Promise<boolean
       .purgeCoordinator()
       .purge({ ...batch, by: 'origin', ...nothingElse });
     const seen = Object.entries(bookmarks);
-    for (const [groupId, viewstamp] of seen) edge.shards.sawPurge(groupId, viewstamp);
+    for (const [groupId, viewstamp] of seen) edge.shards.cache.sawPurge(groupId, viewstamp);
     if (type === 'done')
       await forgetCopies(edge, { keys: batch.keys, marks: marksOfScopes(batch), seen, ownersSince });
     return type === 'done';
@@ -102,6 +102,6 @@ async function purgeBatch(edge: Edge, batch: InvalidationBatch): Promise<boolean
 }
 
 function placeOf({ edge, snapshot }: Visit, outcome: WriteOutcome | ShardFailure): Omit<PurgedHere, 'keys'> {
-  const { ownersSince } = edge.shards.newestMap(snapshot.shardMap);
+  const { ownersSince } = edge.shards.router.newest(snapshot.shardMap);
   return { seen: outcome.type === 'result' ? [[outcome.groupId, outcome.bookmark]] : [], ownersSince };
 }

@@ -1,7 +1,7 @@
 // Reads what a shard answered to a lookup.
 import { discard } from '../../../runtime/discard.ts';
+import type { Lookup } from '../../shards/cache-client.ts';
 import type { ShardFailure } from '../../shards/shard-call.ts';
-import type { Lookup } from '../../shards/shard-client.ts';
 import type { CacheAnswer } from './cache-answer.ts';
 import { readStored } from './read-stored.ts';
 

@@ -16,7 +16,8 @@ import { HOLD_MS } from '../../../core/replication/reads/held-lookups.ts';
 import type { FillToken } from '../../../core/replication/state/commands.ts';
 import { discard } from '../../../runtime/discard.ts';
 import { sleep, within } from '../../../runtime/waiting.ts';
-import type { HeldLookup, Lookup, LookupWish } from '../../shards/shard-client.ts';
+import type { HeldLookup, Lookup, LookupWish } from '../../shards/cache-client.ts';
+import { groupOfKey } from '../../shards/group-of-key.ts';
 import type { Visit } from '../request/visit.ts';
 import type { CacheHit, KeyedLookup } from './cache-answer.ts';
 import { takeCopy } from './platform-copies.ts';
@@ -73,7 +74,7 @@ export class RemoteFetch {
     const { key } = this.#keyed;
     this.#notice = 'none';
     if (!this.#sharesCopies() || noticePauseMs(this.#looks) === null) return null;
-    const { groupId } = edge.shards.groupOf(snapshot.shardMap, key);
+    const { groupId } = groupOfKey(snapshot.shardMap, key);
     // Quiet isolates are too few to matter, and save the look.
     if (!edge.renewalPace.isInUse(groupId, edge.now()) || !edge.renewals.mayShare(groupId, edge.now()))
       return null;
@@ -106,7 +107,7 @@ export class RemoteFetch {
   async #waitAtShard(wish: LookupWish, token: FillToken): Promise<Waited> {
     const { edge, snapshot, context } = this.#visit;
     const askedAt = edge.now();
-    const holding = edge.shards.awaitFill(snapshot.shardMap, wish, token);
+    const holding = edge.shards.cache.awaitFill(snapshot.shardMap, wish, token);
     if (this.#variant !== null && this.#sharesCopies()) {
       context.waitUntil(this.#showNotice(this.#variant, holding));
     }

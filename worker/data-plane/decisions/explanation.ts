@@ -8,7 +8,9 @@ import type { Route } from '../../../core/config/schema/schema.ts';
 import { filterQuery } from '../../../core/http/forwarding/request-filters.ts';
 import type { Target } from '../../../core/http/url/target.ts';
 import type { Candidate, ExplainedTier } from '../../../core/load-balancing/selection/explain-selection.ts';
-import type { Edge, EdgeSnapshot } from '../../isolate/edge.ts';
+import { shardOfKey } from '../../../core/sharding/key-owners.ts';
+import { slotOfKey } from '../../../core/sharding/slot-map.ts';
+import type { EdgeSnapshot } from '../../isolate/edge.ts';
 import type { RuntimeBackend, RuntimePool } from '../../isolate/runtime-pool.ts';
 
 export type TierLine = Explained['tiers'][number];
@@ -37,14 +39,13 @@ export const NOTHING_EXPLAINED: Explained = {
 
 /** Where the cache would store the response. */
 export function placeOf(
-  edge: Edge,
   { shardMap }: EdgeSnapshot,
   target: Target,
   route: Route,
 ): Pick<Explained, 'cacheKey' | 'slot' | 'shard'> {
   if (!route.cache.enabled) return { cacheKey: null, slot: null, shard: null };
   const cacheKey = cacheKeyOf(filterQuery(target, route.request), route.cache.key);
-  return { cacheKey, slot: edge.shards.slotOf(cacheKey), shard: edge.shards.shardOf(shardMap, cacheKey) };
+  return { cacheKey, slot: slotOfKey(cacheKey), shard: shardOfKey(shardMap, cacheKey) };
 }
 
 export function candidateLines(

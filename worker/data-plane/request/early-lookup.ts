@@ -4,8 +4,9 @@
 import { jsonEquals } from '../../../core/config/schema/json.ts';
 import type { ShardMap } from '../../../durable-objects/interfaces/directory.ts';
 import { discard } from '../../../runtime/discard.ts';
+import type { Lookup, LookupWish } from '../../shards/cache-client.ts';
+import { groupOfKey } from '../../shards/group-of-key.ts';
 import type { ShardFailure } from '../../shards/shard-call.ts';
-import type { Lookup, LookupWish, ShardClient } from '../../shards/shard-client.ts';
 
 export interface EarlyAnswer {
   readonly lookup: Lookup | ShardFailure;
@@ -18,10 +19,10 @@ export interface EarlyAsked extends EarlyAnswer {
 }
 
 /** All that decides what a lookup finds. */
-export function questionOf(shards: ShardClient, map: ShardMap, wish: LookupWish): object {
+export function questionOf(map: ShardMap, wish: LookupWish): object {
   const { key, method, fields, keyParts, isAlias, fallback, policy, chunksAbove } = wish;
   return [
-    shards.groupOf(map, key),
+    groupOfKey(map, key),
     key,
     method,
     fields,

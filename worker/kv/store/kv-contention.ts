@@ -1,6 +1,7 @@
 // For writers that read first and compete for a key: where its shard is, and a turn against writers that do not read.
 import { kvEntryKey } from '../../../core/sharding/entry-key.ts';
 import { shardMapOf } from '../../api/call-object.ts';
+import { groupOfKey } from '../../shards/group-of-key.ts';
 import type { Caller } from './kv-store.ts';
 
 export async function placeOfKey(
@@ -8,7 +9,7 @@ export async function placeOfKey(
   namespace: string,
   key: string,
 ): Promise<{ readonly shard: number; readonly region: string }> {
-  const { shard, members } = caller.edge.shards.groupOf(await shardMapOf(caller), kvEntryKey(namespace, key));
+  const { shard, members } = groupOfKey(await shardMapOf(caller), kvEntryKey(namespace, key));
   return { shard, region: members[0]?.region ?? '' };
 }
 
@@ -16,6 +17,6 @@ export async function placeOfKey(
 export async function reserveKey(caller: Caller, namespace: string, key: string): Promise<() => void> {
   const { edge, context } = caller;
   const [map, entryKey, id] = [await shardMapOf(caller), kvEntryKey(namespace, key), edge.newRequestId()];
-  await edge.shards.reserve(map, { key: entryKey, id, isHeld: true });
-  return () => context.waitUntil(edge.shards.reserve(map, { key: entryKey, id, isHeld: false }));
+  await edge.shards.kv.reserve(map, { key: entryKey, id, isHeld: true });
+  return () => context.waitUntil(edge.shards.kv.reserve(map, { key: entryKey, id, isHeld: false }));
 }

@@ -2,6 +2,7 @@
 import { kvRoom } from '../../../core/sharding/entry-key.ts';
 import { shardMapOf } from '../../api/call-object.ts';
 import type { Call } from '../../api/operation.ts';
+import { kvNames } from '../../shards/shard-kv-names.ts';
 import { encodeCursor, nameIn } from './kv-cursor.ts';
 import { failureProblem } from './kv-writes.ts';
 
@@ -14,7 +15,7 @@ export async function pageOfNames(
   // No listing of keys has an empty group, so their cursors are refused here.
   const listing = kvRoom(groupsOf ?? '', '');
   const after = cursor === undefined ? null : nameIn(cursor, listing, '');
-  const page = await call.edge.shards.kvNames(await shardMapOf(call), { groupsOf, after, limit });
+  const page = await kvNames(call.edge.shards, await shardMapOf(call), { groupsOf, after, limit });
   if (page.type !== 'names') throw failureProblem(page);
   return {
     names: page.entries.map(({ name }) => name),

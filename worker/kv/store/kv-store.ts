@@ -8,6 +8,7 @@ import type { Consistency, ReadWish } from '../../../core/replication/client/rea
 import type { PageEntry } from '../../../core/replication/state/client-requests.ts';
 import type { Viewstamp } from '../../../core/replication/state/viewstamp.ts';
 import { kvEntryKey, kvRoom } from '../../../core/sharding/entry-key.ts';
+import { shardOfKey } from '../../../core/sharding/key-owners.ts';
 import type { ShardMap } from '../../../durable-objects/interfaces/directory.ts';
 import { discard } from '../../../runtime/discard.ts';
 import { API_IDLE_MS, readStream } from '../../../runtime/read-stream.ts';
@@ -16,9 +17,10 @@ import { shardMapOf } from '../../api/call-object.ts';
 import { Problem } from '../../api/problem.ts';
 import type { Session } from '../../api/session.ts';
 import type { Edge } from '../../isolate/edge.ts';
-import type { WriteOutcome } from '../../shards/shard-client.ts';
-import { holdersOf, type KvOp } from '../../shards/shard-kv-calls.ts';
+import { holdersOf, type KvOp } from '../../shards/kv-client.ts';
+import type { WriteOutcome } from '../../shards/send-command.ts';
 import type { UnstagedCommand } from '../../shards/staging.ts';
+import { watchSocket } from '../../shards/watch-socket.ts';
 import { kvNamespace } from './kv-address.ts';
 import { encodeCursor, nameIn } from './kv-cursor.ts';
 import { type Totals, type TotalsWish, totalsOf } from './kv-totals.ts';
@@ -88,7 +90,7 @@ export class KvStore {
 
   /** A large value comes as a stream, which the caller must read or discard. */
   async open(key: string, withBody = true): Promise<Reading<Streamable>> {
-    const found = await this.#shards.kvRead(await this.#map(), this.#entryKey(key), this.#wish, withBody);
+    const found = await this.#shards.kv.read(await this.#map(), this.#entryKey(key), this.#wish, withBody);
     if (found.type !== 'found' && found.type !== 'absent') throw failureProblem(found);
     this.#sawGroup(found.groupId, found.bookmark);
     return readingOf(found);
@@ -141,7 +143,7 @@ export class KvStore {
         return { type: 'write', reqId, aloneId, command: commandOf(this.#room, op) };
       }),
     );
-    const { outcomes, bookmarks } = await this.#shards.kvBatch(await this.#map(), wanted, this.#wish);
+    const { outcomes, bookmarks } = await this.#shards.kv.batch(await this.#map(), wanted, this.#wish);
     this.#saw(bookmarks);
     const written = outcomes.filter((outcome) => outcome.type === 'result');
     if (written.length > 0 && written.every(({ isRepeat }) => isRepeat)) this.#session?.isReplay();
@@ -224,7 +226,7 @@ export class KvStore {
     let upTo = after;
     do {
       const wanted = { namespace: this.#room, prefix, after: upTo, limit: limit - entries.length };
-      const page = await this.#shards.kvPage(map, wanted, this.#wish);
+      const page = await this.#shards.kv.page(map, wanted, this.#wish);
       if (page.type !== 'page') throw failureProblem(page);
       const [first] = seen;
       // No one bookmark would be true of both rounds, so the page ends early.
@@ -270,12 +272,14 @@ export class KvStore {
   ): Promise<PairWatch> {
     const [shards, room] = [this.#shards, this.#room];
     const newestPlace: PairWatchParts['newestPlace'] = async (map, asked) => {
-      const places = await shards.newestPlaces(map, asked);
+      const places = await shards.kv.newestPlaces(map, asked);
       if (places.type !== 'places') throw failureProblem(places);
       return places.bookmarks;
     };
-    const parts = { shards, room, prefix, newestPlace, map: () => shardMapOf(this.#caller), ...client };
-    const first = await shards.mapOfEpoch(await this.#map(), epochIn(known ?? {}), MAP_WAIT_MS);
+    const openSocket: PairWatchParts['openSocket'] = (group, replica) =>
+      watchSocket(shards.caller, group, replica);
+    const parts = { openSocket, room, prefix, newestPlace, map: () => shardMapOf(this.#caller), ...client };
+    const first = await shards.router.atLeast(await this.#map(), epochIn(known ?? {}), MAP_WAIT_MS);
     const { map, since } = known === null ? await endOfLogs(parts, first) : { map: first, since: known };
     const connected = async (firstMap: ShardMap): Promise<PairWatch> => {
       const watch = new PairWatch({ ...parts, firstMap, since, isResumed: known !== null });
@@ -306,7 +310,7 @@ export class KvStore {
     idempotencyKey: string | undefined,
   ): Promise<WriteOutcome> {
     const reqId = await this.#requestId(key, idempotencyKey);
-    const outcome = await this.#shards.write(await this.#map(), this.#entryKey(key), reqId, command);
+    const outcome = await this.#shards.kv.write(await this.#map(), this.#entryKey(key), reqId, command);
     if (outcome.type !== 'result') throw failureProblem(outcome);
     this.#sawGroup(outcome.groupId, outcome.bookmark);
     if (outcome.isRepeat) this.#session?.isReplay();
@@ -329,7 +333,7 @@ export class KvStore {
   }
 
   #shardOf(map: ShardMap, key: string): number {
-    return this.#shards.shardOf(map, this.#entryKey(key));
+    return shardOfKey(map, this.#entryKey(key));
   }
 
   #saw(bookmark: Bookmark): void {

@@ -7,7 +7,8 @@ import type { FoldWish, Grouping, GroupTotals } from '../../../core/sharding/fol
 import { REDUCERS } from '../../../core/sharding/reducers.ts';
 import type { ShardMap } from '../../../durable-objects/interfaces/directory.ts';
 import { invalid, Problem } from '../../api/problem.ts';
-import type { ShardClient } from '../../shards/shard-client.ts';
+import { kvTotals } from '../../shards/shard-aggregate.ts';
+import type { ShardClients } from '../../shards/shard-clients.ts';
 import { encodeCursor, nameIn } from './kv-cursor.ts';
 import { failureProblem } from './kv-writes.ts';
 
@@ -38,7 +39,7 @@ const OF_INTEGERS: ReadonlySet<string> = new Set(['sum', 'min', 'max']);
 
 /** @param room the namespace, or what `kvRoom` makes of it and a group */
 export async function totalsOf(
-  shards: Pick<ShardClient, 'kvTotals'>,
+  shards: ShardClients,
   map: ShardMap,
   room: string,
   wanted: TotalsWish,
@@ -53,7 +54,7 @@ export async function totalsOf(
   const reducers = of.filter((one) => one.startsWith(REDUCER)).map((one) => one.slice(REDUCER.length));
   const integers = of.some((one) => OF_INTEGERS.has(one));
   const fold: FoldWish = { groupBy, after, limit, integers, reducers };
-  const found = await shards.kvTotals(map, { namespace: room, prefix, fold }, wish);
+  const found = await kvTotals(shards, map, { namespace: room, prefix, fold }, wish);
   if (found.type === 'reducer-failed') {
     throw new Problem('reducer-failed', `The reducer "${found.reducer}" failed: ${found.message}`);
   }

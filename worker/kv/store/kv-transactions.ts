@@ -4,11 +4,12 @@ import type { FieldError } from '../../../core/config/schema/field-error.ts';
 import type { Bookmark } from '../../../core/replication/client/bookmark.ts';
 import type { CommandResult, PairWrite } from '../../../core/replication/state/commands.ts';
 import { commandBytes } from '../../../core/replication/state/sizes.ts';
+import { shardOfKey } from '../../../core/sharding/key-owners.ts';
 import { BYTES_MAX, INLINE_TOTAL_MAX, KEYS_MAX } from '../../../core/transactions/limits.ts';
 import type { Absence } from '../../../core/transactions/unchanged.ts';
 import type { ShardMap } from '../../../durable-objects/interfaces/directory.ts';
 import { invalid, Problem } from '../../api/problem.ts';
-import type { ShardClient } from '../../shards/shard-client.ts';
+import type { ShardClients } from '../../shards/shard-clients.ts';
 import type { StagedWrite } from '../../shards/shard-transactions.ts';
 import { ATOMIC_BYTES_MAX, INLINE_BODY_BYTES, stageable } from '../../shards/staging.ts';
 import { type Pair, readingOf } from './kv-value.ts';
@@ -58,19 +59,19 @@ export async function stagedWritesOf(room: string, ops: readonly Operation[]): P
 
 /** `staged`: at least one. */
 export async function writeTogether(
-  shards: ShardClient,
+  shards: ShardClients,
   map: ShardMap,
   reqId: string,
   staged: readonly StagedWrite[],
 ): Promise<Written> {
   const command = { type: 'atomic', writes: staged.map(({ write }) => write) } as const;
   const firstKey = command.writes[0]?.key ?? '';
-  const home = shards.shardOf(map, firstKey);
+  const home = shardOfKey(map, firstKey);
   const isLocal = ({ write, chunks }: StagedWrite) =>
-    chunks.length === 0 && shards.shardOf(map, write.key) === home;
+    chunks.length === 0 && shardOfKey(map, write.key) === home;
   let maybeDone = false;
   if (staged.every(isLocal) && commandBytes(command) <= ATOMIC_BYTES_MAX) {
-    const outcome = await shards.write(map, firstKey, reqId, command);
+    const outcome = await shards.kv.write(map, firstKey, reqId, command);
     if (outcome.type === 'result') {
       const { result, groupId, bookmark, isRepeat = false } = outcome;
       return { result, groupId, isRepeat, bookmarks: { [groupId]: bookmark } };
@@ -87,7 +88,7 @@ export async function writeTogether(
 
 /** `keys`: of entries. The snapshots are in their order. */
 export async function snapshotsOf(
-  shards: ShardClient,
+  shards: ShardClients,
   map: ShardMap,
   keys: readonly string[],
   withBodies: boolean,

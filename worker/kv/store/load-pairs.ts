@@ -32,7 +32,7 @@ export function loadPairs(
   const { edge } = upload;
   return load(upload, problemOf, async (commands) => {
     const ops = commands.map((command) => ({ type: 'write', reqId: edge.newRequestId(), command }) as const);
-    const { outcomes } = await edge.shards.kvBatch(map, ops, LINEARIZABLE);
+    const { outcomes } = await edge.shards.kv.batch(map, ops, LINEARIZABLE);
     return outcomes.map((outcome) => {
       if (outcome.type === 'unavailable' || outcome.type === 'outcome-unknown') throw failureProblem(outcome);
       return outcome.type === 'result' ? outcome.result : null;
@@ -45,7 +45,7 @@ export function loadClosedGroups(upload: Upload, map: ShardMap): Promise<void> {
   const { edge } = upload;
   const write = (command: Loaded) => {
     const loaded = { ...command, isLoaded: true } as const;
-    return edge.shards.writeInto(map, command.key, loaded);
+    return edge.shards.kv.writeInto(map, command.key, loaded);
   };
   return load(
     upload,

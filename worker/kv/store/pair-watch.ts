@@ -9,8 +9,7 @@ import type { ShardGroup, ShardMap } from '../../../durable-objects/interfaces/d
 import type { ToldPair, WatchAnswer, WatchQuestion } from '../../../durable-objects/interfaces/watch.ts';
 import { onDrain } from '../../../runtime/drain.ts';
 import { sleep, within } from '../../../runtime/waiting.ts';
-import type { ShardClient } from '../../shards/shard-client.ts';
-import { holdersOf } from '../../shards/shard-kv-calls.ts';
+import { holdersOf } from '../../shards/kv-client.ts';
 
 /** Proxies cut connections that are silent for longer, some after 30 s. */
 const KEEP_ALIVE_MS = 15_000;
@@ -26,7 +25,8 @@ const RETRY_MS = 1_000;
 const REAUTHORIZE_MS = 2_000;
 
 export interface PairWatchParts {
-  readonly shards: Pick<ShardClient, 'watch'>;
+  /** Rejects if the replica refuses, or does not reply. */
+  openSocket(group: ShardGroup, replica: number): Promise<WebSocket>;
   readonly firstMap: ShardMap;
   readonly room: string;
   readonly prefix: string;
@@ -182,7 +182,7 @@ export class PairWatch {
 
   async #connectTo(group: ShardGroup, member: number): Promise<void> {
     this.#connects += 1;
-    const socket = await this.#parts.shards.watch(group, member);
+    const socket = await this.#parts.openSocket(group, member);
     if (!this.#follows(group)) {
       socket.close();
       return;

@@ -35,13 +35,11 @@ function start({ groupId = 'g', probesClient = false, refuses = (_: number): boo
   const members: Member[][] = [[], [], []];
   let map = { epoch: 1, slots: [], groups: [group(groupId)] } as ShardMap;
   const watch = new PairWatch({
-    shards: {
-      async watch(_, member) {
-        if (refuses(member)) throw new Error(`member ${member} refuses`);
-        const socket = new Member();
-        members[member]?.push(socket);
-        return socket as unknown as WebSocket;
-      },
+    async openSocket(_, member) {
+      if (refuses(member)) throw new Error(`member ${member} refuses`);
+      const socket = new Member();
+      members[member]?.push(socket);
+      return socket as unknown as WebSocket;
     },
     firstMap: map,
     probesClient,

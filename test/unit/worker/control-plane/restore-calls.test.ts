@@ -6,9 +6,9 @@ import { RESTORE_CALLS } from '../../../../worker/control-plane/backup/restore-c
 const ID = '0'.repeat(64);
 const MAP = { epoch: 1, groups: [{ shard: 0, groupId: 'm1', holds: 'pairs' }] };
 
-function handle(path: string, shards: object, more: object, rebirth = vi.fn()) {
+function handle(path: string, kv: object, more: object, rebirth = vi.fn()) {
   const edge = {
-    shards,
+    shards: { kv },
     budget: {},
     now: () => 0,
     newRequestId: () => 'request',
@@ -21,15 +21,15 @@ function handle(path: string, shards: object, more: object, rebirth = vi.fn()) {
 describe('a restore', () => {
   it('erases no shard whose first pair lies behind many purged rows', async () => {
     const stretches = [0, 0, 1];
-    const shards = {
-      kvRead: async () => ({ type: 'absent' }),
-      kvExport: async (_group: unknown, _level: unknown, from: number | null) => {
+    const kv = {
+      read: async () => ({ type: 'absent' }),
+      exportLines: async (_group: unknown, _level: unknown, from: number | null) => {
         const at = from ?? 0;
         return { type: 'lines', pairs: stretches[at], isCurrent: at === 2, cursor: at + 1 };
       },
     };
     const rebirth = vi.fn().mockRejectedValue(new Error('The shard would be erased'));
-    await expect(handle('', shards, { body: { fence: 0 } }, rebirth)).rejects.toThrow('shard 0 has keys');
+    await expect(handle('', kv, { body: { fence: 0 } }, rebirth)).rejects.toThrow('shard 0 has keys');
     expect(rebirth).not.toHaveBeenCalled();
   });
 
@@ -37,15 +37,15 @@ describe('a restore', () => {
     ['Cannot store "b": its shard is full', { type: 'result', result: { type: 'full' } }],
     ['may or may not have happened', { type: 'outcome-unknown', detail: 'no answer' }],
   ])('fails if one write of a batch does: %s', async (why, outcome) => {
-    const shards = {
-      kvRead: async () => ({ type: 'found', body: ID, etag: 'e' }),
-      kvBatch: async () => ({ outcomes: [{ type: 'result', result: { type: 'stored' } }, outcome] }),
+    const kv = {
+      read: async () => ({ type: 'found', body: ID, etag: 'e' }),
+      batch: async () => ({ outcomes: [{ type: 'result', result: { type: 'stored' } }, outcome] }),
     };
     const meta = { contentType: 'text/plain' };
     const body = packWrites(
       ['a', 'b'].map((key) => ({ namespace: 'ns', key, meta, value: new Uint8Array(1) })),
     );
     const request = new Request('http://edge/', { method: 'POST', body });
-    await expect(handle('/pairs', shards, { request })).rejects.toThrow(why);
+    await expect(handle('/pairs', kv, { request })).rejects.toThrow(why);
   });
 });

@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import { EarlyKeys } from '../../../../core/cache/early-keys.ts';
 import { EarlyLookup } from '../../../../worker/data-plane/request/early-lookup.ts';
-import type { Lookup, LookupWish } from '../../../../worker/shards/shard-client.ts';
+import type { Lookup, LookupWish } from '../../../../worker/shards/cache-client.ts';
 
 const QUESTION = ['group', 'key'];
 const WISH = { key: 'key' } as LookupWish;

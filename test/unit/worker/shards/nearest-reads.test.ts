@@ -4,7 +4,8 @@ import { seededRandom } from '../../../../core/random.ts';
 import type { ShardMap } from '../../../../durable-objects/interfaces/directory.ts';
 import type { EdgeHeader } from '../../../../durable-objects/interfaces/shard-replica.ts';
 import { sleep } from '../../../../runtime/waiting.ts';
-import { type LookupWish, ShardClient } from '../../../../worker/shards/shard-client.ts';
+import type { LookupWish } from '../../../../worker/shards/cache-client.ts';
+import { createShardClients } from '../../../../worker/shards/shard-clients.ts';
 import type { UnstagedCommand } from '../../../../worker/shards/staging.ts';
 
 const FILL = {
@@ -30,7 +31,7 @@ function edgeIn(region: string | null, regions = ['enam', 'wnam', 'weur']) {
     },
     gathered: async () => ({ type: 'gathered', outcomes: [STORED] }),
   });
-  const client = new ShardClient({
+  const client = createShardClients({
     namespace: { idFromName: memberOf, get: (member) => member },
     now: () => world.nowMs,
     random: seededRandom(1),
@@ -40,13 +41,13 @@ function edgeIn(region: string | null, regions = ['enam', 'wnam', 'weur']) {
     heardOf: () => {},
     header: () => ({ mapEpoch: 1, configVersion: 1, healthEpoch: 1 }),
   });
-  client.locate(region);
+  client.caller.locate(region);
   return {
     world,
-    fill: (key: string) => client.write(map as unknown as ShardMap, key, '', FILL),
+    fill: (key: string) => client.cache.write(map as unknown as ShardMap, key, '', FILL),
     async read(key = 'page', level = 'bounded'): Promise<string[]> {
       const wish = { key, fields: [], wish: { level, bookmark: {} } } as unknown as LookupWish;
-      expect(await client.lookup(map as unknown as ShardMap, wish)).toMatchObject({ type: 'decision' });
+      expect(await client.cache.lookup(map as unknown as ShardMap, wish)).toMatchObject({ type: 'decision' });
       return asked.splice(0);
     },
   };

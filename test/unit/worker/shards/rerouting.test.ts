@@ -8,7 +8,10 @@ import { PairFold } from '../../../../core/sharding/fold-pairs.ts';
 import { shardOfKey } from '../../../../core/sharding/key-owners.ts';
 import type { ShardMap } from '../../../../durable-objects/interfaces/directory.ts';
 import type { MemberAddress } from '../../../../durable-objects/interfaces/shard-replica.ts';
-import { type LookupWish, ShardClient } from '../../../../worker/shards/shard-client.ts';
+import type { LookupWish } from '../../../../worker/shards/cache-client.ts';
+import { kvTotals } from '../../../../worker/shards/shard-aggregate.ts';
+import { createShardClients } from '../../../../worker/shards/shard-clients.ts';
+import { kvNames } from '../../../../worker/shards/shard-kv-names.ts';
 import { INLINE_BODY_BYTES } from '../../../../worker/shards/staging.ts';
 
 function mapOf(epoch: number, ...ids: string[]): ShardMap {
@@ -85,7 +88,7 @@ function edge(
     world.calls.push(call);
     return { groupId: call.group, view: 0, bookmark: PLACE, ...(refusal(call) || answerTo(call)) };
   };
-  const client = new ShardClient({
+  const client = createShardClients({
     namespace: {
       idFromName: () => ({}),
       get: () => new Proxy({}, { get: (_, name) => serve(String(name)) }),
@@ -126,7 +129,7 @@ describe('a write', () => {
   it('goes to the new group with the same request id', async () => {
     const { client, world, publishAfter } = edge();
     publishAfter(700);
-    expect(await ended(client.write(OLD, IN_B, 'r', put(IN_B)))).toMatchObject({
+    expect(await ended(client.kv.write(OLD, IN_B, 'r', put(IN_B)))).toMatchObject({
       type: 'result',
       groupId: 'b',
     });
@@ -139,7 +142,7 @@ describe('a write', () => {
     vi.useRealTimers();
     const { client, world } = edge(({ group, method }) => group === 'old' && method !== 'stage' && MOVED);
     world.published = NEW;
-    await client.write(OLD, IN_B, 'r', put(IN_B, INLINE_BODY_BYTES + 1));
+    await client.kv.write(OLD, IN_B, 'r', put(IN_B, INLINE_BODY_BYTES + 1));
     const calls = new Set(world.calls.map(({ group, method }) => `${method} ${group}`));
     expect([...calls]).toEqual(['stage old', 'gathered old', 'stage b', 'gathered b']);
   });
@@ -147,7 +150,7 @@ describe('a write', () => {
   it('is served by the same group when the seal is lifted', async () => {
     const liftedAt = Date.now() + 3_500;
     const { client } = edge(() => Date.now() < liftedAt && MOVED);
-    expect(await ended(client.write(OLD, IN_A, 'r', put(IN_A)))).toMatchObject({
+    expect(await ended(client.kv.write(OLD, IN_A, 'r', put(IN_A)))).toMatchObject({
       type: 'result',
       groupId: 'old',
     });
@@ -164,9 +167,9 @@ describe('a write', () => {
         const { client, world } = edge(() => answers.shift() ?? { type: 'overloaded' });
         world.published = NEW;
         const batch = () =>
-          client.kvBatch(OLD, [{ type: 'write', reqId: 'r', command: put(IN_A) }], LINEARIZABLE);
+          client.kv.batch(OLD, [{ type: 'write', reqId: 'r', command: put(IN_A) }], LINEARIZABLE);
         const outcome = isAlone
-          ? await ended(client.write(OLD, IN_A, 'r', put(IN_A)))
+          ? await ended(client.kv.write(OLD, IN_A, 'r', put(IN_A)))
           : (await ended(batch())).outcomes[0];
         expect(outcome).toMatchObject({ type });
         expect(world.calls.at(-1)?.group).toBe('a');
@@ -179,7 +182,7 @@ describe('a write', () => {
     publishAfter(0);
     const atomic = (...keys: string[]) =>
       ended(
-        client.write(OLD, IN_A, 'r', {
+        client.kv.write(OLD, IN_A, 'r', {
           type: 'atomic',
           writes: keys.map((key) => ({ type: 'delete', key, condition: null })),
         }),
@@ -197,7 +200,7 @@ it('a batch sends only what was refused again, in its order', async () => {
   const ops = [IN_B, IN_A, IN_B].map(
     (key, n) => ({ type: 'write', reqId: `r${n}`, command: put(key) }) as const,
   );
-  const { outcomes } = await ended(client.kvBatch(before, ops, LINEARIZABLE));
+  const { outcomes } = await ended(client.kv.batch(before, ops, LINEARIZABLE));
   expect(outcomes).toMatchObject([{ groupId: 'b' }, { groupId: 'a' }, { groupId: 'b' }]);
   const sent = world.calls.filter(({ group }) => group !== 'old');
   expect(sent.map((call) => call.ops?.map(({ reqId }) => reqId))).toEqual([['r1'], ['r0', 'r2']]);
@@ -211,18 +214,18 @@ it('pages, names and totals come from the groups of one map', async () => {
     return made.client;
   };
   const entries = [{ name: 'a' }, { name: 'b' }];
-  const page = fresh().kvPage(before, { namespace: 'ns', prefix: '', after: '', limit: 9 }, LINEARIZABLE);
+  const page = fresh().kv.page(before, { namespace: 'ns', prefix: '', after: '', limit: 9 }, LINEARIZABLE);
   expect(await ended(page)).toMatchObject({ entries });
-  expect(await ended(fresh().kvNames(before, { groupsOf: null, after: '', limit: 9 }))).toMatchObject({
+  expect(await ended(kvNames(fresh(), before, { groupsOf: null, after: '', limit: 9 }))).toMatchObject({
     entries,
   });
-  const totals = fresh().kvTotals(before, { namespace: 'ns', prefix: '', fold: FOLD }, LINEARIZABLE);
+  const totals = kvTotals(fresh(), before, { namespace: 'ns', prefix: '', fold: FOLD }, LINEARIZABLE);
   expect(await ended(totals)).toMatchObject({ folded: { groups: [{ count: 4 }] } });
 });
 
 it('a read gets past a member that has not heard that the seal was lifted', async () => {
   const { client, world } = edge(({ member }) => member === 0 && MOVED);
-  expect(await ended(client.kvRead(OLD, IN_A, { level: 'any', bookmark: {} }, true))).toMatchObject({
+  expect(await ended(client.kv.read(OLD, IN_A, { level: 'any', bookmark: {} }, true))).toMatchObject({
     type: 'absent',
   });
   expect(world.calls.at(-1)?.member).toBe(1);
@@ -232,7 +235,7 @@ it('forty waiting requests ask the Directory as often as one, and less and less'
   const { client, world, publishAfter } = edge();
   publishAfter(2_500);
   const reads = await ended(
-    Promise.all(Array.from({ length: 40 }, () => client.kvRead(OLD, IN_A, LINEARIZABLE, true))),
+    Promise.all(Array.from({ length: 40 }, () => client.kv.read(OLD, IN_A, LINEARIZABLE, true))),
   );
   expect(reads.filter(({ type }) => type === 'absent')).toHaveLength(40);
   expect(world.questions).toBeLessThan(30);
@@ -245,7 +248,7 @@ describe('a lookup', () => {
     const waits: number[] = [];
     for (let n = 0; n < 5; n++) {
       const askedAt = Date.now();
-      expect(await ended(client.lookup(OLD, LOOKUP))).toMatchObject({
+      expect(await ended(client.cache.lookup(OLD, LOOKUP))).toMatchObject({
         type: 'unavailable',
         detail: expect.stringContaining('moved'),
       });
@@ -253,13 +256,13 @@ describe('a lookup', () => {
     }
     expect([(waits[0] ?? 0) > 500, waits[4]]).toEqual([true, 0]);
     isMoved = false;
-    expect(await ended(client.lookup(OLD, LOOKUP))).toMatchObject({ type: 'decision' });
+    expect(await ended(client.cache.lookup(OLD, LOOKUP))).toMatchObject({ type: 'decision' });
   });
 
   it('does not tell the new group how far it knows the old one', async () => {
     const { client, world, publishAfter } = edge();
     publishAfter(0);
-    await ended(client.lookup(OLD, { ...LOOKUP, seenT: 77 }));
+    await ended(client.cache.lookup(OLD, { ...LOOKUP, seenT: 77 }));
     expect([world.calls[0]?.seenT, world.calls.at(-1)?.seenT]).toEqual([77, 0]);
   });
 
@@ -268,12 +271,15 @@ describe('a lookup', () => {
     const bookmark = { old: PLACE };
     for (const epoch of [1, 2])
       await ended(
-        client.lookup(OLD, { ...LOOKUP, wish: { level: 'session', bookmark: withEpoch(bookmark, epoch) } }),
+        client.cache.lookup(OLD, {
+          ...LOOKUP,
+          wish: { level: 'session', bookmark: withEpoch(bookmark, epoch) },
+        }),
       );
     expect(world.questions).toBe(0);
     for (const epoch of [1, 2]) {
-      client.sawPurgeUnder(epoch);
-      await ended(client.lookup(OLD, LOOKUP));
+      client.cache.sawPurgeUnder(epoch);
+      await ended(client.cache.lookup(OLD, LOOKUP));
     }
     expect(world.calls.map(({ level }) => level)).toEqual([
       'session',

@@ -10,8 +10,8 @@ import type {
   GatheredRequest,
 } from '../../../../durable-objects/interfaces/shard-replica.ts';
 import { sleep } from '../../../../runtime/waiting.ts';
-import { ShardClient } from '../../../../worker/shards/shard-client.ts';
-import type { KvOp } from '../../../../worker/shards/shard-kv-calls.ts';
+import type { KvOp } from '../../../../worker/shards/kv-client.ts';
+import { createShardClients, type ShardClients } from '../../../../worker/shards/shard-clients.ts';
 import { INLINE_BODY_BYTES } from '../../../../worker/shards/staging.ts';
 
 type Write = Extract<KvOp, { type: 'write' }>['command'];
@@ -38,9 +38,9 @@ const OVERLOADED = { type: 'overloaded' };
 const DEPOSED = { type: 'deposed', view: 1, primary: 1 };
 const STAGED = { type: 'staged' };
 
-function clientOf(member: object): ShardClient {
+function clientOf(member: object): ShardClients {
   let requests = 0;
-  return new ShardClient({
+  return createShardClients({
     namespace: { idFromName: (name) => ({ name }), get: () => member },
     now: () => 0,
     random: seededRandom(1),
@@ -53,9 +53,9 @@ function clientOf(member: object): ShardClient {
 }
 
 const WAYS = {
-  alone: (client: ShardClient, command: Write) => client.write(MAP, KEY, '', command),
-  'in a batch': async (client: ShardClient, command: Write) =>
-    (await client.kvBatch(MAP, [{ type: 'write', reqId: 'r', command }], LINEARIZABLE)).outcomes[0],
+  alone: (client: ShardClients, command: Write) => client.kv.write(MAP, KEY, '', command),
+  'in a batch': async (client: ShardClients, command: Write) =>
+    (await client.kv.batch(MAP, [{ type: 'write', reqId: 'r', command }], LINEARIZABLE)).outcomes[0],
 };
 
 const CASES: [string, object[], string][] = [
@@ -117,7 +117,7 @@ it.each(Object.entries(WAYS))(
 it('writes that share a call with a newer command still reach a primary of 0.1.0', async () => {
   const { calls, client } = olderPrimary();
   const commands = [PUT, ...NEWER, PUT, { type: 'atomic', writes: [] } as const, PUT];
-  const outcomes = await Promise.all(commands.map((command) => client.write(MAP, KEY, '', command)));
+  const outcomes = await Promise.all(commands.map((command) => client.kv.write(MAP, KEY, '', command)));
   expect(outcomes.map(({ type }) => type)).toEqual(
     commands.map((c) => (c === PUT ? 'result' : 'unavailable')),
   );

@@ -64,7 +64,7 @@ export class Edges {
       platform.after(actor, 0.1, () => {
         life.edge ??= separateEdge(this.#env);
         const { edge } = life;
-        if (!edge.shards.isLocated) edge.shards.locate(REGIONS[index] ?? null);
+        if (!edge.shards.caller.isLocated) edge.shards.caller.locate(REGIONS[index] ?? null);
         handle({ edge, context }).then(
           (value) => tell(() => resolve(value)),
           (error) => tell(() => reject(error)),

@@ -1,0 +1,290 @@
+// The edge's client for cached responses: lookups, leases, fills and purges of single keys. If a group replies `moved`,
+// the call is routed again by a newer map (router.ts).
+
+import type { ReusePolicy } from '../../core/cache/policy.ts';
+import type { SelectingFields } from '../../core/http/caching/vary.ts';
+import type { Fields } from '../../core/http/fields.ts';
+import { isOlder, wishUnder } from '../../core/replication/client/bookmark-epoch.ts';
+import { createPurgesSeen } from '../../core/replication/client/purges-seen.ts';
+import {
+  atLeast,
+  needOf,
+  promiseOf,
+  type ReadNeed,
+  type ReadWish,
+} from '../../core/replication/client/read-level.ts';
+import { HOLD_MS } from '../../core/replication/reads/held-lookups.ts';
+import type { FillToken } from '../../core/replication/state/commands.ts';
+import { primaryOf } from '../../core/replication/state/quorum.ts';
+import type { Viewstamp } from '../../core/replication/state/viewstamp.ts';
+import type { ShardGroup, ShardMap } from '../../durable-objects/interfaces/directory.ts';
+import type {
+  FillAwaited,
+  Lease,
+  LookedUp,
+  LookupAnswer,
+  LookupQuery,
+  NamedChunks,
+} from '../../durable-objects/interfaces/shard-replica.ts';
+import { RecentTexts } from '../../runtime/recent-texts.ts';
+import type { CallFailed } from '../../runtime/retry-loop.ts';
+import { sleep } from '../../runtime/waiting.ts';
+import { discardBody } from './gathered-call.ts';
+import { groupOfKey } from './group-of-key.ts';
+import type { Leg, Router } from './router.ts';
+import { type ClientParts, sendCommand, type WriteOutcome, writeFailure } from './send-command.ts';
+import { READ_DEADLINE_MS, type ShardCaller, type ShardFailure } from './shard-call.ts';
+import { stageable, type UnstagedCommand, writeDeadlineMs } from './staging.ts';
+
+export type Lookup = LookedUp & { readonly groupId: string };
+/** `not-held` also stands for any failure. */
+export type HeldLookup = Lookup | Exclude<FillAwaited, LookedUp>;
+
+export interface LookupWish {
+  readonly key: string;
+  readonly method: string;
+  readonly fields: Fields;
+  readonly keyParts: SelectingFields;
+  /** The fallback pool that the request would be sent to now, if any. */
+  readonly fallback?: string | null | undefined;
+  /** The cache key drops or reorders parameters of the URL. Default false. */
+  readonly isAlias?: boolean | undefined;
+  readonly policy: ReusePolicy;
+  readonly wish: ReadWish;
+  readonly wantLease: boolean;
+  readonly isEarly?: boolean;
+  /** Identifies a request that repeats a lookup: the lease may be its own already. */
+  readonly asker?: string;
+  readonly storesFromSecond?: boolean;
+  readonly tag?: string;
+  /** The newest change of the key's group that this isolate knows. */
+  readonly seenT?: number | undefined;
+  readonly chunksAbove?: number | undefined;
+}
+
+/** After that the origin is asked, unless the gate finds the shard only slow. Long enough to try a second member. */
+const LOOKUP_DEADLINE_MS = 1_000;
+const LOOKUP_TRY_MS = 400;
+/** Each held lookup is a call of its own, while polls of many keys share calls. */
+const HELD_LOOKUPS_MAX = 64;
+const RELEASE_DEADLINE_MS = 1_000;
+const RENEWALS_WAIT_MS = 100;
+const RENEWALS_MAX = 255;
+/** Backups apply a fill within this time (core/replication/state/limits). */
+const FILL_SPREADS_MS = 2_000;
+const FILLS_REMEMBERED = 256;
+
+export class CacheClient {
+  readonly #now: () => number;
+  readonly #newRequestId: () => string;
+  readonly #caller: ShardCaller;
+  readonly #router: Router;
+  readonly #purges = createPurgesSeen();
+  /** The newest `ownersSince` of a map under which this isolate had something purged. */
+  #purgedUnder = 0;
+  /** When this isolate last stored a response, by key. */
+  readonly #filledAt = new RecentTexts<number>(FILLS_REMEMBERED);
+  /** By group: the renewals that leave with the first one. */
+  readonly #renewals = new Map<string, { readonly more: Lease[]; readonly openedAt: number }>();
+  /** When each held lookup was sent. A cancelled request runs no `finally`, so they also end by age. */
+  readonly #held = new Set<{ readonly askedAt: number }>();
+
+  constructor({ now, newRequestId, caller, router }: ClientParts) {
+    this.#now = now;
+    this.#newRequestId = newRequestId;
+    this.#caller = caller;
+    this.#router = router;
+  }
+
+  /** Remembers a purge that this isolate requested: its later lookups read nothing older. */
+  sawPurge(groupId: string, viewstamp: Viewstamp): void {
+    this.#purges.saw(groupId, viewstamp);
+  }
+
+  /** Remembers that a purge went by this `ownersSince`: the groups of an older map may know nothing of it. */
+  sawPurgeUnder(ownersSince = 0): void {
+    this.#purgedUnder = Math.max(this.#purgedUnder, ownersSince);
+    this.#router.hearOf(ownersSince);
+  }
+
+  /** True if copies from the groups of this map may lack a purge that this isolate requested. */
+  isBehindPurge(map: ShardMap): boolean {
+    return isOlder(map, this.#purgedUnder);
+  }
+
+  /** The newest purge that this isolate requested; null if there is none. */
+  lastPurgeIn(groupId: string): Viewstamp | null {
+    return this.#purges.lastIn(groupId);
+  }
+
+  async lookup(map: ShardMap, { wish, ...asked }: LookupWish): Promise<Lookup | ShardFailure> {
+    const asker = asked.wantLease ? (asked.asker ?? this.#newRequestId()) : undefined;
+    const run = async (leg: Leg): Promise<Lookup | CallFailed> => {
+      const group = groupOfKey(leg.map, asked.key);
+      const query = { ...asked, asker, seenT: seenIn(group, map, asked) };
+      const need = this.#lookupNeed(leg.map, group, wish);
+      const found = await this.#look(leg, group, query, need);
+      if (found.type !== 'decision' || !found.isLeaseUnknown || need.level === 'linearizable') return found;
+      // A backup could not reach its primary in time. The primary itself may still give a lease.
+      const fromPrimary = await this.#look(leg, group, query, { level: 'linearizable' });
+      if (fromPrimary.type !== 'decision' && !fromPrimary.isMoved) return found;
+      discardBody(found);
+      return fromPrimary;
+    };
+    const found = await this.#router.routed(map, LOOKUP_DEADLINE_MS, run, true);
+    return found.type === 'failed'
+      ? { type: 'unavailable', detail: found.detail, isShed: found.isShed }
+      : found;
+  }
+
+  #lookupNeed(map: ShardMap, { groupId }: ShardGroup, wish: ReadWish): ReadNeed {
+    return atLeast(needOf(wishUnder(wish, map, this.#purgedUnder), groupId), this.#purges.lastIn(groupId));
+  }
+
+  async #look(
+    { turn }: Leg,
+    group: ShardGroup,
+    asked: LookupQuery,
+    need: ReadNeed,
+  ): Promise<Lookup | CallFailed> {
+    const anyMember = need.level !== 'linearizable';
+    const query = { ...asked, ...promiseOf(need) };
+    const prefersPrimary = this.#now() - (this.#filledAt.get(asked.key) ?? -Infinity) < FILL_SPREADS_MS;
+    const outcome = await this.#caller.askOrCall(
+      group,
+      LOOKUP_DEADLINE_MS,
+      { type: 'lookup', query },
+      (member, to, header): Promise<LookupAnswer> => member.lookup({ to, header, ...query }),
+      {
+        lane: `lookup ${need.level}`,
+        probe: (member, to, header) =>
+          member.lookup({ to, header, ...query, method: 'HEAD', wantLease: false }),
+        discard: discardBody,
+        // A second call would only queue behind the first.
+        tryMs: group.members.length === 1 ? LOOKUP_DEADLINE_MS : LOOKUP_TRY_MS,
+        takesLateAnswers: true,
+        anyMember,
+        prefersPrimary,
+        turn,
+      },
+      { lane: `large ${need.level}`, discard: discardBody, anyMember, prefersPrimary },
+    );
+    if (outcome.type === 'failed') return outcome;
+    const { answer } = outcome;
+    if (answer.type === 'decision') return answer;
+    throw new Error(`Unexpected answer "${answer.type}" to a lookup`);
+  }
+
+  /**
+   * Asks any member for chunks. An older release sends that range of the present response, so check their hashes. If the
+   * key has moved, they may be in the group before or after.
+   */
+  async chunks(
+    map: ShardMap,
+    asked: Pick<LookupWish, 'key' | 'fields' | 'keyParts' | 'fallback' | 'policy'>,
+    named: NamedChunks,
+  ): Promise<LookedUp | null> {
+    const fields: Fields = [...asked.fields, ['range', `bytes=${named.span.first}-${named.span.last}`]];
+    const query = { ...asked, fields, named, method: 'GET', level: 'any', wantLease: false } as const;
+    const maps = [map, this.#router.newest(map), this.#router.former() ?? map];
+    const groups = new Map(maps.map((one) => groupOfKey(one, asked.key)).map((one) => [one.groupId, one]));
+    for (const group of groups.values()) {
+      const outcome = await this.#caller.call(
+        group,
+        READ_DEADLINE_MS,
+        (member, to, header) => member.lookup({ to, header, ...query }),
+        { lane: 'large any', discard: discardBody, anyMember: true },
+      );
+      if (outcome.type === 'answered' && outcome.answer.body instanceof ReadableStream) return outcome.answer;
+    }
+    return null;
+  }
+
+  /** Has the primary that gave `token` answer the lookup once that fetch has ended. Never rejects. */
+  async awaitFill(map: ShardMap, { wish, ...asked }: LookupWish, token: FillToken): Promise<HeldLookup> {
+    const deadlineMs = HOLD_MS + LOOKUP_DEADLINE_MS;
+    const own = { askedAt: this.#now() };
+    for (const other of this.#held) if (own.askedAt - other.askedAt > deadlineMs) this.#held.delete(other);
+    if (this.#held.size >= HELD_LOOKUPS_MAX) return { type: 'not-held' };
+    this.#held.add(own);
+    const newest = this.#router.newest(map);
+    const group = groupOfKey(newest, asked.key);
+    const need = this.#lookupNeed(newest, group, wish);
+    const query = { ...asked, seenT: seenIn(group, map, asked), ...promiseOf(need), token };
+    const answer = await this.#caller.callHeld(
+      group,
+      primaryOf(token.view, group.members.length),
+      deadlineMs,
+      (member, to, header) => member.awaitFill({ to, header, ...query }),
+    );
+    this.#held.delete(own);
+    const isHeld = answer?.type === 'decision' || answer?.type === 'ended' || answer?.type === 'fetching';
+    return isHeld ? answer : { type: 'not-held' };
+  }
+
+  /**
+   * Bodies over 256 KiB are sent in chunks before the command. `isStored`: the shard has the chunks already, unless it
+   * says otherwise.
+   */
+  async write(
+    map: ShardMap,
+    key: string,
+    reqId: string,
+    command: UnstagedCommand,
+    isStored = false,
+  ): Promise<WriteOutcome | ShardFailure> {
+    const staged = await stageable(command);
+    const id = reqId === '' ? this.#newRequestId() : reqId;
+    const outcome = await this.#router.routed<WriteOutcome>(map, writeDeadlineMs(staged.chunks), (leg) => {
+      if (command.type === 'fill' && this.#caller.retries.region !== null)
+        this.#filledAt.set(key, this.#now());
+      return sendCommand(this.#caller, leg, key, id, staged, isStored);
+    });
+    if (outcome.type === 'failed') return writeFailure(outcome);
+    if (command.type === 'purge' || (command.type === 'fill' && command.purges)) {
+      this.#purges.saw(outcome.groupId, outcome.bookmark);
+    }
+    return outcome;
+  }
+
+  /**
+   * Says that the fetch for which the token was given goes on, since other requests wait for it. Renewals share calls:
+   * one for each of a thousand fetches would leave the shard no time for their fills. Never rejects.
+   */
+  async renew(map: ShardMap, key: string, token: FillToken): Promise<void> {
+    const group = groupOfKey(this.#router.newest(map), key);
+    const open = this.#renewals.get(group.groupId);
+    // A batch that is older has lost the request that was to send it.
+    if (open && open.more.length < RENEWALS_MAX && this.#now() - open.openedAt < RELEASE_DEADLINE_MS) {
+      open.more.push({ key, token });
+      return;
+    }
+    const batch = { more: [], openedAt: this.#now() };
+    this.#renewals.set(group.groupId, batch);
+    await sleep(RENEWALS_WAIT_MS);
+    if (this.#renewals.get(group.groupId) === batch) this.#renewals.delete(group.groupId);
+    await this.#caller.call(group, RELEASE_DEADLINE_MS, async (member, to) => {
+      await member.renew(to, key, token, false, batch.more);
+      return { type: 'renewed' };
+    });
+  }
+
+  /** Gives a lease back. If this fails, the lease expires. */
+  async release(map: ShardMap, key: string, token: FillToken, failedPool?: string): Promise<void> {
+    await this.#caller.call(
+      groupOfKey(this.#router.newest(map), key),
+      RELEASE_DEADLINE_MS,
+      async (member, to) => {
+        await member.release(to, key, token, false, [], failedPool);
+        return { type: 'released' };
+      },
+      { isAside: true },
+    );
+  }
+}
+
+/** `seenT` is a time of the key's group in the caller's map, and means nothing to another group. */
+function seenIn(group: ShardGroup, map: ShardMap, { key, seenT }: Pick<LookupWish, 'key' | 'seenT'>) {
+  if (!seenT || map.groups[group.shard] === group) return seenT;
+  return groupOfKey(map, key).groupId === group.groupId ? seenT : 0;
+}

@@ -1,0 +1,322 @@
+// The edge's client for key-value data. A value that is absent differs from one that could not be read. If a group replies
+// `moved`, the call is routed again by a newer map (router.ts). Totals, namespace listings and cross-shard transactions
+// have files of their own.
+
+import { LINES_TRY_MS, type ShardLines } from '../../core/backup/shard-lines.ts';
+import type { Bookmark } from '../../core/replication/client/bookmark.ts';
+import { wishUnder } from '../../core/replication/client/bookmark-epoch.ts';
+import { atLeast, needOf, type ReadWish } from '../../core/replication/client/read-level.ts';
+import type { FeedCursor } from '../../core/replication/reads/feed.ts';
+import type { PageEntry, PageWish } from '../../core/replication/state/client-requests.ts';
+import type { PairWrite } from '../../core/replication/state/commands.ts';
+import { protocolOfCommands } from '../../core/replication/state/messages.ts';
+import type { Viewstamp } from '../../core/replication/state/viewstamp.ts';
+import { kvEntryKey } from '../../core/sharding/entry-key.ts';
+import { mayHold, shardOfKey } from '../../core/sharding/key-owners.ts';
+import { mergePages } from '../../core/sharding/merge-pages.ts';
+import type { ShardGroup, ShardMap } from '../../durable-objects/interfaces/directory.ts';
+import type {
+  BatchAnswer,
+  BatchOp,
+  BatchOutcome,
+  KvOpened,
+  KvPageAnswer,
+  KvReadAnswer,
+  Reservation,
+} from '../../durable-objects/interfaces/shard-replica.ts';
+import type { CallFailed } from '../../runtime/retry-loop.ts';
+import { discardBody } from './gathered-call.ts';
+import { groupOfKey } from './group-of-key.ts';
+import { failureAmong, type Leg, type Router } from './router.ts';
+import { type ClientParts, sendCommand, type WriteOutcome, writeFailure } from './send-command.ts';
+import { type CallOutcome, READ_DEADLINE_MS, type ShardCaller, type ShardFailure } from './shard-call.ts';
+import {
+  type Chunk,
+  orChunksMissing,
+  type Staged,
+  sendStaged,
+  stageable,
+  type UnstagedCommand,
+  writeDeadlineMs,
+} from './staging.ts';
+
+export type KvRead = KvOpened & { readonly groupId: string };
+
+export type KvOp =
+  | { readonly type: 'read'; readonly key: string }
+  | {
+      readonly type: 'write';
+      readonly reqId: string;
+      /** If the write is repeatable: the id that it has outside of a batch. */
+      readonly aloneId?: string | undefined;
+      readonly command: Extract<UnstagedCommand, { type: PairWrite['type'] }>;
+    };
+
+export type KvOutcome = (BatchOutcome & { readonly groupId: string }) | ShardFailure;
+
+export interface KvBatch {
+  /** One for each operation, in order. */
+  readonly outcomes: readonly KvOutcome[];
+  readonly bookmarks: Readonly<Record<string, Viewstamp>>;
+}
+
+export interface KvPage {
+  readonly type: 'page';
+  readonly entries: readonly PageEntry[];
+  readonly upTo: string | null;
+  readonly bookmarks: Readonly<Record<string, Viewstamp>>;
+}
+
+const RESERVE_DEADLINE_MS = 1_000;
+
+interface PendingOp {
+  readonly op: BatchOp;
+  readonly chunks: readonly Chunk[];
+  readonly place: number;
+  /** An earlier leg may have carried it out. */
+  maybeDone: boolean;
+}
+
+export class KvClient {
+  readonly #now: () => number;
+  readonly #newRequestId: () => string;
+  readonly #caller: ShardCaller;
+  readonly #router: Router;
+
+  constructor({ now, newRequestId, caller, router }: ClientParts) {
+    this.#now = now;
+    this.#newRequestId = newRequestId;
+    this.#caller = caller;
+    this.#router = router;
+  }
+
+  async read(
+    given: ShardMap,
+    key: string,
+    wish: ReadWish,
+    withBody: boolean,
+  ): Promise<KvRead | ShardFailure> {
+    const outcome = await this.#router.routed(given, READ_DEADLINE_MS, ({ map, deadlineMs, turn }) => {
+      const group = groupOfKey(map, key);
+      const need = needOf(wishUnder(wish, map), group.groupId);
+      return this.#caller.askOrCall(
+        group,
+        deadlineMs,
+        { type: 'read', key, need, withBody },
+        (member, to, header): Promise<KvReadAnswer> =>
+          member.kvRead({ to, header, key, need, withBody, acceptsStream: true }),
+        { discard: discardBody, anyMember: need.level !== 'linearizable', turn },
+      );
+    });
+    if (outcome.type === 'failed') return unavailable(outcome.detail);
+    const { answer } = outcome;
+    if (answer.type === 'found' || answer.type === 'absent') return answer;
+    throw new Error(`Unexpected answer "${answer.type}" to a read`);
+  }
+
+  /** A value over 256 KiB is sent in chunks before the command. */
+  async write(
+    map: ShardMap,
+    key: string,
+    reqId: string,
+    command: UnstagedCommand,
+  ): Promise<WriteOutcome | ShardFailure> {
+    const staged = await stageable(command);
+    const id = reqId === '' ? this.#newRequestId() : reqId;
+    let isSplit = false;
+    const outcome = await this.#router.routed<WriteOutcome>(map, writeDeadlineMs(staged.chunks), (leg) => {
+      isSplit = leg.map !== map && isSplitIn(leg.map, key, staged);
+      return isSplit ? Promise.resolve(SPLIT) : sendCommand(this.#caller, leg, key, id, staged);
+    });
+    if (outcome.type !== 'failed') return outcome;
+    return { ...writeFailure(outcome), ...(isSplit ? { isSplit } : {}) };
+  }
+
+  /** Writes to the groups of a map that is not published, so without rerouting. */
+  async writeInto(map: ShardMap, key: string, command: UnstagedCommand): Promise<WriteOutcome | CallFailed> {
+    const staged = await stageable(command);
+    const deadlineMs = writeDeadlineMs(staged.chunks);
+    const until = this.#now() + deadlineMs;
+    const leg = { map, deadlineMs, turn: 0, leftMs: () => until - this.#now() };
+    return sendCommand(this.#caller, leg, key, this.#newRequestId(), staged);
+  }
+
+  /**
+   * Makes one call for each shard concerned. Each operation succeeds or fails by itself. Only the operations of groups that
+   * replied `moved` are routed again. Those of one key stay together, in their order.
+   */
+  async batch(map: ShardMap, ops: readonly KvOp[], wish: ReadWish): Promise<KvBatch> {
+    let pending = await Promise.all(ops.map(stagedOp));
+    const outcomes: KvOutcome[] = [];
+    const bookmarks: Record<string, Viewstamp> = {};
+    const deadlineMs = writeDeadlineMs(pending.flatMap(({ chunks }) => chunks));
+    await this.#router.routed(map, deadlineMs, async (leg) => {
+      const moved = await Promise.all(
+        [...byGroup(leg.map, pending)].map(async ([group, own]) => {
+          const answered = await batchOfShard(this.#caller, leg, group, own, wish);
+          if (answered.type === 'answered') bookmarks[answered.answer.groupId] = answered.answer.bookmark;
+          for (const [i, one] of own.entries()) {
+            one.maybeDone ||= answered.maybeDone && one.op.type === 'write';
+            outcomes[one.place] = outcomeOf(answered, one, i);
+          }
+          return answered.type === 'failed' && answered.isMoved ? [{ answered, own }] : [];
+        }),
+      );
+      pending = moved.flat().flatMap(({ own }) => own);
+      return moved.flat()[0]?.answered ?? { type: 'done' };
+    });
+    return { outcomes, bookmarks };
+  }
+
+  /** Where each group's log is, with every write that was confirmed before. It reads a key that no pair has. */
+  async newestPlaces(
+    map: ShardMap,
+    groups: readonly ShardGroup[],
+  ): Promise<{ readonly type: 'places'; readonly bookmarks: Bookmark } | ShardFailure> {
+    const read = { key: '', need: { level: 'linearizable' }, withBody: false } as const;
+    const reads = await Promise.all(
+      groups.map((group) =>
+        this.#router.whileMapped(map, group, READ_DEADLINE_MS, ({ deadlineMs }) =>
+          this.#caller.call(
+            group,
+            deadlineMs,
+            (member, to, header): Promise<KvReadAnswer> => member.kvRead({ to, header, ...read }),
+            { anyMember: false, isTypical: false },
+          ),
+        ),
+      ),
+    );
+    const failed = reads.find((outcome) => outcome.type !== 'answered');
+    if (failed !== undefined) return unavailable(failed.detail);
+    const answers = reads.flatMap((outcome) => (outcome.type === 'answered' ? [outcome.answer] : []));
+    return {
+      type: 'places',
+      bookmarks: Object.fromEntries(answers.map(({ groupId, bookmark }) => [groupId, bookmark])),
+    };
+  }
+
+  /** Keys in order, from the groups of one map. The page is complete up to `upTo`, or to the end if that is null. */
+  async page(given: ShardMap, page: PageWish, wish: ReadWish): Promise<KvPage | ShardFailure> {
+    const outcome = await this.#router.routed<KvPage>(
+      given,
+      READ_DEADLINE_MS,
+      async ({ map, deadlineMs, turn }) => {
+        const pages = await Promise.all(
+          holdersOf(map, page.namespace).map((group) => {
+            // A watch may begin at the page's bookmark, or at that of an earlier page.
+            const need = atLeast(
+              needOf(wishUnder(wish, map), group.groupId),
+              wish.bookmark[group.groupId] ?? null,
+            );
+            return this.#caller.call(
+              group,
+              deadlineMs,
+              (member, to, header): Promise<KvPageAnswer> => member.kvPage({ to, header, need, ...page }),
+              { anyMember: need.level !== 'linearizable', isTypical: false, turn },
+            );
+          }),
+        );
+        const answers = pages.flatMap((one) => (one.type === 'answered' ? [one.answer] : []));
+        const bookmarks = Object.fromEntries(answers.map(({ groupId, bookmark }) => [groupId, bookmark]));
+        return failureAmong(pages) ?? { type: 'page', ...mergePages(answers, page.limit), bookmarks };
+      },
+    );
+    return outcome.type === 'failed' ? unavailable(outcome.detail) : outcome;
+  }
+
+  /** The next lines of an export. */
+  async exportLines(
+    group: ShardGroup,
+    level: 'linearizable' | 'any',
+    from: FeedCursor | null,
+    pauseMs?: number,
+  ): Promise<ShardLines | ShardFailure> {
+    const outcome = await this.#caller.call(
+      group,
+      LINES_TRY_MS + READ_DEADLINE_MS,
+      (member, to, header) => member.kvExport({ to, header, need: { level }, from, pauseMs }),
+      { anyMember: level === 'any', isTypical: false, tryMs: LINES_TRY_MS },
+    );
+    return outcome.type === 'failed' ? unavailable(outcome.detail) : outcome.answer;
+  }
+
+  /** Sends the reservation to the last known primary. Never rejects. */
+  async reserve(map: ShardMap, reservation: Reservation): Promise<void> {
+    const group = groupOfKey(map, reservation.key);
+    await this.#caller
+      .callMember(group, this.#caller.retries.knownPrimary(group), RESERVE_DEADLINE_MS, (member) =>
+        member.reserve(reservation),
+      )
+      .catch(() => {});
+  }
+}
+
+function isSplitIn(map: ShardMap, key: string, { logged }: Staged): boolean {
+  if (logged.type !== 'atomic') return false;
+  const shard = shardOfKey(map, key);
+  return logged.writes.some((write) => shardOfKey(map, write.key) !== shard);
+}
+
+const SPLIT = { type: 'failed', maybeDone: false, detail: 'the keys have moved to several shards' } as const;
+
+function unavailable(detail: string): ShardFailure {
+  return { type: 'unavailable', detail };
+}
+
+function byGroup(map: ShardMap, ops: readonly PendingOp[]): Map<ShardGroup, PendingOp[]> {
+  const groups = new Map<ShardGroup, PendingOp[]>();
+  for (const one of ops) {
+    const group = groupOfKey(map, one.op.type === 'read' ? one.op.key : one.op.command.key);
+    const own = groups.get(group);
+    if (own === undefined) groups.set(group, [one]);
+    else own.push(one);
+  }
+  return groups;
+}
+
+type ShardBatch = CallOutcome<BatchAnswer>;
+
+function batchOfShard(
+  caller: ShardCaller,
+  { map, leftMs, turn }: Leg,
+  group: ShardGroup,
+  staged: readonly PendingOp[],
+  wish: ReadWish,
+): Promise<ShardBatch> {
+  const chunks = staged.flatMap((op) => op.chunks);
+  const need = needOf(wishUnder(wish, map), group.groupId);
+  const asked = { need, ops: staged.map(({ op }) => op) };
+  const commands = asked.ops.flatMap((op) => (op.type === 'write' ? [op.command] : []));
+  const protocol = protocolOfCommands(commands);
+  return sendStaged<BatchAnswer>({ caller, group, chunks, leftMs }, () =>
+    caller.call(
+      group,
+      leftMs(),
+      async (member, to, header) =>
+        orChunksMissing<BatchAnswer>(await member.kvBatch({ to, header: { ...header, protocol }, ...asked })),
+      // Writes go to the primary, and the reads of the same batch go with them.
+      { anyMember: commands.length === 0 && need.level !== 'linearizable', isTypical: false, turn },
+    ),
+  );
+}
+
+async function stagedOp(op: KvOp, place: number): Promise<PendingOp> {
+  if (op.type === 'read') return { op, chunks: [], place, maybeDone: false };
+  const { logged, chunks } = await stageable(op.command);
+  const command = logged as Extract<BatchOp, { type: 'write' }>['command'];
+  return { op: { ...op, command }, chunks, place, maybeDone: false };
+}
+
+function outcomeOf(answered: ShardBatch, { maybeDone }: PendingOp, place: number): KvOutcome {
+  if (answered.type === 'failed') return writeFailure({ maybeDone, detail: answered.detail });
+  const { outcomes, groupId } = answered.answer;
+  const outcome = outcomes[place];
+  if (outcome === undefined) throw new Error('A shard answered a batch with fewer results than operations');
+  return { ...outcome, groupId };
+}
+
+/** The shards that may hold pairs of a namespace, or of a group in it (`kvRoom`), which lies in one. */
+export function holdersOf(map: ShardMap, room: string): readonly ShardGroup[] {
+  const only = room.includes('\0') ? shardOfKey(map, kvEntryKey(room, '')) : null;
+  return map.groups.filter((group) => mayHold(group, 'pairs') && (only === null || group.shard === only));
+}

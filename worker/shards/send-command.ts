@@ -1,0 +1,54 @@
+// Sends one write to the primary of its key's group. Every attempt has the same request id, so it takes effect once.
+import type { CopyTerms } from '../../core/replication/state/client-requests.ts';
+import type { CommandResult } from '../../core/replication/state/commands.ts';
+import type { Viewstamp } from '../../core/replication/state/viewstamp.ts';
+import type { CallFailed } from '../../runtime/retry-loop.ts';
+import type { CommonOutcome } from './gathered-call.ts';
+import { groupOfKey } from './group-of-key.ts';
+import type { Leg, Router } from './router.ts';
+import type { Answered, ShardCaller, ShardFailure } from './shard-call.ts';
+import { orChunksMissing, type Staged, sendStaged } from './staging.ts';
+
+/** What the cache client and the key-value client share. */
+export interface ClientParts {
+  readonly caller: ShardCaller;
+  readonly router: Router;
+  now(): number;
+  newRequestId(): string;
+}
+
+export interface WriteOutcome {
+  readonly type: 'result';
+  readonly result: CommandResult;
+  readonly groupId: string;
+  readonly bookmark: Viewstamp;
+  /** It is the first result of a request id that was known. */
+  readonly isRepeat?: boolean | undefined;
+  /** For a stored fill: terms on which a copy may be kept, as after a lookup. */
+  readonly copy?: CopyTerms | undefined;
+}
+
+/** `isStored`: the shard has the command's chunks already, unless it reports otherwise. */
+export async function sendCommand(
+  caller: ShardCaller,
+  { map, leftMs }: Leg,
+  key: string,
+  reqId: string,
+  { logged: command, chunks }: Staged,
+  isStored = false,
+): Promise<WriteOutcome | CallFailed> {
+  const group = groupOfKey(map, key);
+  const op = { type: 'command', reqId, command } as const;
+  const lane = command.type === 'fill' ? 'fill' : 'other';
+  const outcome = await sendStaged<Answered<CommonOutcome>>({ caller, group, chunks, leftMs, isStored }, () =>
+    caller.ask(group, leftMs(), op, { lane, read: orChunksMissing }),
+  );
+  if (outcome.type === 'failed') return outcome;
+  const { answer } = outcome;
+  if (answer.type !== 'result') throw new Error(`Unexpected answer "${answer.type}" to a write`);
+  return answer;
+}
+
+export function writeFailure({ maybeDone, detail }: Pick<CallFailed, 'maybeDone' | 'detail'>): ShardFailure {
+  return { type: maybeDone ? 'outcome-unknown' : 'unavailable', detail };
+}

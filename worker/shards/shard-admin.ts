@@ -1,0 +1,39 @@
+// Administrative calls to single replicas. They are not retried.
+import type { Holder } from '../../core/sharding/key-owners.ts';
+import type { ShardGroup, ShardMap } from '../../durable-objects/interfaces/directory.ts';
+import type { MemberStatus } from '../../durable-objects/interfaces/shard-replica.ts';
+import type { ShardCaller } from './shard-call.ts';
+
+export interface ShardStatus extends Holder {
+  readonly shard: number;
+  readonly groupId: string;
+  readonly members: readonly {
+    readonly name: string;
+    readonly region: string;
+    /** null if it did not answer. */
+    readonly status: MemberStatus | null;
+  }[];
+}
+
+const STATUS_DEADLINE_MS = 2_000;
+const FORGET_DEADLINE_MS = 10_000;
+
+export function statusOfShards(caller: ShardCaller, map: ShardMap): Promise<ShardStatus[]> {
+  return Promise.all(map.groups.map((group) => statusOf(caller, group)));
+}
+
+async function statusOf(caller: ShardCaller, group: ShardGroup): Promise<ShardStatus> {
+  const { members: _, ...described } = group;
+  const members = await Promise.all(
+    group.members.map(async ({ name, region }, index) => {
+      const asked = caller.callMember(group, index, STATUS_DEADLINE_MS, (member, to) => member.status(to));
+      return { name, region, status: await asked.catch(() => null) };
+    }),
+  );
+  return { ...described, members };
+}
+
+/** Empties the storage of one replica. Rejects if the replica does not reply. */
+export function eraseReplica(caller: ShardCaller, group: ShardGroup, replica: number): Promise<void> {
+  return caller.callMember(group, replica, FORGET_DEADLINE_MS, (stub, to) => stub.forget(to));
+}

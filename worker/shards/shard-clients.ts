@@ -1,0 +1,64 @@
+// An isolate's access to the shards: a cache client and a key-value client over one caller and one router.
+import { PROTOCOL_VERSION } from '../../core/replication/state/messages.ts';
+import type { EdgeHeader } from '../../durable-objects/interfaces/shard-replica.ts';
+import { CacheClient } from './cache-client.ts';
+import type { GatherParts } from './gather.ts';
+import { KvClient } from './kv-client.ts';
+import { Router, type RouterParts } from './router.ts';
+import { type ReplicaNamespace, ShardCaller, type ShardCallParts } from './shard-call.ts';
+import type { GateParts } from './shard-gates.ts';
+import type { TransactionParts } from './shard-transactions.ts';
+
+export interface NewestNews {
+  readonly mapEpoch: number;
+  /** Epoch ms by this isolate's clock. */
+  readonly at: number;
+}
+
+export interface ShardClientParts extends GatherParts, GateParts, RouterParts {
+  readonly namespace: ReplicaNamespace;
+  newRequestId(): string;
+  /** An answer mentioned these numbers. `newest`: nothing newer existed at that time. */
+  heardOf(version: number, healthEpoch: number, newest?: NewestNews): void;
+  /** What this isolate knows, for the objects to pass on. */
+  header(): Omit<EdgeHeader, 'protocol'>;
+  /** Counts what calls cost. */
+  readonly costs?: Pick<ShardCallParts, 'operation' | 'worked'>;
+}
+
+export interface ShardClients {
+  readonly cache: CacheClient;
+  readonly kv: KvClient;
+  readonly caller: ShardCaller;
+  readonly router: Router;
+  /** For shard-transactions.ts, which is loaded when it is first needed. */
+  readonly transactionParts: TransactionParts;
+}
+
+export function createShardClients({
+  newRequestId,
+  heardOf,
+  header,
+  costs = {},
+  ...parts
+}: ShardClientParts): ShardClients {
+  const caller = new ShardCaller({
+    ...costs,
+    ...parts,
+    header: () => ({ protocol: PROTOCOL_VERSION, ...header() }),
+    heard({ configVersion, healthEpoch, mapEpoch, newestAgoMs }, askedAt) {
+      // The age counts from when the call was sent, so only this isolate's clock is needed.
+      const newest = newestAgoMs === undefined ? undefined : { mapEpoch, at: askedAt - newestAgoMs };
+      heardOf(configVersion, healthEpoch, newest);
+    },
+  });
+  const router = new Router(parts);
+  const shared = { ...parts, caller, router, newRequestId };
+  return {
+    cache: new CacheClient(shared),
+    kv: new KvClient(shared),
+    caller,
+    router,
+    transactionParts: shared,
+  };
+}
