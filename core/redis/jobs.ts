@@ -38,10 +38,16 @@ export function needsOf(requests: readonly Request[]): Map<string, Need> {
  * The results of the first jobs, at least of one; `space` has their changes. A job that fails changes nothing. Throws
  * KeysNotLoaded only for the first job: the others can wait.
  */
-export function runInOrder(space: Keyspace, jobs: readonly Job[]): JobResult[] {
+export function runInOrder<J extends Job>(
+  space: Keyspace,
+  jobs: readonly J[],
+  beginJob?: (job: J) => void,
+): JobResult[] {
   const results: JobResult[] = [];
   let bytes = 0;
-  for (const { requests, isTransaction } of jobs) {
+  for (const job of jobs) {
+    const { requests, isTransaction } = job;
+    beginJob?.(job);
     const undo = space.checkpoint();
     try {
       const replies = isTransaction ? runAll(space, requests) : [runOne(space, requests[0] ?? [])];

@@ -65,7 +65,9 @@ export class Keyspace {
   /** Epoch ms, for commands that name an instant. */
   readonly nowMs: number;
   /** From 0 to below 1, for commands that choose members at random. */
-  readonly random: () => number;
+  random: () => number;
+  /** Epoch microseconds, for TIME. Each job gets its own clock and its own `random` (job-inputs.ts). */
+  timeUs = (): number => Math.floor(this.nowMs * 1_000);
   readonly changes = new Map<string, Change>();
   /** Net growth of all strings. A short SETRANGE or COPY can add megabytes. */
   addedStringBytes = 0;

@@ -1,6 +1,8 @@
 // The queue of a Redis key when the runtime ends requests without notice, which a test of the whole product cannot order.
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { seededRandom } from '../../../core/random.ts';
 import { type Change, type Entry, Keyspace } from '../../../core/redis/commands/keyspace.ts';
+import { newJobInputs } from '../../../core/redis/job-inputs.ts';
 import type { Database } from '../../../worker/kv/redis/database.ts';
 import { queuesOf } from '../../../worker/kv/redis/key-queues.ts';
 
@@ -28,7 +30,16 @@ function counter() {
   } as unknown as Database;
   const queues = queuesOf(database.caller.edge);
   const run = async (line: string) =>
-    (await queues.run(database, [{ requests: [line.split(' ')], isTransaction: false, keys: ['n'] }]))[0];
+    (
+      await queues.run(database, [
+        {
+          requests: [line.split(' ')],
+          isTransaction: false,
+          keys: ['n'],
+          inputs: newJobInputs(seededRandom(1)),
+        },
+      ])
+    )[0];
   return { run, commits, isContended: () => queues.isContended(database, 'n') };
 }
 

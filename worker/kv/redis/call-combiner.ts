@@ -7,6 +7,7 @@ import { Problem, type ProblemCode } from '../../api/problem.ts';
 import { placeOfKey } from '../store/kv-contention.ts';
 import type { Database } from './database.ts';
 import { keyOf } from './redis-errors.ts';
+import type { JobWithInputs } from './run-jobs.ts';
 
 /** Time for a failover, and for the batch before. */
 const ANSWER_MS = 25_000;
@@ -15,7 +16,8 @@ export interface CombinerRequest {
   readonly namespace: string;
   readonly key: string;
   readonly isolateId: string;
-  readonly jobs: readonly Job[];
+  /** An isolate that runs an earlier release sends no seeds. */
+  readonly jobs: readonly (Job & { readonly seed?: number })[];
 }
 
 export interface CombinerAnswer {
@@ -34,7 +36,7 @@ interface Forwarded {
 export async function callCombiner(
   { caller, kv }: Database,
   key: string,
-  given: readonly Job[],
+  given: readonly JobWithInputs[],
 ): Promise<Forwarded> {
   const { env, isolateId } = caller.edge;
   const { shard, region } = await placeOfKey(caller, kv.namespace, keyOf(key));
@@ -43,7 +45,11 @@ export async function callCombiner(
   const combiner = objects.get(objects.idFromName(`combiner-${shard}-${region}`), options) as unknown as {
     combine(request: CombinerRequest): Promise<CombinerAnswer>;
   };
-  const jobs = given.map(({ requests, isTransaction }) => ({ requests, isTransaction }));
+  const jobs = given.map(({ requests, isTransaction, inputs }) => ({
+    requests,
+    isTransaction,
+    seed: inputs.seed,
+  }));
   try {
     const answer = await within(
       combiner.combine({ namespace: kv.namespace, key, isolateId, jobs }),

@@ -2,6 +2,7 @@
 // member. It is a client of the shard like any edge and stores nothing, so safety never depends on there being only one,
 // and the primary runs no commands or scripts.
 import { RedisError } from '../../../core/redis/commands/reply.ts';
+import { newJobInputs } from '../../../core/redis/job-inputs.ts';
 import { keysOf } from '../../../core/redis/run.ts';
 import { RecentTexts } from '../../../runtime/recent-texts.ts';
 import { Problem } from '../../api/problem.ts';
@@ -27,7 +28,12 @@ export async function combine(
   const changedAt = last.isolateId === isolateId ? last.changedAt : edge.now();
   callers.set(id, { isolateId, changedAt });
   const isShared = edge.now() - changedAt < SHARED_MS;
-  const queued = jobs.map((job) => ({ ...job, keys: [key, ...keysOf(job.requests)], isForwarded: true }));
+  const queued = jobs.map(({ seed, ...job }) => ({
+    ...job,
+    inputs: newJobInputs(edge.random, seed),
+    keys: [key, ...keysOf(job.requests)],
+    isForwarded: true,
+  }));
   const outcomes = await withValueMemory(edge, (memory) =>
     queuesOf(edge).run(new Database(caller, namespace, memory), queued),
   );

@@ -20,6 +20,7 @@ import type { ValueMemory } from '../store/value-memory.ts';
 import { forTransaction } from './answer-command.ts';
 import { binaryOfText } from './binary-text.ts';
 import { answerInTurn } from './in-turn.ts';
+import { COMMAND_STEPS, pacerOf } from './pacer.ts';
 import { RedisStore } from './redis-store.ts';
 import { type AnyReply, type Piece, respPieces } from './reply-chunks.ts';
 import { WatchedKeys } from './watched-keys.ts';
@@ -124,6 +125,7 @@ export class RedisConnection {
       at += asked.length;
       this.#memory.release('value');
       if (this.#queuedBytes === 0) this.#memory.release('transaction');
+      await pacerOf(this.#caller.edge).spend(COMMAND_STEPS + requestBytes(asked.at(-1) ?? []));
     }
   }
 

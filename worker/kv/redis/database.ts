@@ -11,8 +11,9 @@ import { type Caller, KvStore } from '../store/kv-store.ts';
 import type { Pair, Reading } from '../store/kv-value.ts';
 import type { Write } from '../store/kv-writes.ts';
 import type { ValueMemory } from '../store/value-memory.ts';
+import { pacerOf } from './pacer.ts';
 import { keyOf } from './redis-errors.ts';
-import { decodeValue, kindOf, modificationOf, replacementOf } from './stored-value.ts';
+import { codingSteps, decodeValue, kindOf, modificationOf, replacementOf, withTime } from './stored-value.ts';
 
 export type Snapshot = Awaited<ReturnType<KvStore['readTogether']>>[number];
 
@@ -85,7 +86,7 @@ export class Database {
     return { readings, hasValues, guards };
   }
 
-  keyspaceOf({ readings, hasValues }: Loaded): Keyspace {
+  async keyspaceOf({ readings, hasValues }: Loaded): Promise<Keyspace> {
     const { edge } = this.caller;
     const nowMs = edge.now();
     const entries = new Map<string, Head | Entry>();
@@ -93,6 +94,7 @@ export class Database {
       if (found.type === 'absent') continue;
       const stored = hasValues ? decodeValue(found) : { kind: kindOf(found.meta) };
       entries.set(key, { stored, ...lifetimeOf(found, nowMs) });
+      if (hasValues) await pacerOf(edge).spend(codingSteps(stored.kind, found.bodyBytes));
     }
     return new Keyspace(
       entries,
@@ -102,20 +104,30 @@ export class Database {
     );
   }
 
-  /** Null if the changes are written. Otherwise a key that is not any more as it was read; nothing was written then. */
-  async commit(loaded: Loaded, changes: ReadonlyMap<string, Change>): Promise<string | null> {
+  /**
+   * Null if the changes are written. Otherwise a key that is not any more as it was read; nothing was written then. `timeUs`:
+   * the latest result of TIME, if the jobs called it.
+   */
+  async commit(
+    loaded: Loaded,
+    changes: ReadonlyMap<string, Change>,
+    timeUs?: number,
+  ): Promise<string | null> {
     const keys = [...new Set([...loaded.readings.keys(), ...changes.keys()])];
     checkKeyCount(keys.length);
     let bodyBytes = 0;
-    const writes = await this.underPolicy(
-      keys.map((key) => {
-        const write = { ...writeOf(key, changes.get(key), loaded), condition: conditionFor(key, loaded) };
-        // Copies of a collection share their memory until they are encoded.
-        if ('value' in write) bodyBytes += write.value.length;
-        checkTransactionBytes(bodyBytes);
-        return write;
-      }),
-    );
+    const encoded: Write[] = [];
+    for (const key of keys) {
+      const change = changes.get(key);
+      const write = withTime(writeOf(key, change, loaded), timeUs);
+      encoded.push({ ...write, condition: conditionFor(key, loaded) });
+      if (change?.type !== 'store' || !('value' in write)) continue;
+      // Copies of a collection share their memory until they are encoded.
+      bodyBytes += write.value.length;
+      checkTransactionBytes(bodyBytes);
+      await pacerOf(this.caller.edge).spend(codingSteps(change.stored.kind, write.value.length));
+    }
+    const writes = await this.underPolicy(encoded);
     const [first] = writes;
     if (first && writes.length === 1) {
       return (await this.kv.write(first)).type === 'condition-failed' ? (keys[0] ?? '') : null;

@@ -4,9 +4,11 @@
 import { isRead } from '../../../core/redis/command-table.ts';
 import { isScript } from '../../../core/redis/commands/eval.ts';
 import { RedisError, type Reply } from '../../../core/redis/commands/reply.ts';
+import { requestBytes } from '../../../core/redis/limits.ts';
 import { keysOf, type Request } from '../../../core/redis/run.ts';
 import { Problem } from '../../api/problem.ts';
 import { answerCommand } from './answer-command.ts';
+import { COMMAND_STEPS, pacerOf, SHARD_CALL_STEPS } from './pacer.ts';
 import { quickWrite } from './quick-writes.ts';
 import type { RedisStore } from './redis-store.ts';
 import type { AnyReply } from './reply-chunks.ts';
@@ -22,12 +24,15 @@ export async function* answerInTurn(
   store: RedisStore,
   requests: readonly Request[],
 ): AsyncGenerator<AnyReply> {
+  const pacer = pacerOf(store.caller.edge);
   for (let at = 0; at < requests.length; ) {
     const { together, alike } = nextGroup(requests.slice(at, at + TOGETHER_MAX));
     const answered = together !== null && alike.length > 1 ? await tried(() => together(store, alike)) : null;
-    if (answered !== null) yield* answered;
-    else for (const request of alike) yield await answerOne(store, request);
-    at += alike.length;
+    for (const [i, request] of alike.entries()) {
+      yield answered === null ? await answerOne(store, request) : (answered[i] ?? null);
+      const callSteps = answered === null || i === 0 ? SHARD_CALL_STEPS : 0;
+      if (++at < requests.length) await pacer.spend(callSteps + COMMAND_STEPS + requestBytes(request));
+    }
   }
 }
 

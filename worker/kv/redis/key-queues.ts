@@ -1,7 +1,7 @@
 // Jobs of one isolate that write the same key wait in one queue, so they do not overtake each other. Whoever finds the queue
 // without a leader runs one batch for all, even if its client has left; each of the others waits with a timer of its own. A
 // key for which other isolates compete is hot: its jobs go to the shard's combiner, where they meet in such a queue again.
-import type { Job, JobResult } from '../../../core/redis/jobs.ts';
+import type { JobResult } from '../../../core/redis/jobs.ts';
 import { requestBytes } from '../../../core/redis/limits.ts';
 import { RecentTexts } from '../../../runtime/recent-texts.ts';
 import { sleep, within } from '../../../runtime/waiting.ts';
@@ -9,7 +9,7 @@ import { Problem } from '../../api/problem.ts';
 import type { Edge } from '../../isolate/edge.ts';
 import { callCombiner } from './call-combiner.ts';
 import type { Database, Watched } from './database.ts';
-import { type Batch, type BatchEnd, runJobs } from './run-jobs.ts';
+import { type Batch, type BatchEnd, type JobWithInputs, runJobs } from './run-jobs.ts';
 
 const BATCH_JOBS_MAX = 256;
 const BATCH_BYTES_MAX = 256 * 1024;
@@ -28,7 +28,7 @@ const HOT_KEYS_MAX = 1_000;
 /** `replies: null`: a watched key has changed. */
 export type Outcome = JobResult | { readonly replies: null } | { readonly thrown: unknown };
 
-export interface QueuedJob extends Job {
+export interface QueuedJob extends JobWithInputs {
   readonly keys: readonly string[];
   readonly watched?: Watched | undefined;
   /** It has reached the combiner. */
@@ -205,7 +205,7 @@ class KeyQueues {
   async #forward(
     database: Database,
     key: string,
-    jobs: readonly Job[],
+    jobs: readonly QueuedJob[],
     resign: () => void,
   ): Promise<readonly Outcome[]> {
     resign();

@@ -3,6 +3,7 @@
 import { isRead } from '../../../core/redis/command-table.ts';
 import { notAnInteger, RedisError, type Reply, wrongType } from '../../../core/redis/commands/reply.ts';
 import { databaseOf } from '../../../core/redis/databases.ts';
+import { type JobInputs, newJobInputs } from '../../../core/redis/job-inputs.ts';
 import { checkKeyCount } from '../../../core/redis/limits.ts';
 import { keysOf, type Request } from '../../../core/redis/run.ts';
 import { discard } from '../../../runtime/discard.ts';
@@ -49,8 +50,8 @@ export class RedisStore {
     this.kv = this.database.kv;
   }
 
-  /** Throws a RedisError. */
-  async run(request: Request): Promise<Reply> {
+  /** Throws a RedisError. `inputs`: for a caller that may repeat the request. */
+  async run(request: Request, inputs?: JobInputs): Promise<Reply> {
     try {
       if (request.length > 2 && /^(del|unlink)$/i.test(request[0] ?? ''))
         return await this.#delete(request.slice(1));
@@ -61,7 +62,7 @@ export class RedisStore {
       // The long way finds the right words for what is wrong.
       if (!isRefusedIncrement(error)) throw redisError(error);
     }
-    return (await this.#transact([request], false))?.[0] ?? null;
+    return (await this.#transact([request], false, undefined, inputs))?.[0] ?? null;
   }
 
   /** GET, without buffering a large value. */
@@ -105,7 +106,8 @@ export class RedisStore {
     const queues = queuesOf(this.caller.edge);
     if (keys.some((key) => queues.isContended(this.database, key))) return null;
     if (!(await this.kv.isInOneShard(keys.map(keyOf))) && requests.length < ACROSS_SHARDS_MIN) return null;
-    const outcome = await this.#outcomeOf({ requests, isTransaction: true, keys });
+    const inputs = newJobInputs(this.caller.edge.random);
+    const outcome = await this.#outcomeOf({ requests, isTransaction: true, keys, inputs });
     if ('replies' in outcome) return outcome.replies;
     if ('error' in outcome || outcome.thrown instanceof RedisError) return null;
     const { thrown } = outcome;
@@ -160,12 +162,13 @@ export class RedisStore {
     requests: readonly Request[],
     isTransaction: boolean,
     watched?: Watched,
+    inputs = newJobInputs(this.caller.edge.random),
   ): Promise<readonly Reply[] | null> {
     const keys = keysOf(requests);
     checkKeyCount(keys.length);
     // An invalid key must not fail the jobs of others.
     for (const key of keys) keyOf(key);
-    const outcome = await this.#outcomeOf({ requests, isTransaction, keys, watched });
+    const outcome = await this.#outcomeOf({ requests, isTransaction, keys, watched, inputs });
     if ('replies' in outcome) return outcome.replies;
     throw 'error' in outcome ? new RedisError(outcome.error) : redisError(outcome.thrown);
   }

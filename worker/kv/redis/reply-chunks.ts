@@ -5,9 +5,13 @@ import { replyBytes } from '../../../core/redis/limits.ts';
 import { replyPieces } from '../../../core/redis/resp.ts';
 import { API_IDLE_MS, streamChunks } from '../../../runtime/read-stream.ts';
 import { binaryOf, bytesOf, textOf } from './binary-text.ts';
+import type { Pacer } from './pacer.ts';
 
 /** Short replies to commands that came together leave together, up to this size. */
 const CHUNK_BYTES = 64 * 1024;
+/** Of encoding a chunk of short elements. A large string takes a small part of that. */
+const CHUNK_STEPS = 4 * CHUNK_BYTES;
+const STRING_CHUNK_STEPS = CHUNK_BYTES / 4;
 
 /** A large string that is still arriving from its shard. */
 export class StreamedReply {
@@ -33,6 +37,7 @@ export const sizeOf = (reply: AnyReply): number =>
 export async function* coalesce(
   replies: Iterable<Iterable<Piece>> | AsyncIterable<Iterable<Piece>>,
   encode: (text: string) => Uint8Array,
+  pacer: Pacer,
 ): AsyncGenerator<Uint8Array> {
   let text = '';
   for await (const pieces of replies) {
@@ -41,7 +46,13 @@ export async function* coalesce(
       if (typeof piece === 'string' && text.length < CHUNK_BYTES) continue;
       if (text !== '') yield encode(text);
       text = '';
-      if (typeof piece !== 'string') yield* piece;
+      if (typeof piece === 'string') await pacer.spend(CHUNK_STEPS);
+      else {
+        for await (const chunk of piece) {
+          yield chunk;
+          await pacer.spend(STRING_CHUNK_STEPS);
+        }
+      }
     }
   }
   if (text !== '') yield encode(text);

@@ -14,6 +14,7 @@ import { ValueMemory } from '../store/value-memory.ts';
 import { answerCommand, forTransaction } from './answer-command.ts';
 import { binaryOf, binaryOfText, bytesOf } from './binary-text.ts';
 import { answerInTurn } from './in-turn.ts';
+import { type Pacer, pacerOf } from './pacer.ts';
 import { RedisStore } from './redis-store.ts';
 import {
   type AnyReply,
@@ -73,19 +74,20 @@ async function answer(
     .map(decodeURIComponent);
   const store = new RedisStore({ edge, context }, namespace, memory);
   const format = formatOf(request.headers);
+  const pacer = pacerOf(edge);
   const body = await readBytes(request, BODY_BYTES_MAX, (size) => memory.hold('request', size));
   if (path[0] === 'multi-exec') {
     if (format === 'resp2') throw new RedisError('ERR transactions support JSON responses only');
     const commands: RedisRequest[] = [];
     for (const command of commandsIn(body)) commands.push(await forTransaction(store, command));
-    return respond((await store.runTogether(commands)) ?? [], 'list', format, memory);
+    return respond((await store.runTogether(commands)) ?? [], 'list', format, memory, pacer);
   }
   if (path[0] === 'pipeline')
-    return respond(await repliesTo(store, commandsIn(body), memory), 'list', format, memory);
+    return respond(await repliesTo(store, commandsIn(body), memory), 'list', format, memory, pacer);
   const command = path.length === 0 ? commandIn(parsed(body)) : inPath(path, request, binaryOf(body));
   const reply = await answerCommand(store, command);
   if (reply !== null && typeof reply === 'object' && 'error' in reply) throw new RedisError(reply.error);
-  return respond([reply], 'single', format, memory);
+  return respond([reply], 'single', format, memory, pacer);
 }
 
 async function repliesTo(
@@ -120,11 +122,12 @@ async function respond(
   shape: 'list' | 'single',
   format: Format,
   memory: ValueMemory,
+  pacer: Pacer,
 ): Promise<Response> {
   const isResp = format === 'resp2';
   const piecesOf = (reply: AnyReply) => (isResp ? respPieces(reply, 2) : jsonPieces(reply, format));
   const pieces = shape === 'list' && !isResp ? [jsonList(replies, piecesOf)] : replies.map(piecesOf);
-  const chunks = coalesce(pieces, isResp ? bytesOf : utf8Of);
+  const chunks = coalesce(pieces, isResp ? bytesOf : utf8Of, pacer);
   const headers = { 'content-type': isResp ? 'application/octet-stream' : 'application/json' };
   const isLarge = replies.reduce<number>((sum, reply) => sum + sizeOf(reply), 0) > BUFFERED_BYTES_MAX;
   if (isLarge || replies.some((reply) => reply instanceof StreamedReply)) {

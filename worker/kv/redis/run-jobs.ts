@@ -4,12 +4,15 @@ import type { Need } from '../../../core/redis/commands/command.ts';
 import { isScript } from '../../../core/redis/commands/eval.ts';
 import { KeysNotLoaded } from '../../../core/redis/commands/keyspace.ts';
 import { RedisError } from '../../../core/redis/commands/reply.ts';
+import { BatchInputs, type JobInputs, RedisClock } from '../../../core/redis/job-inputs.ts';
 import { type Job, type JobResult, needsOf, runInOrder } from '../../../core/redis/jobs.ts';
 import { sleep } from '../../../runtime/waiting.ts';
 import { Problem } from '../../api/problem.ts';
+import type { Edge } from '../../isolate/edge.ts';
 import { reserveKey } from '../store/kv-contention.ts';
 import type { Database, Loaded, Watched } from './database.ts';
 import { loadScripting } from './load-scripting.ts';
+import { pacerOf } from './pacer.ts';
 import { keyOf } from './redis-errors.ts';
 
 /** A command that others overtake again and again gives up. */
@@ -20,9 +23,13 @@ const RESERVES_AFTER = 2;
 /** Each key that a script did not declare may cost another read. */
 const LOADS_MAX = 64;
 
+export interface JobWithInputs extends Job {
+  readonly inputs: JobInputs;
+}
+
 export interface Batch {
   /** Grows by `admit`. */
-  readonly jobs: readonly Job[];
+  readonly jobs: readonly JobWithInputs[];
   /** Of a transaction, which is alone in its batch. */
   readonly watched?: Watched | undefined;
   /** Adds the jobs that have arrived meanwhile, as far as they fit. */
@@ -40,43 +47,61 @@ export type BatchEnd =
   /** None has run. */
   | { readonly type: 'overtaken'; readonly key: string };
 
+const clocks = new WeakMap<Edge['identity'], RedisClock>();
+
+function clockOf(edge: Edge): RedisClock {
+  const clock = clocks.get(edge.identity) ?? new RedisClock(edge.now);
+  clocks.set(edge.identity, clock);
+  return clock;
+}
+
 export async function runJobs(database: Database, batch: Batch): Promise<BatchEnd> {
   const { jobs, watched } = batch;
+  const { edge } = database.caller;
   const undeclared = new Map<string, Need>();
   let [losses, loads, countMax] = [0, 0, Number.POSITIVE_INFINITY];
   let release = () => {};
+  /** What the last run had read, if it lacked keys. */
+  let incomplete: Loaded | null = null;
   for (;;) {
     const early = jobs.slice(0, countMax);
     let concerned = early.length;
+    let loaded: Loaded | null = null;
+    /** A key that another writer has changed. */
+    let lostKey: string | null = null;
     try {
       const needs = needsOf(early.flatMap(({ requests }) => requests));
-      const loaded = await database.load(new Map([...needs, ...undeclared]), watched);
+      loaded = await database.load(new Map([...needs, ...undeclared]), watched);
       if (loaded.guards === null) return end({ type: 'watched-key-changed' });
-      if (countMax > 1) batch.admit?.((job) => isCovered(job, loaded));
+      if (countMax > 1) batch.admit?.(isCoveredBy(loaded));
       if (jobs.some(({ requests }) => requests.some(isScript))) await loadScripting();
-      const space = database.keyspaceOf(loaded);
-      const results = runInOrder(space, jobs.slice(0, countMax));
+      const { changes, results, timeUs } = await runOnce(database, loaded, jobs.slice(0, countMax));
       // Without a commit nothing shows that the keys were still the same when the late jobs arrived.
-      if (space.changes.size === 0) return end({ type: 'done', results: results.slice(0, early.length) });
+      if (changes.size === 0) return end({ type: 'done', results: results.slice(0, early.length) });
       concerned = results.length;
-      const key = await database.commit(loaded, space.changes);
-      if (key === null) return end({ type: 'done', results });
-      if (batch.givesUp(++losses, valueBytesOf(loaded))) return end({ type: 'overtaken', key });
-      if (losses === TRIES_MAX) return refuse('too many conflicts with concurrent writes');
-      if (losses > RESERVES_AFTER)
-        await sleep(space.random() * Math.min(PAUSE_MAX_MS, 2 ** (losses - RESERVES_AFTER)));
-      if (losses >= RESERVES_AFTER) {
-        const previous = release;
-        release = await reserveKey(database.caller, database.kv.namespace, keyOf(key));
-        previous();
-      }
+      lostKey = await database.commit(loaded, changes, timeUs);
+      if (lostKey === null) return end({ type: 'done', results });
+      forgetTimes(jobs);
+      incomplete = null;
     } catch (error) {
       if (error instanceof KeysNotLoaded) {
         for (const key of error.keys) undeclared.set(key, 'value');
-        if (++loads > LOADS_MAX)
+        // A script that names a key after what it reads asks for another one each time that a writer overtakes it.
+        lostKey = incomplete && loaded && changedKey(incomplete, loaded);
+        incomplete = loaded;
+        if (lostKey === null && ++loads > LOADS_MAX)
           return refuse(`the script needs more than ${LOADS_MAX} reads for undeclared keys`);
       } else if (concerned > 1 && mayBeOfOneJob(error)) countMax = 1;
       else return end({ type: 'failed', error, count: concerned });
+    }
+    if (lostKey === null || loaded === null) continue;
+    if (batch.givesUp(++losses, valueBytesOf(loaded))) return end({ type: 'overtaken', key: lostKey });
+    if (losses === TRIES_MAX) return refuse('too many conflicts with concurrent writes');
+    if (losses > RESERVES_AFTER)
+      await sleep(edge.random.next() * Math.min(PAUSE_MAX_MS, 2 ** (losses - RESERVES_AFTER)));
+    if (losses >= RESERVES_AFTER) {
+      const previous = release;
+      release = await reserveKey(database.caller, database.kv.namespace, keyOf(lostKey)).finally(previous);
     }
   }
 
@@ -86,18 +111,53 @@ export async function runJobs(database: Database, batch: Batch): Promise<BatchEn
 
   function end(result: BatchEnd): BatchEnd {
     release();
+    forgetTimes(jobs.slice(result.type === 'done' ? result.results.length : 0));
     return result;
   }
+}
+
+/** Runs the first jobs in memory, at least one. */
+async function runOnce(database: Database, loaded: Loaded, jobs: readonly JobWithInputs[]) {
+  const { edge } = database.caller;
+  const space = await database.keyspaceOf(loaded);
+  const storedUs = [...loaded.readings.values()].map(
+    (found) => (found.type === 'found' && found.meta.timeUs) || 0,
+  );
+  const inputs = new BatchInputs(clockOf(edge), storedUs);
+  try {
+    const results = runInOrder(space, jobs, (job) => inputs.beginJob(space, job.inputs));
+    return { results, changes: space.changes, timeUs: inputs.lastUs };
+  } finally {
+    await pacerOf(edge).spend(space.work.spent);
+    // A key that is deleted or only read stores no time. Other isolates then rely on a clock that has advanced since.
+    if (inputs.lastUs !== undefined && loaded.readings.size > 0) await sleep(1);
+  }
+}
+
+/** For jobs that will run again after others, which may have seen later times. */
+function forgetTimes(jobs: readonly JobWithInputs[]): void {
+  for (const { inputs } of jobs) inputs.timesUs.length = 0;
+}
+
+/** Null if all keys of `before` are unchanged. */
+function changedKey(before: Loaded, after: Loaded): string | null {
+  const etagIn = ({ readings }: Loaded, key: string) => {
+    const reading = readings.get(key);
+    return reading?.type === 'found' ? reading.etag : null;
+  };
+  return [...before.readings.keys()].find((key) => etagIn(before, key) !== etagIn(after, key)) ?? null;
 }
 
 /** Nothing was written, and the other jobs may succeed without the one that is to blame. */
 const mayBeOfOneJob = (error: unknown): boolean =>
   error instanceof RedisError || (error instanceof Problem && ['full', 'too-large'].includes(error.code));
 
-const isCovered = ({ requests }: Job, { readings, hasValues }: Loaded): boolean =>
-  [...needsOf(requests)].every(
-    ([key, need]) => need === 'nothing' || (readings.has(key) && (hasValues || need === 'head')),
-  );
+const isCoveredBy =
+  ({ readings, hasValues }: Loaded) =>
+  ({ requests }: Job): boolean =>
+    [...needsOf(requests)].every(
+      ([key, need]) => need === 'nothing' || (readings.has(key) && (hasValues || need === 'head')),
+    );
 
 const valueBytesOf = ({ readings }: Loaded): number =>
   [...readings.values()].reduce(

@@ -1,6 +1,7 @@
 // EVAL, EVALSHA and SCRIPT at the edge: finds the text of a script, and lists keys for one that asks for them.
 import { EVAL_LISTED, patternToList } from '../../../core/redis/commands/eval.ts';
 import { OK, RedisError, type Reply, wrongArguments } from '../../../core/redis/commands/reply.ts';
+import { newJobInputs } from '../../../core/redis/job-inputs.ts';
 import { checkReplyBytes, replyBytes } from '../../../core/redis/limits.ts';
 import type { Request } from '../../../core/redis/run.ts';
 import { loadScripting } from './load-scripting.ts';
@@ -41,10 +42,12 @@ export async function answerScript(
 ): Promise<Reply> {
   const request = await withScriptText(store, asked);
   const listings: [pattern: string, keys: string[]][] = [];
+  const inputs = newJobInputs(store.caller.edge.random);
   for (;;) {
     try {
       return await store.run(
         listings.length === 0 ? request : [EVAL_LISTED, JSON.stringify(listings), ...request],
+        inputs,
       );
     } catch (error) {
       const pattern = patternToList(error);

@@ -12,6 +12,7 @@ import type { Edge } from '../../isolate/edge.ts';
 import { ValueMemory } from '../store/value-memory.ts';
 import { binaryOf, bytesOf } from './binary-text.ts';
 import { RedisConnection } from './connection.ts';
+import { pacerOf } from './pacer.ts';
 import { coalesce } from './reply-chunks.ts';
 
 /** From the start of the connection, whatever the client sends meanwhile. */
@@ -106,7 +107,8 @@ export async function serveRedis(socket: Socket, edge: Edge, context: ExecutionC
       const requests = parser.read(bytes, connection.isAuthenticated);
       if (requests.length === 0) return;
       isReplying = true;
-      for await (const chunk of coalesce(connection.answer(requests), bytesOf)) await send(chunk);
+      for await (const chunk of coalesce(connection.answer(requests), bytesOf, pacerOf(edge)))
+        await send(chunk);
       isReplying = false;
       memory.release('request');
       await memory.hold('backlog', backlog.bytes);

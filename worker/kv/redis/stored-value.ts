@@ -66,6 +66,18 @@ export function modificationOf(
   };
 }
 
+/** Stores the latest result of TIME with the value, if there is one. */
+export function withTime(write: Write, timeUs: number | undefined): Write {
+  if (timeUs === undefined) return write;
+  if (write.op === 'put') return { ...write, meta: { ...write.meta, timeUs } };
+  return write.op === 'update'
+    ? { ...write, of: { ...write.of, meta: { ...write.of.meta, timeUs } } }
+    : write;
+}
+
+/** The work of decoding or encoding a value. */
+export const codingSteps = (kind: Kind, bytes: number): number => (kind === 'string' ? 1 : 4) * bytes;
+
 function encodeValue(stored: StoredValue): Uint8Array {
   const bytes =
     stored.kind === 'string'

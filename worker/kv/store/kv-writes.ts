@@ -18,6 +18,8 @@ export interface ValueMeta {
   readonly redis?: Kind;
   /** The instant that a Redis client set as the end of the TTL, which itself counts from the commit. */
   readonly endsAt?: number | undefined;
+  /** The latest TIME that a Redis script saw before this write, in epoch microseconds. Later scripts see a later one. */
+  readonly timeUs?: number;
 }
 
 /** From the moment of the write. Null: the pair stays. 'keep': its TTL and `hold` go on. */

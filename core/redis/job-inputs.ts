@@ -1,0 +1,70 @@
+// The time and the random numbers that a job sees. They belong to the job, not to its batch: every job gets its own, and a job
+// that is repeated for missing keys gets the same again, so that it asks for the same keys.
+import { type Random, seededRandom } from '../random.ts';
+import type { Keyspace } from './commands/keyspace.ts';
+
+/** A time that is further ahead comes from a wrong clock. Following it would stop TIME until the true clock catches up. */
+const AHEAD_MAX_US = 60_000_000;
+
+/** The clock of TIME in one isolate. The runtime's clock has whole milliseconds and stands still while code runs. */
+export class RedisClock {
+  readonly #now: () => number;
+  #lastUs = 0;
+
+  constructor(now: () => number) {
+    this.#now = now;
+  }
+
+  /** Epoch microseconds, later than `afterUs` and than every earlier result. */
+  next(afterUs: number): number {
+    this.#lastUs = Math.max(Math.floor(this.#now() * 1_000), this.latestOf([this.#lastUs, afterUs]) + 1);
+    return this.#lastUs;
+  }
+
+  /** Ignores times that are too far ahead. Zero if none is left. */
+  latestOf(timesUs: readonly number[]): number {
+    const limitUs = this.#now() * 1_000 + AHEAD_MAX_US;
+    return timesUs.reduce((latest, timeUs) => (timeUs > latest && timeUs <= limitUs ? timeUs : latest), 0);
+  }
+}
+
+export interface JobInputs {
+  readonly seed: number;
+  /** What each call of TIME has returned. Emptied when other jobs may have run in between. */
+  readonly timesUs: number[];
+}
+
+export const newJobInputs = (random: Random, seed = Math.floor(random.next() * 2 ** 32)): JobInputs => ({
+  seed,
+  timesUs: [],
+});
+
+/** One run of a batch. */
+export class BatchInputs {
+  /** The latest result of TIME, which is stored with the keys that the batch writes. */
+  lastUs: number | undefined;
+  readonly #clock: RedisClock;
+  readonly #storedUs: number;
+
+  /** `storedUs`: the times that are stored with the keys that the batch has read. */
+  constructor(clock: RedisClock, storedUs: readonly number[]) {
+    this.#clock = clock;
+    this.#storedUs = clock.latestOf(storedUs);
+  }
+
+  /** Call this before each job runs over `space`. */
+  beginJob(space: Keyspace, { seed, timesUs }: JobInputs): void {
+    let random: Random | undefined;
+    let calls = 0;
+    space.random = () => {
+      random ??= seededRandom(seed);
+      return random.next();
+    };
+    space.timeUs = () => {
+      const [keptUs = 0, afterUs] = [timesUs[calls], this.lastUs ?? this.#storedUs];
+      this.lastUs = keptUs > afterUs ? keptUs : this.#clock.next(afterUs);
+      timesUs[calls++] = this.lastUs;
+      return this.lastUs;
+    };
+  }
+}

@@ -1,0 +1,37 @@
+// Lets other requests run during long Redis work. Awaiting a promise is not enough, nor is a call to an object in the same
+// process: the runtime polls its sockets only when it has to wait. The work is counted, since the clock stands still meanwhile.
+import { SLICE_STEPS } from '../../../core/redis/work.ts';
+import { sleep } from '../../../runtime/waiting.ts';
+import type { Edge } from '../../isolate/edge.ts';
+
+/** To parse a command, find its keys and pass its reply on. */
+export const COMMAND_STEPS = 1_000;
+/** A call to a shard, which may run on the same thread. */
+export const SHARD_CALL_STEPS = 30_000;
+
+export class Pacer {
+  #steps = 0;
+
+  /** Counts work that was done. Returns a promise if that completes a slice: await it before doing more. */
+  spend(steps: number): Promise<void> | undefined {
+    this.#steps += steps;
+    if (this.#steps < SLICE_STEPS) return undefined;
+    this.#steps = 0;
+    return pause();
+  }
+}
+
+/** The first timer is overdue after long work, and fires before the requests that arrived meanwhile are served. */
+async function pause(): Promise<void> {
+  await sleep(0);
+  await sleep(1);
+}
+
+const pacers = new WeakMap<Edge['identity'], Pacer>();
+
+/** One for each isolate, because requests take turns in running the jobs of a key. */
+export function pacerOf({ identity }: Edge): Pacer {
+  const pacer = pacers.get(identity) ?? new Pacer();
+  pacers.set(identity, pacer);
+  return pacer;
+}
