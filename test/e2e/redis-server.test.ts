@@ -6,10 +6,16 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { seededRandom } from '../../core/random.ts';
 import { CommandsInMemory } from '../support/commands-in-memory.ts';
 import { comparableReply, isAlike } from '../support/comparable-reply.ts';
-import { startProduct } from '../support/product.ts';
+import { type Product, startProduct } from '../support/product.ts';
 import { needs } from '../support/program-path.ts';
 import { randomCommand, randomSession } from '../support/redis-commands.ts';
-import { type RedisServer, startRedisServer, type WireReply, wireClient } from '../support/redis-server.ts';
+import {
+  type RedisServer,
+  startRedisServer,
+  type WireClient,
+  type WireReply,
+  wireClient,
+} from '../support/redis-server.ts';
 
 const RECORD = new URL('../unit/core/redis/answers.txt', import.meta.url);
 
@@ -38,6 +44,27 @@ function byCommand(
     return [[command, { replies: reply.length }], ...byCommand(queued.slice(0, reply.length), reply)];
   });
 }
+
+/** Whatever the order of their clients, these scripts give the same set of replies. */
+const ORDER_FREE_SCRIPTS = {
+  'a sliding-window rate limiter': `
+    if redis.call('ZCARD', KEYS[1]) >= 20 then return 0 end
+    local t = redis.call('TIME')
+    redis.call('ZADD', KEYS[1], t[1], t[1] .. ':' .. t[2])
+    return 1`,
+  'a log under the time': `
+    local t = redis.call('TIME')
+    redis.call('HSET', KEYS[1], t[1] .. ':' .. t[2], 'event')
+    return redis.call('HLEN', KEYS[1])`,
+  'a key named after the time': `
+    local t = redis.call('TIME')
+    return {redis.call('INCR', KEYS[1]), redis.call('INCR', t[1] .. ':' .. t[2])}`,
+  'a lease named after a random member': `
+    if redis.call('EXISTS', KEYS[1]) == 0 then
+      for i = 1, 500 do redis.call('SADD', KEYS[1], 'member-' .. i) end
+    end
+    return {redis.call('INCR', redis.call('SPOP', KEYS[1])), redis.call('SCARD', KEYS[1])}`,
+};
 
 describe('beside a Redis server', needs('redis-server'), () => {
   let server: RedisServer;
@@ -125,4 +152,78 @@ describe('beside a Redis server', needs('redis-server'), () => {
       client.close();
     },
   );
+
+  describe('with concurrent clients', () => {
+    let product: Product;
+    beforeAll(async () => {
+      product = await startProduct({
+        redis: true,
+        config: { pools: {}, routes: [], shards: { count: 1, replicas: 1, regions: ['weur'] } },
+      });
+    });
+    afterAll(() => product?.stop());
+
+    async function connectOurs(): Promise<WireClient> {
+      const client = await wireClient({ port: product.redisPort });
+      await client.ask(['AUTH', 'concurrent', product.adminToken]);
+      return client;
+    }
+
+    /** Runs 20 clients on an empty database. */
+    async function concurrently<T>(
+      connect: () => Promise<WireClient>,
+      run: (client: WireClient, index: number) => Promise<T[]>,
+    ): Promise<T[]> {
+      const clients = await Promise.all(Array.from({ length: 20 }, connect));
+      await clients[0]?.ask(['FLUSHDB']);
+      const results = await Promise.all(clients.map(run));
+      for (const client of clients) client.close();
+      return results.flat();
+    }
+
+    it.each(Object.entries(ORDER_FREE_SCRIPTS))('gives the same replies to %s', async (_, script) => {
+      const run = async (client: WireClient) => {
+        const replies: string[] = [];
+        while (replies.length < 5)
+          replies.push(JSON.stringify(await client.ask(['EVAL', script, '1', 'key'])));
+        return replies;
+      };
+      const wanted = await concurrently(server.connect, run);
+      expect(wanted.join()).not.toContain('error');
+      expect((await concurrently(connectOurs, run)).sort()).toEqual(wanted.sort());
+    });
+
+    it('gives the replies that Redis gives to the same transactions in the same order', async () => {
+      const theirs = await server.connect();
+      const isOld = /redis_version:[1-7]\./.test(String(await theirs.ask(['INFO', 'server'])));
+      const normalized = (reply: WireReply = null) => (isOld ? withShortestFloats(reply) : reply);
+      const startedAt = Date.now();
+      const transactions = await concurrently(connectOurs, async (client, index) => {
+        const random = seededRandom(index);
+        const committed = [];
+        for (let i = 0; i < 15; i++) {
+          const body = [randomCommand(random), randomCommand(random)];
+          if (isOld && body.some(differsBeforeRedis8)) continue;
+          const commands = [['MULTI'], ['INCR', 'order'], ...body, ['EXEC']];
+          const replies = await Promise.all(commands.map(client.ask));
+          const executed = replies.at(-1);
+          if (Array.isArray(executed)) committed.push({ order: Number(executed[0]), commands, replies });
+        }
+        return committed;
+      });
+      expect(transactions.length).toBeGreaterThan(200);
+      await theirs.ask(['FLUSHALL']);
+      for (const { commands, replies } of transactions.sort((a, b) => a.order - b.order)) {
+        const ourReplies = byCommand(commands, replies);
+        const theirReplies = byCommand(commands, await Promise.all(commands.map(theirs.ask)));
+        for (const [i, [command, theirReply]] of theirReplies.entries()) {
+          const wanted = comparableReply(command, normalized(theirReply));
+          const got = comparableReply(command, normalized(ourReplies[i]?.[1]));
+          if (!isAlike(command, wanted, got, 2 + (Date.now() - startedAt) / 1_000))
+            expect(got, JSON.stringify(commands)).toBe(wanted);
+        }
+      }
+      theirs.close();
+    });
+  });
 });

@@ -24,6 +24,13 @@ import {
 } from './overload/run-overload.ts';
 import { SCENARIOS as OVERLOADS } from './overload/scenarios.ts';
 import { processesPlots, processesTable, runProcesses } from './processes/run-processes.ts';
+import {
+  addRedisStallsOptions,
+  type RedisStallsFlags,
+  redisStallsTable,
+  runRedisStalls,
+} from './redis-stalls/run-redis-stalls.ts';
+import { WORKLOADS as STALLS, titleOf } from './redis-stalls/workloads.ts';
 import { goalsPlot } from './report/goals-plot.ts';
 import { resiliencePlots } from './resilience/resilience-plots.ts';
 import { resilienceTable } from './resilience/resilience-table.ts';
@@ -234,6 +241,17 @@ export const LABS: Readonly<Record<string, Lab>> = {
       'RESP and REST with one process, REST with three',
     ],
     run: shown(runHotKeys, hotKeysTable, ({ numbers }) => [goalsPlot('Hot keys', numbers)]),
+  },
+  'redis-stalls': {
+    summary: 'the longest delay of a cached page beside the most expensive Redis requests, on plain workerd',
+    notInQuick: 'it fills its store for each request',
+    addOptions: addRedisStallsOptions,
+    workloads: STALLS.map(titleOf),
+    run: shown(
+      (flags, own: RedisStallsFlags) => runRedisStalls({ ...own, ...flags }),
+      redisStallsTable,
+      ({ numbers }) => [goalsPlot('Redis stalls', numbers)],
+    ),
   },
   warming: {
     summary: 'origin load while responses move to new cache shards, against normal, simulated',
