@@ -1,6 +1,7 @@
 // The redis-stalls lab: how long the most expensive Redis requests delay a cached page in the same process. The delay is
 // measured in CPU time of workerd, so that other programs on the machine hardly change it.
 import { Agent, get } from 'node:http';
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { Command } from 'commander';
 import type { EdgeProcess } from '../harness/edge-process.ts';
 import type { LabOptions, LabReport } from '../harness/lab.ts';
@@ -21,6 +22,8 @@ export interface RedisStallsFlags {
 }
 
 const GOAL_MS = 250;
+/** Without a gap, the pages would take most of the CPU time. It adds at most this much to a delay. */
+const PAGE_GAP_MS = 10;
 const ROUNDS = { quick: 1, whole: 3 };
 
 export function addRedisStallsOptions(command: Command): void {
@@ -35,16 +38,17 @@ export async function runRedisStalls(options: LabOptions & RedisStallsFlags): Pr
     const edge = await bed.edge({ config, redis: true });
     const agent = new Agent({ keepAlive: true, maxSockets: 1 });
     bed.keep({ stop: () => agent.destroy() });
-    const getPage = () => getOk(`${edge.url}/cached/page`, agent);
+    const getPage = () => sleep(PAGE_GAP_MS).then(() => getOk(`${edge.url}/cached/page`, agent));
     const numbers: NumberRow[] = [];
     for (const workload of workloads) {
-      bed.progress(titleOf(workload));
       const rounds: Round[] = [];
       while (rounds.length < (options.quick ? ROUNDS.quick : ROUNDS.whole)) {
         rounds.push(await runRound(edge, workload, getPage));
       }
       const figure = titleOf(workload) + (rounds.some(({ isRefused }) => isRefused) ? ' (refused)' : '');
-      numbers.push(row(figure, median(rounds.map(({ delayMs }) => delayMs)), 'ms', '≤', GOAL_MS));
+      const delayMs = median(rounds.map((round) => round.delayMs));
+      bed.progress(`${figure}: ${delayMs.toFixed(0)} ms`);
+      numbers.push(row(figure, delayMs, 'ms', '≤', GOAL_MS));
     }
     return { numbers };
   });
