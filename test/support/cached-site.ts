@@ -1,6 +1,6 @@
 // A product with routes that cache in each way the end-to-end tests need, in front of two mock origins, at two edges.
 import { afterAll, beforeAll, beforeEach } from 'vitest';
-import { WAIT_LIMITS } from '../../core/cache/flights/wait-for-flight.ts';
+import { WAIT_LIMITS } from '../../core/cache/flights/flight-waiter.ts';
 import type { ConfigDocument } from '../../core/config/schema/schema.ts';
 import type { RunningOrigin } from '../../origin-mock/start-origin.ts';
 import { type Ask, askEdge } from '../e2e/ask-edge.ts';

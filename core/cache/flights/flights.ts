@@ -1,13 +1,11 @@
-// Lets requests of this isolate wait for a fetch that another request makes. If the fetch is made in this isolate,
-// the waiting requests read its answer from memory as it arrives, after one of them, the scout, has asked the shard
-// on behalf of all whether they may use it. If the fetch is made elsewhere, the scout waits for it on behalf of
-// all, and the others look into the isolate's memory. Every request polls plain data with its own
-// timers: waiting for a promise of another request would tie its fate to that request.
+// Request coalescing within one isolate. A flight is one fetch of a key and the requests that wait for it, each in a
+// role (flight-waiter.ts). Every request polls plain data with its own timers, because awaiting another request's
+// promise would hang if the runtime canceled that request.
 import type { AwaitedVariant } from './awaited-variant.ts';
 import type { LocalFetch, SharedAnswer } from './local-fetch.ts';
 
-/** A scout that does nothing for this long is gone, because its client left. */
-const SCOUT_LOST_MS = 300;
+/** A leader that has not polled for this long was canceled, because its client left, and a follower takes over. */
+const LEADER_TIMEOUT_MS = 300;
 /** If this many requests wait, new ones join without asking the shard themselves. */
 export const CROWD = 64;
 /** All waiting requests together look this often, and each one at least once a second. */
@@ -26,10 +24,9 @@ export interface Confirmation {
 export class Flight {
   readonly #crowd: number;
   #waiting = 0;
-  #scoutedAt = Number.NEGATIVE_INFINITY;
-  #hasScout = false;
-  /** The number of the scout that waits for a fetch made elsewhere; 0 = none. */
-  #watcher = 0;
+  #leaderSeenAt = Number.NEGATIVE_INFINITY;
+  /** This is the ticket of the leader that waits for a fetch in another isolate, or 0 if none does. */
+  #remoteWaiter = 0;
   #localFetch: LocalFetch | null = null;
   /** Requests up to this number may use the fetch made here. */
   #confirmedUpTo = 0;
@@ -54,7 +51,7 @@ export class Flight {
     return this.#waiting;
   }
 
-  /** Returns the number of the new request, starting with 1. */
+  /** Returns the ticket of the new request, starting with 1. */
   enter(): number {
     return ++this.#waiting;
   }
@@ -67,7 +64,7 @@ export class Flight {
   hold(localFetch: LocalFetch): void {
     this.#localFetch = localFetch;
     this.#confirmedUpTo = 0;
-    this.resign();
+    this.vacateLeader();
   }
 
   /** The fetch, if this isolate makes it and it is still running. */
@@ -97,43 +94,47 @@ export class Flight {
     return true;
   }
 
-  /** The answer that the request with this number may use. Null if it is not confirmed or not there yet. */
-  answerFor(number: number, nowMs: number): (SharedAnswer & Confirmation) | null {
+  /** The answer that the request with this ticket may use. Null if it is not confirmed or not there yet. */
+  answerFor(ticket: number, nowMs: number): (SharedAnswer & Confirmation) | null {
     const answer = this.heldHere(nowMs)?.answer ?? null;
-    if (answer === null || this.#confirmation === null || number > this.#confirmedUpTo) return null;
+    if (answer === null || this.#confirmation === null || ticket > this.#confirmedUpTo) return null;
     return { ...answer, ...this.#confirmation };
   }
 
-  /** True if this request should now ask the shard on behalf of all that wait. */
-  mayScout(isScout: boolean, nowMs: number): boolean {
+  /** True if the request should call the shard for all waiters: some are unconfirmed, and no other request leads. */
+  mayLead(isLeader: boolean, nowMs: number): boolean {
     if (this.#confirmedUpTo >= this.#waiting && this.heldHere(nowMs) !== null) return false;
-    if (!isScout && this.hasLiveScout(nowMs)) return false;
-    if (!isScout) this.#watcher = 0;
-    this.#hasScout = true;
-    this.#scoutedAt = nowMs;
-    return true;
+    return isLeader || !this.hasLiveLeader(nowMs);
   }
 
-  hasLiveScout(nowMs: number): boolean {
-    return this.#hasScout && nowMs - this.#scoutedAt < SCOUT_LOST_MS;
+  hasLiveLeader(nowMs: number): boolean {
+    return nowMs - this.#leaderSeenAt < LEADER_TIMEOUT_MS;
   }
 
-  /** A slow answer may have made a second request a scout, but only one waits at the shard. */
-  isWatchedByOther(number: number, nowMs: number): boolean {
-    return this.#watcher !== 0 && this.#watcher !== number && this.hasLiveScout(nowMs);
+  /** A slow reply can leave two requests acting as leader, but only one of them waits at the shard. */
+  hasOtherRemoteWaiter(ticket: number, nowMs: number): boolean {
+    return this.#remoteWaiter !== 0 && this.#remoteWaiter !== ticket && this.hasLiveLeader(nowMs);
   }
 
-  /** Records that this scout still waits for a fetch made elsewhere. False if it should not. */
-  watch(number: number, nowMs: number): boolean {
-    if (this.isOver || this.heldHere(nowMs) !== null || this.isWatchedByOther(number, nowMs)) return false;
-    this.#watcher = number;
-    return this.mayScout(true, nowMs);
+  mayWaitRemotely(ticket: number, nowMs: number): boolean {
+    return !this.isOver && this.heldHere(nowMs) === null && !this.hasOtherRemoteWaiter(ticket, nowMs);
   }
 
-  /** The scout is busy with something else, so another request takes over. */
-  resign(): void {
-    this.#hasScout = false;
-    this.#watcher = 0;
+  /** Gives the leader's role to a request, or renews it. */
+  lead(isLeader: boolean, nowMs: number): void {
+    if (!isLeader) this.#remoteWaiter = 0;
+    this.#leaderSeenAt = nowMs;
+  }
+
+  waitRemotely(ticket: number, nowMs: number): void {
+    this.#remoteWaiter = ticket;
+    this.#leaderSeenAt = nowMs;
+  }
+
+  /** The next request that polls becomes the leader. */
+  vacateLeader(): void {
+    this.#leaderSeenAt = Number.NEGATIVE_INFINITY;
+    this.#remoteWaiter = 0;
   }
 }
 
@@ -163,10 +164,10 @@ export class Flights {
     return flight !== null && (flight.isCrowded || flight.heldHere(nowMs) !== null) ? flight : null;
   }
 
-  /** What a scout of this isolate is waiting for, or null. */
+  /** What a leader of this isolate is waiting for, or null. */
   awaited(key: string, nowMs: number): AwaitedVariant | null {
     const flight = this.#current(key, nowMs);
-    return flight?.hasLiveScout(nowMs) ? flight.awaited : null;
+    return flight?.hasLiveLeader(nowMs) ? flight.awaited : null;
   }
 
   /** The current flight of the key, or a new one. Call `enter` next. */

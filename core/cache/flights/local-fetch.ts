@@ -38,7 +38,7 @@ export class LocalFetch {
     this.#answer = null;
   }
 
-  goesOn(nowMs: number): void {
+  heartbeat(nowMs: number): void {
     this.#heardAt = nowMs;
   }
 

@@ -21,8 +21,8 @@ export class HeldFetch {
     edge.flights.hold(key, this.localFetch, edge.now);
   }
 
-  goesOn(): void {
-    this.localFetch.goesOn(this.edge.now);
+  heartbeat(): void {
+    this.localFetch.heartbeat(this.edge.now);
     this.body.fetchGoesOn(this.edge.now);
   }
 

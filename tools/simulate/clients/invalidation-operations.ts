@@ -1,7 +1,7 @@
 // What clients of the profile `invalidation` do. Visitors look up URLs; with a lease they fetch from an origin that
 // may be slow or fail, and fill. Publishers change the origin and purge, hard or soft. Each response names the
 // origin's version of its URL, so an old one can be recognised.
-import { WaitForFlight, type WaitLimits } from '../../../core/cache/flights/wait-for-flight.ts';
+import { FlightWaiter, type WaitLimits } from '../../../core/cache/flights/flight-waiter.ts';
 import type { ClientAnswer, ReadLevel } from '../../../core/replication/state/client-requests.ts';
 import type { FillToken, Value } from '../../../core/replication/state/commands.ts';
 import { fetchIdOf } from '../../../core/replication/state/commands.ts';
@@ -63,51 +63,54 @@ export function invalidationOperations(chance: Chance, origin: Origin): Operate 
     }
     const { edge } = session;
     const since = session.come();
-    const wait = new WaitForFlight(edge.flights, key, edge.now, WAIT, isPatient && chance.hits(0.7));
+    const wait = new FlightWaiter(edge.flights, key, edge.now, WAIT, isPatient && chance.hits(0.7));
     const look = (): void => {
       const askedAt = edge.now;
-      const shared = isPatient ? wait.answer(askedAt) : null;
+      const shared = isPatient ? wait.sharedResponse(askedAt) : null;
       if (shared !== null) {
-        wait.joins();
+        wait.resign();
         session.join({ key, level, since }, shared);
         done();
         return;
       }
-      if (!wait.asks(askedAt, !isPatient)) {
+      if (wait.poll(askedAt, !isPatient) === 'sleep') {
         lookLater();
         return;
       }
       // A request that joins a fetch before it is stored must first learn what a majority knows now.
-      const question = isPatient ? wait.question(askedAt) : null;
+      const question = isPatient ? wait.confirmationRequest(askedAt) : null;
       const asked = question === null ? level : 'linearizable';
       session.read(key, { level: asked, lease, copies }, (answer) => {
         if (question !== null && answer === null) {
-          wait.isLeftUnanswered();
+          wait.resign();
           lookLater();
           return;
         }
         const granted = answer?.lease ?? null;
         if (answer !== null && granted?.type === 'taken') {
           // A request that does not wait asks the origin itself, and does not store the response.
-          if (!wait.goesOn(askedAt, true)) {
+          if (!wait.shouldWait(true)) {
+            wait.leave();
             done();
             return;
           }
+          wait.join(askedAt);
           const { groupId } = granted.token;
           const { bookmark } = answer;
-          if (question !== null && wait.confirms(question, fetchIdOf(granted.token), { groupId, bookmark })) {
+          if (question !== null && wait.confirm(question, fetchIdOf(granted.token), { groupId, bookmark })) {
             look();
           } else lookLater();
           return;
         }
-        wait.ends(granted !== null);
+        if (granted === null) wait.endFlight();
+        else wait.leave();
         if (granted !== null) fetchBeside(session, workload, key, granted.token);
         else if (answer !== null && isStale(answer)) renewStale(session, workload, key);
         done();
       });
     };
     const lookLater = (): void =>
-      workload.later(wait.pauseMs(), () => {
+      workload.later(wait.backOff(), () => {
         if (copies && session.recall(key, level)) done();
         else look();
       });
@@ -162,7 +165,7 @@ export function invalidationOperations(chance: Chance, origin: Origin): Operate 
     const again = (): void =>
       workload.later(Math.max(RENEWED_AFTER * leaseMs, RENEWED_MIN_MS), () => {
         if (isOver) return;
-        held?.goesOn();
+        held?.heartbeat();
         session.ask({ type: 'renew', key, token }, () => {});
         again();
       });

@@ -7,8 +7,12 @@ import {
   variantAwaitedBy,
   type WaitingRequest,
 } from '../../../core/cache/flights/awaited-variant.ts';
+import {
+  type ConfirmationRequest,
+  FlightWaiter,
+  WAIT_LIMITS,
+} from '../../../core/cache/flights/flight-waiter.ts';
 import type { Confirmation } from '../../../core/cache/flights/flights.ts';
-import { type Question, WAIT_LIMITS, WaitForFlight } from '../../../core/cache/flights/wait-for-flight.ts';
 import { answerOnFailure } from '../../../core/cache/serving/origin-failure.ts';
 import { asksForPart, withoutRange } from '../../../core/cache/storing/whole-of-part.ts';
 import { type Fields, fieldValue } from '../../../core/http/fields.ts';
@@ -72,7 +76,7 @@ class ShardInquiry {
   /** True if another request's response could answer this one. */
   readonly #mayWait: boolean;
   readonly #mayWaitUnasked: boolean;
-  readonly #wait: WaitForFlight;
+  readonly #wait: FlightWaiter;
   readonly #remote: RemoteFetch;
   /** Identifies the request if it asks several times. */
   readonly #asker: string;
@@ -89,7 +93,7 @@ class ShardInquiry {
     this.#asker = edge.newRequestId();
     this.#bookmark = route.cache.consistency === 'session' ? sessionOf(visit) : {};
     this.#mayWaitUnasked = this.#mayWait && mayWaitUnasked(this.#fields);
-    this.#wait = new WaitForFlight(edge.flights, keyed.key, edge.now(), WAIT_LIMITS, this.#mayWaitUnasked);
+    this.#wait = new FlightWaiter(edge.flights, keyed.key, edge.now(), WAIT_LIMITS, this.#mayWaitUnasked);
     this.#remote = new RemoteFetch(visit, keyed, this.#wait, () => this.#waiting());
   }
 
@@ -101,16 +105,16 @@ class ShardInquiry {
     for (;;) {
       const joined = this.#mayWait ? joinFlight(this.#visit, wait, this.#keyed) : WAIT;
       if (joined.type === 'joined') {
-        wait.joins();
+        wait.resign();
         see(this.#visit, joined.confirmation);
         return joined.hit;
       }
       const cannotShare = !this.#mayWait || joined.type === 'alone' || this.#waitsInVain(beganAt);
       const askedAt = edge.now();
-      const step = wait.asks(askedAt, cannotShare) ? await this.#waitOrAsk(askedAt) : null;
+      const step = wait.poll(askedAt, cannotShare) === 'lookup' ? await this.#waitOrAsk(askedAt) : null;
       if (step?.type === 'answer') return step.answer;
       if (step?.type === 'join') continue;
-      await sleep(wait.pauseMs());
+      await sleep(wait.backOff());
       const mayRecall = allowsCopies(route.cache.consistency);
       const found = mayRecall ? recall(this.#visit, this.#keyed, edge.now()) : null;
       if (found !== null) return { ...found, collapsed: wait.hasJoined };
@@ -122,7 +126,9 @@ class ShardInquiry {
     const { edge } = this.#visit;
     const here = edge.flights.awaited(this.#keyed.key, edge.now());
     const variant = here !== null && awaitsSame(this.#waiting(), here) ? here : await this.#remote.noticed();
-    if (variant !== null && this.#wait.goesOn(edge.now(), true)) this.#wait.awaits(variant);
+    if (variant === null) return;
+    this.#wait.join(edge.now());
+    this.#wait.announceVariant(variant);
   }
 
   #waiting(): WaitingRequest {
@@ -146,11 +152,12 @@ class ShardInquiry {
   }
 
   async #waitOrAsk(nowMs: number): Promise<Step> {
-    if (!this.#remote.isKnown || !this.#wait.watches(nowMs)) return this.#ask(nowMs);
+    if (!this.#remote.isKnown || !this.#wait.mayWaitRemotely(nowMs)) return this.#ask(nowMs);
+    this.#wait.heartbeat(nowMs);
     const waited = await this.#remote.wait(() => this.#wish(this.#visit.route.cache.consistency));
     if (waited.type === 'looked-up') return this.#take(waited.lookup, waited.askedAt, null);
     if (waited.type === 'nothing') return { type: 'wait' };
-    this.#wait.ends(false);
+    this.#wait.endFlight();
     return { type: 'answer', answer: { ...waited.hit, collapsed: true } };
   }
 
@@ -173,22 +180,22 @@ class ShardInquiry {
     const { route } = this.#visit;
     const wait = this.#wait;
     // To join a fetch before its response is stored, a request must know what a majority of the shard knows.
-    const question = this.#mayWait ? wait.question(nowMs) : null;
+    const question = this.#mayWait ? wait.confirmationRequest(nowMs) : null;
     const level = question === null ? route.cache.consistency : 'linearizable';
     const { lookup, askedAt } = await lookUpOnce(this.#visit, nowMs, this.#wish(level));
     if (lookup.type !== 'decision') {
       if (question === null) {
-        if (this.#mayWait) wait.ends(false);
+        if (this.#mayWait) wait.endFlight();
         return { type: 'answer', answer: await this.#afterFailure(lookup) };
       }
       // The shard does not answer, but this isolate may still be fetching the response.
-      wait.isLeftUnanswered();
+      wait.resign();
       return { type: 'wait' };
     }
     return this.#take(lookup, askedAt, question);
   }
 
-  async #take(lookup: Lookup, askedAt: number, question: Question | null): Promise<Step> {
+  async #take(lookup: Lookup, askedAt: number, question: ConfirmationRequest | null): Promise<Step> {
     const { edge, route } = this.#visit;
     const { consistency } = route.cache;
     const wait = this.#wait;
@@ -196,7 +203,7 @@ class ShardInquiry {
     see(this.#visit, lookup);
     noteContact(edge, lookup, askedAt);
     if (answer.type === 'forward' && this.#takesStale(answer, lookup)) {
-      wait.ends(false);
+      wait.endFlight();
       giveBackLease(this.#visit, answer);
       return { type: 'answer', answer: { ...answer, lease: null, skipsOrigin: true } };
     }
@@ -204,7 +211,9 @@ class ShardInquiry {
     if (answer.type !== 'forward' || answer.lease !== null || !this.#mayWait || isFirst) {
       // This request fetches by itself. The others go on waiting for it, unless it got another variant, or its response
       // will not be stored.
-      if (this.#mayWait) wait.ends(answer.type === 'forward' && answer.forward !== 'vary-miss' && !isFirst);
+      const fetchesForAll = answer.type === 'forward' && answer.forward !== 'vary-miss' && !isFirst;
+      if (this.#mayWait && fetchesForAll) wait.leave();
+      else if (this.#mayWait) wait.endFlight();
       if (answer.type !== 'hit') return { type: 'answer', answer };
       const hit = wait.hasJoined ? { ...answer, collapsed: true } : answer;
       if (allowsCopies(consistency))
@@ -213,14 +222,18 @@ class ShardInquiry {
     }
     // Another request is fetching it. Wait for its response, if it can be shared and comes soon.
     const fetchId = takenBy ? fetchIdOf(takenBy) : null;
-    if (!wait.goesOn(edge.now(), mayServe(answer, wait.hasWaitedForAnother(fetchId)))) {
+    const isUsable = mayServe(answer, wait.hasWaitedForAnother(fetchId));
+    wait.recordFetch(fetchId);
+    if (!wait.shouldWait(isUsable)) {
+      wait.leave();
       return { type: 'answer', answer: { ...answer, reason: 'fetch-under-way' } };
     }
+    wait.join(edge.now());
     discardBodies(answer);
     const variant = this.#variantOf(answer);
-    wait.awaits(variant);
+    wait.announceVariant(variant);
     this.#remote.heard(lookup, variant);
-    const mayJoin = question !== null && fetchId !== null && wait.confirms(question, fetchId, lookup);
+    const mayJoin = question !== null && fetchId !== null && wait.confirm(question, fetchId, lookup);
     return { type: mayJoin ? 'join' : 'wait' };
   }
 

@@ -251,7 +251,7 @@ function localFetchOf(visit: Visit, { key, token }: FillToMake): LocalFetch | nu
 export function finishFill(visit: Visit, plan: FillPlan, end: BodyEnd): Promise<void> | undefined {
   if (plan.type === 'none') return undefined;
   const localFetch = localFetchOf(visit, plan);
-  localFetch?.goesOn(visit.edge.now());
+  localFetch?.heartbeat(visit.edge.now());
   return fill(visit, plan, end).finally(() => {
     localFetch?.end();
   });

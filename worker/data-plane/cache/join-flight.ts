@@ -1,8 +1,9 @@
 // Lets a waiting request use a response that another request of this isolate is still fetching. The shard must have
 // confirmed that no purge came between, and the response must answer this request, too.
+
+import { type FlightWaiter, waitsForLength } from '../../../core/cache/flights/flight-waiter.ts';
 import type { Confirmation } from '../../../core/cache/flights/flights.ts';
 import type { SharedAnswer } from '../../../core/cache/flights/local-fetch.ts';
-import { type WaitForFlight, waitsForLength } from '../../../core/cache/flights/wait-for-flight.ts';
 import { decideReuse } from '../../../core/cache/serving/reuse.ts';
 import { withoutRange } from '../../../core/cache/storing/whole-of-part.ts';
 import { requestedRanges } from '../../../core/http/caching/ranges.ts';
@@ -23,8 +24,8 @@ export type Joined =
 export const WAIT = { type: 'wait' } as const;
 const ALONE = { type: 'alone' } as const;
 
-export function joinFlight(visit: Visit, wait: WaitForFlight, keyed: KeyedLookup): Joined {
-  const shared = wait.answer(visit.edge.now());
+export function joinFlight(visit: Visit, wait: FlightWaiter, keyed: KeyedLookup): Joined {
+  const shared = wait.sharedResponse(visit.edge.now());
   if (shared === null) return WAIT;
   const { groupId, bookmark } = shared;
   const hit = hitOfShared(visit, shared, keyed);

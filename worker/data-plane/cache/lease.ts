@@ -36,7 +36,7 @@ export function holdLease(visit: Visit, cached: Miss): () => void {
   edge.flights.hold(key, localFetch, edge.now());
   const fallback = visit.fallbackNow();
   const letGo = keepLease(visit, key, lease, () => {
-    localFetch.goesOn(edge.now());
+    localFetch.heartbeat(edge.now());
     if (fallback === null || fallback === latestFallback(visit)) return;
     // The outage is over, so this fetch can answer no other request. The next one gets the lease.
     localFetch.end();
@@ -64,16 +64,16 @@ export function holdLeaseAside(visit: Visit, { key, lease }: Leased): () => void
 
 function holdBypassFetch(visit: Visit, running: BypassFetch): () => void {
   const { edge } = visit;
-  const letGo = keepAlive(visit, () => running.goesOn(edge.now()));
+  const letGo = keepAlive(visit, () => running.heartbeat(edge.now()));
   return () => {
     if (running.answer === null) edge.bypassFetches.end(running, null);
     letGo();
   };
 }
 
-function keepLease(visit: Visit, key: string, lease: FillToken, goesOn: () => void): () => void {
+function keepLease(visit: Visit, key: string, lease: FillToken, heartbeat: () => void): () => void {
   return keepAlive(visit, () => {
-    goesOn();
+    heartbeat();
     visit.context.waitUntil(visit.edge.shards.cache.renew(visit.snapshot.shardMap, key, lease));
   });
 }

@@ -1,6 +1,6 @@
-// How a scout waits for a fetch that another isolate makes. The primary holds its lookup until the fetch ends.
+// How a leader waits for a fetch that another isolate makes. The primary holds its lookup until the fetch ends.
 //
-// When a popular response expires, that would still be a call from every isolate. So a scout that waits at the shard
+// When a popular response expires, that would still be a call from every isolate. So a leader that waits at the shard
 // leaves a notice in its data center's cache, and the other isolates there wait for the copy that it will leave. A notice
 // only makes requests wait: the usual rules decide whether the copy may be used.
 
@@ -10,7 +10,7 @@ import {
   readAwaitedVariant,
   type WaitingRequest,
 } from '../../../core/cache/flights/awaited-variant.ts';
-import { noticePauseMs, type WaitForFlight } from '../../../core/cache/flights/wait-for-flight.ts';
+import { type FlightWaiter, noticePauseMs } from '../../../core/cache/flights/flight-waiter.ts';
 import { allowsCopies } from '../../../core/replication/client/read-level.ts';
 import { HOLD_MS } from '../../../core/replication/reads/held-lookups.ts';
 import type { FillToken } from '../../../core/replication/state/commands.ts';
@@ -22,8 +22,8 @@ import type { Visit } from '../request/visit.ts';
 import type { CacheHit, KeyedLookup } from './cache-answer.ts';
 import { takeCopy } from './platform-copies.ts';
 
-/** A scout shows the other requests of its isolate this often that it is alive. */
-const BEAT_MS = 50;
+/** A leader shows the other requests of its isolate this often that it is alive. */
+const HEARTBEAT_MS = 50;
 /** One hold, and the way to the shard and back. */
 const NOTICE_SECONDS = HOLD_MS / 1_000 + 1;
 /** The notice stays this much longer than the hold, so that the copy is there first. */
@@ -39,7 +39,7 @@ const NOTHING = { type: 'nothing' } as const;
 export class RemoteFetch {
   readonly #visit: Visit;
   readonly #keyed: KeyedLookup;
-  readonly #wait: WaitForFlight;
+  readonly #wait: FlightWaiter;
   readonly #request: () => WaitingRequest;
   #token: FillToken | null = null;
   #variant: AwaitedVariant | null = null;
@@ -49,7 +49,7 @@ export class RemoteFetch {
   /** After a hold that failed the request polls, which finds its way round a failed member. */
   #mayHold = true;
 
-  constructor(visit: Visit, keyed: KeyedLookup, wait: WaitForFlight, request: () => WaitingRequest) {
+  constructor(visit: Visit, keyed: KeyedLookup, wait: FlightWaiter, request: () => WaitingRequest) {
     this.#visit = visit;
     this.#keyed = keyed;
     this.#wait = wait;
@@ -98,7 +98,7 @@ export class RemoteFetch {
 
   async #waitForCopy(): Promise<Waited> {
     const pauseMs = noticePauseMs(this.#looks++) ?? 0;
-    await this.#asScout(sleep(pauseMs).then(() => true));
+    await this.#withHeartbeat(sleep(pauseMs).then(() => true));
     if ((await this.noticed()) !== null) return NOTHING;
     const hit = await takeCopy(this.#visit, this.#keyed);
     return hit === null ? NOTHING : { type: 'copied', hit };
@@ -111,7 +111,7 @@ export class RemoteFetch {
     if (this.#variant !== null && this.#sharesCopies()) {
       context.waitUntil(this.#showNotice(this.#variant, holding));
     }
-    const held = await this.#asScout(holding);
+    const held = await this.#withHeartbeat(holding);
     if (held?.type === 'fetching') return NOTHING;
     this.#token = null;
     if (held?.type === 'decision') return { type: 'looked-up', lookup: held, askedAt };
@@ -132,12 +132,13 @@ export class RemoteFetch {
   }
 
   /** Null if the request should do something else before `work` is done. */
-  async #asScout<T>(work: Promise<T>): Promise<T | null> {
-    do {
-      const result = await within(work, BEAT_MS);
-      if (result !== null) return result;
-    } while (this.#wait.watches(this.#visit.edge.now()));
-    return null;
+  async #withHeartbeat<T>(work: Promise<T>): Promise<T | null> {
+    for (;;) {
+      const result = await within(work, HEARTBEAT_MS);
+      const nowMs = this.#visit.edge.now();
+      if (result !== null || !this.#wait.mayWaitRemotely(nowMs)) return result;
+      this.#wait.heartbeat(nowMs);
+    }
   }
 
   #sharesCopies(): boolean {

@@ -6,9 +6,9 @@
 
 import { withFallback } from '../../../core/cache/fallback.ts';
 import type { BypassFetch, Waiter } from '../../../core/cache/flights/bypass-fetches.ts';
+import { WAIT_LIMITS } from '../../../core/cache/flights/flight-waiter.ts';
 import { concat, lengthOf } from '../../../core/cache/flights/segments.ts';
 import { JOIN_MS, WINDOW_BYTES } from '../../../core/cache/flights/shared-body.ts';
-import { WAIT_LIMITS } from '../../../core/cache/flights/wait-for-flight.ts';
 import { canAnswer } from '../../../core/cache/serving/respond.ts';
 import { decideStorable } from '../../../core/cache/storing/storable.ts';
 import { asksForPart, withoutRange } from '../../../core/cache/storing/whole-of-part.ts';
@@ -155,7 +155,7 @@ export function shareBypass(
       const came = end.type === 'complete' ? end.bytes : null;
       if (came !== null && lengthOf(came) > WINDOW_BYTES && !edge.budget.hasRoom(lengthOf(came))) {
         // There is no room for a copy, so waiters that have yet to poll read the original.
-        running.goesOn(edge.now());
+        running.heartbeat(edge.now());
         return sleep(JOIN_MS).then(() => edge.bypassFetches.end(running, null));
       }
       const body = came && concat(came);

@@ -1,9 +1,9 @@
 // Who looks for whom while many wait for one fetch, and who may take what it brings before it is stored.
 import { describe, expect, it } from 'vitest';
+import { FlightWaiter } from '../../../../core/cache/flights/flight-waiter.ts';
 import { type Flight, Flights } from '../../../../core/cache/flights/flights.ts';
 import { LocalFetch } from '../../../../core/cache/flights/local-fetch.ts';
 import { SharedBody } from '../../../../core/cache/flights/shared-body.ts';
-import { WaitForFlight } from '../../../../core/cache/flights/wait-for-flight.ts';
 import type { StoredResponse } from '../../../../core/cache/stored-response.ts';
 
 const enter = (flights: Flights, key: string, nowMs: number): Flight => {
@@ -19,16 +19,22 @@ const hold = (flights: Flights, fetchId: string, nowMs: number): LocalFetch => {
 const confirmation = { groupId: 'g', bookmark: { view: 0, op: 9 } };
 const answer = { stored: {} as StoredResponse, body: new Uint8Array(1) };
 
+function tryToLead(flight: Flight, isLeader: boolean, nowMs: number): boolean {
+  const mayLead = flight.mayLead(isLeader, nowMs);
+  if (mayLead) flight.lead(isLeader, nowMs);
+  return mayLead;
+}
+
 describe('requests that wait for one key', () => {
   it('send one of them to ask the shard, and another if that one is gone or has given up', () => {
     const flight = enter(new Flights(), 'k', 0);
-    expect(flight.mayScout(false, 0)).toBe(true);
-    expect(flight.mayScout(false, 100)).toBe(false);
-    expect(flight.mayScout(true, 200)).toBe(true);
-    expect(flight.mayScout(false, 499)).toBe(false);
-    expect(flight.mayScout(false, 500)).toBe(true);
-    flight.resign();
-    expect(flight.mayScout(false, 501)).toBe(true);
+    expect(tryToLead(flight, false, 0)).toBe(true);
+    expect(tryToLead(flight, false, 100)).toBe(false);
+    expect(tryToLead(flight, true, 200)).toBe(true);
+    expect(tryToLead(flight, false, 499)).toBe(false);
+    expect(tryToLead(flight, false, 500)).toBe(true);
+    flight.vacateLeader();
+    expect(tryToLead(flight, false, 501)).toBe(true);
   });
 
   it('wait together until there may be a response', () => {
@@ -73,7 +79,7 @@ describe('a fetch of this isolate', () => {
     const flight = flights.known('k', 1);
     if (flight === null) throw new Error('unreachable');
     const first = flight.enter();
-    expect(flight.mayScout(false, 1)).toBe(true);
+    expect(tryToLead(flight, false, 1)).toBe(true);
     const upTo = flight.arrivals;
     const second = flight.enter();
     localFetch.share(answer, 2);
@@ -82,9 +88,9 @@ describe('a fetch of this isolate', () => {
     expect(flight.answerFor(first, 2)).toEqual({ ...answer, ...confirmation });
     expect(flight.answerFor(second, 2)).toBeNull();
     // Somebody is not covered yet: the shard is asked again, and then no more.
-    expect(flight.mayScout(true, 3)).toBe(true);
+    expect(tryToLead(flight, true, 3)).toBe(true);
     flight.confirm(localFetch, '1', flight.arrivals, confirmation);
-    expect(flight.mayScout(true, 4)).toBe(false);
+    expect(tryToLead(flight, true, 4)).toBe(false);
     expect(flight.answerFor(second, 4)).not.toBeNull();
   });
 
@@ -109,15 +115,15 @@ describe('a fetch of this isolate', () => {
   it('is no longer waited for if it is silent or over', () => {
     const flights = new Flights();
     const localFetch = hold(flights, '1', 0);
-    localFetch.goesOn(2_000);
+    localFetch.heartbeat(2_000);
     expect(flights.known('k', 5_999)).not.toBeNull();
     expect(flights.known('k', 6_000)).toBeNull();
-    localFetch.goesOn(6_000);
+    localFetch.heartbeat(6_000);
     expect(flights.held('k', '1', 6_001)).toBe(localFetch);
     expect(flights.held('k', '2', 6_001)).toBeNull();
     localFetch.end();
     expect(flights.held('k', '1', 6_001)).toBeNull();
-    expect(flights.join('k', 6_001).mayScout(false, 6_001)).toBe(true);
+    expect(flights.join('k', 6_001).mayLead(false, 6_001)).toBe(true);
   });
 
   it('keeps no body in memory after it is over, even if it ended silently', () => {
@@ -161,7 +167,7 @@ describe('a fetch of this isolate', () => {
   it('causes only a few questions to the shard from ten thousand waiting requests, in any order', () => {
     const flights = new Flights();
     const localFetch = hold(flights, '1', 0);
-    const waiting = new Map<number, { at: number; isScout: boolean; pause: number }>();
+    const waiting = new Map<number, { at: number; isLeader: boolean; pause: number }>();
     let asked = 0;
     let looks = 0;
     let served = 0;
@@ -171,7 +177,7 @@ describe('a fetch of this isolate', () => {
       if (flight === null) throw new Error('unreachable');
       // Half of them at once, the others within the first second.
       for (let i = 0; i < (nowMs === 0 ? 5_000 : nowMs <= 1_000 ? 5 : 0); i++) {
-        waiting.set(flight.enter(), { at: nowMs, isScout: false, pause: 2 });
+        waiting.set(flight.enter(), { at: nowMs, isLeader: false, pause: 2 });
       }
       for (const [number, one] of waiting) {
         if (one.at > nowMs) continue;
@@ -179,11 +185,11 @@ describe('a fetch of this isolate', () => {
         if (flight.answerFor(number, nowMs) !== null) {
           waiting.delete(number);
           served++;
-          if (one.isScout) flight.resign();
+          if (one.isLeader) flight.vacateLeader();
           continue;
         }
-        one.isScout = flight.mayScout(one.isScout, nowMs);
-        if (one.isScout) {
+        one.isLeader = tryToLead(flight, one.isLeader, nowMs);
+        if (one.isLeader) {
           asked++;
           // The answer takes no time here; those who come meanwhile are not covered.
           flight.confirm(localFetch, '1', flight.arrivals, confirmation);
@@ -198,106 +204,109 @@ describe('a fetch of this isolate', () => {
   });
 });
 
-describe('a request that waits', () => {
+describe('a waiting request', () => {
   const LIMITS = { waitMs: 100, pauseMinMs: 2, pauseMaxMs: 8 };
+  const waiter = (flights: Flights, nowMs = 0, joinsLocalFetch = false) =>
+    new FlightWaiter(flights, 'k', nowMs, LIMITS, joinsLocalFetch);
+  const pollAll = (nowMs: number, ...waiters: FlightWaiter[]) => waiters.map((one) => one.poll(nowMs, false));
 
-  it('asks the shard first, and again as the scout, while the others only look', () => {
+  it('makes a first lookup, after which only the leader calls the shard', () => {
     const flights = new Flights();
-    const [first, second] = [0, 1].map((at) => new WaitForFlight(flights, 'k', at, LIMITS));
+    const [first, second] = [waiter(flights, 0), waiter(flights, 1)];
     for (const wait of [first, second]) {
-      expect(wait?.asks(1, false)).toBe(true);
-      expect(wait?.hasJoined).toBe(false);
-      expect(wait?.goesOn(1, true)).toBe(true);
-      expect(wait?.hasJoined).toBe(true);
+      expect([wait.poll(1, false), wait.hasJoined, wait.shouldWait(true)]).toEqual(['lookup', false, true]);
+      wait.join(1);
+      expect(wait.hasJoined).toBe(true);
     }
-    expect([first?.asks(2, false), second?.asks(2, false)]).toEqual([true, false]);
-    // The scout has found it: everybody may ask.
-    first?.ends(false);
-    expect(second?.asks(3, false)).toBe(true);
-    // It is there no more, and somebody fetches it again: another flight.
-    expect(second?.goesOn(3, true)).toBe(true);
-    expect(second?.asks(4, false)).toBe(true);
+    expect(pollAll(2, first, second)).toEqual(['lookup', 'sleep']);
+    first.endFlight();
+    expect(second.poll(3, false)).toBe('lookup');
+    // The response is gone again and is fetched anew, which starts another flight.
+    second.join(3);
+    expect(second.poll(4, false)).toBe('lookup');
   });
 
-  it('leaves the questions to another request when it has to fetch', () => {
+  it('hands the lead to a follower when it leaves to fetch', () => {
     const flights = new Flights();
-    const waits = [0, 1].map(() => new WaitForFlight(flights, 'k', 0, LIMITS));
-    for (const wait of waits) {
-      wait.asks(0, false);
-      wait.goesOn(0, true);
-    }
-    expect(waits.map((wait) => wait.asks(1, false))).toEqual([true, false]);
-    waits[0]?.ends(true);
-    expect(waits[1]?.asks(2, false)).toBe(true);
+    const [leader, follower] = [waiter(flights), waiter(flights)];
+    for (const wait of [leader, follower]) wait.join(0);
+    expect(pollAll(1, leader, follower)).toEqual(['lookup', 'sleep']);
+    leader.leave();
+    expect(follower.poll(2, false)).toBe('lookup');
   });
 
-  it('fetches by itself if the response could not serve it, or if waiting is useless or took too long', () => {
-    const flights = new Flights();
-    const wait = new WaitForFlight(flights, 'k', 0, LIMITS);
-    wait.asks(0, false);
-    expect(wait.goesOn(0, false)).toBe(false);
-    expect(wait.asks(99, false) && wait.goesOn(99, true)).toBe(true);
-    expect(wait.asks(99, true) && wait.goesOn(99, true)).toBe(false);
-    expect(wait.asks(100, false) && wait.goesOn(100, true)).toBe(false);
+  it('does not wait if the response could not serve it, if it cannot share, or after its deadline', () => {
+    const wait = waiter(new Flights());
+    const waitsAt = (nowMs: number, cannotShare: boolean) => {
+      expect(wait.poll(nowMs, cannotShare)).toBe('lookup');
+      return wait.shouldWait(true);
+    };
+    expect(wait.shouldWait(false)).toBe(false);
+    wait.join(0);
+    expect([waitsAt(99, false), waitsAt(99, true), waitsAt(100, false)]).toEqual([true, false, false]);
   });
 
-  it('joins many others without a question', () => {
+  it('joins a busy flight without a lookup', () => {
     const flights = new Flights(1);
-    const first = new WaitForFlight(flights, 'k', 0, LIMITS);
-    first.asks(0, false);
-    first.goesOn(0, true);
-    const late = new WaitForFlight(flights, 'k', 1, LIMITS);
-    expect([late.hasJoined, late.asks(1, false)]).toEqual([true, false]);
-    expect([first.hasJoined, first.asks(1, false)]).toEqual([true, true]);
+    const first = waiter(flights);
+    first.join(0);
+    const late = waiter(flights, 1);
+    expect(late.hasJoined).toBe(true);
+    expect(pollAll(1, late, first)).toEqual(['sleep', 'lookup']);
   });
 
-  it('looks less and less often', () => {
-    const wait = new WaitForFlight(new Flights(), 'k', 0, LIMITS);
-    expect([1, 2, 3, 4].map(() => wait.pauseMs())).toEqual([2, 4, 8, 8]);
+  it('polls less and less often', () => {
+    const wait = waiter(new Flights());
+    expect([1, 2, 3, 4].map(() => wait.backOff())).toEqual([2, 4, 8, 8]);
   });
 
-  it('asks for all requests that have arrived, and joins a fetch of this isolate', () => {
+  it('confirms a fetch of this isolate for all requests that have arrived', () => {
     const flights = new Flights();
     const localFetch = hold(flights, 'f', 0);
     localFetch.share(answer, 0);
-    const [scout, other] = [0, 1].map(() => new WaitForFlight(flights, 'k', 0, LIMITS, true));
-    expect([scout?.hasJoined, scout?.asks(0, false), other?.asks(0, false)]).toEqual([true, true, false]);
-    const question = scout?.question(0) ?? null;
-    if (question === null) throw new Error('unreachable');
-    expect(question).toEqual({ localFetch, upTo: 2 });
-    expect(other?.question(0)).toBeNull();
-    const late = new WaitForFlight(flights, 'k', 0, LIMITS, true);
-    expect(scout?.confirms(question, 'f', confirmation)).toBe(true);
+    const [leader, follower] = [waiter(flights, 0, true), waiter(flights, 0, true)];
+    expect([leader.hasJoined, ...pollAll(0, leader, follower)]).toEqual([true, 'lookup', 'sleep']);
+    const request = leader.confirmationRequest(0);
+    if (request === null) throw new Error('unreachable');
+    expect(request).toEqual({ localFetch, upTo: 2 });
+    expect(follower.confirmationRequest(0)).toBeNull();
+    const late = waiter(flights, 0, true);
+    expect(leader.confirm(request, 'f', confirmation)).toBe(true);
     const shared = { ...answer, ...confirmation };
-    expect([scout, other, late].map((wait) => wait?.answer(1))).toEqual([shared, shared, null]);
-    scout?.joins();
-    expect([other?.asks(1, false), late.asks(1, false)]).toEqual([true, false]);
-    // Who asks first joins no fetch unasked.
-    expect(new WaitForFlight(flights, 'k', 1, LIMITS).hasJoined).toBe(false);
+    expect([leader, follower, late].map((wait) => wait.sharedResponse(1))).toEqual([shared, shared, null]);
+    leader.resign();
+    expect(pollAll(1, follower, late)).toEqual(['lookup', 'sleep']);
+    expect(waiter(flights, 1).hasJoined).toBe(false);
   });
 
-  it('leaves the question to another request if there was no answer', () => {
+  it('vacates the lead by resigning only if it is the leader', () => {
     const flights = new Flights();
     hold(flights, 'f', 0);
-    const waits = [0, 1].map(() => new WaitForFlight(flights, 'k', 0, LIMITS, true));
-    expect(waits.map((wait) => wait.asks(0, false))).toEqual([true, false]);
-    waits[0]?.isLeftUnanswered();
-    expect(waits.toReversed().map((wait) => wait.asks(1, false))).toEqual([true, false]);
+    const [leader, follower] = [waiter(flights, 0, true), waiter(flights, 0, true)];
+    expect(pollAll(0, leader, follower)).toEqual(['lookup', 'sleep']);
+    follower.resign();
+    expect(follower.poll(1, false)).toBe('sleep');
+    leader.resign();
+    expect(pollAll(1, follower, leader)).toEqual(['lookup', 'sleep']);
   });
 
   it('waits for two fetches, and not for a third', () => {
-    const wait = new WaitForFlight(new Flights(), 'k', 0, LIMITS);
-    const goesOn = ['a', 'a', 'b', 'b', 'c'].map((id) => {
-      wait.asks(0, false);
-      wait.hasWaitedForAnother(id);
-      return wait.goesOn(0, true);
+    const wait = waiter(new Flights());
+    const waits = ['a', 'a', 'b', 'b', 'c'].map((id) => {
+      wait.recordFetch(id);
+      return wait.shouldWait(true);
     });
-    expect(goesOn).toEqual([true, true, true, true, false]);
+    expect(waits).toEqual([true, true, true, true, false]);
   });
 
   it('notices if another fetch has replaced the one for which it waited', () => {
-    const wait = new WaitForFlight(new Flights(), 'k', 0, LIMITS);
-    const ids = ['a', 'a', null, 'a', 'b', 'b'];
-    expect(ids.map((id) => wait.hasWaitedForAnother(id))).toEqual([false, false, false, false, true, false]);
+    const wait = waiter(new Flights());
+    const isAnother = ['a', 'a', null, 'a', 'b', 'b'].map((id) => {
+      const before = wait.hasWaitedForAnother(id);
+      expect(wait.hasWaitedForAnother(id)).toBe(before);
+      wait.recordFetch(id);
+      return before;
+    });
+    expect(isAnother).toEqual([false, false, false, false, true, false]);
   });
 });

@@ -6,9 +6,9 @@ import {
   variantAwaitedBy,
   type WaitingRequest,
 } from '../../../../core/cache/flights/awaited-variant.ts';
+import { FlightWaiter, noticePauseMs, WAIT_LIMITS } from '../../../../core/cache/flights/flight-waiter.ts';
 import { Flights } from '../../../../core/cache/flights/flights.ts';
 import { LocalFetch } from '../../../../core/cache/flights/local-fetch.ts';
-import { noticePauseMs, WAIT_LIMITS, WaitForFlight } from '../../../../core/cache/flights/wait-for-flight.ts';
 
 const REQUEST: WaitingRequest = {
   routeId: 'all',
@@ -19,35 +19,38 @@ const REQUEST: WaitingRequest = {
 };
 const VARIANT = variantAwaitedBy(REQUEST, ['x-lang']);
 
-function waiter(flights: Flights, nowMs: number): WaitForFlight {
-  const wait = new WaitForFlight(flights, 'k', nowMs);
-  wait.goesOn(nowMs, true);
-  wait.awaits(VARIANT);
+function waiter(flights: Flights, nowMs: number): FlightWaiter {
+  const wait = new FlightWaiter(flights, 'k', nowMs);
+  wait.join(nowMs);
+  wait.announceVariant(VARIANT);
   return wait;
 }
 
-describe('the scout of a fetch made elsewhere', () => {
+describe('the leader of a fetch made elsewhere', () => {
   it('is the only one to ask while it shows signs of life, and is replaced when it does not', () => {
     const flights = new Flights();
-    const [scout, other] = [waiter(flights, 0), waiter(flights, 0)];
+    const [leader, other] = [waiter(flights, 0), waiter(flights, 0)];
     for (let nowMs = 0; nowMs <= 2_000; nowMs += 50) {
-      expect([scout.watches(nowMs), other.asks(nowMs, false)]).toEqual([true, false]);
+      expect(leader.mayWaitRemotely(nowMs)).toBe(true);
+      leader.heartbeat(nowMs);
+      expect(other.poll(nowMs, false)).toBe('sleep');
     }
     expect([flights.awaited('k', 2_299), flights.awaited('k', 2_300)]).toEqual([VARIANT, null]);
-    expect([other.asks(2_300, false), other.watches(2_300)]).toEqual([true, true]);
-    expect([scout.watches(2_350), scout.asks(2_350, false)]).toEqual([false, false]);
+    expect([other.poll(2_300, false), other.mayWaitRemotely(2_300)]).toEqual(['lookup', true]);
+    other.heartbeat(2_300);
+    expect([leader.mayWaitRemotely(2_350), leader.poll(2_350, false)]).toEqual([false, 'sleep']);
   });
 
   it('stops waiting when its time is up, the response is there, or the fetch is made here', () => {
-    const watches = (nowMs: number, happen: (flights: Flights) => void = () => {}) => {
+    const mayWait = (nowMs: number, happen: (flights: Flights) => void = () => {}) => {
       const flights = new Flights();
-      const scout = waiter(flights, 0);
+      const leader = waiter(flights, 0);
       happen(flights);
-      return scout.watches(nowMs);
+      return leader.mayWaitRemotely(nowMs);
     };
-    expect([watches(WAIT_LIMITS.waitMs - 1), watches(WAIT_LIMITS.waitMs)]).toEqual([true, false]);
-    expect(watches(1, (flights) => waiter(flights, 0).ends(false))).toBe(false);
-    expect(watches(1, (flights) => flights.hold('k', new LocalFetch('f', 0), 0))).toBe(false);
+    expect([mayWait(WAIT_LIMITS.waitMs - 1), mayWait(WAIT_LIMITS.waitMs)]).toEqual([true, false]);
+    expect(mayWait(1, (flights) => waiter(flights, 0).endFlight())).toBe(false);
+    expect(mayWait(1, (flights) => flights.hold('k', new LocalFetch('f', 0), 0))).toBe(false);
   });
 
   it('looks at a notice twenty times, each time within a quarter of its wait or 50 ms', () => {

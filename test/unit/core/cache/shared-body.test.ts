@@ -1,8 +1,8 @@
 // A body in memory while it comes in, its readers, and its share of the memory budget.
 import { describe, expect, it } from 'vitest';
+import { waitsForLength } from '../../../../core/cache/flights/flight-waiter.ts';
 import { checksumOf, EMPTY_CHECKSUM } from '../../../../core/cache/flights/segments.ts';
 import { FIRST_BYTES, JOIN_MS, type Reader, SharedBody } from '../../../../core/cache/flights/shared-body.ts';
-import { waitsForLength } from '../../../../core/cache/flights/wait-for-flight.ts';
 import type { StoredResponse } from '../../../../core/cache/stored-response.ts';
 import { MemoryBudget, RESERVATION_TTL_MS } from '../../../../core/memory-budget.ts';
 
