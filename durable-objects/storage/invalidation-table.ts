@@ -1,6 +1,7 @@
 // Stamps of purges in SQL, one row for each scope. Every use of an entry looks up the scopes that cover it. While
 // there are no rows for a kind of scope, nothing is looked up for it. Recent results, found or not, are remembered.
 
+import { LruMap } from '../../core/lru-map.ts';
 import type { ScopeKind } from '../../core/replication/state/commands.ts';
 import {
   dueToGoAt,
@@ -9,7 +10,6 @@ import {
   newestStamp,
 } from '../../core/replication/state/purge-scope.ts';
 import type { Invalidation, InvalidationSpan, Write } from '../../core/replication/state/store.ts';
-import { RecentMap } from './recent-map.ts';
 
 type Forget = Extract<Write, { type: 'forgetInvalidations' }>;
 
@@ -18,7 +18,7 @@ const REMEMBERED_MAX = 4_096;
 export class InvalidationTable {
   readonly #sql: SqlStorage;
   /** null: there is none. */
-  readonly #recent = new RecentMap<string, Invalidation | null>(REMEMBERED_MAX);
+  readonly #recent = new LruMap<string, Invalidation | null>(REMEMBERED_MAX);
   /** null = not counted yet. */
   #counts: Record<ScopeKind, number> | null = null;
 
@@ -28,7 +28,7 @@ export class InvalidationTable {
 
   find(scope: string): Invalidation | undefined {
     if (this.counts()[kindOfScope(scope)] === 0) return undefined;
-    let row = this.#recent.get(scope);
+    let row = this.#recent.peek(scope);
     if (row === undefined) {
       row = this.#read(scope);
       this.#recent.set(scope, row);
@@ -77,7 +77,7 @@ export class InvalidationTable {
       upTo.op,
       beforeT,
     );
-    this.#recent.forget((row) => row !== null);
+    this.#recent.deleteWhere((row) => row !== null);
     this.#counts = null;
   }
 

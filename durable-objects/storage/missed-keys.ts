@@ -1,8 +1,9 @@
 // URLs that were requested and not stored, for routes that store a response only on the second request for its URL.
 // They are only in memory: a forgotten one costs another fetch, while a row for each would cost what such routes are
 // meant to save.
+
+import { LruMap } from '../../core/lru-map.ts';
 import { mixHash } from '../../core/replication/state/digest.ts';
-import { RecentMap } from './recent-map.ts';
 
 /** This takes a few MiB. */
 const KEYS_MAX = 50_000;
@@ -11,7 +12,7 @@ export class MissedKeys {
   /**
    * The first asker by the key's hash, since URLs may be long. If two share a hash, the response is stored at once.
    */
-  readonly #askers = new RecentMap<number, string>(KEYS_MAX);
+  readonly #askers = new LruMap<number, string>(KEYS_MAX);
 
   /**
    * Whether no other request has missed this key, as far as remembered. An asker whose answer got lost asks again.
@@ -19,7 +20,7 @@ export class MissedKeys {
    */
   isFirst(key: string, asker: string): boolean {
     const hash = mixHash(0, key);
-    const first = this.#askers.get(hash) ?? asker;
+    const first = this.#askers.peek(hash) ?? asker;
     this.#askers.set(hash, first);
     return first === asker;
   }

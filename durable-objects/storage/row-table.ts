@@ -1,9 +1,10 @@
 // The applied rows in SQL: what a key holds, what has expired, what should go when space runs out.
+
+import { LruMap } from '../../core/lru-map.ts';
 import type { RowAddress } from '../../core/replication/state/commands.ts';
 import type { ExpiryPlace, PairWalk, Row, RowHead, WalkedRow } from '../../core/replication/state/store.ts';
 import { isKvEntryKey } from '../../core/sharding/entry-key.ts';
 import { pairsByKey } from './pairs-by-key.ts';
-import { RecentMap } from './recent-map.ts';
 import {
   EAGER_BODY_BYTES,
   HEAD_COLUMNS,
@@ -28,7 +29,7 @@ interface KnownKey {
 export class RowTable {
   readonly #sql: SqlStorage;
   /** Applying an op looks at the same heads several times, and hot keys are always in use. */
-  readonly #recent = new RecentMap<string, KnownKey>(REMEMBERED_KEYS_MAX);
+  readonly #recent = new LruMap<string, KnownKey>(REMEMBERED_KEYS_MAX);
   readonly #read = new RowMemory(READ_ROWS_BYTES_MAX);
   /** The last HTTP row that was checked for expiry; null = none in the present pass. */
   #lookedUpTo: RowAddress | null = null;
@@ -194,7 +195,7 @@ export class RowTable {
       body.type === 'chunks' ? null : body.bytes,
     ];
     const table = tableFor(content);
-    const known = this.#recent.get(key);
+    const known = this.#recent.peek(key);
     if (this.#mayBeOutside(table, head, known)) {
       for (const other of this.#tables) if (other !== table) this.#deleteFrom(other, head);
     }
@@ -217,7 +218,7 @@ export class RowTable {
     this.#read.forget(key);
     if (isKvEntryKey(key)) this.#deleteNow({ key, variant });
     else this.#free.add({ key, variant });
-    const known = this.#recent.get(key);
+    const known = this.#recent.peek(key);
     if (known !== undefined) this.#remember(key, without(known.heads, variant), known.table);
   }
 
@@ -234,7 +235,7 @@ export class RowTable {
   }
 
   #headsOf(key: string): readonly RowHead[] {
-    const known = this.#recent.get(key);
+    const known = this.#recent.peek(key);
     if (known !== undefined) return known.heads;
     const found = this.#sql
       .exec<HeadColumns>(`SELECT ${HEAD_COLUMNS} FROM rows WHERE key = ?`, key)

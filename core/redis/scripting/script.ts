@@ -1,8 +1,9 @@
 // The text of a script, compiled: its `#!lua` line, and a bounded cache of the results.
+
+import { LruMap } from '../../lru-map.ts';
 import { compile, type Program } from '../../lua/compile.ts';
 import { LuaSyntaxError } from '../../lua/syntax.ts';
 import { RedisError } from '../commands/reply.ts';
-import { RecentValues } from '../recent-values.ts';
 
 import { sha1 } from './sha1.ts';
 
@@ -29,7 +30,7 @@ export interface Script {
   readonly flags: readonly string[] | null;
 }
 
-const compiled = new RecentValues<Script>(CACHE_BYTES_MAX);
+const compiled = new LruMap<string, Script>(CACHE_BYTES_MAX, ({ text }) => ENTRY_BYTES + text.length);
 
 /** Throws a RedisError. */
 export function scriptOf(given: string): Script {
@@ -48,7 +49,7 @@ export function scriptOf(given: string): Script {
       program: compile(flags ? text.slice(text.indexOf('\n')) : text),
       flags,
     };
-    compiled.set(text, script, ENTRY_BYTES + text.length);
+    compiled.set(text, script);
     return script;
   } catch (error) {
     if (!(error instanceof LuaSyntaxError)) throw error;

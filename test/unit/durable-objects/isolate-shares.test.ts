@@ -2,6 +2,7 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { describe, expect, it } from 'vitest';
+import { LruMap } from '../../../core/lru-map.ts';
 import { BUDGET_BYTES, BUFFER_BYTES_MAX, MemoryBudget } from '../../../core/memory-budget.ts';
 import type { Row } from '../../../core/replication/state/store.ts';
 import { EvictionRanks } from '../../../durable-objects/storage/eviction-ranks.ts';
@@ -10,7 +11,6 @@ import {
   IsolateShares,
   type Sharer,
 } from '../../../durable-objects/storage/isolate-shares.ts';
-import { RecentMap } from '../../../durable-objects/storage/recent-map.ts';
 import { RowMemory } from '../../../durable-objects/storage/row-memory.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
@@ -20,7 +20,7 @@ const [ROWS, BYTES, KEYS] = [1_200, 1_200_000, 600];
 class Member implements Sharer {
   readonly ranks = new EvictionRanks(() => [], ROWS);
   readonly read = new RowMemory(BYTES);
-  readonly heads = new RecentMap<string, number>(KEYS);
+  readonly heads = new LruMap<string, number>(KEYS);
 
   resize(part: number): void {
     this.ranks.resize(part * ROWS);
@@ -39,7 +39,7 @@ class Member implements Sharer {
   }
 
   get headCount(): number {
-    return Array.from({ length: 2 * ROWS }, (_, i) => this.heads.get(`h${i}`)).filter((i) => i !== undefined)
+    return Array.from({ length: 2 * ROWS }, (_, i) => this.heads.peek(`h${i}`)).filter((i) => i !== undefined)
       .length;
   }
 }

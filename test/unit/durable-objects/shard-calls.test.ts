@@ -24,7 +24,6 @@ import { isForPrimary } from '../../../durable-objects/shard-replica/relay.ts';
 import type { Ask } from '../../../durable-objects/shard-replica/run-effects.ts';
 import { submitAll } from '../../../durable-objects/shard-replica/submit.ts';
 import { chunkHashesOf, decodeItems, encodeItems } from '../../../durable-objects/storage/item-codec.ts';
-import { RecentMap } from '../../../durable-objects/storage/recent-map.ts';
 import { chunksOf } from '../../../worker/shards/staging.ts';
 
 const LONG_MS = 60_000;
@@ -505,17 +504,6 @@ describe('the chunks of a large body', () => {
     expect(chunks[0]?.hash).toBe(chunks[1]?.hash);
     expect(chunks[2]?.hash).not.toBe(chunks[1]?.hash);
     expect(chunks[0]?.hash).toMatch(/^[0-9a-f]{64}$/);
-  });
-});
-
-describe('RecentMap', () => {
-  it('forgets the entry that was set longest ago', () => {
-    const recent = new RecentMap<string, number>(2);
-    recent.set('a', 1);
-    recent.set('b', 2);
-    recent.set('a', 3);
-    recent.set('c', 4);
-    expect(['a', 'b', 'c'].map((key) => recent.get(key))).toEqual([3, undefined, 4]);
   });
 });
 

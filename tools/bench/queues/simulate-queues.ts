@@ -2,10 +2,10 @@
 // what it sees.
 // Arrivals and service times have their own random numbers, so that all contenders get the same ones.
 import { type Random, seededRandom } from '../../../core/random.ts';
+import { PriorityHeap } from '../priority-heap.ts';
 import { afterSimulatedRefusal, type RefusedRequest, WAY_MS } from './after-simulated-refusal.ts';
 import { type Contender, JOIN_SHORTEST } from './contenders.ts';
 import { type Clock, createDispatchers } from './dispatchers.ts';
-import { EventHeap } from './event-heap.ts';
 import { BATCHES, type Measures, Measuring } from './measuring.ts';
 import type { RunLength } from './run-length.ts';
 import { type Service, SimulatedBackends } from './simulated-backends.ts';
@@ -119,14 +119,14 @@ function createWorld(run: QueueRun, seed: number, measuring: Measuring): World {
   const oneWayMs = refuseFrom === null ? 0 : WAY_MS / 2;
 
   const backends = new SimulatedBackends(workload, count, refuseFrom);
-  const heap = new EventHeap();
+  const heap = new PriorityHeap();
   // By the number that the heap keeps. A request that has ended is used again for a later one.
   const requests: SimulatedRequest[] = [];
   const unused: SimulatedRequest[] = [];
 
   const follow = (request: SimulatedRequest, atMs: number, step: Step): void => {
     request.step = step;
-    heap.push(atMs, request.number);
+    heap.set(request.number, atMs);
   };
   const travel = (request: SimulatedRequest, step: Step): void => {
     if (oneWayMs === 0) step(request);
@@ -209,9 +209,9 @@ function createWorld(run: QueueRun, seed: number, measuring: Measuring): World {
     const workMs = -Math.log(1 - traffic.next()) * SERVICE_MS;
     // Always drawn, even if the contender does not need it, so that all contenders get the same traffic.
     const keyNumber = Math.floor(traffic.next() * 0x1_0000_0000);
-    while (heap.nextAt <= nowMs) {
-      clock.nowMs = heap.nextAt;
-      const request = requests[heap.pop()] as SimulatedRequest;
+    while (heap.lowestPriority <= nowMs) {
+      clock.nowMs = heap.lowestPriority;
+      const request = requests[heap.shift()?.item ?? -1] as SimulatedRequest;
       request.step(request);
     }
     clock.nowMs = nowMs;

@@ -1,6 +1,6 @@
 // The texts of one namespace's scripts, by SHA-1. The isolate remembers those that it has seen. Those of SCRIPT LOAD are
 // stored too, since the next call over REST may reach another isolate.
-import { RecentValues } from '../../../core/redis/recent-values.ts';
+import { LruMap } from '../../../core/lru-map.ts';
 import { type Caller, KvStore } from '../store/kv-store.ts';
 import { metaOf } from '../store/kv-value.ts';
 import { binaryOf, bytesOf } from './binary-text.ts';
@@ -9,7 +9,7 @@ export const STORED_SCRIPTS_MAX = 256;
 const REMEMBERED_BYTES_MAX = 2 * 1_048_576;
 const ENTRY_BYTES = 256;
 
-const remembered = new RecentValues<string>(REMEMBERED_BYTES_MAX);
+const remembered = new LruMap<string, string>(REMEMBERED_BYTES_MAX, (text) => ENTRY_BYTES + text.length);
 
 export class ScriptTexts {
   readonly #caller: Caller;
@@ -23,7 +23,7 @@ export class ScriptTexts {
   }
 
   remember(sha: string, text: string): void {
-    remembered.set(this.#prefix + sha, text, ENTRY_BYTES + text.length);
+    remembered.set(this.#prefix + sha, text);
   }
 
   async find(given: string): Promise<string | undefined> {
@@ -51,7 +51,7 @@ export class ScriptTexts {
 
   async flush(): Promise<void> {
     await this.#delete(await this.#newestFirst());
-    remembered.deleteAll(this.#prefix);
+    remembered.deleteWhere((_, key) => key.startsWith(this.#prefix));
   }
 
   async #newestFirst(): Promise<string[]> {

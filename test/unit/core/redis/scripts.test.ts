@@ -3,7 +3,6 @@ import { createHash } from 'node:crypto';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { Keyspace } from '../../../../core/redis/commands/keyspace.ts';
-import { RecentValues } from '../../../../core/redis/recent-values.ts';
 import { runAll } from '../../../../core/redis/run.ts';
 import { sha1 } from '../../../../core/redis/scripting/sha1.ts';
 import { ScriptsInMemory } from '../../../support/scripts-in-memory.ts';
@@ -192,14 +191,4 @@ it('computes SHA-1', () => {
     }),
     { seed: 1 },
   );
-});
-
-it('drops the scripts that were used least recently', () => {
-  const cache = new RecentValues<number>(10);
-  cache.set('a', 1, 4);
-  cache.set('b', 2, 4);
-  cache.set('b', 2, 4);
-  cache.get('a');
-  cache.set('c', 3, 4);
-  expect(['a', 'b', 'c'].map((key) => cache.get(key))).toEqual([1, undefined, 3]);
 });

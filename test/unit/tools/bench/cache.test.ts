@@ -10,13 +10,13 @@ import fc from 'fast-check';
 import { afterAll, describe, expect, it } from 'vitest';
 import { simulateBelady } from '../../../../tools/bench/cache/belady.ts';
 import { cacheNumbers } from '../../../../tools/bench/cache/cache-numbers.ts';
-import { PriorityHeap } from '../../../../tools/bench/cache/priority-heap.ts';
 import { CONTENDERS } from '../../../../tools/bench/cache/run-cache.ts';
 import { syntheticTraces } from '../../../../tools/bench/cache/synthetic-traces.ts';
 import { capacityBytes, parseCapacities } from '../../../../tools/bench/harness/eviction/capacity.ts';
 import { EVICTION_POLICIES } from '../../../../tools/bench/harness/eviction/policies.ts';
 import { simulate } from '../../../../tools/bench/harness/eviction/simulate.ts';
 import { parseTrace, readTrace, type Trace } from '../../../../tools/bench/harness/eviction/trace.ts';
+import { PriorityHeap } from '../../../../tools/bench/priority-heap.ts';
 import { referenceMissRatios } from '../../../support/reference-caches.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'roundel-traces-'));

@@ -2,9 +2,7 @@
 import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
-import { seededRandom } from '../../../../core/random.ts';
 import { CONTENDERS, type Contender, JOIN_SHORTEST } from '../../../../tools/bench/queues/contenders.ts';
-import { EventHeap } from '../../../../tools/bench/queues/event-heap.ts';
 import { runLength } from '../../../../tools/bench/queues/run-length.ts';
 import { runQueues } from '../../../../tools/bench/queues/run-queues.ts';
 import { type QueueRun, simulateQueues, WITHIN } from '../../../../tools/bench/queues/simulate-queues.ts';
@@ -200,19 +198,6 @@ describe('the queue simulation', { tags: 'slow' }, () => {
     expect(without.failureRatio).toBeGreaterThan(0);
     expect(withIt.troubledShare).toBeLessThan((without.troubledShare ?? 0) / 2);
     expect(withIt.p999).toBeLessThan(without.p999 / 1.3);
-  });
-});
-
-describe('the event heap', () => {
-  it('returns its items ordered by time', () => {
-    const random = seededRandom(1);
-    const heap = new EventHeap();
-    const times = Array.from({ length: 3_000 }, () => random.next());
-    for (const [item, time] of times.entries()) heap.push(time, item);
-    const out = times.map(() => times[heap.pop()]);
-    expect(out).toEqual([...times].sort((a, b) => a - b));
-    expect(heap.pop()).toBe(-1);
-    expect(heap.nextAt).toBe(Number.POSITIVE_INFINITY);
   });
 });
 

@@ -1,11 +1,15 @@
-// A binary heap of numbered items with changing priorities, the lowest first. The policies for comparison need it,
-// because their order is exact.
+// A binary min-heap of numbered items whose priorities can change. It orders evictions and simulated events.
 
 export class PriorityHeap {
   readonly #items: number[] = [];
   readonly #priorities: number[] = [];
   /** The index of each item in the two arrays above, or undefined. */
   readonly #places: (number | undefined)[] = [];
+
+  /** Returns Infinity if the heap is empty. */
+  get lowestPriority(): number {
+    return this.#priorities[0] ?? Number.POSITIVE_INFINITY;
+  }
 
   /** Adds the item or changes its priority. O(log n). */
   set(item: number, priority: number): void {
@@ -27,8 +31,8 @@ export class PriorityHeap {
 
   /** Removes the item with the lowest priority. */
   shift(): { readonly item: number; readonly priority: number } | null {
-    const [item] = this.#items;
-    const [priority] = this.#priorities;
+    const item = this.#items[0];
+    const priority = this.#priorities[0];
     if (item === undefined || priority === undefined) return null;
     this.delete(item);
     return { item, priority };
