@@ -10,6 +10,7 @@ import { askEdge } from './ask-edge.ts';
 type Headers = Record<string, string>;
 
 const TOKEN = 'test-purge-token';
+const READ_TOKEN = 'test-read-token';
 const BEARER = { authorization: `Bearer ${TOKEN}` };
 const [CMS, STRANGER] = ['198.51.100.7', '203.0.113.9'];
 const from = (address: string) => ({ 'x-forwarded-for': address });
@@ -48,7 +49,7 @@ const configOf = (url: string, routes: object[]) =>
 beforeAll(async () => {
   product = await startProduct({
     mocks: 1,
-    env: { ROUNDEL_PURGE_TOKEN: TOKEN },
+    env: { ROUNDEL_PURGE_TOKEN: TOKEN, ROUNDEL_READ_TOKEN: READ_TOKEN },
     config: ([origin]) => configOf(origin?.url ?? '', ROUTES),
   });
 });
@@ -111,6 +112,15 @@ describe('a purge with a token', () => {
     expect(`${(await ask('PURGE', 'closed.test/b', BEARER)).body}`).toBe('purged behind');
     expect(await page()).toBe(false);
     expect(forwarded('/b')).toEqual(['PURGE /b\nAuthorization: Basic b3du', 'PURGE /b', 'PURGE /b']);
+  });
+
+  it("returns the edge's error instead of the origin's 200 if the edge's own purge fails", async () => {
+    const page = await stored('closed.test/refused');
+    product.origins[0]?.script({ on: 'PURGE /refused', answer: '200\n\npurged behind' });
+    expect(await statusOf('PURGE', 'closed.test/refused', { authorization: `Bearer ${READ_TOKEN}` })).toBe(
+      403,
+    );
+    expect([forwarded('/refused'), await page()]).toEqual([['PURGE /refused'], true]);
   });
 
   it('finds a page by a URL with parameters that the route removes', async () => {

@@ -74,6 +74,13 @@ it('a pattern finds what the same regular expression finds', () => {
   );
 });
 
+it.each([0, -1, 1.5])('cjson writes a table with the key %d as an object, which loses no key', (key) => {
+  const table = new Table();
+  table.set(key, 'a');
+  table.set(1, 'b');
+  expect(JSON.parse(String(call(CJSON, 'encode', table)[0]))).toEqual({ [key]: 'a', 1: 'b' });
+});
+
 it('cjson reads what JSON.stringify writes, and writes what JSON.parse reads', () => {
   holds(json(fc.constantFrom(null, true, false)), (value) => {
     const [decoded] = call(CJSON, 'decode', bytesOf(value));
