@@ -108,7 +108,7 @@ function pairLine(row: Row, isChange: boolean, wallTime: (t: number) => number):
   return `${fields.slice(0, -1)},"meta":${value.meta}}\n`;
 }
 
-function addressOf(entryKey: string): PairAddress {
+export function addressOf(entryKey: string): PairAddress {
   return { ...splitRoom(roomOf(entryKey)), key: nameOf(entryKey) };
 }
 

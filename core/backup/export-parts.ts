@@ -5,6 +5,14 @@ import { hexOf } from '../hex.ts';
 import type { FeedCursor } from '../replication/reads/feed.ts';
 import { mixHash } from '../replication/state/digest.ts';
 import { type Holder, mayHold } from '../sharding/key-owners.ts';
+import {
+  DEFERRED_ROOM,
+  describeKey,
+  hasDeferred,
+  REWRITES_MAX,
+  requested,
+  withoutDeferral,
+} from './deferral.ts';
 import { checksumLine, EXPORT_FORMAT, type ExportConsistency, lineOf } from './export-lines.ts';
 import type { ShardLines } from './shard-lines.ts';
 
@@ -68,10 +76,14 @@ interface Progress {
     readonly pairs: number;
     readonly starts: number;
     readonly stalled: number;
+    /** Those among them that met a rewritten value. */
+    readonly rewrites?: number;
   };
 }
 
 const NOT_BEGUN: Progress['next'] = { feed: null, pairs: 0, starts: 0, stalled: 0 };
+/** Of a cursor with deferred keys. Earlier releases must reject it, since they would leave those keys out. */
+const DEFERRING_KIND = 3;
 export const STARTS_MAX = 4;
 /** Room for a full shard of changes. */
 export const STALLED_PARTS_MAX = 1_000;
@@ -104,7 +116,7 @@ export function nextLines<Group extends ExportedGroup>(
   all: readonly Group[],
   cursor: string,
 ): NextLines<Group> | ExportFailure {
-  const read = readCursor<Progress>(cursor);
+  const read = readCursor<Progress>(cursor) ?? readCursor<Progress>(cursor, DEFERRING_KIND);
   if (read === null) return final('the cursor is not an export cursor');
   const [chain, progress] = read;
   const groups = withPairs(all);
@@ -117,7 +129,9 @@ export function nextLines<Group extends ExportedGroup>(
     const { done, next } = progress;
     const pairs = lines.starts > 0 ? lines.pairs : next.pairs + lines.pairs;
     const total = done.pairs + pairs;
-    if (lines.isCurrent) {
+    const feed = withoutDeferral(lines.cursor);
+    // A replica of an earlier release is current without the deferred keys.
+    if (lines.isCurrent && !hasDeferred(feed)) {
       const after = { groups: done.groups + 1, pairs: total, fence: Math.max(done.fence, lines.fence) };
       if (after.groups < groups.length) {
         return draftOf(chain, [lines.bytes], { ...progress, done: after, next: NOT_BEGUN }, total);
@@ -127,13 +141,16 @@ export function nextLines<Group extends ExportedGroup>(
     }
     const starts = next.starts + lines.starts;
     const stalled = lines.cursor.scanned === next.feed?.scanned ? next.stalled + 1 : 0;
-    if (starts > STARTS_MAX || stalled > STALLED_PARTS_MAX) {
-      return tooFast(group);
+    const rewrites = stalled === 0 ? 0 : (next.rewrites ?? 0) + Number(lines.rewritten !== undefined);
+    if (starts > STARTS_MAX || stalled > STALLED_PARTS_MAX || rewrites > REWRITES_MAX) {
+      return tooFast(group, lines.rewritten);
     }
-    const further = { feed: lines.cursor, pairs, starts, stalled };
-    return draftOf(chain, [lines.bytes], { ...progress, next: further }, total);
+    const further = { feed, pairs, starts, stalled, rewrites };
+    const kind = hasDeferred(feed) ? DEFERRING_KIND : EXPORT_FORMAT;
+    return draftOf(chain, [lines.bytes], { ...progress, next: further }, total, kind);
   };
-  return { type: 'ask', group, consistency: progress.consistency, from: progress.next.feed, draft };
+  const from = requested(progress.next.feed, { room: DEFERRED_ROOM, goal: 'finish' });
+  return { type: 'ask', group, consistency: progress.consistency, from, draft };
 }
 
 export function withPairs<Group extends Holder>(groups: readonly Group[]): Group[] {
@@ -162,8 +179,10 @@ export function draftOf(
 export const encode = (text: string): Uint8Array => new TextEncoder().encode(text);
 export const final = (detail: string): ExportFailure => ({ type: 'failed', isFinal: true, detail });
 export const REPLACED = 'a shard was replaced during the export, by a resize, a restore or a shard reset';
-export const tooFast = ({ shard }: ExportedGroup) =>
-  final(`shard ${shard} changes faster than the export can follow`);
+export const tooFast = ({ shard }: ExportedGroup, rewritten?: string): ExportFailure => {
+  const cause = rewritten === undefined ? '' : `: ${describeKey(rewritten)} keeps being rewritten`;
+  return final(`shard ${shard} changes faster than the export can follow${cause}`);
+};
 export const digestOf = (groups: readonly ExportedGroup[]): number =>
   groups.reduce((hash, { groupId }) => mixHash(hash, groupId), 0);
 

@@ -3,8 +3,17 @@
 // finds no change and no open transaction, the file is the state of all shards at the moment between the two.
 //
 // That alone makes the file right. The primaries pause their writes only so that such a round comes. All rounds lie
-// within one part, so writers never wait for whoever downloads the file.
-import type { FeedCursor } from '../replication/reads/feed.ts';
+// within one part, so writers never wait for whoever downloads the file. The values that the feeds have deferred follow
+// in further parts, as they were in the last round.
+import { deferredCost, type FeedCursor } from '../replication/reads/feed.ts';
+import {
+  DEFERRED_ROOM,
+  type Deferral,
+  hasDeferred,
+  REWRITES_MAX,
+  requested,
+  withoutDeferral,
+} from './deferral.ts';
 import { type Answered, type ExportSteps, linesOf, pause, type Unanswered } from './export-calls.ts';
 import { lineOf } from './export-lines.ts';
 import {
@@ -28,6 +37,8 @@ import type { ShardLines } from './shard-lines.ts';
 
 /** Earlier releases would take such a cursor for one of theirs. */
 const CURSOR_KIND = 2;
+/** Of a cursor with deferred keys. Earlier releases must reject it, since they would leave those keys out. */
+const DEFERRING_KIND = 4;
 /** Writers wait no longer for one attempt, as for a failover. */
 const PAUSED_MS_MAX = 2_000;
 /** After the last round that asked for it. */
@@ -35,6 +46,8 @@ const PAUSE_MS = 1_500;
 const ROUND_GAP_MS = 10;
 const ATTEMPTS_MAX = 10;
 const BETWEEN_ATTEMPTS_MS = 2_000;
+const NO_INSTANT =
+  'no consistent snapshot of the shards could be taken: writes or transactions ran for too long';
 /** Lines beyond it are dropped, and asked for again with the next part. */
 const PART_BYTES = 8 * 1024 * 1024;
 
@@ -59,6 +72,17 @@ interface Progress {
   readonly restarts: number;
   readonly stalled: number;
   readonly attempts: number;
+  /** The stalled parts that met a rewritten value. */
+  readonly rewrites?: number;
+  /** The last group whose feed was not complete. */
+  readonly lagging?: number;
+  /** Present once the feeds stand at the instant, and only deferred values are left to send. */
+  readonly instant?: Instant | undefined;
+}
+
+interface Instant {
+  readonly endedAt: number;
+  readonly fence: number;
 }
 
 export function firstOfOneInstant(
@@ -78,41 +102,51 @@ export function firstOfOneInstant(
   return draftOf(NO_PART, [headerOf(groups, config, 'linearizable', nowMs)], progress, 0, CURSOR_KIND);
 }
 
-export const isOfOneInstant = (cursor: string): boolean => readCursor(cursor, CURSOR_KIND) !== null;
+const progressOf = (cursor: string) =>
+  readCursor<Progress>(cursor, CURSOR_KIND) ?? readCursor<Progress>(cursor, DEFERRING_KIND);
+
+export const isOfOneInstant = (cursor: string): boolean => progressOf(cursor) !== null;
 
 export function* nextOfOneInstant<Group extends ExportedGroup>(
   groups: readonly Group[],
   cursor: string,
 ): ExportSteps<Group, DraftPart | ExportFailure | Unanswered> {
-  const [chain, progress] = readCursor<Progress>(cursor, CURSOR_KIND) as [Chain, Progress];
+  const [chain, progress] = progressOf(cursor) as [Chain, Progress];
   if (digestOf(groups) !== progress.groups) return final(REPLACED);
   const part = new Part(groups, progress);
-  const round = yield* part.follow();
-  if (round.type === 'unanswered') return round;
-  if (round.isCurrent && part.hasBegunAll) {
-    const end = yield* findInstant(part);
-    yield* part.unpause();
-    if (end !== null) return draftOf(chain, [...part.lines, encode(end)], null, part.pairs, CURSOR_KIND);
-    part.attempts += 1;
-    if (part.attempts >= ATTEMPTS_MAX) {
-      return final(
-        'no consistent snapshot of the shards could be taken: writes or transactions ran for too long',
-      );
-    }
-    yield* pause(BETWEEN_ATTEMPTS_MS);
+  const unanswered = yield* part.instant ? part.sendDeferred() : approachInstant(part);
+  if (unanswered !== null) return unanswered;
+  if (part.instant && part.isComplete) {
+    const end = lineOf({ end: true, ...part.instant, oneInstant: true });
+    return draftOf(chain, [...part.lines, encode(end)], null, part.pairs, CURSOR_KIND);
   }
-  return part.whyHopeless() ?? draftOf(chain, part.lines, part.progress(), part.pairs, CURSOR_KIND);
+  const kind = part.instant || part.hasDeferred ? DEFERRING_KIND : CURSOR_KIND;
+  return part.whyHopeless() ?? draftOf(chain, part.lines, part.progress(), part.pairs, kind);
 }
 
-/** The end line; null if no instant was found in time. Every feed must be complete at the start. */
-function* findInstant<Group extends ExportedGroup>(part: Part<Group>): ExportSteps<Group, string | null> {
+function* approachInstant<Group extends ExportedGroup>(
+  part: Part<Group>,
+): ExportSteps<Group, Unanswered | null> {
+  const round = yield* part.follow();
+  if (round.type === 'unanswered') return round;
+  if (!round.isCurrent || !part.hasBegunAll) return null;
+  part.instant = (yield* findInstant(part)) ?? undefined;
+  yield* part.unpause();
+  if (part.instant) return null;
+  part.attempts += 1;
+  if (part.attempts < ATTEMPTS_MAX) yield* pause(BETWEEN_ATTEMPTS_MS);
+  return null;
+}
+
+/** Null if none was found in time. Every feed must be complete at the start. */
+function* findInstant<Group extends ExportedGroup>(part: Part<Group>): ExportSteps<Group, Instant | null> {
   let until = Infinity;
   for (let wasCurrent = true; ; ) {
     const round = yield* part.follow(PAUSE_MS);
     if (round.type === 'unanswered') return null;
     const { isCurrent, hasChanged, hasIntents, fence, nowMs } = round;
     if (wasCurrent && isCurrent && !hasChanged && !hasIntents) {
-      return lineOf({ end: true, endedAt: nowMs, fence, oneInstant: true });
+      return { endedAt: nowMs, fence };
     }
     until = Math.min(until, nowMs + PAUSED_MS_MAX);
     if (nowMs >= until || part.isFull) return null;
@@ -133,6 +167,7 @@ interface Round {
 class Part<Group extends ExportedGroup> {
   readonly lines: Uint8Array[] = [];
   attempts: number;
+  instant: Instant | undefined;
   readonly #groups: readonly Group[];
   readonly #before: Progress;
   readonly #feeds: FeedCursor[];
@@ -141,8 +176,8 @@ class Part<Group extends ExportedGroup> {
   #restarts: number;
   #bytes = 0;
   #hasScanned = false;
-  /** The last group whose feed was not complete. */
-  #lagging = 0;
+  #lagging: number;
+  #rewritten: { readonly index: number; readonly key: string } | null = null;
 
   constructor(groups: readonly Group[], before: Progress) {
     this.#groups = groups;
@@ -151,7 +186,9 @@ class Part<Group extends ExportedGroup> {
     this.#pairs = [...before.pairs];
     this.#at = before.at;
     this.#restarts = before.restarts;
+    this.#lagging = before.lagging ?? 0;
     this.attempts = before.attempts;
+    this.instant = before.instant;
   }
 
   get pairs(): number {
@@ -164,6 +201,34 @@ class Part<Group extends ExportedGroup> {
 
   get isFull(): boolean {
     return this.#bytes >= PART_BYTES;
+  }
+
+  get hasDeferred(): boolean {
+    return this.#feeds.some(hasDeferred);
+  }
+
+  get isComplete(): boolean {
+    return !this.#feeds.some(hasUnsent);
+  }
+
+  /** Continues with one group's deferred values. The instant is lost if its replica has to follow the log for them. */
+  *sendDeferred(): ExportSteps<Group, Unanswered | null> {
+    const index = this.#feeds.findIndex(hasUnsent);
+    const before = this.#feeds[index] as FeedCursor;
+    const from = requested(before, { room: this.#roomOf(index), goal: 'finish' });
+    const answered = yield* linesOf([{ group: this.#groups[index] as Group, level: 'linearizable', from }]);
+    if (answered.type === 'unanswered') return answered;
+    const lines = answered.lines[0] as ShardLines;
+    this.#add(lines, index);
+    // A replica of an earlier release is current without the deferred keys.
+    const isIgnored = lines.isCurrent && hasDeferred(lines.cursor);
+    if (isIgnored || lines.starts > 0 || lines.cursor.shows !== before.shows) {
+      this.instant = undefined;
+      const key = before.value?.key ?? before.deferred?.[0]?.[0];
+      if (key !== undefined) this.#rewritten ??= { index, key };
+      this.attempts += 1;
+    }
+    return null;
   }
 
   /** Asks every group that has begun, and one more if all their scans are complete. */
@@ -188,9 +253,12 @@ class Part<Group extends ExportedGroup> {
   }
 
   whyHopeless(): ExportFailure | null {
-    const { restarts, stalled } = this.progress();
-    const isHopeless = restarts >= STARTS_MAX * this.#groups.length || stalled > STALLED_PARTS_MAX;
-    return isHopeless ? tooFast(this.#groups[this.#lagging] as Group) : null;
+    const { restarts, stalled, rewrites = 0, attempts } = this.progress();
+    const { index = this.#lagging, key } = this.#rewritten ?? {};
+    const failure = tooFast(this.#groups[index] as Group, key);
+    if (attempts >= ATTEMPTS_MAX) return this.#before.instant ? failure : final(NO_INSTANT);
+    const isStuck = !this.instant && (stalled > STALLED_PARTS_MAX || rewrites > REWRITES_MAX);
+    return isStuck || restarts >= STARTS_MAX * this.#groups.length ? failure : null;
   }
 
   progress(): Progress {
@@ -200,20 +268,34 @@ class Part<Group extends ExportedGroup> {
       pairs: this.#pairs,
       at: this.#at,
       restarts: this.#restarts,
-      stalled: this.#hasScanned ? 0 : this.#before.stalled + 1,
+      stalled: this.#hasScanned || this.instant ? 0 : this.#before.stalled + 1,
       attempts: this.attempts,
+      rewrites: this.#hasScanned ? 0 : (this.#before.rewrites ?? 0) + Number(this.#rewritten !== null),
+      lagging: this.#lagging,
+      instant: this.instant,
     };
   }
 
+  /** A group keeps the room that it uses. Half of the rest goes to the one that lags, and half to all. */
+  #roomOf(index: number): number {
+    const costs = this.#feeds.map(deferredCost);
+    const free = DEFERRED_ROOM - costs.reduce((sum, cost) => sum + cost, 0);
+    const share = (1 / this.#groups.length + Number(index === this.#lagging)) / 2;
+    return Math.max(0, (costs[index] ?? 0) + Math.floor(free * share));
+  }
+
   #ask(count: number, pauseMs: number | undefined): ExportSteps<Group, Answered | Unanswered> {
+    const goal: Deferral['goal'] = pauseMs ? 'hold' : 'follow';
     const wishes = this.#groups.slice(0, count).map((group, index) => {
-      return { group, level: 'linearizable', from: this.#feeds[index] ?? null, pauseMs } as const;
+      const from = requested(this.#feeds[index] ?? null, { room: this.#roomOf(index), goal });
+      return { group, level: 'linearizable', from, pauseMs } as const;
     });
     return linesOf(wishes);
   }
 
-  #add({ bytes, cursor, starts, pairs, isCurrent }: ShardLines, index: number): boolean {
+  #add({ bytes, cursor, starts, pairs, isCurrent, rewritten }: ShardLines, index: number): boolean {
     if (!isCurrent) this.#lagging = index;
+    if (!isCurrent && rewritten !== undefined) this.#rewritten = { index, key: rewritten };
     if (this.isFull) return false;
     const before = this.#feeds[index];
     if (bytes.byteLength > 0) {
@@ -226,14 +308,16 @@ class Part<Group extends ExportedGroup> {
     this.#hasScanned ||= cursor.scanned !== before?.scanned;
     this.#restarts += before === undefined ? starts - 1 : starts;
     this.#pairs[index] = pairs + (starts > 0 ? 0 : (this.#pairs[index] ?? 0));
-    this.#feeds[index] = cursor;
+    this.#feeds[index] = withoutDeferral(cursor);
     return true;
   }
 }
 
+const hasUnsent = (feed: FeedCursor): boolean => feed.value !== null || hasDeferred(feed);
+
 function packed(cursor: FeedCursor): FeedCursor | Followed {
   const { at, mentions, shows, scanned, value } = cursor;
-  if (scanned !== null) return cursor;
+  if (scanned !== null || hasDeferred(cursor)) return cursor;
   const place = [at.view, at.op, mentions, shows - at.op] as const;
   return value === null ? place : [...place, value];
 }

@@ -6,10 +6,12 @@ import { withWholeLog } from '../replication/reads/survivor.ts';
 import { fenceCeiling } from '../replication/state/fence.ts';
 import { groupTime, ownTime } from '../replication/state/group-time.ts';
 import type { ReplicaState } from '../replication/state/replica-state.ts';
-import { beginStep } from '../replication/state/step.ts';
+import { beginStep, type Step } from '../replication/state/step.ts';
 import type { ReplicaStore } from '../replication/state/store.ts';
 import { hasIntents } from '../replication/transactions/intents.ts';
+import { type Deferral, hasDeferred, type RequestedCursor, withoutDeferral } from './deferral.ts';
 import { type ExportConsistency, feedLine } from './export-lines.ts';
+import { heldPage, holdRows } from './held-rows.ts';
 import { MARKER } from './restore-marker.ts';
 
 declare const TextEncoder: new () => { encode(text: string): Uint8Array };
@@ -18,7 +20,7 @@ export interface ShardLines {
   readonly type: 'lines';
   readonly bytes: Uint8Array;
   readonly cursor: FeedCursor;
-  /** The lines up to here are the shard's state at one instant. */
+  /** The lines up to here are the shard's state at one instant, but for the cursor's deferred keys. */
   readonly isCurrent: boolean;
   /** How often the feed started within these lines. */
   readonly starts: number;
@@ -30,6 +32,8 @@ export interface ShardLines {
   readonly isRestoring?: boolean;
   /** A transaction may have been committed whose writes are not in these lines. */
   readonly hasIntents?: boolean;
+  /** A large value that was replaced before it was sent or deferred. */
+  readonly rewritten?: string | undefined;
 }
 
 export interface LinesRoom {
@@ -62,7 +66,9 @@ const COLLECT_MS_MAX = 500;
 export class ShardLinesCollector {
   readonly #room: LinesRoom;
   readonly #consistency: ExportConsistency;
+  readonly #deferral: Deferral | undefined;
   #cursor: FeedCursor | null;
+  #rewritten: string | undefined;
   /** The last copy with the whole log applied, and of which state it is. */
   #whole: { readonly of: string; readonly state: ReplicaState } | null = null;
   #text = '';
@@ -75,9 +81,10 @@ export class ShardLinesCollector {
   #starts = 0;
   #pairs = 0;
 
-  constructor(from: FeedCursor | null, consistency: ExportConsistency, room = ROOM) {
+  constructor(from: RequestedCursor | null, consistency: ExportConsistency, room = ROOM) {
     this.#consistency = consistency;
-    this.#cursor = from;
+    this.#deferral = from?.deferral;
+    this.#cursor = from && withoutDeferral(from);
     this.#room = room;
   }
 
@@ -121,13 +128,14 @@ export class ShardLinesCollector {
       fence,
       isRestoring: this.#isRestoring,
       hasIntents: hasIntents({ state, store }),
+      rewritten: this.#rewritten,
     };
   }
 
   /** Adds nothing if it throws. */
   #addPage(state: ReplicaState, store: ReplicaStore, nowMs: number): FeedPage | null {
     const room = this.#hasFailed ? ONE_ROW : this.#room[this.#lags ? 'catchUp' : 'turn'];
-    const page = feedPage(this.#shown(state, store, nowMs), store, this.#cursor, room, nowMs);
+    const page = this.#nextPage(beginStep(this.#shown(state, store, nowMs), store, nowMs), room);
     if (page === null) return null;
     const { cursor, items } = page;
     const lines = items.map((item) => feedLine(item, state.identity.shard, (t) => ownTime(state, t)));
@@ -140,8 +148,19 @@ export class ShardLinesCollector {
     this.#lags = cursor.at.op < cursor.shows;
     this.#sawWrites ||= this.#cursor !== null && this.#cursor.shows < cursor.shows;
     this.#cursor = cursor;
+    this.#rewritten = page.rewritten ?? this.#rewritten;
     this.#turns += 1;
     return page;
+  }
+
+  #nextPage(step: Step, room: FeedRoom): FeedPage | null {
+    const { goal = 'follow', room: deferred } = this.#deferral ?? {};
+    const held = goal === 'finish' && this.#cursor !== null ? heldPage(step, this.#cursor, room) : null;
+    if (held !== null) return held;
+    const page = feedPage(step.state, step.store, this.#cursor, { ...room, deferred }, step.nowMs);
+    if (goal === 'follow' || !page?.isCurrent || !hasDeferred(page.cursor)) return page;
+    holdRows(step, page.cursor);
+    return { ...page, isCurrent: goal === 'hold' };
   }
 
   /**

@@ -29,7 +29,17 @@ export interface FeedCursor {
   readonly scanned: string | null;
   /** The large value whose chunks are being sent. */
   readonly value: SentValue | null;
+  /** Large values that have changed, and were sent as `gone` for now; the least recently changed first. */
+  readonly deferred?: readonly DeferredKey[];
 }
+
+/** `cost`: its share of `FeedRoom.deferred`. */
+type DeferredKey = readonly [key: string, cost: number];
+
+/** Smaller values are cheap to send again. */
+const DEFERRED_BYTES_MIN = 16 * 1024;
+/** An inline value must be held in memory in the end, so this many of its bytes cost as much as a character. */
+const INLINE_BYTES_PER_COST = 2_048;
 
 interface SentValue {
   readonly key: string;
@@ -52,8 +62,10 @@ export type FeedItem =
 export interface FeedPage {
   readonly items: readonly FeedItem[];
   readonly cursor: FeedCursor;
-  /** The items up to here are the group's present state. The feed can still be followed further. */
+  /** The items up to here are the group's present state, but for deferred keys. The feed can be followed further. */
   readonly isCurrent: boolean;
+  /** A large value that was replaced before the feed had sent or deferred it. */
+  readonly rewritten?: string | undefined;
 }
 
 /** A page ends when it has looked at this many rows or bytes, the log's included. It always makes progress. */
@@ -64,6 +76,8 @@ export interface FeedRoom {
   readonly scanRows?: number;
   /** Large values come as the hashes of their chunks, without `chunk` items. */
   readonly namesChunks?: boolean;
+  /** Characters that the cursor may spend on deferred keys. Without it, every change is sent at once. */
+  readonly deferred?: number | undefined;
 }
 
 type Mention =
@@ -95,6 +109,7 @@ class PageMaker {
   readonly #items: FeedItem[] = [];
   /** Keys whose present state is in this page. */
   readonly #told = new Set<string>();
+  #rewritten: string | undefined;
   #cursor: { -readonly [Field in keyof FeedCursor]: FeedCursor[Field] };
 
   constructor(state: ReplicaState, store: ReplicaStore, from: FeedCursor | null, room: FeedRoom, t: number) {
@@ -107,11 +122,13 @@ class PageMaker {
 
   page(): FeedPage {
     this.#sendChunks();
+    this.#sendOverflow();
     this.#followLog();
     if (this.#isAtLogEnd) this.#scan();
     const cursor = this.#cursor;
-    const isCurrent = this.#isAtLogEnd && cursor.scanned === null && cursor.value === null;
-    return { items: this.#items, cursor, isCurrent };
+    const isCurrent =
+      this.#isAtLogEnd && !this.#overflows && cursor.scanned === null && cursor.value === null;
+    return { items: this.#items, cursor, isCurrent, rewritten: this.#rewritten };
   }
 
   get #isAtLogEnd(): boolean {
@@ -120,6 +137,10 @@ class PageMaker {
 
   get #isFull(): boolean {
     return this.#left.rows <= 0 || this.#left.bytes <= 0;
+  }
+
+  get #overflows(): boolean {
+    return deferredCost(this.#cursor) > (this.#left.deferred ?? 0);
   }
 
   #start(): FeedCursor {
@@ -161,10 +182,33 @@ class PageMaker {
     if (this.#told.has(key) || (scanned !== null && compareTexts(key, scanned) > 0)) return;
     this.#left.rows -= 1;
     const [row] = readRows(this.#state.overlay, this.#store, key);
-    if (row === undefined || !this.#isLive(row)) this.#items.push({ type: 'gone', key });
-    else if (op === null || row.viewstamp.op === op) this.#tellPair(row, true);
-    else return;
+    const live = row !== undefined && this.#isLive(row) ? row : null;
+    const { deferred = [] } = this.#cursor;
+    const others = deferred.filter(([other]) => other !== key);
+    const isLarge = live !== null && (live.value.body.type === 'chunks' || live.bytes >= DEFERRED_BYTES_MIN);
+    if (live !== null && op !== null && live.viewstamp.op !== op) {
+      if (isLarge && live.viewstamp.op > op && others.length === deferred.length) this.#rewritten = key;
+      return;
+    }
     this.#told.add(key);
+    if (others.length < deferred.length) this.#cursor.deferred = others;
+    if (live === null) this.#items.push({ type: 'gone', key });
+    else if (!isLarge || !this.#left.deferred) this.#tellPair(live, true);
+    else {
+      this.#items.push({ type: 'gone', key });
+      this.#cursor.deferred = [...others, [key, costOf(live)]];
+      this.#sendOverflow();
+    }
+  }
+
+  /** Sends the deferred values that have been unchanged for longest, until the others fit or the page is full. */
+  #sendOverflow(): void {
+    while (this.#overflows && !this.#isFull) {
+      const [oldest, ...others] = this.#cursor.deferred ?? [];
+      this.#cursor.deferred = others;
+      const [row] = oldest ? readRows(this.#state.overlay, this.#store, oldest[0]) : [];
+      if (row !== undefined && this.#isLive(row)) this.#tellPair(row, true);
+    }
   }
 
   /** The stamp decides: a repeated purge stands in the log without effect, and a later one covers all that this did. */
@@ -230,6 +274,7 @@ class PageMaker {
     const [row] = readRows(this.#state.overlay, this.#store, key);
     if (row?.viewstamp.op !== op || row.item !== item || row.value.body.type !== 'chunks') {
       // The log names whatever has replaced it.
+      this.#rewritten = key;
       this.#items.push({ type: 'gone', key });
       return;
     }
@@ -249,6 +294,15 @@ class PageMaker {
   #isLive(row: Row): boolean {
     return isLiveOrLocked({ state: this.#state, store: this.#store }, row, this.#t);
   }
+}
+
+export const deferredCost = ({ deferred = [] }: FeedCursor): number =>
+  deferred.reduce((sum, [, cost]) => sum + cost, 0);
+
+function costOf({ key, value, bytes }: Row): number {
+  // An export's cursor is JSON in ASCII, with six characters for each other one.
+  const characters = JSON.stringify([key, 1_000]).replace(/[^ -~]/g, '\\u0000').length;
+  return Math.max(characters, value.body.type === 'inline' ? Math.ceil(bytes / INLINE_BYTES_PER_COST) : 0);
 }
 
 /** What a command may have done to pairs. */

@@ -73,6 +73,7 @@ export function initialState(store: ReplicaStore, limits: Partial<ReplicaLimits>
     upkeep,
     storedUpkeep: upkeep,
     chunksInUse: new Map(),
+    heldRows: new Map(),
     isWatched: false,
     nextExpiryAt: null,
     boundKnownAt: null,

@@ -7,7 +7,7 @@ import type { LogEntry, LoggedReadmission } from './log-entry.ts';
 import type { Echo, HashMark, Seen, TimerName } from './messages.ts';
 import type { Overlay } from './overlay.ts';
 import type { PrimaryState } from './primary-state.ts';
-import type { AppliedHead, Identity } from './store.ts';
+import type { AppliedHead, Identity, Row } from './store.ts';
 import type { Upkeep } from './upkeep-record.ts';
 import type { Viewstamp } from './viewstamp.ts';
 
@@ -206,6 +206,8 @@ export interface ReplicaState {
   storedUpkeep: Upkeep;
   /** Chunks that were stored and are not logged yet, or that are being read, and since when; the oldest first. */
   readonly chunksInUse: Map<string, number>;
+  /** Rows as they were at an op, for exports (backup/held-rows); the least recently used first. null = no live row. */
+  readonly heldRows: Map<string, ReadonlyMap<string, Row | null>>;
   /** Watchers of key-value pairs are connected to this member, so they must hear when a pair expires (watches). */
   isWatched: boolean;
   /** The next known expiry of a key-value row, by the group's time; null = none. */

@@ -1,7 +1,8 @@
 // Seeded exports of replicas whose logs go on meanwhile. Each part comes from either of two backups that lag by
 // different amounts, and some answers are lost. The file, read as a restore reads it, must equal what plain reads of
-// each shard gave at that shard's last part.
+// each shard gave at the op of that shard's last part.
 import { createHash } from 'node:crypto';
+import { requested } from '../../../../core/backup/deferral.ts';
 import type { ExportedWrite } from '../../../../core/backup/export-lines.ts';
 import { type DraftPart, firstDraft, nextLines } from '../../../../core/backup/export-parts.ts';
 import type { ShardLinesCollector } from '../../../../core/backup/shard-lines.ts';
@@ -48,6 +49,8 @@ export async function runExport(seed: number, Collector: typeof ShardLinesCollec
   const room = { turn, catchUp: turn, turns: 1 + below(3), characters: 1_000 };
   const busyRatio = turn.bytes < 100 ? 0.1 : 0.5;
   const expected: Record<string, { readonly expiresAt?: number | undefined }> = {};
+  const states = new Map<string, object>();
+  const deferredRoom = [0, 30, 100, 4_096][below(4)] as number;
   let part = sealed(firstDraft(shards, {}, 'any', 0));
   const parts = [part.bytes];
   while (part.cursor !== null) {
@@ -55,15 +58,22 @@ export async function runExport(seed: number, Collector: typeof ShardLinesCollec
     if (next.type === 'failed') throw new Error(next.detail);
     if (random.next() < 0.01) goOn(40);
     const member = next.group.member(below(2));
-    const collector = new Collector(next.from, 'any', room);
+    const collector = new Collector(
+      requested(next.from, { room: deferredRoom, goal: 'finish' }),
+      'any',
+      room,
+    );
     let lines: ReturnType<typeof collector.turn>;
     do {
       if (random.next() < busyRatio) goOn(1 + below(2));
       lines = collector.turn(member.state, member.store, member.now);
+      const op = `${next.group.shard} ${member.state.head.applied}`;
+      if (!states.has(op)) states.set(op, next.group.pairsAt(member));
     } while (lines === 'more');
     if (lines === 'behind' || random.next() < 0.1) continue;
-    if (lines.isCurrent) Object.assign(expected, next.group.pairsAt(member));
-    const draft = next.draft(lines, 0);
+    if (lines.isCurrent) Object.assign(expected, states.get(`${next.group.shard} ${lines.cursor.at.op}`));
+    // These writes come to an end, so the export need not give up early.
+    const draft = next.draft({ ...lines, rewritten: undefined }, 0);
     if (draft.type === 'failed') throw new Error(draft.detail);
     part = sealed(draft);
     parts.push(part.bytes);

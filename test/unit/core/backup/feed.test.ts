@@ -94,7 +94,13 @@ describe('an export beside writes', () => {
     ],
     ['overlooks rows in memory', 'isInSpan && isKvEntryKey(key)', 'false'],
     ['exports purged rows', 'row !== null && this.#isLive(row)', 'row !== null'],
-    ['ends before the log does', 'isCurrent = this.#isAtLogEnd && ', 'isCurrent = '],
+    ['ends before the log does', 'this.#isAtLogEnd && !this.#overflows', '!this.#overflows'],
+    ['forgets a deferred key', '[...others, [key, costOf(live)]]', 'others'],
+    [
+      'drops a deferred value that does not fit',
+      'this.#isLive(row)) this.#tellPair(row, true);',
+      'false) return;',
+    ],
     ['ends within a value', ' && cursor.value === null;', ';'],
     ['joins the chunks of two values', 'row?.viewstamp.op !== op || row.item !== item', 'row === undefined'],
     [

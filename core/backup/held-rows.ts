@@ -1,0 +1,91 @@
+// The last step of an export: the values that its feed has deferred, as they were at one op. A replica holds those
+// versions in memory while writes go on. A replica that lacks them follows the log again, so losing them costs only time.
+import type { FeedCursor, FeedItem, FeedPage, FeedRoom } from '../replication/reads/feed.ts';
+import { useChunks } from '../replication/state/body-chunks.ts';
+import { readTime } from '../replication/state/group-time.ts';
+import { readRows } from '../replication/state/overlay.ts';
+import type { Step } from '../replication/state/step.ts';
+import type { Row } from '../replication/state/store.ts';
+import { isLiveOrLocked } from '../replication/transactions/intents.ts';
+
+/** Exports may run at the same time, and abandoned ones leave their rows behind. */
+const SNAPSHOTS_MAX = 4;
+const INLINE_BYTES_MAX = 8 * 1024 * 1024;
+
+type Snapshot = ReadonlyMap<string, Row | null>;
+
+const idOf = ({ at }: FeedCursor): string => `${at.view} ${at.op}`;
+
+/** Call it in the turn of a page that is current, with that page's cursor. O(deferred keys). */
+export function holdRows(step: Step, cursor: FeedCursor): void {
+  const { state, store, nowMs } = step;
+  const rows = new Map(state.heldRows.get(idOf(cursor)));
+  for (const [key] of cursor.deferred ?? []) {
+    const [row] = readRows(state.overlay, store, key);
+    const isLive = row !== undefined && isLiveOrLocked(step, row, readTime(state, nowMs));
+    rows.set(key, isLive ? detached(row) : null);
+  }
+  retain(step, idOf(cursor), rows);
+}
+
+/** The next items of the deferred values. Null if this replica does not hold all of them as of the cursor's op. */
+export function heldPage(step: Step, from: FeedCursor, room: FeedRoom): FeedPage | null {
+  const { state, store } = step;
+  const rows = state.heldRows.get(idOf(from));
+  const isAtOneOp = from.scanned === null && from.mentions === 0 && from.shows === from.at.op;
+  const deferred = [...(from.deferred ?? [])];
+  if (rows === undefined || !isAtOneOp || state.isInstalling) return null;
+  if (!deferred.every(([key]) => rows.has(key))) return null;
+  let { value } = from;
+  if (value === null && deferred.length === 0) return null;
+  const items: FeedItem[] = [];
+  for (let left = room.bytes; left > 0; ) {
+    if (value === null) {
+      const [key] = deferred.shift() ?? [];
+      if (key === undefined) break;
+      const row = rows.get(key);
+      // The feed sent `gone` when it deferred the key.
+      if (!row) continue;
+      items.push({ type: 'pair', row, isChange: true });
+      if (row.value.body.type === 'inline') left -= row.bytes;
+      else value = { key, op: row.viewstamp.op, item: row.item, nextChunk: 0 };
+      continue;
+    }
+    const row = rows.get(value.key);
+    if (row?.viewstamp.op !== value.op || row.item !== value.item) return null;
+    const hashes = hashesOf(row);
+    const bytes = store.chunk(hashes[value.nextChunk] ?? '');
+    if (bytes === undefined) return null;
+    items.push({ type: 'chunk', bytes });
+    left -= bytes.byteLength;
+    value = value.nextChunk + 1 < hashes.length ? { ...value, nextChunk: value.nextChunk + 1 } : null;
+  }
+  retain(step, idOf(from), rows);
+  return { items, cursor: { ...from, value, deferred }, isCurrent: value === null && deferred.length === 0 };
+}
+
+/** Makes the snapshot the last to be dropped, and keeps the sweep away from its chunks. */
+function retain(step: Step, id: string, rows: Snapshot): void {
+  const { heldRows } = step.state;
+  heldRows.delete(id);
+  heldRows.set(id, rows);
+  useChunks(step, [...rows.values()].flatMap(hashesOf));
+  for (const oldest of heldRows.keys()) {
+    const inlineBytes = [...heldRows.values()].reduce((sum, one) => sum + inlineBytesOf(one), 0);
+    if (oldest === id || (heldRows.size <= SNAPSHOTS_MAX && inlineBytes <= INLINE_BYTES_MAX)) break;
+    heldRows.delete(oldest);
+  }
+}
+
+const hashesOf = (row: Row | null): readonly string[] =>
+  row?.value.body.type === 'chunks' ? row.value.body.hashes : [];
+
+const inlineBytesOf = (rows: Snapshot): number =>
+  [...rows.values()].reduce((sum, row) => sum + (row?.value.body.type === 'inline' ? row.bytes : 0), 0);
+
+/** A stored body may be readable only in this turn. */
+function detached(row: Row): Row {
+  const { meta, body } = row.value;
+  if (body.type !== 'inline') return row;
+  return { ...row, value: { meta, body: { type: 'inline', bytes: new Uint8Array(body.bytes) } } };
+}
