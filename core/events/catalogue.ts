@@ -1,6 +1,6 @@
 // Every event that Roundel records. The `EventType` union, alerts, the status, the terminal's lines and the table in
 // docs/api.md derive from this table. After a change, run `npm run docs`.
-import { plain } from '../text/plain-text.ts';
+import { counted, plain } from '../text/plain-text.ts';
 import {
   backendEjected,
   backendFails,
@@ -79,6 +79,8 @@ export interface IncidentDefinition {
   readonly subject?: string;
   readonly severity?: 'warning';
   readonly todo: (subject: string) => string;
+  /** The event counts keys. All its shards make one problem. */
+  readonly isOfKeys?: true;
   /** The event counts requests. All its shards make one problem and one alert, since they usually suffer together. */
   readonly requests?: { readonly effect: string; readonly cause: string };
 }
@@ -343,6 +345,20 @@ export const CATALOGUE = {
     severity: 'info',
     when: 'a chain of calls between Durable Objects reached the subrequest depth limit',
   },
+  'keys-evicted': {
+    severity: 'warning',
+    when: 'a full shard [evicted](key-value.md#ttl-and-eviction) `detail.count` keys, listed in `detail.byNamespace`',
+    message: ({ shard, count }: With<'shard' | 'count'>) =>
+      `shard ${shard} is full, and evicted ${counted(count, 'key')} before the end of their TTL`,
+    isOptIn: true,
+    repeats: 'by-subject',
+    incident: {
+      subject: 'evictions',
+      isOfKeys: true,
+      todo: () =>
+        'Unless these keys are a cache, add shards or delete data. Keys written with `hold=1` are never evicted',
+    },
+  },
   'load-shed': {
     severity: 'error',
     when: '`detail.count` requests got 503 because a shard was [overloaded](status.md)',
@@ -425,6 +441,25 @@ export const CATALOGUE = {
     severity: 'info',
     when: 'the disk has free space again',
     message: (event: With<'path'>) => `${diskOf(event)} has free space again`,
+    isFromHost: true,
+  },
+  'state-removed': {
+    severity: 'error',
+    when: 'the [state directory](status.md#removed-state-directory) was removed or replaced while Roundel runs',
+    message: ({ subject, path }: With<'path'>) =>
+      `the state directory ${plain(path || subject)} was removed or replaced, so a restart loses all data`,
+    resolvedBy: 'state-present',
+    isFromHost: true,
+    incident: {
+      subject: 'state',
+      todo: () =>
+        'Run `roundel export FILE` immediately, while the files are still open, and do not restart before. ' +
+        'Then restart and restore that file. If the directory was only moved, move it back',
+    },
+  },
+  'state-present': {
+    severity: 'info',
+    when: 'the state directory is back in place',
     isFromHost: true,
   },
   'file-replaced': {

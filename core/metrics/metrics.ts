@@ -113,6 +113,12 @@ function addIncidents(
   for (const [type, name, help] of INCIDENT_COUNTERS) {
     text.add(name, 'counter', help, [[{}, counted.incidents.totals[type] ?? 0]]);
   }
+  text.add(
+    'roundel_evicted_keys_total',
+    'counter',
+    'Keys that a full shard evicted before the end of their TTL.',
+    (counted.incidents.evictions ?? []).map(([shard, namespace, count]) => [{ shard, namespace }, count]),
+  );
 }
 
 function addBackup(text: Exposition, backup: MetricsSeen['backup']): void {

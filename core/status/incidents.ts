@@ -9,6 +9,7 @@ import {
   resolves,
   type StoredEvent,
 } from '../events/event.ts';
+import { withEvictions } from '../events/evictions.ts';
 import type { Incident, Incidents } from './known.ts';
 
 export const NO_INCIDENTS: Incidents = { totals: {}, recent: [] };
@@ -26,7 +27,8 @@ export function withEvent(incidents: Incidents, event: StoredEvent, nowMs: numbe
   const recent = incidents.recent.filter((incident) => isRecent(incident, nowMs));
   const known = recent.find((incident) => belongsTo(incident, event));
   const continued = known?.event.type === type ? known : undefined;
-  const count = definitionOf(type).incident?.requests ? detailOf(event).count : 1;
+  const { requests, isOfKeys } = definitionOf(type).incident ?? {};
+  const count = requests || isOfKeys ? detailOf(event).count : 1;
   const incident: Incident = {
     event,
     since: Math.min(at, continued?.since ?? at),
@@ -37,6 +39,8 @@ export function withEvent(incidents: Incidents, event: StoredEvent, nowMs: numbe
     (a, b) => Number(isOpen(b)) - Number(isOpen(a)),
   );
   return {
+    ...incidents,
+    ...(type === 'keys-evicted' && { evictions: withEvictions(incidents.evictions ?? [], event) }),
     totals: { ...incidents.totals, [type]: (incidents.totals[type] ?? 0) + count },
     recent: openFirst.slice(0, RECENT_MAX),
   };

@@ -1,5 +1,7 @@
-// Reports the edge's own faults: a full disk, a lost process, a failed reload, shed load and cache bypass.
+// Reports the edge's own faults: a full disk, a lost process, a failed reload, shed load, cache bypass and evictions.
+import { CATALOGUE } from '../events/catalogue.ts';
 import { definitionOf, EVENT_TYPES, messageOf } from '../events/event.ts';
+import { evictedByNamespace } from '../events/evictions.ts';
 import { counted, listed, plain } from '../text/plain-text.ts';
 import { sentence } from '../text/sentences.ts';
 import type { Commands } from './commands.ts';
@@ -9,7 +11,7 @@ import type { Known, Problem } from './known.ts';
 export function judgeHost({ incidents }: Known): Problem[] {
   return incidents.flatMap(({ event, since, count }) => {
     const { severity, incident } = definitionOf(event.type);
-    if (severity === 'info' || incident === undefined || incident.requests) return [];
+    if (severity === 'info' || incident === undefined || incident.requests || incident.isOfKeys) return [];
     return {
       severity: incident.severity ?? severity,
       subject: incident.subject ?? event.subject,
@@ -19,6 +21,24 @@ export function judgeHost({ incidents }: Known): Problem[] {
       event: event.id > 0 ? event.id : null,
     };
   });
+}
+
+export function judgeEvictions({ incidents }: Known): Problem[] {
+  const own = incidents.filter(({ event }) => event.type === 'keys-evicted');
+  if (own.length === 0) return [];
+  const { severity, incident } = CATALOGUE['keys-evicted'];
+  const keys = own.reduce((sum, { count }) => sum + count, 0);
+  const shards = listed(own.map(({ event }) => plain(event.subject)).sort());
+  const namespaces = new Set(own.flatMap(({ event }) => evictedByNamespace(event).map(([name]) => name)));
+  const problem = {
+    severity,
+    subject: incident.subject,
+    since: Math.min(...own.map(({ since }) => since)),
+    what: `${counted(keys, 'key')} evicted because ${shards} ran out of space, most recently in ${listed([...namespaces])}`,
+    todo: incident.todo(),
+    event: Math.max(...own.map(({ event }) => event.id)),
+  };
+  return [problem];
 }
 
 export function judgeOverload({ incidents }: Known, commands: Commands): Problem[] {

@@ -6,7 +6,7 @@ import { Commands } from './commands.ts';
 import { judgeAlerts } from './judge-alerts.ts';
 import { judgeBackup, judgeHeldBackups, judgeRestore } from './judge-backup.ts';
 import { judgeConfig } from './judge-config.ts';
-import { judgeHost, judgeOverload } from './judge-incidents.ts';
+import { judgeEvictions, judgeHost, judgeOverload } from './judge-incidents.ts';
 import { judgePools } from './judge-pools.ts';
 import { judgePurges } from './judge-purges.ts';
 import { judgeSecrets } from './judge-secrets.ts';
@@ -32,6 +32,7 @@ export function judge(known: Known, control: string): Judgement {
     ...judgeSecrets(known),
     ...ofPools,
     ...ofShards,
+    ...judgeEvictions(known),
     ...judgeJob(known, commands),
     ...judgePurges(known, commands),
     ...judgeRestore(known, commands),

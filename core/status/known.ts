@@ -8,6 +8,7 @@ import type { BackendHealth, BackupStatus, Member, Shard, StatusProblem } from '
 import type { DurationQuantiles, StatsSecond } from '../api/telemetry.ts';
 import type { Config } from '../config/schema/schema.ts';
 import type { EventType, StoredEvent } from '../events/event.ts';
+import type { EvictionSeries } from '../events/evictions.ts';
 
 export type Answer<T> =
   | { readonly type: 'known'; readonly value: T }
@@ -42,7 +43,7 @@ export interface Incident {
   /** Epoch ms. */
   readonly since: number;
   readonly receivedAt: number;
-  /** Affected requests, or else occurrences. */
+  /** Affected requests or keys, or else occurrences. */
   readonly count: number;
 }
 
@@ -50,6 +51,8 @@ export interface Incidents {
   /** Counts by event type since the state was created. */
   readonly totals: Readonly<Record<string, number>>;
   readonly recent: readonly Incident[];
+  /** Absent until a key is evicted. */
+  readonly evictions?: readonly EvictionSeries[];
 }
 
 export interface PurgeSeen {

@@ -12,6 +12,7 @@ import { createTables } from '../storage/schema.ts';
 import { SqliteStore } from '../storage/sqlite-store.ts';
 import { Birth, BirthRecord } from './birth.ts';
 import { checked } from './chunk-hash.ts';
+import { EvictionReport } from './eviction-report.ts';
 import { FillWaiters } from './fill-waiters.ts';
 import { MemoryShare } from './memory-share.ts';
 import { NewestVersions } from './newest-versions.ts';
@@ -55,6 +56,7 @@ export class ReplicaHost {
   readonly #memory: MemoryShare;
   readonly #newestVersions: NewestVersions;
   readonly #crowding: CrowdingReport;
+  readonly #evictions: EvictionReport;
   #running: (Ready & { readonly peers: PeerCalls }) | null = null;
 
   constructor(parts: ReplicaHostParts) {
@@ -76,6 +78,7 @@ export class ReplicaHost {
     this.watchers = new Watchers(ctx, this.store);
     this.#newestVersions = new NewestVersions(() => directoryOf(env).newest());
     this.#crowding = new CrowdingReport(async (groupId) => directoryOf(env).reportCrowded(groupId));
+    this.#evictions = new EvictionReport((event) => ctx.waitUntil(recordEvents(env, [event])));
   }
 
   /** Boots or registers the replica if necessary, and passes on what the edge's header reports. */
@@ -116,6 +119,7 @@ export class ReplicaHost {
         this.watchers.look(state);
         this.fillWaiters.look(state);
         this.#crowding.look(state);
+        this.#evictions.collect(state);
       },
       storage: this.storage,
       deliver: async (message) => checked(await peers.deliver(message)),

@@ -8,6 +8,7 @@ import { ADDRESS_FILE } from '../admin/connection.ts';
 import { serveBackupFolder } from '../backup/backup-folder.ts';
 import { monitorDisk } from '../supervision/disk-monitor.ts';
 import { EventPoster } from '../supervision/event-poster.ts';
+import { monitorState } from '../supervision/state-monitor.ts';
 import { Supervisor } from '../supervision/supervisor.ts';
 import { callersFolder, isPackage, ROUNDEL, repository } from '../support/repository.ts';
 import { shellQuoted } from '../support/shell-quoted.ts';
@@ -165,6 +166,7 @@ async function start(options: StartOptions): Promise<void> {
   undo.push(() => drain(supervisor, options.drainSeconds));
   await supervisor.start();
   void monitorDisk(state.path, events, say);
+  void monitorState(state, events, say);
   // These close what an earlier run left open.
   events.post('reload-succeeded', 'config');
   if (options.accessLog === null || options.accessLog === '-')

@@ -1,7 +1,7 @@
 // Delivers the supervisor's events to the edge. They happen when the edge is least able to store them, so they are
 // retried until it has.
 import { setTimeout as sleep } from 'node:timers/promises';
-import { HOST_EVENTS_MAX, type HostEvent } from '../../core/events/event.ts';
+import { HOST_EVENTS_MAX, type HostEvent, resolves } from '../../core/events/event.ts';
 import type { Control } from '../workerd/call-edge.ts';
 import type { ServedProcess } from '../workerd/serve-edge.ts';
 
@@ -19,8 +19,8 @@ export class EventPoster {
   readonly #target: Target;
   readonly #pause: () => Promise<void>;
   #unconfirmed: HostEvent[] = [];
-  /** By subject. Repeated while the disk is full, because edges hold this state only in memory. */
-  readonly #fullDisks = new Map<string, HostEvent>();
+  /** By type and subject. Repeated while they last, because edges may hold them only in memory. */
+  readonly #storageFaults = new Map<string, HostEvent>();
   #isDelivering = false;
   /** The process that stores events and sends alerts. It remembers which it sent, so it is kept while it answers. */
   #recorder: number;
@@ -34,7 +34,7 @@ export class EventPoster {
   }
 
   post(type: HostEvent['type'], subject: string, detail: HostEvent['detail'] = {}): void {
-    if (type === 'disk-full' && this.#fullDisks.has(subject)) return;
+    if (this.#storageFaults.has(`${type} ${subject}`)) return;
     // The edge orders and deduplicates by time.
     this.#newestAt = Math.max(Date.now(), this.#newestAt + 1);
     const event = {
@@ -43,16 +43,17 @@ export class EventPoster {
       subject: subject.slice(-SUBJECT_MAX),
       detail: truncated(detail),
     };
-    if (type === 'disk-full') this.#fullDisks.set(subject, event);
-    if (type === 'disk-recovered') this.#fullDisks.delete(subject);
-    this.#unconfirmed = [...this.#unconfirmed, event].slice(this.#fullDisks.size - HOST_EVENTS_MAX);
+    if (type === 'disk-full' || type === 'state-removed')
+      this.#storageFaults.set(`${type} ${subject}`, event);
+    this.#storageFaults.delete(`${resolves(type)} ${subject}`);
+    this.#unconfirmed = [...this.#unconfirmed, event].slice(this.#storageFaults.size - HOST_EVENTS_MAX);
     if (!this.#isDelivering) void this.#deliver();
   }
 
   async #deliver(): Promise<void> {
     this.#isDelivering = true;
-    while (this.#unconfirmed.length + this.#fullDisks.size > 0) {
-      const events = new Set([...this.#unconfirmed, ...this.#fullDisks.values()]);
+    while (this.#unconfirmed.length + this.#storageFaults.size > 0) {
+      const events = new Set([...this.#unconfirmed, ...this.#storageFaults.values()]);
       if (await this.#send([...events])) {
         this.#unconfirmed = this.#unconfirmed.filter((event) => !events.has(event));
       }

@@ -1,7 +1,7 @@
 // Everything that removes rows: deletes, expiry, eviction, and the removal of purged rows. Each leaves a trace that
 // refuses older fills, so that a slow fetch never brings old data back.
 
-import { isKvEntryKey } from '../../sharding/entry-key.ts';
+import { isKvEntryKey, namespaceOf } from '../../sharding/entry-key.ts';
 import { marksOfKey } from '../state/change-marks.ts';
 import type { Command, CommandResult } from '../state/commands.ts';
 import { isClocked, noteChange } from '../state/copies.ts';
@@ -49,12 +49,20 @@ export function applyRemoval(
   const intent = intentOn(step, row.key);
   if (intent !== undefined && liveRow(step, row.key, '', intent.point.t) !== undefined) return done;
   removeRow(step, row);
+  if (command.type === 'evict' && isKvEntryKey(row.key)) countEviction(step, point, row.key);
   // If a row expired or was purged, copies of it have ended too, or may not be used.
   if (command.type === 'evict' || (command.type === 'expire' && !isClocked(step, row)))
     noteChange(step, point, marksOfKey(row.key));
   // The row's own birth refused older fills. Below the fill floor no such fill is left.
   if (isNewer(row.born, head.fillFloor)) leaveTombstone(step, row.key, row.born, point);
   return done;
+}
+
+/** Every replica applies an op, some again after a restart. Only the primary that proposed it counts it. */
+function countEviction({ state: { primary } }: Step, { stamp }: ApplyPoint, key: string): void {
+  if (!primary?.pendingByOp.has(stamp.op)) return;
+  const namespace = namespaceOf(key);
+  primary.evicted.set(namespace, (primary.evicted.get(namespace) ?? 0) + 1);
 }
 
 /** Removes every variant, and refuses those that are still being fetched. */

@@ -204,6 +204,8 @@ export interface PrimaryState {
   filledSinceLook: number;
   /** Evictions proposed and not yet applied. */
   evicting: number;
+  /** Evicted keys by namespace, until the runtime takes the counts. */
+  readonly evicted: Map<string, number>;
   /** The last removal of a round of housekeeping, until it is applied. The next round waits for it. */
   awaited: PendingItem | null;
   /** Since when the writes at the head of the queue wait for space (room); null = they do not. */
@@ -279,6 +281,7 @@ export function primaryState(memberId: number, memberCount: number, lastOp: numb
     boundSettled: 0,
     filledSinceLook: 0,
     evicting: 0,
+    evicted: new Map(),
     awaited: null,
     roomWantedAt: null,
     mayHaveLeftovers: false,

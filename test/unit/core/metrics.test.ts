@@ -1,9 +1,11 @@
 // Prometheus's text format: names and labels whatever users call their things, and numbers that a histogram must keep.
 import { describe, expect, it } from 'vitest';
 import { parseConfig } from '../../../core/config/validate/parse-config.ts';
+import { evictionEvent } from '../../../core/events/evictions.ts';
 import { addSample, emptyBuckets } from '../../../core/metrics/duration-buckets.ts';
 import { Exposition } from '../../../core/metrics/exposition.ts';
 import { type CountedSeen, type MetricsSeen, metricsText } from '../../../core/metrics/metrics.ts';
+import { NO_INCIDENTS, withEvent } from '../../../core/status/incidents.ts';
 
 describe('the text format', () => {
   it('keeps what users named as text, and names every series once', () => {
@@ -120,6 +122,13 @@ describe('the metrics', () => {
       '{metric="origin_duration_seconds"} 0',
     ]);
     expect([of('labels_merged'), linesOf(WEB, {})('labels_merged')]).toEqual([[' 1'], [' 0']]);
+  });
+
+  it('count evicted keys by shard and namespace', () => {
+    const event = { ...evictionEvent(2, new Map([['sessions', 3]]), 0), id: 1 };
+    const later = [event, event, { ...event, type: 'load-shed' }];
+    const incidents = later.reduce((sum, one) => withEvent(sum, one, 0), NO_INCIDENTS);
+    expect(linesOf(WEB, { incidents })('evicted_keys_total')).toEqual(['{shard="2",namespace="sessions"} 6']);
   });
 
   it('show a shard job', () => {

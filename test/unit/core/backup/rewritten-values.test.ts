@@ -80,7 +80,7 @@ function exportBesideRewrites({
   };
   let part = sealed(firstPart(groups, {}, 'linearizable', 0));
   for (parts.push(part.bytes); part.cursor !== null; parts.push(part.bytes)) {
-    cursors.push(part.cursor);
+    if (cursors.push(part.cursor) > 2_000) throw new Error('The export does not end');
     if (restarts?.(parts.length)) for (const group of groups) world.solo(group).state.heldRows.clear();
     // Writers never wait for the download.
     for (const name of parts.length > rollbackAt ? [] : names) expect(write(name).type).toBe('result');

@@ -5,6 +5,7 @@ import type { Member } from '../../../../core/api/status.ts';
 import type { ConfigDocument } from '../../../../core/config/schema/schema.ts';
 import { parseConfig } from '../../../../core/config/validate/parse-config.ts';
 import type { StoredEvent } from '../../../../core/events/event.ts';
+import { evictionEvent } from '../../../../core/events/evictions.ts';
 import { judge } from '../../../../core/status/judge.ts';
 import type { Answer, BackendSeen, Known, ShardSeen } from '../../../../core/status/known.ts';
 
@@ -422,4 +423,13 @@ describe('text of others stays text', () => {
     const strange = status({ pools: poolsOf({}) }, 'http://a$(id)b/_roundel').problems[0]?.todo ?? '';
     expect(callOf(commandsIn(strange)[0] ?? [], 'https://www.example.com/_roundel')).toBe('PUT /v1/config');
   });
+});
+
+it('reports the evictions of all shards as one warning, with their namespaces', () => {
+  const incidents = ['sessions', 'pages'].map((namespace, id) => {
+    const { type, subject, detail } = evictionEvent(id, new Map([[namespace, 21]]), NOW);
+    return { event: event(id, type, subject, detail), since: NOW, receivedAt: NOW, count: 21 };
+  });
+  const what = expect.stringMatching(/42 keys.*shard-0.*shard-1.*sessions.*pages/);
+  expect(status({ incidents }).problems).toMatchObject([{ severity: 'warning', subject: 'evictions', what }]);
 });
