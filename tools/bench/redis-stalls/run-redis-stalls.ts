@@ -24,6 +24,7 @@ export interface RedisStallsFlags {
 const GOAL_MS = 250;
 /** Without a gap, the pages would take most of the CPU time. It adds at most this much to a delay. */
 const PAGE_GAP_MS = 10;
+const IDLE = { sampleMs: 1_000, cpuMsMax: 20, samplesMax: 30 };
 const ROUNDS = { quick: 1, whole: 3 };
 
 export function addRedisStallsOptions(command: Command): void {
@@ -65,6 +66,7 @@ async function runRound(edge: EdgeProcess, workload: Workload, getPage: () => Pr
   if (setupError !== null) throw new Error(`Cannot set up "${titleOf(workload)}": ${setupError}`);
   const request = prepare(edge, workload.via, workload.commands());
   await getPage();
+  await untilIdle(edge);
   const { result, delayMs } = await longestDelay(request.send, getPage, () => cpuMsOf(edge));
   const error = request.errorIn(result);
   if (error !== null && !(workload.mayBeRefused && error.includes('limit'))) {
@@ -92,6 +94,15 @@ export async function longestDelay<T>(
   };
   const [result] = await Promise.all([working, visit()]);
   return { result, delayMs };
+}
+
+/** Shards store the setup's writes and remove flushed keys in the background, which is no work of the measured request. */
+async function untilIdle(edge: EdgeProcess): Promise<void> {
+  for (let i = 0; i < IDLE.samplesMax; i++) {
+    const beforeMs = cpuMsOf(edge);
+    await sleep(IDLE.sampleMs);
+    if (cpuMsOf(edge) - beforeMs < IDLE.cpuMsMax) return;
+  }
 }
 
 function cpuMsOf({ workerdPid }: EdgeProcess): number {
