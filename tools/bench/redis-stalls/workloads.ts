@@ -116,10 +116,10 @@ export const WORKLOADS: readonly Workload[] = [
     commands: () => times(1_000, () => ['ZRANGE', 'zset', '0', '9']),
   },
   {
-    name: '100 ZRANGE of all 10,000 members',
+    name: '50 ZRANGE of all 10,000 members',
     via: 'REST pipeline',
     setup: sortedSet,
-    commands: () => times(100, () => ['ZRANGE', 'zset', '0', '-1', 'WITHSCORES']),
+    commands: () => times(50, () => ['ZRANGE', 'zset', '0', '-1', 'WITHSCORES']),
   },
   { name: '100,000 PING', via: 'RESP', commands: () => times(100_000, () => ['PING']) },
   { name: 'MSET of 10,000 keys', via: 'RESP', commands: () => [setKeys((i) => `key-${i}`)] },
