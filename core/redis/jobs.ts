@@ -4,9 +4,9 @@ import { commandNamed } from './command-table.ts';
 import type { Need } from './commands/command.ts';
 import { KeysNotLoaded, type Keyspace } from './commands/keyspace.ts';
 import { RedisError, type Reply } from './commands/reply.ts';
+import type { Sliced } from './commands/work.ts';
 import { replyBytes } from './limits.ts';
 import { type Request, runAll, runOne } from './run.ts';
-import { SLICE_STEPS } from './work.ts';
 
 export interface Job {
   readonly requests: readonly Request[];
@@ -16,14 +16,16 @@ export interface Job {
 /** One reply for each request, or why nothing was written. */
 export type JobResult = { readonly replies: readonly Reply[] } | { readonly error: string };
 
-/** Further jobs wait for the next commit once the replies have this size, or a slice of work is done. */
+/** Further jobs wait for the next commit once the replies have this size, or the jobs have taken so many steps. */
 const REPLIES_BYTES_MAX = 1_048_576;
+const STEPS_MAX = 10_000_000;
 
 /** What must be read of each key before the requests run. Throws for a command that cannot run. */
 export function needsOf(requests: readonly Request[]): Map<string, Need> {
   const needs = new Map<string, Need>();
-  for (const [name = '', ...args] of requests) {
-    const command = commandNamed(name, args);
+  for (const request of requests) {
+    const args = request.slice(1);
+    const command = commandNamed(request[0] ?? '', args);
     const need = command.need?.(args) ?? 'value';
     for (const key of command.keysOf(args)) {
       // Later commands find what an earlier one has put there.
@@ -38,28 +40,34 @@ export function needsOf(requests: readonly Request[]): Map<string, Need> {
  * The results of the first jobs, at least of one; `space` has their changes. A job that fails changes nothing. Throws
  * KeysNotLoaded only for the first job: the others can wait.
  */
-export function runInOrder<J extends Job>(
+export function* runInOrder<J extends Job>(
   space: Keyspace,
   jobs: readonly J[],
   beginJob?: (job: J) => void,
-): JobResult[] {
+): Sliced<JobResult[]> {
+  const { work } = space;
+  const { spent } = work;
   const results: JobResult[] = [];
   let bytes = 0;
   for (const job of jobs) {
     const { requests, isTransaction } = job;
+    if (work.endsSlice()) yield;
     beginJob?.(job);
-    const undo = space.checkpoint();
+    const checkpoint = space.checkpoint();
     try {
-      const replies = isTransaction ? runAll(space, requests) : [runOne(space, requests[0] ?? [])];
+      const replies = isTransaction
+        ? yield* runAll(space, requests)
+        : [yield* runOne(space, requests[0] ?? [])];
+      checkpoint.release();
       results.push({ replies });
       if (results.length < jobs.length) bytes += replyBytes(replies);
     } catch (error) {
-      undo();
+      checkpoint.rollBack();
       if (error instanceof RedisError) results.push({ error: error.message });
       else if (error instanceof KeysNotLoaded && results.length > 0) break;
       else throw error;
     }
-    if (bytes > REPLIES_BYTES_MAX || space.work.spent > SLICE_STEPS) break;
+    if (bytes > REPLIES_BYTES_MAX || work.spent - spent > STEPS_MAX) break;
   }
   return results;
 }

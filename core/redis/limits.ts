@@ -9,8 +9,8 @@ export const REPLY_BYTES_MAX = 32 * MIB;
 export const TRANSACTION_BYTES_MAX = 32 * MIB;
 /** Of the commands that wait while a RESP client does not read its replies. */
 export const PIPELINE_BYTES_MAX = 32 * MIB;
-/** Of the scripts in one transaction, which all run without a pause. Twice what one script may take. */
-const TRANSACTION_STEPS_MAX = 20_000_000;
+/** Net growth of the collections in one transaction. A short SUNIONSTORE can copy a large set. */
+const ADDED_MEMBERS_MAX = 2_000_000;
 export const WATCHED_KEYS_MAX = 10_000;
 
 /** Empty elements and arguments take memory too. */
@@ -24,8 +24,10 @@ export const requestBytes = (request: readonly string[]): number =>
 export function replyBytes(reply: Reply): number {
   if (typeof reply === 'string') return ELEMENT_BYTES + reply.length;
   if (reply === null || typeof reply === 'number') return ELEMENT_BYTES;
-  const parts: readonly Reply[] = Array.isArray(reply) ? reply : Object.values(reply);
-  return parts.reduce<number>((sum, part) => sum + replyBytes(part), ELEMENT_BYTES);
+  if ('score' in reply) return 2 * ELEMENT_BYTES;
+  let bytes = ELEMENT_BYTES;
+  for (const part of Array.isArray(reply) ? reply : Object.values(reply)) bytes += replyBytes(part);
+  return bytes;
 }
 
 export function checkReplyBytes(bytes: number): void {
@@ -38,11 +40,9 @@ export function checkTransactionBytes(bytes: number): void {
   throw new RedisError(`ERR the transaction is too large: the limit is ${TRANSACTION_BYTES_MAX} bytes`);
 }
 
-export function checkTransactionSteps(steps: number): void {
-  if (steps <= TRANSACTION_STEPS_MAX) return;
-  throw new RedisError(
-    `ERR the scripts of the transaction exceeded the limit of ${TRANSACTION_STEPS_MAX} steps`,
-  );
+export function checkAddedMembers(count: number): void {
+  if (count <= ADDED_MEMBERS_MAX) return;
+  throw new RedisError(`ERR the transaction is too large: the limit is ${ADDED_MEMBERS_MAX} added members`);
 }
 
 export function checkKeyCount(count: number): void {

@@ -1,6 +1,6 @@
 // The Redis wire protocol (RESP 2 and 3) over binary strings: https://redis.io/docs/latest/develop/reference/protocol-spec/
 import { floatText } from './commands/numbers.ts';
-import type { Reply } from './commands/reply.ts';
+import { flattened, type Reply } from './commands/reply.ts';
 import { inlineArguments } from './inline-command.ts';
 import type { Request } from './run.ts';
 
@@ -130,7 +130,7 @@ export function replyPieces(reply: Reply, protocol: 2 | 3): Iterable<string> {
   }
   if ('pairs' in reply) return list(isOld ? '*' : '%', reply.pairs, protocol);
   if ('members' in reply) return list(isOld ? '*' : '~', reply.members, protocol);
-  if ('tuples' in reply) return list('*', isOld ? reply.tuples.flat() : reply.tuples, protocol);
+  if ('tuples' in reply) return list('*', isOld ? flattened(reply.tuples) : reply.tuples, protocol);
   return list('*', reply, protocol);
 }
 

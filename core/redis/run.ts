@@ -1,44 +1,69 @@
-// Runs commands over keys that were read: alone, or several as one transaction.
+// Runs commands over keys that were read: alone, or several as one transaction, under one budget of work.
 import { commandNamed } from './command-table.ts';
+import { FAILURE_STEPS, runCommand } from './commands/command.ts';
 import type { Keyspace } from './commands/keyspace.ts';
 import { RedisError, type Reply } from './commands/reply.ts';
-import { checkReplyBytes, checkTransactionBytes, checkTransactionSteps, replyBytes } from './limits.ts';
+import { type Sliced, WorkLimitError } from './commands/work.ts';
+import { checkAddedMembers, checkReplyBytes, checkTransactionBytes, replyBytes } from './limits.ts';
 
 /** Name first. */
 export type Request = readonly string[];
 
+/** A reply is charged here for the work of encoding it. */
+const REPLY_BYTES_PER_STEP = 4;
+
 /** The keys that the commands need, each once. Throws for a command that cannot run. */
 export function keysOf(requests: readonly Request[]): string[] {
-  const keys = requests.flatMap(([name = '', ...args]) => commandNamed(name, args).keysOf(args));
-  return [...new Set(keys)];
+  const keys = new Set<string>();
+  for (const request of requests) {
+    const args = request.slice(1);
+    for (const key of commandNamed(request[0] ?? '', args).keysOf(args)) keys.add(key);
+  }
+  return [...keys];
 }
 
-/** Throws the command's error; then nothing is written. */
-export function runOne(space: Keyspace, [name = '', ...args]: Request): Reply {
-  const reply = commandNamed(name, args).run(space, args);
-  checkReplyBytes(replyBytes(reply));
+/** Throws the command's error; then the caller must roll back. */
+export function* runOne(space: Keyspace, request: Request): Sliced<Reply> {
+  const reply = yield* space.work.withinBudget(replyTo(space, request));
+  const bytes = replyBytes(reply);
+  checkReplyBytes(bytes);
+  space.work.spend(Math.floor(bytes / REPLY_BYTES_PER_STEP));
   return reply;
 }
 
-/** As Redis does: one that fails leaves the others as they are. Throws if they exceed a limit; then nothing is written. */
-export function runAll(space: Keyspace, requests: readonly Request[]): Reply[] {
-  let bytes = 0;
-  const { spent } = space.work;
-  return requests.map((request) => {
-    const reply = replyOrError(space, request);
-    bytes += replyBytes(reply);
-    checkReplyBytes(bytes);
+/** As Redis does: one that fails leaves the others as they are. Throws if they exceed a limit; then the caller must roll back. */
+export const runAll = (space: Keyspace, requests: readonly Request[]): Sliced<Reply[]> =>
+  space.work.withinBudget(repliesTo(space, requests));
+
+function* repliesTo(space: Keyspace, requests: readonly Request[]): Sliced<Reply[]> {
+  const { work, addedMembers } = space;
+  const replies: Reply[] = [];
+  let totalBytes = 0;
+  for (const request of requests) {
+    if (work.endsSlice()) yield;
+    const reply = yield* replyOrError(space, request);
+    const bytes = replyBytes(reply);
+    totalBytes += bytes;
+    checkReplyBytes(totalBytes);
     checkTransactionBytes(space.addedStringBytes);
-    checkTransactionSteps(space.work.spent - spent);
-    return reply;
-  });
+    checkAddedMembers(space.addedMembers - addedMembers);
+    work.spend(Math.floor(bytes / REPLY_BYTES_PER_STEP));
+    replies.push(reply);
+  }
+  return replies;
 }
 
-function replyOrError(space: Keyspace, [name = '', ...args]: Request): Reply {
+function* replyTo(space: Keyspace, request: Request): Sliced<Reply> {
+  const args = request.slice(1);
+  return yield* runCommand(commandNamed(request[0] ?? '', args), space, args);
+}
+
+function* replyOrError(space: Keyspace, request: Request): Sliced<Reply> {
   try {
-    return commandNamed(name, args).run(space, args);
+    return yield* replyTo(space, request);
   } catch (error) {
-    if (error instanceof RedisError) return { error: error.message };
-    throw error;
+    if (!(error instanceof RedisError) || error instanceof WorkLimitError) throw error;
+    space.work.spend(FAILURE_STEPS);
+    return { error: error.message };
   }
 }

@@ -1,6 +1,7 @@
 // What INFO and CONFIG GET tell: the fields by which clients decide how to use a server.
-import { compilePattern } from './commands/pattern.ts';
+import { matching } from './commands/pattern.ts';
 import { RedisError, type Reply, wrongArguments } from './commands/reply.ts';
+import type { Sliced, WorkMeter } from './commands/work.ts';
 import { DATABASES, type MaxmemoryPolicy } from './databases.ts';
 
 export const REDIS_VERSION = '7.4.0';
@@ -21,15 +22,22 @@ export function infoOf(asked: readonly string[], policy: MaxmemoryPolicy): strin
     .join('\r\n');
 }
 
-export function configOf([what, ...patterns]: readonly string[], policy: MaxmemoryPolicy): Reply {
+export function* configOf(
+  work: WorkMeter,
+  [what, ...patterns]: readonly string[],
+  policy: MaxmemoryPolicy,
+): Sliced<Reply> {
   if (what === undefined) throw wrongArguments('config');
   if (what.toUpperCase() !== 'GET') throw unknownSubcommand(what);
   if (patterns.length === 0) throw wrongArguments('config|get');
-  const matchers = patterns.map((pattern) => compilePattern(pattern.toLowerCase()));
   const settings = { databases: String(DATABASES), 'maxmemory-policy': policy };
+  const found = new Set<string>();
+  for (const pattern of patterns) {
+    for (const name of yield* matching(work, pattern.toLowerCase(), Object.keys(settings))) found.add(name);
+  }
   return {
     pairs: Object.entries(settings)
-      .filter(([name]) => matchers.some((matches) => matches(name)))
+      .filter(([name]) => found.has(name))
       .flat(),
   };
 }

@@ -1,6 +1,8 @@
 // Redis commands over a map instead of the shards.
+
 import { type Entry, Keyspace } from '../../core/redis/commands/keyspace.ts';
 import { RedisError } from '../../core/redis/commands/reply.ts';
+import { finish } from '../../core/redis/commands/work.ts';
 import { encodeReply } from '../../core/redis/resp.ts';
 import { keysOf, runOne } from '../../core/redis/run.ts';
 import { binaryOf, readReply, type WireReply } from './redis-server.ts';
@@ -28,7 +30,7 @@ export class CommandsInMemory {
         if (leftMs === null || leftMs > 0) entries.set(key, { ...entry, leftMs });
       }
       const space = new Keyspace(entries, nowMs, () => 0);
-      const reply = runOne(space, request);
+      const reply = finish(runOne(space, request));
       for (const key of space.changes.keys()) {
         const entry = space.entry(key);
         const expireAt = entry?.leftMs == null ? null : nowMs + entry.leftMs;

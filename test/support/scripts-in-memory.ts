@@ -1,8 +1,10 @@
 // Scripts over a map instead of the shards. As at the edge, a run sees only the keys that were loaded for it.
+
 import { EVAL_LISTED, patternToList, provideScripting } from '../../core/redis/commands/eval.ts';
 import { type Entry, KeysNotLoaded, Keyspace } from '../../core/redis/commands/keyspace.ts';
-import { compilePattern } from '../../core/redis/commands/pattern.ts';
+import { matching } from '../../core/redis/commands/pattern.ts';
 import { RedisError, type Reply } from '../../core/redis/commands/reply.ts';
+import { finish, WorkMeter } from '../../core/redis/commands/work.ts';
 import { encodeReply } from '../../core/redis/resp.ts';
 import { keysOf, type Request, runOne } from '../../core/redis/run.ts';
 import { evaluate } from '../../core/redis/scripting/evaluate.ts';
@@ -34,7 +36,7 @@ export class ScriptsInMemory {
       } catch (error) {
         const pattern = patternToList(error);
         if (pattern !== null)
-          listings.push([pattern, [...this.entries.keys()].filter(compilePattern(pattern))]);
+          listings.push([pattern, finish(matching(new WorkMeter(), pattern, this.entries.keys()))]);
         else if (error instanceof KeysNotLoaded) found.push(...error.keys);
         else if (error instanceof RedisError) return { error: error.message };
         else throw error;
@@ -51,7 +53,7 @@ export class ScriptsInMemory {
       (key) => keys.has(key),
     );
     try {
-      return runOne(space, request);
+      return finish(runOne(space, request));
     } finally {
       // Also after an exception, so that tests see what a run has not taken back.
       for (const key of space.changes.keys()) {

@@ -1,6 +1,8 @@
 // One Redis command as data: how many arguments it takes, which of them are keys, and what it does with them.
+
 import type { Keyspace } from './keyspace.ts';
 import { integerOf, RedisError, type Reply } from './reply.ts';
+import type { Sliced } from './work.ts';
 
 /** What a command must know of its keys. 'nothing': it replaces them, whatever they hold. */
 export type Need = 'nothing' | 'head' | 'value';
@@ -12,7 +14,24 @@ export interface Command {
   keysOf(args: readonly string[]): readonly string[];
   /** Default: 'value'. */
   need?(args: readonly string[]): Need;
-  run(space: Keyspace, args: readonly string[]): Reply;
+  /**
+   * Charges `space.work` for whatever is not proportional to its arguments, and is a generator if that can take long. It
+   * throws the errors of Redis before it modifies anything.
+   */
+  run(space: Keyspace, args: readonly string[]): Reply | Sliced<Reply>;
+}
+
+const COMMAND_STEPS = 60;
+/** Of a command that throws. */
+export const FAILURE_STEPS = 800;
+
+export const argumentSteps = (args: readonly string[]): number =>
+  args.reduce((sum, { length }) => sum + 4 + (length >> 5), COMMAND_STEPS);
+
+export function* runCommand(command: Command, space: Keyspace, args: readonly string[]): Sliced<Reply> {
+  space.work.spend(argumentSteps(args));
+  const result = command.run(space, args);
+  return result !== null && typeof result === 'object' && 'next' in result ? yield* result : result;
 }
 
 type Run = Command['run'];

@@ -4,6 +4,7 @@ import { KEY_MAX_BYTES } from '../../pair-rules.ts';
 import { type Command, type Commands, MANY } from './command.ts';
 import type { Keyspace } from './keyspace.ts';
 import { integerOf, RedisError, type Reply } from './reply.ts';
+import { isUtf8 } from './utf8.ts';
 
 /** For each pattern, the keys of the namespace that match it. */
 export type Listings = readonly (readonly [pattern: string, keys: readonly string[]])[];
@@ -40,13 +41,7 @@ const keysOf = (args: readonly string[]) => keysIn(args).filter(isValidKey);
 
 /** Of 1 to 512 bytes of UTF-8. Others are refused only if the script turns out to use them. */
 export function isValidKey(key: string): boolean {
-  if (key.length === 0 || key.length > KEY_MAX_BYTES) return false;
-  try {
-    decodeURIComponent(key.replace(/[%\x80-\xff]/g, (byte) => `%${byte.charCodeAt(0).toString(16)}`));
-    return true;
-  } catch {
-    return false;
-  }
+  return key.length > 0 && key.length <= KEY_MAX_BYTES && isUtf8(key);
 }
 
 function run(space: Keyspace, args: readonly string[], isReadOnly: boolean, listings: Listings): Reply {

@@ -1,7 +1,9 @@
 // The keys that one command or transaction works on: read before it runs, changed by it in memory, and written together
 // afterwards if they are still as they were read. So every command is atomic, whatever it does with its keys.
-import { WorkMeter } from '../work.ts';
+
+import { type Collections, copyOf, emptyCollection, sizeOf } from './collections.ts';
 import { wrongType } from './reply.ts';
+import { type Sliced, WorkMeter } from './work.ts';
 
 export interface Values {
   readonly string: string;
@@ -58,8 +60,26 @@ const isWhole = (head: Head): head is Entry => 'value' in head.stored;
 const stringBytes = (head: Head | null | undefined): number =>
   head && isWhole(head) && head.stored.kind === 'string' ? head.stored.value.length : 0;
 
+/** The size is noted because collections are modified in place. */
+type Slot = { readonly head: Head | null; readonly members: number };
+
+const slotOf = (head: Head | null): Slot => ({
+  head,
+  members: head && isWhole(head) && head.stored.kind !== 'string' ? sizeOf(head.stored.value) : 0,
+});
+
 /** What keys had before their first change since a checkpoint. */
-type Undo = Map<string, readonly [Head | null | undefined, Change | undefined]>;
+type Undo = Map<string, readonly [Slot | undefined, Change | undefined]>;
+
+/** Call one of the two, and for nested checkpoints the inner one first. */
+export interface Checkpoint {
+  /** Takes back all changes since the checkpoint. */
+  rollBack(): void;
+  /** Keeps them, and frees the values that they replaced. */
+  release(): void;
+}
+
+const WRITE_STEPS = 20;
 
 export class Keyspace {
   /** Epoch ms, for commands that name an instant. */
@@ -71,11 +91,15 @@ export class Keyspace {
   readonly changes = new Map<string, Change>();
   /** Net growth of all strings. A short SETRANGE or COPY can add megabytes. */
   addedStringBytes = 0;
+  /** Net growth of all collections. */
+  addedMembers = 0;
   /** Of all commands and scripts that have run over it. */
-  readonly work = new WorkMeter();
-  readonly #entries: Map<string, Head | null>;
+  readonly work: WorkMeter;
+  readonly #slots = new Map<string, Slot>();
+  /** Collections that neither a checkpoint nor a second key refers to, so that commands may modify them in place. */
+  #exclusive = new WeakSet<object>();
   readonly #isAbsent: (key: string) => boolean;
-  readonly #undos: Undo[] = [];
+  #undo: Undo | null = null;
 
   /** `isAbsent`: of a key that `entries` lacks; false if it was not looked for. */
   constructor(
@@ -83,8 +107,10 @@ export class Keyspace {
     nowMs: number,
     random: () => number,
     isAbsent: (key: string) => boolean = () => true,
+    work = new WorkMeter(),
   ) {
-    this.#entries = new Map(entries);
+    for (const [key, head] of entries) this.#slots.set(key, slotOf(head));
+    this.work = work;
     this.nowMs = nowMs;
     this.random = random;
     this.#isAbsent = isAbsent;
@@ -93,31 +119,38 @@ export class Keyspace {
   /** Throws one KeysNotLoaded for all of these whose value is unknown. */
   need(keys: readonly string[]): void {
     const missing = keys.filter((key) => {
-      const head = this.#entries.get(key);
+      const head = this.#slots.get(key)?.head;
       return head === undefined ? !this.#isAbsent(key) : head !== null && !isWhole(head);
     });
     if (missing.length > 0) throw new KeysNotLoaded(missing);
   }
 
-  /** Returns a function that takes back all later changes. */
-  checkpoint(): () => void {
-    const [depth, addedStringBytes] = [this.#undos.length, this.addedStringBytes];
-    this.#undos.push(new Map());
-    return () => {
-      for (const undo of this.#undos.splice(depth).reverse()) {
-        for (const [key, [head, change]] of undo) {
-          if (head === undefined) this.#entries.delete(key);
-          else this.#entries.set(key, head);
+  checkpoint(): Checkpoint {
+    const { addedStringBytes, addedMembers } = this;
+    const [outer, undo] = [this.#undo, new Map() as Undo];
+    this.#undo = undo;
+    this.#exclusive = new WeakSet();
+    return {
+      rollBack: () => {
+        for (const [key, [slot, change]] of undo) {
+          if (slot === undefined) this.#slots.delete(key);
+          else this.#slots.set(key, slot);
           if (change === undefined) this.changes.delete(key);
           else this.changes.set(key, change);
         }
-      }
-      this.addedStringBytes = addedStringBytes;
+        this.addedStringBytes = addedStringBytes;
+        this.addedMembers = addedMembers;
+        this.#undo = outer;
+      },
+      release: () => {
+        for (const [key, before] of undo) if (outer?.has(key) === false) outer.set(key, before);
+        this.#undo = outer;
+      },
     };
   }
 
   entry(key: string): Head | null {
-    const head = this.#entries.get(key);
+    const head = this.#slots.get(key)?.head;
     if (head === undefined && !this.#isAbsent(key)) throw new KeysNotLoaded([key]);
     return head ?? null;
   }
@@ -137,6 +170,22 @@ export class Keyspace {
     return stored.value as Values[K];
   }
 
+  /**
+   * The collection of a key, to modify in place and then to `write`. It is empty if there is no such key. Only the first call
+   * since a checkpoint copies it. Throws WRONGTYPE for another kind.
+   */
+  *edit<K extends keyof Collections>(kind: K, key: string): Sliced<Collections[K]> {
+    const shared = this.read<keyof Collections>(kind, key);
+    if (shared !== null && this.#exclusive.has(shared)) return shared as Collections[K];
+    const value =
+      shared === null ? emptyCollection(kind) : ((yield* copyOf(this.work, shared)) as Collections[K]);
+    this.#exclusive.add(value);
+    // The copy serves the next command too, even if this one writes nothing.
+    if (shared !== null)
+      this.#set(key, { ...(this.entry(key) as Head), stored: { kind, value } as StoredValue });
+    return value;
+  }
+
   /** Modifies a key or creates it. Everything but the value stays. */
   write(key: string, stored: StoredValue): void {
     this.#store(key, { stored, ttlMs: 'keep', source: this.#sourceOf(key) });
@@ -151,6 +200,7 @@ export class Keyspace {
   copy(from: string, to: string): void {
     const [stored, head] = [this.value(from), this.entry(from)];
     if (stored === null || head === null) return;
+    if (stored.kind !== 'string') this.#exclusive.delete(stored.value);
     this.#store(to, { stored, ttlMs: head.leftMs, endsAt: head.endsAt, source: this.#sourceOf(from) });
   }
 
@@ -182,7 +232,7 @@ export class Keyspace {
   #store(key: string, given: Stored): void {
     const { stored, ttlMs, endsAt, source } = given;
     const { kind, value } = stored;
-    if (kind !== 'string' && (kind === 'list' ? value.length : value.size) === 0) this.remove(key);
+    if (kind !== 'string' && sizeOf(value) === 0) this.remove(key);
     else if (ttlMs !== 'keep') this.#set(key, { stored, leftMs: ttlMs, endsAt }, { type: 'store', ...given });
     else {
       const [before, change] = [this.entry(key), this.changes.get(key)];
@@ -192,11 +242,13 @@ export class Keyspace {
     }
   }
 
-  #set(key: string, entry: Entry | null, change: Change): void {
-    const [before, undo] = [this.#entries.get(key), this.#undos.at(-1)];
-    if (undo?.has(key) === false) undo.set(key, [before, this.changes.get(key)]);
-    this.addedStringBytes += stringBytes(entry) - stringBytes(before);
-    this.#entries.set(key, entry);
-    this.changes.set(key, change);
+  #set(key: string, entry: Entry | null, change?: Change): void {
+    this.work.spend(WRITE_STEPS);
+    const [before, slot] = [this.#slots.get(key), slotOf(entry)];
+    if (this.#undo?.has(key) === false) this.#undo.set(key, [before, this.changes.get(key)]);
+    this.addedStringBytes += stringBytes(entry) - stringBytes(before?.head);
+    this.addedMembers += slot.members - (before?.members ?? 0);
+    this.#slots.set(key, slot);
+    if (change !== undefined) this.changes.set(key, change);
   }
 }

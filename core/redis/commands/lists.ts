@@ -1,4 +1,5 @@
 // Commands on lists.
+
 import { type Command, type Commands, MANY, onKey, onTwoKeys } from './command.ts';
 import type { Keyspace } from './keyspace.ts';
 import {
@@ -12,55 +13,89 @@ import {
   syntaxError,
 } from './reply.ts';
 import { rangeOf } from './strings.ts';
+import { moveSteps, type Sliced, spreadSteps } from './work.ts';
 
-const listAt = (space: Keyspace, key: string) => [...(space.read('list', key) ?? [])];
+/** Arguments of one call of `unshift`, which has them on the stack. */
+const UNSHIFTED_MAX = 1_000;
+
+const listAt = (space: Keyspace, key: string) => space.read('list', key) ?? [];
 const store = (space: Keyspace, key: string, value: readonly string[]) =>
   space.write(key, { kind: 'list', value });
+
+/** Returns the new length. */
+function* pushAll(space: Keyspace, key: string, items: readonly string[], atStart: boolean): Sliced<number> {
+  let list = yield* space.edit('list', key);
+  if (atStart) space.work.spend(moveSteps(list.length));
+  if (!atStart) for (const item of items) list.push(item);
+  else if (items.length <= UNSHIFTED_MAX) list.unshift(...items.toReversed());
+  else list = items.toReversed().concat(list);
+  store(space, key, list);
+  return list.length;
+}
+
+function* take(space: Keyspace, key: string, count: number, atStart: boolean): Sliced<string[]> {
+  const list = yield* space.edit('list', key);
+  if (atStart) space.work.spend(moveSteps(list.length));
+  const taken = atStart ? list.splice(0, count) : list.splice(Math.max(0, list.length - count)).reverse();
+  if (taken.length > 0) store(space, key, list);
+  return taken;
+}
 
 const push = (atStart: boolean, mustExist: boolean): Command =>
   onKey(
     1,
-    (space, [key = '', ...items]) => {
-      const list = listAt(space, key);
-      if (mustExist && list.length === 0) return 0;
-      const value = atStart ? [...items.toReversed(), ...list] : [...list, ...items];
-      store(space, key, value);
-      return value.length;
-    },
+    (space, [key = '', ...items]) =>
+      mustExist && listAt(space, key).length === 0 ? 0 : pushAll(space, key, items, atStart),
     MANY,
   );
 
 const pop = (atStart: boolean): Command =>
   onKey(
     0,
-    (space, [key = '', count]) => {
+    function* (space, [key = '', count]) {
       const wanted = count === undefined ? 1 : integerOf(count);
       if (wanted < 0) throw notPositive();
-      const list = listAt(space, key);
-      if (list.length === 0) return count === undefined ? null : NULL_ARRAY;
-      const taken = atStart
-        ? list.splice(0, wanted)
-        : list.splice(Math.max(0, list.length - wanted)).reverse();
-      if (taken.length > 0) store(space, key, list);
+      if (listAt(space, key).length === 0) return count === undefined ? null : NULL_ARRAY;
+      const taken = yield* take(space, key, wanted, atStart);
       return count === undefined ? (taken[0] ?? null) : taken;
     },
     1,
   );
 
-function move(space: Keyspace, from: string, to: string, ends: readonly [from: string, to: string]): Reply {
+function* move(
+  space: Keyspace,
+  from: string,
+  to: string,
+  ends: readonly [from: string, to: string],
+): Sliced<Reply> {
   const source = listAt(space, from);
-  if (source.length === 0) return null;
-  const target = from === to ? source : listAt(space, to);
-  const item = ends[0] === 'LEFT' ? source.shift() : source.pop();
+  const item = source.at(ends[0] === 'LEFT' ? 0 : -1);
   if (item === undefined) return null;
-  if (ends[1] === 'LEFT') target.unshift(item);
-  else target.push(item);
-  if (from !== to) store(space, from, source);
-  store(space, to, target);
+  // Pushing first checks the type of the target, and keeps a rotating list of one element from being deleted.
+  yield* pushAll(space, to, [item], ends[1] === 'LEFT');
+  yield* take(space, from, 1, ends[0] === 'LEFT');
   return item;
 }
 
-function positions(space: Keyspace, [key = '', item, ...words]: readonly string[]): Reply {
+/** The indexes of the first `count` occurrences of an item among the first `within` elements, from either end. */
+function* indexesOf(
+  { work }: Keyspace,
+  list: readonly string[],
+  item: string,
+  { count, fromEnd = false, within = list.length }: { count: number; fromEnd?: boolean; within?: number },
+): Sliced<number[]> {
+  const found: number[] = [];
+  for (let i = 0; i < Math.min(within, list.length) && found.length < count; i++) {
+    const at = fromEnd ? list.length - 1 - i : i;
+    const element = list[at] as string;
+    if (element === item) found.push(at);
+    work.spend(element.length === item.length ? 1 + (item.length >> 8) : 1);
+    if (work.endsSlice()) yield;
+  }
+  return found;
+}
+
+function* positions(space: Keyspace, [key = '', item = '', ...words]: readonly string[]): Sliced<Reply> {
   let [rank, count, most]: [number, number | null, number] = [1, null, 0];
   for (let i = 0; i < words.length; i += 2) {
     if (words[i + 1] === undefined) throw syntaxError();
@@ -78,15 +113,13 @@ function positions(space: Keyspace, [key = '', item, ...words]: readonly string[
     else if (option === 'COUNT') count = given;
     else most = given;
   }
-  const list = listAt(space, key);
-  const places = [...list.keys()];
-  if (rank < 0) places.reverse();
-  const found = places
-    .slice(0, most === 0 ? undefined : most)
-    .filter((place) => list[place] === item)
-    .slice(Math.abs(rank) - 1);
-  if (count === null) return found[0] ?? null;
-  return found.slice(0, count === 0 ? undefined : count);
+  const skipped = Math.abs(rank) - 1;
+  const found = yield* indexesOf(space, listAt(space, key), item, {
+    count: count === 0 ? MANY : skipped + (count ?? 1),
+    fromEnd: rank < 0,
+    within: most === 0 ? MANY : most,
+  });
+  return count === null ? (found[skipped] ?? null) : found.slice(skipped);
 }
 
 export const LIST_COMMANDS: Commands = {
@@ -102,32 +135,36 @@ export const LIST_COMMANDS: Commands = {
     const list = listAt(space, key);
     return list.slice(...rangeOf(list.length, ...places));
   }),
-  LTRIM: onKey(2, (space, [key = '', from, to]) => {
+  LTRIM: onKey(2, function* (space, [key = '', from, to]) {
     const places = [boundOf(from), boundOf(to)] as const;
-    const list = listAt(space, key);
-    const value = list.slice(...rangeOf(list.length, ...places));
-    if (value.length < list.length) store(space, key, value);
+    const { length } = listAt(space, key);
+    const [start, end] = rangeOf(length, ...places);
+    if (end < length) yield* take(space, key, length - end, false);
+    if (start > 0) yield* take(space, key, start, true);
     return OK;
   }),
   LINDEX: onKey(1, (space, [key = '', at]) => space.read('list', key)?.at(integerOf(at)) ?? null),
-  LSET: onKey(2, (space, [key = '', at, item = '']) => {
-    const list = listAt(space, key);
+  LSET: onKey(2, function* (space, [key = '', at, item = '']) {
+    const list = yield* space.edit('list', key);
     if (list.length === 0) throw new RedisError('ERR no such key');
     const given = integerOf(at);
     const place = given < 0 ? list.length + given : given;
     if (place < 0 || place >= list.length) throw new RedisError('ERR index out of range');
-    store(space, key, list.with(place, item));
+    list[place] = item;
+    store(space, key, list);
     return OK;
   }),
-  LINSERT: onKey(3, (space, [key = '', where, pivot = '', item = '']) => {
+  LINSERT: onKey(3, function* (space, [key = '', where, pivot = '', item = '']) {
     const side = where?.toUpperCase();
     if (side !== 'BEFORE' && side !== 'AFTER') throw syntaxError();
-    const list = listAt(space, key);
+    const list = yield* space.edit('list', key);
     if (list.length === 0) return 0;
-    const place = list.indexOf(pivot);
-    if (place < 0) return -1;
-    store(space, key, list.toSpliced(side === 'BEFORE' ? place : place + 1, 0, item));
-    return list.length + 1;
+    const [at] = yield* indexesOf(space, list, pivot, { count: 1 });
+    if (at === undefined) return -1;
+    space.work.spend(moveSteps(list.length));
+    list.splice(side === 'BEFORE' ? at : at + 1, 0, item);
+    store(space, key, list);
+    return list.length;
   }),
   LPOS: onKey(1, positions, MANY),
   LMOVE: onTwoKeys(2, (space, [from = '', to = '', ...given]) => {
@@ -136,18 +173,23 @@ export const LIST_COMMANDS: Commands = {
     return move(space, from, to, ends as [string, string]);
   }),
   RPOPLPUSH: onTwoKeys(0, (space, [from = '', to = '']) => move(space, from, to, ['RIGHT', 'LEFT'])),
-  LREM: onKey(2, (space, [key = '', count, item = '']) => {
+  LREM: onKey(2, function* (space, [key = '', count, item = '']) {
     const wanted = integerOf(count);
-    const list = listAt(space, key);
-    const ordered = wanted < 0 ? list.toReversed() : list;
-    let left = wanted === 0 ? Number.POSITIVE_INFINITY : Math.abs(wanted);
-    const kept = ordered.filter((one) => {
-      if (one !== item || left === 0) return true;
-      left--;
-      return false;
+    const list = yield* space.edit('list', key);
+    const found = yield* indexesOf(space, list, item, {
+      count: Math.abs(wanted) || MANY,
+      fromEnd: wanted < 0,
     });
-    const value = wanted < 0 ? kept.toReversed() : kept;
-    if (value.length < list.length) store(space, key, value);
-    return list.length - value.length;
+    if (wanted < 0) found.reverse();
+    const [first] = found;
+    if (first === undefined) return 0;
+    space.work.spend(spreadSteps(list.length - first));
+    for (let [at, removed] = [first, 0]; at < list.length; at++) {
+      if (removed < found.length && at === found[removed]) removed++;
+      else list[at - removed] = list[at] as string;
+    }
+    list.length -= found.length;
+    store(space, key, list);
+    return found.length;
   }),
 };

@@ -1,9 +1,16 @@
 // How Redis writes numbers that are not whole, and adds them.
 
+/** What `floatText` costs. */
+export const floatTextSteps = (value: number): number => (Number.isSafeInteger(value) ? 4 : 50);
+
 /** As Redis writes scores: whole numbers in full, others with as few digits as tell them apart. */
 export function floatText(value: number): string {
   if (!Number.isFinite(value)) return value > 0 ? 'inf' : '-inf';
   if (Object.is(value, -0)) return '-0';
+  if (Number.isSafeInteger(value)) return String(value);
+  // JavaScript writes a number with a few decimal places the same way.
+  const usual = String(value);
+  if (/^-?\d+\.\d{1,6}$/.test(usual)) return usual;
   // What fits into 64 bits; beyond that Redis writes exponents, as does this.
   if (Number.isInteger(value) && Math.abs(value) <= 2 ** 62) return BigInt(value).toString();
   const [mantissa = '', exponentText = ''] = Math.abs(value).toExponential().split('e');
@@ -23,6 +30,9 @@ export function floatText(value: number): string {
 const PLACES = 17;
 /** Of decimal exponents, so that a short text cannot make a number of a million digits. */
 const EXPONENT_MAX = 308;
+
+/** What `decimalSum` costs. */
+export const decimalSumSteps = (a: string, b: string): number => 400 + 2 * (a.length + b.length);
 
 /** The exact sum of two decimal numbers, to 17 places; null if a text is none. */
 export function decimalSum(a: string, b: string): string | null {

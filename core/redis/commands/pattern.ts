@@ -1,69 +1,116 @@
-// The patterns of SCAN and KEYS: "*", "?", "[a-c]", "[^x]", and "\" before a character that stands for itself.
+// The patterns of SCAN and KEYS: "*", "?", "[a-c]", "[^x]", and "\" before a character that stands for itself. They are read
+// as they are matched, so a long one takes no memory.
+import { KEY_MAX_BYTES } from '../../pair-rules.ts';
+import type { Sliced, WorkMeter } from './work.ts';
 
-export type Matches = (text: string) => boolean;
+const [STAR, ANY, OPEN, CLOSE, NOT, DASH, ESCAPE] = [...'*?[]^-\\'].map((char) => char.charCodeAt(0));
 
-/** Takes one character; null = any number of characters. */
-type Piece = ((char: string) => boolean) | null;
+const TEXT_STEPS = 3;
+const CHARACTERS_PER_STEP = 2;
+/** Characters of the pattern are paid for in portions. */
+const UNPAID_MAX = 4_096;
 
-/** O(text × pattern) at worst. */
-export function compilePattern(pattern: string): Matches {
-  const pieces = piecesOf(pattern);
-  return (text) => {
-    let [at, piece] = [0, 0];
-    /** Where to go on if what follows the last "*" does not match: it takes one character more. */
-    let again: { at: number; readonly piece: number } | null = null;
-    while (at < text.length) {
-      const takes = pieces[piece];
-      if (takes === null) again = { at, piece: ++piece };
-      else if (takes?.(text[at] ?? '')) {
-        at++;
-        piece++;
-      } else if (again === null) return false;
-      else [at, piece] = [++again.at, again.piece];
-    }
-    while (pieces[piece] === null) piece++;
-    return piece === pieces.length;
-  };
+/** The texts that match. O(text × pattern) at worst, all of which is charged. */
+export function* matching(work: WorkMeter, pattern: string, texts: Iterable<string>): Sliced<string[]> {
+  const found: string[] = [];
+  for (const text of texts) {
+    const match = new Match(pattern, text);
+    let isMatch: boolean | null;
+    do {
+      isMatch = match.advance();
+      work.spend(TEXT_STEPS + Math.floor(match.read / CHARACTERS_PER_STEP));
+      if (work.endsSlice()) yield;
+    } while (isMatch === null);
+    if (isMatch) found.push(text);
+  }
+  return found;
 }
 
-/** What every match begins with. */
+/** What every key that matches begins with. */
 export function fixedStart(pattern: string): string {
-  return /^[^*?[\\]*/.exec(pattern)?.[0] ?? '';
+  return /^[^*?[\\]*/.exec(pattern.slice(0, KEY_MAX_BYTES))?.[0] ?? '';
 }
 
-function piecesOf(pattern: string): Piece[] {
-  const pieces: Piece[] = [];
-  for (let at = 0; at < pattern.length; at++) {
-    const char = pattern[at] ?? '';
-    if (char === '*') {
-      if (pieces.at(-1) !== null) pieces.push(null);
-    } else if (char === '?') pieces.push(() => true);
-    else if (char === '[') {
-      const read = classAt(pattern, at + 1);
-      pieces.push(read.takes);
-      at = read.end;
-    } else {
-      const wanted = char === '\\' && at + 1 < pattern.length ? (pattern[++at] ?? '') : char;
-      pieces.push((one) => one === wanted);
+class Match {
+  /** How many characters of the pattern the last call of `advance` has read. */
+  read = 0;
+  readonly #pattern: string;
+  readonly #text: string;
+  #inPattern = 0;
+  #inText = 0;
+  /** Where to go on if what follows the last "*" does not match: it takes one character more. */
+  #afterStar = -1;
+  #starEnd = 0;
+
+  constructor(pattern: string, text: string) {
+    this.#pattern = pattern;
+    this.#text = text;
+  }
+
+  /** Null if the result is still open. */
+  advance(): boolean | null {
+    const [pattern, text] = [this.#pattern, this.#text];
+    for (this.read = 0; this.read < UNPAID_MAX; this.read += 2) {
+      this.#skipLiterals();
+      const isPatternLeft = this.#inPattern < pattern.length;
+      if (isPatternLeft && pattern.charCodeAt(this.#inPattern) === STAR) {
+        this.#afterStar = ++this.#inPattern;
+        this.#starEnd = this.#inText;
+        if (this.#afterStar === pattern.length) return true;
+      } else if (this.#inText === text.length) return !isPatternLeft;
+      else if (isPatternLeft && this.#takes(text.charCodeAt(this.#inText))) this.#inText++;
+      else if (this.#afterStar < 0) return false;
+      else {
+        this.#inPattern = this.#afterStar;
+        this.#inText = ++this.#starEnd;
+      }
     }
+    return null;
   }
-  return pieces;
-}
 
-/** `end`: the closing bracket, or the last character where there is none. */
-function classAt(pattern: string, start: number): { readonly takes: Matches; readonly end: number } {
-  const isInverted = pattern[start] === '^';
-  const ranges: (readonly [from: string, to: string])[] = [];
-  let at = isInverted ? start + 1 : start;
-  for (; at < pattern.length && pattern[at] !== ']'; at++) {
-    if (pattern[at] === '\\' && at + 1 < pattern.length) at++;
-    const from = pattern[at] ?? '';
-    if (pattern[at + 1] === '-' && at + 2 < pattern.length) {
-      at += 2;
-      const to = pattern[at] ?? '';
-      ranges.push(from < to ? [from, to] : [to, from]);
-    } else ranges.push([from, from]);
+  /** Passes the characters that stand for themselves and match, which is most of the work. */
+  #skipLiterals(): void {
+    const pattern = this.#pattern;
+    const text = this.#text;
+    const inPattern = this.#inPattern;
+    const inText = this.#inText;
+    const most = Math.min(pattern.length - inPattern, text.length - inText, UNPAID_MAX);
+    let count = 0;
+    for (; count < most; count++) {
+      const char = pattern.charCodeAt(inPattern + count);
+      if (char === STAR || char === OPEN || char === ESCAPE) break;
+      if (char !== ANY && char !== text.charCodeAt(inText + count)) break;
+    }
+    this.#inPattern += count;
+    this.#inText += count;
+    this.read += count;
   }
-  const takes: Matches = (char) => ranges.some(([from, to]) => from <= char && char <= to) !== isInverted;
-  return { takes, end: Math.min(at, pattern.length - 1) };
+
+  /** Reads the part of the pattern that stands for one character. */
+  #takes(char: number): boolean {
+    const pattern = this.#pattern;
+    const first = pattern.charCodeAt(this.#inPattern++);
+    if (first === OPEN) return this.#classTakes(char);
+    if (first === ESCAPE && this.#inPattern < pattern.length)
+      return pattern.charCodeAt(this.#inPattern++) === char;
+    return first === ANY || first === char;
+  }
+
+  /** A class without a closing bracket ends with the pattern. */
+  #classTakes(char: number): boolean {
+    const pattern = this.#pattern;
+    const isInverted = pattern.charCodeAt(this.#inPattern) === NOT;
+    let isInClass = false;
+    let at = this.#inPattern + (isInverted ? 1 : 0);
+    for (; at < pattern.length && pattern.charCodeAt(at) !== CLOSE; at++) {
+      if (pattern.charCodeAt(at) === ESCAPE && at + 1 < pattern.length) at++;
+      const from = pattern.charCodeAt(at);
+      if (at + 2 < pattern.length && pattern.charCodeAt(at + 1) === DASH) at += 2;
+      const to = pattern.charCodeAt(at);
+      if (Math.min(from, to) <= char && char <= Math.max(from, to)) isInClass = true;
+    }
+    this.read += at - this.#inPattern;
+    this.#inPattern = Math.min(at + 1, pattern.length);
+    return isInClass !== isInverted;
+  }
 }

@@ -1,22 +1,31 @@
 // The members that HRANDFIELD, SRANDMEMBER and SPOP choose.
+
 import { RedisError } from './reply.ts';
+import type { Sliced, WorkMeter } from './work.ts';
 
 /** Members in one answer, where a client asks for more than there are. */
 const REPEATED_MAX = 1_000_000;
 
-/** `count`: so many different ones; below 0: as many as that, each chosen from all. */
-export function chosen<T>(members: readonly T[], count: number, random: () => number): T[] {
-  const size = members.length;
-  const place = (from: number) => from + Math.floor(random() * (size - from));
+const CHOICE_STEPS = 4;
+
+/** `count`: so many different ones; below 0: as many as that, each chosen from all. Reorders `members`. */
+export function* chosen(
+  work: WorkMeter,
+  members: string[],
+  count: number,
+  random: () => number,
+): Sliced<string[]> {
   if (count < -REPEATED_MAX) throw new RedisError('ERR value is out of range');
-  if (count < 0) {
-    return size === 0 ? [] : Array.from({ length: -count }, () => members[place(0)] as T);
+  const size = members.length;
+  const wanted = count < 0 && size > 0 ? -count : Math.min(count, size);
+  const found: string[] = [];
+  while (found.length < wanted) {
+    const first = count < 0 ? 0 : found.length;
+    const at = first + Math.floor(random() * (size - first));
+    found.push(members[at] as string);
+    if (count > 0) members[at] = members[first] as string;
+    work.spend(CHOICE_STEPS);
+    if (work.endsSlice()) yield;
   }
-  const left = [...members];
-  const taken = Math.min(count, size);
-  for (let i = 0; i < taken; i++) {
-    const at = place(i);
-    [left[i], left[at]] = [left[at] as T, left[i] as T];
-  }
-  return left.slice(0, taken);
+  return found;
 }

@@ -36,8 +36,15 @@ export function plainReply(reply: Reply): PlainReply {
   if ('score' in reply) return floatText(reply.score);
   if ('pairs' in reply) return reply.pairs.map(plainReply);
   if ('members' in reply) return reply.members;
-  if ('tuples' in reply) return reply.tuples.flat().map(plainReply);
+  if ('tuples' in reply) return flattened(reply.tuples).map(plainReply);
   return 'status' in reply || 'error' in reply ? reply : reply.map(plainReply);
+}
+
+/** Several times as fast as `flat`. */
+export function flattened(tuples: readonly (readonly Reply[])[]): Reply[] {
+  const parts: Reply[] = [];
+  for (const tuple of tuples) for (const part of tuple) parts.push(part);
+  return parts;
 }
 
 export const OK: Reply = { status: 'OK' };
@@ -53,7 +60,9 @@ export const notPositive = () => new RedisError('ERR value is out of range, must
 
 /** Throws for what Redis does not take as an integer, and for integers that JSON clients could not read exactly. */
 export function integerOf(text: string | undefined): number {
-  const value = /^(0|-?[1-9]\d{0,15})$/.test(text ?? '') ? Number(text) : Number.NaN;
+  // A regular expression would first join the pieces of a long string that APPEND has built.
+  const isInteger = text !== undefined && text.length <= 17 && /^(0|-?[1-9]\d{0,15})$/.test(text);
+  const value = isInteger ? Number(text) : Number.NaN;
   if (!Number.isSafeInteger(value)) throw notAnInteger();
   return value;
 }

@@ -1,11 +1,15 @@
 // HSCAN, SSCAN and ZSCAN: the members of one key that match a pattern. They come all at once, as from Redis for small keys.
+
+import { lookUpAll } from './collections.ts';
 import { type Command, MANY, onKey } from './command.ts';
 import type { Keyspace } from './keyspace.ts';
-import { compilePattern } from './pattern.ts';
+import { floatText, floatTextSteps } from './numbers.ts';
+import { matching } from './pattern.ts';
 import { integerOf, RedisError, syntaxError } from './reply.ts';
+import { inOrder } from './score-order.ts';
+import type { Sliced } from './work.ts';
 
 export interface ScanOptions {
-  readonly matches: (text: string) => boolean;
   readonly pattern: string;
   readonly count: number;
   /** TYPE of SCAN: only keys that hold this kind. */
@@ -34,26 +38,36 @@ export function scanOptions(
     } else if (word === 'TYPE' && name === 'scan') kind = value.toLowerCase();
     else throw syntaxError();
   }
-  return { matches: compilePattern(pattern), pattern, count, kind, hasValues };
+  return { pattern, count, kind, hasValues };
 }
 
-/** `read`: each member, and what belongs to it. */
-export const scanMembers = (
-  name: 'hscan' | 'sscan' | 'zscan',
-  read: (space: Keyspace, key: string) => readonly (readonly [member: string, value: string | null])[],
-): Command =>
+const KINDS = { hscan: 'hash', sscan: 'set', zscan: 'zset' } as const;
+
+export const scanMembers = (name: keyof typeof KINDS): Command =>
   onKey(
     1,
-    (space, [key = '', cursor = '', ...words]) => {
+    function* (space, [key = '', cursor = '', ...words]) {
       if (!/^\d{1,20}$/.test(cursor)) throw new RedisError('ERR invalid cursor');
-      const found = read(space, key);
-      if (space.entry(key) === null) return ['0', []];
-      const { matches, hasValues } = scanOptions(words, name);
-      const members = found.filter(([member]) => matches(member));
-      return [
-        '0',
-        members.flatMap(([member, value]) => (value === null || !hasValues ? [member] : [member, value])),
-      ];
+      const { work } = space;
+      const collection = space.read(KINDS[name], key);
+      if (collection === null) return ['0', []];
+      const { pattern, hasValues } = scanOptions(words, name);
+      const all = name === 'zscan' ? yield* membersByScore(space, key) : collection.keys();
+      const members = yield* matching(work, pattern, all);
+      if (!hasValues || !('get' in collection)) return ['0', members];
+      const found: string[] = [];
+      yield* lookUpAll(work, collection, members, (member) => {
+        const value = collection.get(member) ?? '';
+        if (typeof value === 'number') work.spend(floatTextSteps(value));
+        found.push(member, typeof value === 'number' ? floatText(value) : value);
+      });
+      return ['0', found];
     },
     MANY,
   );
+
+function* membersByScore(space: Keyspace, key: string): Sliced<string[]> {
+  const sorted = yield* inOrder(space.work, space.read('zset', key));
+  space.work.spend(sorted.length);
+  return sorted.map(([member]) => member);
+}

@@ -1,72 +1,114 @@
 // Commands on sets.
+
+import { lookUpAll, namesIn } from './collections.ts';
 import { type Command, type Commands, countedKeys, MANY, onKey, onKeys, onTwoKeys } from './command.ts';
 import type { Keyspace } from './keyspace.ts';
 import { chosen } from './random-members.ts';
 import { integerOf, notPositive, RedisError, type Reply, syntaxError } from './reply.ts';
 import { scanMembers } from './scan.ts';
+import { lookupSteps, type Sliced, type WorkMeter } from './work.ts';
 
 type Members = ReadonlySet<string>;
 
-const setAt = (space: Keyspace, key: string) => new Set(space.read('set', key));
-const setsAt = (space: Keyspace, keys: readonly string[]) => keys.map((key) => setAt(space, key));
+type Combine = (work: WorkMeter, first: Members, others: ReadonlySet<Members>) => Sliced<Members>;
 
-const union = (sets: readonly Members[]) => new Set(sets.flatMap((set) => [...set]));
-const intersection = ([first = new Set(), ...others]: readonly Members[]) =>
-  new Set([...first].filter((member) => others.every((set) => set.has(member))));
-const difference = ([first = new Set(), ...others]: readonly Members[]) =>
-  new Set([...first].filter((member) => !others.some((set) => set.has(member))));
+const NONE: Members = new Set();
 
-const combined = (combine: (sets: readonly Members[]) => Members): Command =>
-  onKeys((space, keys) => ({ members: [...combine(setsAt(space, keys))] }));
+const union: Combine = function* (work, first, others) {
+  const result = new Set<string>();
+  for (const set of new Set([first, ...others]))
+    yield* work.each(set, (member) => lookupSteps(member, result.add(member)));
+  return result;
+};
 
-const stored = (combine: (sets: readonly Members[]) => Members): Command =>
-  onKeys((space, [target = '', ...keys]) => {
-    const value = combine(setsAt(space, keys));
+const intersection: Combine = function* (work, first, others) {
+  let result = first;
+  for (const other of others) {
+    const common = new Set<string>();
+    yield* work.each(result, (member) => {
+      if (other.has(member)) common.add(member);
+      return lookupSteps(member, other);
+    });
+    result = common;
+  }
+  return others.size === 0 ? yield* union(work, first, others) : result;
+};
+
+const difference: Combine = function* (work, first, others) {
+  const result = (yield* union(work, first, new Set())) as Set<string>;
+  for (const other of others) {
+    yield* work.each(other.size < result.size ? other : result, (member) => {
+      if (other.has(member)) result.delete(member);
+      return lookupSteps(member, first) + lookupSteps(member, other);
+    });
+  }
+  return result;
+};
+
+/** A new set. A key that is named again and again counts once. */
+function combine(space: Keyspace, how: Combine, keys: readonly string[]): Sliced<Members> {
+  const [first = NONE, ...others] = keys.map((key) => space.read('set', key) ?? NONE);
+  return how(space.work, first, new Set(others));
+}
+
+const combined = (how: Combine): Command =>
+  onKeys(function* (space, keys) {
+    return { members: namesIn(space.work, yield* combine(space, how, keys)) };
+  });
+
+const stored = (how: Combine): Command =>
+  onKeys(function* (space, [target = '', ...keys]) {
+    const value = yield* combine(space, how, keys);
     space.replace(target, { kind: 'set', value });
     return value.size;
   }, 2);
 
+/** Returns how many members were added or deleted. */
+function* change(
+  space: Keyspace,
+  how: 'add' | 'delete',
+  [key = '', ...members]: readonly string[],
+): Sliced<number> {
+  const set = yield* space.edit('set', key);
+  const before = set.size;
+  yield* space.work.each(members, (member) => {
+    set[how](member);
+    return lookupSteps(member, set);
+  });
+  if (set.size !== before) space.write(key, { kind: 'set', value: set });
+  return Math.abs(set.size - before);
+}
+
+function isMember(space: Keyspace, key: string, member: string): number {
+  const set = space.read('set', key) ?? NONE;
+  space.work.spend(lookupSteps(member, set));
+  return set.has(member) ? 1 : 0;
+}
+
+const randomMembers = (space: Keyspace, key: string, count: number) =>
+  chosen(space.work, namesIn(space.work, space.read('set', key)), count, space.random);
+
 export const SET_COMMANDS: Commands = {
-  SADD: onKey(
-    1,
-    (space, [key = '', ...members]) => {
-      const set = setAt(space, key);
-      const before = set.size;
-      for (const member of members) set.add(member);
-      if (set.size > before) space.write(key, { kind: 'set', value: set });
-      return set.size - before;
-    },
-    MANY,
-  ),
-  SREM: onKey(
-    1,
-    (space, [key = '', ...members]) => {
-      const set = setAt(space, key);
-      const gone = members.filter((member) => set.delete(member)).length;
-      if (gone > 0) space.write(key, { kind: 'set', value: set });
-      return gone;
-    },
-    MANY,
-  ),
-  SMEMBERS: onKey(0, (space, [key = '']) => ({ members: [...setAt(space, key)] })),
-  SISMEMBER: onKey(1, (space, [key = '', member = '']) => (space.read('set', key)?.has(member) ? 1 : 0)),
+  SADD: onKey(1, (space, args) => change(space, 'add', args), MANY),
+  SREM: onKey(1, (space, args) => change(space, 'delete', args), MANY),
+  SMEMBERS: onKey(0, (space, [key = '']) => ({ members: namesIn(space.work, space.read('set', key)) })),
+  SISMEMBER: onKey(1, (space, [key = '', member = '']) => isMember(space, key, member)),
   SMISMEMBER: onKey(
     1,
     (space, [key = '', ...members]) => {
       const set = space.read('set', key);
-      return members.map((member) => (set?.has(member) ? 1 : 0));
+      return lookUpAll(space.work, set, members, (member) => (set?.has(member) ? 1 : 0));
     },
     MANY,
   ),
   SCARD: onKey(0, (space, [key = '']) => space.read('set', key)?.size ?? 0),
-  SMOVE: onTwoKeys(1, (space, [from = '', to = '', member = '']) => {
-    const source = setAt(space, from);
-    if (source.size === 0) return 0;
-    const target = setAt(space, to);
-    if (!source.delete(member)) return 0;
-    if (from === to) return 1;
-    space.write(from, { kind: 'set', value: source });
-    space.write(to, { kind: 'set', value: target.add(member) });
+  SMOVE: onTwoKeys(1, function* (space, [from = '', to = '', member = '']) {
+    if (space.read('set', from) === null) return 0;
+    // A target of another type is an error even if there is nothing to move.
+    space.read('set', to);
+    if (from === to) return isMember(space, from, member);
+    if ((yield* change(space, 'delete', [from, member])) === 0) return 0;
+    yield* change(space, 'add', [to, member]);
     return 1;
   }),
   SUNION: combined(union),
@@ -83,30 +125,29 @@ export const SET_COMMANDS: Commands = {
   },
   SRANDMEMBER: onKey(
     0,
-    (space, [key = '', count]) => {
-      const members = [...setAt(space, key)];
-      if (count === undefined) return chosen(members, 1, space.random)[0] ?? null;
-      return chosen(members, integerOf(count), space.random);
+    function* (space, [key = '', count]) {
+      // The type is checked before the count.
+      space.read('set', key);
+      const found = yield* randomMembers(space, key, count === undefined ? 1 : integerOf(count));
+      return count === undefined ? (found[0] ?? null) : found;
     },
     1,
   ),
   SPOP: onKey(
     0,
-    (space, [key = '', count]) => {
+    function* (space, [key = '', count]) {
       const wanted = count === undefined ? 1 : integerOf(count);
       if (wanted < 0) throw notPositive();
-      const set = setAt(space, key);
-      const taken = chosen([...set], wanted, space.random);
-      for (const member of taken) set.delete(member);
-      if (taken.length > 0) space.write(key, { kind: 'set', value: set });
+      const taken = yield* randomMembers(space, key, wanted);
+      yield* change(space, 'delete', [key, ...taken]);
       return count === undefined ? (taken[0] ?? null) : { members: taken };
     },
     1,
   ),
-  SSCAN: scanMembers('sscan', (space, key) => [...setAt(space, key)].map((member) => [member, null])),
+  SSCAN: scanMembers('sscan'),
 };
 
-function countCommon(space: Keyspace, args: readonly string[]): Reply {
+function* countCommon(space: Keyspace, args: readonly string[]): Sliced<Reply> {
   const { keys, rest } = countedKeys(
     args,
     'ERR numkeys should be greater than 0',
@@ -119,5 +160,5 @@ function countCommon(space: Keyspace, args: readonly string[]): Reply {
     if (given < 0) throw new RedisError("ERR LIMIT can't be negative");
     if (given > 0) limit = given;
   }
-  return Math.min(limit, intersection(setsAt(space, keys)).size);
+  return Math.min(limit, (yield* combine(space, intersection, keys)).size);
 }

@@ -1,9 +1,12 @@
 // Commands on ranges of sorted sets: by place, by score, or by the bytes of the members.
+
 import { type Command, type Commands, MANY, onKey, onTwoKeys } from './command.ts';
 import type { Keyspace } from './keyspace.ts';
 import { boundOf, floatOf, RedisError, type Reply, syntaxError } from './reply.ts';
-import { inOrder, membersReply, type Scored, scoresAt } from './sorted-sets.ts';
+import { boundary, inOrder, type Scored } from './score-order.ts';
+import { membersReply, removeMembers } from './sorted-sets.ts';
 import { rangeOf } from './strings.ts';
+import { lookupSteps, moveSteps, type Sliced } from './work.ts';
 
 type By = 'place' | 'score' | 'bytes';
 
@@ -15,20 +18,30 @@ interface Range {
   readonly limit: readonly [offset: number, count: number] | null;
 }
 
-type Holds = (one: Scored) => boolean;
+/** Whether a member is on the inner side of the lower bound, and of the upper bound. */
+type Bounds = readonly [(one: Scored) => boolean, (one: Scored) => boolean];
+
+/** The part of `sorted` that a range selects, in ascending order. */
+interface Selection {
+  readonly sorted: readonly Scored[];
+  readonly start: number;
+  readonly end: number;
+}
 
 /** `(5` leaves 5 out. */
-function scoreHolds(from: string, to: string): Holds {
+function scoreBounds(from: string, to: string): Bounds {
   const message = 'ERR min or max is not a float';
   const [[least, isAbove], [most, isBelow]] = [from, to].map((bound) =>
     bound.startsWith('(') ? [floatOf(bound.slice(1), message), true] : [floatOf(bound, message), false],
   ) as [[number, boolean], [number, boolean]];
-  return ([, score]) =>
-    (isAbove ? score > least : score >= least) && (isBelow ? score < most : score <= most);
+  return [
+    ([, score]) => (isAbove ? score > least : score >= least),
+    ([, score]) => (isBelow ? score < most : score <= most),
+  ];
 }
 
 /** `[a` and `(a` are with and without a; `-` and `+` are before and behind all. */
-function bytesHold(from: string, to: string): Holds {
+function lexBounds(from: string, to: string): Bounds {
   for (const bound of [from, to]) {
     if (!/^([[(]|[-+]$)/.test(bound)) throw new RedisError('ERR min or max not valid string range item');
   }
@@ -38,24 +51,60 @@ function bytesHold(from: string, to: string): Holds {
   const isBefore = (member: string, bound: string) =>
     bound === '+' ||
     (bound !== '-' && (member < bound.slice(1) || (bound[0] === '[' && member === bound.slice(1))));
-  return ([member]) => isBehind(member, from) && isBefore(member, to);
+  return [([member]) => isBehind(member, from), ([member]) => isBefore(member, to)];
 }
 
-/** Throws for bounds that are none before the key is read, as Redis does. */
-function selectorOf({ by, from, to, isReversed, limit }: Range): (ordered: Scored[]) => Scored[] {
+/** Throws for invalid bounds before the key is read, as Redis does. O(log members) once the set is sorted. */
+function* select(
+  space: Keyspace,
+  key: string,
+  { by, from, to, isReversed, limit }: Range,
+): Sliced<Selection> {
+  const { work } = space;
   if (by === 'place') {
-    const places = [boundOf(from), boundOf(to)] as const;
-    return (ordered) =>
-      (isReversed ? ordered.reverse() : ordered).slice(...rangeOf(ordered.length, ...places));
+    const ranks = [boundOf(from), boundOf(to)] as const;
+    const sorted = yield* inOrder(work, space.read('zset', key));
+    return narrowed({ sorted, start: 0, end: sorted.length }, rangeOf(sorted.length, ...ranks), isReversed);
   }
   const [least, most] = isReversed ? [to, from] : [from, to];
-  const holds = by === 'score' ? scoreHolds(least, most) : bytesHold(least, most);
-  return (ordered) => {
-    const found = (isReversed ? ordered.reverse() : ordered).filter(holds);
-    if (limit === null) return found;
-    const [offset, count] = limit;
-    return offset < 0 ? [] : found.slice(offset, count < 0 ? undefined : offset + count);
-  };
+  const [isAboveLeast, isBelowMost] = (by === 'score' ? scoreBounds : lexBounds)(least, most);
+  const sorted = yield* inOrder(work, space.read('zset', key));
+  let all: Selection;
+  if (by === 'score' || sorted[0]?.[1] === sorted.at(-1)?.[1]) {
+    const start = boundary(sorted, (one) => !isAboveLeast(one));
+    all = { sorted, start, end: Math.max(start, boundary(sorted, isBelowMost)) };
+  } else {
+    // With different scores, the members are not in the order of their bytes.
+    const found: Scored[] = [];
+    yield* work.each(sorted, (one) => {
+      if (isAboveLeast(one) && isBelowMost(one)) found.push(one);
+      return 5 + (one[0].length >> 7);
+    });
+    all = { sorted: found, start: 0, end: found.length };
+  }
+  if (limit === null) return all;
+  const [offset, count] = limit;
+  return narrowed(all, offset < 0 ? [0, 0] : [offset, count < 0 ? MANY : offset + count], isReversed);
+}
+
+/** `first` and `last` count from the end if the range is reversed, and `last` is exclusive. */
+function narrowed(
+  { sorted, start, end }: Selection,
+  [first, last]: readonly [number, number],
+  isReversed: boolean,
+): Selection {
+  const stop = Math.min(last, end - start);
+  const skipped = Math.min(first, stop);
+  return isReversed
+    ? { sorted, start: end - stop, end: end - skipped }
+    : { sorted, start: start + skipped, end: start + stop };
+}
+
+function* selected(space: Keyspace, key: string, range: Range): Sliced<Scored[]> {
+  const { sorted, start, end } = yield* select(space, key, range);
+  space.work.spend(moveSteps(end - start));
+  const found = sorted.slice(start, end);
+  return range.isReversed ? found.reverse() : found;
 }
 
 interface Options {
@@ -98,36 +147,33 @@ function ranged(
 const list = (options: Options, moreMax = MANY): Command =>
   onKey(
     2,
-    (space, [key = '', ...words]) => {
+    function* (space, [key = '', ...words]) {
       const { range, withScores } = ranged(words, options);
-      const select = selectorOf(range);
-      return membersReply(select(inOrder(scoresAt(space, key))), withScores);
+      return yield* membersReply(space.work, yield* selected(space, key, range), withScores);
     },
     moreMax,
   );
 
 const count = (by: By): Command =>
-  onKey(2, (space, [key = '', from = '', to = '']) => {
-    const select = selectorOf({ by, from, to, isReversed: false, limit: null });
-    return select(inOrder(scoresAt(space, key))).length;
+  onKey(2, function* (space, [key = '', from = '', to = '']) {
+    const { start, end } = yield* select(space, key, { by, from, to, isReversed: false, limit: null });
+    return end - start;
   });
 
 const remove = (by: By): Command =>
-  onKey(2, (space, [key = '', from = '', to = '']) => {
-    const select = selectorOf({ by, from, to, isReversed: false, limit: null });
-    const scores = scoresAt(space, key);
-    const gone = select(inOrder(scores));
-    for (const [member] of gone) scores.delete(member);
-    if (gone.length > 0) space.write(key, { kind: 'zset', value: scores });
-    return gone.length;
+  onKey(2, function* (space, [key = '', from = '', to = '']) {
+    const found = yield* selected(space, key, { by, from, to, isReversed: false, limit: null });
+    return yield* removeMembers(space, key, found, ([member]) => member);
   });
 
-function storeRange(space: Keyspace, [target = '', key = '', ...words]: readonly string[]): Reply {
+function* storeRange(space: Keyspace, [target = '', key = '', ...words]: readonly string[]): Sliced<Reply> {
   const { range } = ranged(words, { isGeneral: true, isStored: true });
-  const select = selectorOf(range);
-  const found = select(inOrder(scoresAt(space, key)));
-  space.replace(target, { kind: 'zset', value: new Map(found) });
-  return found.length;
+  const value = new Map<string, number>();
+  yield* space.work.each(yield* selected(space, key, range), ([member, score]) =>
+    lookupSteps(member, value.set(member, score)),
+  );
+  space.replace(target, { kind: 'zset', value });
+  return value.size;
 }
 
 export const SORTED_SET_RANGE_COMMANDS: Commands = {

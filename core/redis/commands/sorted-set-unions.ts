@@ -1,10 +1,13 @@
 // Commands that make one sorted set of several; plain sets count as sorted ones with the score 1.
+
 import { type Command, type Commands, countedKeys, MANY } from './command.ts';
 import type { Keyspace } from './keyspace.ts';
 import { floatOf, type Reply, syntaxError, wrongType } from './reply.ts';
-import { inOrder, membersReply } from './sorted-sets.ts';
+import { inOrder, type Scores } from './score-order.ts';
+import { membersReply } from './sorted-sets.ts';
+import { lookupSteps, type Sliced, type WorkMeter } from './work.ts';
 
-type Scores = ReadonlyMap<string, number>;
+type Input = Scores | ReadonlySet<string>;
 type How = 'union' | 'inter' | 'diff';
 
 const AGGREGATES: Readonly<Record<string, (a: number, b: number) => number>> = {
@@ -15,7 +18,8 @@ const AGGREGATES: Readonly<Record<string, (a: number, b: number) => number>> = {
 };
 
 interface Wish {
-  readonly sets: readonly Scores[];
+  readonly sets: readonly Input[];
+  readonly weights: readonly number[];
   readonly aggregate: (a: number, b: number) => number;
   readonly withScores: boolean;
 }
@@ -36,34 +40,47 @@ function wishOf(space: Keyspace, args: readonly string[], how: How, name: string
       if (aggregate === undefined) throw syntaxError();
     } else throw syntaxError();
   }
-  const weighted = sets.map((scores, at) => {
-    const weight = weights[at] ?? 1;
-    // Infinity times 0 counts as nothing.
-    return new Map([...scores].map(([member, score]) => [member, score * weight || 0]));
-  });
-  return { sets: weighted, aggregate: aggregate ?? Math.max, withScores };
+  return { sets, weights, aggregate: aggregate ?? Math.max, withScores };
 }
 
-function scoresIn(space: Keyspace, key: string): Scores {
+const NONE: Input = new Set<string>();
+
+function scoresIn(space: Keyspace, key: string): Input {
   const stored = space.value(key);
-  if (stored === null) return new Map();
-  if (stored.kind === 'zset') return stored.value;
-  if (stored.kind !== 'set') throw wrongType();
-  return new Map([...stored.value].map((member) => [member, 1]));
+  if (stored === null) return NONE;
+  if (stored.kind !== 'zset' && stored.kind !== 'set') throw wrongType();
+  return stored.value;
 }
 
-function combine(how: How, { sets, aggregate }: Wish): Scores {
-  const [first = new Map<string, number>(), ...others] = sets;
-  if (how === 'diff') return new Map([...first].filter(([member]) => !others.some((set) => set.has(member))));
-  const result = new Map(first);
-  for (const other of others) {
-    for (const [member, score] of other) {
+/** Reads the inputs in place. One that is named again counts again, since its scores add up. */
+function* combine(work: WorkMeter, how: How, { sets, weights, aggregate }: Wish): Sliced<Scores> {
+  if (how === 'union') work.require(sets.reduce((sum, set) => sum + set.size * 2 * lookupSteps('', set), 0));
+  const result = new Map<string, number>();
+  const subtracted = new Set<Input>();
+  for (const [at, set] of sets.entries()) {
+    const add = (member: string) => {
+      // Infinity times 0 counts as nothing.
+      const score = ('get' in set ? (set.get(member) ?? 0) : 1) * (weights[at] ?? 1) || 0;
       const before = result.get(member);
       result.set(member, before === undefined ? score : aggregate(before, score));
+    };
+    const forEach = (of: Input, visit: (member: string) => void) =>
+      work.each(of.keys(), (member) => {
+        visit(member);
+        return lookupSteps(member, set) + lookupSteps(member, result);
+      });
+    if (at === 0 || how === 'union') yield* forEach(set, add);
+    else if (how === 'inter')
+      yield* forEach(result, (member) => (set.has(member) ? add(member) : result.delete(member)));
+    else if (!subtracted.has(set)) {
+      subtracted.add(set);
+      yield* forEach(
+        set.size < result.size ? set : result,
+        (member) => set.has(member) && result.delete(member),
+      );
     }
   }
-  if (how === 'union') return result;
-  return new Map([...result].filter(([member]) => sets.every((set) => set.has(member))));
+  return result;
 }
 
 const keysFrom = (at: number) => (args: readonly string[]) => args.slice(at + 1, at + 1 + Number(args[at]));
@@ -72,9 +89,10 @@ const list = (how: How, name: string): Command => ({
   argumentsMin: 2,
   argumentsMax: MANY,
   keysOf: keysFrom(0),
-  run(space, args): Reply {
+  *run(space, args): Sliced<Reply> {
     const wish = wishOf(space, args, how, name);
-    return membersReply(inOrder(combine(how, wish)), wish.withScores);
+    const { work } = space;
+    return yield* membersReply(work, yield* inOrder(work, yield* combine(work, how, wish)), wish.withScores);
   },
 });
 
@@ -82,8 +100,8 @@ const store = (how: How, name: string): Command => ({
   argumentsMin: 3,
   argumentsMax: MANY,
   keysOf: (args) => [...args.slice(0, 1), ...keysFrom(1)(args)],
-  run(space, [target = '', ...args]): Reply {
-    const value = combine(how, wishOf(space, args, how, name));
+  *run(space, [target = '', ...args]): Sliced<Reply> {
+    const value = yield* combine(space.work, how, wishOf(space, args, how, name));
     space.replace(target, { kind: 'zset', value });
     return value.size;
   },

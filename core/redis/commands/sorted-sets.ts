@@ -1,29 +1,51 @@
 // Commands on sorted sets, besides those on ranges (sorted-set-ranges.ts) and on several sets (sorted-set-unions.ts).
+
+import { lookUpAll } from './collections.ts';
 import { type Command, type Commands, MANY, onKey } from './command.ts';
 import type { Keyspace } from './keyspace.ts';
-import { floatText } from './numbers.ts';
+import { floatTextSteps } from './numbers.ts';
 import { floatOf, integerOf, NULL_ARRAY, notPositive, RedisError, type Reply, syntaxError } from './reply.ts';
 import { scanMembers } from './scan.ts';
+import { inOrder, rankOf, type Scored, setScore } from './score-order.ts';
+import { lookupSteps, type Sliced, type WorkMeter } from './work.ts';
 
-export type Scored = readonly [member: string, score: number];
+/** Of parsing a score. */
+const SCORE_STEPS = 15;
 
-export const scoresAt = (space: Keyspace, key: string) => new Map(space.read('zset', key));
-
-/** By score, and by their bytes where scores are equal. */
-export function inOrder(scores: ReadonlyMap<string, number>): Scored[] {
-  return [...scores].sort(([a, scoreA], [b, scoreB]) =>
-    scoreA === scoreB ? (a < b ? -1 : 1) : scoreA - scoreB,
-  );
+export function* membersReply(work: WorkMeter, found: readonly Scored[], withScores: boolean): Sliced<Reply> {
+  const [members, tuples]: [string[], Reply[][]] = [[], []];
+  yield* work.each(found, ([member, score]) => {
+    if (withScores) tuples.push([member, { score }]);
+    else members.push(member);
+    return withScores ? floatTextSteps(score) : 1;
+  });
+  return withScores ? { tuples } : members;
 }
 
-export function membersReply(found: readonly Scored[], withScores: boolean): Reply {
-  if (!withScores) return found.map(([member]) => member);
-  return { tuples: found.map(([member, score]) => [member, { score }]) };
+/** Returns how many of them were members. */
+export function* removeMembers<T>(
+  space: Keyspace,
+  key: string,
+  items: readonly T[],
+  memberOf: (item: T) => string,
+): Sliced<number> {
+  if (items.length === 0) return 0;
+  const scores = yield* space.edit('zset', key);
+  const before = scores.size;
+  yield* space.work.each(items, (item) => setScore(scores, memberOf(item), undefined));
+  if (scores.size < before) space.write(key, { kind: 'zset', value: scores });
+  return before - scores.size;
+}
+
+function scoreAt(space: Keyspace, key: string, member: string): number | undefined {
+  const scores = space.read('zset', key);
+  if (scores !== null) space.work.spend(lookupSteps(member, scores));
+  return scores?.get(member);
 }
 
 const FLAGS = ['NX', 'XX', 'GT', 'LT', 'CH', 'INCR'];
 
-function zadd(space: Keyspace, [key = '', ...words]: readonly string[]): Reply {
+function* zadd(space: Keyspace, [key = '', ...words]: readonly string[]): Sliced<Reply> {
   const flags = new Set<string>();
   let at = 0;
   for (; FLAGS.includes(words[at]?.toUpperCase() ?? ''); at++) flags.add(words[at]?.toUpperCase() ?? '');
@@ -38,20 +60,29 @@ function zadd(space: Keyspace, [key = '', ...words]: readonly string[]): Reply {
   if (flags.has('INCR') && pairs.length > 2) {
     throw new RedisError('ERR INCR option supports a single increment-element pair');
   }
-  const given = pairs.filter((_, i) => i % 2 === 0).map((score) => floatOf(score));
-  const scores = scoresAt(space, key);
+  const { work } = space;
+  const given: number[] = [];
+  for (let i = 0; i < pairs.length; i += 2) {
+    given.push(floatOf(pairs[i]));
+    work.spend(SCORE_STEPS + ((pairs[i]?.length ?? 0) >> 2));
+    if (work.endsSlice()) yield;
+  }
+  const scores = yield* space.edit('zset', key);
   let [added, changed] = [0, 0];
   let last: number | null = null;
   for (const [i, number] of given.entries()) {
     const member = pairs[2 * i + 1] ?? '';
+    work.spend(lookupSteps(member, scores));
+    if (work.endsSlice()) yield;
     const before = scores.get(member);
     const score = number + (flags.has('INCR') ? (before ?? 0) : 0);
     if (Number.isNaN(score)) throw new RedisError('ERR resulting score is not a number (NaN)');
     if (isRefused(flags, before, score)) continue;
     last = score;
     if (before === undefined) added++;
-    if (before !== score) changed++;
-    scores.set(member, score);
+    if (before === score) continue;
+    changed++;
+    work.spend(setScore(scores, member, score));
   }
   if (changed > 0) space.write(key, { kind: 'zset', value: scores });
   if (flags.has('INCR')) return last === null ? null : { score: last };
@@ -66,12 +97,12 @@ function isRefused(flags: ReadonlySet<string>, before: number | undefined, score
 const rank = (isReversed: boolean): Command =>
   onKey(
     1,
-    (space, [key = '', member = '', withScore]) => {
+    function* (space, [key = '', member = '', withScore]) {
       if (withScore !== undefined && withScore.toUpperCase() !== 'WITHSCORE') throw syntaxError();
-      const ordered = inOrder(scoresAt(space, key));
-      const place = ordered.findIndex(([one]) => one === member);
-      const score = ordered[place]?.[1];
+      const score = scoreAt(space, key, member);
       if (score === undefined) return withScore === undefined ? null : NULL_ARRAY;
+      const ordered = yield* inOrder(space.work, space.read('zset', key));
+      const place = rankOf(ordered, [member, score]);
       const shown = isReversed ? ordered.length - 1 - place : place;
       return withScore === undefined ? shown : [shown, { score }];
     },
@@ -81,14 +112,15 @@ const rank = (isReversed: boolean): Command =>
 const pop = (fromEnd: boolean): Command =>
   onKey(
     0,
-    (space, [key = '', count]) => {
+    function* (space, [key = '', count]) {
       const wanted = count === undefined ? 1 : integerOf(count);
       if (wanted < 0) throw notPositive();
-      const ordered = inOrder(scoresAt(space, key));
-      if (fromEnd) ordered.reverse();
-      const taken = ordered.splice(0, wanted);
-      if (taken.length > 0) space.write(key, { kind: 'zset', value: new Map(ordered) });
-      if (count !== undefined) return membersReply(taken, true);
+      const ordered = yield* inOrder(space.work, space.read('zset', key));
+      const taken = fromEnd
+        ? ordered.slice(Math.max(0, ordered.length - wanted)).reverse()
+        : ordered.slice(0, wanted);
+      yield* removeMembers(space, key, taken, ([member]) => member);
+      if (count !== undefined) return yield* membersReply(space.work, taken, true);
       return taken.flatMap(([member, score]): Reply[] => [member, { score }]);
     },
     1,
@@ -99,20 +131,15 @@ export const SORTED_SET_COMMANDS: Commands = {
   ZINCRBY: onKey(2, (space, [key = '', by = '', member = '']) => zadd(space, [key, 'INCR', by, member])),
   ZREM: onKey(
     1,
-    (space, [key = '', ...members]) => {
-      const scores = scoresAt(space, key);
-      const gone = members.filter((member) => scores.delete(member)).length;
-      if (gone > 0) space.write(key, { kind: 'zset', value: scores });
-      return gone;
-    },
+    (space, [key = '', ...members]) => removeMembers(space, key, members, (member) => member),
     MANY,
   ),
-  ZSCORE: onKey(1, (space, [key = '', member = '']) => scoreReply(space.read('zset', key)?.get(member))),
+  ZSCORE: onKey(1, (space, [key = '', member = '']) => scoreReply(scoreAt(space, key, member))),
   ZMSCORE: onKey(
     1,
     (space, [key = '', ...members]) => {
       const scores = space.read('zset', key);
-      return members.map((member) => scoreReply(scores?.get(member)));
+      return lookUpAll(space.work, scores, members, (member) => scoreReply(scores?.get(member)));
     },
     MANY,
   ),
@@ -121,9 +148,7 @@ export const SORTED_SET_COMMANDS: Commands = {
   ZREVRANK: rank(true),
   ZPOPMIN: pop(false),
   ZPOPMAX: pop(true),
-  ZSCAN: scanMembers('zscan', (space, key) =>
-    inOrder(scoresAt(space, key)).map(([member, score]) => [member, floatText(score)]),
-  ),
+  ZSCAN: scanMembers('zscan'),
 };
 
 const scoreReply = (score: number | undefined): Reply => (score === undefined ? null : { score });

@@ -1,7 +1,7 @@
 // Commands on strings and counters.
 import { type Commands, MANY, type Need, needing, onKey, onKeys } from './command.ts';
-import type { Keyspace } from './keyspace.ts';
-import { decimalSum } from './numbers.ts';
+import type { Keyspace, StoredValue } from './keyspace.ts';
+import { decimalSum, decimalSumSteps } from './numbers.ts';
 import {
   boundOf,
   floatOf,
@@ -127,11 +127,32 @@ function addFloat(space: Keyspace, [key = '', by = '']: readonly string[]): Repl
   if (![before, by].map((one) => floatOf(one)).every(Number.isFinite)) {
     throw new RedisError('ERR increment would produce NaN or Infinity');
   }
+  space.work.spend(decimalSumSteps(before, by));
   const sum = decimalSum(before, by);
   if (sum === null) throw new RedisError('ERR value is not a valid float');
   space.write(key, text(sum));
   return sum;
 }
+
+/** Strings that the runtime holds in pieces, which it joins when a part of them is read. */
+const inPieces = new WeakSet<StoredValue>();
+
+function writePieces(space: Keyspace, key: string, value: string): number {
+  const stored = text(value);
+  inPieces.add(stored);
+  space.write(key, stored);
+  return value.length;
+}
+
+/** For a command that slices the string. */
+function readJoined(space: Keyspace, key: string): string {
+  const [value, stored] = [space.read('string', key) ?? '', space.value(key)];
+  if (stored !== null && inPieces.delete(stored)) space.work.spend(value.length >> 7);
+  return value;
+}
+
+/** A slice keeps the whole string in memory, and a transaction can slice many versions of one. */
+const detached = (slice: string): string => ` ${slice}`.slice(1);
 
 export const STRING_COMMANDS: Commands = {
   GET: onKey(0, (space, [key = '']) => space.read('string', key)),
@@ -158,31 +179,31 @@ export const STRING_COMMANDS: Commands = {
     mset(space, args);
     return 1;
   }),
-  APPEND: onKey(1, (space, [key = '', more = '']) => {
-    const value = (space.read('string', key) ?? '') + more;
-    space.write(key, text(value));
-    return value.length;
-  }),
+  APPEND: onKey(1, (space, [key = '', more = '']) =>
+    writePieces(space, key, (space.read('string', key) ?? '') + more),
+  ),
   STRLEN: onKey(0, (space, [key = '']) => space.read('string', key)?.length ?? 0),
   GETRANGE: onKey(2, (space, [key = '', from, to]) => {
     const places = [boundOf(from), boundOf(to)] as const;
-    const value = space.read('string', key) ?? '';
+    const value = readJoined(space, key);
     const [start, end] = rangeOf(value.length, ...places);
     // A last place before the first character counts as that one, unlike in lists.
     const isBeforeAll = end === 0 && !(places[0] < 0 && places[0] > places[1]);
-    return value.slice(start, isBeforeAll ? 1 : end);
+    const part = value.slice(start, isBeforeAll ? 1 : end);
+    if (2 * part.length >= value.length) return part;
+    space.work.spend(part.length >> 7);
+    return detached(part);
   }),
   SETRANGE: onKey(2, (space, [key = '', offset, part = '']) => {
     const at = integerOf(offset);
     if (at < 0) throw new RedisError('ERR offset is out of range');
-    const value = space.read('string', key) ?? '';
+    const value = readJoined(space, key);
     if (part === '') return value.length;
     if (at + part.length > VALUE_BYTES_MAX) {
       throw new RedisError(`ERR string exceeds maximum allowed size (${VALUE_BYTES_MAX} bytes)`);
     }
     const changed = value.slice(0, at).padEnd(at, '\0') + part + value.slice(at + part.length);
-    space.write(key, text(changed));
-    return changed.length;
+    return writePieces(space, key, changed);
   }),
   INCR: onKey(0, (space, [key = '']) => add(space, key, 1)),
   DECR: onKey(0, (space, [key = '']) => add(space, key, -1)),

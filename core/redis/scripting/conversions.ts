@@ -13,7 +13,7 @@ export function oneLine(text: string): string {
 }
 
 export function valueOfReply(reply: PlainReply): Value {
-  spend(2);
+  spend(4);
   if (reply === null) return false;
   if (typeof reply !== 'object') return typeof reply === 'string' ? counted(reply) : reply;
   if ('status' in reply) return Table.of({ ok: reply.status });

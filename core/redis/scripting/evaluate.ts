@@ -1,6 +1,6 @@
 // Runs a script over a keyspace. An error of the script is its reply, and its earlier writes stay, as in Redis. Where Redis
 // would have gone on (a limit, something unsupported), a RedisError is thrown and nothing stays.
-import { Abort, counted, resetBudget, stepsUsed } from '../../lua/budget.ts';
+import { Abort, counted, resetBudget, STEPS_MAX, spend, stepsUsed } from '../../lua/budget.ts';
 import { CHUNK, invoke, LuaError, unwind } from '../../lua/calls.ts';
 import { display } from '../../lua/library/base.ts';
 import { createEnvironment } from '../../lua/library/globals.ts';
@@ -18,39 +18,46 @@ import { ScriptCommands, UNKNOWN_COMMAND } from './script-commands.ts';
 
 export { scriptOf };
 
+/** Of setting a run up. */
+const RUN_STEPS = 200;
+
 let running: ScriptCommands | undefined;
 
 /** Read-only throughout, so that no run leaves anything in it for another. */
 const environment = createEnvironment({ redis: redisLibrary((request) => running?.run(request) ?? null) });
 
 export function evaluate(space: Keyspace, call: ScriptCall): Reply {
-  const script = scriptOf(call.text);
+  const script = scriptOf(call.text, space.work);
   const hasNoWrites = script.flags?.includes('no-writes');
   if (call.isReadOnly && hasNoWrites === false) {
     throw new RedisError('ERR Can not execute a script with write flag using *_ro command.');
   }
   const commands = new ScriptCommands(space, call.isReadOnly || hasNoWrites === true, call.listings);
-  const undo = space.checkpoint();
+  const checkpoint = space.checkpoint();
   running = commands;
   resetBudget();
+  space.work.payer = spend;
   seedRandom(space.random() * 2 ** 32);
   try {
     const reply = run(script, call);
     if (commands.missing.size > 0) throw new Abort('keys are missing');
     checkReplyBytes(replyBytes(reply));
+    checkpoint.release();
     return reply;
   } catch (error) {
-    undo();
+    checkpoint.rollBack();
     if (commands.missing.size > 0) throw new KeysNotLoaded([...commands.missing]);
     // Deep syntax in deep calls can exhaust the stack before either limit is reached.
     if (!(error instanceof Abort || error instanceof RangeError)) throw error;
     const why = error instanceof Abort ? error.message : 'the script is nested too deeply';
     throw new RedisError(`ERR ${why}: nothing was written. script: ${script.sha}`);
   } finally {
-    space.work.spend(stepsUsed());
     running = undefined;
     unwind(0);
     for (const name of ['KEYS', 'ARGV']) environment.globals.set(name, false);
+    space.work.payer = null;
+    // A script ends at the charge that exceeds its limit, before it does that work.
+    space.work.spend(RUN_STEPS + Math.min(stepsUsed(), STEPS_MAX));
   }
 }
 

@@ -5,12 +5,14 @@ import { compile, type Program } from '../../lua/compile.ts';
 import { LuaSyntaxError } from '../../lua/syntax.ts';
 import { RedisError } from '../commands/reply.ts';
 
+import type { WorkMeter } from '../commands/work.ts';
 import { sha1 } from './sha1.ts';
 
 export const SCRIPT_BYTES_MAX = 64 * 1024;
 /** In bytes of source. Compiled, dense source takes about a hundred times as much. */
 const CACHE_BYTES_MAX = 2 * SCRIPT_BYTES_MAX;
 const ENTRY_BYTES = 64;
+const COMPILE_STEPS_PER_BYTE = 20;
 
 /** The last is of Upstash. Only the first has a meaning here. */
 const FLAGS = [
@@ -32,13 +34,14 @@ export interface Script {
 
 const compiled = new LruMap<string, Script>(CACHE_BYTES_MAX, ({ text }) => ENTRY_BYTES + text.length);
 
-/** Throws a RedisError. */
-export function scriptOf(given: string): Script {
+/** Throws a RedisError. `work` is charged if the script has to be compiled. */
+export function scriptOf(given: string, work?: WorkMeter): Script {
   if (given.length > SCRIPT_BYTES_MAX) {
     throw new RedisError(`ERR the script has ${given.length} bytes, and the limit is ${SCRIPT_BYTES_MAX}`);
   }
   const known = compiled.get(given);
   if (known) return known;
+  work?.spend(COMPILE_STEPS_PER_BYTE * given.length);
   // An argument is a slice, which would keep all that was received with it in memory.
   const text: string = JSON.parse(JSON.stringify(given));
   const flags = flagsOf(text);

@@ -5,7 +5,7 @@ const rotated = (word: number, by: number) => (word << by) | (word >>> (32 - by)
 function mixed(round: number, b: number, c: number, d: number): number {
   if (round < 20) return ((b & c) | (~b & d)) + 0x5a827999;
   if (round < 40) return (b ^ c ^ d) + 0x6ed9eba1;
-  return round < 60 ? ((b & c) | (b & d) | (c & d)) + 0x8f1bbcdc : (b ^ c ^ d) + 0xca62c1d6;
+  return round < 60 ? ((b & c) | (b & d) | (c & d)) + (0x8f1bbcdc | 0) : (b ^ c ^ d) + (0xca62c1d6 | 0);
 }
 
 export function sha1(binary: string): string {
@@ -15,7 +15,7 @@ export function sha1(binary: string): string {
   message.setBigUint64(message.byteLength - 8, BigInt(8 * binary.length));
   const words = new Int32Array(80);
   const word = (at: number) => words[at] ?? 0;
-  let hash = [0x67452301, 0xefcdab89, 0x98badcfe, 0x10325476, 0xc3d2e1f0];
+  const hash = Int32Array.of(0x67452301, 0xefcdab89, 0x98badcfe, 0x10325476, 0xc3d2e1f0);
   for (let block = 0; block < message.byteLength; block += 64) {
     let [a = 0, b = 0, c = 0, d = 0, e = 0] = hash;
     for (let i = 0; i < 80; i++) {
@@ -30,7 +30,7 @@ export function sha1(binary: string): string {
       b = a;
       a = next;
     }
-    hash = [a, b, c, d, e].map((part, i) => (part + (hash[i] ?? 0)) >>> 0);
+    hash.set([a, b, c, d, e].map((part, i) => (part + (hash[i] ?? 0)) | 0));
   }
-  return hash.map((part) => part.toString(16).padStart(8, '0')).join('');
+  return Array.from(hash, (part) => (part >>> 0).toString(16).padStart(8, '0')).join('');
 }

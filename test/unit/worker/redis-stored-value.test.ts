@@ -1,9 +1,11 @@
 // Members of Redis collections as they are stored, today and by earlier releases.
-import { expect, it } from 'vitest';
-import { decodeValue, replacementOf } from '../../../worker/kv/redis/stored-value.ts';
+import { describe, expect, it } from 'vitest';
+import type { StoredValue } from '../../../core/redis/commands/keyspace.ts';
+import { finish, type Sliced, WorkMeter } from '../../../core/redis/commands/work.ts';
+import { decodeValue, encodeValue } from '../../../worker/kv/redis/stored-value.ts';
 
 const meta = { contentType: 'application/json', redis: 'list' } as const;
-const listIn = (body: Uint8Array) => decodeValue({ meta, body }).value;
+const listIn = (body: Uint8Array) => finish(decodeValue(new WorkMeter(), { meta, body })).value;
 
 it('keeps any bytes', () => {
   const value = [
@@ -17,8 +19,7 @@ it('keeps any bytes', () => {
     '\0base64:aGk=',
     '\0base64:/w==',
   ];
-  const write = replacementOf('key', { kind: 'list', value }, null);
-  expect(listIn((write as { value: Uint8Array }).value)).toEqual(value);
+  expect(listIn(finish(encodeValue(new WorkMeter(), { kind: 'list', value })).bytes)).toEqual(value);
 });
 
 it('reads what earlier releases wrote for bytes, and for text that begins with their marker', () => {
@@ -28,4 +29,39 @@ it('reads what earlier releases wrote for bytes, and for text that begins with t
     '\xff',
     ...stored.slice(2),
   ]);
+});
+
+describe('a large collection', () => {
+  const members = Array.from({ length: 60_000 }, (_, i) => `${i}${['",', '\\', '],[', '\\",', ''][i % 5]}`);
+
+  /** Fails unless the computation yields. */
+  function inSlices<T>(sliced: Sliced<T>): T {
+    expect(sliced.next().done).toBe(false);
+    return finish(sliced);
+  }
+
+  it.each<[StoredValue, unknown]>([
+    [{ kind: 'list', value: members }, members],
+    [{ kind: 'set', value: new Set(members) }, members],
+    [{ kind: 'hash', value: new Map(members.map((one) => [one, one])) }, members.map((one) => [one, one])],
+    [
+      { kind: 'zset', value: new Map(members.map((one) => [one, -Infinity])) },
+      members.map((one) => [one, '-Infinity']),
+    ],
+  ])('is encoded as one JSON array and decoded, in slices: $0.kind', (stored, json) => {
+    const { bytes } = inSlices(encodeValue(new WorkMeter(), stored));
+    expect(new TextDecoder().decode(bytes)).toBe(JSON.stringify(json));
+    const body = new TextEncoder().encode(` ${JSON.stringify(json, null, 1)}\n`);
+    for (const given of [bytes, body]) {
+      const decoded = inSlices(
+        decodeValue(new WorkMeter(), { meta: { ...meta, redis: stored.kind }, body: given }),
+      );
+      expect(JSON.stringify([...decoded.value])).toBe(JSON.stringify([...stored.value]));
+    }
+  });
+
+  it('is refused beyond 25 MiB', () => {
+    const value = Array(26).fill('x'.repeat(2 ** 20));
+    expect(() => finish(encodeValue(new WorkMeter(), { kind: 'list', value }))).toThrow('26214400');
+  });
 });

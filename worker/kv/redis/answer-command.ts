@@ -1,7 +1,8 @@
 // One Redis command: those on keys by the store, and those on a whole namespace, which cannot be part of a transaction.
-import { compilePattern, fixedStart } from '../../../core/redis/commands/pattern.ts';
+import { fixedStart, matching } from '../../../core/redis/commands/pattern.ts';
 import { OK, RedisError, type Reply, wrongArguments } from '../../../core/redis/commands/reply.ts';
 import { scanOptions } from '../../../core/redis/commands/scan.ts';
+import { WorkMeter } from '../../../core/redis/commands/work.ts';
 import { databasesOf } from '../../../core/redis/databases.ts';
 import { checkReplyBytes, replyBytes } from '../../../core/redis/limits.ts';
 import type { Request } from '../../../core/redis/run.ts';
@@ -10,6 +11,7 @@ import { purgeSchema } from '../../purge/purge-wish.ts';
 import { runPurge } from '../../purge/run-purge.ts';
 import { metaOf } from '../store/kv-value.ts';
 import { binaryOfText, textOf } from './binary-text.ts';
+import { pacerOf } from './pacer.ts';
 import type { RedisStore } from './redis-store.ts';
 import type { AnyReply } from './reply-chunks.ts';
 import { answerScript, isAboutScript, scriptCommand, withScriptText } from './scripts.ts';
@@ -73,7 +75,7 @@ function ofNamespace(name: string): OfNamespace | null {
 
 /** All names that match, as they were at one moment in each shard. */
 async function keys(store: RedisStore, [pattern = '']: readonly string[]): Promise<string[]> {
-  const [prefix, matches] = [prefixOf(pattern), compilePattern(pattern)];
+  const [prefix, filter] = [prefixOf(pattern), filterOf(store, pattern)];
   for (let tries = 0; tries < LISTINGS_MAX; tries++) {
     const names: string[] = [];
     let bytes = 0;
@@ -81,7 +83,7 @@ async function keys(store: RedisStore, [pattern = '']: readonly string[]): Promi
     const seen = new Map<string, Set<string>>();
     for (let after: string | null = null; ; ) {
       const page = await store.kv.page(prefix, after, NAMES_AT_ONCE);
-      const found = page.entries.map(({ name }) => binaryOfText(name)).filter(matches);
+      const found = await filter(page.entries);
       bytes += replyBytes(found);
       checkReplyBytes(bytes);
       for (const name of found) names.push(name);
@@ -96,6 +98,15 @@ async function keys(store: RedisStore, [pattern = '']: readonly string[]): Promi
   throw new RedisError('ERR the shard changes faster than its keys can be listed at one moment: use SCAN');
 }
 
+/** Selects the keys that match a pattern. All calls of the filter share one budget of work. */
+function filterOf({ caller }: RedisStore, pattern: string) {
+  const work = new WorkMeter();
+  return (entries: readonly { readonly name: string }[]): Promise<string[]> => {
+    const names = entries.map(({ name }) => binaryOfText(name));
+    return pacerOf(caller.edge).run(work, work.withinBudget(matching(work, pattern, names), 0));
+  };
+}
+
 /** What all names that match begin with, so that only those are read. */
 const prefixOf = (pattern: string): string => textOf(fixedStart(pattern)) ?? '';
 
@@ -103,20 +114,21 @@ const prefixOf = (pattern: string): string => textOf(fixedStart(pattern)) ?? '';
 const shortCursors = new ShortCursors();
 
 async function scan(store: RedisStore, [cursor = '', ...words]: readonly string[]): Promise<Reply> {
-  const { matches, pattern, count, kind } = scanOptions(words, 'scan');
+  const { pattern, count, kind } = scanOptions(words, 'scan');
   const { namespace } = store.kv;
   // An unknown cursor starts over: SCAN may repeat keys, while some clients take an error for the end.
   const after = shortCursors.nameIn(namespace, cursor) ?? (textOf(nameInLongCursor(cursor) ?? '') || null);
   const { entries, upTo } = await store.kv.page(prefixOf(pattern), after, Math.min(count, PAGE_MAX));
-  const found = entries
-    .filter((entry) => kind === null || kindOf(metaOf(entry)) === kind)
-    .map(({ name }) => binaryOfText(name));
-  if (upTo === null) return ['0', found.filter(matches)];
+  const found = await filterOf(
+    store,
+    pattern,
+  )(entries.filter((entry) => kind === null || kindOf(metaOf(entry)) === kind));
+  if (upTo === null) return ['0', found];
   const next =
     store.cursors === 'short'
       ? shortCursors.add(namespace, upTo, () => store.caller.edge.random.next())
       : longCursorOf(new TextEncoder().encode(upTo));
-  return [next, found.filter(matches)];
+  return [next, found];
 }
 
 async function flush(

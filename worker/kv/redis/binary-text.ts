@@ -1,6 +1,8 @@
 // Redis keys and values are bytes. core/redis has them as binary strings: one character for each byte. Nearly all are ASCII,
 // which the runtime converts many times as fast as loops do.
+import { isUtf8 } from '../../../core/redis/commands/utf8.ts';
 
+export const NOT_ASCII = /[\u0080-\uffff]/;
 const PIECE = 0x8000;
 const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 const encoder = new TextEncoder();
@@ -16,17 +18,20 @@ export function binaryOf(bytes: Uint8Array): string {
 }
 
 export function bytesOf(binary: string): Uint8Array<ArrayBuffer> {
-  const encoded = encoder.encode(binary) as Uint8Array<ArrayBuffer>;
-  if (encoded.byteLength === binary.length) return encoded;
+  if (!NOT_ASCII.test(binary)) return encoder.encode(binary) as Uint8Array<ArrayBuffer>;
   const bytes = new Uint8Array(binary.length);
   for (let i = 0; i < binary.length; i++) bytes[i] = binary.charCodeAt(i);
   return bytes;
 }
 
-export const binaryOfText = (text: string): string => binaryOf(encoder.encode(text));
+export const binaryOfText = (text: string): string =>
+  NOT_ASCII.test(text) ? binaryOf(encoder.encode(text)) : text;
 
 /** Null if the bytes are not UTF-8. */
-export const textOf = (binary: string): string | null => decode(bytesOf(binary));
+export function textOf(binary: string): string | null {
+  // For a short string, the decoder's exception costs far more than the check.
+  return binary.length <= PIECE && !isUtf8(binary) ? null : decode(bytesOf(binary));
+}
 
 function decode(bytes: Uint8Array): string | null {
   try {

@@ -9,6 +9,7 @@ import {
   type Reply,
   wrongArguments,
 } from '../../../core/redis/commands/reply.ts';
+import { WorkMeter } from '../../../core/redis/commands/work.ts';
 import { DATABASES } from '../../../core/redis/databases.ts';
 import { checkTransactionBytes, requestBytes } from '../../../core/redis/limits.ts';
 import { keysOf, type Request as RedisRequest } from '../../../core/redis/run.ts';
@@ -62,7 +63,10 @@ export class RedisConnection {
     },
     CLIENT: (args) => this.#client(args),
     INFO: async (sections) => infoOf(sections, (await this.#store?.database.policy()) ?? 'noeviction'),
-    CONFIG: async (args) => configOf(args, await this.#signedIn().database.policy()),
+    CONFIG: async (args) => {
+      const [work, policy] = [new WorkMeter(), await this.#signedIn().database.policy()];
+      return pacerOf(this.#caller.edge).run(work, work.withinBudget(configOf(work, args, policy)));
+    },
     SELECT: (args) => {
       if (args.length !== 1) throw wrongArguments('select');
       const index = integerOf(args[0]);

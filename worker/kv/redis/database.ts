@@ -2,6 +2,7 @@
 // the keys are still as they were read.
 import type { Need } from '../../../core/redis/commands/command.ts';
 import { type Change, type Entry, type Head, Keyspace } from '../../../core/redis/commands/keyspace.ts';
+import { type Sliced, WorkMeter } from '../../../core/redis/commands/work.ts';
 import { type MaxmemoryPolicy, policyOf } from '../../../core/redis/databases.ts';
 import { checkKeyCount, checkTransactionBytes } from '../../../core/redis/limits.ts';
 import type { Condition } from '../../../core/replication/state/commands.ts';
@@ -13,7 +14,7 @@ import type { Write } from '../store/kv-writes.ts';
 import type { ValueMemory } from '../store/value-memory.ts';
 import { pacerOf } from './pacer.ts';
 import { keyOf } from './redis-errors.ts';
-import { codingSteps, decodeValue, kindOf, modificationOf, replacementOf, withTime } from './stored-value.ts';
+import { decodeValue, encodeValue, kindOf, modificationOf, replacementOf, withTime } from './stored-value.ts';
 
 export type Snapshot = Awaited<ReturnType<KvStore['readTogether']>>[number];
 
@@ -90,11 +91,13 @@ export class Database {
     const { edge } = this.caller;
     const nowMs = edge.now();
     const entries = new Map<string, Head | Entry>();
+    const work = new WorkMeter();
     for (const [key, found] of readings) {
       if (found.type === 'absent') continue;
-      const stored = hasValues ? decodeValue(found) : { kind: kindOf(found.meta) };
+      const stored = hasValues
+        ? await pacerOf(edge).run(work, decodeValue(work, found))
+        : { kind: kindOf(found.meta) };
       entries.set(key, { stored, ...lifetimeOf(found, nowMs) });
-      if (hasValues) await pacerOf(edge).spend(codingSteps(stored.kind, found.bodyBytes));
     }
     return new Keyspace(
       entries,
@@ -117,15 +120,14 @@ export class Database {
     checkKeyCount(keys.length);
     let bodyBytes = 0;
     const encoded: Write[] = [];
+    const [work, pacer] = [new WorkMeter(), pacerOf(this.caller.edge)];
     for (const key of keys) {
-      const change = changes.get(key);
-      const write = withTime(writeOf(key, change, loaded), timeUs);
+      const write = withTime(await pacer.run(work, writeOf(work, key, changes.get(key), loaded)), timeUs);
       encoded.push({ ...write, condition: conditionFor(key, loaded) });
-      if (change?.type !== 'store' || !('value' in write)) continue;
+      if (!('value' in write)) continue;
       // Copies of a collection share their memory until they are encoded.
       bodyBytes += write.value.length;
       checkTransactionBytes(bodyBytes);
-      await pacerOf(this.caller.edge).spend(codingSteps(change.stored.kind, write.value.length));
     }
     const writes = await this.underPolicy(encoded);
     const [first] = writes;
@@ -159,16 +161,22 @@ function conditionFor(key: string, { readings, guards }: Loaded): Condition | nu
 }
 
 /** Of a key that was only read, that it is still the same. */
-function writeOf(binary: string, change: Change | undefined, { readings }: Loaded): Write {
+function* writeOf(
+  work: WorkMeter,
+  binary: string,
+  change: Change | undefined,
+  { readings }: Loaded,
+): Sliced<Write> {
   const key = keyOf(binary);
   if (change === undefined) return { op: 'touch', key, ttlMs: 'keep' };
   if (change.type === 'delete') return { op: 'delete', key };
-  const { stored, ttlMs } = change;
+  const { ttlMs } = change;
+  const value = yield* encodeValue(work, change.stored);
   const [own, source] = [
     readings.get(binary),
     change.source === null ? undefined : readings.get(change.source),
   ];
   const endsAt = ttlMs === 'keep' && own?.type === 'found' ? own.meta.endsAt : change.endsAt;
-  if (source?.type === 'found') return modificationOf(key, source, stored, ttlMs, endsAt);
-  return replacementOf(key, stored, ttlMs, endsAt);
+  if (source?.type === 'found') return modificationOf(key, source, value, ttlMs, endsAt);
+  return replacementOf(key, value, ttlMs, endsAt);
 }

@@ -1,6 +1,6 @@
 // Lets other requests run during long Redis work. Awaiting a promise is not enough, nor is a call to an object in the same
 // process: the runtime polls its sockets only when it has to wait. The work is counted, since the clock stands still meanwhile.
-import { SLICE_STEPS } from '../../../core/redis/work.ts';
+import { SLICE_STEPS, type Sliced, type WorkMeter } from '../../../core/redis/commands/work.ts';
 import { sleep } from '../../../runtime/waiting.ts';
 import type { Edge } from '../../isolate/edge.ts';
 
@@ -18,6 +18,19 @@ export class Pacer {
     if (this.#steps < SLICE_STEPS) return undefined;
     this.#steps = 0;
     return pause();
+  }
+
+  /** Runs a computation that charges `work`, with pauses between its slices. */
+  async run<T>(work: WorkMeter, sliced: Sliced<T>): Promise<T> {
+    for (;;) {
+      const { spent } = work;
+      try {
+        const next = sliced.next();
+        if (next.done) return next.value;
+      } finally {
+        await this.spend(work.spent - spent);
+      }
+    }
   }
 }
 

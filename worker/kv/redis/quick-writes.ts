@@ -3,7 +3,7 @@ import { OK, type Reply } from '../../../core/redis/commands/reply.ts';
 import type { Request } from '../../../core/redis/run.ts';
 import type { Condition } from '../../../core/replication/state/commands.ts';
 import type { Declined, Done, Write } from '../store/kv-writes.ts';
-import { replacementOf } from './stored-value.ts';
+import { encodeString, replacementOf } from './stored-value.ts';
 
 /** Made when it is needed: a value may be large. */
 type QuickWrite = (key: string) => Write;
@@ -53,7 +53,7 @@ function set(value: string, options: readonly string[]): QuickWrite | null {
     else return null;
   }
   if (ttlMs !== null && !(ttlMs > 0)) return null;
-  return (key) => ({ ...replacementOf(key, { kind: 'string', value }, ttlMs), condition });
+  return (key) => ({ ...replacementOf(key, encodeString(value), ttlMs), condition });
 }
 
 /** NaN if it is none, or so large that the long way had better look at it. */

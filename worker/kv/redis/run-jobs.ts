@@ -125,10 +125,10 @@ async function runOnce(database: Database, loaded: Loaded, jobs: readonly JobWit
   );
   const inputs = new BatchInputs(clockOf(edge), storedUs);
   try {
-    const results = runInOrder(space, jobs, (job) => inputs.beginJob(space, job.inputs));
+    const running = runInOrder(space, jobs, (job) => inputs.beginJob(space, job.inputs));
+    const results = await pacerOf(edge).run(space.work, running);
     return { results, changes: space.changes, timeUs: inputs.lastUs };
   } finally {
-    await pacerOf(edge).spend(space.work.spent);
     // A key that is deleted or only read stores no time. Other isolates then rely on a clock that has advanced since.
     if (inputs.lastUs !== undefined && loaded.readings.size > 0) await sleep(1);
   }

@@ -1,17 +1,19 @@
 // How Redis values are kept as key-value pairs: strings as they are, so that the key-value API reads and writes the same
 // data, and everything else as JSON with its kind beside the content type.
 
+import { concatenated } from '../../../core/http/wire/message-bytes.ts';
 import { TEXT } from '../../../core/pair-rules.ts';
 import type { Kind, StoredValue } from '../../../core/redis/commands/keyspace.ts';
 import { RedisError } from '../../../core/redis/commands/reply.ts';
 import { VALUE_BYTES_MAX } from '../../../core/redis/commands/strings.ts';
+import { lookupSteps, type Sliced, type WorkMeter } from '../../../core/redis/commands/work.ts';
 import type { Pair } from '../store/kv-value.ts';
 import type { Ttl, ValueMeta, Write } from '../store/kv-writes.ts';
-import { binaryOf, binaryOfText, bytesOf, textOf } from './binary-text.ts';
+import { binaryOf, binaryOfText, bytesOf, NOT_ASCII, textOf } from './binary-text.ts';
+import { splitJsonArray } from './json-array.ts';
 
 /** Stands before members that are not UTF-8, which JSON cannot hold, and before those that begin with it. */
 const BASE64 = '\0base64:';
-const NOT_ASCII = /[\u0080-\uffff]/;
 
 /** Null if it needs base64. */
 function plainText(binary: string): string | null {
@@ -31,16 +33,25 @@ function memberBinary(text: string): string {
   return NOT_ASCII.test(text) ? binaryOfText(text) : text;
 }
 
+export interface EncodedValue {
+  readonly kind: Kind;
+  readonly bytes: Uint8Array;
+}
+
 export const kindOf = (meta: ValueMeta): Kind => meta.redis ?? 'string';
 
 /** Redis removes nothing before its time unless it is told to: locks and sessions rely on that. */
-export function replacementOf(key: string, stored: StoredValue, ttlMs: Ttl, endsAt?: number): Write {
-  const { kind } = stored;
+export function replacementOf(
+  key: string,
+  { kind, bytes }: EncodedValue,
+  ttlMs: Ttl,
+  endsAt?: number,
+): Write {
   const meta = kind === 'string' ? { contentType: TEXT } : { contentType: 'application/json', redis: kind };
   return {
     op: 'put',
     key,
-    value: encodeValue(stored),
+    value: bytes,
     meta: { ...meta, endsAt },
     ttlMs,
     hold: typeof ttlMs === 'number',
@@ -51,7 +62,7 @@ export function replacementOf(key: string, stored: StoredValue, ttlMs: Ttl, ends
 export function modificationOf(
   key: string,
   of: Pair<unknown>,
-  stored: StoredValue,
+  { bytes }: EncodedValue,
   ttlMs: Ttl,
   endsAt?: number,
 ): Write {
@@ -60,7 +71,7 @@ export function modificationOf(
     op: 'update',
     key,
     of: { ...of, meta: { ...of.meta, endsAt } },
-    value: encodeValue(stored),
+    value: bytes,
     ttlMs,
     hold,
   };
@@ -75,50 +86,132 @@ export function withTime(write: Write, timeUs: number | undefined): Write {
     : write;
 }
 
-/** The work of decoding or encoding a value. */
-export const codingSteps = (kind: Kind, bytes: number): number => (kind === 'string' ? 1 : 4) * bytes;
+/** Collections are decoded and encoded in pieces of about this size. */
+const PIECE_BYTES = 32 * 1024;
+const STRING_PIECE_BYTES = 1_048_576;
+const BYTES_PER_STEP = 2;
+const ITEM_STEPS = 30;
+/** Of converting a member that is not ASCII. */
+const CONVERSION_STEPS = 400;
 
-function encodeValue(stored: StoredValue): Uint8Array {
-  const bytes =
-    stored.kind === 'string'
-      ? bytesOf(stored.value)
-      : new TextEncoder().encode(JSON.stringify(plain(stored)));
-  if (bytes.length <= VALUE_BYTES_MAX) return bytes;
-  throw new RedisError(`ERR the value would have ${bytes.length} bytes, and the limit is ${VALUE_BYTES_MAX}`);
+type Item = string | readonly [string, string];
+
+function checkValueBytes(count: number): void {
+  if (count <= VALUE_BYTES_MAX) return;
+  throw new RedisError(`ERR the value would have ${count} bytes, and the limit is ${VALUE_BYTES_MAX}`);
 }
 
-function plain(stored: Exclude<StoredValue, { kind: 'string' }>): unknown {
-  switch (stored.kind) {
-    case 'hash':
-      return [...stored.value].map(([field, value]) => [memberText(field), memberText(value)]);
-    case 'zset':
-      // JSON has no infinite numbers.
-      return [...stored.value].map(([member, score]) => [memberText(member), String(score)]);
-    case 'set':
-      return [...stored.value].map(memberText);
-    case 'list':
-      return stored.value.map(memberText);
+export function encodeString(value: string): EncodedValue {
+  checkValueBytes(value.length);
+  return { kind: 'string', bytes: bytesOf(value) };
+}
+
+export function* encodeValue(work: WorkMeter, { kind, value }: StoredValue): Sliced<EncodedValue> {
+  if (kind === 'string') {
+    checkValueBytes(value.length);
+    const bytes = new Uint8Array(value.length);
+    yield* eachPiece(work, value.length, (start, end) => bytes.set(bytesOf(value.slice(start, end)), start));
+    return { kind, bytes };
+  }
+  const encoder = new TextEncoder();
+  const pieces: Uint8Array[] = [];
+  let items: Item[] = [];
+  let [itemBytes, totalBytes] = [0, 0];
+  const flush = (isLast: boolean) => {
+    const json = JSON.stringify(items).slice(totalBytes === 0 ? 0 : 1, -1);
+    const piece = encoder.encode(json + (isLast ? ']' : ','));
+    totalBytes += piece.length;
+    // Beyond the limit, the pieces are only counted for the error.
+    if (totalBytes <= VALUE_BYTES_MAX) pieces.push(piece);
+    work.spend(Math.floor(piece.length / BYTES_PER_STEP));
+    [items, itemBytes] = [[], 0];
+  };
+  const text = (binary: string) => {
+    const converted = memberText(binary);
+    if (converted !== binary) work.spend(CONVERSION_STEPS);
+    itemBytes += converted.length + '"",'.length;
+    return converted;
+  };
+  yield* work.each<string | readonly [string, string | number]>(value, (item) => {
+    if (itemBytes >= PIECE_BYTES) flush(false);
+    // Scores are stored as text, since JSON has no infinite numbers.
+    items.push(typeof item === 'string' ? text(item) : [text(item[0]), text(String(item[1]))]);
+    return ITEM_STEPS;
+  });
+  flush(true);
+  checkValueBytes(totalBytes);
+  return { kind, bytes: concatenated(pieces) };
+}
+
+export function* decodeValue(
+  work: WorkMeter,
+  { meta, body }: Pick<Pair, 'meta' | 'body'>,
+): Sliced<StoredValue> {
+  const kind = kindOf(meta);
+  const binary = (text: string) => {
+    const converted = memberBinary(text);
+    if (converted !== text) work.spend(CONVERSION_STEPS);
+    return converted;
+  };
+  switch (kind) {
+    case 'string': {
+      let value = '';
+      yield* eachPiece(work, body.length, (start, end) => {
+        value += binaryOf(body.subarray(start, end));
+      });
+      return { kind, value };
+    }
+    case 'list': {
+      const value: string[] = [];
+      yield* eachItem<string>(work, body, (item) => {
+        value.push(binary(item));
+        return 0;
+      });
+      return { kind, value };
+    }
+    case 'set': {
+      const value = new Set<string>();
+      yield* eachItem<string>(work, body, (item) => lookupSteps(item, value.add(binary(item))));
+      return { kind, value };
+    }
+    case 'hash': {
+      const value = new Map<string, string>();
+      yield* eachItem<[string, string]>(work, body, ([field, text]) =>
+        lookupSteps(field, value.set(binary(field), binary(text))),
+      );
+      return { kind, value };
+    }
+    case 'zset': {
+      const value = new Map<string, number>();
+      yield* eachItem<[string, string]>(work, body, ([member, score]) =>
+        lookupSteps(member, value.set(binary(member), Number(score))),
+      );
+      return { kind, value };
+    }
   }
 }
 
-export function decodeValue({ meta, body }: Pick<Pair, 'meta' | 'body'>): StoredValue {
-  const kind = kindOf(meta);
-  if (kind === 'string') return { kind, value: binaryOf(body) };
-  const value = JSON.parse(new TextDecoder().decode(body));
-  switch (kind) {
-    case 'hash':
-      return {
-        kind,
-        value: new Map((value as [string, string][]).map(([a, b]) => [memberBinary(a), memberBinary(b)])),
-      };
-    case 'zset':
-      return {
-        kind,
-        value: new Map((value as [string, string][]).map(([a, b]) => [memberBinary(a), Number(b)])),
-      };
-    case 'set':
-      return { kind, value: new Set((value as string[]).map(memberBinary)) };
-    case 'list':
-      return { kind, value: (value as string[]).map(memberBinary) };
+function* eachPiece(
+  work: WorkMeter,
+  length: number,
+  visit: (start: number, end: number) => void,
+): Sliced<void> {
+  for (let start = 0; start < length; start += STRING_PIECE_BYTES) {
+    const end = Math.min(start + STRING_PIECE_BYTES, length);
+    visit(start, end);
+    work.spend(Math.floor((end - start) / BYTES_PER_STEP));
+    if (work.endsSlice()) yield;
+  }
+}
+
+/** `visit` returns the steps that it took. */
+function* eachItem<T extends Item>(
+  work: WorkMeter,
+  json: Uint8Array,
+  visit: (item: T) => number,
+): Sliced<void> {
+  for (const piece of splitJsonArray(json, PIECE_BYTES)) {
+    work.spend(Math.floor(piece.length / BYTES_PER_STEP));
+    yield* work.each(JSON.parse(piece) as T[], (item) => ITEM_STEPS + visit(item));
   }
 }

@@ -1,8 +1,10 @@
 // Redis commands and their wire format, without a server.
+
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { type Entry, Keyspace } from '../../../../core/redis/commands/keyspace.ts';
-import { compilePattern } from '../../../../core/redis/commands/pattern.ts';
+import { matching } from '../../../../core/redis/commands/pattern.ts';
+import { finish, WorkMeter } from '../../../../core/redis/commands/work.ts';
 import { encodeReply, ProtocolError, RespReader } from '../../../../core/redis/resp.ts';
 import { keysOf, runAll, runOne } from '../../../../core/redis/run.ts';
 
@@ -13,7 +15,7 @@ const text = (value: string, leftMs: number | null = null): Entry => ({
   stored: { kind: 'string', value },
   leftMs,
 });
-const run = (keys: Keyspace, line: string) => runOne(keys, line.split(' '));
+const run = (keys: Keyspace, line: string) => finish(runOne(keys, line.split(' ')));
 
 describe('commands', () => {
   it('keep a lifetime as the store has it, unless they set another', () => {
@@ -62,10 +64,12 @@ describe('commands', () => {
 
   it('of a transaction go on after one that fails', () => {
     const keys = space({ a: text('x') });
-    const replies = runAll(keys, [
-      ['INCR', 'a'],
-      ['SET', 'b', '1'],
-    ]);
+    const replies = finish(
+      runAll(keys, [
+        ['INCR', 'a'],
+        ['SET', 'b', '1'],
+      ]),
+    );
     expect(replies).toEqual([{ error: expect.stringMatching(/^ERR value is not/) }, { status: 'OK' }]);
   });
 
@@ -90,6 +94,9 @@ describe('commands', () => {
 });
 
 describe('patterns', () => {
+  const compilePattern = (pattern: string) => (text: string) =>
+    finish(matching(new WorkMeter(), pattern, [text])).length > 0;
+
   it('take no more than a moment for what matches nearly', () => {
     const matches = compilePattern('*a'.repeat(100));
     expect([matches('a'.repeat(100)), matches('a'.repeat(50_000).concat('b'))]).toEqual([true, false]);

@@ -1,8 +1,10 @@
 // Jobs that share a Keyspace, what they must load, and the cursors and databases around them.
+
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../../core/random.ts';
 import { provideScripting } from '../../../../core/redis/commands/eval.ts';
 import { KeysNotLoaded, Keyspace } from '../../../../core/redis/commands/keyspace.ts';
+import { finish } from '../../../../core/redis/commands/work.ts';
 import { databaseOf, databasesOf, policyOf } from '../../../../core/redis/databases.ts';
 import { type Job, needsOf, runInOrder } from '../../../../core/redis/jobs.ts';
 import { longCursorOf, nameInLongCursor, ShortCursors } from '../../../../core/redis/scan-cursors.ts';
@@ -30,7 +32,7 @@ describe('jobs of one batch', () => {
   it('see each other, and one that exceeds a limit leaves nothing', () => {
     const space = spaceWithout('n', 'x', 'y');
     const tooLarge = job('INCR n; SETRANGE x 20000000 x; SETRANGE y 20000000 y');
-    expect(runInOrder(space, [job('INCR n'), tooLarge, job('INCR n')])).toEqual([
+    expect(finish(runInOrder(space, [job('INCR n'), tooLarge, job('INCR n')]))).toEqual([
       { replies: [1] },
       { error: expect.stringContaining('too large') },
       { replies: [2] },
@@ -40,21 +42,23 @@ describe('jobs of one batch', () => {
 
   it('end before one that needs a key that was not loaded', () => {
     const [space, other] = [spaceWithout('n'), job('INCR n; GET other')];
-    expect(runInOrder(space, [job('INCR n'), other, job('INCR n')])).toEqual([{ replies: [1] }]);
+    expect(finish(runInOrder(space, [job('INCR n'), other, job('INCR n')]))).toEqual([{ replies: [1] }]);
     expect(space.read('string', 'n')).toBe('1');
-    expect(() => runInOrder(space, [other])).toThrow(KeysNotLoaded);
+    expect(() => finish(runInOrder(space, [other]))).toThrow(KeysNotLoaded);
   });
 
   it.each([
     [10, 3],
-    [2_000_000, 1],
+    [6_000_000, 2],
   ])('end after a long script: of three with %i rounds, %i run', (rounds, count) => {
     provideScripting(evaluate);
     const script = {
       requests: [['EVAL', `for i = 1, ${rounds} do end return 1`, '0']],
       isTransaction: false,
     };
-    expect(runInOrder(spaceWithout(), [script, script, script])).toEqual(Array(count).fill({ replies: [1] }));
+    expect(finish(runInOrder(spaceWithout(), [script, script, script]))).toEqual(
+      Array(count).fill({ replies: [1] }),
+    );
   });
 
   it('never take a head for a value', () => {
@@ -63,8 +67,10 @@ describe('jobs of one batch', () => {
       0,
       () => 0,
     );
-    expect(runInOrder(space, [job('TYPE a; PTTL a')])).toEqual([{ replies: [{ status: 'hash' }, 5] }]);
-    expect(() => runInOrder(space, [job('HLEN a')])).toThrow(KeysNotLoaded);
+    expect(finish(runInOrder(space, [job('TYPE a; PTTL a')]))).toEqual([
+      { replies: [{ status: 'hash' }, 5] },
+    ]);
+    expect(() => finish(runInOrder(space, [job('HLEN a')]))).toThrow(KeysNotLoaded);
   });
 });
 

@@ -1,7 +1,9 @@
 // Ranges whose bounds are the largest integers of 64 bits, as PHP_INT_MAX and Long.MAX_VALUE are. The replies are Redis 7.0's.
+
 import { expect, it } from 'vitest';
 import { Keyspace } from '../../../../core/redis/commands/keyspace.ts';
 import { plainReply } from '../../../../core/redis/commands/reply.ts';
+import { finish } from '../../../../core/redis/commands/work.ts';
 import { runAll } from '../../../../core/redis/run.ts';
 
 const [MIN, MAX] = [-(2n ** 63n), 2n ** 63n - 1n];
@@ -19,5 +21,5 @@ it.each([
 ])('%s', (command, reply) => {
   const commands = ['RPUSH list a b', 'SET text abc', 'ZADD ranks 1 a 2 b', command];
   const requests = commands.map((line) => line.split(' '));
-  expect(runAll(new Keyspace(new Map(), 0, () => 0), requests).map(plainReply)[3]).toEqual(reply);
+  expect(finish(runAll(new Keyspace(new Map(), 0, () => 0), requests)).map(plainReply)[3]).toEqual(reply);
 });

@@ -1,8 +1,10 @@
 // What scripts do that a comparison with Redis cannot show: limits, isolation, keys that were not loaded, transactions.
+
 import { createHash } from 'node:crypto';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { Keyspace } from '../../../../core/redis/commands/keyspace.ts';
+import { finish } from '../../../../core/redis/commands/work.ts';
 import { runAll } from '../../../../core/redis/run.ts';
 import { sha1 } from '../../../../core/redis/scripting/sha1.ts';
 import { ScriptsInMemory } from '../../../support/scripts-in-memory.ts';
@@ -32,8 +34,12 @@ describe('a limit ends the script in spite of pcall, and nothing is written', ()
       'local t = {} for i = 1, 1e4 do t[-i] = 1 t[-i] = nil end for i = 1, 1e4 do next(t) end',
       STEPS,
     ],
-    ['costly commands', `${SET_OF} for i = 1, 2000 do redis.call('sismember', 'set', 1) end`, STEPS],
-    ['a costly pattern', `${SET_OF} redis.call('sscan', 'set', 0, 'match', ('*1'):rep(1e4))`, STEPS],
+    ['costly commands', `${SET_OF} for i = 1, 2000 do redis.call('sintercard', 2, 'set', 'set') end`, STEPS],
+    [
+      'a costly pattern',
+      `${SET_OF} redis.call('sscan', 'set', 0, 'match', '*[' .. ('x'):rep(1e4) .. ']')`,
+      STEPS,
+    ],
     ['string.rep', "('x'):rep(2^30)", MEMORY],
     ['doubling', "local s = 'x' while true do s = s .. s end", MEMORY],
     ['table.concat', `${LARGE} local t = {} for i = 1, 100 do t[i] = s end table.concat(t)`, MEMORY],
@@ -157,19 +163,21 @@ describe('in a transaction', () => {
 
   it('a script that is ended takes back its own writes only', () => {
     const keys = space();
-    const replies = runAll(keys, [
-      ['SET', 'a', '1'],
-      ['EVAL', "redis.call('incr', 'a') redis.call('set', 'b', 1) collectgarbage()", '0'],
-      ['MGET', 'a', 'b'],
-    ]);
+    const replies = finish(
+      runAll(keys, [
+        ['SET', 'a', '1'],
+        ['EVAL', "redis.call('incr', 'a') redis.call('set', 'b', 1) collectgarbage()", '0'],
+        ['MGET', 'a', 'b'],
+      ]),
+    );
     expect(replies).toEqual([{ status: 'OK' }, error(/not supported/), ['1', null]]);
     expect([...keys.changes.keys()]).toEqual(['a']);
   });
 
   it('scripts share a limit of steps', () => {
     const script = ['EVAL', "local s = ('a'):rep(2^20) for i = 1, 250 do s:find('b') end", '0'];
-    expect(runAll(space(), [script, script])).toEqual([null, null]);
-    expect(() => runAll(space(), [script, script, script])).toThrow(/limit of 20000000 steps/);
+    expect(finish(runAll(space(), Array(12).fill(script)))).toEqual(Array(12).fill(null));
+    expect(() => finish(runAll(space(), Array(13).fill(script)))).toThrow(/limit of 100000000 steps/);
   });
 });
 

@@ -1,0 +1,94 @@
+// The work of commands, transactions and scripts, counted in steps of about 20 ns. Workers have no clock that advances
+// during a computation, and a count gives the same result on every machine.
+import { RedisError } from './reply.ts';
+
+/** After this much work, other requests should get a turn. */
+export const SLICE_STEPS = 1_000_000;
+/** Of one command or transaction, including its scripts. It is enough to sort the largest sorted set. */
+export const JOB_STEPS_MAX = 100_000_000;
+
+/** A computation that yields after each slice of work, so that its caller can let other requests run. */
+export type Sliced<T> = Generator<void, T, void>;
+
+/** Runs all slices without a pause. */
+export function finish<T>(sliced: Sliced<T>): T {
+  for (;;) {
+    const next = sliced.next();
+    if (next.done) return next.value;
+  }
+}
+
+/** Unlike the error of one command, it ends the whole transaction. */
+export class WorkLimitError extends RedisError {
+  constructor() {
+    super(`ERR the command or transaction exceeded the limit of ${JOB_STEPS_MAX} steps: nothing was written`);
+  }
+}
+
+export class WorkMeter {
+  /** A running script has a budget of its own, which pays for its commands. */
+  payer: ((steps: number) => void) | null = null;
+  #spent = 0;
+  #limit = Number.POSITIVE_INFINITY;
+  #sliceEnd = SLICE_STEPS;
+
+  /** Only grows: work that was rolled back took its time too. */
+  get spent(): number {
+    return this.#spent;
+  }
+
+  spend(steps: number): void {
+    if (this.payer !== null) this.payer(steps);
+    else {
+      this.#spent += steps;
+      if (this.#spent > this.#limit) throw new WorkLimitError();
+    }
+  }
+
+  /** Fails at once if work of at least this size cannot be finished. */
+  require(steps: number): void {
+    if (this.#spent + steps > this.#limit) throw new WorkLimitError();
+  }
+
+  /** True once for each slice. The caller must yield then. */
+  endsSlice(): boolean {
+    if (this.#spent < this.#sliceEnd) return false;
+    this.#sliceEnd = this.#spent + SLICE_STEPS;
+    return true;
+  }
+
+  /** `visit` returns the steps that it took for the item. */
+  *each<T>(items: Iterable<T>, visit: (item: T) => number): Sliced<void> {
+    for (const item of items) {
+      this.spend(visit(item));
+      if (this.endsSlice()) yield;
+    }
+  }
+
+  /** Runs one command or transaction. Throws a WorkLimitError beyond its budget, which counts from `start`. */
+  *withinBudget<T>(job: Sliced<T>, start = this.#spent): Sliced<T> {
+    this.#limit = start + JOB_STEPS_MAX;
+    try {
+      return yield* job;
+    } finally {
+      this.#limit = Number.POSITIVE_INFINITY;
+    }
+  }
+}
+
+/** V8 hashes longer strings by their length alone, so a lookup may compare one with all others of that length. */
+const HASHED_LENGTH_MAX = 16_383;
+/** Of such strings in one value. */
+const UNHASHED_COUNT_MAX = 1_600;
+
+/** The cost of finding, adding or deleting a member in a Map or Set. */
+export function lookupSteps({ length }: string, { size }: { readonly size: number }): number {
+  const collisions = length > HASHED_LENGTH_MAX ? 10 * Math.min(size, UNHASHED_COUNT_MAX) : 0;
+  return 5 + (length >> 6) + collisions;
+}
+
+/** The cost of copying or moving so many elements natively, as `slice` and `splice` do. */
+export const moveSteps = (elements: number): number => elements >> 5;
+
+/** The cost of spreading a Set, or the keys or values of a Map, into an array. */
+export const spreadSteps = (elements: number): number => elements >> 2;
