@@ -89,7 +89,8 @@ function sequence(c: Compilation, nodes: readonly ast.Statement[]): Run {
     return { run, cost };
   });
   return (frame) => {
-    for (const { run, cost } of statements) {
+    for (let i = 0; i < statements.length; i++) {
+      const { run, cost } = statements[i] as (typeof statements)[number];
       spend(cost);
       const outcome = run(frame);
       if (outcome !== undefined) return outcome;
@@ -144,6 +145,16 @@ function declare(
 }
 
 function declaration(c: Compilation, node: ast.LocalStatement): Run {
+  const [name, init] = [node.variables[0], node.init[0]];
+  if (name && init && node.variables.length === 1 && node.init.length === 1) {
+    const value = one(c, init);
+    const slot = c.scope.declare(name.name, firstLine(name));
+    c.nodes++;
+    return (frame) => {
+      frame.locals[slot] = { value: value(frame) };
+      return undefined;
+    };
+  }
   const values = list(c, node.init);
   const bind = declare(c, node.variables);
   return (frame) => void bind(frame, values(frame));
@@ -167,15 +178,34 @@ function target(c: Compilation, node: ast.Identifier | Field): (frame: Frame) =>
   };
 }
 
+/** The most usual statement needs neither a list of values nor a closure for its target. */
+function singleAssignment(c: Compilation, node: ast.Identifier | Field, init: ast.Expression): Run {
+  c.nodes += 2;
+  if (node.type !== 'Identifier') {
+    const [object, key, site] = field(c, node);
+    const value = one(c, init);
+    return (frame) => void assign(object(frame), key(frame), value(frame), site);
+  }
+  const [{ name }, site] = [node, siteOf(c, node)];
+  const variable = c.scope.resolve(name, site.line);
+  const value = one(c, init);
+  if (!variable) return (frame) => void assign(frame.environment.globals, name, value(frame), site);
+  return (frame) => {
+    const given = value(frame);
+    cellOf(frame, variable).value = given;
+    return undefined;
+  };
+}
+
 function assignment(
   c: Compilation,
   nodes: readonly (ast.Identifier | Field)[],
   init: readonly ast.Expression[],
 ): Run {
+  if (nodes[0] && init[0] && nodes.length === 1 && init.length === 1)
+    return singleAssignment(c, nodes[0], init[0]);
   const targets = nodes.map((node) => target(c, node));
   const values = list(c, init);
-  const [only] = targets;
-  if (only && targets.length === 1) return (frame) => void only(frame)(values(frame)[0]);
   return (frame) => {
     const stores = targets.map((prepare) => prepare(frame));
     const given = values(frame);
@@ -235,12 +265,14 @@ function repeatLoop(c: Compilation, node: ast.RepeatStatement): Run {
 }
 
 function numericLoop(c: Compilation, node: ast.ForNumericStatement): Run {
-  const bounds = [one(c, node.start), one(c, node.end), node.step ? one(c, node.step) : () => 1];
+  const [from, to, by] = [one(c, node.start), one(c, node.end), node.step ? one(c, node.step) : () => 1];
   const site = siteOf(c, node.step ?? node.end);
   const slot = c.scope.declare(node.variable.name, site.line);
   const body = block(c, node.body);
   return (frame) => {
-    const [start, limit, step] = bounds.map((bound) => toNumber(bound(frame)));
+    const start = toNumber(from(frame));
+    const limit = toNumber(to(frame));
+    const step = toNumber(by(frame));
     if (start === undefined) throw errorAt(site, "'for' initial value must be a number");
     if (limit === undefined) throw errorAt(site, "'for' limit must be a number");
     if (step === undefined) throw errorAt(site, "'for' step must be a number");

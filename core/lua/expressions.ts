@@ -15,7 +15,7 @@ import {
   NEGATION,
   rawSet,
 } from './operators.ts';
-import { cellOf, type Frame, type Scope } from './scope.ts';
+import type { Cell, Frame, Scope } from './scope.ts';
 import { firstLine, isParenthesized, lastLine, stringOf, tooDeep } from './syntax.ts';
 import { isTrue, Table, type Value } from './values.ts';
 
@@ -101,6 +101,12 @@ export function list(c: Compilation, nodes: readonly ast.Expression[], inCall?: 
   const rest = last && expansion(c, last, inCall);
   const firsts = (rest ? nodes.slice(0, -1) : nodes).map((node) => one(c, node));
   if (rest && firsts.length === 0) return rest;
+  // A literal has the right size at once, while `push` allocates room to grow.
+  const [a, b, third] = firsts;
+  if (!rest && a && firsts.length <= 3) {
+    if (!b) return (frame) => [a(frame)];
+    return third ? (frame) => [a(frame), b(frame), third(frame)] : (frame) => [a(frame), b(frame)];
+  }
   return (frame) => {
     const values: Value[] = [];
     for (const first of firsts) values.push(first(frame));
@@ -132,7 +138,11 @@ export const siteOf = (c: Compilation, node: ast.Node, ...operands: ast.Expressi
 
 function variable(c: Compilation, node: ast.Identifier): One {
   const found = c.scope.resolve(node.name, firstLine(node));
-  if (found) return (frame) => cellOf(frame, found).value;
+  if (found) {
+    const { kind, slot } = found;
+    if (kind === 'local') return (frame) => (frame.locals[slot] as Cell).value;
+    return (frame) => (frame.upvalues[slot] as Cell).value;
+  }
   const [{ name }, site] = [node, siteOf(c, node)];
   return (frame) => index(frame.environment.globals, name, site);
 }
@@ -206,6 +216,8 @@ function binary(c: Compilation, node: Binary): One {
   c.nodes += chain.length;
   const first = one(c, left);
   const operations = chain.reverse().map((link) => operation(c, link));
+  const [only] = operations;
+  if (only && operations.length === 1) return (frame) => only(first(frame), frame);
   return (frame) => {
     let value = first(frame);
     for (const apply of operations) value = apply(value, frame);

@@ -9,7 +9,7 @@ function scaledDigits(value: number, places: number): string {
   const raw = bits.getBigUint64(0);
   const biased = Number(raw >> 52n);
   const exponent = Math.max(biased, 1) - 1075;
-  spend(60 + Math.abs(places) + (value === 0 ? 0 : Math.abs(exponent) >> 2));
+  spend(100 + Math.abs(places) + (value === 0 ? 0 : Math.abs(exponent) >> 2));
   const mantissa = (raw & (2n ** 52n - 1n)) | (biased === 0 ? 0n : 2n ** 52n);
   const above = (mantissa << BigInt(Math.max(exponent, 0))) * 10n ** BigInt(Math.max(places, 0));
   const below = (1n << BigInt(Math.max(-exponent, 0))) * 10n ** BigInt(Math.max(-places, 0));
@@ -52,6 +52,12 @@ export function numberText(value: number, precision = 14): string {
   const size = Math.abs(value);
   const sign = isNegative(value) ? '-' : '';
   if (Number.isInteger(size) && size < 1e14) return sign + size;
+  if (size >= 1e-4 && size < 1e13) {
+    spend(20);
+    // If 14 digits identify the number, rounding it to 14 digits gives the same ones.
+    const shortest = String(size);
+    if (precision === 14 && shortest.length <= 15) return sign + shortest;
+  }
   return sign + (Number.isFinite(size) ? generalText(size, precision) : notFiniteText(size));
 }
 
@@ -60,7 +66,7 @@ const NUMBER =
 
 /** strtod: the number at the start of a text, and its length. */
 export function leadingNumber(text: string): [value: number, length: number] | undefined {
-  spend(8 + (text.length >> 2));
+  spend(20 + (text.length >> 2));
   const [all, sign, hex, hexPlaces = '', power = '0', decimal, infinity] = NUMBER.exec(text) ?? [];
   if (all === undefined) return undefined;
   let size = Number.NaN;
@@ -74,6 +80,10 @@ export function leadingNumber(text: string): [value: number, length: number] | u
 
 /** Undefined if the text is no number. */
 export function parseNumber(text: string): number | undefined {
+  if (text.length <= 20 && /^-?\d+(?:\.\d+)?$/.test(text)) {
+    spend(8 + (text.length >> 2));
+    return Number(text);
+  }
   const found = leadingNumber(text);
   return found && /^[ \t-\r]*(\0|$)/.test(text.slice(found[1])) ? found[0] : undefined;
 }

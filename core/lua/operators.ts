@@ -95,7 +95,8 @@ export const NEGATION: Arithmetic = { event: '__unm', apply: (a) => -a };
 
 export function arithmetic({ event, apply }: Arithmetic, a: Value, b: Value, site: Site): Value {
   if (typeof a === 'number' && typeof b === 'number') return apply(a, b);
-  const [x, y] = [toNumber(a), toNumber(b)];
+  const x = toNumber(a);
+  const y = toNumber(b);
   if (x !== undefined && y !== undefined) return apply(x, y);
   const handler = metamethod(a, event) ?? metamethod(b, event);
   if (handler !== undefined) return callHandler(handler, [a, b], site);

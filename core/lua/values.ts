@@ -120,8 +120,12 @@ export class Table {
 
   entries(): [Value, Value][] {
     const entries: [Value, Value][] = [];
-    for (let entry = this.next(undefined); entry; entry = this.next(entry[0])) entries.push(entry);
-    spend(4 * entries.length);
+    const [array, hash] = [this.#array, this.#hash];
+    for (let at = 0; at < array.length; at++) if (array[at] !== undefined) entries.push([at + 1, array[at]]);
+    for (let at = 0; hash && at < hash.keys.length; at++) {
+      if (hash.values[at] !== undefined) entries.push([hash.keys[at], hash.values[at]]);
+    }
+    spend(array.length + (hash?.keys.length ?? 0) + 4 * entries.length);
     return entries;
   }
 

@@ -53,4 +53,7 @@ export function functionAt(args: Args, place: number): LuaFunction {
 }
 
 /** What C sees of a string. */
-export const untilNul = (text: string): string => text.split('\0', 1)[0] ?? '';
+export function untilNul(text: string): string {
+  const end = text.indexOf('\0');
+  return end < 0 ? text : text.slice(0, end);
+}

@@ -14,6 +14,9 @@ import { call, metamethod, rawEquals, rawSet, toNumber, toText } from '../operat
 import { isTrue, type LuaFunction, NOTHING, NULL, Table, typeOf, type Value } from '../values.ts';
 import { type Args, anyAt, badArgument, int32At, type Library, stringAt, tableAt } from './arguments.ts';
 
+/** For each call that an error ends. */
+const UNWIND_STEPS = 100;
+
 /** Stand in for addresses. */
 const identities = new WeakMap<object, number>();
 let lastIdentity = 0;
@@ -33,7 +36,7 @@ export function display(value: Value): Value {
 /** As strtoul. */
 function inBase(text: string, base: number): Value {
   if (base < 2 || base > 36) throw badArgument(1, 'base out of range');
-  spend(8 + text.length);
+  spend(30 + 4 * text.length);
   const [, sign, all] = /^[ \t-\r]*([+-]?)([\da-z]+)[ \t-\r]*(?:\0|$)/i.exec(text) ?? [];
   if (all === undefined) return undefined;
   let value = 0n;
@@ -52,6 +55,7 @@ function protectedCall(callee: Value, args: Args, handle: (error: Value) => Valu
     return [true, ...call(callee, args)];
   } catch (error) {
     if (!(error instanceof LuaError)) throw error;
+    spend(UNWIND_STEPS * (callDepth() - depth));
     unwind(depth);
     return [false, handle(error.value)];
   }

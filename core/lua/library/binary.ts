@@ -5,8 +5,10 @@ const view = new DataView(new ArrayBuffer(8));
 
 export function integerBytes(value: bigint, size: number): string {
   spend(4 * size);
-  const codes = Array.from({ length: size }, (_, i) => Number((value >> BigInt(8 * (size - 1 - i))) & 255n));
-  return String.fromCharCode(...codes);
+  view.setBigInt64(0, value);
+  let bytes = size > 8 ? (value < 0n ? '\xff' : '\0').repeat(size - 8) : '';
+  for (let at = Math.max(0, 8 - size); at < 8; at++) bytes += String.fromCharCode(view.getUint8(at));
+  return bytes;
 }
 
 /** Of more than 8 bytes, the last 8 count. */
@@ -21,7 +23,9 @@ export function floatBytes(value: number, size: number): string {
   spend(2 * size);
   if (size === 4) view.setFloat32(0, value);
   else view.setFloat64(0, value);
-  return String.fromCharCode(...new Uint8Array(view.buffer, 0, size));
+  let bytes = '';
+  for (let at = 0; at < size; at++) bytes += String.fromCharCode(view.getUint8(at));
+  return bytes;
 }
 
 export function floatIn(bytes: string): number {

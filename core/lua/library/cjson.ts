@@ -26,6 +26,7 @@ function writeString(out: StringBuilder, text: string): void {
 }
 
 function finiteText(value: number): string {
+  spend(4);
   if (!Number.isFinite(value)) throw cannotWrite(value, 'must not be NaN or Inf');
   return numberText(value);
 }
@@ -142,12 +143,13 @@ class Reader {
   #peek(pattern: RegExp): RegExpExecArray | null {
     pattern.lastIndex = this.#at;
     const found = pattern.exec(this.#text);
-    spend(4 + ((found?.[0].length ?? 0) >> 3));
+    spend(8 + ((found?.[0].length ?? 0) >> 3));
     return found;
   }
 
   #token(): Token {
-    this.#at += this.#peek(SPACE)?.[0].length ?? 0;
+    spend(10);
+    if (this.#text.charCodeAt(this.#at) <= 0x20) this.#at += this.#peek(SPACE)?.[0].length ?? 0;
     const at = this.#at;
     const char = this.#text.charAt(at);
     if (char === '"') return this.#string();

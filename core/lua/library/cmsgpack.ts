@@ -65,7 +65,7 @@ function unpack(args: Args): Args {
     return table;
   };
   const read = (depth: number): Value => {
-    spend(6);
+    spend(9);
     const type = take(1).charCodeAt(0);
     if (type < 0x80 || type >= 0xe0) return (type << 24) >> 24;
     if (type < 0xa0) return collection(type & 15, type < 0x90, depth);

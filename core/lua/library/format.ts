@@ -25,7 +25,7 @@ export function format(args: Args): Args {
       at = percent + 2;
       continue;
     }
-    spend(20);
+    spend(40);
     if (++place >= args.length) throw badArgument(place, 'no value');
     CONVERSION.lastIndex = percent + 1;
     const [, flags = '', width = '', precision, letter = ''] = CONVERSION.exec(template) ?? [];

@@ -35,6 +35,9 @@ const CLASSES = new Map(
 const isInClass = (char: string, letter: string): boolean =>
   CLASSES.get(letter)?.[char.charCodeAt(0)] ?? char === letter;
 
+/** Reading past the end of a string makes V8 fall back to much slower code. */
+const charIn = (text: string, at: number): string => (at < text.length ? text.charAt(at) : '');
+
 export class Matcher {
   readonly #text: string;
   readonly #pattern: string;
@@ -79,7 +82,8 @@ export class Matcher {
     for (let item = firstItem; at !== FAILED; ) {
       spend(2);
       if (item === pattern.length) return at;
-      const [char, following] = [pattern.charAt(item), pattern.charAt(item + 1)];
+      const char = pattern.charAt(item);
+      const following = charIn(pattern, item + 1);
       if (char === '(') return this.#open(at, item, depth);
       if (char === ')') return this.#close(at, item, depth);
       if (char === '$' && following === '') return at === this.#text.length ? at : FAILED;
@@ -97,7 +101,7 @@ export class Matcher {
         item += 2;
       } else {
         const end = this.#endOfItem(item);
-        const quantifier = pattern.charAt(end);
+        const quantifier = charIn(pattern, end);
         if (quantifier === '*' || quantifier === '+') return this.#longest(at, item, end, depth);
         if (quantifier === '-') return this.#shortest(at, item, end, depth);
         const takes = this.#takes(at, item, end);
@@ -133,7 +137,8 @@ export class Matcher {
   #takes(at: number, item: number, end: number): boolean {
     spend(1);
     if (at >= this.#text.length) return false;
-    const [char, wanted] = [this.#text.charAt(at), this.#pattern.charAt(item)];
+    const char = this.#text.charAt(at);
+    const wanted = this.#pattern.charAt(item);
     if (wanted === '%') return isInClass(char, this.#pattern.charAt(item + 1));
     return wanted === '[' ? this.#isInSet(char, item, end - 1) : wanted === '.' || wanted === char;
   }

@@ -31,7 +31,7 @@ function plainSearch(text: string, wanted: string, from: number): number {
     const candidate = text.indexOf(wanted.charAt(0), at);
     spendOnBytes((candidate < 0 ? text.length : candidate) - at);
     if (candidate < 0) return -1;
-    spend(2 + (wanted.length >> 3));
+    spend(3 + (wanted.length >> 3));
     if (text.startsWith(wanted, candidate)) return candidate;
     at = candidate;
   }
