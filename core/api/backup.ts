@@ -14,6 +14,27 @@ export const restoreBegunSchema = z
 
 export type RestoreBegun = Infer<typeof restoreBegunSchema>;
 
+const slots = z.array(z.int());
+
+export const restoreTargetSchema = z
+  .object({
+    shardBytesMax: z.int().describe('Capacity of a key-value shard.'),
+    slots: slots.describe('The shard of each of the 1,024 slots that keys hash to.'),
+    nextSlots: slots.optional().describe('The same after the resize that is in progress.'),
+    usedBytes: z
+      .array(z.int().nullable())
+      .describe('Key-value data in each shard; null if its primary did not respond.'),
+    fence: z.int().describe('Approximately the highest fencing token that has been issued.'),
+  })
+  .meta({ id: 'RestoreTarget' });
+
+export const namespaceRestoredSchema = z
+  .object({ kept: z.int().describe('Entries that were skipped because their key exists.') })
+  .meta({ id: 'NamespaceRestored' });
+
+export type RestoreTarget = Infer<typeof restoreTargetSchema>;
+export type NamespaceRestored = Infer<typeof namespaceRestoredSchema>;
+
 export const heldBackupSchema = z
   .object({
     file: z.string().meta({ description: 'The last backup from before the reset.' }),

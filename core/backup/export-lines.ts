@@ -12,6 +12,8 @@ export type ExportConsistency = 'linearizable' | 'any';
 export interface ExportHeader {
   readonly roundel: typeof EXPORT_FORMAT;
   readonly startedAt: number;
+  /** The id of the source. Files of version 0.2.0 lack it. */
+  readonly deployment?: string | undefined;
   readonly consistency: ExportConsistency;
   readonly shards: readonly number[];
   /** As it was written, secrets included. */

@@ -93,11 +93,12 @@ export function firstDraft(
   config: object,
   consistency: ExportConsistency,
   nowMs: number,
+  deployment?: string,
 ): DraftPart {
   const groups = withPairs(all);
   const done = { groups: 0, pairs: 0, fence: 0 };
   const progress = { consistency, groups: digestOf(groups), done, next: NOT_BEGUN };
-  return draftOf(NO_PART, [headerOf(groups, config, consistency, nowMs)], progress, 0);
+  return draftOf(NO_PART, [headerOf(groups, config, consistency, nowMs, deployment)], progress, 0);
 }
 
 export const NO_PART: Chain = { part: 0, sha256: '' };
@@ -107,9 +108,12 @@ export function headerOf(
   config: object,
   consistency: ExportConsistency,
   nowMs: number,
+  deployment?: string,
 ): Uint8Array {
   const shards = groups.map(({ shard }) => shard);
-  return encode(lineOf({ roundel: EXPORT_FORMAT, startedAt: nowMs, consistency, shards, config }));
+  return encode(
+    lineOf({ roundel: EXPORT_FORMAT, startedAt: nowMs, deployment, consistency, shards, config }),
+  );
 }
 
 export function nextLines<Group extends ExportedGroup>(

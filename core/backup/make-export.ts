@@ -16,10 +16,12 @@ export function firstPart(
   config: object,
   consistency: ExportConsistency,
   nowMs: number,
+  deployment?: string,
 ): DraftPart {
   const groups = withPairs(all);
-  if (groups.length > 1 && consistency === 'linearizable') return firstOfOneInstant(groups, config, nowMs);
-  return firstDraft(groups, config, consistency, nowMs);
+  if (groups.length > 1 && consistency === 'linearizable')
+    return firstOfOneInstant(groups, config, nowMs, deployment);
+  return firstDraft(groups, config, consistency, nowMs, deployment);
 }
 
 export function* nextPart<Group extends ExportedGroup>(

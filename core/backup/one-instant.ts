@@ -89,6 +89,7 @@ export function firstOfOneInstant(
   groups: readonly ExportedGroup[],
   config: object,
   nowMs: number,
+  deployment?: string,
 ): DraftPart {
   const progress: Progress = {
     groups: digestOf(groups),
@@ -99,7 +100,13 @@ export function firstOfOneInstant(
     stalled: 0,
     attempts: 0,
   };
-  return draftOf(NO_PART, [headerOf(groups, config, 'linearizable', nowMs)], progress, 0, CURSOR_KIND);
+  return draftOf(
+    NO_PART,
+    [headerOf(groups, config, 'linearizable', nowMs, deployment)],
+    progress,
+    0,
+    CURSOR_KIND,
+  );
 }
 
 const progressOf = (cursor: string) =>

@@ -145,7 +145,11 @@ export class BackupDriver {
       case 'begin': {
         const startedAt = Date.now();
         const { config } = await directoryOf(this.#env).current();
-        const { cursor, pairs, bytes: plain } = await firstExportPart(setup.map, config, startedAt);
+        const {
+          cursor,
+          pairs,
+          bytes: plain,
+        } = await firstExportPart(setup.map, config, startedAt, setup.deployment);
         const bytes = await gzip(plain);
         const file = backupFile(setup.deployment, startedAt);
         const begun = {

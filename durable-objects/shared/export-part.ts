@@ -12,8 +12,13 @@ import type { PrimaryClient } from './primary-client.ts';
 const DEADLINE_MS = 9_000;
 
 /** `config`: the document as it was written. */
-export function firstExportPart(map: ShardMap, config: object, nowMs: number): Promise<ExportPart> {
-  return sealed(firstPart(inExportOrder(map), config, 'linearizable', nowMs));
+export function firstExportPart(
+  map: ShardMap,
+  config: object,
+  nowMs: number,
+  deployment?: string,
+): Promise<ExportPart> {
+  return sealed(firstPart(inExportOrder(map), config, 'linearizable', nowMs, deployment));
 }
 
 export async function nextExportPart(

@@ -4,6 +4,7 @@ import { ROUNDEL } from '../support/repository.ts';
 import type { BackendFlags } from './backends.ts';
 import { Failure } from './failure.ts';
 import type { ResizeFlags } from './resize.ts';
+import type { RestoreFlags } from './restore.ts';
 import { command } from './run.ts';
 
 const TOP_EVERY_MS = 2_000;
@@ -21,6 +22,10 @@ function whole(text: string): number {
 function number(text: string): number {
   if (!/^\d+(\.\d+)?$/.test(text)) throw new InvalidArgumentError('It must be a number, 0 or more.');
   return Number(text);
+}
+function fencingToken(text: string): number {
+  if (/^\d+$/.test(text) && Number.isSafeInteger(Number(text))) return Number(text);
+  throw new InvalidArgumentError('It must be an integer below 2^53.');
 }
 function versionIn(text: string): number {
   if (POSITIVE.test(text)) return Number(text);
@@ -349,17 +354,26 @@ command<{ consistency: string }>(
         .default('linearizable'),
     ),
 );
-command<{ config: boolean; dryRun?: boolean; replace?: boolean }>(
+command<RestoreFlags>(
   program,
   'restore <file>',
   'Verifies an export, then fills a deployment without key-value data from it. Run it again if it was interrupted.',
-  async (api, output, { config, dryRun = false, replace = false }, [file = '']) =>
-    (await import('./restore.ts')).restoreFrom(api, output, file, { config, dryRun, replace }),
+  async (api, output, flags, [file = '']) =>
+    (await import('./restore.ts')).restoreFrom(api, output, file, flags),
   (made) =>
     made
-      .option('--replace', 'replace ALL key-value data by that of the file, atomically')
+      .option(
+        '--replace',
+        'replace ALL key-value data by that of the file, atomically; with --namespace, only that namespace',
+      )
+      .option(
+        '--namespace <name>',
+        'restore only the missing keys of this namespace, and no configuration (repeatable)',
+        several,
+      )
+      .option('--fence <token>', 'the highest fencing token that is known to have been issued', fencingToken)
       .option('--no-config', 'keep the configuration in use')
-      .option('--dry-run', 'only verify the file and its configuration'),
+      .option('--dry-run', 'only verify the file, and show what would be restored'),
 );
 
 command(

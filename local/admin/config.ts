@@ -81,7 +81,7 @@ export function previewText({ diff, preview }: DryRun): string {
   return [diffText(diff), ...moved, resizeText(preview)].join('');
 }
 
-function diffText(diff: ConfigDiff): string {
+export function diffText(diff: ConfigDiff): string {
   const text = (value: unknown) => (value === undefined ? '(none)' : visible(JSON.stringify(value)));
   return diff
     .map(({ path, before, after }) => `${plain(path)}\n  - ${text(before)}\n  + ${text(after)}\n`)
@@ -157,7 +157,10 @@ async function withDiff(api: ApiClient, { warn }: Output, change: () => Promise<
 }
 
 /** Deployments print this into CI logs. A changed secret is listed without its values. */
-function redactedDiff(before: ConfigVersion, after: ConfigVersion): ConfigDiff {
+export function redactedDiff(
+  before: Pick<ConfigVersion, 'config'>,
+  after: Pick<ConfigVersion, 'config'>,
+): ConfigDiff {
   const shown = diffConfigs(redactConfig(before.config), redactConfig(after.config));
   const byPath = new Map(shown.map((change) => [change.path, change]));
   return diffConfigs(before.config, after.config).map(

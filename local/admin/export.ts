@@ -38,7 +38,12 @@ export async function exportTo(
     for (;;) {
       const lines = checker.add(part.bytes)[0]?.lines ?? [];
       if (done.bytes === 0) done.shards = JSON.parse(lines[0] ?? '').shards.length;
-      if (part.cursor === null) isOneInstant = JSON.parse(lines.at(-1) ?? '').oneInstant === true;
+      if (part.cursor === null) {
+        const last = JSON.parse(lines.at(-1) ?? '{}');
+        // A proxy that drops the cursor's header would make any part look like the last.
+        if (last.end !== true) throw new UnreadableFile('it is truncated: its end line is missing');
+        isOneInstant = last.oneInstant === true;
+      }
       // Each part is a gzip member of its own.
       const bytes = file.endsWith('.gz') ? await promisify(gzip)(part.bytes) : part.bytes;
       yield bytes;

@@ -1,145 +1,114 @@
-// `roundel restore`: verifies the file and its configuration, then writes the pairs, and the configuration last, so that
-// neither its routes nor its scheduled backups meet half of the data.
+// `roundel restore`: makes every check before the first write, and reports what was restored.
 
 import { resolve } from 'node:path';
-import { jobProgress } from '../../core/status/job-sentences.ts';
 import { plain } from '../../core/text/plain-text.ts';
 import { type ApiClient, ApiError } from '../../worker/api/client.ts';
-import { exportedWrites, type VerifiedExport, verifyExport } from '../backup/read-export.ts';
-import { sendWrites } from '../backup/send-writes.ts';
+import { verifyExport } from '../backup/read-export.ts';
+import { surveyExport } from '../backup/survey-export.ts';
 import { patiently } from '../backup/with-retries.ts';
 import { keepHeapSmall } from '../support/keep-heap-small.ts';
 import { UnreadableFile } from '../support/named-file.ts';
 import { callersFolder } from '../support/repository.ts';
-import { StartError } from '../support/start-error.ts';
-import { faultLines } from './config.ts';
+import { diffText } from './config.ts';
+import { Failure } from './failure.ts';
 import { endingHolds } from './held-backups.ts';
 import { type Output, show } from './look.ts';
-import { Progress, pairsText, thousands } from './progress.ts';
+import { Progress, pairsText } from './progress.ts';
+import { checkNamespaces, restoreNamespaces } from './restore-namespaces.ts';
+import { type Plan, refusal } from './restore-plan.ts';
+import { checkWhole, hasKeys, restoreWhole } from './restore-whole.ts';
+
+export interface RestoreFlags {
+  readonly config: boolean;
+  readonly dryRun?: boolean;
+  readonly replace?: boolean;
+  readonly namespace?: readonly string[];
+  readonly fence?: number;
+}
 
 export async function restoreFrom(
   api: ApiClient,
   output: Output,
   file: string,
-  options: { readonly config: boolean; readonly dryRun: boolean; readonly replace?: boolean },
+  flags: RestoreFlags,
 ): Promise<void> {
+  const namespaces = flags.namespace && [...new Set(flags.namespace)];
+  if (namespaces && flags.fence !== undefined)
+    throw new Failure(
+      'usage',
+      'Cannot use --fence with --namespace: only a whole restore raises fencing tokens',
+    );
   keepHeapSmall();
-  const path = resolve(callersFolder(), file);
   // A wrong address or token should not wait for the verification of a large file.
   const current = await api.config();
-  const verified = await verifyExport(path).catch((error: unknown) => {
-    if (!(error instanceof UnreadableFile)) throw error;
-    throw new StartError(`Cannot restore ${file}, nothing was written: ${error.message}`);
-  });
-  const config = options.config ? verified.header.config : null;
-  if (config) await checkConfig(api, withShardsOf(current.config as object, config), file);
-  const exportedAt = new Date(verified.end.endedAt).toISOString();
-  const { pairs } = verified;
-  if (options.dryRun) {
-    const text = `${plain(file)} is intact: ${pairsText(pairs)}, exported at ${exportedAt}\n`;
-    show(output, { file, exportedAt, pairs }, () => text);
+  const plan: Plan = {
+    api,
+    output,
+    file,
+    replace: flags.replace ?? false,
+    ...(await readFile(file, namespaces)),
+    target: await targetOf(api),
+  };
+  const { header, end, pairs } = plan.verified;
+  const config = flags.config && !namespaces ? header.config : null;
+  if (namespaces) await checkNamespaces(plan, namespaces);
+  const configChanges = namespaces ? [] : await checkWhole(plan, current, config);
+  const exportedAt = new Date(end.endedAt).toISOString();
+  const report = { file, exportedAt, configChanges, ...(namespaces && { namespaces }) };
+  const scope = namespaces ? ` of ${namespaces.join(', ')}` : '';
+  const endsBackups = config !== null && 'backup' in (current.config as object) && !('backup' in config);
+  const warnOfBackups = () => output.warn('backup', "the file's configuration turns scheduled backups off");
+
+  if (flags.dryRun) {
+    const { live, expired, slotBytes } = plan.survey;
+    if (endsBackups) warnOfBackups();
+    if (!namespaces && !plan.replace && (await hasKeys(plan)))
+      output.warn('', 'the deployment has keys, so a new restore needs --replace or --namespace');
+    const bytes = slotBytes.reduce((sum, ofSlot) => sum + ofSlot, 0);
+    const except = namespaces && !plan.replace ? ', except those that exist' : '';
+    const lines = [
+      `${plain(file)} is intact: ${pairsText(pairs)}, exported at ${exportedAt}\n`,
+      `Would restore ${pairsText(live)}${scope}${except}\n`,
+      skipped(expired, 'expired'),
+      configChanges.length > 0 ? `Would change the configuration:\n${diffText(configChanges)}` : '',
+    ];
+    show(output, { ...report, pairs, live, expired, bytes }, () => lines.join(''));
     return;
   }
-  const done = {
-    file,
-    exportedAt,
-    ...(await endingHolds(api, verified.header.startedAt, () =>
-      (options.replace ? replace : write)(api, path, verified, config),
-    )),
-  };
-  show(output, done, ({ configVersion }) => {
-    const configured = configVersion === null ? '' : `; configuration ${configVersion} is in use`;
-    return `Restored ${pairsText(pairs)} from the export of ${exportedAt}${configured}\n`;
-  });
+
+  const fence = Math.max(end.fence, flags.fence ?? 0);
+  const done = namespaces
+    ? await restoreNamespaces(plan, namespaces)
+    : { ...(await endingHolds(api, header.startedAt, () => restoreWhole(plan, config, fence))), kept: 0 };
+  if (endsBackups) warnOfBackups();
+  const configured = done.configVersion === null ? '' : `; configuration ${done.configVersion} is in use`;
+  const lines = [
+    `Restored ${pairsText(done.written)}${scope} from the export of ${exportedAt}${configured}\n`,
+    skipped(done.expired, 'expired'),
+    skipped(done.kept, 'existing, left unchanged'),
+    configChanges.length > 0 ? `Changed the configuration:\n${diffText(configChanges)}` : '',
+  ];
+  show(output, { ...report, ...done }, () => lines.join(''));
 }
 
-/** The deployment keeps its own shards. */
-const withShardsOf = (current: object, config: object): object => ({
-  ...config,
-  shards: 'shards' in current ? current.shards : undefined,
-});
+const skipped = (count: number, why: string): string =>
+  count === 0 ? '' : `Skipped ${pairsText(count)}: ${why}\n`;
 
-/** The shards are read again: an older section would undo a resize that was made during the restore. */
-const putConfig = async (api: ApiClient, config: object) =>
-  api.putConfig(withShardsOf((await api.config()).config as object, config));
-
-async function checkConfig(api: ApiClient, config: object, file: string): Promise<void> {
-  const { valid, errors } = await api.putConfig(config, { dryRun: true });
-  if (valid) return;
-  throw new StartError(
-    `Cannot use the configuration in ${file}, nothing was written (--no-config restores only the data):${faultLines(errors)}`,
-  );
-}
-
-async function write(api: ApiClient, path: string, verified: VerifiedExport, config: object | null) {
-  const { sha256: id, end } = verified;
-  const progress = new Progress();
-  const { retrying } = progress;
-  const { resumed } = await patiently((options) => api.beginRestore(id, end.fence, options), retrying);
-  return explaining('The restore is incomplete; run it again to complete it', progress, async () => {
-    const writes = await upload(api, id, path, verified, progress);
-    const changed = config && (await patiently(() => putConfig(api, config), retrying));
-    await patiently(() => api.finishRestore(id), retrying);
-    return { resumed, writes, configVersion: changed?.version ?? null };
-  });
-}
-
-async function replace(api: ApiClient, path: string, verified: VerifiedExport, config: object | null) {
-  const progress = new Progress();
-  const { retrying } = progress;
-  const { id = '' } = await patiently(
-    () => api.beginReplacing(verified.sha256, verified.end.fence),
-    retrying,
-  );
-  const untouched = 'Nothing was replaced; run the restore again, or drop it with "roundel shards cancel"';
-  const writes = await explaining(untouched, progress, () => upload(api, id, path, verified, progress));
-  await explaining(
-    'The restore has not ended; "roundel shards" shows whether it still runs',
-    progress,
-    async () => {
-      while (!(await patiently(() => api.finishReplacing(id), retrying))) {
-        const { job } = await patiently((options) => api.shardJob(options), retrying);
-        if (job !== null) progress.show(`Restoring: ${jobProgress(job)}`);
-      }
-    },
-  );
-  const changed = await explaining(
-    'The data is restored, but not the configuration',
-    progress,
-    async () => config && patiently(() => putConfig(api, config), retrying),
-  );
-  return { resumed: false, writes, configVersion: changed?.version ?? null };
-}
-
-async function upload(
-  api: ApiClient,
-  id: string,
-  path: string,
-  verified: VerifiedExport,
-  progress: Progress,
-) {
-  const { pairs } = verified;
-  let writes = 0;
-  await sendWrites(exportedWrites(path, verified), async (body, count) => {
-    await patiently((options) => api.restorePairs(id, body, options), progress.retrying);
-    writes += count;
-    progress.show(`Restoring: ${thousands(Math.min(writes, pairs))} of ${pairsText(pairs)}`);
-  });
-  return writes;
-}
-
-/** `state`: what a failure of this step leaves. */
-async function explaining<Result>(
-  state: string,
-  progress: Progress,
-  step: () => Promise<Result>,
-): Promise<Result> {
+async function readFile(file: string, namespaces: readonly string[] | undefined) {
+  const path = resolve(callersFolder(), file);
   try {
-    return await step();
+    const verified = await verifyExport(path);
+    return { path, verified, survey: await surveyExport(path, verified, namespaces) };
   } catch (error) {
-    if (!(error instanceof ApiError || error instanceof UnreadableFile)) throw error;
-    throw new StartError(`${state}: ${plain(error.message)}`);
-  } finally {
-    progress.clear();
+    throw error instanceof UnreadableFile ? refusal(file, error.message) : error;
+  }
+}
+
+async function targetOf(api: ApiClient): Promise<Plan['target']> {
+  try {
+    return await patiently((options) => api.restoreTarget(options), new Progress().retrying);
+  } catch (error) {
+    if (error instanceof ApiError && error.code === 'not-found') return null;
+    throw error;
   }
 }

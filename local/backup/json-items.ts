@@ -17,6 +17,10 @@ export interface JsonItem {
 
 /** Characters of one string: room for 25 MiB in base64. */
 const STRING_LENGTH_MAX = 48 * 1024 * 1024;
+/** Characters of all strings and numbers of one item. */
+const ITEM_LENGTH_MAX = STRING_LENGTH_MAX + 1024 * 1024;
+/** Far more than an entry with 1 KiB of metadata has. Small values cost much more memory than their text. */
+const ITEM_TOKENS_MAX = 100_000;
 
 /** Throws an UnreadableFile. */
 export async function* jsonItems(path: string): AsyncGenerator<JsonItem[]> {
@@ -24,6 +28,7 @@ export async function* jsonItems(path: string): AsyncGenerator<JsonItem[]> {
   const item = new Assembler();
   let [position, isOpen] = [0, false];
   let name: string | null = null;
+  let size = { tokens: 0, length: 0 };
   for await (const text of textOf(path)) {
     let tokens: ReturnType<typeof parse>;
     try {
@@ -40,11 +45,22 @@ export async function* jsonItems(path: string): AsyncGenerator<JsonItem[]> {
       } else if (item.depth === 0 && token.name === 'keyValue') {
         name = token.value;
       } else if (item.depth > 0 || (token.name !== 'endArray' && token.name !== 'endObject')) {
-        if (item.consume(token).done) items.push({ position: ++position, name, value: item.current });
+        size.tokens += 1;
+        if ('value' in token && typeof token.value === 'string') size.length += token.value.length;
+        if (size.tokens > ITEM_TOKENS_MAX || size.length > ITEM_LENGTH_MAX)
+          throw tooLarge(position + 1, name);
+        if (!item.consume(token).done) continue;
+        items.push({ position: ++position, name, value: item.current });
+        size = { tokens: 0, length: 0 };
       }
     }
     if (items.length > 0) yield items;
   }
+}
+
+function tooLarge(position: number, name: string | null): UnreadableFile {
+  const hint = name === null ? '' : '; if it is the list of entries, remove the object around that array';
+  return new UnreadableFile(`entry ${position} is too large${hint}`);
 }
 
 /** Ends with `none`, which flushes a parser. */

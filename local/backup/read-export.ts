@@ -1,5 +1,5 @@
-// Reads an export twice: first to verify all of it, then as the writes that make its state. Memory does not grow with the
-// pairs: it holds one part, one value, and where the file's purges stand.
+// Reads an export: first to verify all of it, then as the writes that make its state. It holds one part, one value, and the
+// positions of the purges and key changes that happened during the export.
 import {
   EXPORT_FORMAT,
   type ExportEnd,
@@ -7,11 +7,13 @@ import {
   type ExportHeader,
   type ExportLine,
   type GonePair,
+  type PairAddress,
   type PairFields,
   type PairLine,
   pairProblem,
 } from '../../core/backup/export-lines.ts';
 import { BATCH_BYTES_MAX } from '../../core/backup/write-batch.ts';
+import { kvEntryKey, kvRoom } from '../../core/sharding/entry-key.ts';
 import { UnreadableFile } from '../support/named-file.ts';
 import { type CheckedPart, partsOfFile } from './export-file.ts';
 
@@ -27,6 +29,8 @@ export interface VerifiedExport {
   readonly pairs: number;
   /** By shard and scope: the last line that voids the earlier pairs in it. */
   readonly voidedAt: ReadonlyMap<string, number>;
+  /** The last line of each key that was written or deleted during the export. */
+  readonly changedAt: ReadonlyMap<string, number>;
 }
 
 const WHOLE_SHARD = 'all';
@@ -35,6 +39,7 @@ const WHOLE_SHARD = 'all';
 export async function verifyExport(source: ExportSource): Promise<VerifiedExport> {
   const reader = new LineReader();
   const voidedAt = new Map<string, number>();
+  const changedAt = new Map<string, number>();
   const pairs = new Map<number, number>();
   let sha256 = '';
   for await (const part of partsOf(source)) {
@@ -46,24 +51,31 @@ export async function verifyExport(source: ExportSource): Promise<VerifiedExport
         pairs.set(shard, 0);
       } else if ('purge' in line) voidedAt.set(`${shard} ${line.purge}`, number);
       else if ('meta' in line && !line.changed) pairs.set(shard, (pairs.get(shard) ?? 0) + 1);
+      else if ('key' in line) changedAt.set(entryKeyOf(line), number);
     }
     sha256 = part.sha256;
   }
   const { header, end } = reader;
   if (header === null) throw new UnreadableFile('it is empty');
   if (end === null) throw new UnreadableFile('it is truncated: its end line is missing');
-  return { header, end, sha256, pairs: [...pairs.values()].reduce((sum, count) => sum + count, 0), voidedAt };
+  const count = [...pairs.values()].reduce((sum, ofShard) => sum + ofShard, 0);
+  return { header, end, sha256, pairs: count, voidedAt, changedAt };
 }
 
-/** The writes of each part. A key may come several times, and the last write wins. */
+/**
+ * The writes of each part. Only the last value of a key is among them, so a restore never needs more space than its result.
+ * `onExpired` is called for each key that is omitted because its TTL has ended.
+ */
 export async function* exportedWrites(
   source: ExportSource,
-  { sha256, voidedAt }: VerifiedExport,
+  { sha256, voidedAt, changedAt }: VerifiedExport,
   now = Date.now,
+  onExpired: (key: PairAddress) => void = () => {},
 ): AsyncGenerator<readonly ExportedWrite[]> {
   const reader = new LineReader();
-  const isVoid = ({ namespace, tags = [], expiresAt = Infinity }: PairFields): boolean =>
-    expiresAt <= now() ||
+  const isSuperseded = (key: PairAddress): boolean =>
+    changedAt.size > 0 && (changedAt.get(entryKeyOf(key)) ?? 0) > reader.number;
+  const isPurged = ({ namespace, tags = [] }: PairFields): boolean =>
     [WHOLE_SHARD, `namespace:${namespace}`, ...tags.map((tag) => `tag:${tag}`)].some(
       (scope) => (voidedAt.get(`${reader.shard} ${scope}`) ?? 0) > reader.number,
     );
@@ -86,11 +98,14 @@ export async function* exportedWrites(
         writes.push(large.write);
       }
       larges.delete(reader.shard);
+      if (!('key' in line) || isSuperseded(line)) continue;
       if ('gone' in line) writes.push(line);
       if (!('meta' in line)) continue;
       const { changed, value, valueBase64, bytes, ...fields } = line as PairLine & Values;
-      if (isVoid(fields)) {
-        // An earlier value of the key may have been written.
+      const isVoid = isPurged(fields);
+      if (isVoid || (fields.expiresAt ?? Infinity) <= now()) {
+        if (!isVoid) onExpired(fields);
+        // An interrupted restore by version 0.2.0 may have written an earlier value of the key.
         if (changed) writes.push(goneOf(fields));
       } else if (bytes !== undefined)
         larges.set(reader.shard, { write: { ...fields, value: Buffer.alloc(bytes) }, filled: 0 });
@@ -113,6 +128,9 @@ interface Values {
 }
 
 const partsOf = (source: ExportSource) => (typeof source === 'string' ? partsOfFile(source) : source());
+
+const entryKeyOf = ({ namespace, group, key }: PairAddress): string =>
+  kvEntryKey(kvRoom(namespace, group), key);
 
 const goneOf = ({ namespace, group, key }: PairFields): GonePair => ({
   namespace,

@@ -911,6 +911,8 @@ describe('openapi.json', () => {
         'GET /v1/namespaces',
         'GET /v1/namespaces/{namespace}/groups',
         'GET /v1/export',
+        'GET /v1/restores',
+        'POST /v1/namespaces/{namespace}/restore',
         'PUT /v1/restores/{id}',
         ...['pairs', 'finish'].map((step) => `POST /v1/restores/{id}/${step}`),
         'GET /v1/backups/held',

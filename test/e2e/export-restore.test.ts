@@ -30,13 +30,17 @@ async function start(options: ProductOptions = {}): Promise<Product> {
   return product;
 }
 
-/** Runs before a request is passed on. 'cut': the response is lost. */
+/** Runs before a request is passed on. 'cut': the response is lost. A Response is sent instead of the edge's. */
 type Between = (url: string, command: ChildProcess) => Promise<unknown> | unknown;
 
 async function roundel(product: Product, args: readonly string[], between: Between = () => {}) {
   const proxy = createServer(async (incoming, outgoing) => {
     const { url = '', method, headers } = incoming;
     const order = await between(url, child);
+    if (order instanceof Response) {
+      outgoing.writeHead(order.status, Object.fromEntries(order.headers)).end(await order.bytes());
+      return;
+    }
     const passed = request(`${product.url}${url}`, { method, headers, agent: false }, (response) => {
       if (order === 'cut') response.resume().on('end', () => outgoing.destroy());
       else response.pipe(outgoing.writeHead(response.statusCode ?? 502, response.headers));
@@ -246,8 +250,7 @@ describe('an export of several parts', { tags: 'slow' }, () => {
       if (url.endsWith('/pairs') && ++batches === 4) command.kill('SIGKILL');
     });
     expect(killed.status).toBe('SIGKILL');
-    // How early in the file the change stands depends on how much the first part took.
-    expect(['before', 'after']).toContain(await get(target, 'a/changed'));
+    expect(await get(target, 'many/k0')).toBe('0');
 
     const problems = async () =>
       (await target.api.status()).problems.filter(({ subject }) => subject === 'restore');
@@ -348,6 +351,12 @@ describe('an export of several parts', { tags: 'slow' }, () => {
     });
     expect([status, during.length, files()]).toEqual(['SIGINT', 2, ['earlier']]);
     expect(readFileSync(join(folder, 'earlier'), 'utf8')).toBe('kept');
+    const withoutCursor = await roundel(source, ['export', 'earlier'], async (url) => {
+      if (!url.includes('/export')) return undefined;
+      const { bytes } = await source.api.exportPart({});
+      return new Response(bytes, { headers: { 'roundel-export-pairs': '0' } });
+    });
+    expect([withoutCursor.status, readFileSync(join(folder, 'earlier'), 'utf8')]).toEqual([1, 'kept']);
     expect((await roundel(source, ['export', '.'])).stderr).toBe(
       'roundel: Cannot write .: it is not a regular file\n',
     );
@@ -358,6 +367,8 @@ describe('an export of several parts', { tags: 'slow' }, () => {
     const restore = `/v1/restores/${'0'.repeat(64)}`;
     for (const [method, path] of [
       ['GET', '/v1/export'],
+      ['GET', '/v1/restores'],
+      ['POST', '/v1/namespaces/a/restore'],
       ['PUT', restore],
       ['POST', `${restore}/pairs`],
       ['POST', `${restore}/finish`],
@@ -367,6 +378,136 @@ describe('an export of several parts', { tags: 'slow' }, () => {
     const { cursor } = await source.api.exportPart({});
     const altered = source.api.exportPart({ cursor: `x${cursor}` });
     await expect(altered).rejects.toMatchObject({ status: 409, code: 'export-broken' });
+  });
+});
+
+describe('a restore into a deployment that serves', { tags: 'slow' }, () => {
+  const FILE = 'serving.jsonl';
+  let product: Product;
+  const restore = async (...flags: string[]) =>
+    JSON.parse(await succeeds(product, ['restore', FILE, '--json', ...flags]));
+  const values = (...paths: string[]) => Promise.all(paths.map((path) => get(product, path)));
+  const groupIds = async () => (await product.api.shards()).map(({ groupId }) => groupId);
+
+  beforeAll(async () => {
+    product = await startProduct({ config: { shards: { count: 2 } } });
+    for (const path of ['app/a', 'app/b?ttl=3600', 'app/c?group=g', 'app--db1/a', 'other/a'])
+      await put(product, path, 'saved');
+    await put(product, 'app/expired?ttl=7200', 'saved');
+    await succeeds(product, ['export', FILE]);
+    // Moves one expiry into the past, and renews the checksums.
+    let [sha256, hash] = ['', createHash('sha256')];
+    const lines = readFileSync(join(folder, FILE), 'utf8')
+      .trimEnd()
+      .split('\n')
+      .map((text) => {
+        const line = JSON.parse(text);
+        if (line.key === 'expired') line.expiresAt = 1;
+        if ('part' in line) {
+          sha256 = hash.digest('hex');
+          hash = createHash('sha256').update(sha256);
+          return `${JSON.stringify({ ...line, sha256 })}\n`;
+        }
+        hash.update(`${JSON.stringify(line)}\n`);
+        return `${JSON.stringify(line)}\n`;
+      });
+    writeFileSync(join(folder, FILE), lines.join(''));
+    await product.api.patchConfig({ backup: { everyHours: 24 } });
+  });
+  afterAll(() => product?.stop());
+
+  it('brings back one namespace, and touches nothing else', async () => {
+    await redis(product, [['FLUSHDB']]);
+    for (const path of ['app/a', 'app/new', 'app--db1/a', 'other/a']) await put(product, path, 'later');
+    const before = [await product.api.config(), await groupIds()];
+    const PATHS = ['app/a', 'app/b', 'app/c?group=g', 'app/new', 'app--db1/a', 'other/a'];
+
+    const absent = await roundel(product, [
+      'restore',
+      FILE,
+      '--replace',
+      '--namespace',
+      'app',
+      '--namespace',
+      'typo',
+    ]);
+    expect(absent).toMatchObject({ status: 1, stderr: expect.stringContaining('app, app--db1, other') });
+    const dry = await roundel(product, [
+      'restore',
+      FILE,
+      '--namespace',
+      'app',
+      '--replace',
+      '--dry-run',
+      '--json',
+    ]);
+    expect(JSON.parse(dry.stdout)).toMatchObject({ pairs: 6, live: 3, expired: 1, configChanges: [] });
+    expect(dry.stderr).toMatch(/^warning: .*app--db1\n$/);
+    expect(await values(...PATHS)).toEqual(['later', 404, 404, 'later', 'later', 'later']);
+
+    expect(await restore('--namespace', 'app')).toMatchObject({
+      written: 2,
+      kept: 1,
+      expired: 1,
+      configVersion: null,
+    });
+    expect(await values(...PATHS)).toEqual(['later', 'saved', 'saved', 'later', 'later', 'later']);
+    expect(await restore('--namespace', 'app', '--namespace', 'app--db1', '--replace')).toMatchObject({
+      written: 4,
+      kept: 0,
+    });
+    expect(await values(...PATHS)).toEqual(['saved', 'saved', 'saved', 404, 'saved', 'later']);
+    expect([await product.api.config(), await groupIds()]).toEqual(before);
+
+    const foreign = packWrites([{ namespace: 'other', key: 'a', gone: true }]);
+    await expect(product.api.restoreNamespace('app', foreign, true)).rejects.toMatchObject({
+      code: 'invalid',
+    });
+  });
+
+  it('writes nothing unless the keys fit', async () => {
+    await put(product, 'other/large', 'x'.repeat(20_000));
+    await put(product, 'app/a', 'later');
+    const before = await groupIds();
+    const limitedTo =
+      (shardBytesMax: number): Between =>
+      async (url) =>
+        url.endsWith('/restores') && Response.json({ ...(await product.api.restoreTarget()), shardBytesMax });
+    const refused = { status: 1, stderr: expect.stringMatching(/nothing was written: shard \d/) };
+    for (const flags of [[], ['--replace'], ['--dry-run']])
+      expect(await roundel(product, ['restore', FILE, ...flags], limitedTo(1_200))).toMatchObject(refused);
+    // Existing keys count only if they stay.
+    await succeeds(product, ['restore', FILE, '--replace', '--dry-run'], limitedTo(15_000));
+    const beside = await roundel(
+      product,
+      ['restore', FILE, '--namespace', 'app', '--replace'],
+      limitedTo(15_000),
+    );
+    expect(beside).toMatchObject(refused);
+    expect(beside.stderr).toMatch(/shards resize --count \d/);
+    expect([await get(product, 'app/a'), await groupIds()]).toEqual(['later', before]);
+  });
+
+  it('reports expired keys and changes of the configuration', async () => {
+    const configChanges = [{ path: 'backup', before: { everyHours: 24 } }];
+    const dry = await roundel(product, ['restore', FILE, '--dry-run']);
+    expect(dry).toMatchObject({ status: 0, stdout: expect.stringContaining('{"everyHours":24}') });
+    expect(dry.stderr).toMatch(/warning: backup: .*--replace/s);
+    expect(await restore('--replace', '--no-config', '--dry-run')).toMatchObject({ configChanges: [] });
+    const done = await restore('--replace');
+    expect([done.written, done.expired, done.configChanges]).toEqual([5, 1, configChanges]);
+  });
+
+  it('leaves fencing tokens that a restore into a new deployment exceeds', async () => {
+    await product.api.rebirth(0, { force: true });
+    await restore('--replace');
+    const highest = fenceOf(await put(product, 'app/a', 'mine'));
+    const next = await start();
+    await succeeds(next, ['restore', FILE]);
+    const moved = fenceOf(await put(next, 'app/a', 'mine'));
+    expect(moved).toBeGreaterThan(highest);
+    await restore('--replace', '--fence', String(moved));
+    expect(fenceOf(await put(product, 'app/a', 'mine'))).toBeGreaterThan(moved);
   });
 });
 

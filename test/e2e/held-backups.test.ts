@@ -70,6 +70,7 @@ it('stays through lost objects and failed restores, until its own restore has a 
     stderr: expect.stringContaining(good),
   });
   expect(await roundel('restore', join(folder, good), '--dry-run')).toMatchObject({ status: 0 });
+  expect(await roundel('restore', join(folder, good), '--namespace', 'shop')).toMatchObject({ status: 0 });
   await rotate();
   expect(files()).toContain(good);
   expect((await api.status()).problems.filter(({ subject }) => subject === 'restore')).toMatchObject([

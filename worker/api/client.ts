@@ -1,7 +1,7 @@
 // The client of the admin API, for the command line, the dashboard, the tools and the tests. It runs in Node 20 and in
 // browsers, and imports only types, so that no schema is bundled with it.
 import type { AlertTest } from '../../core/api/alerts.ts';
-import type { HeldBackups, RestoreBegun } from '../../core/api/backup.ts';
+import type { HeldBackups, NamespaceRestored, RestoreBegun, RestoreTarget } from '../../core/api/backup.ts';
 import type { ProblemDocument, Session } from '../../core/api/common.ts';
 import type { ConfigChanged, ConfigHistory, ConfigVersion, DryRun } from '../../core/api/config.ts';
 import type { Explained, ExplainToken, Explanation } from '../../core/api/explain.ts';
@@ -252,12 +252,33 @@ export class ApiClient<R extends Reply = Response> {
     const bytes = new Uint8Array(await response.arrayBuffer().catch(unanswered));
     return { bytes, cursor: headers.get(EXPORT_HEADERS.cursor), pairs: Number(pairs) };
   }
-  /** `id`: the last checksum of the file. */
-  readonly beginRestore = (id: string, fence: number, options: Pick<CallOptions, 'signal'> = {}) =>
-    this.json<RestoreBegun>(`/v1/restores/${id}`, { method: 'PUT', json: { fence }, ...options });
+  readonly restoreTarget = (options: Pick<CallOptions, 'signal'> = {}) =>
+    this.json<RestoreTarget>('/v1/restores', options);
+  /** `id`: the last checksum of the file. `source`: the deployment that its header names. */
+  readonly beginRestore = (
+    id: string,
+    fence: number,
+    { source, ...options }: Pick<CallOptions, 'signal'> & { readonly source?: string | undefined } = {},
+  ) => this.json<RestoreBegun>(`/v1/restores/${id}`, { method: 'PUT', json: { fence, source }, ...options });
   /** The file is to replace all pairs. Further calls take the `id` of the answer. */
-  readonly beginReplacing = (id: string, fence: number) =>
-    this.json<RestoreBegun>(`/v1/restores/${id}`, { method: 'PUT', json: { fence, replacesData: true } });
+  readonly beginReplacing = (id: string, fence: number, source?: string) =>
+    this.json<RestoreBegun>(`/v1/restores/${id}`, {
+      method: 'PUT',
+      json: { fence, source, replacesData: true },
+    });
+  /** `body`: as core/backup/write-batch packs it. */
+  readonly restoreNamespace = (
+    namespace: string,
+    body: FetchInit['body'],
+    overwrite: boolean,
+    options: Pick<CallOptions, 'signal'> = {},
+  ) =>
+    this.json<NamespaceRestored>(`/v1/namespaces/${segment(namespace)}/restore`, {
+      method: 'POST',
+      query: { existing: overwrite ? 'overwrite' : 'keep' },
+      body,
+      ...options,
+    });
   /** False: not yet, so ask again. */
   readonly finishReplacing = async (id: string) =>
     (await this.request(`/v1/restores/${id}/finish`, { method: 'POST' })).status === 204;

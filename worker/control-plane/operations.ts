@@ -10,6 +10,8 @@ import { PURGE_CALL } from '../purge/purge-call.ts';
 import { EXPORT_CALL } from './backup/export-call.ts';
 import { HELD_BACKUP_CALLS } from './backup/held-calls.ts';
 import { RESTORE_CALLS } from './backup/restore-calls.ts';
+import { RESTORE_NAMESPACE_CALL } from './backup/restore-namespace-call.ts';
+import { RESTORE_TARGET_CALL } from './backup/restore-target-call.ts';
 import { CONFIG_CALLS } from './config/config-calls.ts';
 import { POOL_CALLS } from './config/pool-calls.ts';
 import { EXPLAIN_CALL } from './explain/explain-call.ts';
@@ -77,7 +79,9 @@ export const OPERATIONS: readonly Operation[] = [
   ...KV_CALLS,
   ...KV_ENTRY_CALLS,
   EXPORT_CALL,
+  RESTORE_TARGET_CALL,
   ...RESTORE_CALLS,
+  RESTORE_NAMESPACE_CALL,
   ...HELD_BACKUP_CALLS,
   ...TELEMETRY_CALLS,
   HOST_EVENTS_CALL,

@@ -66,3 +66,26 @@ export function leadToReach(ceiling: number, groupId: string, t: number): number
 export function generationAbove(ceiling: number, nowMs: number): number {
   return Math.max(0, Math.ceil((ceiling - nowMs * ITEMS) / GENERATION)) + 1;
 }
+
+/** About as many generations as a safe integer holds beside the clock. */
+const GENERATIONS = 120;
+
+/**
+ * The generation for a restore of an export whose tokens had reached `ceiling`. Each later reset or restore in the
+ * export's source has added a generation that the file does not show. The source counts these itself, and any other
+ * deployment skips a share of the remaining generations.
+ *
+ * `isSource` is null for a file that does not name its source. Existing data is then more likely the source's own, so
+ * a restore over it skips fewer, and stays below a later restore into a new deployment.
+ */
+export function generationForRestore(
+  ceiling: number,
+  nowMs: number,
+  { isSource, replacesData }: { readonly isSource: boolean | null; readonly replacesData: boolean },
+): number {
+  if (isSource) return generationAbove(ceiling, nowMs);
+  // Rounding gives every restore of a file the same generation despite clock skew, so the clock orders their tokens.
+  const reached = Math.max(0, Math.round((ceiling - nowMs * ITEMS) / GENERATION));
+  const share = isSource === null && replacesData ? 1 / 16 : 1 / 8;
+  return reached + Math.max(2, Math.floor(share * (GENERATIONS - reached)));
+}

@@ -88,6 +88,40 @@ describe('the reader of exports', () => {
     await expect(verifyExport(onDisk(members.subarray(0, -3)))).rejects.toThrow('its gzip is truncated');
   });
 
+  it('gives only the last value of a key, and reports each expired key once', async () => {
+    const changed = (key: string, more: object) => pair(key, { changed: true, value: 'last', ...more });
+    const file = Buffer.concat(
+      partsOf(
+        [HEADER, { shard: 0 }, ...['rewritten', 'deleted', 'shortened'].map((key) => pair(key))],
+        [
+          pair('renewed', { value: 'v', expiresAt: 5 }),
+          pair('purged', { value: 'v', expiresAt: 5, tags: ['t'] }),
+        ],
+        [
+          changed('rewritten', { value: 'second' }),
+          changed('rewritten', {}),
+          changed('renewed', { expiresAt: 50 }),
+        ],
+        [
+          changed('shortened', { expiresAt: 5 }),
+          { namespace: 'ns', key: 'deleted', gone: true },
+          { purge: 'tag:t' },
+          END,
+        ],
+      ),
+    );
+    const [written, expired]: [string[], string[]] = [[], []];
+    const parts = exportedWrites(
+      sourceOf(file),
+      await verify(file),
+      () => 10,
+      ({ key }) => expired.push(key),
+    );
+    for await (const writes of parts)
+      written.push(...writes.flatMap((write) => ('gone' in write ? [] : `${write.key}=${write.value}`)));
+    expect([written, expired]).toEqual([['rewritten=last', 'renewed=last'], ['shortened']]);
+  });
+
   it('notices another file in its second pass', async () => {
     const other = Buffer.concat(partsOf([HEADER], [{ shard: 0 }, END]));
     const writes = exportedWrites(sourceOf(other), await verify(FILE));

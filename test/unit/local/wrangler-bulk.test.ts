@@ -103,3 +103,16 @@ it.for([
 ] as const)('refuses a file that is not a bulk file: case %#', async ([content, why]) => {
   await expect(read(content)).rejects.toThrow(why);
 });
+
+// These files never end their entry, so a reader that waited for its end would report a syntax error.
+it.for([
+  ['a wrapped list', () => `{"result":[${'{"key":"k","value":"v"},'.repeat(30_000)}`],
+  ['many numbers', () => `[{"key":"k","metadata":[${'1,'.repeat(110_000)}`],
+  ['many long strings', () => `[{"key":"k","metadata":[${`"${'x'.repeat(2 ** 20)}",`.repeat(50)}`],
+] as const)('refuses an entry with %s while reading it', async ([, content]) => {
+  await expect(read(content())).rejects.toThrow('entry 1 is too large');
+});
+
+it('limits each entry, and not their sum', async () => {
+  expect(await json(Array.from({ length: 20_000 }, () => ({ key: 'k', value: 'v' })))).toHaveLength(20_000);
+});

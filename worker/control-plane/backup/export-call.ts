@@ -59,7 +59,8 @@ async function draftOf(call: Call<z.infer<typeof query>, unknown>): Promise<Draf
   const groups = inExportOrder(await latestShardMap(call));
   if (cursor === undefined) {
     const { config } = await askDirectory(call, 'read the configuration', (directory) => directory.current());
-    return firstPart(groups, config as object, consistency, call.edge.now());
+    const deployment = (await call.edge.snapshots.current(call.context))?.deployment;
+    return firstPart(groups, config as object, consistency, call.edge.now(), deployment);
   }
   const steps = nextPart(groups, cursor);
   let turn = steps.next();

@@ -1,7 +1,7 @@
 // A restore that replaces the deployment's pairs: a job whose new groups are filled from the file, while the old ones serve.
 // It is named by the id of its first new group, so that no call can add to, or finish, another restore than its own.
 import type { RestoreBegun } from '../../../core/api/backup.ts';
-import { generationAbove, isHeir } from '../../../core/replication/state/fence.ts';
+import { isHeir } from '../../../core/replication/state/fence.ts';
 import type { Job, JobRequest, JobView, PairsPart } from '../../../core/resharding/job/job.ts';
 import { askDirectory } from '../../api/call-object.ts';
 import type { Call } from '../../api/operation.ts';
@@ -17,13 +17,12 @@ const askJob = (call: AnyCall, request: JobRequest): Promise<JobView> =>
   askDirectory(call, 'record the restore', (directory) => directory.job(request));
 
 /** A restore that still waits for its file gives way: its client may be gone, or may have lost this call's answer. */
-export async function beginReplacing(call: AnyCall, fence: number): Promise<RestoreBegun> {
+export async function beginReplacing(call: AnyCall, leastGeneration: number): Promise<RestoreBegun> {
   const { job: before } = await askJob(call, { type: 'read' });
   if (before?.kind === 'restore' && before.pairs?.attempt === 0 && !before.pairs.isLoaded) {
     const { job } = await askJob(call, { type: 'cancel', jobId: before.id });
     if (job?.id === before.id && job.pairs?.attempt === 0) await askJob(call, { type: 'end', jobId: job.id });
   }
-  const leastGeneration = generationAbove(fence, call.edge.now());
   const { job, isAccepted } = await askJob(call, {
     type: 'begin',
     kind: 'restore',

@@ -6,6 +6,7 @@ import { withPairs } from '../../../core/backup/export-parts.ts';
 import { MARKER, MARKER_KEY, MARKER_ROOM } from '../../../core/backup/restore-marker.ts';
 import { LINEARIZABLE } from '../../../core/replication/client/read-level.ts';
 import type { FeedCursor } from '../../../core/replication/reads/feed.ts';
+import { generationForRestore } from '../../../core/replication/state/fence.ts';
 import type { ShardGroup, ShardMap } from '../../../durable-objects/interfaces/directory.ts';
 import { latestShardMap } from '../../api/call-object.ts';
 import { type Call, json, type Operation, operation } from '../../api/operation.ts';
@@ -26,6 +27,9 @@ type AnyCall = Call<unknown, unknown>;
 const beginSchema = z
   .strictObject({
     fence: z.int().min(0).meta({ description: 'From the end line. Later fencing tokens are higher.' }),
+    source: z.string().max(64).optional().meta({
+      description: '`deployment` from the first line. Another deployment raises fencing tokens further.',
+    }),
     replacesData: z.boolean().default(false).meta({
       description:
         'Confirms that the file replaces all key-value data, atomically when the restore finishes.',
@@ -50,14 +54,20 @@ export const RESTORE_CALLS: readonly Operation[] = [
     },
     async handle(call) {
       const id = idOf(call);
-      if (call.body.replacesData) return json(await beginReplacing(call, call.body.fence));
+      const { fence, source, replacesData } = call.body;
+      const isSource =
+        source === undefined
+          ? null
+          : source === (await call.edge.snapshots.current(call.context))?.deployment;
+      const generation = generationForRestore(fence, call.edge.now(), { isSource, replacesData });
+      if (replacesData) return json(await beginReplacing(call, generation));
       const before = await latestShardMap(call);
       const other = await markerOf(call, before);
       if (other?.id === id) return json<RestoreBegun>({ resumed: true });
       for (const group of withPairs(before.groups)) {
         if (await hasPairs(call, group)) throw notEmpty(group, other !== null);
       }
-      await raiseFences(call, call.body.fence);
+      await raiseFences(call, generation);
       const map = await latestShardMap(call);
       const left = other && (await markerOf(call, map));
       const condition = left

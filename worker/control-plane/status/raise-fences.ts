@@ -1,5 +1,5 @@
 // Lets the fencing tokens of an empty deployment continue above those of the one whose data it is about to get.
-import { generationAbove, generationOf } from '../../../core/replication/state/fence.ts';
+import { generationOf } from '../../../core/replication/state/fence.ts';
 import { mayHold } from '../../../core/sharding/key-owners.ts';
 import { sleep } from '../../../runtime/waiting.ts';
 import { askDirectory, latestShardMap, shardMapOf } from '../../api/call-object.ts';
@@ -12,11 +12,10 @@ const MAP_WAIT_MS = 10_000;
 const MAP_POLL_MS = 100;
 
 /**
- * Replaces each key-value group whose tokens would not be above `ceiling` by a new, empty one. A repeat does nothing.
+ * Replaces each key-value group of a lower generation by a new, empty one. A repeat does nothing.
  * Resolves once this edge has the new map.
  */
-export async function raiseFences(call: Call<unknown, unknown>, ceiling: number): Promise<void> {
-  const generation = generationAbove(ceiling, Date.now());
+export async function raiseFences(call: Call<unknown, unknown>, generation: number): Promise<void> {
   const low = (await latestShardMap(call)).groups.filter(
     (group) => mayHold(group, 'pairs') && generationOf(group.groupId) < generation,
   );

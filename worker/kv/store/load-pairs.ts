@@ -23,15 +23,22 @@ interface Upload {
 
 type Loaded = ReturnType<typeof commandOf>;
 
-/** Throws the problem of the first write that fails. If `problemOf` objects to one, none is made. */
+/**
+ * Throws the problem of the first write that fails. If `problemOf` objects to one, none is made. Returns how many writes
+ * were skipped because they did not meet `condition`.
+ */
 export function loadPairs(
   upload: Upload,
   map: ShardMap,
   problemOf: (write: ExportedWrite) => string | null = () => null,
-): Promise<void> {
+  condition: Loaded['condition'] = null,
+): Promise<number> {
   const { edge } = upload;
   return load(upload, problemOf, async (commands) => {
-    const ops = commands.map((command) => ({ type: 'write', reqId: edge.newRequestId(), command }) as const);
+    const ops = commands.map(
+      (command) =>
+        ({ type: 'write', reqId: edge.newRequestId(), command: { ...command, condition } }) as const,
+    );
     const { outcomes } = await edge.shards.kv.batch(map, ops, LINEARIZABLE);
     return outcomes.map((outcome) => {
       if (outcome.type === 'unavailable' || outcome.type === 'outcome-unknown') throw failureProblem(outcome);
@@ -41,7 +48,7 @@ export function loadPairs(
 }
 
 /** The same into the groups of `map`, which have not opened yet and are in no edge's map. */
-export function loadClosedGroups(upload: Upload, map: ShardMap): Promise<void> {
+export function loadClosedGroups(upload: Upload, map: ShardMap): Promise<number> {
   const { edge } = upload;
   const write = (command: Loaded) => {
     const loaded = { ...command, isLoaded: true } as const;
@@ -62,7 +69,7 @@ function load(
   { request, edge }: Upload,
   problemOf: (write: ExportedWrite) => string | null,
   send: (commands: readonly Loaded[]) => Promise<readonly (CommandResult | null)[]>,
-): Promise<void> {
+): Promise<number> {
   return withValueMemory(edge, async (memory) => {
     const body = await readBytes(request, BATCH_BYTES_MAX, (bytes) => memory.hold('request', bytes));
     const writes = unpackWrites(body);
@@ -79,11 +86,13 @@ function load(
       }),
     );
     const lasts = [...lastOfKeys.values()];
-    for (const [index, result] of (await send(lasts.map(({ command }) => command))).entries()) {
-      if (result === null || result.type === 'stored') continue;
+    const results = await send(lasts.map(({ command }) => command));
+    for (const [index, result] of results.entries()) {
+      if (result === null || result.type === 'stored' || result.type === 'condition-failed') continue;
       const written = outcomeOf(result, lasts[index]?.key ?? '', '');
       if (written.type === 'failed') throw written.problem;
     }
+    return results.filter((result) => result?.type === 'condition-failed').length;
   });
 }
 

@@ -4,6 +4,7 @@ import {
   fenceCeiling,
   fenceOf,
   generationAbove,
+  generationForRestore,
   newGroupId,
 } from '../../../../../core/replication/state/fence.ts';
 import { DEFAULT_LIMITS } from '../../../../../core/replication/state/limits.ts';
@@ -42,6 +43,46 @@ describe('a fencing token', () => {
     const first = fenceAfter(1, restored, restoredAt);
     expect(first).toBeGreaterThan(fenceAfter(1, source, restoredAt + aheadMs + YEAR_MS));
     expect(fenceAfter(1, newGroupId('0f', restored), restoredAt)).toBeGreaterThan(first);
+  });
+
+  describe('after a restore into another deployment', () => {
+    const LATER = NOW + 60_000;
+    const tokenOf = (generation: number, now: number) =>
+      fenceAfter(1, newGroupId('0f', null, generation), now);
+
+    it.each([
+      ['that names its source', true, 15],
+      ['of version 0.2.0', null, 8],
+    ])('exceeds those of a source that was reset and restored from a file %s', (_, isSource, events) => {
+      const ceiling = fenceCeiling('m0f', NOW);
+      let source = 0;
+      for (let event = 0; event < events; event++)
+        source = Math.max(source + 1, generationForRestore(ceiling, LATER, { isSource, replacesData: true }));
+      const other = generationForRestore(ceiling, LATER, {
+        isSource: isSource && false,
+        replacesData: false,
+      });
+      expect(tokenOf(other, LATER + 1)).toBeGreaterThan(tokenOf(source, LATER));
+    });
+
+    it('exceeds those of an earlier restore whose clock was behind the source', () => {
+      const [first = 0, second = 0] = [NOW - 500, LATER].map((now) =>
+        tokenOf(
+          generationForRestore(fenceCeiling('m2-0f', NOW), now, { isSource: false, replacesData: false }),
+          now,
+        ),
+      );
+      expect(second).toBeGreaterThan(first);
+    });
+
+    it('has room for twenty moves, each from the one before', () => {
+      let token = tokenOf(0, NOW);
+      for (let move = 0; move < 20; move++) {
+        const next = tokenOf(generationForRestore(token, NOW, { isSource: false, replacesData: false }), NOW);
+        expect(next).toBeGreaterThan(token + 2 ** 46);
+        token = next;
+      }
+    });
   });
 
   it('grows with every write of a key, also of one entry and after a rebirth', () => {

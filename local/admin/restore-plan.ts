@@ -1,0 +1,66 @@
+// What the steps of a restore share: the checked file, and the ways to refuse or to explain a failure.
+import type { RestoreTarget } from '../../core/api/backup.ts';
+import { overflowOf } from '../../core/backup/restore-capacity.ts';
+import { plain } from '../../core/text/plain-text.ts';
+import { type ApiClient, ApiError } from '../../worker/api/client.ts';
+import type { VerifiedExport } from '../backup/read-export.ts';
+import type { Survey } from '../backup/survey-export.ts';
+import { UnreadableFile } from '../support/named-file.ts';
+import { StartError } from '../support/start-error.ts';
+import type { Output } from './look.ts';
+import { type Progress, thousands } from './progress.ts';
+
+export interface Plan {
+  readonly api: ApiClient;
+  readonly output: Output;
+  /** As the user named it. */
+  readonly file: string;
+  readonly path: string;
+  readonly verified: VerifiedExport;
+  readonly survey: Survey;
+  /** Null if the edge runs version 0.2.0 or earlier. */
+  readonly target: RestoreTarget | null;
+  readonly replace: boolean;
+}
+
+export const refusal = (file: string, why: string): StartError =>
+  new StartError(`Cannot restore ${file}, nothing was written: ${why}`);
+
+const mebibytes = (bytes: number): string => `${thousands(Math.ceil(bytes / 2 ** 20))} MiB`;
+
+/** `keptBytes`: by shard, the data that stays beside the file's. */
+export function checkCapacity(
+  { file, survey, output }: Plan,
+  target: RestoreTarget,
+  keptBytes: readonly number[],
+): void {
+  const overflow = overflowOf(survey.slotBytes, target, keptBytes);
+  if (overflow === null) return;
+  const { shard, bytes, count } = overflow;
+  const { roundel, flags } = output;
+  const existing = keptBytes.some((kept) => kept > 0) ? ' with its existing keys' : '';
+  const remedy =
+    count === null
+      ? 'More shards would not help, because the keys of one group stay together'
+      : `Run \`${roundel} shards resize --count ${count}${flags}\` and \`${roundel} shards wait${flags}\` first`;
+  throw refusal(
+    file,
+    `shard ${shard} would hold ${mebibytes(bytes)}${existing}, and its limit is ${mebibytes(target.shardBytesMax)}. ${remedy}`,
+  );
+}
+
+/** `state`: what a failure of this step leaves. */
+export async function explaining<Result>(
+  state: string,
+  progress: Progress,
+  step: () => Promise<Result>,
+): Promise<Result> {
+  try {
+    return await step();
+  } catch (error) {
+    if (!(error instanceof ApiError || error instanceof UnreadableFile)) throw error;
+    throw new StartError(`${state}: ${plain(error.message)}`);
+  } finally {
+    progress.clear();
+  }
+}

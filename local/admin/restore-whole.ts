@@ -1,0 +1,125 @@
+// Restores all of an export: the keys, and the configuration last, so that neither its routes nor its scheduled backups meet
+// half of the data.
+import type { ConfigVersion } from '../../core/api/config.ts';
+import type { ConfigDiff } from '../../core/config/diff.ts';
+import { jobProgress } from '../../core/status/job-sentences.ts';
+import { type ApiClient, ApiError } from '../../worker/api/client.ts';
+import { exportedWrites } from '../backup/read-export.ts';
+import { sendWrites } from '../backup/send-writes.ts';
+import { patiently } from '../backup/with-retries.ts';
+import { StartError } from '../support/start-error.ts';
+import { faultLines, redactedDiff } from './config.ts';
+import { Progress, pairsText, thousands } from './progress.ts';
+import { checkCapacity, explaining, type Plan } from './restore-plan.ts';
+
+/** Throws unless the restore can be whole. Returns how `config` would change the configuration. */
+export async function checkWhole(
+  plan: Plan,
+  current: ConfigVersion,
+  config: object | null,
+): Promise<ConfigDiff> {
+  const { api, output, target, file } = plan;
+  if (target === null) output.warn('', 'the edge is too old to report whether the file fits into its shards');
+  else checkCapacity(plan, target, []);
+  if (config === null) return [];
+  const next = withShardsOf(current.config as object, config);
+  const { valid, errors } = await api.putConfig(next, { dryRun: true });
+  if (!valid) {
+    throw new StartError(
+      `Cannot use the configuration in ${file}, nothing was written (--no-config restores only the data):${faultLines(errors)}`,
+    );
+  }
+  return redactedDiff(current, { config: next as ConfigVersion['config'] });
+}
+
+/** False if that is unknown, as while a shard is lost. */
+export async function hasKeys({ api, target }: Plan): Promise<boolean> {
+  if (target?.usedBytes.includes(null)) return false;
+  try {
+    return (await api.namespaces({ limit: 1 })).namespaces.length > 0;
+  } catch (error) {
+    if (error instanceof ApiError) return false;
+    throw error;
+  }
+}
+
+export const restoreWhole = (plan: Plan, config: object | null, fence: number) =>
+  (plan.replace ? replace : write)(plan, config, fence);
+
+/** The deployment keeps its own shards. */
+function withShardsOf(current: object, config: object): object {
+  const { shards: _, ...others } = config as { readonly shards?: unknown };
+  return 'shards' in current ? { ...config, shards: current.shards } : others;
+}
+
+/** The shards are read again: an older section would undo a resize that was made during the restore. */
+const putConfig = async (api: ApiClient, config: object) =>
+  api.putConfig(withShardsOf((await api.config()).config as object, config));
+
+/** An edge of version 0.2.0 rejects the field. */
+const sourceOf = ({ target, verified }: Plan) => (target === null ? undefined : verified.header.deployment);
+
+async function write(plan: Plan, config: object | null, fence: number) {
+  const { api } = plan;
+  const id = plan.verified.sha256;
+  const progress = new Progress();
+  const { retrying } = progress;
+  const source = sourceOf(plan);
+  const { resumed } = await patiently(
+    (options) => api.beginRestore(id, fence, { ...options, source }),
+    retrying,
+  );
+  return explaining('The restore is incomplete; run it again to complete it', progress, async () => {
+    const counts = await upload(plan, id, progress);
+    const changed = config && (await patiently(() => putConfig(api, config), retrying));
+    await patiently(() => api.finishRestore(id), retrying);
+    return { resumed, ...counts, configVersion: changed?.version ?? null };
+  });
+}
+
+async function replace(plan: Plan, config: object | null, fence: number) {
+  const { api, verified } = plan;
+  const progress = new Progress();
+  const { retrying } = progress;
+  const { id = '' } = await patiently(
+    () => api.beginReplacing(verified.sha256, fence, sourceOf(plan)),
+    retrying,
+  );
+  const untouched = 'Nothing was replaced; run the restore again, or drop it with "roundel shards cancel"';
+  const counts = await explaining(untouched, progress, () => upload(plan, id, progress));
+  await explaining(
+    'The restore has not ended; "roundel shards" shows whether it still runs',
+    progress,
+    async () => {
+      while (!(await patiently(() => api.finishReplacing(id), retrying))) {
+        const { job } = await patiently((options) => api.shardJob(options), retrying);
+        if (job !== null) progress.show(`Restoring: ${jobProgress(job)}`);
+      }
+    },
+  );
+  const changed = await explaining(
+    'The data is restored, but not the configuration',
+    progress,
+    async () => config && patiently(() => putConfig(api, config), retrying),
+  );
+  return { resumed: false, ...counts, configVersion: changed?.version ?? null };
+}
+
+/** `writes` includes deletions. */
+async function upload({ api, path, verified, survey }: Plan, id: string, progress: Progress) {
+  const counts = { writes: 0, written: 0, expired: 0 };
+  async function* counted() {
+    for await (const writes of exportedWrites(path, verified, Date.now, () => counts.expired++)) {
+      counts.written += writes.filter((write) => !('gone' in write)).length;
+      yield writes;
+    }
+  }
+  await sendWrites(counted(), async (body, count) => {
+    await patiently((options) => api.restorePairs(id, body, options), progress.retrying);
+    counts.writes += count;
+    progress.show(
+      `Restoring: ${thousands(Math.min(counts.writes, survey.live))} of ${pairsText(survey.live)}`,
+    );
+  });
+  return counts;
+}

@@ -1,0 +1,38 @@
+// A pass over a verified export that finds out what a restore would write.
+import { SlotBytes } from '../../core/backup/restore-capacity.ts';
+import { exportedWrites, type VerifiedExport } from './read-export.ts';
+
+export interface Survey {
+  /** This and the next two fields count only the selected namespaces. */
+  readonly live: number;
+  readonly expired: number;
+  readonly slotBytes: readonly number[];
+  /** All that have a key in the file, even an expired one. */
+  readonly namespaces: ReadonlySet<string>;
+}
+
+/** Without `selected`, of all namespaces. Throws an UnreadableFile. */
+export async function surveyExport(
+  path: string,
+  verified: VerifiedExport,
+  selected?: readonly string[],
+): Promise<Survey> {
+  const namespaces = new Set<string>();
+  const slots = new SlotBytes();
+  const counts = { live: 0, expired: 0 };
+  const isSelected = (namespace: string) => selected?.includes(namespace) ?? true;
+  const parts = exportedWrites(path, verified, Date.now, ({ namespace }) => {
+    namespaces.add(namespace);
+    if (isSelected(namespace)) counts.expired += 1;
+  });
+  for await (const writes of parts) {
+    for (const write of writes) {
+      if ('gone' in write) continue;
+      namespaces.add(write.namespace);
+      if (!isSelected(write.namespace)) continue;
+      counts.live += 1;
+      slots.add(write);
+    }
+  }
+  return { ...counts, slotBytes: slots.bytes, namespaces };
+}

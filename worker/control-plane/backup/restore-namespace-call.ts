@@ -1,0 +1,35 @@
+// The call that writes an export's keys into one namespace of a deployment that keeps serving. Unlike a whole restore, it
+// leaves no marker and replaces no shard.
+
+import * as z from 'zod';
+import { type NamespaceRestored, namespaceRestoredSchema } from '../../../core/api/backup.ts';
+import { latestShardMap } from '../../api/call-object.ts';
+import { json, type Operation, operation } from '../../api/operation.ts';
+import { kvNamespace } from '../../kv/store/kv-address.ts';
+import { loadPairs } from '../../kv/store/load-pairs.ts';
+
+export const RESTORE_NAMESPACE_CALL: Operation = operation({
+  method: 'POST',
+  path: '/v1/namespaces/{namespace}/restore',
+  allowed: [],
+  summary:
+    'Writes entries of an export into their namespace, not atomically. The body is that of `restores/{id}/pairs`.',
+  query: z.strictObject({
+    existing: z.enum(['keep', 'overwrite']).default('keep').describe('What happens to a key that exists.'),
+  }),
+  body: { type: 'bytes' },
+  answers: {
+    200: { description: 'All are written or skipped.', schema: namespaceRestoredSchema },
+    507: { description: 'A shard is full. Some may be written.' },
+  },
+  async handle(call) {
+    const namespace = kvNamespace(call.path.namespace);
+    const kept = await loadPairs(
+      call,
+      await latestShardMap(call),
+      (write) => (write.namespace === namespace ? null : `"namespace" must be "${namespace}"`),
+      call.query.existing === 'keep' ? { type: 'absent' } : null,
+    );
+    return json<NamespaceRestored>({ kept });
+  },
+});
