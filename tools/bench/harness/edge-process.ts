@@ -37,6 +37,8 @@ export interface EdgeProcessOptions {
   readonly processes?: number | 'as the product chooses';
   /** Listens for Redis clients too. */
   readonly redis?: boolean;
+  /** The folder for scheduled backups. */
+  readonly backups?: string;
   /** The folder of another checkout to start, with its dependencies installed. */
   readonly checkout?: string;
 }
@@ -50,6 +52,7 @@ export async function startEdgeProcess(options: EdgeProcessOptions = {}): Promis
   // The torture lab starts the product hundreds of times.
   env.NODE_COMPILE_CACHE ??= join(repository, 'node_modules/.cache/node');
   const own = ['--port', '0', '--state', stateDir, '--config', configFile];
+  if (options.backups) own.push('--backups', options.backups);
   if (options.redis) own.push('--redis-port', '0');
   if (options.processes !== 'as the product chooses') own.push('--processes', String(options.processes ?? 1));
   const args = ['local/start.ts', '--no-mocks', ...own];

@@ -18,14 +18,15 @@ const READS_AT_ONCE = 8;
 /** An expiry is known only as the time left when the pair was read. */
 const SAME_EXPIRY_MS = 10_000;
 
+/** Runs an admin command. Rejects if it fails. */
+export async function roundel({ url, token }: EdgeProcess, ...args: string[]): Promise<void> {
+  const env = { ...process.env, ROUNDEL_URL: url, ROUNDEL_TOKEN: token };
+  await promisify(execFile)(process.execPath, ['local/cli.ts', ...args], { cwd: repository, env });
+}
+
 export async function copyByExport(from: EdgeProcess, to: EdgeProcess, file: string): Promise<void> {
-  for (const [command, { url, token }] of [
-    ['export', from],
-    ['restore', to],
-  ] as const) {
-    const env = { ...process.env, ROUNDEL_URL: url, ROUNDEL_TOKEN: token };
-    await promisify(execFile)(process.execPath, ['local/cli.ts', command, file], { cwd: repository, env });
-  }
+  await roundel(from, 'export', file);
+  await roundel(to, 'restore', file);
 }
 
 /** All pairs without a group, by "NAMESPACE/KEY". The lab has only a few namespaces. */

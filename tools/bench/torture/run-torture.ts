@@ -3,6 +3,7 @@ import type { Command } from 'commander';
 import type { LabOptions, LabReport } from '../harness/lab.ts';
 import { describeEnvironment } from '../report/environment.ts';
 import { namedList, numberWithin } from '../support/list-options.ts';
+import { type BackupFigures, runBackups } from './run-backups.ts';
 import { type ResizingFigures, runResizing } from './run-resizing.ts';
 import { runStorage, type StorageFigures } from './run-storage.ts';
 
@@ -15,36 +16,55 @@ export const SCENARIOS = [
     name: 'resizing',
     summary: 'transfers, counters, locks and a watch while shards go 1 → 4 → 2; kills in each phase of a job',
   },
+  {
+    name: 'backups',
+    summary: 'losses, shard resets, scheduled backups, resizes, kills and restores in random order',
+  },
 ] as const;
 
 export interface TortureFlags {
   readonly scenario?: readonly (typeof SCENARIOS)[number][];
   readonly kills?: number;
+  readonly steps?: number;
 }
 
 /** It has the fields of the scenarios that ran, and the numbers of all. */
 export interface TortureReport extends LabReport<'torture'>, Partial<Omit<StorageFigures, 'numbers'>> {
-  /** In each scenario. */
+  /** In each of `storage` and `resizing`. */
   readonly kills: number;
   readonly resizing?: Omit<ResizingFigures, 'numbers'>;
+  readonly backups?: Omit<BackupFigures, 'numbers'>;
 }
 
 export function addTortureOptions(command: Command): void {
   command
     .option('--scenario <names>', 'with commas (default: all)', namedList('scenario', SCENARIOS))
-    .option('--kills <n>', 'in each scenario (default: 100; --quick: 10)', (text) =>
+    .option('--kills <n>', 'in storage and in resizing (default: 100; --quick: 10)', (text) =>
       numberWithin(text, 1, 10_000, true),
+    )
+    // Each reset and restore uses one of a shard's generations of fencing tokens.
+    .option('--steps <n>', 'in backups (default: 60; --quick: 10)', (text) =>
+      numberWithin(text, 1, 200, true),
     );
 }
 
 export async function runTorture(options: LabOptions & TortureFlags): Promise<TortureReport> {
-  const { quick, seed, scenario = SCENARIOS, kills = quick ? 10 : 100 } = options;
+  const { quick, seed, scenario = SCENARIOS, kills = quick ? 10 : 100, steps = quick ? 10 : 60 } = options;
   const runs = (name: string) => scenario.some((one) => one.name === name);
   const environment = describeEnvironment({ seed, quick }, ['workerd']);
   const storage = runs('storage') ? await runStorage(options, kills) : { numbers: [] };
-  const report = { lab: 'torture', environment, kills, ...storage } as const;
-  if (!runs('resizing')) return report;
-  const { numbers, ...resizing } = await runResizing(options, kills);
-  const named = numbers.map((one) => ({ ...one, figure: `resizing: ${one.figure}` }));
-  return { ...report, resizing, numbers: [...report.numbers, ...named] };
+  let report: TortureReport = { lab: 'torture', environment, kills, ...storage };
+  const withRows = (name: string, rows: TortureReport['numbers']) => [
+    ...report.numbers,
+    ...rows.map((one) => ({ ...one, figure: `${name}: ${one.figure}` })),
+  ];
+  if (runs('resizing')) {
+    const { numbers, ...resizing } = await runResizing(options, kills);
+    report = { ...report, resizing, numbers: withRows('resizing', numbers) };
+  }
+  if (runs('backups')) {
+    const { numbers, ...backups } = await runBackups(options, steps);
+    report = { ...report, backups, numbers: withRows('backups', numbers) };
+  }
+  return report;
 }

@@ -6,7 +6,25 @@ import type { TortureReport } from './run-torture.ts';
 export const torturePlots = (report: TortureReport): Plot[] => [
   ...storagePlots(report),
   ...resizingPlots(report),
+  ...backupPlots(report),
 ];
+
+function backupPlots({ backups }: TortureReport): Plot[] {
+  if (backups === undefined) return [];
+  return [
+    {
+      kind: 'dots',
+      title: 'Steps of the backup drill',
+      sentence:
+        backups.violation === null
+          ? 'After every step, a retained file had all keys of the last good backup.'
+          : `The drill failed at ${backups.violation}.`,
+      axis: { label: 'steps', scale: 'linear' },
+      series: ['counted'],
+      rows: Object.entries(backups.steps).map(([label, steps]) => ({ label, values: [steps] })),
+    },
+  ];
+}
 
 function resizingPlots({ resizing }: TortureReport): Plot[] {
   if (resizing === undefined) return [];
@@ -49,6 +67,7 @@ export function tortureTable({
   lost = [],
   wrong = [],
   resizing,
+  backups,
 }: TortureReport): string {
   return [
     'Torture: workerd killed and started again on the same disk, under writes, reads and locks of HTTP and Redis clients.',
@@ -60,5 +79,6 @@ export function tortureTable({
     ...lost.map((key) => `lost: ${key}`),
     ...wrong.map((key) => `wrong: ${key}`),
     ...(resizing?.violations ?? []).map((text) => `resizing: ${text}`),
+    ...(backups?.violation ? [`backups: ${backups.violation}`] : []),
   ].join('\n');
 }
