@@ -40,7 +40,7 @@ async function backedUp({ onTestFinished }: TestContext) {
   return { product, api, folder, files, last, rotate, good: await last(), roundel: roundelAt(product) };
 }
 
-it('stays through lost objects and failed restores, until its own restore has a backup', async (context) => {
+it('stays through lost objects and failed or partial restores, until its own restore has a backup', async (context) => {
   const { expect } = context;
   const { product, api, folder, files, rotate, good, roundel } = await backedUp(context);
   expect(await api.status()).not.toHaveProperty('heldBackups');
@@ -70,6 +70,7 @@ it('stays through lost objects and failed restores, until its own restore has a 
     stderr: expect.stringContaining(good),
   });
   expect(await roundel('restore', join(folder, good), '--dry-run')).toMatchObject({ status: 0 });
+  expect(await roundel('restore', join(folder, good), '--namespace', 'shop')).toMatchObject({ status: 0 });
   expect(await roundel('restore', join(folder, good), '--namespace', 'shop')).toMatchObject({ status: 0 });
   await rotate();
   expect(files()).toContain(good);
