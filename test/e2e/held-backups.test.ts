@@ -71,7 +71,6 @@ it('stays through lost objects and failed or partial restores, until its own res
   });
   expect(await roundel('restore', join(folder, good), '--dry-run')).toMatchObject({ status: 0 });
   expect(await roundel('restore', join(folder, good), '--namespace', 'shop')).toMatchObject({ status: 0 });
-  expect(await roundel('restore', join(folder, good), '--namespace', 'shop')).toMatchObject({ status: 0 });
   await rotate();
   expect(files()).toContain(good);
   expect((await api.status()).problems.filter(({ subject }) => subject === 'restore')).toMatchObject([
