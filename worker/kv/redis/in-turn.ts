@@ -11,7 +11,7 @@ import { answerCommand } from './answer-command.ts';
 import { COMMAND_STEPS, pacerOf, SHARD_CALL_STEPS } from './pacer.ts';
 import { quickWrite } from './quick-writes.ts';
 import type { RedisStore } from './redis-store.ts';
-import type { AnyReply } from './reply-chunks.ts';
+import { type AnyReply, sizeOf } from './reply-chunks.ts';
 
 const TOGETHER_MAX = 100;
 /** A few commands on several keys would conflict with other writers more often, and save little. */
@@ -29,9 +29,11 @@ export async function* answerInTurn(
     const { together, alike } = nextGroup(requests.slice(at, at + TOGETHER_MAX));
     const answered = together !== null && alike.length > 1 ? await tried(() => together(store, alike)) : null;
     for (const [i, request] of alike.entries()) {
-      yield answered === null ? await answerOne(store, request) : (answered[i] ?? null);
+      const reply = answered === null ? await answerOne(store, request) : (answered[i] ?? null);
+      yield reply;
       const callSteps = answered === null || i === 0 ? SHARD_CALL_STEPS : 0;
-      if (++at < requests.length) await pacer.spend(callSteps + COMMAND_STEPS + requestBytes(request));
+      if (++at === requests.length) return;
+      await pacer.spend(callSteps + COMMAND_STEPS + requestBytes(request) + sizeOf(reply));
     }
   }
 }
