@@ -62,6 +62,7 @@ interface Round {
 
 async function runRound(edge: EdgeProcess, workload: Workload, getPage: () => Promise<void>): Promise<Round> {
   const setup = prepare(edge, 'RESP', [['FLUSHDB'], ...(workload.setup?.() ?? [])]);
+  await untilIdle(edge);
   const setupError = setup.errorIn(await setup.send());
   if (setupError !== null) throw new Error(`Cannot set up "${titleOf(workload)}": ${setupError}`);
   const request = prepare(edge, workload.via, workload.commands());
@@ -96,7 +97,7 @@ export async function longestDelay<T>(
   return { result, delayMs };
 }
 
-/** Shards store the setup's writes and remove flushed keys in the background, which is no work of the measured request. */
+/** Shards finish earlier writes and remove flushed keys in the background, which is no work of the next request. */
 async function untilIdle(edge: EdgeProcess): Promise<void> {
   for (let i = 0; i < IDLE.samplesMax; i++) {
     const beforeMs = cpuMsOf(edge);
