@@ -113,8 +113,8 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
     return this.#jobs.job(request, progress);
   }
 
-  shardJob(): Promise<ShardJob> {
-    return this.#jobs.describe();
+  shardJob(withDisk = false): Promise<ShardJob> {
+    return this.#jobs.describe(withDisk);
   }
 
   cancelJob(): Promise<'cancelled' | 'no-job' | 'too-late'> {

@@ -35,10 +35,18 @@ export const shardJobSchema = z
   })
   .meta({ id: 'ShardJob' });
 
+const diskSchema = z
+  .object({
+    freeBytes: z.int(),
+    reservedBytes: z.int().describe('The part of the free space that jobs do not use.'),
+  })
+  .meta({ id: 'DiskSpace', description: 'The disk of the state directory. Absent on Cloudflare.' });
+
 export const shardJobStateSchema = z.object({
   job: z.union([shardJobSchema, z.null()]),
   layout: layoutSchema.meta({ description: 'The shards in use when no job runs.' }),
   layoutText: z.string().describe('Human-readable description.'),
+  disk: diskSchema.optional(),
 });
 
 const amount = z.int().nullable();
@@ -49,9 +57,12 @@ export const resizePreviewSchema = z
     pairs: amount.describe('Keys to copy. Here and below, null means that a shard did not respond.'),
     bytes: amount.describe('Their size.'),
     responses: amount.describe('Cached responses that would be dropped, and fetched again on demand.'),
+    diskBytes: amount.optional().describe('Estimated disk space for all new replicas. Absent on Cloudflare.'),
+    disk: diskSchema.optional(),
   })
   .meta({ description: 'Absent if the shards stay as they are.' });
 
+export type DiskSpace = Infer<typeof diskSchema>;
 export type ShardJobStatus = Infer<typeof shardJobSchema>;
 export type ShardJobState = Infer<typeof shardJobStateSchema>;
 export type ResizePreview = Infer<typeof resizePreviewSchema>;

@@ -1,11 +1,12 @@
 // Decides what a change of the configuration means for the shards: nothing, a new first layout, or a resize job.
-import type { ResizePreview } from '../api/shard-job.ts';
+import type { DiskSpace, ResizePreview } from '../api/shard-job.ts';
 import type { ConfigEdit } from '../config/edit.ts';
 import type { FieldError } from '../config/schema/field-error.ts';
 import { jsonEquals } from '../config/schema/json.ts';
 import type { ShardsOfState } from '../config/validate/shards-of-state.ts';
 import { layoutAsked, type Stated, unusedShards } from '../resharding/job/asked-layout.ts';
-import { costOf, type Sizes, tooFewShards } from '../resharding/job/fullness.ts';
+import { diskShortage } from '../resharding/job/disk-space.ts';
+import { costOf, diskCostOf, type Sizes, tooFewShards } from '../resharding/job/fullness.ts';
 import type { Job } from '../resharding/job/job.ts';
 import { layoutText } from '../resharding/job/layout-text.ts';
 
@@ -17,6 +18,8 @@ export interface CurrentShards {
   hasReplicas(): boolean;
   /** Null until a plan needs them, because measuring them calls every replica. */
   readonly sizes: Sizes | null;
+  /** Measured with the sizes, and only when self-hosted. */
+  readonly disk?: DiskSpace;
 }
 
 export type AcceptedResize =
@@ -45,7 +48,7 @@ export interface ShardsEdit {
 }
 
 export function planResize({ edit, before, stated, isFile }: ShardsEdit, shards: CurrentShards): ResizePlan {
-  const { job, sizes } = shards;
+  const { job, sizes, disk } = shards;
   const from = targetLayout(shards);
   const layout = layoutAsked(edit, before, stated, from);
   if (jsonEquals(layout, from)) return { type: 'none', warnings: unusedShards(stated, from) };
@@ -63,7 +66,20 @@ export function planResize({ edit, before, stated, isFile }: ShardsEdit, shards:
   if (isUsed && sizes === null) return { type: 'needs-sizes' };
   const error = tooFewShards(from, layout, sizes ?? []);
   if (error !== null) return { type: 'too-full', error };
-  const preview = { to: layout, toText: layoutText(layout), ...costOf(from, layout, sizes ?? []) };
+  const diskBytes = diskCostOf(from, layout, sizes ?? []);
+  const shortage = diskShortage(diskBytes, disk);
+  if (shortage !== null) {
+    const refusal = { path: 'shards', message: `resharding to ${layoutText(layout)} ${shortage}` };
+    // A lack of space for the job must not keep the service from starting.
+    if (isFile) return { type: 'none', warnings: [refusal, ...unusedShards(stated, from)] };
+    return { type: 'too-full', error: refusal };
+  }
+  const preview = {
+    to: layout,
+    toText: layoutText(layout),
+    ...costOf(from, layout, sizes ?? []),
+    ...(disk && { disk, diskBytes: sizes?.includes(null) ? null : diskBytes }),
+  };
   return { type: isUsed ? 'job' : 'recreate', layout, preview, warnings: unusedShards(stated, layout) };
 }
 

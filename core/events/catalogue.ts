@@ -335,6 +335,13 @@ export const CATALOGUE = {
     when: 'the job was cancelled',
     message: ({ kind }: With<'kind'>) => `the ${kind === 'restore' ? 'restore' : 'resharding'} is cancelled`,
   },
+  'growth-refused': {
+    severity: 'warning',
+    when: '[automatic growth](resharding.md#automatic-growth) is due, but does not fit on the disk',
+    message: ({ reason }: With<'reason'>) => `automatic growth ${plain(reason)}`,
+    endedBy: ['shards-changing'],
+    repeats: 'by-type',
+  },
   'directory-recovered': {
     severity: 'warning',
     when: "the Directory's storage was lost or rolled back, and it [recovered](disaster-recovery.md#the-directory)",

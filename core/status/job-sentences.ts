@@ -1,8 +1,8 @@
 // A change of the shards in words, for the terminal and the dashboard.
 import type { ResizePreview, ShardJobStatus } from '../api/shard-job.ts';
+import { megabytes } from '../text/megabytes.ts';
 import { plain } from '../text/plain-text.ts';
 
-const megabytes = (bytes: number): string => `${(bytes / 1e6).toFixed(1)} MB`;
 const many = (count: number | null, noun: string): string =>
   count === null
     ? `an unknown number of ${noun}s`
@@ -37,7 +37,11 @@ export function jobProgress({
   return waitsFor === null ? doing : `${doing}; waiting for ${plain(waitsFor)}`;
 }
 
-export function resizeSentence({ toText, pairs, bytes, responses }: ResizePreview): string {
+export function resizeSentence({ toText, pairs, bytes, responses, diskBytes, disk }: ResizePreview): string {
   const copied = `${many(pairs, 'key')} to copy${bytes ? ` (${megabytes(bytes)})` : ''}`;
-  return `Resharding to ${plain(toText)}: ${copied}, ${many(responses, 'cached response')} to fetch again.`;
+  const space =
+    diskBytes && disk
+      ? ` It needs about ${megabytes(diskBytes)} of disk space for all replicas; ${megabytes(disk.freeBytes)} are free.`
+      : '';
+  return `Resharding to ${plain(toText)}: ${copied}, ${many(responses, 'cached response')} to fetch again.${space}`;
 }

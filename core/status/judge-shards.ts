@@ -3,6 +3,7 @@
 import type { Status } from '../api/status.ts';
 import { detailOf } from '../events/event.ts';
 import { CROWDED_RATIO, DEFAULT_LIMITS } from '../replication/state/limits.ts';
+import { DISK_SPACE } from '../resharding/job/disk-space.ts';
 import { isLopsided } from '../resharding/job/fullness.ts';
 import { REST_OF_FILE } from '../resharding/job/job.ts';
 import { counted, listed, plain } from '../text/plain-text.ts';
@@ -139,11 +140,13 @@ export function judgeJob({ job }: Known, commands: Commands): Problem[] {
   if (!job?.waitsFor) return [];
   const what = `The ${JOB_NAMES[job.kind]} is waiting for ${plain(job.waitsFor)}`;
   const cancel = job.canCancel ? `. To cancel it: ${commands.delete('shards', 'job')}` : '';
-  const todo =
+  let todo =
     job.waitsFor === REST_OF_FILE
       ? 'No action needed while that command runs. If it was interrupted, run it again: ' +
         `until then, other jobs and automatic growth are blocked${cancel}`
       : 'No action needed if that is temporary: the job continues ' +
         `automatically. Check the replicas: ${commands.get('shards')}${cancel}`;
+  if (job.waitsFor === DISK_SPACE)
+    todo = `Free space on the disk of the state directory, or enlarge it: the job continues automatically${cancel}`;
   return [{ severity: 'warning', subject: 'shards', since: null, event: null, what, todo }];
 }

@@ -5,10 +5,9 @@ import { homeProblem } from '../../core/config/named-objects.ts';
 import type { FieldError } from '../../core/config/schema/field-error.ts';
 import type { AcceptedChange, ChangeSource } from '../../core/directory/plan-config-change.ts';
 import { type Stated, statedAs } from '../../core/resharding/job/asked-layout.ts';
-import type { Sizes } from '../../core/resharding/job/fullness.ts';
 import type { ChangeAnswer, ChangeRequest } from '../interfaces/directory.ts';
 import type { DirectoryState } from './directory-state.ts';
-import type { ShardJobs } from './shard-jobs.ts';
+import type { Measurements, ShardJobs } from './shard-jobs.ts';
 
 type Source =
   | { readonly type: Exclude<ChangeSource, 'file'> }
@@ -83,7 +82,7 @@ export class Configuration {
     const { witnesses } = this.#state;
     await witnesses.ready();
     let result = this.#change(request, source, null);
-    while (result.type === 'needs-sizes') result = this.#change(request, source, await this.#jobs.sizes());
+    while (result.type === 'needs-sizes') result = this.#change(request, source, await this.#jobs.measure());
     if (result.type === 'changed' || result.type === 'unchanged') await witnesses.confirm();
     return result;
   }
@@ -95,7 +94,7 @@ export class Configuration {
   #change(
     request: ChangeRequest,
     source: Source,
-    sizes: Sizes | null,
+    measured: Measurements | null,
   ): ChangeAnswer | { readonly type: 'needs-sizes' } {
     const { ctx, env, rules, versions, config, shards, deliveries } = this.#state;
     const plan = rules.planConfigChange(request, source.type, {
@@ -107,7 +106,7 @@ export class Configuration {
         layout: shards.settings(),
         job: shards.book().job,
         hasReplicas: () => shards.hasBirths(),
-        sizes,
+        ...(measured ?? { sizes: null }),
       },
       env,
     });

@@ -15,6 +15,7 @@ import { ConfigAdopter } from './config-adopter.ts';
 import { CurrentConfig } from './current-config.ts';
 import { Deliveries } from './deliveries.ts';
 import { EndedSessions } from './ended-sessions.ts';
+import type { DiskEnv } from './host-disk.ts';
 import { JobDesk } from './job-desk.ts';
 import { guardJurisdiction } from './jurisdiction-guard.ts';
 import { MetaStore, randomId } from './meta-store.ts';
@@ -25,7 +26,7 @@ import { VerdictStore } from './verdict-store.ts';
 import { VersionStore } from './version-store.ts';
 import { type Acquaintance, newAcquaintance, WitnessLink } from './witness-link.ts';
 
-export interface DirectoryEnv extends ReminderEnv {
+export interface DirectoryEnv extends ReminderEnv, DiskEnv {
   readonly DIRECTORY: DurableObjectNamespace;
   readonly SHARD_REPLICA: DurableObjectNamespace;
   readonly HEALTH_MONITOR: DurableObjectNamespace;

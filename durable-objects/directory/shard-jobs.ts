@@ -1,9 +1,11 @@
 // The Directory's side of resizes and restores. It stores each step of the job (core/resharding/job), which the resize
 // driver carries out, and starts a resize by itself when a shard is near capacity.
+import type { DiskSpace } from '../../core/api/shard-job.ts';
 import type { ShardsOfState } from '../../core/config/validate/shards-of-state.ts';
 import type { Progress } from '../../core/resharding/job/calls.ts';
 import { describeJob } from '../../core/resharding/job/describe-job.ts';
-import { costOf, grownLayout, type Sizes } from '../../core/resharding/job/fullness.ts';
+import { diskShortage } from '../../core/resharding/job/disk-space.ts';
+import { costOf, diskCostOf, grownLayout, type Sizes } from '../../core/resharding/job/fullness.ts';
 import type { JobRequest, JobView } from '../../core/resharding/job/job.ts';
 import { eventsOfJob } from '../../core/resharding/job/job-events.ts';
 import { layoutText } from '../../core/resharding/job/layout-text.ts';
@@ -11,21 +13,33 @@ import { hasPoolInTrouble } from '../../core/resharding/job/origin-trouble.ts';
 import type { ShardJob } from '../interfaces/directory.ts';
 import { statusOfMembers } from '../shared/primary-client.ts';
 import type { DirectoryState } from './directory-state.ts';
+import { HostDisk } from './host-disk.ts';
 
 /** The author of a resize that automatic growth has started. */
 const BY_GROWTH = 'growth';
 /** Without this pause, the next report of a full shard would undo an operator's cancel. */
 const PAUSE_AFTER_CANCEL_MS = 24 * 3_600_000;
 
+export interface Measurements {
+  readonly sizes: Sizes;
+  readonly disk?: DiskSpace;
+}
+
 export class ShardJobs {
   readonly #state: DirectoryState;
+  readonly #disk: HostDisk;
 
   constructor(state: DirectoryState) {
     this.#state = state;
+    this.#disk = new HostDisk(state.env);
   }
 
   async job(request: JobRequest, progress?: Progress): Promise<JobView> {
     const { env, shards, versions, jobProgress, healthStatuses } = this.#state;
+    // Nobody acts on the response to a progress report.
+    const isCopying = shards.book().job?.pairs?.phase === 'copying';
+    const disk =
+      isCopying && request.type === 'read' && progress === undefined ? await this.#disk.read() : {};
     // A read waits for a witness too: the driver acts on it, and a recovery must not take that back.
     const { state, isAccepted } = await this.#state.witnessed(() => ({
       isAccepted: this.#decide(request, progress),
@@ -34,6 +48,7 @@ export class ShardJobs {
     const config = this.#state.config.orEmpty();
     return {
       ...state,
+      ...disk,
       isAccepted,
       nowMs: Date.now(),
       settledAt: env.ROUNDEL_ONE_RELEASE ? 0 : jobProgress.settledAt(),
@@ -43,10 +58,11 @@ export class ShardJobs {
     };
   }
 
-  async describe(): Promise<ShardJob> {
+  async describe(withDisk: boolean): Promise<ShardJob> {
     await this.#state.witnesses.ready();
+    const disk = withDisk ? await this.#disk.read() : {};
     const layout = this.#state.shards.settings();
-    return { job: this.status(), layout, layoutText: layoutText(layout), map: this.#state.map() };
+    return { job: this.status(), layout, layoutText: layoutText(layout), map: this.#state.map(), ...disk };
   }
 
   status(): ShardJob['job'] {
@@ -73,8 +89,13 @@ export class ShardJobs {
     this.#decide({ type: 'begin', kind: 'resize', by, layout }, { totalBytes: bytes ?? 0 });
   }
 
+  async measure(): Promise<Measurements> {
+    const [sizes, disk] = await Promise.all([this.#sizes(), this.#disk.read()]);
+    return { sizes, ...disk };
+  }
+
   /** Calls every replica. */
-  sizes(): Promise<Sizes> {
+  #sizes(): Promise<Sizes> {
     const { shards, env } = this.#state;
     return Promise.all(
       shards.map().groups.map(async (group) => {
@@ -85,7 +106,13 @@ export class ShardJobs {
         if (newest === undefined) return null;
         const { entries, bytes, pairBytes = group.holds === 'responses' ? 0 : bytes } = newest;
         const isCrowded = replicas.some((status) => status.isCrowded);
-        return { ...(group.holds && { holds: group.holds }), entries, pairBytes, isCrowded };
+        return {
+          ...(group.holds && { holds: group.holds }),
+          entries,
+          pairBytes,
+          responseBytes: bytes - pairBytes,
+          isCrowded,
+        };
       }),
     );
   }
@@ -99,12 +126,17 @@ export class ShardJobs {
     const { shards } = this.#state;
     if (!this.#mayGrow() || !shards.hasBirths()) return;
     const from = shards.settings();
-    const sizes = await this.sizes();
+    const { sizes, disk } = await this.measure();
     await this.#state.witnessed(() => {
       const layout = grownLayout(shards.settings(), this.#countMax(), sizes);
       // Another job may have begun, or even ended, while the shards were measured.
       if (layout === null || from !== shards.settings() || !this.#mayGrow()) return;
-      this.beginResize(BY_GROWTH, layout, costOf(from, layout, sizes).bytes);
+      const reason = diskShortage(diskCostOf(from, layout, sizes), disk);
+      if (reason === null) this.beginResize(BY_GROWTH, layout, costOf(from, layout, sizes).bytes);
+      else
+        this.#state.recordEvents([
+          { at: Date.now(), type: 'growth-refused', subject: 'shards', detail: { reason } },
+        ]);
     });
   }
 

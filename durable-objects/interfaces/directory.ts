@@ -191,7 +191,7 @@ export interface DirectoryRpc {
   /** Reads or moves on a change of the shards. Answers once a witness has the state. Earlier releases lack this call. */
   job(request: JobRequest, progress?: Progress): Promise<JobView>;
   /** For display: it does not wait for a witness. Earlier releases lack this call. */
-  shardJob(): Promise<ShardJob>;
+  shardJob(withDisk?: boolean): Promise<ShardJob>;
   /** Also takes back what the configuration says about the job's shards. */
   cancelJob(): Promise<'cancelled' | 'no-job' | 'too-late'>;
   /** Called by a primary whose pairs call for more shards. Starts a job if `shards.countMax` allows it. */

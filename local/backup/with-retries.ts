@@ -32,8 +32,8 @@ export const patiently = <T>(
   onRetry: (error: ApiError) => void,
 ): Promise<T> => withRetries(() => call({ signal: AbortSignal.timeout(CALL_TIMEOUT_MS) }), onRetry);
 
-/** Only an operator can mend a full shard or a lost majority. */
+/** Only an operator can mend a full shard, a full disk or a lost majority. */
 function mayPass({ status, code, message }: ApiError): boolean {
-  if (code === 'full' || message.includes('(majority-lost)')) return false;
+  if (code === 'full' || code === 'disk-full' || message.includes('(majority-lost)')) return false;
   return status === 0 || status === 408 || status === 429 || status >= 500;
 }

@@ -7,6 +7,7 @@ import { isAccessLine } from '../../core/access-log/access-line.ts';
 import { ADDRESS_FILE } from '../admin/connection.ts';
 import { serveBackupFolder } from '../backup/backup-folder.ts';
 import { monitorDisk } from '../supervision/disk-monitor.ts';
+import { measureDisk, serveDiskSpace } from '../supervision/disk-service.ts';
 import { EventPoster } from '../supervision/event-poster.ts';
 import { monitorState } from '../supervision/state-monitor.ts';
 import { Supervisor } from '../supervision/supervisor.ts';
@@ -112,6 +113,8 @@ async function start(options: StartOptions): Promise<void> {
   const backups =
     options.backups === null ? null : await serveBackupFolder(resolve(folder, options.backups), state.path);
   undo.push(() => backups?.close());
+  const disk = await serveDiskSpace(() => measureDisk(state.path));
+  undo.push(disk.close);
 
   let config: InitialConfig | null = file;
   if (options.mocks) {
@@ -146,6 +149,7 @@ async function start(options: StartOptions): Promise<void> {
     },
     roles: rolesOf(processes),
     backupsSocket: backups?.socket,
+    diskAddress: disk.address,
     ports: [options.port],
     redisPort: options.redisPort ?? undefined,
     prepare: config && adoptionOf(config, state.path, say),

@@ -37,6 +37,7 @@ export interface ServeOptions {
   readonly prepare?: ((control: Control) => Promise<void>) | null;
   readonly network?: WorkerdConfigInput['network'];
   readonly backupsSocket?: WorkerdConfigInput['backupsSocket'];
+  readonly diskAddress?: WorkerdConfigInput['diskAddress'];
   readonly onBuild?: () => void;
   readonly onLine?: (line: string) => void;
 }
@@ -159,6 +160,7 @@ async function bringUp(
       variables: Object.keys(variables),
       network: options.network,
       backupsSocket: options.backupsSocket,
+      diskAddress: options.diskAddress,
     },
     onLine: (line) => {
       if (!files.hear(line)) onLine(line);

@@ -35,6 +35,8 @@ export interface WorkerdConfigInput {
   readonly variables: readonly string[];
   /** Unix socket of `--backups` (local/backup/backup-folder.ts). */
   readonly backupsSocket?: string | undefined;
+  /** HOST:PORT of local/supervision/disk-service.ts. Without it, jobs do not check the disk. */
+  readonly diskAddress?: string | undefined;
   /** The script of the connection pool. Without it, each request over a socket has a connection of its own. */
   readonly connections?: string | undefined;
   /** For one of several processes. */
@@ -84,6 +86,7 @@ export function workerdConfig(input: WorkerdConfigInput): string {
     bundle,
     amongOthers,
     backupsSocket,
+    diskAddress,
     connections,
     network = (): EdgeNetwork => ({}),
   } = input;
@@ -112,6 +115,7 @@ export function workerdConfig(input: WorkerdConfigInput): string {
       : []),
     ...(isPlain(edge) && connections ? [CONNECTIONS_BINDING] : []),
     ...(backupsSocket ? ['(name = "BACKUP_FOLDER", service = "backups")'] : []),
+    ...(diskAddress ? ['(name = "ROUNDEL_DISK", service = "disk-space")'] : []),
     ...(network(edge).bindings ?? []),
     ...(amongOthers && amongOthers.otherSockets.length > 0 ? [othersBinding(amongOthers)] : []),
   ];
@@ -166,6 +170,7 @@ export function workerdConfig(input: WorkerdConfigInput): string {
     ...(backupsSocket
       ? [`(name = "backups", external = (address = ${text(`unix:${backupsSocket}`)}, http = ()))`]
       : []),
+    ...(diskAddress ? [`(name = "disk-space", external = (address = ${text(diskAddress)}, http = ()))`] : []),
     ...(amongOthers ? [doorService(amongOthers, wrangler), ...otherServices(amongOthers)] : []),
   ];
   const disk = `(name = "objects", disk = (path = ${text(input.objectsFolder)}, writable = true))`;

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import type { ConfigDocument } from '../../core/config/schema/schema.ts';
 import { serveBackupFolder } from '../../local/backup/backup-folder.ts';
 import { adoptConfig } from '../../local/start/adopt-config.ts';
+import { type MeasuredDisk, serveDiskSpace } from '../../local/supervision/disk-service.ts';
 import { callEdge } from '../../local/workerd/call-edge.ts';
 import { type ServedEdge, serveEdge } from '../../local/workerd/serve-edge.ts';
 import { openStateFolder, type StateFolder } from '../../local/workerd/state-folder.ts';
@@ -56,6 +57,8 @@ export interface ProductOptions {
   readonly stateDir?: string;
   /** As `--backups`. */
   readonly backupsFolder?: string;
+  /** Measures the disk in place of the supervisor. Without it, jobs do not check the disk. */
+  readonly disk?: () => Promise<MeasuredDisk>;
   /** Service bindings by name. Each leads to one HOST:PORT whatever the URL; on Cloudflare, through a Worker's cache. */
   readonly services?: Readonly<Record<string, string>>;
   /** More ROUNDEL_… bindings. An empty ROUNDEL_ADMIN_TOKEN leaves the edge without one. */
@@ -112,6 +115,7 @@ export async function startProduct(options: ProductOptions = {}): Promise<Produc
   const stateDir = options.stateDir ?? mkdtempSync(join(tmpdir(), 'roundel-test-'));
   const config = typeof options.config === 'function' ? options.config(origins) : options.config;
   const backups = options.backupsFolder ? await serveBackupFolder(options.backupsFolder, stateDir) : null;
+  const disk = options.disk ? await serveDiskSpace(options.disk) : null;
   const bound = await Promise.all(
     Object.entries(options.services ?? {}).map(async ([name, to]) => [name, (await network?.bind(to)) ?? to]),
   );
@@ -133,6 +137,7 @@ export async function startProduct(options: ProductOptions = {}): Promise<Produc
       redisPort: options.redis ? 0 : undefined,
       variables,
       backupsSocket: backups?.socket,
+      diskAddress: disk?.address,
       roles: PROCESSES > 1 ? ['objects', 'edge'] : ['both'],
       bundle: await bundleOf(entry),
       network: (number) => {
@@ -166,6 +171,7 @@ export async function startProduct(options: ProductOptions = {}): Promise<Produc
     await edge?.workerd.stop();
     state?.release();
     await backups?.close();
+    disk?.close();
     await network?.stop();
     await Promise.all(origins.map((origin) => origin.stop()));
     if (options.stateDir === undefined) rmSync(stateDir, { recursive: true, force: true });

@@ -3,7 +3,8 @@
 // @module-tag slow
 import { evictDurableObject, runInDurableObject } from 'cloudflare:test';
 import { expect, it } from 'vitest';
-import { breakMethod, directoryStub, freshDirectory, replace, stubOf, web } from './stubs.ts';
+import { waitUntil } from '../support/wait-until.ts';
+import { breakMethod, directoryStub, eventsOf, freshDirectory, replace, stubOf, web } from './stubs.ts';
 import { env } from './use-shards.ts';
 
 /** With one shard of each kind that has been used. */
@@ -105,5 +106,27 @@ it('lets automatic growth rest after a cancel, until countMax changes', async ({
   await directory.job({ type: 'end', jobId: job?.id ?? '' });
   expect(await jobAfterReport()).toBeNull();
   await directory.change(patch({ countMax: 4 }));
+  expect(await jobAfterReport()).toMatchObject({ by: 'growth' });
+});
+
+it('grows automatically only if the new shards fit on the disk', async ({ onTestFinished }) => {
+  const { directory, name } = await inUse();
+  const { failing: status, restore } = await breakMethod(stubOf(env.SHARD_REPLICA, 'any'), 'status');
+  onTestFinished(restore);
+  status.mockResolvedValue({ applied: 1, entries: 1, bytes: 7e8, pairBytes: 7e8, isCrowded: true } as never);
+  let freeBytes = 2e9;
+  await runInDurableObject(directoryStub(name), (instance) => {
+    const bindings = (instance as unknown as { env: { ROUNDEL_DISK?: object } }).env;
+    bindings.ROUNDEL_DISK = { fetch: async () => Response.json({ freeBytes, totalBytes: 1e10 }) };
+    onTestFinished(() => void delete bindings.ROUNDEL_DISK);
+  });
+  const jobAfterReport = async () => {
+    await directory.reportCrowded((await directory.shardMap()).groups[0]?.groupId ?? '');
+    return (await directory.shardJob()).job;
+  };
+  await directory.change(patch({ countMax: 2 }));
+  expect(await jobAfterReport()).toBeNull();
+  await waitUntil(async () => (await eventsOf('growth-refused')).length > 0);
+  freeBytes = 4e9;
   expect(await jobAfterReport()).toMatchObject({ by: 'growth' });
 });

@@ -37,6 +37,7 @@ const PROBLEMS = {
   'outcome-unknown': [504, 'The outcome of the write is unknown'],
   'purge-pending': [504, 'The purge is not complete yet'],
   full: [507, 'The shard is full'],
+  'disk-full': [507, 'Not enough disk space'],
 } as const satisfies Record<string, readonly [status: number, title: string]>;
 
 export type ProblemCode = keyof typeof PROBLEMS;

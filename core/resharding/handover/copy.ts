@@ -4,9 +4,11 @@ import { NO_INTAKE } from '../../replication/apply/apply-handover.ts';
 import { chunksOf } from '../../replication/state/body-chunks.ts';
 import type { FeedAnswer } from '../../replication/state/client-requests.ts';
 import type { Command, HandoverPage, Intake } from '../../replication/state/commands.ts';
+import { commandBytes } from '../../replication/state/sizes.ts';
 import { all, type Failed, now, type Progress, sleep, submit } from '../job/calls.ts';
-import type { PairsPart } from '../job/job.ts';
-import type { ShardGroup, ShardMap } from '../job/shard-map.ts';
+import { DISK_SPACE, diskBytesOf, usableBytes } from '../job/disk-space.ts';
+import type { JobView, PairsPart } from '../job/job.ts';
+import type { ShardGroup } from '../job/shard-map.ts';
 import { ask, type HandoverSteps } from './calls.ts';
 import { heirsOf, splitPage } from './split-page.ts';
 
@@ -47,10 +49,14 @@ export class Copy {
   readonly #feeds: readonly Feed[];
   readonly #pairs: PairsPart;
   readonly #survivor: number | undefined;
+  /** The disk space that was usable when this turn began, and the estimate of what its pages have taken. */
+  readonly #usableBytes: number;
+  #usedBytes = 0;
   #calls = 0;
 
   /** `survivor`: the frozen member of the one source. */
-  constructor(map: ShardMap, pairs: PairsPart, survivor?: number) {
+  constructor({ map, disk }: JobView, pairs: PairsPart, survivor?: number) {
+    this.#usableBytes = usableBytes(disk);
     this.#survivor = survivor;
     this.#pairs = pairs;
     this.#feeds = pairs.sources.map((source) => {
@@ -104,8 +110,8 @@ export class Copy {
       const startedAt = yield* now();
       if (startedAt >= goal.until || this.#calls >= goal.callsMax) return { type: 'unfinished' };
       const ends = yield* all(byPlace(open).map((heirs) => this.#carryPage(feed, heirs, goal)));
-      const failed = ends.find((end) => end !== null);
-      if (failed !== undefined) return failed;
+      const stopped = ends.find((end) => end !== null);
+      if (stopped !== undefined) return stopped;
       open = open.filter((heir) => !isThere(heir));
       if (open.length === 0) break;
       if (feed.last?.isCurrent) yield* sleep(POLL_MS);
@@ -117,7 +123,7 @@ export class Copy {
     return { type: 'reached' };
   }
 
-  *#carryPage(feed: Feed, heirs: readonly Heir[], goal: Goal): HandoverSteps<Failed | null> {
+  *#carryPage(feed: Feed, heirs: readonly Heir[], goal: Goal): HandoverSteps<Copied | null> {
     const { source } = feed;
     const { pages, cursor } = heirs[0]?.intake ?? NO_INTAKE;
     const fed = yield* ask(
@@ -127,12 +133,30 @@ export class Copy {
       this.#survivor,
     );
     if (fed.type === 'failed') return blame(`shard ${source.shard}`, fed);
+    // The last pages are small, and clients are waiting for them.
+    const noSpace = goal.final > 0 ? null : this.#claimDisk(source, fed.page);
+    if (noSpace !== null) return noSpace;
     feed.last = fed;
     const partOf = splitPage(fed.page, this.#pairs.slots);
     const ends = yield* all(
       heirs.map((heir) => this.#give(source, heir, pages, partOf(heir.group.shard), fed.isCurrent, goal)),
     );
     return ends.find((end) => end !== null) ?? null;
+  }
+
+  /** Null if the page may be written. A turn takes only half of the space, since the next one measures it again. */
+  #claimDisk({ shard }: ShardGroup, page: HandoverPage): Copied | null {
+    const bytes = page.pairs.reduce(
+      (sum, { value: { body } }) => sum + (body.type === 'chunks' ? body.bytes : 0),
+      commandBytes({ type: 'take', source: shard, after: 0, page }),
+    );
+    const replicas = this.#pairs.targets[0]?.members.length ?? 0;
+    const neededBytes = diskBytesOf({ entries: page.pairs.length, bytes }, { count: 1, replicas });
+    if (neededBytes > this.#usableBytes) return { type: 'failed', detail: DISK_SPACE };
+    if (this.#usedBytes > 0 && this.#usedBytes + neededBytes > this.#usableBytes / 2)
+      return { type: 'unfinished' };
+    this.#usedBytes += neededBytes;
+    return null;
   }
 
   *#give(

@@ -43,7 +43,7 @@ function* resize(view: JobView, job: Job, pairs: PairsPart): HandoverSteps<Pause
   const rest = restAfterFailure(view, pairs);
   const paceMs =
     rest === null ? Math.max(0, pairs.failedAttempts + 1 - FREE_ATTEMPTS) * PACE_MS_PER_ATTEMPT : 0;
-  const copy = new Copy(view.map, pairs);
+  const copy = new Copy(view, pairs);
   const unfinished = (yield* copyOn(copy, paceMs)) ?? rest;
   if (unfinished !== null) return unfinished;
   if (!(yield* holdPurges())) return FOR_A_PURGE;
@@ -73,7 +73,7 @@ function* restore(view: JobView, job: Job, pairs: PairsPart): HandoverSteps<Paus
 function* rebirth(view: JobView, job: Job, pairs: PairsPart): HandoverSteps<Pause> {
   const survivor = yield* chooseSurvivor(view.map, pairs);
   if (survivor.type === 'failed') return waitFor(survivor);
-  const copy = new Copy(view.map, pairs, survivor.member);
+  const copy = new Copy(view, pairs, survivor.member);
   const isReady = function* () {
     return (yield* catchUp(copy, 0)).type === 'reached';
   };

@@ -3,11 +3,13 @@ import type { FieldError } from '../../config/schema/field-error.ts';
 import { type ShardsOfState, shardsAsked } from '../../config/validate/shards-of-state.ts';
 import { CROWDED_RATIO, DEFAULT_LIMITS } from '../../replication/state/limits.ts';
 import { type Holder, mayHold } from '../../sharding/key-owners.ts';
+import { diskBytesOf } from './disk-space.ts';
 import { partsBetween } from './transitions.ts';
 
 export interface GroupSize extends Holder {
   readonly entries: number;
   readonly pairBytes: number;
+  readonly responseBytes: number;
   readonly isCrowded: boolean;
 }
 
@@ -33,6 +35,23 @@ export function costOf(from: ShardsOfState, to: ShardsOfState, sizes: Sizes): Re
     bytes: sum(parts.pairs, 'pairs', 'pairBytes'),
     responses: sum(parts.cache, 'responses', 'entries'),
   };
+}
+
+/**
+ * The disk space that the new shards take while the old ones still exist. The cache counts too, since it fills again. A
+ * shard that did not respond counts as empty.
+ */
+export function diskCostOf(from: ShardsOfState, to: ShardsOfState, sizes: Sizes): number {
+  const parts = partsBetween(from, to);
+  const sizeOf = (kind: 'pairs' | 'responses', field: 'pairBytes' | 'responseBytes') => {
+    const held = sizes.flatMap((size) => (size && mayHold(size, kind) ? [size] : []));
+    const sum = (name: typeof field | 'entries') => held.reduce((all, size) => all + size[name], 0);
+    return { entries: sum('entries'), bytes: sum(field) };
+  };
+  return (
+    (parts.pairs ? diskBytesOf(sizeOf('pairs', 'pairBytes'), to) : 0) +
+    (parts.cache && to.cache ? diskBytesOf(sizeOf('responses', 'responseBytes'), to.cache) : 0)
+  );
 }
 
 /** Only fewer shards are refused: more of them, or the same elsewhere, never make things worse. */

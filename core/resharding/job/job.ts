@@ -1,5 +1,6 @@
 // What the Directory records about a change of the shards, and the requests that move it on. It holds decisions only:
 // how far the copy has come is in the logs of the new groups.
+import type { DiskSpace } from '../../api/shard-job.ts';
 import type { ShardsOfState } from '../../config/validate/shards-of-state.ts';
 import type { LoggedPurge } from '../../purging/only-copy.ts';
 import { mayHold } from '../../sharding/key-owners.ts';
@@ -19,7 +20,7 @@ export interface PairsPart {
   readonly slots: readonly number[];
   /** The newest attempt of this job; 0 = none yet. Numbers grow across jobs, since an unsealed group refuses old ones. */
   readonly attempt: number;
-  /** When it began, by the Directory's clock. */
+  /** When it began or, if it has failed, when it ended. By the Directory's clock. */
   readonly attemptAt: number;
   readonly failedAttempts: number;
   /** Of a restore: the targets have all pairs of the file. */
@@ -135,6 +136,8 @@ export interface JobView extends JobState {
   readonly warmSeconds: number | null;
   /** Some pool has too few healthy backends to take more load. */
   readonly isOriginInTrouble: boolean;
+  /** Only when self-hosted, and only in the response to a plain `read` while keys are being copied. */
+  readonly disk?: DiskSpace;
 }
 
 /** What a restore waits for until it is loaded. Only its client can end that. */

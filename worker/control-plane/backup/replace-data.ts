@@ -2,6 +2,7 @@
 // It is named by the id of its first new group, so that no call can add to, or finish, another restore than its own.
 import type { RestoreBegun } from '../../../core/api/backup.ts';
 import { isHeir } from '../../../core/replication/state/fence.ts';
+import { diskBytesOf, diskShortage } from '../../../core/resharding/job/disk-space.ts';
 import type { Job, JobRequest, JobView, PairsPart } from '../../../core/resharding/job/job.ts';
 import { askDirectory } from '../../api/call-object.ts';
 import type { Call } from '../../api/operation.ts';
@@ -38,6 +39,9 @@ export async function loadReplacing(call: AnyCall, id: string): Promise<void> {
   const view = await askJob(call, { type: 'read' });
   const pairs = pairsOf(view.job, id);
   if (pairs === null || pairs.isLoaded) throw notUnderWay();
+  const bytes = Number(call.request.headers.get('content-length'));
+  const shortage = diskShortage(diskBytesOf({ entries: 0, bytes }, view.layout), view.disk);
+  if (shortage !== null) throw new Problem('disk-full', `The next part of the restore ${shortage}`);
   await loadClosedGroups(call, { epoch: view.map.epoch, slots: pairs.slots, groups: pairs.targets });
 }
 

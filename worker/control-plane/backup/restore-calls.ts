@@ -86,7 +86,11 @@ export const RESTORE_CALLS: readonly Operation[] = [
       'Writes entries of a restore. The body is one line with a JSON list of up to 1,000 entries ' +
       'as in an export, each with `bytes` instead of its value, and then the values.',
     body: { type: 'bytes' },
-    answers: { 204: { description: 'All are written.' }, 409: NOT_UNDER_WAY },
+    answers: {
+      204: { description: 'All are written.' },
+      409: NOT_UNDER_WAY,
+      507: { description: 'A shard is full, or with `replacesData` the disk nearly is.' },
+    },
     async handle(call) {
       const { id = '' } = call.path;
       if (isReplacingId(id)) await loadReplacing(call, id);

@@ -57,10 +57,10 @@ export const SHARDS_CALLS: readonly Operation[] = [
     summary: 'The resharding job, without querying the replicas. Use this endpoint for polling.',
     answers: { 200: { description: '`job` is null if none runs.', schema: shardJobStateSchema } },
     async handle(call) {
-      const { job, layout, layoutText } = await askDirectory(call, 'read the job', (directory) =>
-        directory.shardJob(),
+      const { job, layout, layoutText, disk } = await askDirectory(call, 'read the job', (directory) =>
+        directory.shardJob(true),
       );
-      return json({ job, layout, layoutText });
+      return json({ job, layout, layoutText, disk });
     },
   }),
   operation({

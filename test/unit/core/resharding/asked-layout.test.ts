@@ -85,9 +85,16 @@ const pairs = (...ratios: number[]) =>
     holds: 'pairs' as const,
     entries: 10,
     pairBytes: ratio * GIB,
+    responseBytes: 0,
     isCrowded: ratio > 0.6,
   }));
-const RESPONSES = { holds: 'responses' as const, entries: 7, pairBytes: 0, isCrowded: false };
+const RESPONSES = {
+  holds: 'responses' as const,
+  entries: 7,
+  pairBytes: 0,
+  responseBytes: GIB,
+  isCrowded: false,
+};
 
 it('counts what a change copies or drops, and does not guess', () => {
   const sizes = [...pairs(0.25, 0.25), RESPONSES];

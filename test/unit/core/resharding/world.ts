@@ -1,5 +1,6 @@
 // Groups of one real replica each, the Directory's transitions, and a runner for drivers, on one clock. A test decides what
 // happens between any two calls of a driver.
+import type { DiskSpace } from '../../../../core/api/shard-job.ts';
 import { seededRandom } from '../../../../core/random.ts';
 import {
   type ClientAnswer,
@@ -33,6 +34,8 @@ export class World {
   /** How far each group's clock is ahead. */
   readonly aheadMs = new Map<string, number>();
   isPurging = false;
+  /** Undefined as on Cloudflare. */
+  disk: () => DiskSpace | undefined = () => undefined;
   /** Runs before each call of a driver. What it returns is the answer, and the call is not performed. */
   before: (call: Call) => unknown = () => undefined;
   readonly random;
@@ -102,7 +105,8 @@ export class World {
     const next = decide(this.state, request, around);
     this.state = next ?? this.state;
     const rest = { nowMs: this.now, settledAt: 0, warmSeconds: null, isOriginInTrouble: false };
-    return { ...this.state, isAccepted: next !== null, ...rest };
+    const disk = this.disk();
+    return { ...this.state, isAccepted: next !== null, ...rest, ...(disk && { disk }) };
   }
 
   resize(count: number): void {

@@ -1,0 +1,56 @@
+// Whether a job fits on a self-hosted disk, which holds every replica of the old and the new shards at the same time.
+import type { DiskSpace } from '../../api/shard-job.ts';
+import { DEFAULT_LIMITS } from '../../replication/state/limits.ts';
+import { megabytes } from '../../text/megabytes.ts';
+
+const MIB = 1024 * 1024;
+/** Jobs leave this share of the disk to clients' writes and to a cancellation, within the two bounds. */
+const RESERVE_RATIO = 0.05;
+const RESERVE_BYTES_MIN = 16 * MIB;
+const RESERVE_BYTES_MAX = 256 * MIB;
+/** SQLite's pages are not filled completely. */
+const PAGE_FACTOR = 1.2;
+/** Indexes, and the columns that the byte totals of a shard leave out. */
+const ENTRY_BYTES = 150;
+/** SQLite checkpoints its write-ahead log at 1,000 pages of 4 KiB (https://sqlite.org/wal.html#ckpt). */
+const WAL_BYTES = 4 * MIB;
+
+/** What a paused job waits for. */
+export const DISK_SPACE = 'free disk space';
+
+/** `bytes` as the shards count them: keys and values of one replica. */
+export interface DataSize {
+  readonly entries: number;
+  readonly bytes: number;
+}
+
+export function diskSpaceOf(freeBytes: number, totalBytes: number): DiskSpace {
+  const share = Math.round(RESERVE_RATIO * totalBytes);
+  return { freeBytes, reservedBytes: Math.min(Math.max(share, RESERVE_BYTES_MIN), RESERVE_BYTES_MAX) };
+}
+
+/** What a job may still write. Without a disk, as on Cloudflare, there is no limit. */
+export function usableBytes(disk: DiskSpace | undefined): number {
+  return disk === undefined ? Infinity : Math.max(0, disk.freeBytes - disk.reservedBytes);
+}
+
+/** An estimate of the disk space that the data takes in `count` new shards, with all their replicas. */
+export function diskBytesOf(
+  data: DataSize,
+  { count, replicas }: { count: number; replicas: number },
+): number {
+  const rows = PAGE_FACTOR * data.bytes + ENTRY_BYTES * data.entries;
+  // The newest values are in the replication log too.
+  const log = Math.min(data.bytes, count * DEFAULT_LIMITS.logBytesMax);
+  return Math.ceil(replicas * (rows + log + Math.min(rows + log, count * WAL_BYTES)));
+}
+
+/** Null if it fits. Otherwise a predicate, to follow a subject such as "the restore". */
+export function diskShortage(neededBytes: number, disk: DiskSpace | undefined): string | null {
+  if (disk === undefined || neededBytes < usableBytes(disk)) return null;
+  const { freeBytes, reservedBytes } = disk;
+  return (
+    `needs about ${megabytes(neededBytes)} of disk space for all replicas, but ${megabytes(freeBytes)} are free, ` +
+    `of which ${megabytes(reservedBytes)} must stay free. Free some space or enlarge the disk`
+  );
+}

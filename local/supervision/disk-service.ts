@@ -1,0 +1,37 @@
+// Reports the space of the state directory's disk to the Directory (durable-objects/directory/host-disk.ts), since workerd
+// cannot measure it. It listens on a loopback port, because a full disk may have no room for a Unix socket.
+import { once } from 'node:events';
+import { statfs } from 'node:fs/promises';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { sentenceOf } from '../support/start-error.ts';
+
+export interface MeasuredDisk {
+  readonly freeBytes: number;
+  readonly totalBytes: number;
+}
+
+export interface DiskService {
+  /** HOST:PORT */
+  readonly address: string;
+  close(): void;
+}
+
+export async function measureDisk(path: string): Promise<MeasuredDisk> {
+  const { bavail, blocks, bsize } = await statfs(path);
+  return { freeBytes: bavail * bsize, totalBytes: blocks * bsize };
+}
+
+export async function serveDiskSpace(measure: () => Promise<MeasuredDisk>): Promise<DiskService> {
+  const server = createServer({ keepAliveTimeout: 0 }, (_, response) => {
+    measure().then(
+      (space) => response.end(JSON.stringify(space)),
+      (error: unknown) => response.writeHead(500).end(sentenceOf(error)),
+    );
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  return {
+    address: `127.0.0.1:${(server.address() as AddressInfo).port}`,
+    close: () => server.close().closeAllConnections(),
+  };
+}

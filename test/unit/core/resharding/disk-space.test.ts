@@ -1,0 +1,77 @@
+// The disk space that a job needs, and a copy that runs short of it.
+import { describe, expect, it } from 'vitest';
+import { defaultShards, shardsAsked } from '../../../../core/config/validate/shards-of-state.ts';
+import { commandBytes } from '../../../../core/replication/state/sizes.ts';
+import { DISK_SPACE, diskShortage, diskSpaceOf } from '../../../../core/resharding/job/disk-space.ts';
+import { diskCostOf } from '../../../../core/resharding/job/fullness.ts';
+import { kvEntryKey } from '../../../../core/sharding/entry-key.ts';
+import { put } from '../../../support/solo.ts';
+import { World } from './world.ts';
+
+const MIB = 2 ** 20;
+const GIB = 2 ** 30;
+
+it('counts every new replica of what a job replaces, and nothing that stays', () => {
+  const from = defaultShards('enam');
+  const sizes = [
+    { holds: 'pairs', entries: 1_000, pairBytes: GIB, responseBytes: 0, isCrowded: true },
+    { holds: 'responses', entries: 1_000, pairBytes: 0, responseBytes: 10 * GIB, isCrowded: false },
+  ] as const;
+  const gibibytes = (asked: Parameters<typeof shardsAsked>[0]) =>
+    Math.round(diskCostOf(from, shardsAsked(asked, from), sizes) / GIB);
+  expect(gibibytes({ count: 2, cache: { count: 1 } })).toBe(4);
+  expect(gibibytes({ replicas: 5, cache: { replicas: 3 } })).toBe(6);
+  expect(gibibytes({ cache: { replicas: 1 } })).toBe(12);
+  expect(gibibytes({ count: 2 })).toBe(40);
+});
+
+it('keeps a reserve that suits the size of the disk, and has no limit without a disk', () => {
+  const reserves = [100 * MIB, 2_000 * MIB, 500 * GIB].map((total) => diskSpaceOf(0, total).reservedBytes);
+  expect(reserves).toEqual([16 * MIB, 100 * MIB, 256 * MIB]);
+  const disk = diskSpaceOf(50 * MIB, 100 * MIB);
+  expect(diskShortage(33 * MIB, disk)).toBeNull();
+  expect(diskShortage(35 * MIB, disk)).toContain('36.7 MB');
+  expect(diskShortage(500 * GIB, undefined)).toBeNull();
+});
+
+describe('a copy that runs short of disk space', () => {
+  const KEYS = Array.from({ length: 200 }, (_, n) => kvEntryKey('a', `key-${n}`));
+  const RESERVED_BYTES = 10_000;
+
+  function paused() {
+    const world = new World([0, 0]);
+    for (const key of KEYS) world.write(key, put(key, 'v'.repeat(500)));
+    const seen = { freeBytes: 100_000, waitsFor: null as string | null };
+    world.disk = () => ({ freeBytes: seen.freeBytes, reservedBytes: RESERVED_BYTES });
+    world.before = (call) => {
+      if (call.type === 'directory') seen.waitsFor = call.progress?.waitsFor ?? null;
+      const command = call.type === 'submit' ? call.requests[0]?.command : undefined;
+      // More than the estimate, as for values that fill SQLite's pages badly.
+      if (command?.type === 'take') seen.freeBytes -= 5 * commandBytes(command);
+    };
+    world.resize(3);
+    for (let turn = 0; turn < 30; turn++) for (const _ of world.turn());
+    return { world, seen };
+  }
+
+  it('pauses near the reserve, and continues when there is space', () => {
+    const { world, seen } = paused();
+    expect([seen.waitsFor, world.state.job?.pairs?.attempt]).toEqual([DISK_SPACE, 0]);
+    expect(seen.freeBytes).toBeGreaterThan(RESERVED_BYTES / 2);
+    expect(seen.freeBytes).toBeLessThan(3 * RESERVED_BYTES);
+    seen.freeBytes = GIB;
+    world.finish();
+    expect(world.state.map.groups).toHaveLength(3);
+    for (const key of KEYS) expect(world.read(key)).toMatchObject({ value: { meta: 'v'.repeat(500) } });
+  });
+
+  it('can be cancelled, and its shards are then deleted', () => {
+    const { world } = paused();
+    const { map, job } = world.state;
+    world.directory({ type: 'cancel', jobId: job?.id ?? '' });
+    world.finish();
+    expect([world.state.map, world.state.retired.length]).toEqual([map, 3]);
+    for (const _ of world.turn());
+    expect(world.state.retired).toEqual([]);
+  });
+});
