@@ -5,7 +5,7 @@ import { mayHold } from '../sharding/key-owners.ts';
 import type { Target } from './intent.ts';
 import type { PurgeSelection } from './purge-selection.ts';
 
-/** Longer than an attempt, and shorter than a purge's caller waits. */
+/** Longer than a usual attempt, and shorter than a purge's caller waits. */
 export const HOLD_PURGES_MS = 4_000;
 
 export class PairBarrier {

@@ -49,7 +49,7 @@ export class Copy {
   readonly #feeds: readonly Feed[];
   readonly #pairs: PairsPart;
   readonly #survivor: number | undefined;
-  /** The disk space that was usable when this turn began, and the estimate of what its pages have taken. */
+  /** The disk space that was usable when this turn began, and the estimate of what the current pass has taken. */
   readonly #usableBytes: number;
   #usedBytes = 0;
   #calls = 0;
@@ -95,6 +95,7 @@ export class Copy {
 
   /** Follows all sources at the same time. */
   *reach(goal: Goal): HandoverSteps<Copied> {
+    this.#usedBytes = 0;
     // However many groups there are, each source gets a few pages.
     this.#calls = -PAGES_MIN * this.#feeds.reduce((sum, { heirs }) => sum + heirs.length, 0);
     const ends = yield* all(this.#feeds.map((feed) => this.#follow(feed, goal)));
@@ -134,7 +135,7 @@ export class Copy {
     );
     if (fed.type === 'failed') return blame(`shard ${source.shard}`, fed);
     // The last pages are small, and clients are waiting for them.
-    const noSpace = goal.final > 0 ? null : this.#claimDisk(source, fed.page);
+    const noSpace = goal.final > 0 ? null : this.#claimDisk(source, fed.page, heirs.length);
     if (noSpace !== null) return noSpace;
     feed.last = fed;
     const partOf = splitPage(fed.page, this.#pairs.slots);
@@ -144,14 +145,14 @@ export class Copy {
     return ends.find((end) => end !== null) ?? null;
   }
 
-  /** Null if the page may be written. A turn takes only half of the space, since the next one measures it again. */
-  #claimDisk({ shard }: ShardGroup, page: HandoverPage): Copied | null {
+  /** Null if the page may be written. A pass takes only half of the space, and the next turn measures it again. */
+  #claimDisk({ shard }: ShardGroup, page: HandoverPage, count: number): Copied | null {
     const bytes = page.pairs.reduce(
       (sum, { value: { body } }) => sum + (body.type === 'chunks' ? body.bytes : 0),
       commandBytes({ type: 'take', source: shard, after: 0, page }),
     );
     const replicas = this.#pairs.targets[0]?.members.length ?? 0;
-    const neededBytes = diskBytesOf({ entries: page.pairs.length, bytes }, { count: 1, replicas });
+    const neededBytes = diskBytesOf({ entries: page.pairs.length, bytes }, { count, replicas });
     if (neededBytes > this.#usableBytes) return { type: 'failed', detail: DISK_SPACE };
     if (this.#usedBytes > 0 && this.#usedBytes + neededBytes > this.#usableBytes / 2)
       return { type: 'unfinished' };

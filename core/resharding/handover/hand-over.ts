@@ -11,6 +11,7 @@ import {
   GO_ON,
   RETRY_MS,
   restAfterFailure,
+  sealLimitMs,
   underSeal,
   waitFor,
 } from './switch-over.ts';
@@ -48,10 +49,12 @@ function* resize(view: JobView, job: Job, pairs: PairsPart): HandoverSteps<Pause
   if (unfinished !== null) return unfinished;
   if (!(yield* holdPurges())) return FOR_A_PURGE;
   // The first pass may have taken seconds, and sources that ended early have gone on since.
-  const isCurrent =
-    (yield* catchUp(copy, paceMs)).type === 'reached' && (yield* catchUp(copy, paceMs)).type === 'reached';
+  const isNear = (yield* catchUp(copy, paceMs)).type === 'reached';
+  const startedAt = yield* now();
+  const isCurrent = isNear && (yield* catchUp(copy, paceMs)).type === 'reached';
+  const limitMs = sealLimitMs(pairs, (yield* now()) - startedAt);
   const isReady = (attempt: number) =>
-    underSeal(pairs, attempt, function* (until) {
+    underSeal(pairs, attempt, limitMs, function* (until) {
       return (yield* copy.reach({ until, callsMax: Infinity, paceMs: 0, final: attempt })).type === 'reached';
     });
   const pause = isCurrent ? yield* attemptToSwitch(job, pairs, isReady) : GO_ON;
@@ -64,7 +67,8 @@ function* restore(view: JobView, job: Job, pairs: PairsPart): HandoverSteps<Paus
   const rest = pairs.isLoaded ? restAfterFailure(view, pairs) : FOR_THE_FILE;
   if (rest !== null) return rest;
   if (!(yield* holdPurges())) return FOR_A_PURGE;
-  const pause = yield* attemptToSwitch(job, pairs, (attempt) => underSeal(pairs, attempt));
+  const limitMs = sealLimitMs(pairs);
+  const pause = yield* attemptToSwitch(job, pairs, (attempt) => underSeal(pairs, attempt, limitMs));
   yield* releasePurges();
   return pause;
 }

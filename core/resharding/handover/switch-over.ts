@@ -7,9 +7,13 @@ import type { ShardGroup } from '../job/shard-map.ts';
 import { type HandoverSteps, holdPurges } from './calls.ts';
 import { CALL_MS } from './copy.ts';
 
-/** Then an attempt is cancelled. Callers wait as long for a failover. */
-export const SEALED_MS_MAX = 3_000;
-/** From one attempt to the next. It doubles, so that clients are served most of the time. */
+/** The time limit of an attempt where calls are quick. Callers wait as long for a failover. */
+const SEALED_MS_MIN = 3_000;
+/** Callers get errors after 5 s, so a seal that cannot succeed must end. */
+const SEALED_MS_MAX = 24_000;
+/** The seal, the wait for open transactions and the last page each take about as long as a catch-up. */
+const CATCH_UPS_PER_SEAL = 3;
+/** From the end of one attempt to the next. It doubles, so that clients are served most of the time. */
 const BETWEEN_ATTEMPTS_MS = 5_000;
 const BETWEEN_ATTEMPTS_MS_MAX = 60_000;
 const RETIRE_MS = 1_000;
@@ -32,6 +36,17 @@ export function restAfterFailure({ nowMs }: JobView, { failedAttempts, attemptAt
   };
 }
 
+/**
+ * How long the sources may stay sealed. It is only a limit: an attempt ends as soon as it succeeds. `catchUpMs`: how long
+ * the last catch-up took, which shows how busy the replicas are. Failures lengthen it too, since that can mislead.
+ */
+export function sealLimitMs({ failedAttempts }: PairsPart, catchUpMs = 0): number {
+  return Math.min(
+    Math.max(SEALED_MS_MIN * 2 ** failedAttempts, CATCH_UPS_PER_SEAL * catchUpMs),
+    SEALED_MS_MAX,
+  );
+}
+
 /** `isReady`: whether the attempt may be published. */
 export function* attemptToSwitch(
   job: Job,
@@ -51,10 +66,11 @@ export function* attemptToSwitch(
 export function* underSeal(
   { sources }: PairsPart,
   attempt: number,
+  limitMs: number,
   last?: (until: number) => HandoverSteps<boolean>,
 ): HandoverSteps<boolean> {
-  const until = (yield* now()) + SEALED_MS_MAX;
-  if ((yield* tellAll(sources, { type: 'seal', attempt }, SEALED_MS_MAX)) !== null) return false;
+  const until = (yield* now()) + limitMs;
+  if ((yield* tellAll(sources, { type: 'seal', attempt }, limitMs)) !== null) return false;
   // A purge that only some sources have applied would be repeated at the targets, and cover what was written since.
   return (yield* all([holdPurges(), ...(last ? [last(until)] : [])])).every(Boolean);
 }

@@ -14,6 +14,11 @@ const PAGE_FACTOR = 1.2;
 const ENTRY_BYTES = 150;
 /** SQLite checkpoints its write-ahead log at 1,000 pages of 4 KiB (https://sqlite.org/wal.html#ckpt). */
 const WAL_BYTES = 4 * MIB;
+/** Each page of a copy adds the changed parts of several tables to that log, however few keys a shard gets from it. */
+const COMMIT_BYTES = 48 * 1024;
+
+/** The files of a replica that has no data. */
+export const EMPTY_REPLICA_BYTES = 256 * 1024;
 
 /** What a paused job waits for. */
 export const DISK_SPACE = 'free disk space';
@@ -42,7 +47,9 @@ export function diskBytesOf(
   const rows = PAGE_FACTOR * data.bytes + ENTRY_BYTES * data.entries;
   // The newest values are in the replication log too.
   const log = Math.min(data.bytes, count * DEFAULT_LIMITS.logBytesMax);
-  return Math.ceil(replicas * (rows + log + Math.min(rows + log, count * WAL_BYTES)));
+  const commits = count * Math.ceil(data.entries / DEFAULT_LIMITS.feedRows);
+  const wal = Math.min(rows + log + commits * COMMIT_BYTES, count * WAL_BYTES);
+  return Math.ceil(replicas * (rows + log + wal));
 }
 
 /** Null if it fits. Otherwise a predicate, to follow a subject such as "the restore". */

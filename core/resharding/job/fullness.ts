@@ -3,7 +3,7 @@ import type { FieldError } from '../../config/schema/field-error.ts';
 import { type ShardsOfState, shardsAsked } from '../../config/validate/shards-of-state.ts';
 import { CROWDED_RATIO, DEFAULT_LIMITS } from '../../replication/state/limits.ts';
 import { type Holder, mayHold } from '../../sharding/key-owners.ts';
-import { diskBytesOf } from './disk-space.ts';
+import { type DataSize, diskBytesOf, EMPTY_REPLICA_BYTES } from './disk-space.ts';
 import { partsBetween } from './transitions.ts';
 
 export interface GroupSize extends Holder {
@@ -48,9 +48,11 @@ export function diskCostOf(from: ShardsOfState, to: ShardsOfState, sizes: Sizes)
     const sum = (name: typeof field | 'entries') => held.reduce((all, size) => all + size[name], 0);
     return { entries: sum('entries'), bytes: sum(field) };
   };
+  const cost = (data: DataSize, shards: { count: number; replicas: number }) =>
+    diskBytesOf(data, shards) + shards.count * shards.replicas * EMPTY_REPLICA_BYTES;
   return (
-    (parts.pairs ? diskBytesOf(sizeOf('pairs', 'pairBytes'), to) : 0) +
-    (parts.cache && to.cache ? diskBytesOf(sizeOf('responses', 'responseBytes'), to.cache) : 0)
+    (parts.pairs ? cost(sizeOf('pairs', 'pairBytes'), to) : 0) +
+    (parts.cache && to.cache ? cost(sizeOf('responses', 'responseBytes'), to.cache) : 0)
   );
 }
 

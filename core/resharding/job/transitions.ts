@@ -177,7 +177,12 @@ function step(state: JobState, job: Job, request: JobStep, around: Circumstances
       return { ...withPairs({ phase: 'sealing', attempt, attemptAt: around.nowMs }), attempts: attempt };
     }
     case 'cancel-attempt':
-      return stands ? withPairs({ phase: 'copying', failedAttempts: pairs.failedAttempts + 1 }) : null;
+      if (!stands) return null;
+      return withPairs({
+        phase: 'copying',
+        attemptAt: around.nowMs,
+        failedAttempts: pairs.failedAttempts + 1,
+      });
     case 'publish':
       return stands ? publish(state, job, pairs, around) : null;
     case 'opened':

@@ -174,7 +174,11 @@ const BUGS: readonly Mutant[] = [
   {
     name: 'restore leaves the old groups serving',
     edits: [
-      { file: DRIVER, find: '(attempt) => underSeal(pairs, attempt))', replace: '() => holdPurges())' },
+      {
+        file: DRIVER,
+        find: '(attempt) => underSeal(pairs, attempt, limitMs))',
+        replace: '() => holdPurges())',
+      },
     ],
   },
   {

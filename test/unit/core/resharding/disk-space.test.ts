@@ -1,7 +1,6 @@
 // The disk space that a job needs, and a copy that runs short of it.
 import { describe, expect, it } from 'vitest';
 import { defaultShards, shardsAsked } from '../../../../core/config/validate/shards-of-state.ts';
-import { commandBytes } from '../../../../core/replication/state/sizes.ts';
 import { DISK_SPACE, diskShortage, diskSpaceOf } from '../../../../core/resharding/job/disk-space.ts';
 import { diskCostOf } from '../../../../core/resharding/job/fullness.ts';
 import { kvEntryKey } from '../../../../core/sharding/entry-key.ts';
@@ -23,6 +22,7 @@ it('counts every new replica of what a job replaces, and nothing that stays', ()
   expect(gibibytes({ replicas: 5, cache: { replicas: 3 } })).toBe(6);
   expect(gibibytes({ cache: { replicas: 1 } })).toBe(12);
   expect(gibibytes({ count: 2 })).toBe(40);
+  expect(diskCostOf(from, shardsAsked({ count: 64 }, from), [])).toBeGreaterThan(64 * MIB);
 });
 
 it('keeps a reserve that suits the size of the disk, and has no limit without a disk', () => {
@@ -36,18 +36,18 @@ it('keeps a reserve that suits the size of the disk, and has no limit without a 
 
 describe('a copy that runs short of disk space', () => {
   const KEYS = Array.from({ length: 200 }, (_, n) => kvEntryKey('a', `key-${n}`));
-  const RESERVED_BYTES = 10_000;
+  const RESERVED_BYTES = 500_000;
 
   function paused() {
     const world = new World([0, 0]);
     for (const key of KEYS) world.write(key, put(key, 'v'.repeat(500)));
-    const seen = { freeBytes: 100_000, waitsFor: null as string | null };
+    const seen = { freeBytes: 4_000_000, waitsFor: null as string | null };
     world.disk = () => ({ freeBytes: seen.freeBytes, reservedBytes: RESERVED_BYTES });
     world.before = (call) => {
       if (call.type === 'directory') seen.waitsFor = call.progress?.waitsFor ?? null;
       const command = call.type === 'submit' ? call.requests[0]?.command : undefined;
-      // More than the estimate, as for values that fill SQLite's pages badly.
-      if (command?.type === 'take') seen.freeBytes -= 5 * commandBytes(command);
+      // This is more than the estimate.
+      if (command?.type === 'take') seen.freeBytes -= 70_000;
     };
     world.resize(3);
     for (let turn = 0; turn < 30; turn++) for (const _ of world.turn());
@@ -58,7 +58,7 @@ describe('a copy that runs short of disk space', () => {
     const { world, seen } = paused();
     expect([seen.waitsFor, world.state.job?.pairs?.attempt]).toEqual([DISK_SPACE, 0]);
     expect(seen.freeBytes).toBeGreaterThan(RESERVED_BYTES / 2);
-    expect(seen.freeBytes).toBeLessThan(3 * RESERVED_BYTES);
+    expect(seen.freeBytes).toBeLessThan(2 * RESERVED_BYTES);
     seen.freeBytes = GIB;
     world.finish();
     expect(world.state.map.groups).toHaveLength(3);
