@@ -2,6 +2,7 @@
 // half of the data.
 import type { ConfigVersion } from '../../core/api/config.ts';
 import type { ConfigDiff } from '../../core/config/diff.ts';
+import { diskBytesOf, diskShortage } from '../../core/resharding/job/disk-space.ts';
 import { jobProgress } from '../../core/status/job-sentences.ts';
 import { type ApiClient, ApiError } from '../../worker/api/client.ts';
 import { exportedWrites } from '../backup/read-export.ts';
@@ -10,7 +11,7 @@ import { patiently } from '../backup/with-retries.ts';
 import { StartError } from '../support/start-error.ts';
 import { faultLines, redactedDiff } from './config.ts';
 import { Progress, pairsText, thousands } from './progress.ts';
-import { checkCapacity, explaining, type Plan } from './restore-plan.ts';
+import { checkCapacity, explaining, type Plan, refusal } from './restore-plan.ts';
 
 /** Throws unless the restore can be whole. Returns how `config` would change the configuration. */
 export async function checkWhole(
@@ -21,6 +22,7 @@ export async function checkWhole(
   const { api, output, target, file } = plan;
   if (target === null) output.warn('', 'the edge is too old to report whether the file fits into its shards');
   else checkCapacity(plan, target, []);
+  if (target !== null && plan.replace) await checkDisk(plan);
   if (config === null) return [];
   const next = withShardsOf(current.config as object, config);
   const { valid, errors } = await api.putConfig(next, { dryRun: true });
@@ -30,6 +32,16 @@ export async function checkWhole(
     );
   }
   return redactedDiff(current, { config: next as ConfigVersion['config'] });
+}
+
+/** The new shards are filled while the old ones still take their space. */
+async function checkDisk({ api, file, survey }: Plan): Promise<void> {
+  const { job, layout, disk } = await api.shardJob();
+  const bytes = survey.slotBytes.reduce((sum, ofSlot) => sum + ofSlot, 0);
+  const shortage = diskShortage(diskBytesOf({ entries: survey.live, bytes }, layout), disk);
+  if (shortage === null) return;
+  const earlier = job?.canCancel ? ', or discard the unfinished job with "roundel shards cancel"' : '';
+  throw refusal(file, `it ${shortage}${earlier}`);
 }
 
 /** False if that is unknown, as while a shard is lost. */

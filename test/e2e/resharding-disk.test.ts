@@ -1,4 +1,5 @@
 // Every way to start a job checks the disk. The test sets the free space, and the product reads it as from its supervisor.
+import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
 import { packWrites } from '../../core/backup/write-batch.ts';
 import { DISK_SPACE } from '../../core/resharding/job/disk-space.ts';
@@ -73,6 +74,16 @@ it('pauses when the space goes after the check, and can be cancelled or continue
   await waitUntil(async () => (await job()) === null, { pollMs: 100 });
   expect((await product.api.shardJob()).layout.count).toBe(2);
   expect((await product.api.text('/v1/kv/app/a')) === VALUE).toBe(true);
+});
+
+it('refuses a restore that replaces the data and does not fit, before it starts a job', async () => {
+  const roundel = roundelAt(product);
+  const file = join(product.stateDir, 'export.jsonl.gz');
+  await roundel('export', file);
+  expect((await roundel('restore', file, '--replace', '--dry-run')).stdout).toContain('4 keys');
+  measure = () => SCARCE;
+  expect((await roundel('restore', file, '--replace')).stderr).toContain('25.0 MB');
+  expect(await job()).toBeNull();
 });
 
 it('stops loading a restore that replaces the data before the disk is full', async () => {
