@@ -1,3 +1,4 @@
+// The LRU map: which values it evicts, and what counts as a use.
 import { expect, it } from 'vitest';
 import { LruMap } from '../../../core/lru-map.ts';
 

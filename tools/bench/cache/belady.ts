@@ -5,7 +5,7 @@
 
 import { type Misses, missCounter } from '../harness/eviction/simulate.ts';
 import type { Trace } from '../harness/eviction/trace.ts';
-import { PriorityHeap } from '../priority-heap.ts';
+import { PriorityHeap } from '../support/priority-heap.ts';
 
 export function simulateBelady(trace: Trace, bytesMax: number): Misses {
   const { requests, sizes, keys } = trace;

@@ -1,7 +1,7 @@
 // Greedy-dual by size and frequency as in its paper (Cherkasova 1998, §3; cost 1). It computes an object's value at
 // every use, in a heap, in O(log n). The product's policy is compared to it for objects of different sizes.
 import type { EvictionPolicy } from '../../../core/cache/eviction/policy.ts';
-import { PriorityHeap } from '../priority-heap.ts';
+import { PriorityHeap } from '../support/priority-heap.ts';
 
 export class Gdsf implements EvictionPolicy {
   readonly remembered = 0;

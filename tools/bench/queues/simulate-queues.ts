@@ -2,7 +2,7 @@
 // what it sees.
 // Arrivals and service times have their own random numbers, so that all contenders get the same ones.
 import { type Random, seededRandom } from '../../../core/random.ts';
-import { PriorityHeap } from '../priority-heap.ts';
+import { PriorityHeap } from '../support/priority-heap.ts';
 import { afterSimulatedRefusal, type RefusedRequest, WAY_MS } from './after-simulated-refusal.ts';
 import { type Contender, JOIN_SHORTEST } from './contenders.ts';
 import { type Clock, createDispatchers } from './dispatchers.ts';

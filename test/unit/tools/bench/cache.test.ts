@@ -16,7 +16,7 @@ import { capacityBytes, parseCapacities } from '../../../../tools/bench/harness/
 import { EVICTION_POLICIES } from '../../../../tools/bench/harness/eviction/policies.ts';
 import { simulate } from '../../../../tools/bench/harness/eviction/simulate.ts';
 import { parseTrace, readTrace, type Trace } from '../../../../tools/bench/harness/eviction/trace.ts';
-import { PriorityHeap } from '../../../../tools/bench/priority-heap.ts';
+import { PriorityHeap } from '../../../../tools/bench/support/priority-heap.ts';
 import { referenceMissRatios } from '../../../support/reference-caches.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'roundel-traces-'));
