@@ -37,3 +37,12 @@ export function bytesOfBase64(base64: string): Uint8Array {
   for (let at = 0; at < binary.length; at++) bytes[at] = binary.charCodeAt(at);
   return bytes;
 }
+
+/** Base64url without padding (RFC 4648 §5). */
+export function base64UrlOf(bytes: Uint8Array): string {
+  return base64Of(bytes).replaceAll('+', '-').replaceAll('/', '_').replaceAll('=', '');
+}
+
+export function bytesOfBase64Url(text: string): Uint8Array {
+  return bytesOfBase64(text.replaceAll('-', '+').replaceAll('_', '/'));
+}

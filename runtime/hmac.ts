@@ -1,9 +1,10 @@
 // HMAC-SHA-256 (RFC 2104) of a text, with a secret text as key.
+import { base64UrlOf } from '../core/value-text.ts';
 
 /** Results are in base64url without padding, 43 characters long. */
 export function createHmac(secret: string): (text: string) => Promise<string> {
   const sign = createRawHmac(secret);
-  return async (text) => base64url(new Uint8Array(await sign(text)));
+  return async (text) => base64UrlOf(new Uint8Array(await sign(text)));
 }
 
 /** The key is imported for the first text. */
@@ -16,11 +17,4 @@ export function createRawHmac(secret: string): (text: string) => Promise<ArrayBu
     key ??= await crypto.subtle.importKey('raw', encoder.encode(secret), algorithm, false, ['sign']);
     return crypto.subtle.sign('HMAC', key, encoder.encode(text));
   };
-}
-
-function base64url(bytes: Uint8Array): string {
-  return btoa(String.fromCharCode(...bytes))
-    .replaceAll('+', '-')
-    .replaceAll('/', '_')
-    .replace(/=+$/, '');
 }

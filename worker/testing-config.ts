@@ -1,5 +1,6 @@
 // Lets users' tests wait for a configuration change, which reaches an isolate up to two seconds after the admin API
 // has confirmed it.
+import { sleep } from '../runtime/waiting.ts';
 
 export interface EdgeUnderTest {
   /** Where the Worker listens. */
@@ -35,7 +36,7 @@ type AdminApi = <Body>(method: string, path: string, body?: object) => Promise<B
 async function waitForVersion(call: AdminApi, version: number): Promise<number> {
   const request = { url: 'http://version.test/', clientIp: '192.0.2.1' };
   while ((await call<{ configVersion: number }>('POST', 'explain', request)).configVersion < version) {
-    await new Promise((resolve) => setTimeout(resolve, POLL_MS));
+    await sleep(POLL_MS);
   }
   return version;
 }

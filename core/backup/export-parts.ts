@@ -1,10 +1,12 @@
 // The parts of an export and their cursors, and an export in which each shard has an instant of its own: the header, one
 // shard after the other, the end. A cursor is the whole state between two parts, so a failed request is simply made again.
-import { concat } from '../cache/flights/segments.ts';
+import { concat } from '../concat.ts';
 import { hexOf } from '../hex.ts';
+import { wireBytes, wireText } from '../http/wire/message-bytes.ts';
 import type { FeedCursor } from '../replication/reads/feed.ts';
 import { mixHash } from '../replication/state/digest.ts';
 import { type Holder, mayHold } from '../sharding/key-owners.ts';
+import { base64UrlOf, bytesOfBase64Url } from '../value-text.ts';
 import {
   DEFERRED_ROOM,
   describeKey,
@@ -17,8 +19,6 @@ import { checksumLine, EXPORT_FORMAT, type ExportConsistency, lineOf } from './e
 import type { ShardLines } from './shard-lines.ts';
 
 declare const TextEncoder: new () => { encode(text: string): Uint8Array };
-declare const btoa: (binary: string) => string;
-declare const atob: (base64: string) => string;
 
 export interface ExportPart {
   readonly type: 'part';
@@ -196,12 +196,12 @@ function cursorOf(chain: Chain, progress: object, kind: number): string {
     /[^ -~]/g,
     (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`,
   );
-  const text = btoa(ascii).replaceAll('+', '-').replaceAll('/', '_').replaceAll('=', '');
+  const text = base64UrlOf(wireBytes(ascii));
   return `${text}.${mixHash(kind, text)}`;
 }
 
 export function readCursor<Kept>(cursor: string, kind = EXPORT_FORMAT): [Chain, Kept] | null {
   const [text = ''] = cursor.split('.');
   if (cursor !== `${text}.${mixHash(kind, text)}`) return null;
-  return JSON.parse(atob(text.replaceAll('-', '+').replaceAll('_', '/')));
+  return JSON.parse(wireText(bytesOfBase64Url(text)));
 }

@@ -1,6 +1,6 @@
 // Many writes in one request body: a line of JSON that lists them, then their values as they are. So a value of 25 MiB
 // costs the Worker no more memory than its size.
-import { concat } from '../cache/flights/segments.ts';
+import { concat } from '../concat.ts';
 import { type ExportedWrite, pairProblem } from './export-lines.ts';
 
 declare const TextEncoder: new () => { encode(text: string): Uint8Array };

@@ -1,7 +1,7 @@
 // The backup driver's storage: its schedule, the compressed bytes that do not fill a piece yet, and the receipts of the
 // pieces. They change in one transaction with the export's cursor, so a repeated write sends the same bytes.
 import { NO_SCHEDULE, PIECE_BYTES, type Run, type Schedule } from '../../core/backup/schedule.ts';
-import { concat } from '../../core/cache/flights/segments.ts';
+import { concat } from '../../core/concat.ts';
 
 /** Fits into a row, and divides a piece. */
 const ROW_BYTES = 1024 * 1024;

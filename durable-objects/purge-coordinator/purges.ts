@@ -3,7 +3,6 @@
 // joins the running one or gets its report; it is never carried out twice.
 
 import type { NewEvent } from '../../core/events/event.ts';
-import { hexOf } from '../../core/hex.ts';
 import type { Intent } from '../../core/purging/intent.ts';
 import { isOnlyCopyOfResponses, type LoggedPurge } from '../../core/purging/only-copy.ts';
 import { type NamedCommand, planPurge, type ShardPurge } from '../../core/purging/plan-purge.ts';
@@ -17,6 +16,7 @@ import {
 } from '../../core/purging/purge-book.ts';
 import { inOrder, type PurgeSelection, selectionText } from '../../core/purging/purge-selection.ts';
 import { afterLeg, beginRoute } from '../../core/sharding/rerouting.ts';
+import { sha256Hex } from '../../runtime/sha256.ts';
 import { sleep, within } from '../../runtime/waiting.ts';
 import type { ShardGroup, ShardMap } from '../interfaces/directory.ts';
 import type { PurgeAnswer, PurgeRequest, WaitingPurges } from '../interfaces/purge-coordinator.ts';
@@ -68,7 +68,7 @@ export class Purges {
 
   async purge({ purgeId, by, guarantee, counts = false, ...selected }: PurgeRequest): Promise<PurgeAnswer> {
     const selection = inOrder(selected);
-    const digest = await digestOf(selectionText(selection));
+    const digest = await sha256Hex(selectionText(selection));
     // Set the alarm first: one without work does no harm, but a stored purge without an alarm would wait for the next
     // caller.
     if (!this.#book.knows(purgeId)) await this.#armAlarm();
@@ -273,9 +273,4 @@ function* batchesOf(commands: readonly NamedCommand[]): Generator<readonly Named
   for (let first = 0; first < commands.length; first += COMMANDS_PER_CALL) {
     yield commands.slice(first, first + COMMANDS_PER_CALL);
   }
-}
-
-async function digestOf(text: string): Promise<string> {
-  const digest = await crypto.subtle.digest('SHA-256', new TextEncoder().encode(text));
-  return hexOf(new Uint8Array(digest));
 }

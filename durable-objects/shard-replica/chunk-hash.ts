@@ -1,11 +1,10 @@
 // Chunks are found by the hash of their content, so a member checks the hash of every chunk that it gets.
-import { hexOf } from '../../core/hex.ts';
 import type { Message } from '../../core/replication/state/messages.ts';
+import { sha256Hex } from '../../runtime/sha256.ts';
 
 /** Whether the SHA-256 of the bytes, in hex, is `hash`. O(bytes). */
 export async function hasHash(bytes: Uint8Array, hash: string): Promise<boolean> {
-  const digest = await crypto.subtle.digest('SHA-256', bytes);
-  return hexOf(new Uint8Array(digest)) === hash;
+  return (await sha256Hex(bytes)) === hash;
 }
 
 /** Throws if a chunk from an edge has a wrong hash. */

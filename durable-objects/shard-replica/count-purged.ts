@@ -3,6 +3,7 @@ import { countCovered } from '../../core/replication/reads/count-covered.ts';
 import type { PurgeSelector } from '../../core/replication/state/commands.ts';
 import type { ReplicaState } from '../../core/replication/state/replica-state.ts';
 import type { ReplicaStore } from '../../core/replication/state/store.ts';
+import { sleep } from '../../runtime/waiting.ts';
 import type { SubmitRequest } from '../interfaces/shard-replica.ts';
 
 /** Well below the time after which a caller suspects the primary. */
@@ -30,7 +31,7 @@ export async function countSelected(
   for (;;) {
     const { done, value } = counting.next();
     if (done) return value;
-    await new Promise((resolve) => setTimeout(resolve, 0));
+    await sleep(0);
     if (Date.now() - startedAt > COUNT_MS_MAX) return null;
   }
 }

@@ -8,6 +8,7 @@ import type { Viewstamp } from '../../core/replication/state/viewstamp.ts';
 import { nameOf } from '../../core/sharding/entry-key.ts';
 import { type FoldedPair, ReducerFailure } from '../../core/sharding/fold-pairs.ts';
 import { REDUCERS } from '../../core/sharding/reducers.ts';
+import { sleep } from '../../runtime/waiting.ts';
 import type { KvFolded, KvFoldRequest, MemberRefusal } from '../interfaces/shard-replica.ts';
 import { joinBody, type ReadChunk } from './join-body.ts';
 import { askKvs } from './kv-read.ts';
@@ -43,7 +44,7 @@ export async function foldKv(
     const wish = { namespace, prefix, after, limit: TURN_PAIRS, eagerBytes, bytesMax };
     let span = await afterRead(replica, need, wish, () => walk(replica, wish, add));
     for (let turn = 1; span.type === 'span' && span.upTo !== null && turn < TURNS_MAX; turn++) {
-      await new Promise((resolve) => setTimeout(resolve, 0));
+      await sleep(0);
       span = await walk(replica, { ...wish, after: span.upTo }, add);
     }
     if (span.type !== 'span') return span;

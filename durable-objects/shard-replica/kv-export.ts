@@ -3,6 +3,7 @@ import { type ShardLines, ShardLinesCollector } from '../../core/backup/shard-li
 import { survivingState } from '../../core/replication/reads/survivor.ts';
 import { beginStep } from '../../core/replication/state/step.ts';
 import type { ReplicaStore } from '../../core/replication/state/store.ts';
+import { sleep } from '../../runtime/waiting.ts';
 import type { KvExportRequest, MemberRefusal } from '../interfaces/shard-replica.ts';
 import { askKvs } from './kv-read.ts';
 import { refusalOf } from './refusal.ts';
@@ -29,6 +30,6 @@ export async function exportKv(
     const lines = collector.turn(state, store, Date.now());
     if (lines === 'behind') return { type: 'not-ready', reason: 'behind' };
     if (lines !== 'more') return lines;
-    await new Promise((resolve) => setTimeout(resolve, collector.pauseMs));
+    await sleep(collector.pauseMs);
   }
 }

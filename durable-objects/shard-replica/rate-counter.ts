@@ -3,6 +3,7 @@
 import { routePrefix } from '../../core/site-rules/rate-key.ts';
 import { WriteAheadStore } from '../../core/site-rules/rate-window-store.ts';
 import { RateWindows } from '../../core/site-rules/rate-windows.ts';
+import { sha256 } from '../../runtime/sha256.ts';
 import type { SpendAnswer, SpendRequest } from '../interfaces/shard-replica.ts';
 import { hasRateTable, RateTable } from '../storage/rate-table.ts';
 import { countedSql, WorkCount } from './work-count.ts';
@@ -52,6 +53,6 @@ export class RateCounter {
 
 /** A key may contain an API token or a session cookie, which must not reach the disk. */
 async function storedKey(key: string): Promise<string> {
-  const digest = await crypto.subtle.digest('SHA-256', new TextEncoder().encode(key));
+  const digest = await sha256(key);
   return routePrefix(key) + btoa(String.fromCharCode(...new Uint8Array(digest, 0, 18)));
 }

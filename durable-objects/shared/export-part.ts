@@ -4,6 +4,7 @@ import type { ExportCall, LinesAnswer } from '../../core/backup/export-calls.ts'
 import type { DraftPart, ExportFailure, ExportPart } from '../../core/backup/export-parts.ts';
 import { firstPart, nextPart } from '../../core/backup/make-export.ts';
 import { inExportOrder } from '../../core/backup/restore-marker.ts';
+import { sha256 } from '../../runtime/sha256.ts';
 import { sleep } from '../../runtime/waiting.ts';
 import type { ShardGroup, ShardMap } from '../interfaces/directory.ts';
 import type { PrimaryClient } from './primary-client.ts';
@@ -48,5 +49,5 @@ export async function nextExportPart(
 }
 
 async function sealed(draft: DraftPart): Promise<ExportPart> {
-  return draft.sealed(await crypto.subtle.digest('SHA-256', draft.hashed));
+  return draft.sealed(await sha256(draft.hashed));
 }

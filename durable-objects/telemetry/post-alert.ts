@@ -5,6 +5,7 @@ import type { Alert } from '../../core/alerts/alert-book.ts';
 import { type Receiver, type ResolvedReceiver, resolveReceiver } from '../../core/alerts/receiver.ts';
 import { judgeResponse, type Outcome, WEBHOOK_TIMEOUT_MS, webhookOf } from '../../core/alerts/webhook.ts';
 import { SecretResolver } from '../../core/config/schema/resolve-secret.ts';
+import { createRawHmac } from '../../runtime/hmac.ts';
 
 const RESPONSE_BYTES_MAX = 300;
 
@@ -33,7 +34,7 @@ export async function postAlert(
 async function post(receiver: ResolvedReceiver, alert: Alert, secret: string | undefined): Promise<Posted> {
   try {
     const { url, textToSign, init } = webhookOf(receiver, alert, Date.now());
-    const mac = secret ? await sign(textToSign, secret) : null;
+    const mac = secret ? await createRawHmac(secret)(textToSign) : null;
     const response = await fetch(url, { ...init(mac), signal: AbortSignal.timeout(WEBHOOK_TIMEOUT_MS) });
     const { status, headers } = response;
     const body = await firstChunk(response).catch(() => '');
@@ -56,11 +57,4 @@ async function firstChunk({ body }: Response): Promise<string> {
   const { value } = await reader.read();
   await reader.cancel();
   return new TextDecoder().decode(value?.subarray(0, RESPONSE_BYTES_MAX));
-}
-
-async function sign(text: string, secret: string): Promise<ArrayBuffer> {
-  const encoder = new TextEncoder();
-  const algorithm = { name: 'HMAC', hash: 'SHA-256' };
-  const key = await crypto.subtle.importKey('raw', encoder.encode(secret), algorithm, false, ['sign']);
-  return crypto.subtle.sign('HMAC', key, encoder.encode(text));
 }

@@ -1,5 +1,6 @@
 // The admin commands with their flags and help. Each loads its action when it is called.
 import { Command, InvalidArgumentError, Option } from 'commander';
+import { sleep } from '../../runtime/waiting.ts';
 import { ROUNDEL } from '../support/repository.ts';
 import type { BackendFlags } from './backends.ts';
 import { Failure } from './failure.ts';
@@ -128,7 +129,7 @@ command(
     for (;;) {
       if (process.stdout.isTTY && !output.json) output.write('\u001b[H\u001b[2J');
       await (await look()).showStats(api, output);
-      await new Promise((resolve) => setTimeout(resolve, TOP_EVERY_MS));
+      await sleep(TOP_EVERY_MS);
     }
   },
 );

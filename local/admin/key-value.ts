@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs';
 import type { BatchResult, GroupList, KeyList, NamespaceList } from '../../core/api/kv.ts';
 import { plain, visible } from '../../core/text/plain-text.ts';
 import { valueText } from '../../core/value-text.ts';
+import { sleep } from '../../runtime/waiting.ts';
 import { type ApiClient, ApiError, kvPath } from '../../worker/api/client.ts';
 import { causeOf } from '../support/named-file.ts';
 import { StartError, sentenceOf } from '../support/start-error.ts';
@@ -154,7 +155,7 @@ export async function watchPairs(
     } catch {
       // A connection that breaks off is opened again too.
     }
-    await new Promise((resolve) => setTimeout(resolve, AGAIN_MS));
+    await sleep(AGAIN_MS);
   }
 }
 

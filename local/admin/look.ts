@@ -6,6 +6,7 @@ import { isAnswer, passedOverRows, removedInWords } from '../../core/status/expl
 import { JOB_TITLES, jobProgress } from '../../core/status/job-sentences.ts';
 import { type Caller, statusText } from '../../core/status/status-text.ts';
 import { counted, plain } from '../../core/text/plain-text.ts';
+import { sleep } from '../../runtime/waiting.ts';
 import type { ApiClient } from '../../worker/api/client.ts';
 import type { Warn } from './connection.ts';
 import { clockTime, percent, table } from './tables.ts';
@@ -83,7 +84,7 @@ export async function showEvents(
     const all = [...fresh, ...held];
     if (!follow) return show(output, { events: all }, () => all.map(lineOf).join(''));
     for (const event of all) show(output, event, lineOf);
-    await new Promise((resolve) => setTimeout(resolve, FOLLOW_EVERY_MS));
+    await sleep(FOLLOW_EVERY_MS);
   }
 }
 

@@ -1,4 +1,5 @@
 // Repeats a call of a long transfer while the edge or a shard is briefly unavailable.
+import { sleep } from '../../runtime/waiting.ts';
 import { ApiError } from '../../worker/api/client.ts';
 
 /** Time for a failover, or for the restart of a local edge. */
@@ -21,7 +22,7 @@ export async function withRetries<T>(call: () => Promise<T>, onRetry: (error: Ap
       if (!(error instanceof ApiError) || !mayPass(error) || nextEndsAt > until) throw error;
       until = Math.min(until, now + RETRY_MS);
       onRetry(error);
-      await new Promise((resolve) => setTimeout(resolve, pauseMs));
+      await sleep(pauseMs);
     }
   }
 }

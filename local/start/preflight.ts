@@ -2,6 +2,7 @@
 
 import { spawnSync } from 'node:child_process';
 import { createServer } from 'node:net';
+import { sleep } from '../../runtime/waiting.ts';
 import { StartError } from '../support/start-error.ts';
 
 export interface WantedPort {
@@ -32,7 +33,7 @@ export async function checkPorts(wanted: readonly WantedPort[]): Promise<void> {
     const deadlineAt = Date.now() + PATIENCE_MS;
     let problem = await problemOf(host, port);
     while (problem?.mayPass && Date.now() < deadlineAt) {
-      await new Promise((resolve) => setTimeout(resolve, POLL_MS));
+      await sleep(POLL_MS);
       problem = await problemOf(host, port);
     }
     if (problem) {

@@ -2,6 +2,7 @@
 // `npm start` and the end-to-end tests share.
 import type { RequestOptions } from 'node:http';
 import { NO_MAP } from '../../core/directory/refusals.ts';
+import { sleep } from '../../runtime/waiting.ts';
 import type { Bundle } from '../bundle/build-bundle.ts';
 import { findBundle } from '../bundle/find-bundle.ts';
 import { readWranglerConfig } from '../bundle/wrangler-config.ts';
@@ -254,7 +255,7 @@ async function untilReady(
     }
     if (files?.hasSuspects) suspectedAt = Math.min(suspectedAt, Date.now());
     if (Date.now() - suspectedAt > SUSPECT_PATIENCE_MS) throw new StartError('SQLite reports a damaged file');
-    await Promise.race([new Promise((resolve) => setTimeout(resolve, READY_POLL_MS)), ended]);
+    await Promise.race([sleep(READY_POLL_MS), ended]);
   }
   throw new StartError(`The edge is not ready after ${READY_TIMEOUT_MS / 1_000} s: ${last.slice(0, 300)}`);
 }

@@ -13,6 +13,7 @@ import {
 } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { decodeText } from '../../core/decode-text.ts';
+import { sleep } from '../../runtime/waiting.ts';
 import { type LockResult, lockDirectory } from '../support/directory-lock.ts';
 import { overwriteFile } from '../support/overwrite-file.ts';
 import { StartError, sentenceOf } from '../support/start-error.ts';
@@ -135,7 +136,7 @@ async function acquire(noteFile: string, configFile: string): Promise<Exclude<Lo
         `The state directory is in use by ${user}: stop it, or choose another directory with --state`,
       );
     }
-    await new Promise((resolve) => setTimeout(resolve, HANDOVER_POLL_MS));
+    await sleep(HANDOVER_POLL_MS);
   }
 }
 

@@ -27,7 +27,7 @@ const ARROWS: Record<string, readonly string[]> = {
   // It judges what clients of the simulated cluster saw by the checker's pure part. Its sharded world runs the whole product.
   simulate: ['core', 'linearize', 'runtime', 'worker', 'durable-objects'],
   dashboard: ['core'],
-  local: ['core', 'origin-mock'],
+  local: ['core', 'runtime', 'origin-mock'],
   package: ['core', 'local', 'bench'],
   // Its meter stands around the whole Worker.
   cost: ['core', 'local', 'worker'],

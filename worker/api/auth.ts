@@ -2,6 +2,7 @@
 // secret of every role. So the time it takes shows neither its length, nor the first difference, nor its role.
 
 import type { Role } from '../../core/api/common.ts';
+import { sha256 } from '../../runtime/sha256.ts';
 import { Problem } from './problem.ts';
 
 export type { Role };
@@ -30,7 +31,7 @@ export function tokensOf(secrets: Secrets): [role: Role, token: string][] {
 }
 
 async function digest(text: string): Promise<Uint8Array> {
-  return new Uint8Array(await crypto.subtle.digest('SHA-256', new TextEncoder().encode(text)));
+  return new Uint8Array(await sha256(text));
 }
 
 /** Compares byte strings of equal length, and looks at every byte. */

@@ -5,7 +5,6 @@
 
 import type { ChunkedBody } from '../../core/cache/memory/chunked-body.ts';
 import { decodeStored, encodeStored, type StoredResponse } from '../../core/cache/stored-response.ts';
-import { hexOf } from '../../core/hex.ts';
 import type { Reservation } from '../../core/memory-budget.ts';
 import type { SharedSource } from '../../core/replication/client/copy-renewals.ts';
 import { CHUNK_BYTES } from '../../core/replication/state/sizes.ts';
@@ -13,6 +12,7 @@ import { urlOf } from '../../core/sharding/entry-key.ts';
 import { discard } from '../../runtime/discard.ts';
 import { DoneTogether } from '../../runtime/done-together.ts';
 import { holdMemory } from '../../runtime/hold-memory.ts';
+import { sha256Hex } from '../../runtime/sha256.ts';
 import { within } from '../../runtime/waiting.ts';
 
 export interface PlatformCopy extends SharedSource {
@@ -202,8 +202,7 @@ function urlAt(key: string, path: string): string | null {
 }
 
 async function nameOf(key: string, prefix: string): Promise<string | null> {
-  const digest = await crypto.subtle.digest('SHA-256', new TextEncoder().encode(key));
-  return urlAt(key, `${prefix}/copies/${hexOf(new Uint8Array(digest))}`);
+  return urlAt(key, `${prefix}/copies/${await sha256Hex(key)}`);
 }
 
 /** The length of the head (4 bytes, big-endian), the head as JSON, and the body. */

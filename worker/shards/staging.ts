@@ -1,8 +1,8 @@
 // Commands as the edge makes them, with plain bytes as body, and as a shard logs them: with the body inline, or in chunks
 // that are sent ahead, so that no log entry grows with the body. Chunks are not sent while the body still comes in: one
 // that is cut, too long or overtaken by a purge would have been written for nothing.
-import { concat, free, lengthOf, type Segments, sliceOf } from '../../core/cache/flights/segments.ts';
-import { hexOf } from '../../core/hex.ts';
+import { free, lengthOf, type Segments, sliceOf } from '../../core/cache/flights/segments.ts';
+import { concat } from '../../core/concat.ts';
 import { CHUNKS_AT_ONCE } from '../../core/replication/state/body-chunks.ts';
 import type { Command } from '../../core/replication/state/commands.ts';
 import { DEFAULT_LIMITS } from '../../core/replication/state/limits.ts';
@@ -10,6 +10,7 @@ import { CHUNK_BYTES } from '../../core/replication/state/sizes.ts';
 import type { ShardGroup } from '../../durable-objects/interfaces/directory.ts';
 import type { MemberRefusal } from '../../durable-objects/interfaces/shard-replica.ts';
 import type { CallFailed } from '../../runtime/retry-loop.ts';
+import { sha256Hex } from '../../runtime/sha256.ts';
 import type { CallOutcome, ShardCaller } from './shard-call.ts';
 
 export type UnstagedCommand =
@@ -70,8 +71,7 @@ export async function chunksOf(body: Segments): Promise<Chunk[]> {
   const chunks: Chunk[] = [];
   for (let start = 0; start < lengthOf(body); start += CHUNK_BYTES) {
     const segments = sliceOf(body, start, start + CHUNK_BYTES);
-    const digest = await withCopy(segments, (bytes) => crypto.subtle.digest('SHA-256', bytes));
-    chunks.push({ hash: hexOf(new Uint8Array(digest)), segments });
+    chunks.push({ hash: await withCopy(segments, sha256Hex), segments });
   }
   return chunks;
 }

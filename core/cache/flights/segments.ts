@@ -18,17 +18,6 @@ export function sliceOf(segments: Segments, start: number, end = Number.POSITIVE
   return views;
 }
 
-/** Always a copy. */
-export function concat(segments: Segments): Uint8Array<ArrayBuffer> {
-  const whole = new Uint8Array(lengthOf(segments));
-  let at = 0;
-  for (const segment of segments) {
-    whole.set(segment, at);
-    at += segment.byteLength;
-  }
-  return whole;
-}
-
 /**
  * Frees the buffer behind `bytes` at once: the garbage collector is slow to notice memory outside its heap. `transfer`
  * is ES2024, which the compiler's library does not know.

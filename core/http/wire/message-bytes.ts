@@ -20,19 +20,6 @@ export function wireText(bytes: Uint8Array): string {
   return text;
 }
 
-/** One array with the bytes of all pieces; a single piece is returned as it is. O(length). */
-export function concatenated(pieces: readonly Uint8Array[]): Uint8Array {
-  const [only] = pieces;
-  if (only !== undefined && pieces.length === 1) return only;
-  const bytes = new Uint8Array(pieces.reduce((sum, piece) => sum + piece.length, 0));
-  let at = 0;
-  for (const piece of pieces) {
-    bytes.set(piece, at);
-    at += piece.length;
-  }
-  return bytes;
-}
-
 /** The bytes of wire text. O(length). */
 export function wireBytes(text: string): Uint8Array {
   const bytes = new Uint8Array(text.length);

@@ -1,8 +1,9 @@
 // Creates the head of an HTTP/1.1 request and the chunks of its body. The bytes are those that the runtime's `fetch`
 // would send, except for the Host and the target, which the caller chooses.
+import { concat } from '../../concat.ts';
 import { isToken } from '../field-syntax.ts';
 import type { Fields } from '../fields.ts';
-import { concatenated, wireBytes } from './message-bytes.ts';
+import { wireBytes } from './message-bytes.ts';
 import { Http1ProtocolError } from './response-head.ts';
 
 export interface RequestHead {
@@ -50,7 +51,7 @@ export function requestHeadBytes(head: RequestHead): Uint8Array {
   }
   const encoder = new TextEncoder();
   const rest = `${lines}${framing(method, body)}\r\n`;
-  return isWireText ? concatenated([encoder.encode(start), wireBytes(rest)]) : encoder.encode(start + rest);
+  return isWireText ? concat([encoder.encode(start), wireBytes(rest)]) : encoder.encode(start + rest);
 }
 
 /** `fetch` sends a length of 0 too: without one, some servers wait for the body of a POST, or refuse it (411). */
@@ -62,7 +63,7 @@ function framing(method: string, body: RequestHead['body']): string {
 
 /** RFC 9112 §7.1. Do not pass an empty piece, which would end the body. */
 export function chunkBytes(piece: Uint8Array): Uint8Array {
-  return concatenated([wireBytes(`${piece.length.toString(16)}\r\n`), piece, wireBytes('\r\n')]);
+  return concat([wireBytes(`${piece.length.toString(16)}\r\n`), piece, wireBytes('\r\n')]);
 }
 
 export const LAST_CHUNK: Uint8Array = wireBytes('0\r\n\r\n');

@@ -1,6 +1,7 @@
 // WebSocket frames (RFC 6455 §5) from a client's side: reads messages and control frames from the bytes of a
 // connection, however they are divided, and creates the bytes of a frame. Pure; supports no extensions.
-import { concatenated, wireText } from './message-bytes.ts';
+import { joined } from '../../concat.ts';
+import { wireText } from './message-bytes.ts';
 
 export type WebSocketPart =
   | { readonly type: 'text'; readonly text: string }
@@ -100,7 +101,7 @@ export class FrameReader {
     this.#begun.push(bytes);
     this.#begunBytes += bytes.length;
     if (!isLast) return null;
-    const whole = concatenated(this.#begun);
+    const whole = joined(this.#begun);
     const isText = this.#opcode === OPCODES.text;
     this.#opcode = null;
     this.#begun = [];
@@ -139,7 +140,7 @@ export class FrameReader {
     }
     this.#pieces.splice(0, count);
     this.#held -= bytes;
-    return concatenated(used);
+    return joined(used);
   }
 }
 

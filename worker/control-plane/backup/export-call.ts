@@ -6,6 +6,7 @@ import type { DraftPart, ExportFailure } from '../../../core/backup/export-parts
 import { firstPart, nextPart } from '../../../core/backup/make-export.ts';
 import { inExportOrder } from '../../../core/backup/restore-marker.ts';
 import type { ShardGroup } from '../../../durable-objects/interfaces/directory.ts';
+import { sha256 } from '../../../runtime/sha256.ts';
 import { sleep } from '../../../runtime/waiting.ts';
 import { askDirectory, latestShardMap } from '../../api/call-object.ts';
 import { EXPORT_HEADERS } from '../../api/client.ts';
@@ -43,7 +44,7 @@ export const EXPORT_CALL: Operation = operation({
   async handle(call) {
     const draft = await draftOf(call);
     if (draft.type === 'failed') throw new Problem('export-broken', `Begin a new export: ${draft.detail}`);
-    const { bytes, cursor, pairs } = draft.sealed(await crypto.subtle.digest('SHA-256', draft.hashed));
+    const { bytes, cursor, pairs } = draft.sealed(await sha256(draft.hashed));
     const headers = {
       'content-type': 'application/x-ndjson',
       [EXPORT_HEADERS.pairs]: String(pairs),

@@ -1,12 +1,13 @@
 // Keeps copies in this isolate's memory beyond the staleness bound: as long as recent answers of their group say that
 // no change since the copy was read concerns it (core/replication/client/copy-renewals.ts), and the response is fresh.
 
-import { concat, lengthOf, type Segments } from '../../../core/cache/flights/segments.ts';
+import { lengthOf, type Segments } from '../../../core/cache/flights/segments.ts';
 import { freshUntil, type Lasting } from '../../../core/cache/memory/held-answers.ts';
 import type { AskingRequest } from '../../../core/cache/memory/memory-tier.ts';
 import { isWorthARenewal } from '../../../core/cache/memory/renewal-pace.ts';
 import { isScopePart } from '../../../core/cache/route-scope.ts';
 import type { StoredResponse } from '../../../core/cache/stored-response.ts';
+import { concat } from '../../../core/concat.ts';
 import type { CopySource } from '../../../core/replication/client/copy-renewals.ts';
 import { allowsCopies } from '../../../core/replication/client/read-level.ts';
 import { marksOfCopy } from '../../../core/replication/state/change-marks.ts';

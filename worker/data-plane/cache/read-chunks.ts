@@ -2,10 +2,10 @@
 // checked against its hash before it is used, so a client never gets damaged bytes, or a mix of two versions.
 import { free } from '../../../core/cache/flights/segments.ts';
 import type { ChunkedBody } from '../../../core/cache/memory/chunked-body.ts';
-import { hexOf } from '../../../core/hex.ts';
 import { type ByteRange, rangeBytes } from '../../../core/http/caching/ranges.ts';
 import { CHUNK_BYTES } from '../../../core/replication/state/sizes.ts';
 import { discard } from '../../../runtime/discard.ts';
+import { sha256Hex } from '../../../runtime/sha256.ts';
 import { BodySource } from '../bodies/body-source.ts';
 
 type Stream = ReadableStream<Uint8Array>;
@@ -113,5 +113,5 @@ async function fill(chunk: Uint8Array, source: BodySource, hash: string): Promis
     chunk.set(piece, at);
     at += piece.byteLength;
   });
-  return isFull && hexOf(new Uint8Array(await crypto.subtle.digest('SHA-256', chunk))) === hash;
+  return isFull && (await sha256Hex(chunk)) === hash;
 }

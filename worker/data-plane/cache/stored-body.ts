@@ -1,9 +1,10 @@
 // The body of a response from the cache: all that is stored, one range of it, or several as multipart/byteranges (RFC
 // 9110 §14.6).
 
-import { concat, free } from '../../../core/cache/flights/segments.ts';
+import { free } from '../../../core/cache/flights/segments.ts';
 import type { BodyLoans } from '../../../core/cache/memory/body-loans.ts';
 import type { AnswerBody, RangeOfBody } from '../../../core/cache/serving/respond.ts';
+import { concat } from '../../../core/concat.ts';
 import { type ByteRange, rangeBytes } from '../../../core/http/caching/ranges.ts';
 import type { Reservation } from '../../../core/memory-budget.ts';
 import { discard } from '../../../runtime/discard.ts';

@@ -7,11 +7,12 @@
 import { withFallback } from '../../../core/cache/fallback.ts';
 import type { BypassFetch, Waiter } from '../../../core/cache/flights/bypass-fetches.ts';
 import { WAIT_LIMITS } from '../../../core/cache/flights/flight-waiter.ts';
-import { concat, lengthOf } from '../../../core/cache/flights/segments.ts';
+import { lengthOf } from '../../../core/cache/flights/segments.ts';
 import { JOIN_MS, WINDOW_BYTES } from '../../../core/cache/flights/shared-body.ts';
 import { canAnswer } from '../../../core/cache/serving/respond.ts';
 import { decideStorable } from '../../../core/cache/storing/storable.ts';
 import { asksForPart, withoutRange } from '../../../core/cache/storing/whole-of-part.ts';
+import { concat } from '../../../core/concat.ts';
 import type { SelectingFields } from '../../../core/http/caching/vary.ts';
 import { type Fields, fieldValue } from '../../../core/http/fields.ts';
 import { allowsCopies } from '../../../core/replication/client/read-level.ts';

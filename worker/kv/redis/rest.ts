@@ -1,6 +1,6 @@
 // The REST protocol of Upstash Redis, for its clients: https://upstash.com/docs/redis/features/restapi
 
-import { concatenated } from '../../../core/http/wire/message-bytes.ts';
+import { joined } from '../../../core/concat.ts';
 import { OK, RedisError } from '../../../core/redis/commands/reply.ts';
 import { REPLY_BYTES_MAX } from '../../../core/redis/limits.ts';
 import type { Request as RedisRequest } from '../../../core/redis/run.ts';
@@ -138,7 +138,7 @@ async function respond(
   const whole: Uint8Array[] = [];
   for await (const chunk of chunks) whole.push(chunk);
   memory.release();
-  return new Response(concatenated(whole), { headers });
+  return new Response(joined(whole), { headers });
 }
 
 type Format = Encoding | 'resp2';

@@ -1,7 +1,7 @@
 // How Redis values are kept as key-value pairs: strings as they are, so that the key-value API reads and writes the same
 // data, and everything else as JSON with its kind beside the content type.
 
-import { concatenated } from '../../../core/http/wire/message-bytes.ts';
+import { joined } from '../../../core/concat.ts';
 import { TEXT } from '../../../core/pair-rules.ts';
 import type { Kind, StoredValue } from '../../../core/redis/commands/keyspace.ts';
 import { RedisError } from '../../../core/redis/commands/reply.ts';
@@ -140,7 +140,7 @@ export function* encodeValue(work: WorkMeter, { kind, value }: StoredValue): Sli
   });
   flush(true);
   checkValueBytes(totalBytes);
-  return { kind, bytes: concatenated(pieces) };
+  return { kind, bytes: joined(pieces) };
 }
 
 export function* decodeValue(

@@ -1,4 +1,5 @@
 // Cursors of listings. A cursor is opaque to clients, and valid only for the listing that it came from.
+import { base64UrlOf, bytesOfBase64Url } from '../../../core/value-text.ts';
 import { invalid } from '../../api/problem.ts';
 
 /** Base64url of a JSON list: version, namespace, prefix, and the last name of the page. */
@@ -6,11 +7,7 @@ const VERSION = 1;
 const CURSOR_LENGTH_MAX = 4_096;
 
 export function encodeCursor(namespace: string, prefix: string, name: string): string {
-  const bytes = new TextEncoder().encode(JSON.stringify([VERSION, namespace, prefix, name]));
-  return btoa(String.fromCharCode(...bytes))
-    .replaceAll('+', '-')
-    .replaceAll('/', '_')
-    .replace(/=+$/, '');
+  return base64UrlOf(new TextEncoder().encode(JSON.stringify([VERSION, namespace, prefix, name])));
 }
 
 /** The last name before a cursor's page. Throws 422 unless the cursor is of this listing: clients can send any text. */
@@ -25,8 +22,7 @@ export function nameIn(cursor: string, namespace: string, prefix: string): strin
 function partsOf(cursor: string): unknown[] | null {
   if (cursor.length > CURSOR_LENGTH_MAX || !/^[A-Za-z0-9_-]+$/.test(cursor)) return null;
   try {
-    const text = atob(cursor.replaceAll('-', '+').replaceAll('_', '/'));
-    const bytes = Uint8Array.from(text, (character) => character.charCodeAt(0));
+    const bytes = bytesOfBase64Url(cursor);
     const value: unknown = JSON.parse(
       new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes),
     );

@@ -1,10 +1,10 @@
 // Key-value writes as the adapters state them, the commands of the log that they become, and what their results mean.
-import { hexOf } from '../../../core/hex.ts';
 import { BYTES, TEXT } from '../../../core/pair-rules.ts';
 import type { Kind } from '../../../core/redis/commands/keyspace.ts';
 import type { CommandResult, Condition, PairWrite } from '../../../core/replication/state/commands.ts';
 import { fenceOf } from '../../../core/replication/state/fence.ts';
 import { kvEntryKey } from '../../../core/sharding/entry-key.ts';
+import { sha256Hex } from '../../../runtime/sha256.ts';
 import { invalid, Problem, type ProblemExtras } from '../../api/problem.ts';
 import type { ShardFailure } from '../../shards/shard-call.ts';
 import type { UnstagedCommand } from '../../shards/staging.ts';
@@ -121,8 +121,7 @@ export async function repeatableId(
   place?: number,
 ): Promise<string> {
   const scope = [room, key, idempotencyKey, ...(place === undefined ? [] : [place])];
-  const digest = await crypto.subtle.digest('SHA-256', encoder.encode(JSON.stringify(scope)));
-  return `kv-${hexOf(new Uint8Array(digest))}`;
+  return `kv-${await sha256Hex(JSON.stringify(scope))}`;
 }
 
 export function outcomeOf(result: CommandResult, key: string, groupId: string): Outcome {

@@ -1,7 +1,7 @@
 // WebSocket frames on a connection that Roundel opens itself, against the peer that test origins use.
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { concatenated } from '../../../../core/http/wire/message-bytes.ts';
+import { joined } from '../../../../core/concat.ts';
 import {
   closePayload,
   FrameReader,
@@ -47,7 +47,7 @@ describe('WebSocket frames', () => {
               ping,
             ]),
           );
-          const got = read(concatenated(frames), cuts);
+          const got = read(joined(frames), cuts);
           const whole = got.flatMap((part) => (part.type === 'binary' ? [Buffer.from(part.bytes)] : []));
           const sent = messages.map((parts) => Buffer.concat(parts));
           expect(whole.map((bytes, i) => sent[i]?.equals(bytes))).toEqual(sent.map(() => true));
@@ -77,11 +77,7 @@ describe('WebSocket frames', () => {
     [1002, 'a masked frame', Uint8Array.of(0x81, 0x80, 0, 0, 0, 0)],
     [1002, 'a frame with a bit of an extension', Uint8Array.of(0xc1, 0x00)],
     [1002, 'a continuation without a beginning', served(OPCODES.continuation, text('a'))],
-    [
-      1002,
-      'a new message within another one',
-      concatenated([served(1, text('a'), false), served(1, text('b'))]),
-    ],
+    [1002, 'a new message within another one', joined([served(1, text('a'), false), served(1, text('b'))])],
     [1002, 'a control frame over 125 bytes', served(OPCODES.ping, new Uint8Array(126))],
     [1007, 'text that is not UTF-8', served(OPCODES.text, Uint8Array.of(0xe9))],
     [1009, 'a message over the size limit', Uint8Array.of(0x82, 127, 0, 0, 1, 0, 0, 0, 0, 0)],
