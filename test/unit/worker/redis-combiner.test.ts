@@ -1,6 +1,7 @@
 // A client decides by the error whether it may repeat a write, so the combiner must pass each failure on as it is.
 import { afterEach, expect, it, vi } from 'vitest';
 import { MemoryBudget } from '../../../core/memory-budget.ts';
+import { seededRandom } from '../../../core/random.ts';
 import { RedisError } from '../../../core/redis/commands/reply.ts';
 import { Problem } from '../../../worker/api/problem.ts';
 import { combine } from '../../../worker/kv/redis/combiner.ts';
@@ -16,7 +17,9 @@ it.each([
   [new Error('a bug'), { code: 'internal', message: expect.not.stringContaining('a bug') }, 1],
 ])('passes on a job that failed with %s, and logs only a bug', async (thrown, result, logged) => {
   const log = vi.spyOn(console, 'error').mockImplementation(() => {});
-  const caller = { edge: { identity: {}, now: () => 0, budget: new MemoryBudget(() => 0) } } as unknown as Caller;
+  const caller = {
+    edge: { identity: {}, now: () => 0, random: seededRandom(1), budget: new MemoryBudget(() => 0) },
+  } as unknown as Caller;
   vi.spyOn(queuesOf(caller.edge), 'run').mockResolvedValue([{ thrown }]);
   const jobs = [{ requests: [['INCR', 'n']], isTransaction: false }];
   const { results } = await combine(caller, { namespace: 'app', key: 'n', isolateId: 'a', jobs });
