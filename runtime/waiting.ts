@@ -88,3 +88,12 @@ export class PauseLimit {
     this.#limit.stop();
   }
 }
+
+/**
+ * Lets the runtime serve the requests that arrived during long work. One timer is not enough: it is overdue by then, and
+ * fires before the sockets are polled.
+ */
+export async function yieldToRequests(): Promise<void> {
+  await sleep(0);
+  await sleep(1);
+}

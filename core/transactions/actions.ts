@@ -42,6 +42,8 @@ export interface Surroundings {
   /** The id of the group that owns the key of an entry, by one shard map. */
   groupOf(key: string): string;
   readonly mapEpoch: number;
+  /** Limits the keys that all groups together write in one wave, if the groups share a thread with other requests. */
+  readonly waveKeysMax?: number | undefined;
   now(): number;
   /** Uniform in [0, 1). */
   random(): number;

@@ -103,6 +103,8 @@ const COMMIT_MS = 5_000;
 /** How long new attempts are begun, and what each part adds to that and to the patience. */
 const TRYING_MS = 10_000;
 const PART_MS = 50;
+/** A large transaction needs about this long for every 100 keys, and must not be aborted as overdue meanwhile. */
+const HUNDRED_KEYS_MS = 50;
 const PAUSE_MAX_MS = 200;
 
 /** The attempts of one transaction. */
@@ -123,7 +125,9 @@ export class Attempts {
 
   begin(parts: readonly Part[], isOrdered: boolean): Attempt {
     const { now, newId, groupOf, mapEpoch } = this.#around;
-    const needsMs = Math.max(PATIENCE_MS + PART_MS * parts.length, 2 * this.#last.ms);
+    const keys = parts.reduce((sum, { writes }) => sum + writes.length, 0);
+    const workMs = PART_MS * parts.length + HUNDRED_KEYS_MS * Math.floor(keys / 100);
+    const needsMs = Math.max(PATIENCE_MS + workMs, 2 * this.#last.ms);
     const patienceMs = Math.ceil(Math.min(needsMs, PATIENCE_MAX_MS));
     const deadline = Math.ceil(now() + this.#aheadMs + patienceMs + COMMIT_MS);
     this.#count += 1;

@@ -6,6 +6,9 @@ import { preparedBytes } from '../replication/state/sizes.ts';
 /** Of the writes in one command. The rest is for its other fields. */
 export const PART_BYTES_MAX = DEFAULT_LIMITS.itemBytesMax - 8_192;
 
+/** Each part takes space in the commit, so many shards must not make the parts tiny. */
+const PART_KEYS_MIN = 32;
+
 export interface PlacedWrite {
   readonly write: PairWrite;
   /** Among all writes of the transaction. */
@@ -24,7 +27,9 @@ export interface Part {
 const compare = (a: string, b: string) => (a < b ? -1 : a > b ? 1 : 0);
 
 /** In the order of groups, then of keys, which is the same for all transactions. O(n log n). */
-export function partsOf(writes: readonly PlacedWrite[]): Part[] {
+export function partsOf(writes: readonly PlacedWrite[], waveKeysMax = Infinity): Part[] {
+  const groups = new Set(writes.map(({ groupId }) => groupId)).size;
+  const keysMax = writes.length <= waveKeysMax ? Infinity : Math.max(PART_KEYS_MIN, waveKeysMax / groups);
   const sorted = writes.toSorted(
     (a, b) => compare(a.groupId, b.groupId) || compare(a.write.key, b.write.key),
   );
@@ -33,7 +38,11 @@ export function partsOf(writes: readonly PlacedWrite[]): Part[] {
   for (const one of sorted) {
     const more = preparedBytes(one.write);
     const last = parts.at(-1);
-    if (last?.groupId === one.groupId && bytes + more <= PART_BYTES_MAX) {
+    if (
+      last?.groupId === one.groupId &&
+      bytes + more <= PART_BYTES_MAX &&
+      last.writes.length + 1 <= keysMax
+    ) {
       last.writes.push(one);
       bytes += more;
     } else {

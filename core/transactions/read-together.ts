@@ -50,6 +50,7 @@ export function* readTogether(
       const write = { type: 'touch', key, condition: null, ttlMs: 'keep' } as const;
       return { write, place, groupId: around.groupOf(key) };
     }),
+    around.waveKeysMax,
   );
   for (const attempts = new Attempts(around, keys[0] ?? ''); ; ) {
     const attempt = attempts.begin(parts, true);

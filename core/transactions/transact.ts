@@ -29,13 +29,15 @@ export interface Transacted {
 }
 
 export function* transact({ reqId, writes }: Transaction, around: Surroundings): Work<Transacted | Failed> {
+  const { waveKeysMax = Infinity } = around;
   const digest = commandDigest({ type: 'atomic', writes });
   const placed = writes.map((write, place) => ({ write, place, groupId: around.groupOf(write.key) }));
   const attempts = new Attempts(around, writes[0]?.key ?? '');
   for (let isFirst = true; ; isFirst = false) {
-    const own = isFirst ? writesInCommit(placed) : [];
+    const own = isFirst && writes.length <= waveKeysMax ? writesInCommit(placed) : [];
     const parts = partsOf(
       own.length === 0 ? placed : placed.filter((one) => one.groupId !== own[0]?.groupId),
+      waveKeysMax,
     );
     // A single prepare holds nothing while it waits.
     const attempt = attempts.begin(parts, !isFirst || parts.length === 1);

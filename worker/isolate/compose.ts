@@ -186,6 +186,7 @@ function createDeployment(first: Env, replicas: Replicas | null): Deployment {
         idFromName: (name) => env.SHARD_REPLICA.idFromName(name),
         get: (id, options) => env.SHARD_REPLICA.get(id as DurableObjectId, options),
       },
+      sharesThread: env.ROUNDEL_ONE_MACHINE !== undefined,
       now,
       newRequestId,
       waitUntil,

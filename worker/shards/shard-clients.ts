@@ -9,6 +9,9 @@ import { type ReplicaNamespace, ShardCaller, type ShardCallParts } from './shard
 import type { GateParts } from './shard-gates.ts';
 import type { TransactionParts } from './shard-transactions.ts';
 
+/** Three replicas need about 60 ms of CPU time to prepare or finish this many writes. */
+const WAVE_KEYS_MAX = 256;
+
 export interface NewestNews {
   readonly mapEpoch: number;
   /** Epoch ms by this isolate's clock. */
@@ -18,6 +21,8 @@ export interface NewestNews {
 export interface ShardClientParts extends GatherParts, GateParts, RouterParts {
   readonly namespace: ReplicaNamespace;
   newRequestId(): string;
+  /** The shards run in one self-hosted process, whose thread also serves pages. */
+  readonly sharesThread?: boolean;
   /** An answer mentioned these numbers. `newest`: nothing newer existed at that time. */
   heardOf(version: number, healthEpoch: number, newest?: NewestNews): void;
   /** What this isolate knows, for the objects to pass on. */
@@ -40,6 +45,7 @@ export function createShardClients({
   heardOf,
   header,
   costs = {},
+  sharesThread = false,
   ...parts
 }: ShardClientParts): ShardClients {
   const caller = new ShardCaller({
@@ -59,6 +65,6 @@ export function createShardClients({
     kv: new KvClient(shared),
     caller,
     router,
-    transactionParts: shared,
+    transactionParts: { ...shared, waveKeysMax: sharesThread ? WAVE_KEYS_MAX : undefined },
   };
 }

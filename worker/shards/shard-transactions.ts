@@ -25,7 +25,7 @@ import type {
   SubmitAnswer,
 } from '../../durable-objects/interfaces/shard-replica.ts';
 import { TRY_MS } from '../../runtime/retry-loop.ts';
-import { type Background, sleep } from '../../runtime/waiting.ts';
+import { type Background, sleep, yieldToRequests } from '../../runtime/waiting.ts';
 import { groupOfKey } from './group-of-key.ts';
 import type { Router } from './router.ts';
 import type { ShardCaller } from './shard-call.ts';
@@ -35,6 +35,7 @@ export interface TransactionParts extends Background {
   readonly caller: ShardCaller;
   readonly router: Router;
   readonly random: Random;
+  readonly waveKeysMax?: number | undefined;
   now(): number;
   newRequestId(): string;
 }
@@ -89,12 +90,15 @@ class TransactionLeg {
   readonly #map: ShardMap;
   readonly #chunks = new Map<string, Chunk>();
   readonly #extraMs: number;
+  readonly #yieldsBetweenWaves: boolean;
 
   constructor(parts: TransactionParts, map: ShardMap, keyCount: number) {
     this.#parts = parts;
     this.#map = map;
     this.#extraMs = 1_000 * Math.floor(keyCount / KEYS_PER_SECOND);
+    this.#yieldsBetweenWaves = keyCount > (parts.waveKeysMax ?? Infinity);
     this.around = {
+      waveKeysMax: parts.waveKeysMax,
       mapEpoch: map.epoch,
       groupOf: (key) => groupOfKey(map, key).groupId,
       now: () => parts.now(),
@@ -120,6 +124,7 @@ class TransactionLeg {
       const next = work.next(answer);
       if (next.done) return next.value;
       const action = next.value;
+      if (this.#yieldsBetweenWaves) await yieldToRequests();
       switch (action.type) {
         case 'commands':
           answer = await Promise.all(action.calls.map((call) => this.#send(call)));

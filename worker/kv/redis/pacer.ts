@@ -1,7 +1,7 @@
 // Lets other requests run during long Redis work. Awaiting a promise is not enough, nor is a call to an object in the same
 // process: the runtime polls its sockets only when it has to wait. The work is counted, since the clock stands still meanwhile.
 import { SLICE_STEPS, type Sliced, type WorkMeter } from '../../../core/redis/commands/work.ts';
-import { sleep } from '../../../runtime/waiting.ts';
+import { yieldToRequests } from '../../../runtime/waiting.ts';
 import type { Edge } from '../../isolate/edge.ts';
 
 /** To parse a command, find its keys and pass its reply on. */
@@ -17,7 +17,7 @@ export class Pacer {
     this.#steps += steps;
     if (this.#steps < SLICE_STEPS) return undefined;
     this.#steps = 0;
-    return pause();
+    return yieldToRequests();
   }
 
   /** Runs a computation that charges `work`, with pauses between its slices. */
@@ -32,12 +32,6 @@ export class Pacer {
       }
     }
   }
-}
-
-/** The first timer is overdue after long work, and fires before the requests that arrived meanwhile are served. */
-async function pause(): Promise<void> {
-  await sleep(0);
-  await sleep(1);
 }
 
 const pacers = new WeakMap<Edge['identity'], Pacer>();

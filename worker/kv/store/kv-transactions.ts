@@ -70,7 +70,8 @@ export async function writeTogether(
   const isLocal = ({ write, chunks }: StagedWrite) =>
     chunks.length === 0 && shardOfKey(map, write.key) === home;
   let maybeDone = false;
-  if (staged.every(isLocal) && commandBytes(command) <= ATOMIC_BYTES_MAX) {
+  const fitsOneWave = staged.length <= (shards.transactionParts.waveKeysMax ?? Infinity);
+  if (fitsOneWave && staged.every(isLocal) && commandBytes(command) <= ATOMIC_BYTES_MAX) {
     const outcome = await shards.kv.write(map, firstKey, reqId, command);
     if (outcome.type === 'result') {
       const { result, groupId, bookmark, isRepeat = false } = outcome;

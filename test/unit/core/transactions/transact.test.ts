@@ -35,6 +35,28 @@ describe('a transaction across groups', () => {
     expect([shards.values('a1', 'b1'), shards.records()]).toEqual([['1', '1'], []]);
   });
 
+  it.each([
+    [undefined, 1, 200],
+    [64, 7, 32],
+  ])(
+    'with a wave limit of %s keys, prepares %i parts in a group, of at most %i keys',
+    (waveKeysMax, parts, keysMax) => {
+      const shards = new SoloShards();
+      const names = Array.from({ length: 400 }, (_, i) => `${i % 2 ? 'b' : 'a'}${i}`);
+      const writes = names.map((name) => set(name, name));
+      const done = shards.start(transact({ reqId: 'large', writes }, { ...shards.around, waveKeysMax }));
+      const sizes: number[] = [];
+      for (let call = shards.sent.shift(); call !== undefined; call = shards.sent.shift()) {
+        if ('command' in call && call.command.type === 'prepare' && call.groupId.includes('b')) {
+          sizes.push(call.command.writes.length);
+        }
+        shards.deliver(call);
+      }
+      expect([done.value?.type, sizes.length, Math.max(...sizes)]).toEqual(['transacted', parts, keysMax]);
+      expect([shards.values(...names), shards.records()]).toEqual([names, []]);
+    },
+  );
+
   const touch = (name: string, ttlMs: number | 'keep') =>
     ({ type: 'touch', key: key(name), condition: null, ttlMs }) as const;
   const remove = (name: string) => ({ type: 'delete', key: key(name), condition: null }) as const;
