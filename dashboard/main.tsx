@@ -6,5 +6,5 @@ import { Page } from './frame/page.tsx';
 
 followTheme();
 keepSession();
-const place = document.getElementById('page');
-if (place) render(<Page />, place);
+const root = document.getElementById('page');
+if (root) render(<Page />, root);

@@ -29,7 +29,7 @@ export interface Alert {
   readonly times: number;
 }
 
-/** An alert that an edge has delivered in place of Telemetry. */
+/** An alert that an edge has delivered instead of Telemetry. */
 export interface Delivery {
   /** The receiver's `keyOf`. */
   readonly url: string;

@@ -325,8 +325,8 @@ const hasUnsent = (feed: FeedCursor): boolean => feed.value !== null || hasDefer
 function packed(cursor: FeedCursor): FeedCursor | Followed {
   const { at, mentions, shows, scanned, value } = cursor;
   if (scanned !== null || hasDeferred(cursor)) return cursor;
-  const place = [at.view, at.op, mentions, shows - at.op] as const;
-  return value === null ? place : [...place, value];
+  const position = [at.view, at.op, mentions, shows - at.op] as const;
+  return value === null ? position : [...position, value];
 }
 
 function unpacked(feed: FeedCursor | Followed): FeedCursor {

@@ -24,7 +24,7 @@ export function partOf(fields: Fields): Part | null {
 }
 
 /** Turns a 206 with every byte into the 200 that it could have been (RFC 9110 §15.3.7.3). O(fields). */
-export function wholeInPlaceOf<R extends { readonly status: number; readonly fields: Fields }>(
+export function promoteToFull<R extends { readonly status: number; readonly fields: Fields }>(
   response: R,
 ): R | { readonly status: 200; readonly fields: Fields } {
   const part = response.status === 206 ? partOf(response.fields) : null;

@@ -40,7 +40,7 @@ type PoolDocument = NonNullable<ConfigDocument['pools']>[string];
 type BackendDocument = NonNullable<PoolDocument['backends']>[number];
 
 /**
- * Returns the document after the edit and leaves the given one unchanged. A backend keeps its place in the list; a
+ * Returns the document after the edit and leaves the given one unchanged. A backend keeps its position in the list; a
  * new one is added at the end. `id` may be missing in a backend's own document. O(size of the document).
  */
 export function applyEdit(
@@ -112,16 +112,16 @@ function editBackend(
     return { type: 'not-found', what: `backend "${at.backend}" in pool "${at.pool}"` };
   }
   const changed = change(backends[index]);
-  const place = index < 0 ? backends.length : index;
+  const position = index < 0 ? backends.length : index;
   const next: unknown[] = [...backends];
-  if (changed === REMOVED) next.splice(place, 1);
+  if (changed === REMOVED) next.splice(position, 1);
   else {
     const id = member(changed, 'id');
     if (isJsonObject(changed) && id !== undefined && id !== at.backend) {
-      const path = formatPath(['pools', at.pool, 'backends', place, 'id']);
+      const path = formatPath(['pools', at.pool, 'backends', position, 'id']);
       return { type: 'invalid', errors: [{ path, message: `must be "${at.backend}", as in the URL` }] };
     }
-    next[place] = isJsonObject(changed) ? { id: at.backend, ...changed } : changed;
+    next[position] = isJsonObject(changed) ? { id: at.backend, ...changed } : changed;
   }
   return edited(withPool(document, at.pool, { ...pool, backends: next }));
 }

@@ -10,13 +10,13 @@ export interface PackedConfig {
   readonly others: Omit<Config, 'pools' | 'routes'>;
 }
 
-/** A pool or a route: the places in `parts` of its objects and lists, and its other members. */
+/** A pool or a route: the indexes in `parts` of its objects and lists, and its other properties. */
 type PackedRow = readonly [shared: Readonly<Record<string, number>>, own: Readonly<Record<string, unknown>>];
 
 /** O(size). */
 export function packConfig({ pools, routes, ...others }: Config): PackedConfig {
   const parts: object[] = [];
-  const places = new Map<string, number>();
+  const indexByJson = new Map<string, number>();
   const pack = (row: object): PackedRow => {
     const shared: Record<string, number> = {};
     const own: Record<string, unknown> = {};
@@ -26,12 +26,12 @@ export function packConfig({ pools, routes, ...others }: Config): PackedConfig {
         continue;
       }
       const text = JSON.stringify(value);
-      let place = places.get(text);
-      if (place === undefined) {
-        place = parts.push(value) - 1;
-        places.set(text, place);
+      let index = indexByJson.get(text);
+      if (index === undefined) {
+        index = parts.push(value) - 1;
+        indexByJson.set(text, index);
       }
-      shared[name] = place;
+      shared[name] = index;
     }
     return [shared, own];
   };

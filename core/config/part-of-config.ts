@@ -34,16 +34,17 @@ function partOfPool(pool: Pool, part: Part): Pool {
 }
 
 /**
- * A backend with fewer places than there are processes is used by as many of them, and other backends by others. Only a
- * process that would have no backend at all uses them all, with one place more than configured.
+ * A backend whose concurrency limit is lower than the number of processes is used by only that many of them, and other
+ * backends by others. Only a process that would have no backend at all uses them all, with one permit more than
+ * configured.
  */
 function partOfBackends(backends: readonly Backend[], { index, of }: Part): Backend[] {
   const own = backends.map((backend, i): Backend => {
     const { maxInFlight } = backend;
     if (maxInFlight === 0) return backend;
     // What cannot be divided goes to another process for each backend.
-    const places = divided(maxInFlight, { index: (index + i) % of, of });
-    return places === 0 ? { ...backend, state: 'disabled' } : { ...backend, maxInFlight: places };
+    const permits = divided(maxInFlight, { index: (index + i) % of, of });
+    return permits === 0 ? { ...backend, state: 'disabled' } : { ...backend, maxInFlight: permits };
   });
   const isActive = ({ state }: Backend) => state === 'active';
   if (own.some(isActive) || !backends.some(isActive)) return own;

@@ -60,7 +60,10 @@ export interface EventDefinition<Type extends string = string> {
   readonly message?: (event: With<DetailField>) => string | null;
   /** Without it, the problem is over when the event has not repeated for a minute. */
   readonly resolvedBy?: Type;
-  /** In its place, for a problem that is no incident: any of these ends its alert, and they may end others too. */
+  /**
+   * Replaces `resolvedBy` for a problem that is not an incident: any of these events ends its alert, and they may end
+   * others too.
+   */
   readonly endedBy?: readonly Type[];
   /** Sent only to webhooks that list it. */
   readonly isOptIn?: true;

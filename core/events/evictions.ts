@@ -1,4 +1,5 @@
-// Counts of evicted keys by shard and namespace. Users choose the namespaces, so each place that keeps counts has a limit.
+// Counts of evicted keys by shard and namespace. Users choose the namespaces, so every collection of counts has a
+// limit.
 
 import { NAMESPACE } from '../sharding/entry-key.ts';
 import { detailOf, type EventRecord, type NewEvent } from './event.ts';

@@ -1,4 +1,4 @@
-// The call stack, and errors, which name places on it.
+// The Lua call stack, and errors that refer to source positions on it.
 import { Abort, allocate, CALL_DEPTH_MAX, counted, spend } from './budget.ts';
 import type { LuaFunction, Value } from './values.ts';
 

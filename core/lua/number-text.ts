@@ -3,33 +3,33 @@ import { spend } from './budget.ts';
 
 const bits = new DataView(new ArrayBuffer(8));
 
-/** `value` × 10^`places`, exact, and rounded half to even. */
-function scaledDigits(value: number, places: number): string {
+/** Returns the digits of `value` × 10^`decimals`, computed exactly and rounded half to even. */
+function scaledDigits(value: number, decimals: number): string {
   bits.setFloat64(0, value);
   const raw = bits.getBigUint64(0);
   const biased = Number(raw >> 52n);
   const exponent = Math.max(biased, 1) - 1075;
-  spend(100 + Math.abs(places) + (value === 0 ? 0 : Math.abs(exponent) >> 2));
+  spend(100 + Math.abs(decimals) + (value === 0 ? 0 : Math.abs(exponent) >> 2));
   const mantissa = (raw & (2n ** 52n - 1n)) | (biased === 0 ? 0n : 2n ** 52n);
-  const above = (mantissa << BigInt(Math.max(exponent, 0))) * 10n ** BigInt(Math.max(places, 0));
-  const below = (1n << BigInt(Math.max(-exponent, 0))) * 10n ** BigInt(Math.max(-places, 0));
+  const above = (mantissa << BigInt(Math.max(exponent, 0))) * 10n ** BigInt(Math.max(decimals, 0));
+  const below = (1n << BigInt(Math.max(-exponent, 0))) * 10n ** BigInt(Math.max(-decimals, 0));
   const [whole, twiceRest] = [above / below, 2n * (above % below)];
   return String(twiceRest > below || (twiceRest === below && whole % 2n === 1n) ? whole + 1n : whole);
 }
 
 /** `%f` of a finite number without its sign. */
-export function fixedText(value: number, places: number): string {
-  const digits = scaledDigits(value, places).padStart(places + 1, '0');
-  return places === 0 ? digits : `${digits.slice(0, -places)}.${digits.slice(-places)}`;
+export function fixedText(value: number, decimals: number): string {
+  const digits = scaledDigits(value, decimals).padStart(decimals + 1, '0');
+  return decimals === 0 ? digits : `${digits.slice(0, -decimals)}.${digits.slice(-decimals)}`;
 }
 
 /** `%e` of a finite number without its sign. */
-export function exponentText(value: number, places: number): string {
+export function exponentText(value: number, decimals: number): string {
   let exponent = Number(value.toExponential(30).split('e')[1]);
-  let digits = scaledDigits(value, places - exponent).padStart(places + 1, '0');
-  if (digits.length > places + 1) [digits, exponent] = [digits.slice(0, -1), exponent + 1];
+  let digits = scaledDigits(value, decimals - exponent).padStart(decimals + 1, '0');
+  if (digits.length > decimals + 1) [digits, exponent] = [digits.slice(0, -1), exponent + 1];
   const power = String(Math.abs(exponent)).padStart(2, '0');
-  return `${digits[0]}${places === 0 ? '' : '.'}${digits.slice(1)}e${exponent < 0 ? '-' : '+'}${power}`;
+  return `${digits[0]}${decimals === 0 ? '' : '.'}${digits.slice(1)}e${exponent < 0 ? '-' : '+'}${power}`;
 }
 
 /** `%g` of a finite number without its sign. */
@@ -67,13 +67,13 @@ const NUMBER =
 /** strtod: the number at the start of a text, and its length. */
 export function leadingNumber(text: string): [value: number, length: number] | undefined {
   spend(20 + (text.length >> 2));
-  const [all, sign, hex, hexPlaces = '', power = '0', decimal, infinity] = NUMBER.exec(text) ?? [];
+  const [all, sign, hex, hexFraction = '', power = '0', decimal, infinity] = NUMBER.exec(text) ?? [];
   if (all === undefined) return undefined;
   let size = Number.NaN;
   if (decimal !== undefined) size = Number(decimal);
   else if (infinity !== undefined) size = Number.POSITIVE_INFINITY;
   else if (hex !== undefined) {
-    size = Number.parseInt(hex + hexPlaces, 16) * 2 ** (Number(power) - 4 * hexPlaces.length);
+    size = Number.parseInt(hex + hexFraction, 16) * 2 ** (Number(power) - 4 * hexFraction.length);
   }
   return [sign === '-' ? -size : size, all.length];
 }

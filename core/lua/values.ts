@@ -24,9 +24,9 @@ const FIELD_BYTES = 96;
 /** V8 hashes longer strings by their length alone, so that a lookup may compare with every key. */
 const HASHED_LENGTH_MAX = 16_383;
 
-/** Fields that were set to nil keep their place, so that a traversal can clear them. */
+/** Fields that were set to nil keep their position, so that a traversal can clear them. */
 interface Hash {
-  readonly places: Map<Value, number>;
+  readonly positions: Map<Value, number>;
   readonly keys: Value[];
   readonly values: Value[];
 }
@@ -56,8 +56,8 @@ export class Table {
 
   get(key: Value): Value {
     if (this.#isInArray(key)) return this.#array[(key as number) - 1];
-    const place = this.#placeOf(key);
-    return place === undefined ? undefined : this.#hash?.values[place];
+    const position = this.#positionOf(key);
+    return position === undefined ? undefined : this.#hash?.values[position];
   }
 
   /** The key is neither nil nor NaN. */
@@ -66,16 +66,19 @@ export class Table {
       this.#array[(key as number) - 1] = value;
       return;
     }
-    const place = this.#placeOf(key);
+    const position = this.#positionOf(key);
     const values = this.#hash?.values;
-    if (values && place !== undefined && values[place] !== undefined) values[place] = value;
+    if (values && position !== undefined && values[position] !== undefined) values[position] = value;
     else if (value === undefined) return;
     else if (key === this.#array.length + 1) this.#append(value);
-    else if (values && place !== undefined) values[place] = value;
+    else if (values && position !== undefined) values[position] = value;
     else this.#addField(key, value);
   }
 
-  /** As a constructor does: from 1, over fields with these indexes, and keeping the places of nils. */
+  /**
+   * Sets the elements from index 1, as a table constructor does: it overwrites fields with these indexes, and nils keep
+   * their positions.
+   */
   setElements(elements: readonly Value[]): void {
     for (let at = 0; at < elements.length; at++) {
       if (at === this.#array.length) this.#append(false);
@@ -100,20 +103,20 @@ export class Table {
   /** The entry after `key`; undefined at the end, null if the table has no such key. */
   next(key: Value): [Value, Value] | undefined | null {
     const array = this.#array;
-    let place = 0;
+    let position = 0;
     if (key === undefined || this.#isInArray(key)) {
       for (let at = Number(key ?? 0); at < array.length; at++) {
         spend(1);
         if (array[at] !== undefined) return [at + 1, array[at]];
       }
     } else {
-      const before = this.#placeOf(key);
+      const before = this.#positionOf(key);
       if (before === undefined) return null;
-      place = before + 1;
+      position = before + 1;
     }
-    for (const hash = this.#hash; hash && place < hash.keys.length; place++) {
+    for (const hash = this.#hash; hash && position < hash.keys.length; position++) {
       spend(1);
-      if (hash.values[place] !== undefined) return [hash.keys[place], hash.values[place]];
+      if (hash.values[position] !== undefined) return [hash.keys[position], hash.values[position]];
     }
     return undefined;
   }
@@ -133,29 +136,29 @@ export class Table {
     return typeof key === 'number' && key >= 1 && key <= this.#array.length && Number.isInteger(key);
   }
 
-  #placeOf(key: Value): number | undefined {
+  #positionOf(key: Value): number | undefined {
     if (this.#hash === undefined) return undefined;
     if (typeof key === 'string' && key.length > 64) {
       spendOnBytes(key.length * (key.length > HASHED_LENGTH_MAX ? this.#hash.keys.length : 1));
     }
-    return this.#hash.places.get(key);
+    return this.#hash.positions.get(key);
   }
 
   /** Fields that continue the array move into it. */
   #append(first: Value): void {
     for (let value = first; value !== undefined; ) {
       allocate(ELEMENT_BYTES);
-      const place = this.#placeOf(this.#array.push(value) + 1);
-      if (place === undefined || this.#hash === undefined) return;
-      value = this.#hash.values[place];
-      this.#hash.values[place] = undefined;
+      const position = this.#positionOf(this.#array.push(value) + 1);
+      if (position === undefined || this.#hash === undefined) return;
+      value = this.#hash.values[position];
+      this.#hash.values[position] = undefined;
     }
   }
 
   #addField(key: Value, value: Value): void {
     allocate(FIELD_BYTES + (this.#hash === undefined ? HASH_BYTES : 0));
-    this.#hash ??= { places: new Map(), keys: [], values: [] };
-    this.#hash.places.set(key, this.#hash.keys.push(key) - 1);
+    this.#hash ??= { positions: new Map(), keys: [], values: [] };
+    this.#hash.positions.set(key, this.#hash.keys.push(key) - 1);
     this.#hash.values.push(value);
   }
 }

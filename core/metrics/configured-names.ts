@@ -43,7 +43,7 @@ export class ConfiguredNames {
     return (name !== 'attempts' && name !== 'originDuration') || this.#hasBackend(first, second);
   }
 
-  /** With REMOVED in place of the names that are gone. */
+  /** Replaces the names that are not configured with REMOVED. */
   relabel<Labels extends RequestLabels>(labels: Labels): Labels {
     const { route, pool, backend } = labels;
     return {

@@ -14,8 +14,8 @@ export function addSample(buckets: number[], count: number, durationsMs: readonl
   const { length } = durationsMs;
   for (const [i, durationMs] of durationsMs.entries()) {
     const weight = Math.floor(((i + 1) * count) / length) - Math.floor((i * count) / length);
-    const place = BOUNDS_SECONDS.findIndex((bound) => durationMs <= bound * 1_000);
-    const bucket = place === -1 ? BOUNDS_SECONDS.length : place;
+    const boundIndex = BOUNDS_SECONDS.findIndex((bound) => durationMs <= bound * 1_000);
+    const bucket = boundIndex === -1 ? BOUNDS_SECONDS.length : boundIndex;
     buckets[bucket] = (buckets[bucket] ?? 0) + weight;
     const sum = BOUNDS_SECONDS.length + 1;
     buckets[sum] = (buckets[sum] ?? 0) + weight * Math.max(0, durationMs);

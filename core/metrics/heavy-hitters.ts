@@ -11,7 +11,7 @@ export interface FrequentName {
   readonly missedMax: number;
 }
 
-/** What one place has counted, to be joined with what others have. */
+/** The counts of one source, to be merged with those of others. */
 export interface FrequentNames {
   /** Each name once. */
   readonly names: readonly FrequentName[];
@@ -63,7 +63,7 @@ export class HeavyHitters {
   /** O(names). */
   join({ names, othersMax }: FrequentNames): void {
     const before = this.#othersMax;
-    // The other place may have left out any of the names that are known here.
+    // The other source may have left out any of the names that are known here.
     if (othersMax > 0) for (const known of this.#names.values()) known.missedMax += othersMax;
     for (const { name, requests, hits, missedMax } of names) {
       const known = this.#names.get(name);

@@ -1,4 +1,4 @@
-// Responses that Cloudflare sends in place of an origin that it cannot reach. A Worker gets a response where `fetch`
+// Responses that Cloudflare sends on behalf of an origin that it cannot reach. A Worker gets a response where `fetch`
 // in other runtimes rejects; here both count as the same failure. Source: support/troubleshooting/http-status-codes.
 import { type AnswerHead, errorCodeOf, errorFormatOf } from './error-code.ts';
 import { isAddress } from './way.ts';
@@ -14,7 +14,7 @@ export interface PlatformFailure {
   readonly isUnsent: boolean;
 }
 
-/** Cloudflare answered in place of the backend. */
+/** Cloudflare responded on behalf of the backend. */
 export class FailedByPlatform extends Error {
   override readonly name = 'FailedByPlatform';
   readonly failure: PlatformFailure;

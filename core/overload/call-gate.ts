@@ -11,7 +11,7 @@ export interface GateLimits {
   readonly queueMax: number;
   /** The origin can stand in for the shard, so there is a circuit breaker. */
   readonly hasFallback: boolean;
-  /** In place of `WAIT_MAX_MS`. */
+  /** Overrides `WAIT_MAX_MS`. */
   readonly waitMaxMs?: number;
 }
 

@@ -7,9 +7,9 @@ import type { ReplicaStore } from '../replication/state/store.ts';
 import type { Viewstamp } from '../replication/state/viewstamp.ts';
 import type { Holder } from '../sharding/key-owners.ts';
 
-/** A purge, named by its place in the log. */
+/** A purge, named by its position in the log. */
 export interface LoggedPurge extends Viewstamp {
-  /** The entry's logged time, which no other entry at that place has; null = it was no longer known. */
+  /** The entry's logged time, which no other entry at that position has; null if it was no longer known. */
   readonly t: number | null;
 }
 
@@ -23,32 +23,32 @@ export function isOnlyCopyOfResponses({
 
 /** What the log of such a member says about its purges. */
 export class OnlyCopy {
-  readonly #log: Pick<ReplicaStore, 'logPlaces'>;
+  readonly #log: Pick<ReplicaStore, 'logHeaders'>;
   /** The last purge that was looked up and found in this life of the object. */
   #found: LoggedPurge | null = null;
   /** The storage was found to be set back: from here on nothing that it says counts. */
   #isGivenUp = false;
 
-  constructor(log: Pick<ReplicaStore, 'logPlaces'>) {
+  constructor(log: Pick<ReplicaStore, 'logHeaders'>) {
     this.#log = log;
   }
 
   /** Logged time of an entry; null if the log does not hold that entry. */
   timeOf({ op }: Viewstamp): number | null {
-    const [place] = this.#log.logPlaces(op, 1);
-    return place?.op === op ? place.t : null;
+    const [position] = this.#log.logHeaders(op, 1);
+    return position?.op === op ? position.t : null;
   }
 
   /**
-   * Whether the storage lacks a purge that was confirmed. An entry logged after the storage was set back may have the
-   * purge's place, but not its time. If the log no longer holds the place, it has moved on by thousands of ops. O(1).
+   * Returns whether the storage lacks a confirmed purge. An entry logged after a rollback may have the purge's
+   * position, but not its time. If the log no longer holds the position, it has advanced by thousands of ops. O(1).
    */
   lacks(newest: LoggedPurge | undefined): boolean {
     if (newest === undefined || this.#isGivenUp) return this.#isGivenUp;
     if (newest.op === this.#found?.op && newest.t === this.#found.t) return false;
-    const [place] = this.#log.logPlaces(newest.op, 1);
-    const isAnother = place?.op === newest.op && newest.t !== null && place.t !== newest.t;
-    this.#isGivenUp = place === undefined || isAnother;
+    const [position] = this.#log.logHeaders(newest.op, 1);
+    const isAnother = position?.op === newest.op && newest.t !== null && position.t !== newest.t;
+    this.#isGivenUp = position === undefined || isAnother;
     this.#found = newest;
     return this.#isGivenUp;
   }

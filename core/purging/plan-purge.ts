@@ -44,13 +44,13 @@ export function planPurge<G extends PurgedGroup>(
   purgeId: string,
   selection: PurgeSelection,
 ): ShardPurge<G>[] {
-  const named = (place: string, selector: PurgeSelector, soft: boolean): NamedCommand => ({
-    reqId: `purge/${purgeId}/${place}`,
+  const named = (idSuffix: string, selector: PurgeSelector, soft: boolean): NamedCommand => ({
+    reqId: `purge/${purgeId}/${idSuffix}`,
     command: { type: 'purge', selector, ...(soft ? { soft } : {}) },
   });
-  const scopes = scopesIn(selection).map(({ place, selector, soft }) => ({
+  const scopes = scopesIn(selection).map(({ idSuffix, selector, soft }) => ({
     kind: KIND_OF[selector.type],
-    named: named(place, selector, soft),
+    named: named(idSuffix, selector, soft),
   }));
   const byShard = new Map<number, NamedCommand[]>();
   // A hard purge of everything covers single URLs.
@@ -95,27 +95,27 @@ export function marksOfScopes(scopes: Partial<PurgeSelection>): number[] {
 }
 
 interface Scope {
-  readonly place: string;
+  readonly idSuffix: string;
   readonly selector: PurgeSelector;
   readonly soft: boolean;
 }
 
 function scopesIn({ tags, responseTags = [], prefixes, all, namespaces, soft }: PurgeSelection): Scope[] {
   return [
-    ...(all ? [{ place: 'all', selector: { type: 'all' } as const, soft }] : []),
-    ...tags.map((tag, n) => ({ place: `tag/${n}`, selector: { type: 'tag', tag } as const, soft })),
+    ...(all ? [{ idSuffix: 'all', selector: { type: 'all' } as const, soft }] : []),
+    ...tags.map((tag, n) => ({ idSuffix: `tag/${n}`, selector: { type: 'tag', tag } as const, soft })),
     ...responseTags.map((tag, n) => ({
-      place: `response-tag/${n}`,
+      idSuffix: `response-tag/${n}`,
       selector: { type: 'response-tag', tag } as const,
       soft,
     })),
     ...prefixes.map((prefix, n) => ({
-      place: `prefix/${n}`,
+      idSuffix: `prefix/${n}`,
       selector: { type: 'prefix', prefix } as const,
       soft,
     })),
     ...namespaces.map((namespace, n) => ({
-      place: `namespace/${n}`,
+      idSuffix: `namespace/${n}`,
       selector: { type: 'namespace', namespace } as const,
       soft: false,
     })),

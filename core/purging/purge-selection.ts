@@ -1,5 +1,5 @@
-// What a purge selects, in one normal form: every list without repetitions and sorted, since a command's request id
-// names its place in the list.
+// What a purge selects, in a normal form: every list is sorted and has no duplicates, since a command's request id
+// contains its index in the list.
 
 export interface PurgeSelection {
   /** Canonical cache keys of URLs; every variant. */

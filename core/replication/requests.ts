@@ -21,8 +21,8 @@ import { storesTaggedPair } from './state/commands.ts';
 import { commandDigest } from './state/digest.ts';
 import { readTime } from './state/group-time.ts';
 import { isAdmitted } from './state/incarnations.ts';
+import { appliedPosition } from './state/log-position.ts';
 import { isDeaf, isMajorityLost, isNormal } from './state/member-condition.ts';
-import { appliedPlace } from './state/place.ts';
 import type { PrimaryState } from './state/primary-state.ts';
 import { primaryOf } from './state/quorum.ts';
 import type { ReplicaState } from './state/replica-state.ts';
@@ -104,7 +104,7 @@ function handleClient(
         request.type === 'token'
           ? { type: 'granted', token: tokenOf(state, nowMs) }
           : grantLease(state, primary, request.key, nowMs, request.asker);
-      const bookmark = appliedPlace(state);
+      const bookmark = appliedPosition(state);
       reply(step, id, { type: 'lease', lease, bookmark, t: readTime(state, nowMs) });
       break;
     }
@@ -150,19 +150,19 @@ function handleCommand(
   step: Step,
   primary: PrimaryState,
   id: number,
-  { reqId: givenId, place, command: given }: Extract<ClientRequest, { type: 'command' }>,
+  { reqId: givenId, place: position, command: given }: Extract<ClientRequest, { type: 'command' }>,
   call: Call,
 ): void {
   const { state } = step;
   const { limits } = state;
-  if ((place !== undefined || given.type === 'finish') && !isNormal(state)) {
+  if ((position !== undefined || given.type === 'finish') && !isNormal(state)) {
     // A write may have to be told apart from earlier ones, a finish needs its intent, and not all is applied yet.
     reply(step, id, { type: 'not-ready', reason: 'recovering' });
     return;
   }
   const command = given.type === 'finish' ? withKeys(step, given) : given;
   const digest = commandDigest(command);
-  const { reqId, done, onItsWay } = knownWrite(step, primary, givenId, digest, place);
+  const { reqId, done, onItsWay } = knownWrite(step, primary, givenId, digest, position);
   const item = { reqId, digest, command };
   const bytes = itemBytes(item);
   // A page is limited where it is made, and must have room for the largest pair.
@@ -178,7 +178,7 @@ function handleCommand(
     reply(step, id, {
       type: 'result',
       result: done.digest === digest ? done.result : { type: 'request-mismatch' },
-      bookmark: appliedPlace(state),
+      bookmark: appliedPosition(state),
       limitMs: boundMaxMsOf(state),
       isRepeat: true,
     });

@@ -47,24 +47,24 @@ export function bucketSort(
   for (let i = 0; i < count; i++) {
     const position = positions[i]!;
     const bucket = position >>> shift;
-    const place = next[bucket]!;
-    next[bucket] = place + 1;
-    sorted[place] = position;
-    carried[place] = payload[i]!;
+    const index = next[bucket]!;
+    next[bucket] = index + 1;
+    sorted[index] = position;
+    carried[index] = payload[i]!;
   }
   // Every element is in the right bucket now, so it has to move only a little.
   for (let i = 1; i < count; i++) {
     const position = sorted[i]!;
     if (sorted[i - 1]! <= position) continue;
     const load = carried[i]!;
-    let place = i;
+    let index = i;
     do {
-      sorted[place] = sorted[place - 1]!;
-      carried[place] = carried[place - 1]!;
-      place--;
-    } while (place > 0 && sorted[place - 1]! > position);
-    sorted[place] = position;
-    carried[place] = load;
+      sorted[index] = sorted[index - 1]!;
+      carried[index] = carried[index - 1]!;
+      index--;
+    } while (index > 0 && sorted[index - 1]! > position);
+    sorted[index] = position;
+    carried[index] = load;
   }
   return { positions: sorted, payload: carried };
 }

@@ -29,7 +29,7 @@ export function splitRoom(room: string): { readonly namespace: string; readonly 
 }
 
 /** The part of a key that decides where it lies: of a pair in a group, the group. O(length). */
-export function placingPart(entryKey: string): string {
+export function routingKeyOf(entryKey: string): string {
   if (!isKvEntryKey(entryKey) || !entryKey.includes(GROUP_MARK)) return entryKey;
   const room = roomOf(entryKey);
   return room.includes(GROUP_MARK) ? room : entryKey;

@@ -28,7 +28,7 @@ export class Relays {
     return this.#byGroup.has(groupId);
   }
 
-  /** A member has answered in place of a primary that did not. */
+  /** Records that a replica has replied instead of a primary that did not. */
   served(groupId: string, member: number, nowMs: number): void {
     if (this.#byGroup.get(groupId)?.member === member) return;
     if (this.#byGroup.size >= GROUPS_MAX) this.#byGroup.clear();

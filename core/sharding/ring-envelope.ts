@@ -10,7 +10,7 @@ const TURN = 2 ** 32;
 
 /** Divides the ring into segments. */
 export interface Segments {
-  /** Last place (inclusive) of each segment, ascending. The last one is 2^32 − 1. */
+  /** Last position (inclusive) of each segment, ascending. The last one is 2^32 − 1. */
   readonly ends: Uint32Array;
   /** Index of the point that owns each segment. */
   readonly points: Uint32Array;
@@ -26,7 +26,7 @@ export function cheapestAhead(positions: Uint32Array, weights: Float64Array): Se
   // Points that may still own something further back: the current owner on top, heavier ones below it. `border` is
   // the place at which, going backwards, the point below takes over.
   const stack = new Uint32Array(2 * count);
-  const place = new Float64Array(2 * count);
+  const position = new Float64Array(2 * count);
   const weight = new Float64Array(2 * count);
   const border = new Float64Array(2 * count);
   let top = -1;
@@ -38,14 +38,14 @@ export function cheapestAhead(positions: Uint32Array, weights: Float64Array): Se
     while (top >= 0 && weight[top]! <= w) top--;
     let takenOver = Number.NEGATIVE_INFINITY;
     while (top >= 0) {
-      takenOver = (p * weight[top]! - place[top]! * w) / (weight[top]! - w);
+      takenOver = (p * weight[top]! - position[top]! * w) / (weight[top]! - w);
       // Neither does one that would itself be overtaken before it overtakes the new point.
       if (top === 0 || takenOver > border[top]!) break;
       top--;
     }
     top++;
     stack[top] = point;
-    place[top] = p;
+    position[top] = p;
     weight[top] = w;
     border[top] = takenOver;
   };
@@ -62,7 +62,7 @@ export function cheapestAhead(positions: Uint32Array, weights: Float64Array): Se
   const points = new Uint32Array(ends.length);
   let free = ends.length;
   /**
-   * From `end` backwards, the top of the stack owns the ring. If it is called twice for one place, the last call
+   * From `end` backwards, the top of the stack owns the ring. If it is called twice for one position, the last call
    * counts.
    */
   const emit = (end: number): void => {

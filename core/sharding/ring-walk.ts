@@ -12,13 +12,13 @@ export interface RingPoints {
   readonly weights: Float64Array;
 }
 
-/** Index of the first position at or after `place`; the length if there is none. O(log n). */
-function firstAtOrAfter(positions: Uint32Array, place: number): number {
+/** Index of the first position at or after `target`; the length if there is none. O(log n). */
+function firstAtOrAfter(positions: Uint32Array, target: number): number {
   let low = 0;
   let high = positions.length;
   while (low < high) {
     const middle = (low + high) >>> 1;
-    if (positions[middle]! < place) low = middle + 1;
+    if (positions[middle]! < target) low = middle + 1;
     else high = middle;
   }
   return low;
@@ -33,7 +33,7 @@ export function* walkRing(
   hash: number,
   owner: number,
 ): Iterable<number> {
-  const place = hash >>> 0;
+  const target = hash >>> 0;
   const pointCount = positions.length;
   const costs = new Float64Array(weights.length).fill(Number.POSITIVE_INFINITY);
   const heaviestFirst = Uint16Array.from(weights.keys()).sort((a, b) => weights[b]! - weights[a]!);
@@ -42,12 +42,12 @@ export function* walkRing(
   let heaviest = 0;
   let found: number[] = [];
 
-  const start = firstAtOrAfter(positions, place);
+  const start = firstAtOrAfter(positions, target);
   let ahead = start % pointCount;
   let behind = (start + pointCount - 1) % pointCount;
   for (let taken = 0; taken < pointCount; taken++) {
-    const distanceAhead = (positions[ahead]! - place) >>> 0;
-    const distanceBehind = (place - positions[behind]!) >>> 0;
+    const distanceAhead = (positions[ahead]! - target) >>> 0;
+    const distanceBehind = (target - positions[behind]!) >>> 0;
     const distance = Math.min(distanceAhead, distanceBehind);
 
     // Members not found yet are at least this far away, and at most as heavy as the heaviest of them.

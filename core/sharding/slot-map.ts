@@ -1,19 +1,19 @@
 // Finds the shard of a key in two steps. The key's hash permanently selects one of 1,024 slots, and a map, which may
 // change, has the shard of each slot. The map is made with the ring, so adding or removing a shard moves only the
 // slots that it gains or loses.
-import { placingPart } from './entry-key.ts';
+import { routingKeyOf } from './entry-key.ts';
 import { buildHashRing } from './hash-ring.ts';
 import { hashKey, mix32 } from './key-hash.ts';
 
 export const SLOT_COUNT = 1024;
 
-/** Must never change, or stored entries would be searched for in other places. */
+/** Must never change, or stored entries would be searched for in the wrong slots. */
 const SLOT_SEED = 0x736c6f74;
 const RING_SEED = 0x72696e67;
 
 /** Slot of an entry's key (core/sharding/entry-key), 0–1,023: the top ten bits of its hash. O(length). */
 export function slotOfKey(entryKey: string): number {
-  return hashKey(placingPart(entryKey), SLOT_SEED) >>> 22;
+  return hashKey(routingKeyOf(entryKey), SLOT_SEED) >>> 22;
 }
 
 /**

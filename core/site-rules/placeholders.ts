@@ -1,5 +1,5 @@
-// Placeholders such as `{path}` in the fixed answers and error pages of a route. What they stand for comes from clients,
-// so each is encoded for the place where it stands: it can end no header, open no tag, and lead to no other site.
+// Fills placeholders such as `{path}` in a route's fixed responses and error pages. Their values come from clients, so
+// each is encoded for its context: it cannot end a header, open a tag, or redirect to another site.
 import { hostnameOf, type Target } from '../http/url/target.ts';
 
 export interface Filling {
@@ -143,8 +143,8 @@ function standsFor(name: string, { target, requestId, status, hostParts, pathPar
     case 'status':
       return String(status);
     default: {
-      const [kind, place] = name.split('.');
-      return (kind === 'host' ? hostParts : pathParts)[Number(place) - 1] ?? '';
+      const [kind, index] = name.split('.');
+      return (kind === 'host' ? hostParts : pathParts)[Number(index) - 1] ?? '';
     }
   }
 }

@@ -111,9 +111,9 @@ const isError = ({ type }: Trouble): boolean => type === 'unbound' || type === '
 function problemOf(name: string, pool: Pool, trouble: Trouble, commands: Commands): Problem {
   const { backend, type, what, since, event } = trouble;
   const severity = isError(trouble) ? 'error' : 'warning';
-  const place =
+  const location =
     backend.binding === undefined ? `at ${plain(backend.url)}` : `behind binding ${plain(backend.binding)}`;
-  const start = `Start or repair the server ${place}`;
+  const start = `Start or repair the server ${location}`;
   const todo = pool.health
     ? `${start}. If it is running, run the health check: ` +
       `${commands.post(['pools', name, 'probe'])}. Traffic returns automatically once ` +

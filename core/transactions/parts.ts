@@ -9,10 +9,10 @@ export const PART_BYTES_MAX = DEFAULT_LIMITS.itemBytesMax - 8_192;
 /** Each part takes space in the commit, so many shards must not make the parts tiny. */
 const PART_KEYS_MIN = 32;
 
-export interface PlacedWrite {
+export interface RoutedWrite {
   readonly write: PairWrite;
   /** Among all writes of the transaction. */
-  readonly place: number;
+  readonly index: number;
   readonly groupId: string;
 }
 
@@ -20,20 +20,20 @@ export interface Part {
   /** Its number within the attempt. */
   readonly part: number;
   readonly groupId: string;
-  /** In the order of their places, so that a part names its first write that fails. */
-  readonly writes: readonly PlacedWrite[];
+  /** In the order of their indexes, so that a part names its first write that fails. */
+  readonly writes: readonly RoutedWrite[];
 }
 
 const compare = (a: string, b: string) => (a < b ? -1 : a > b ? 1 : 0);
 
 /** In the order of groups, then of keys, which is the same for all transactions. O(n log n). */
-export function partsOf(writes: readonly PlacedWrite[], waveKeysMax = Infinity): Part[] {
+export function partsOf(writes: readonly RoutedWrite[], waveKeysMax = Infinity): Part[] {
   const groups = new Set(writes.map(({ groupId }) => groupId)).size;
   const keysMax = writes.length <= waveKeysMax ? Infinity : Math.max(PART_KEYS_MIN, waveKeysMax / groups);
   const sorted = writes.toSorted(
     (a, b) => compare(a.groupId, b.groupId) || compare(a.write.key, b.write.key),
   );
-  const parts: (Part & { readonly writes: PlacedWrite[] })[] = [];
+  const parts: (Part & { readonly writes: RoutedWrite[] })[] = [];
   let bytes = 0;
   for (const one of sorted) {
     const more = preparedBytes(one.write);
@@ -50,6 +50,6 @@ export function partsOf(writes: readonly PlacedWrite[], waveKeysMax = Infinity):
       bytes = more;
     }
   }
-  for (const part of parts) part.writes.sort((a, b) => a.place - b.place);
+  for (const part of parts) part.writes.sort((a, b) => a.index - b.index);
   return parts;
 }

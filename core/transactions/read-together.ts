@@ -46,9 +46,9 @@ export function* readTogether(
     if (areUnchanged(found.pairs, again.pairs)) return found;
   }
   const parts = partsOf(
-    keys.map((key, place) => {
+    keys.map((key, index) => {
       const write = { type: 'touch', key, condition: null, ttlMs: 'keep' } as const;
-      return { write, place, groupId: around.groupOf(key) };
+      return { write, index, groupId: around.groupOf(key) };
     }),
     around.waveKeysMax,
   );

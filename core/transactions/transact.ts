@@ -10,7 +10,7 @@ import { commandBytes, VOTE_BYTES } from '../replication/state/sizes.ts';
 import type { Viewstamp } from '../replication/state/viewstamp.ts';
 import { type Failed, type Surroundings, sendOne, type Work } from './actions.ts';
 import { type Attempt, Attempts, abort, finish, prepare, preparedOf, type Vote } from './attempt.ts';
-import { PART_BYTES_MAX, type PlacedWrite, partsOf } from './parts.ts';
+import { PART_BYTES_MAX, partsOf, type RoutedWrite } from './parts.ts';
 
 export interface Transaction {
   readonly reqId: string;
@@ -31,12 +31,12 @@ export interface Transacted {
 export function* transact({ reqId, writes }: Transaction, around: Surroundings): Work<Transacted | Failed> {
   const { waveKeysMax = Infinity } = around;
   const digest = commandDigest({ type: 'atomic', writes });
-  const placed = writes.map((write, place) => ({ write, place, groupId: around.groupOf(write.key) }));
+  const routed = writes.map((write, index) => ({ write, index, groupId: around.groupOf(write.key) }));
   const attempts = new Attempts(around, writes[0]?.key ?? '');
   for (let isFirst = true; ; isFirst = false) {
-    const own = isFirst && writes.length <= waveKeysMax ? writesInCommit(placed) : [];
+    const own = isFirst && writes.length <= waveKeysMax ? writesInCommit(routed) : [];
     const parts = partsOf(
-      own.length === 0 ? placed : placed.filter((one) => one.groupId !== own[0]?.groupId),
+      own.length === 0 ? routed : routed.filter((one) => one.groupId !== own[0]?.groupId),
       waveKeysMax,
     );
     // A single prepare holds nothing while it waits.
@@ -56,7 +56,7 @@ export function* transact({ reqId, writes }: Transaction, around: Surroundings):
         parts: prepared,
         votes: tally(voted.votes),
         writes: own.map(({ write }) => write),
-        places: own.map(({ place }) => place),
+        places: own.map(({ index }) => index),
       });
       if (reply.type === 'failed') {
         yield { type: 'background', work: settle(attempt, prepared) };
@@ -81,24 +81,24 @@ export function* transact({ reqId, writes }: Transaction, around: Surroundings):
 }
 
 /** All of the home's writes, if they fit there beside the votes; otherwise none. */
-function writesInCommit(placed: readonly PlacedWrite[]): PlacedWrite[] {
-  const own = placed.filter(({ groupId }) => groupId === placed[0]?.groupId);
-  const groups = new Set(placed.map(({ groupId }) => groupId)).size;
-  const others = VOTE_BYTES * (placed.length + 2 * groups);
+function writesInCommit(routed: readonly RoutedWrite[]): RoutedWrite[] {
+  const own = routed.filter(({ groupId }) => groupId === routed[0]?.groupId);
+  const groups = new Set(routed.map(({ groupId }) => groupId)).size;
+  const others = VOTE_BYTES * (routed.length + 2 * groups);
   const bytes = own.reduce((sum, { write }) => sum + commandBytes(write), others);
   return bytes <= PART_BYTES_MAX && own.every(({ write }) => chunksOf(write).length === 0) ? own : [];
 }
 
-/** The first write that fails, or the results of all, in the order of their places. */
+/** The first write that fails, or the results of all, in the order of their indexes. */
 function tally(votes: readonly Vote[]): Commit['votes'] {
   const results: CommandResult[] = [];
   let failure: Extract<CommandResult, { type: 'none-done' }> | null = null;
   for (const { part, result } of votes) {
-    const placeOf = (i: number) => part.writes[i]?.place ?? 0;
+    const indexOf = (i: number) => part.writes[i]?.index ?? 0;
     if (result.type === 'prepared')
-      for (const [i, one] of result.results.entries()) results[placeOf(i)] = one;
-    else if (failure === null || placeOf(result.at) < failure.at)
-      failure = { ...result, at: placeOf(result.at) };
+      for (const [i, one] of result.results.entries()) results[indexOf(i)] = one;
+    else if (failure === null || indexOf(result.at) < failure.at)
+      failure = { ...result, at: indexOf(result.at) };
   }
   return failure ?? { type: 'all-done', results: Object.values(results) };
 }

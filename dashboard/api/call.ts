@@ -33,7 +33,7 @@ class PageClient extends ApiClient {
             ? 'The edge is not responding'
             : 'No response from the edge: the change may have been applied',
         );
-      // A proxy that answers in the place of a dead edge is no sign of life.
+      // A proxy's response on behalf of a dead edge does not show that the edge is up.
       if (problem === null) throw new ApiError(0, `A proxy in front of the edge returned ${status}`);
       connection.answered();
       if (status === 401) onUnauthorized();

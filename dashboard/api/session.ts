@@ -14,7 +14,7 @@ export const session = new Store<SessionState>({ type: 'signed-out', why: '' });
 const RENEW_EVERY_MS = 3_600_000;
 
 /** What was opened last, without the session itself: the next page need not wait for an answer to begin. */
-const PLACE = 'roundel-session';
+const STORAGE_KEY = 'roundel-session';
 
 function signedIn(opened: Session): void {
   remember(opened);
@@ -23,8 +23,8 @@ function signedIn(opened: Session): void {
 
 function remember(opened: Session | null): void {
   try {
-    if (opened === null) localStorage.removeItem(PLACE);
-    else localStorage.setItem(PLACE, JSON.stringify(opened));
+    if (opened === null) localStorage.removeItem(STORAGE_KEY);
+    else localStorage.setItem(STORAGE_KEY, JSON.stringify(opened));
   } catch {
     // Then each new page asks for the token.
   }
@@ -32,7 +32,7 @@ function remember(opened: Session | null): void {
 
 function remembered(): Session | null {
   try {
-    const opened = JSON.parse(localStorage.getItem(PLACE) ?? 'null') as Session | null;
+    const opened = JSON.parse(localStorage.getItem(STORAGE_KEY) ?? 'null') as Session | null;
     return opened !== null && opened.expiresAt > Date.now() && Array.isArray(opened.roles) ? opened : null;
   } catch {
     return null;

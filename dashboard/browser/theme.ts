@@ -3,7 +3,7 @@ import { Store } from '../api/store.ts';
 
 export type Theme = 'light' | 'dark';
 
-const PLACE = 'roundel-theme';
+const STORAGE_KEY = 'roundel-theme';
 const system = matchMedia('(prefers-color-scheme: dark)');
 
 export const theme = new Store<Theme>(chosen() ?? systemTheme());
@@ -15,7 +15,7 @@ function systemTheme(): Theme {
 /** A browser may refuse to keep anything. */
 function chosen(): Theme | null {
   try {
-    const kept = localStorage.getItem(PLACE);
+    const kept = localStorage.getItem(STORAGE_KEY);
     return kept === 'light' || kept === 'dark' ? kept : null;
   } catch {
     return null;
@@ -38,7 +38,7 @@ export function switchTheme(): void {
   document.documentElement.dataset.theme = next;
   theme.set(next);
   try {
-    localStorage.setItem(PLACE, next);
+    localStorage.setItem(STORAGE_KEY, next);
   } catch {
     // It holds until the page is closed.
   }

@@ -89,11 +89,11 @@ const byName = (a: string, b: string) => a.localeCompare(b, 'en', { numeric: tru
 
 /** Rows in the order in which they are on the page; new rows come last. */
 export function inOrderOf(order: readonly string[], rows: readonly BackendRow[]): BackendRow[] {
-  const places = new Map(order.map((name, place) => [name, place]));
-  return [...rows].sort((a, b) => placeOf(places, a) - placeOf(places, b));
+  const positions = new Map(order.map((name, position) => [name, position]));
+  return [...rows].sort((a, b) => positionOf(positions, a) - positionOf(positions, b));
 }
 
-const placeOf = (places: ReadonlyMap<string, number>, row: BackendRow) =>
-  places.get(nameOf(row)) ?? places.size;
+const positionOf = (positions: ReadonlyMap<string, number>, row: BackendRow) =>
+  positions.get(nameOf(row)) ?? positions.size;
 
 export const nameOf = ({ pool, id }: Pick<BackendRow, 'pool' | 'id'>): string => `${pool}/${id}`;

@@ -1,4 +1,5 @@
-// A titled part of a view. Where its data cannot be read it says so in its own place, and the others go on.
+// A titled section of a view. If its data cannot be read it shows the error itself, and the other sections keep
+// working.
 import type { ComponentChildren } from 'preact';
 import type { ApiError } from '../../worker/api/client.ts';
 

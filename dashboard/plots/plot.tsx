@@ -37,7 +37,7 @@ const clock = new WallClock();
 
 export function Plot(props: PlotProps) {
   const { name, seconds, lines, scale, now, format, formatEach, isBad = false } = props;
-  const place = useRef<HTMLDivElement>(null);
+  const container = useRef<HTMLDivElement>(null);
   const plot = useRef<uPlot | null>(null);
   /** The drawing reads what is current when it draws. */
   const current = useRef(props);
@@ -46,7 +46,7 @@ export function Plot(props: PlotProps) {
   const look = useStore(theme);
 
   useEffect(() => {
-    const box = place.current;
+    const box = container.current;
     if (box === null) return;
     const made = new uPlot(optionsOf(box, current, setAt), [[], ...lines.map(() => [])], box);
     plot.current = made;
@@ -91,7 +91,7 @@ export function Plot(props: PlotProps) {
           ))}
         </ul>
       )}
-      <div class="canvas" ref={place} role="img" aria-label={`${name} over time`} />
+      <div class="canvas" ref={container} role="img" aria-label={`${name} over time`} />
     </section>
   );
 }

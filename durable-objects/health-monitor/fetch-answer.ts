@@ -1,5 +1,5 @@
 // Sends one request of a check with the runtime's `fetch`, bypassing all caches, or with that of a binding. If
-// Cloudflare answers in place of the backend, that counts as a failure.
+// Cloudflare responds instead of the backend, that counts as a failure.
 import { type Binding, boundOrigin, failureOfBinding } from '../../core/origins/binding.ts';
 import {
   boundCacheAdvice,

@@ -178,7 +178,7 @@ export interface DirectoryRpc {
    * of their responses have committed it. Returns the groups that still exist.
    */
   keepPurges(newest: Readonly<Record<string, LoggedPurge>>): Promise<readonly string[]>;
-  /** Gives the shard a new, empty group in place of the given one. */
+  /** Resets the shard: replaces the given group by a new, empty one. */
   rebirth(shard: number, groupId: string, by: string, leastGeneration?: number): Promise<RebirthAnswer>;
   /**
    * Called by a HealthMonitor with its new verdicts, or with none to show that it is still probing. Ignores verdicts

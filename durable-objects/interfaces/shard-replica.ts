@@ -77,7 +77,7 @@ export interface LookupQuery {
   readonly tag?: string;
   /** For a caller that keeps copies: the logged time of the newest change that it knows. */
   readonly seenT?: number | undefined;
-  /** A hit with a longer body gets `chunks` in its place. Older releases send the body. */
+  /** A hit with a longer body gets `chunks` instead. Older releases send the body. */
   readonly chunksAbove?: number | undefined;
 }
 
@@ -250,7 +250,7 @@ export interface LookedUp extends Aged {
   readonly body: Uint8Array | ReadableStream<Uint8Array> | null;
   /** The bytes of `body` were read for this lookup alone, so whoever has passed them on may free them. */
   readonly isBodyUnshared?: boolean;
-  /** In place of the body, for a query with `chunksAbove`. */
+  /** Sent instead of the body, for a query with `chunksAbove`. */
   readonly chunks?: ChunkedBody;
   readonly bodyBytes: number;
   /** Which bytes of the body are in `body`; null = all. Only for a hit that asks for a range. */

@@ -137,7 +137,7 @@ export interface AppendAnswer {
    * `everyMs`, even if no more requests come.
    */
   readonly gapMs?: number;
-  /** Only with `gapMs`, and while nobody watches. In place of `everyMs` for an isolate that has counted little. */
+  /** Sent only with `gapMs`, and while nobody watches. Replaces `everyMs` for an isolate that has counted little. */
   readonly quietMs?: number;
 }
 

@@ -3,7 +3,7 @@
 // request id, so the same call again completes it.
 import { wavesOf } from '../../core/replication/client/batch-waves.ts';
 import { chunksOf } from '../../core/replication/state/body-chunks.ts';
-import type { BatchPlace } from '../../core/replication/state/client-requests.ts';
+import type { BatchPosition } from '../../core/replication/state/client-requests.ts';
 import { commandDigest } from '../../core/replication/state/digest.ts';
 import { bodyBytes } from '../../core/replication/state/sizes.ts';
 import { isNewer, type Viewstamp } from '../../core/replication/state/viewstamp.ts';
@@ -45,14 +45,14 @@ export async function runBatch(
   const outcomes = new Map<BatchOp, BatchOutcome>();
   let bookmark: Viewstamp = { view: 0, op: 0 };
   const room = new ValueRoom(VALUES_BYTES_MAX);
-  const places = placesOf(ops);
+  const positions = positionsOf(ops);
   let hasWritten = false;
   for (let wave = 0; wave <= Math.max(0, ...waves); wave++) {
     const now = ops.filter((_, i) => waves[i] === wave);
     const writes = now.filter((op): op is Write => op.type === 'write');
     const reads = now.filter((op): op is Read => op.type === 'read');
     const [written, read] = await Promise.all([
-      writes.length === 0 ? null : submitAll(replica, writes.map(placed)),
+      writes.length === 0 ? null : submitAll(replica, writes.map(withPosition)),
       readAll(reads),
     ]);
     if (written !== null) {
@@ -71,8 +71,8 @@ export async function runBatch(
   }
   return { type: 'outcomes', outcomes: ops.map(told), bookmark };
 
-  function placed(op: Write): Write & { readonly place: BatchPlace | undefined } {
-    return { ...op, place: places.get(op) };
+  function withPosition(op: Write): Write & { readonly place: BatchPosition | undefined } {
+    return { ...op, place: positions.get(op) };
   }
 
   function told(op: BatchOp): BatchOutcome {
@@ -90,12 +90,12 @@ export async function runBatch(
       replica,
       keys,
       need,
-      (ask, place) => {
+      (ask, index) => {
         const found = describeKv(replica, ask, (body) =>
           bodyBytes(body) > VALUES_BYTES_MAX ? null : joinBody(body, readChunk),
         );
         if (found.type !== 'found' || found.body === null) return found;
-        room.put(reads[place] as Read, found.body);
+        room.put(reads[index] as Read, found.body);
         return { ...found, body: null };
       },
       { type: 'keys', keys },
@@ -104,19 +104,19 @@ export async function runBatch(
 }
 
 /** For repeatable writes: what tells each apart from the others of its key. O(ops × writes of a key). */
-function placesOf(ops: readonly BatchOp[]): ReadonlyMap<BatchOp, BatchPlace> {
-  const places = new Map<BatchOp, BatchPlace>();
+function positionsOf(ops: readonly BatchOp[]): ReadonlyMap<BatchOp, BatchPosition> {
+  const positions = new Map<BatchOp, BatchPosition>();
   const digestsByKey = new Map<string, string[]>();
   for (const op of ops) {
     if (op.type !== 'write' || op.aloneId === undefined) continue;
     const digest = commandDigest(op.command);
     const before = digestsByKey.get(op.command.key) ?? [];
     const equalBefore = before.filter((other) => other === digest).length;
-    places.set(op, { aloneId: op.aloneId, firstDigest: before[0] ?? digest, equalBefore });
+    positions.set(op, { aloneId: op.aloneId, firstDigest: before[0] ?? digest, equalBefore });
     before.push(digest);
     digestsByKey.set(op.command.key, before);
   }
-  return places;
+  return positions;
 }
 
 /**

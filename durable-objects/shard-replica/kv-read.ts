@@ -14,18 +14,18 @@ export function askKvs<T>(
   replica: RunningReplica,
   keys: readonly string[],
   need: ReadNeed,
-  describe: (ask: Ask, place: number) => T,
+  describe: (ask: Ask, index: number) => T,
   span?: ReadSpan,
 ): Promise<T[]> {
   const answers: Promise<T>[] = [];
-  const asks = keys.map((key, place) => {
+  const asks = keys.map((key, index) => {
     const { promise, resolve, reject } = Promise.withResolvers<T>();
     answers.push(promise);
     return {
       request: { type: 'read', key, lease: 'none', span, ...promiseOf(need) } as const,
       callback: (ask: Ask) => {
         try {
-          resolve(describe(ask, place));
+          resolve(describe(ask, index));
         } catch (error) {
           reject(error);
         }

@@ -1,7 +1,7 @@
 // Commands of one call inside the member. They are answered together, or the call is refused as a whole. What was
 // done of a refused call is remembered by request id, so the same call again completes it.
 
-import type { BatchPlace } from '../../core/replication/state/client-requests.ts';
+import type { BatchPosition } from '../../core/replication/state/client-requests.ts';
 import type { CommandResult } from '../../core/replication/state/commands.ts';
 import { isNewer, type Viewstamp } from '../../core/replication/state/viewstamp.ts';
 import { mayHaveRun } from '../../core/sharding/group-call.ts';
@@ -18,7 +18,7 @@ const NOTHING_SEEN: Viewstamp = { view: 0, op: 0 };
 
 export async function submitAll(
   replica: Pick<RunningReplica, 'askAll'>,
-  requests: readonly (SubmitRequest['requests'][number] & { readonly place?: BatchPlace | undefined })[],
+  requests: readonly (SubmitRequest['requests'][number] & { readonly place?: BatchPosition | undefined })[],
 ): Promise<Results | MemberRefusal> {
   const asks = await replica.askAll(
     requests.map(({ reqId, place, command }) => ({ type: 'command', reqId, place, command })),

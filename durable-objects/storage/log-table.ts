@@ -5,7 +5,7 @@
 // So the rows always have consecutive ops, and those up to the head's `beforeOp` are not part of the log.
 import type { LogEntry } from '../../core/replication/state/log-entry.ts';
 import { entryBytes } from '../../core/replication/state/sizes.ts';
-import type { LogPlace } from '../../core/replication/state/store.ts';
+import type { LogEntryHeader } from '../../core/replication/state/store.ts';
 import type { Viewstamp } from '../../core/replication/state/viewstamp.ts';
 import { chunkHashesOf, decodeItems, encodeItems } from './item-codec.ts';
 import { ITEMS_PART_BYTES } from './schema.ts';
@@ -77,7 +77,7 @@ export class LogTable {
     }
   }
 
-  places(fromOp: number, limit: number): LogPlace[] {
+  positions(fromOp: number, limit: number): LogEntryHeader[] {
     return this.#sql
       .exec<{ op: number; view: number; t: number; bytes: number }>(
         'SELECT op, view, t, bytes FROM log WHERE op >= ? ORDER BY op LIMIT ?',

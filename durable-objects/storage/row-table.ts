@@ -2,7 +2,7 @@
 
 import { LruMap } from '../../core/lru-map.ts';
 import type { RowAddress } from '../../core/replication/state/commands.ts';
-import type { ExpiryPlace, PairWalk, Row, RowHead, WalkedRow } from '../../core/replication/state/store.ts';
+import type { ExpiryCursor, PairWalk, Row, RowHead, WalkedRow } from '../../core/replication/state/store.ts';
 import { isKvEntryKey } from '../../core/sharding/entry-key.ts';
 import { pairsByKey } from './pairs-by-key.ts';
 import {
@@ -34,12 +34,12 @@ export class RowTable {
   /** The last HTTP row that was checked for expiry; null = none in the present pass. */
   #lookedUpTo: RowAddress | null = null;
   readonly #tables: readonly RowTableName[];
-  readonly #free: FreePlaces;
+  readonly #free: ReusableRows;
 
   constructor(sql: SqlStorage) {
     this.#sql = sql;
     this.#tables = rowTablesOf(sql);
-    this.#free = new FreePlaces(sql, this.#tables);
+    this.#free = new ReusableRows(sql, this.#tables);
   }
 
   /** Its caches may use this part of what all members of an isolate may use. */
@@ -79,7 +79,7 @@ export class RowTable {
       .map(headOf);
   }
 
-  expiredAfter({ expireAt, key }: ExpiryPlace, t: number, limit: number): ExpiryPlace[] {
+  expiredAfter({ expireAt, key }: ExpiryCursor, t: number, limit: number): ExpiryCursor[] {
     return this.#sql
       .exec<{ expireAt: number; key: string }>(
         `SELECT expireAt, key FROM rows WHERE expireAt BETWEEN ?1 AND ?3 AND id < 0 AND (expireAt > ?1 OR key > ?2)
@@ -280,43 +280,47 @@ function byVariant<R extends RowAddress>(rows: R[]): R[] {
   return rows.length < 2 ? rows : rows.sort((a, b) => (a.variant < b.variant ? -1 : 1));
 }
 
-/** Places of removed HTTP rows. A new row is written over a removed one of its table, which saves a written row. */
-class FreePlaces {
+/** The addresses of removed HTTP rows. A new row overwrites a removed one of its table, which saves a written row. */
+class ReusableRows {
   readonly #sql: SqlStorage;
   /** By `nameOf`. Their rows are still in the table. */
-  readonly #places = new Map<RowTableName, Map<string, RowAddress>>();
+  readonly #addresses = new Map<RowTableName, Map<string, RowAddress>>();
 
   constructor(sql: SqlStorage, tables: readonly RowTableName[]) {
     this.#sql = sql;
-    for (const table of tables) this.#places.set(table, new Map());
+    for (const table of tables) this.#addresses.set(table, new Map());
   }
 
   /** A row may have been removed before it was ever written. */
   add(address: RowAddress): void {
-    for (const [table, places] of this.#places) {
-      if (this.#isStored(address, table)) places.set(nameOf(address), address);
+    for (const [table, addresses] of this.#addresses) {
+      if (this.#isStored(address, table)) addresses.set(nameOf(address), address);
     }
   }
 
   has(address: RowAddress): boolean {
-    for (const places of this.#places.values())
-      if (places.size > 0 && places.has(nameOf(address))) return true;
+    for (const addresses of this.#addresses.values())
+      if (addresses.size > 0 && addresses.has(nameOf(address))) return true;
     return false;
   }
 
-  /** For an HTTP row that is about to be written, and is in no other table; undefined = it takes no other's place. */
+  /**
+   * Returns a row to overwrite, for an HTTP row that is about to be written and is in no other table. Returns undefined
+   * if it overwrites no other row.
+   */
   takeFor(address: RowAddress, table: RowTableName): RowAddress | undefined {
-    for (const places of this.#places.values()) if (places.size > 0) places.delete(nameOf(address));
-    const places = this.#places.get(table);
-    const place = places?.values().next().value;
-    if (place === undefined || this.#isStored(address, table)) return undefined;
-    places?.delete(nameOf(place));
-    return place;
+    for (const addresses of this.#addresses.values())
+      if (addresses.size > 0) addresses.delete(nameOf(address));
+    const addresses = this.#addresses.get(table);
+    const reusable = addresses?.values().next().value;
+    if (reusable === undefined || this.#isStored(address, table)) return undefined;
+    addresses?.delete(nameOf(reusable));
+    return reusable;
   }
 
   takeAll(): RowAddress[] {
-    const all = [...this.#places.values()].flatMap((places) => [...places.values()]);
-    for (const places of this.#places.values()) places.clear();
+    const all = [...this.#addresses.values()].flatMap((addresses) => [...addresses.values()]);
+    for (const addresses of this.#addresses.values()) addresses.clear();
     return all;
   }
 

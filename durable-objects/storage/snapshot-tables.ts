@@ -114,7 +114,7 @@ export const SNAPSHOT_TABLES: readonly SnapshotTable[] = [
   },
 ];
 
-/** The place names the run, and how many of its rows were read. */
+/** The cursor's key is the run, and how many of its rows were read. */
 function readRequestIds(sql: SqlStorage, after: Key | null, limit: number): Item[] {
   const items: Item[] = [];
   let [run, count] = [Number(after?.[0] ?? 0), Number(after?.[1] ?? 0)];
@@ -150,12 +150,12 @@ function keyedByText(
   };
 }
 
-interface Place {
+interface SnapshotPosition {
   readonly table: number;
   readonly key: Key | null;
 }
 
-function placeOf(cursor: string | null): Place {
+function positionOf(cursor: string | null): SnapshotPosition {
   if (cursor === null) return { table: 0, key: null };
   const [name, ...key] = JSON.parse(cursor) as [string, ...(string | number)[]];
   const table = SNAPSHOT_TABLES.findIndex((one) => one.name === name);
@@ -172,7 +172,7 @@ export function readSnapshotPart(
   const writes: Write[] = [];
   let to = cursor;
   let bytes = 0;
-  let { table, key } = placeOf(cursor);
+  let { table, key } = positionOf(cursor);
   for (; table < SNAPSHOT_TABLES.length; table++, key = null) {
     const { name, read } = SNAPSHOT_TABLES[table] as SnapshotTable;
     for (let limit = PAGE_MIN; ; limit = Math.min(2 * limit, PAGE_MAX)) {
@@ -190,10 +190,10 @@ export function readSnapshotPart(
   return { writes, to: null };
 }
 
-/** Removes what lies between two places. */
+/** Deletes the rows between two cursors. */
 export function clearSnapshotRange(sql: SqlStorage, after: string | null, to: string | null): void {
-  const from = placeOf(after);
-  const end = to === null ? { table: SNAPSHOT_TABLES.length - 1, key: null } : placeOf(to);
+  const from = positionOf(after);
+  const end = to === null ? { table: SNAPSHOT_TABLES.length - 1, key: null } : positionOf(to);
   for (let table = from.table; table <= end.table; table++) {
     const isFirst = table === from.table;
     const isLast = table === end.table;

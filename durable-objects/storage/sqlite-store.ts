@@ -1,16 +1,16 @@
-// The durable state of one member in SQLite: what the core reads in a step, and the one place where its writes are
-// carried out. The caller puts all writes of a step into one transaction. If that fails, this store must not be used
-// any more, since it remembers what it wrote; the Durable Object then starts again.
+// The durable state of one replica in SQLite: what the core reads in a step, and the one place where its writes are
+// executed. The caller puts all writes of a step into one transaction. If that fails, this store must not be used any
+// more, since it remembers what it wrote; the Durable Object then starts again.
 import type { RowAddress, ScopeKind } from '../../core/replication/state/commands.ts';
 import type { LogEntry } from '../../core/replication/state/log-entry.ts';
 import type {
   AppliedHead,
   DedupeRow,
   DurableHead,
-  ExpiryPlace,
+  ExpiryCursor,
   Invalidation,
   InvalidationSpan,
-  LogPlace,
+  LogEntryHeader,
   PairHead,
   PairWalk,
   ReplicaStore,
@@ -150,8 +150,8 @@ export class SqliteStore implements ReplicaStore {
     return this.#log.viewAt(op);
   }
 
-  logPlaces(fromOp: number, limit: number): LogPlace[] {
-    return this.#log.places(fromOp, limit);
+  logHeaders(fromOp: number, limit: number): LogEntryHeader[] {
+    return this.#log.positions(fromOp, limit);
   }
 
   usedBytes(): number {
@@ -175,7 +175,7 @@ export class SqliteStore implements ReplicaStore {
     return this.#rows.expired(t, limit);
   }
 
-  expiredAfter(after: ExpiryPlace, t: number, limit: number): ExpiryPlace[] {
+  expiredAfter(after: ExpiryCursor, t: number, limit: number): ExpiryCursor[] {
     return this.#rows.expiredAfter(after, t, limit);
   }
 

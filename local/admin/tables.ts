@@ -4,10 +4,10 @@ import { plain } from '../../core/text/plain-text.ts';
 
 type Cell = string | number | null | undefined;
 
-const PLACES = ['top', 'bottom', 'left', 'right', 'mid', 'middle'];
+const BORDERS = ['top', 'bottom', 'left', 'right', 'mid', 'middle'];
 const CORNERS = ['top', 'bottom'].flatMap((side) => ['mid', 'left', 'right'].map((end) => `${side}-${end}`));
 const NO_LINES = Object.fromEntries(
-  [...PLACES, ...CORNERS, 'left-mid', 'mid-mid', 'right-mid'].map((name) => [name, '']),
+  [...BORDERS, ...CORNERS, 'left-mid', 'mid-mid', 'right-mid'].map((name) => [name, '']),
 );
 
 /** What is not known is a dash. */

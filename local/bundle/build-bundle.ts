@@ -7,7 +7,7 @@ import { dirname, join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
 import { repository } from '../support/repository.ts';
 import { StartError } from '../support/start-error.ts';
-import { buildPlace, linkProject, noteUse, pruneBuilds } from './build-place.ts';
+import { buildLocation, linkProject, noteUse, pruneBuilds } from './build-location.ts';
 import { readWranglerConfig } from './wrangler-config.ts';
 
 export interface Bundle {
@@ -40,7 +40,7 @@ export async function buildBundle({
   const shared = join(repository, '.roundel/build', name);
   const { builds, isOwnProject } = existsSync(shared)
     ? { builds: dirname(shared), isOwnProject: true }
-    : buildPlace(repository, spareFolder);
+    : buildLocation(repository, spareFolder);
   const folder = join(builds, name);
   const built = !existsSync(folder);
   if (built) {

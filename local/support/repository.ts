@@ -1,4 +1,4 @@
-// Where the product lies: in this repository, or in an installed package, which has built programs in place of the sources
+// Locates the product: in this repository, or in an installed package, which has built programs instead of the sources
 // and into which nothing is written.
 import { basename, join } from 'node:path';
 import { fileURLToPath } from 'node:url';

@@ -5,7 +5,7 @@ import { ApiClient, type Reply } from '../../worker/api/client.ts';
 export interface EdgeAddress {
   readonly host: string;
   readonly port: number;
-  /** A Unix socket in their place. */
+  /** A Unix socket to use instead of host and port. */
   readonly socketPath?: string;
 }
 

@@ -24,7 +24,7 @@ interface Promises {
    */
   readonly arcs: number;
   /** The first backend in the list gets all requests, so the order of the list matters and nothing is shared. */
-  readonly byPlace?: true;
+  readonly byListOrder?: true;
 }
 
 const STRATEGIES: Record<BalancerType, Promises> = {
@@ -35,7 +35,7 @@ const STRATEGIES: Record<BalancerType, Promises> = {
   'consistent-hash': { weighted: true, stable: true, arcs: 0.08 },
   maglev: { weighted: true, stable: true, arcs: 0 },
   rendezvous: { weighted: true, stable: true, arcs: 0 },
-  'first-available': { weighted: false, stable: true, arcs: 0, byPlace: true },
+  'first-available': { weighted: false, stable: true, arcs: 0, byListOrder: true },
   'least-requests': { weighted: true, stable: false, arcs: 0 },
   'peak-ewma': { weighted: true, stable: false, arcs: 0 },
 };
@@ -102,7 +102,7 @@ describe.each(Object.entries(STRATEGIES))('a balancer of type %s', (type, promis
 
   it(
     'makes the same choices in whatever order the backends are listed',
-    onlyIf(!promises.byPlace, NOT_PROMISED),
+    onlyIf(!promises.byListOrder, NOT_PROMISED),
     () => {
       fc.assert(
         fc.property(backendSets, fc.nat(), (backends, rotation) => {
@@ -145,7 +145,7 @@ describe.each(Object.entries(STRATEGIES))('a balancer of type %s', (type, promis
       if (!drawsLots(type)) expect(pick).toBe(firstAccepted(plain, `key ${i}`, () => true));
     }
     // If the walk counted as a choice, a round robin of three backends would skip every other one.
-    if (!promises.byPlace) expect(Math.min(...shares)).toBeGreaterThan(60);
+    if (!promises.byListOrder) expect(Math.min(...shares)).toBeGreaterThan(60);
   });
 
   it(
@@ -184,12 +184,12 @@ describe.each(Object.entries(STRATEGIES))('a balancer of type %s', (type, promis
         const order = [...balancer.order(`key ${i}`, idle)];
         expect([...order].sort()).toEqual(members);
         if (!promises.stable) continue;
-        expect(order).toEqual([...alone.order(`key ${i}`, idle)].map((place) => members[place]));
+        expect(order).toEqual([...alone.order(`key ${i}`, idle)].map((index) => members[index]));
       }
     }
   });
 
-  it('spreads requests without a key over all backends', onlyIf(!promises.byPlace, NOT_PROMISED), () => {
+  it('spreads requests without a key over all backends', onlyIf(!promises.byListOrder, NOT_PROMISED), () => {
     const balancer = build([1, 1, 1].map((weight, i) => ({ id: `b${i}`, weight })));
     const picks = new Set(Array.from({ length: 100 }, () => firstAccepted(balancer, '', () => true)));
     // 100 independent choices leave out one of three backends with a probability of 3 · (2/3)^100 < 10^-16.
@@ -206,7 +206,7 @@ describe.each(Object.entries(STRATEGIES))('a balancer of type %s', (type, promis
     { weights: [8, 1, 2, 3], down: [0, 2] },
   ])(
     'shares traffic in proportion among the healthy backends: weights $weights without $down',
-    onlyIf(!promises.byPlace, NOT_PROMISED),
+    onlyIf(!promises.byListOrder, NOT_PROMISED),
     ({ weights, down }) => {
       const backends = weights.map((weight, i) => ({ id: `backend-${i}`, weight }));
       const balancer = build(backends, 5, FINE);

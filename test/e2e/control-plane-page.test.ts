@@ -1,4 +1,4 @@
-// What a browser gets of the control plane: the dashboard's files, and a session in the place of the token.
+// What a browser gets from the control plane: the dashboard's files, and a session cookie instead of the token.
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { ProblemDocument } from '../../core/api/common.ts';
 import { answerOf, expectProblem } from '../support/admin-calls.ts';

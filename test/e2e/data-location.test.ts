@@ -56,7 +56,7 @@ async function expectRefusal(refusal: string): Promise<void> {
   expect(responses.map(({ status }) => status)).toEqual([503, 503, 503]);
 }
 
-it('places the witnesses by the home region, and an empty Directory finds them whatever that is', async () => {
+it('creates the witnesses according to the home region, and an empty Directory finds them in any region', async () => {
   await deploy({ ROUNDEL_HOME: 'oc' });
   await store();
   expect(hintsOf(await stubs(), /witness/)).toEqual(['witness-0 apac-se', 'witness-1 apac-ne']);

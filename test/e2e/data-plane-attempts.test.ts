@@ -504,13 +504,14 @@ describe('a hedge', () => {
 });
 
 describe('a full pool', () => {
-  it('has requests wait for a place, in the order in which they came', async () => {
+  it('queues requests for a permit in arrival order', async () => {
     origin('a').script(slow(150));
     const served: number[] = [];
     const asks: Promise<unknown>[] = [];
     for (let n = 0; n < 6; n++) {
       asks.push(ask('queued', { path: `/${n}` }).then(({ status }) => status === 200 && served.push(n)));
-      // Those that get a place at once are seen at the origin; the others must be in the line before the next comes.
+      // Requests that get a permit at once show up at the origin; each of the others must be queued before the next is
+      // sent.
       if (n < 2) await waitUntil(() => origin('a').ledger.entries({ on: `/${n}` }).length === 1);
       else await product.admin('/v1/config');
     }

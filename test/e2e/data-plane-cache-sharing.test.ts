@@ -77,7 +77,7 @@ describe('a response without caching headers', () => {
     expect((await page.get()).cache).toContain('; hit');
   });
 
-  it("is shared although the route sends an Authorization of its own, in place of the client's", async () => {
+  it("is shared although the route sends an Authorization of its own, instead of the client's", async () => {
     const page = site.page('bucket');
     page.serve(response(200, 'object'));
     await page.store();

@@ -230,7 +230,7 @@ describe(
       }
     });
 
-    it('are not reused after other bytes came in place of a response', async (test) => {
+    it('are not reused after other bytes came instead of a response', async (test) => {
       const origin = await addOrigin(test);
       origin.answer = (request) =>
         request.before > 0 ? void request.socket.write('more of the last body\r\n') : echo(request);

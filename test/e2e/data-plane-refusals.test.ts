@@ -12,7 +12,7 @@ import { type Ask, askEdge, problemOf } from './ask-edge.ts';
 
 const BUSY = 529;
 /** Requests that each of the busy servers takes at a time. */
-const PLACES = 3;
+const CAPACITY = 3;
 
 let product: Product;
 let servers: Server[];
@@ -39,7 +39,7 @@ async function startBusyServer(): Promise<Server> {
   let held = 0;
   const server = createServer((request, response) => {
     // The first order is always refused: on a slow machine no server may ever fill up.
-    if (held === PLACES || refusals === 0) {
+    if (held === CAPACITY || refusals === 0) {
       refusals++;
       request.resume();
       response.writeHead(BUSY).end();
@@ -177,7 +177,7 @@ it('clients of busy backends see no refusal, and every order is carried out once
       expect((await ask('busy', { method: 'POST', body })).status).toBe(200);
     }
   };
-  await Promise.all(Array.from({ length: 3 * PLACES }, client));
+  await Promise.all(Array.from({ length: 3 * CAPACITY }, client));
   expect([...done].sort()).toEqual([...orders].sort());
   expect(refusals).toBeGreaterThan(0);
 });

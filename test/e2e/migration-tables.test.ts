@@ -3,7 +3,7 @@
 // @module-tag slow
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type RunningOrigin, startOrigin } from '../../origin-mock/start-origin.ts';
-import { edgeConfig, NGINX_FILES, nginxConfig, type Placed } from '../migration/configs.ts';
+import { edgeConfig, NGINX_FILES, nginxConfig, type PreparedRow } from '../migration/configs.ts';
 import { partsOf, ROWS, type Row } from '../migration/rows.ts';
 import { covers, type Scenario } from '../migration/scenario.ts';
 import { BALANCING } from '../migration/scenarios/balancing.ts';
@@ -27,7 +27,7 @@ const TRIED = SCENARIOS.toSorted((a, b) => Number(a.isLong ?? 0) - Number(b.isLo
   (scenario) => ROWS.filter((row) => covers(scenario, row)).map((row) => ({ row, scenario })),
 );
 
-async function place(row: Row, scenario: Scenario): Promise<Placed> {
+async function setUpRow(row: Row, scenario: Scenario): Promise<PreparedRow> {
   const start = async (name: OriginId): Promise<RunningOrigin> => {
     const origin = await startOrigin({ name, scripts: [scenario.scripts?.[name] ?? []].flat() });
     running.push(origin);
@@ -44,7 +44,7 @@ async function place(row: Row, scenario: Scenario): Promise<Placed> {
   };
 }
 
-function startEdge(all: readonly Placed[]): Promise<Product> {
+function startEdge(all: readonly PreparedRow[]): Promise<Product> {
   const env = { ROUNDEL_AFFINITY_SECRET: 'of-the-test', ROUNDEL_REGION: 'weur' };
   return startProduct({ env, config: edgeConfig(all) });
 }
@@ -52,11 +52,11 @@ function startEdge(all: readonly Placed[]): Promise<Product> {
 /** Starts one proxy for all these rows, and runs their scenarios. */
 function tryAll(
   tried: typeof TRIED,
-  start: (all: readonly Placed[]) => Promise<ProxyUnderTest & { stop(): Promise<void> }>,
+  start: (all: readonly PreparedRow[]) => Promise<ProxyUnderTest & { stop(): Promise<void> }>,
 ): void {
   let runs: (() => Promise<void>)[];
   beforeAll(async () => {
-    const all = await Promise.all(tried.map(({ row, scenario }) => place(row, scenario)));
+    const all = await Promise.all(tried.map(({ row, scenario }) => setUpRow(row, scenario)));
     const proxy = await start(all);
     running.push(proxy);
     runs = all.map(({ name, row, scenario, origins }) => {

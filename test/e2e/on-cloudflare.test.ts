@@ -1,5 +1,5 @@
-// Promises that plain workerd cannot break, tested in both worlds: Cloudflare's network has a cache of its own, answers
-// in place of failed origins, hides Cache-Tag, and restricts where sockets and URLs may lead.
+// Promises that plain workerd cannot break, tested in both worlds: Cloudflare's network has a cache of its own,
+// responds in place of failed origins, hides Cache-Tag, and restricts where sockets and URLs may lead.
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { ConfigDocument } from '../../core/config/schema/schema.ts';
 import type { RunningOrigin } from '../../origin-mock/start-origin.ts';

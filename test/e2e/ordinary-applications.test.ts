@@ -1,4 +1,4 @@
-// The cache in its usual place: behind a proxy that terminates TLS, and in front of ordinary applications.
+// The cache in its usual setup: behind a proxy that terminates TLS, and in front of ordinary applications.
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';

@@ -1,5 +1,5 @@
 // Error responses that Cloudflare sends in place of an origin, simulated by origins on plain workerd. The edge treats
-// them as failures, and passes on what an origin itself says.
+// them as failures, and passes on what an origin itself sends.
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
 import type { ConfigDocument } from '../../core/config/schema/schema.ts';
 import type { RunningOrigin } from '../../origin-mock/start-origin.ts';

@@ -44,15 +44,15 @@ describe('copies in the platform’s cache', () => {
   it('are stored under the host of the Worker, in a cache that no visitor and no origin can reach', async () => {
     const path = '/page';
     script(path, 'the page');
-    const place = await waitUntil(async () => {
+    const cacheUrl = await waitUntil(async () => {
       expect((await ask({ path })).body).toBe('the page');
       return (await callsOfCaches())
         .find((line) => line.includes(' PUT ') && !line.includes('/sealed/'))
         ?.split(' ')
         .at(-1);
     });
-    expect(place).toMatch(/^shop\.test\/_roundel\/copies\/[0-9a-f]{64}$/);
-    const copy = place?.slice('shop.test'.length) ?? '';
+    expect(cacheUrl).toMatch(/^shop\.test\/_roundel\/copies\/[0-9a-f]{64}$/);
+    const copy = cacheUrl?.slice('shop.test'.length) ?? '';
 
     script(copy, 'of the origin');
     for (let i = 0; i < 3; i++) expect(await ask({ path: copy })).toMatchObject({ body: 'of the origin' });

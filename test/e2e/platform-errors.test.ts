@@ -1,4 +1,4 @@
-// Errors that Cloudflare sends in place of a backend, in each format that a client can ask for.
+// Errors that Cloudflare sends in place of a backend, in each format that a client can request.
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { errorPage } from '../support/network/error-page.ts';
 import { type Product, startProduct } from '../support/product.ts';

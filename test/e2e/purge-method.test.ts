@@ -55,21 +55,26 @@ beforeAll(async () => {
 });
 afterAll(() => product?.stop());
 
-/** `place`: a host and a path. */
-function ask(method: string, place: string, headers: Headers = {}) {
-  const slash = place.indexOf('/');
-  return askEdge(product.url, place.slice(0, slash), { method, path: place.slice(slash), headers });
+/** `hostAndPath` is a URL without its scheme. */
+function ask(method: string, hostAndPath: string, headers: Headers = {}) {
+  const slash = hostAndPath.indexOf('/');
+  return askEdge(product.url, hostAndPath.slice(0, slash), {
+    method,
+    path: hostAndPath.slice(slash),
+    headers,
+  });
 }
 const statusOf = async (...asked: Parameters<typeof ask>) => (await ask(...asked)).status;
 
 /** Stores a page, and returns a function that tells whether it is still a hit. */
-async function stored(place: string, tagLine = 'X-None: 1', headers: Headers = {}) {
-  const path = place.slice(place.indexOf('/'));
+async function stored(hostAndPath: string, tagLine = 'X-None: 1', headers: Headers = {}) {
+  const path = hostAndPath.slice(hostAndPath.indexOf('/'));
   product.origins[0]?.script({
     on: `GET ${path}`,
     answer: `200\nCache-Control: max-age=600\n${tagLine}\n\nx`,
   });
-  const isHit = async () => `${(await ask('GET', place, headers)).headers['cache-status']}`.includes('; hit');
+  const isHit = async () =>
+    `${(await ask('GET', hostAndPath, headers)).headers['cache-status']}`.includes('; hit');
   await waitUntil(isHit);
   return isHit;
 }
@@ -199,7 +204,7 @@ describe('a purge from an address in purgeAllow', () => {
     ['xkey: k1 k2', 'PURGE', 'cms.test/', { 'xkey-purge': 'k1' }],
   ])(
     'takes responses with %s, but none of routes that do not list it',
-    async (line, method, place, headers) => {
+    async (line, method, hostAndPath, headers) => {
       const name = line.split(':')[0];
       const pages = [
         await stored(`cms.test/${name}`, line),
@@ -208,7 +213,7 @@ describe('a purge from an address in purgeAllow', () => {
         await stored(`closed.test/${name}`, line),
         await stored(`mixed.test/${name}`, line),
       ];
-      expect(await statusOf(method, place, { ...from(CMS), ...headers })).toBe(200);
+      expect(await statusOf(method, hostAndPath, { ...from(CMS), ...headers })).toBe(200);
       expect(await hits(pages)).toEqual([false, false, true, true, true]);
     },
   );

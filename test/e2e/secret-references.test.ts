@@ -111,7 +111,7 @@ describe('with its secrets', () => {
     await product.configure(config());
   });
 
-  it("the origin and the mirror get the value in place of the client's, and the response is cached", async () => {
+  it("the origin and the mirror get the value instead of the client's, and the response is cached", async () => {
     await get('/page', { 'X-Key': 'mine', 'X-Other': '[secret KEY]' });
     await waitUntil(() => sentTo('/copy/page').length > 0);
     for (const path of ['/page', '/copy/page']) {

@@ -92,7 +92,7 @@ describe(
       expect(await pairAt(at, 'first')).toBe('201');
       expect(await values()).toEqual(new Set(['first']));
 
-      // Each process has the only place of one backend.
+      // Each process holds the only concurrency permit of one backend.
       const agent = new Agent({ keepAlive: true, maxSockets: 1 });
       const backendsOf = async (connection: Agent | false) =>
         new Set(await Promise.all(Array.from({ length: 20 }, () => backendAt(url, connection))));

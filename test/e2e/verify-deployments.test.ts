@@ -158,7 +158,7 @@ it('passes against `npm start`', { tags: 'slow' }, async () => {
 
 it('passes against `wrangler dev`', { tags: 'slow' }, async () => {
   const port = await freePort();
-  // It takes the place of a developer's own .dev.vars.
+  // This file replaces a developer's own .dev.vars.
   const variables = join(folder, 'variables');
   writeFileSync(variables, `ROUNDEL_ADMIN_TOKEN=${TOKEN}\n`);
   const dev = runStart({

@@ -6,7 +6,7 @@ import { partsOf, type Row } from './rows.ts';
 import type { Scenario } from './scenario.ts';
 import { hostOf, type Origins, SORRY, USER } from './site.ts';
 
-export interface Placed {
+export interface PreparedRow {
   /** Of its host and its pools. */
   readonly name: string;
   /** With the scenario's edit. */
@@ -18,7 +18,7 @@ export interface Placed {
 }
 
 /** The rows must agree on their `routeDefaults`. */
-export function edgeConfig(all: readonly Placed[]): ConfigDocument {
+export function edgeConfig(all: readonly PreparedRow[]): ConfigDocument {
   const pools: Record<string, object> = {};
   const routes: object[] = [];
   let routeDefaults: object | undefined;
@@ -48,13 +48,13 @@ const IN_HTTP = /^(geo|split_clients|limit_req_zone) /;
 const IN_UPSTREAM = /^(server|least_conn|ip_hash|hash)\b/;
 
 /** The inside of the http block. `listen` holds the directives for a server. */
-export function nginxConfig(all: readonly Placed[], listen: string): string {
+export function nginxConfig(all: readonly PreparedRow[], listen: string): string {
   const shared = `proxy_cache_path cache keys_zone=pages:1m; proxy_http_version 1.1;
     set_real_ip_from 127.0.0.1; real_ip_header CF-Connecting-IP;`;
-  return [shared, ...all.map((placed) => nginxServer(placed, listen))].join('\n');
+  return [shared, ...all.map((prepared) => nginxServer(prepared, listen))].join('\n');
 }
 
-function nginxServer({ name, row, scenario, origins, beside }: Placed, listen: string): string {
+function nginxServer({ name, row, scenario, origins, beside }: PreparedRow, listen: string): string {
   const address = (url: string) => new URL(url).host;
   const directives = [...row.there.matchAll(/`(.*?)`/g)].map(([, text = '']) =>
     text

@@ -37,10 +37,10 @@ export interface RowParts {
 
 export function partsOf({ here }: Row): RowParts {
   const spans = [...here.matchAll(/(?:(\w+) )?`(.*?)`/g)];
-  const unplaced = spans.find(([, place = '']) => !/^(defaults|route|pool|backend)$/.test(place));
+  const unplaced = spans.find(([, section = '']) => !/^(defaults|route|pool|backend)$/.test(section));
   if (unplaced) throw new Error(`Cannot tell where ${unplaced[0]} belongs`);
   const all = (wanted: string): object[] =>
-    spans.flatMap(([, place, json = '']) => (place === wanted ? [JSON.parse(json)] : []));
+    spans.flatMap(([, section, json = '']) => (section === wanted ? [JSON.parse(json)] : []));
   const routes = all('route');
   return {
     defaults: all('defaults')[0],

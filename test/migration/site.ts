@@ -72,7 +72,7 @@ export class Site {
     return hostOf(this.name);
   }
 
-  /** All origins answer this path so, in place of anything scripted before. */
+  /** Sets the response of all origins for this path, replacing earlier scripts. */
   answer(path: string, answer: string): void {
     for (const origin of Object.values(this.origins)) {
       origin.scripts.clear();

@@ -9,8 +9,8 @@ import type { Delivery } from './types.ts';
 /** Equal for the variants of one cache entry. A fallback pool has separate entries for each pool that it stands in for. */
 function entryOf({ route, request }: Case, { pool, target, headers }: Delivery): string {
   const [path, query = ''] = target.split('?');
-  const place = [route.id, pool, pool === 'fallback' && route.pool, request.scheme, normalHost(request)];
-  return JSON.stringify([...place, path, keyOf(route, query, headers)]);
+  const scope = [route.id, pool, pool === 'fallback' && route.pool, request.scheme, normalHost(request)];
+  return JSON.stringify([...scope, path, keyOf(route, query, headers)]);
 }
 
 /** A conditional request alone is none: on a miss, the edge offers the ETags of other variants. */

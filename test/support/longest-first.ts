@@ -34,15 +34,15 @@ const LONG = [
 /** Not interleaved, since a worker is reused only if the next file is of its project. */
 const PROJECTS = ['simulation', 'workerd', 'node', 'e2e', 'e2e-cloudflare'];
 
-function placeOf({ moduleId }: TestSpecification): number {
-  const place = LONG.findIndex((name) => moduleId.endsWith(`/test/${name}.test.ts`));
-  return place === -1 ? LONG.length : place;
+function rankOf({ moduleId }: TestSpecification): number {
+  const index = LONG.findIndex((name) => moduleId.endsWith(`/test/${name}.test.ts`));
+  return index === -1 ? LONG.length : index;
 }
 
 export class LongestFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
     const sorted = await super.sort(files.filter((file) => !isLeftUnloaded(file)));
     const projectOf = ({ project }: TestSpecification) => PROJECTS.indexOf(project.name);
-    return sorted.sort((a, b) => projectOf(a) - projectOf(b) || placeOf(a) - placeOf(b));
+    return sorted.sort((a, b) => projectOf(a) - projectOf(b) || rankOf(a) - rankOf(b));
   }
 }

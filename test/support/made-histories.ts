@@ -50,7 +50,7 @@ export function play(steps: readonly Step[]): Operation[] {
     } else action = { type: step.kind, value: step.to };
     if (!step.open || step.happens) value = played(action, value) ?? value;
     const at = index * 10 + 5;
-    // Instants are all different: invocations are even, returns are odd, and each has a place for its step.
+    // All timestamps are distinct: invocations are even, returns are odd, and each encodes the index of its step.
     const instant = (time: number, odd: number) => ((time + 1000) * steps.length + index) * 2 + odd;
     return {
       action,
@@ -65,14 +65,14 @@ export type Spoiling =
   | { readonly type: 'swap'; readonly at: number; readonly with: number }
   | { readonly type: 'alter'; readonly at: number; readonly value: Value };
 
-const place = fc.nat({ max: 20 });
+const indexArbitrary = fc.nat({ max: 20 });
 
 export const spoilingArbitrary: fc.Arbitrary<Spoiling> = fc.oneof(
-  fc.record({ type: fc.constant('drop' as const), at: place }),
-  fc.record({ type: fc.constant('swap' as const), at: place, with: place }),
+  fc.record({ type: fc.constant('drop' as const), at: indexArbitrary }),
+  fc.record({ type: fc.constant('swap' as const), at: indexArbitrary, with: indexArbitrary }),
   fc.record({
     type: fc.constant('alter' as const),
-    at: place,
+    at: indexArbitrary,
     value: fc.oneof({ weight: 4, arbitrary: fewValues }, { weight: 1, arbitrary: fc.constant(null) }),
   }),
 );
@@ -84,7 +84,7 @@ export function spoil(operations: readonly Operation[], spoiling: Spoiling): Ope
   if (spoiling.type === 'drop') return operations.filter((operation) => operation !== one);
   if (spoiling.type === 'swap') {
     const other = operations[spoiling.with % operations.length] as Operation;
-    // An open operation keeps its place: what is known of an outcome goes with the return.
+    // An operation that never returned is not swapped, because its outcome is only known from its return.
     if (one.returnedAt === null || other.returnedAt === null) return [...operations];
     return operations.map((operation) => {
       if (operation === one) return { ...other, action: one.action };

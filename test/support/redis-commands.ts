@@ -23,7 +23,7 @@ const SCORES = [
 ];
 const TTLS = ['100', '1000', '5000', '0', '-1', 'x'];
 
-/** What takes the place of a word in a shape below. */
+/** The values that replace each placeholder in `SHAPES`. */
 const CHOICES: Readonly<Record<string, readonly string[]>> = {
   m: MEMBERS,
   v: [...MEMBERS, ...WHOLE, '-3', '2.5', '+inf', 'nan', '1e3'],

@@ -26,7 +26,7 @@ export interface RunInput {
   readonly env?: Readonly<Record<string, string>>;
   /** Through `npm start --` instead of the program behind it. */
   readonly npm?: boolean;
-  /** Another command in its place, run in `folder`. */
+  /** A command to run instead, in `folder`. */
   readonly command?: readonly string[];
 }
 

@@ -64,7 +64,7 @@ describe('configuration versions', () => {
     expect((await directory.versions()).length).toBe(2);
   });
 
-  it('contain all simultaneous changes to different places', async () => {
+  it('contain all simultaneous changes to different fields', async () => {
     const { directory } = freshDirectory();
     await replace(directory, { pools: {} });
     await Promise.all(
@@ -250,7 +250,7 @@ describe('a long configuration', () => {
   });
 });
 
-describe('a configuration with vantages that may be in the same place', () => {
+describe('a configuration with vantages that may be in the same location', () => {
   const world = (more: object = {}) =>
     web({ health: { path: '/', vantages: ['enam', 'sam', 'weur'] }, ...more });
   const warnings = [{ path: 'pools.web.health.vantages', message: expect.stringMatching(/^enam and sam /) }];

@@ -123,8 +123,8 @@ async function setBack(tables: readonly Table[]): Promise<void> {
       sql.exec(`DELETE FROM "${name}"`);
       for (const row of rows) {
         const columns = Object.keys(row).map((column) => `"${column}"`);
-        const places = columns.map(() => '?');
-        sql.exec(`INSERT INTO "${name}" (${columns}) VALUES (${places})`, ...Object.values(row));
+        const placeholders = columns.map(() => '?');
+        sql.exec(`INSERT INTO "${name}" (${columns}) VALUES (${placeholders})`, ...Object.values(row));
       }
     }
   });

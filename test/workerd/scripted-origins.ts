@@ -1,9 +1,9 @@
-// Origins in place of the network, for objects that ask them.
+// Scripted origins that replace the network for the objects under test.
 import { afterEach, vi } from 'vitest';
 import type { Pool } from '../../core/config/schema/schema.ts';
 import { parseConfig } from '../../core/config/validate/parse-config.ts';
 
-/** Origins by host, in place of the network: each answers or throws as its script says at the moment. */
+/** Replaces the network with origins by host: each responds or throws according to its current script. */
 export function scriptOrigins(script: Record<string, (request: Request) => Response | Promise<Response>>) {
   const requests: Request[] = [];
   vi.stubGlobal('fetch', async (input: RequestInfo, init?: RequestInit) => {

@@ -346,8 +346,8 @@ describe('rows that a fill writes on each member, as the runtime counts them', {
       const sql = countedSql(storage.sql, work);
       createTables(sql);
       const store = new SqliteStore(sql);
-      const place = role === 'primary' ? { memberId: 0, memberCount: 1 } : { memberId: 1, memberCount: 3 };
-      store.write([{ type: 'identity', identity: { ...IDENTITY, ...place } }]);
+      const identity = role === 'primary' ? { memberId: 0, memberCount: 1 } : { memberId: 1, memberCount: 3 };
+      store.write([{ type: 'identity', identity: { ...IDENTITY, ...identity } }]);
       const t = Date.now();
       let passedMs = 0;
       const around = {

@@ -182,7 +182,7 @@ export function writer(choose: (below: number) => number) {
     () => ({ type: 'putRow', row: row() }),
     () => ({ type: 'deleteRow', address: { key: pick(KEYS), variant: pick(VARIANTS) } }),
   ];
-  // All in one step, since new rows may take the place of removed ones.
+  // All in one step, since new rows may replace removed ones.
   return () => (choose(3) === 0 ? Array.from({ length: 6 }, () => pick(ofRows)()) : [pick(kinds)()]);
 }
 
@@ -217,7 +217,7 @@ export function everythingOf(store: ReplicaStore, ops: number): unknown {
     dedupe: Array.from({ length: 7 }, (_, i) => store.dedupe(`r${i}.0`)),
     log: [1, 3].map((fromOp) => [0, 50_000, 1e9].map((bytesMax) => store.logEntries(fromOp, bytesMax))),
     views: Array.from({ length: ops }, (_, op) => store.viewAt(op)),
-    places: [store.logPlaces(1, 3), store.logPlaces(4, 99)],
+    places: [store.logHeaders(1, 3), store.logHeaders(4, 99)],
     chunks: HASHES.map((hash) => [store.hasChunk(hash), text(store.chunk(hash) ?? null)]),
     newestChunkAt: store.newestChunkAt(),
     upkeep: store.upkeep(),

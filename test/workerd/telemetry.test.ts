@@ -91,7 +91,7 @@ describe('Telemetry', () => {
       (await telemetry.stats(nowMs)).seconds.map(({ second }) => second - NOW_SECOND);
     expect(await secondsAt(NOW_MS)).toEqual([-299, 0]);
     expect(await secondsAt(NOW_MS + 1_000)).toEqual([0]);
-    // The place of second −299 is taken by +1; what comes late for it still counts in the totals.
+    // Second +1 takes the slot of second −299; late data for that second still counts in the totals.
     await telemetry.append(at(NOW_SECOND + 1, 4));
     await telemetry.append(at(NOW_SECOND - 299, 5));
     expect(await secondsAt(NOW_MS + 1_000)).toEqual([0, 1]);

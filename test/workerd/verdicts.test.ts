@@ -152,8 +152,8 @@ describe('health verdicts from several vantages', () => {
 
   it('are the same in whatever order the messages come, and however often', async () => {
     const random = seededRandom(5);
-    const messages = ['weur', 'enam', 'oc'].flatMap((vantage, place) =>
-      [1, 2, 3].map((epoch) => ({ vantage, epoch, up: (place + epoch) % 2 === 0 })),
+    const messages = ['weur', 'enam', 'oc'].flatMap((vantage, index) =>
+      [1, 2, 3].map((epoch) => ({ vantage, epoch, up: (index + epoch) % 2 === 0 })),
     );
     for (let run = 0; run < 20; run++) {
       const order = [...messages, ...messages]

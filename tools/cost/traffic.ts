@@ -25,7 +25,7 @@ export interface Traffic {
   readonly storeOnSecondRequest: boolean;
   /** Isolates that share the requests, each with a memory of its own. */
   readonly isolates: number;
-  /** In place of `isolates`: data centers of unequal size, as in `npm run bench -- world`. */
+  /** Replaces `isolates`: data centers of unequal size, as in `npm run bench -- world`. */
   readonly dataCenters?: number;
   readonly cpuMs: number;
   /** With health checks every ten seconds. */

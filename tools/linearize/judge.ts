@@ -4,9 +4,7 @@ import { firstViolation } from './first-violation.ts';
 import type { Operation } from './operation.ts';
 import type { HistoryByKey } from './read-history.ts';
 
-/**
- * The memory for each search for the place of a violation. It is small because the place is not worth a long wait.
- */
+/** The memory for each search that locates a violation. It is small because the location is not worth a long wait. */
 const EXPLANATION_BYTES = 32 * 1024 * 1024;
 
 export interface Judgement {

@@ -42,7 +42,7 @@ export function effectOf(action: Action, value: Value): Value | undefined {
   }
 }
 
-/** Whether the action never changes the value. Then its place in the order does not matter to other operations. */
+/** Whether the action never changes the value. Then its position in the order does not matter to other operations. */
 export function onlyObserves(action: Action): boolean {
   return action.type === 'read' || (action.type === 'cas' && action.matched === false);
 }

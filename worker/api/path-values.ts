@@ -19,10 +19,10 @@ export function pathValues(template: string, rawPath: string): Record<string, st
   return values;
 }
 
-const names = new Map<string, readonly [place: number, name: string][]>();
+const names = new Map<string, readonly [position: number, name: string][]>();
 
 /** Kept, since there are few templates. */
-function namesIn(template: string): readonly [place: number, name: string][] {
+function namesIn(template: string): readonly [position: number, name: string][] {
   let known = names.get(template);
   if (known === undefined) {
     known = template.split('/').flatMap((part, i): [number, string][] => {

@@ -19,11 +19,11 @@ export interface Session {
   knows(map: MapOfGroups): void;
   /** The request was served by the groups of a map with this `ownersSince`. */
   wentBy(ownersSince: number | undefined): void;
-  /** The request has read the group at this place of its log. */
+  /** Records that the request has read the group at this log position. */
   saw(groupId: string, viewstamp: Viewstamp): void;
   /**
-   * For a read that is at least as new as the client's bookmark. If that names later places, they are from before a
-   * storage was put back.
+   * Drops the client's positions for these groups, after a read that is at least as new as its bookmark. Any later
+   * positions in the bookmark date from before the storage was rolled back.
    */
   forget(groupIds: readonly string[]): void;
   /** The answer is the first outcome of an Idempotency-Key that was used before. */

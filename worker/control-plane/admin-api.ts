@@ -198,11 +198,13 @@ function methodsByPath(operations: readonly Operation[]): Map<string, string[]> 
   return methods;
 }
 
-/** Whether the first path has a place for the second: "/kv/{key}" has one for "/kv/aggregate". */
+/** Whether the first path template matches the second path, as "/kv/{key}" matches "/kv/aggregate". */
 function matches(general: string, path: string): boolean {
-  const [places, segments] = [general.split('/'), path.split('/')];
+  const [templateSegments, segments] = [general.split('/'), path.split('/')];
   return (
-    places.length === segments.length &&
-    places.every((place, i) => place === segments[i] || place.startsWith('{'))
+    templateSegments.length === segments.length &&
+    templateSegments.every(
+      (templateSegment, i) => templateSegment === segments[i] || templateSegment.startsWith('{'),
+    )
   );
 }

@@ -1,5 +1,5 @@
-// The files of the dashboard. There are none here: a bundle has in the place of this module the one that local/build-page.ts
-// makes (wrangler.toml, "alias"), and tests of single modules do without.
+// A placeholder for the dashboard's files. The bundle replaces this module with the one that local/build-page.ts
+// generates (wrangler.toml, "alias"); tests of single modules need no files.
 
 export interface PageFile {
   /** Content-Type. */

@@ -18,7 +18,7 @@ import { explainSelection } from '../../core/load-balancing/selection/explain-se
 import { filledChanges } from '../../core/site-rules/header-templates.ts';
 import { discard } from '../../runtime/discard.ts';
 import { isOnCloudflare } from '../../runtime/on-cloudflare.ts';
-import type { ClientPlace } from '../isolate/client-region.ts';
+import type { ClientLocation } from '../isolate/client-region.ts';
 import type { Edge, EdgeSnapshot } from '../isolate/edge.ts';
 import { plannedBackends, planOf } from './attempts/plan-attempts.ts';
 import { notRepeatableAs } from './attempts/repetition.ts';
@@ -27,9 +27,9 @@ import { cannotAsk } from './cache/cache-lookup.ts';
 import { interpret } from './cache/read-lookup.ts';
 import { reusePolicyOf } from './cache/reuse-policy.ts';
 import {
+  cacheLocationOf,
   candidateLines,
   NOTHING_EXPLAINED,
-  placeOf,
   type RuleLine,
   tierLines,
 } from './decisions/explanation.ts';
@@ -45,8 +45,8 @@ import { lineOfGuard, withoutPassword } from './rules/apply-rules.ts';
 import { bodySizeLine } from './rules/check-body-size.ts';
 import { explainLocation, explainRules } from './rules/explain-rules.ts';
 
-/** `region` replaces the place of the request that asks for the explanation. */
-export interface ExplainInput extends ClientPlace {
+/** `region` overrides the location of the API caller. */
+export interface ExplainInput extends ClientLocation {
   /** An absolute URL. */
   readonly url: string;
   readonly method: string;
@@ -79,7 +79,7 @@ export async function explain(edge: Edge, snapshot: EdgeSnapshot, input: Explain
   if (outbound.type === 'loop')
     return { ...nothing, route: route.id, cache: { decision: 'refused', reason: 'loop' } };
   const fields = withoutAffinityCookies(snapshot.config, outbound.fields);
-  const place = placeOf(snapshot, target, route);
+  const location = cacheLocationOf(snapshot, target, route);
   const cors = corsVerdictOf(routed, preflight, input.method, received);
   const rules: RuleLine[] = [];
   for (const ruled of inRuleOrder(route, guards)) {
@@ -119,7 +119,7 @@ export async function explain(edge: Edge, snapshot: EdgeSnapshot, input: Explain
     isAlias,
     isUpgrade: isWebSocketHandshake(received),
   };
-  const cache = await explainCache(edge, snapshot, route, asks, place.cacheKey);
+  const cache = await explainCache(edge, snapshot, route, asks, location.cacheKey);
   const { pool, path, affinity } = await choosePool(edge, asking, route, edge.now());
   const nowMs = edge.now();
   const { candidates, selection, tiers } = explainSelection(
@@ -130,7 +130,7 @@ export async function explain(edge: Edge, snapshot: EdgeSnapshot, input: Explain
   const plan = planOf(pool, once, nowMs);
   return {
     ...nothing,
-    ...place,
+    ...location,
     route: route.id,
     cache,
     pool: pool.name,

@@ -19,7 +19,7 @@ import { lookUp } from './cache/cache-lookup.ts';
 import { invalidate } from './cache/invalidate.ts';
 import { holdLease } from './cache/lease.ts';
 import { freeCopiedBody } from './cache/stored-body.ts';
-import { placeOf } from './decisions/explanation.ts';
+import { cacheLocationOf } from './decisions/explanation.ts';
 import { explainToken, recordAsSample, recordByToken, tellExplainId } from './decisions/start-explanation.ts';
 import { forward } from './forward.ts';
 import { logRequest } from './log-request.ts';
@@ -197,7 +197,7 @@ function answerInPool(visit: Visit): Answer | Promise<Answer> {
   const { edge, snapshot, target, route, method, tally } = visit;
   const looked = lookUp(visit);
   return whenKnown(looked, (cached) => {
-    tally.record?.cached(placeOf(snapshot, target, route), cacheDecisionOf(method, cached));
+    tally.record?.cached(cacheLocationOf(snapshot, target, route), cacheDecisionOf(method, cached));
     if (cached.type === 'hit') {
       refreshInBackground(visit, cached);
       const response = respondFromCache(

@@ -1,6 +1,7 @@
 // What this isolate knows of one backend. It is kept by id when the configuration changes.
-import { BriefPlaces } from '../../core/load-balancing/attempts/brief-places.ts';
+
 import type { CircuitBreaker } from '../../core/load-balancing/attempts/circuit-breaker.ts';
+import { ExpiringPermits } from '../../core/load-balancing/attempts/expiring-permits.ts';
 import { LoadMeter } from '../../core/load-balancing/attempts/load-meter.ts';
 import type { Found } from '../../core/origins/failure-cause.ts';
 import { EventPacer } from './event-pacer.ts';
@@ -17,7 +18,7 @@ export interface BackendState {
   /** Requests of this isolate that wait for this backend or read from it, besides those in `brief`. */
   inFlight: number;
   /** Requests whose clients are not watched yet (enter-backend.ts). */
-  readonly brief: BriefPlaces;
+  readonly brief: ExpiringPermits;
   readonly meter: LoadMeter;
   /** null if the pool has no circuit breaker. */
   circuit: CircuitBreaker | null;
@@ -32,7 +33,7 @@ export interface BackendState {
 export function newBackendState(): BackendState {
   return {
     inFlight: 0,
-    brief: new BriefPlaces(),
+    brief: new ExpiringPermits(),
     meter: new LoadMeter(),
     circuit: null,
     answeredAt: 0,

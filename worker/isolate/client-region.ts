@@ -2,14 +2,14 @@
 // so an edge there may be given its own region (ROUNDEL_REGION).
 import { regionAt } from '../../core/load-balancing/selection/region-distance.ts';
 
-export interface ClientPlace {
+export interface ClientLocation {
   /** Set by `explain` to name a region directly. */
   readonly region?: string | undefined;
   /** `cf` holds what Cloudflare knows. */
   readonly request?: { readonly cf?: unknown };
 }
 
-interface PlatformPlace {
+interface PlatformLocation {
   readonly continent?: unknown;
   /** Degrees, as text. */
   readonly latitude?: unknown;
@@ -17,9 +17,9 @@ interface PlatformPlace {
 }
 
 /** A name of core/config/schema/regions.ts, or a continent; null if unknown. */
-export function clientRegion({ region, request }: ClientPlace): string | null {
+export function clientRegion({ region, request }: ClientLocation): string | null {
   if (region !== undefined) return region;
-  const { continent, latitude, longitude } = (request?.cf ?? {}) as PlatformPlace;
+  const { continent, latitude, longitude } = (request?.cf ?? {}) as PlatformLocation;
   if (typeof continent !== 'string') return null;
   return regionAt(continent, degrees(latitude), degrees(longitude));
 }

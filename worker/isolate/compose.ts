@@ -1,4 +1,5 @@
-// Builds the edge: the only place where the clock, chance, and the parts that live as long as the isolate are made.
+// The composition root of the edge: the only module that creates the clock, the random source, and the components that
+// last as long as the isolate.
 
 import { waitUntil } from 'cloudflare:workers';
 import { EarlyKeys } from '../../core/cache/early-keys.ts';

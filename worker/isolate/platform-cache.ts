@@ -1,7 +1,8 @@
-// A tier between the isolates' memory and the shards: Cloudflare's own cache of a data center, where isolates share
-// what they have read from shards. A copy says at which place of its group's log it was read. An isolate uses it only
-// while the isolate itself knows that readers need nothing newer (core/replication/client/copy-renewals.ts). Neither other clocks
-// nor the cache's own lifetimes decide. The largest bodies lie apart, in chunks under their hashes.
+// The cache tier between the isolates' memory and the shards: Cloudflare's per-data-center cache, where isolates share
+// what they have read from shards. A copy records the log position of its group at which it was read. An isolate uses
+// it only while the isolate itself knows that readers need nothing newer (core/replication/client/copy-renewals.ts).
+// Neither other clocks nor the cache's own TTLs decide. The largest bodies are stored separately, in chunks under their
+// hashes.
 
 import type { ChunkedBody } from '../../core/cache/memory/chunked-body.ts';
 import { decodeStored, encodeStored, type StoredResponse } from '../../core/cache/stored-response.ts';
@@ -44,7 +45,7 @@ const LOST_MS = 1_000;
 interface Head extends Omit<SharedSource, 'appliedT' | 'boundMs'> {
   /** The full key: names are digests. */
   readonly key?: string;
-  /** In place of `key`, so that older releases do not take the response for one with an empty body. */
+  /** Used instead of `key`, so that older releases do not take the response for one with an empty body. */
   readonly chunked?: { readonly key: string; readonly body: ChunkedBody };
   /** Of the body that follows. Older releases do not state it. */
   readonly bodyBytes?: number;

@@ -7,7 +7,7 @@ import type { Balancer, BalancerBackend } from '../../core/load-balancing/strate
 import { spreadHotKeys } from '../../core/load-balancing/strategies/hot-keys.ts';
 import type { Random } from '../../core/random.ts';
 import { ejectedUntil, verdictOf } from './backend-condition.ts';
-import { type ClientPlace, clientRegion } from './client-region.ts';
+import { type ClientLocation, clientRegion } from './client-region.ts';
 import type { EdgeSnapshot } from './edge-snapshot.ts';
 import type { PoolLayers, RuntimePool } from './runtime-pool.ts';
 
@@ -16,7 +16,7 @@ export function poolLayers(config: Pool, ownRegion: string | null, random: Rando
   const isTiered = preferRegion || backends.some(({ priority }) => priority !== backends[0]?.priority);
   const { maxShare: hotShare } = strategy.hotKeys;
   if (!isTiered && strategy.boundedLoad === 0 && hotShare === 0 && slowStart.windowMs === 0) return null;
-  const placed = backends.map(({ id, weight, priority, region }: Backend) => ({
+  const tierBackends = backends.map(({ id, weight, priority, region }: Backend) => ({
     id,
     weight,
     priority,
@@ -24,11 +24,11 @@ export function poolLayers(config: Pool, ownRegion: string | null, random: Rando
   }));
   const wrap = (balancer: Balancer, members: readonly BalancerBackend[]) =>
     hotShare === 0 ? balancer : spreadHotKeys(balancer, members, hotShare);
-  return { tiersFor: divideIntoTiers(placed, strategy, preferRegion, random, wrap), ownRegion, random };
+  return { tiersFor: divideIntoTiers(tierBackends, strategy, preferRegion, random, wrap), ownRegion, random };
 }
 
 export function selectionLayers(
-  asking: { readonly snapshot: EdgeSnapshot } & ClientPlace,
+  asking: { readonly snapshot: EdgeSnapshot } & ClientLocation,
   pool: RuntimePool,
   { tiersFor, ownRegion, random }: PoolLayers,
   nowMs: number,

@@ -28,7 +28,7 @@ export interface PoolState {
   readonly hedgeDelay: HedgeDelay;
   /** Only counted in pools whose backends refuse. */
   readonly refusalShares: RefusalShares;
-  /** Requests that wait for a place. */
+  /** The queue of requests that wait for a permit. */
   readonly waiting: WaitLine;
   readonly events: EventPacer;
   /** Copies in flight to this pool. */

@@ -32,10 +32,10 @@ type Name = 'purge_cache' | 'invalidate_cache';
 
 const ZONE = '/cloudflare/client/v4/zones/{zone}';
 
-const call = (method: 'POST' | 'DELETE', place: string, name: Name): Operation =>
+const call = (method: 'POST' | 'DELETE', basePath: string, name: Name): Operation =>
   operation({
     method,
-    path: `${place}/${name}`,
+    path: `${basePath}/${name}`,
     allowed: ['purge', 'cache-purge'],
     summary: `Cloudflare's ${name}, for its clients. Any zone stands for the whole cache.`,
     body: { type: 'json', schema: cloudflarePurgeSchema },
@@ -45,9 +45,9 @@ const call = (method: 'POST' | 'DELETE', place: string, name: Name): Operation =
   });
 
 export const CLOUDFLARE_PURGE_CALLS: readonly Operation[] = [
-  ...[ZONE, `${ZONE}/environments/{environment}`].flatMap((place) => [
-    call('POST', place, 'purge_cache'),
-    call('POST', place, 'invalidate_cache'),
+  ...[ZONE, `${ZONE}/environments/{environment}`].flatMap((basePath) => [
+    call('POST', basePath, 'purge_cache'),
+    call('POST', basePath, 'invalidate_cache'),
   ]),
   // Older clients, such as plugins of content management systems.
   call('DELETE', ZONE, 'purge_cache'),
@@ -87,7 +87,7 @@ function refuseWildcards(lists: Record<string, readonly string[]>): void {
   if (errors.length > 0) throw invalid(errors);
 }
 
-/** Errors name the places in the client's own lists, so each URL is checked before its other scheme is added. */
+/** Errors refer to indexes in the client's own lists, so each URL is checked before its other scheme is added. */
 function selectionFor(asked: CloudflarePurge, soft: boolean, config: Config, role: Role): PurgeSelection {
   const { files = [], tags = [], hosts = [], prefixes = [], purge_everything: all = false } = asked;
   const urls = files.map((file) => (typeof file === 'string' ? file : file.url));

@@ -35,7 +35,7 @@ interface Load<O> {
   readonly call: GatheredCall<O>;
 }
 
-/** What one request sends: a call for each place. */
+/** The batches that one leader sends, by batch key. */
 interface Round<O> {
   readonly loads: Map<string, Load<O>>;
   readonly openedAt: number;
@@ -52,8 +52,8 @@ interface Company {
 export interface Destination {
   /** Operations of the same kind leave together. */
   readonly kind: string;
-  /** A member, and what is said to it: operations for the same place share a call. */
-  readonly place: string;
+  /** Identifies a replica and the header sent to it. Operations with the same key share a call. */
+  readonly batchKey: string;
 }
 
 export const GATHERED_OPS_MAX = 128;
@@ -78,12 +78,12 @@ export class Gatherer<O = CommonOutcome> {
   }
 
   /**
-   * The outcome, or null if `patience` ends. Rejects as the call does. Operations for the same `place` share calls, so all
-   * of them must pass a `call` that does the same. `onLate` gets an outcome that comes later, as part of the request
-   * that leads.
+   * Resolves with the outcome, or null if the timeout expires. Rejects if the call does. Operations with the same batch
+   * key share calls, so all of them must pass an equivalent `call`. `onLate` receives an outcome that arrives after the
+   * timeout, and runs as part of the leader's request.
    */
   async ask(
-    { kind, place }: Destination,
+    { kind, batchKey }: Destination,
     op: CommonOp,
     call: GatheredCall<O>,
     patience: Patience,
@@ -97,8 +97,12 @@ export class Gatherer<O = CommonOutcome> {
     const own: Waiting<O> = { op, heard: null, wake };
     const bytes = bytesOf(op);
     const open = this.#open.get(kind);
-    if (open === undefined || now() - open.openedAt >= OPEN_MAX_MS || !join(open, place, own, bytes, call)) {
-      const loads = new Map([[place, { all: [own], bytes, call }]]);
+    if (
+      open === undefined ||
+      now() - open.openedAt >= OPEN_MAX_MS ||
+      !join(open, batchKey, own, bytes, call)
+    ) {
+      const loads = new Map([[batchKey, { all: [own], bytes, call }]]);
       waitUntil(this.#lead(kind, { loads, openedAt: now() }));
     }
     // The leader may be gone before it wakes the others, so each tick looks for the outcome. Under load, the code after
@@ -143,15 +147,15 @@ export class Gatherer<O = CommonOutcome> {
 /** Adds an operation to a round; false if there is no room. */
 function join<O>(
   { loads }: Round<O>,
-  place: string,
+  batchKey: string,
   own: Waiting<O>,
   bytes: number,
   call: GatheredCall<O>,
 ): boolean {
-  const load = loads.get(place);
+  const load = loads.get(batchKey);
   if (load === undefined) {
     if (loads.size >= ROUND_CALLS_MAX) return false;
-    loads.set(place, { all: [own], bytes, call });
+    loads.set(batchKey, { all: [own], bytes, call });
     return true;
   }
   if (load.all.length >= GATHERED_OPS_MAX || load.bytes + bytes > GATHERED_BYTES_MAX) return false;

@@ -74,12 +74,12 @@ async function callWithOps(
 }
 
 /**
- * Operations whose answers take different times do not share a call. Lookups leave with others for the same place only:
+ * Operations with different latencies do not share a call. Lookups share a round only if they have the same batch key:
  * a large body is a stream, which only the request that makes the call can read.
  */
-export function kindOf(op: CommonOp, place: string): string {
+export function kindOf(op: CommonOp, batchKey: string): string {
   if (op.type === 'command') return op.type;
-  return op.type === 'read' ? op.need.level : `lookup ${op.query.level} ${place}`;
+  return op.type === 'read' ? op.need.level : `lookup ${op.query.level} ${batchKey}`;
 }
 
 /** Cancels the body of a reply that nobody will read. */

@@ -72,7 +72,7 @@ const RESERVE_DEADLINE_MS = 1_000;
 interface PendingOp {
   readonly op: BatchOp;
   readonly chunks: readonly Chunk[];
-  readonly place: number;
+  readonly index: number;
   /** An earlier leg may have carried it out. */
   maybeDone: boolean;
 }
@@ -157,7 +157,7 @@ export class KvClient {
           if (answered.type === 'answered') bookmarks[answered.answer.groupId] = answered.answer.bookmark;
           for (const [i, one] of own.entries()) {
             one.maybeDone ||= answered.maybeDone && one.op.type === 'write';
-            outcomes[one.place] = outcomeOf(answered, one, i);
+            outcomes[one.index] = outcomeOf(answered, one, i);
           }
           return answered.type === 'failed' && answered.isMoved ? [{ answered, own }] : [];
         }),
@@ -169,7 +169,7 @@ export class KvClient {
   }
 
   /** Where each group's log is, with every write that was confirmed before. It reads a key that no pair has. */
-  async newestPlaces(
+  async latestPositions(
     map: ShardMap,
     groups: readonly ShardGroup[],
   ): Promise<{ readonly type: 'places'; readonly bookmarks: Bookmark } | ShardFailure> {
@@ -300,17 +300,17 @@ function batchOfShard(
   );
 }
 
-async function stagedOp(op: KvOp, place: number): Promise<PendingOp> {
-  if (op.type === 'read') return { op, chunks: [], place, maybeDone: false };
+async function stagedOp(op: KvOp, index: number): Promise<PendingOp> {
+  if (op.type === 'read') return { op, chunks: [], index, maybeDone: false };
   const { logged, chunks } = await stageable(op.command);
   const command = logged as Extract<BatchOp, { type: 'write' }>['command'];
-  return { op: { ...op, command }, chunks, place, maybeDone: false };
+  return { op: { ...op, command }, chunks, index, maybeDone: false };
 }
 
-function outcomeOf(answered: ShardBatch, { maybeDone }: PendingOp, place: number): KvOutcome {
+function outcomeOf(answered: ShardBatch, { maybeDone }: PendingOp, index: number): KvOutcome {
   if (answered.type === 'failed') return writeFailure({ maybeDone, detail: answered.detail });
   const { outcomes, groupId } = answered.answer;
-  const outcome = outcomes[place];
+  const outcome = outcomes[index];
   if (outcome === undefined) throw new Error('A shard answered a batch with fewer results than operations');
   return { ...outcome, groupId };
 }

@@ -181,8 +181,9 @@ export class ShardCaller {
   }
 
   /**
-   * One try of a call that the member holds on purpose. It passes no gate: it would take the place of a quick call, and
-   * make the shard look slow. Null if it fails, or if this isolate reaches the primary only through another member.
+   * Makes one attempt at a call that the replica holds open on purpose. It bypasses the gates: it would occupy the
+   * permit of a quick call, and make the shard look slow. Returns null if it fails, or if this isolate reaches the
+   * primary only through another replica.
    */
   async callHeld<A extends AnyAnswer>(
     group: ShardGroup,
@@ -270,8 +271,8 @@ export class ShardCaller {
     onLate: (outcome: Answered<CommonOutcome>) => void,
   ): Promise<Answered<CommonOutcome> | FailedTry> {
     const toTell = toldBy(call);
-    const place = `${group.groupId} ${call.target} ${toTell.suspects ?? ''} ${toTell.relay}`;
-    const destination = { kind: kindOf(op, place), place };
+    const batchKey = `${group.groupId} ${call.target} ${toTell.suspects ?? ''} ${toTell.relay}`;
+    const destination = { kind: kindOf(op, batchKey), batchKey };
     const callTogether = async (ops: readonly CommonOp[]): Promise<Answered<CommonOutcome>[]> => {
       const { stub, to, told } = this.#reach(group, call.target, toTell);
       const askedAt = this.#parts.now();

@@ -56,8 +56,8 @@ export class DurationCounts<Words extends readonly Word[]> {
       durationsMs.push(durationMs);
       return;
     }
-    const place = Math.floor(this.#parts.random.next() * count);
-    if (place < SAMPLE_MAX) durationsMs[place] = durationMs;
+    const slot = Math.floor(this.#parts.random.next() * count);
+    if (slot < SAMPLE_MAX) durationsMs[slot] = durationMs;
   }
 
   /** Returns the counts since the last call. */

@@ -1,10 +1,10 @@
-// A bounded memory of evicted entries: hash, time and a small number for each, but no key. Like the table in the
-// paper on S3-FIFO (§4.2), its buckets are never cleaned: an entry disappears when it is too old or its place is
-// needed. An entry takes 8 bytes, a bucket half a cache line of the processor. Two keys with the same 32-bit hash are
-// confused, once in some 10^8 look-ups, which only puts an entry into the wrong queue.
+// A bounded table of recently evicted entries (ghosts): a hash, a time and a small number for each, but no key. As in
+// the S3-FIFO paper (§4.2), buckets are never cleaned: an entry disappears when it is too old or is overwritten. An
+// entry takes 8 bytes, a bucket half a CPU cache line. Two keys with the same 32-bit hash collide once in some 10^8
+// lookups, which only puts an entry into the wrong queue.
 
 const WAYS = 4;
-const PLACES_MIN = 64;
+const CAPACITY_MIN = 64;
 const NOTE_BITS = 4;
 /**
  * Evictions are counted modulo 2^27. A key that returns after more than that is given the wrong age, which does no
@@ -13,12 +13,12 @@ const NOTE_BITS = 4;
 const AGE_MASK = 0x7ffffff;
 
 export class GhostTable {
-  /** For each place the hash, then time and note together; the latter is 0 if the place is empty. */
-  #words = new Int32Array(2 * PLACES_MIN);
+  /** Two words per slot: the hash, then the time and note packed together. The second is 0 if the slot is empty. */
+  #words = new Int32Array(2 * CAPACITY_MIN);
   #now = 1;
 
-  /** Number of places, the most entries that can be remembered. */
-  get places(): number {
+  /** The maximum number of entries that can be remembered. */
+  get capacity(): number {
     return this.#words.length / 2;
   }
 
@@ -51,26 +51,26 @@ export class GhostTable {
     }
   }
 
-  /** Uses the place with the same hash, otherwise an empty one, otherwise the oldest. */
+  /** Uses the slot with the same hash, otherwise an empty one, otherwise the oldest. */
   #put(hash: number, stamp: number): void {
     const words = this.#words;
     const first = this.#firstOf(hash);
-    let place = first;
+    let index = first;
     let age = -1;
     for (let at = first; at < first + 2 * WAYS; at += 2) {
       const known = words[at + 1] as number;
       const knownAge = known === 0 || words[at] === hash ? AGE_MASK + 1 : this.#age(known);
       if (knownAge > age) {
-        place = at;
+        index = at;
         age = knownAge;
       }
       if (known !== 0 && words[at] === hash) {
-        place = at;
+        index = at;
         break;
       }
     }
-    words[place] = hash;
-    words[place + 1] = stamp;
+    words[index] = hash;
+    words[index + 1] = stamp;
   }
 
   #age(stamp: number): number {

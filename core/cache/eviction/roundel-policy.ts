@@ -55,7 +55,7 @@ export class RoundelPolicy implements EvictionPolicy {
   #hashes = new Int32Array(0);
   /** Size in half powers of two, scaled by `sizeExponent`. */
   #sizes = new Uint8Array(0);
-  /** Uses before the entry was last placed, and since then. */
+  /** Uses before the entry was last enqueued, and since then. */
   #uses = new Uint8Array(0);
   #hits = new Uint8Array(0);
   #weights = new Uint8Array(0);
@@ -66,7 +66,7 @@ export class RoundelPolicy implements EvictionPolicy {
   }
 
   get remembered(): number {
-    return this.#ghosts.places;
+    return this.#ghosts.capacity;
   }
 
   grow(slots: number): void {
@@ -87,7 +87,7 @@ export class RoundelPolicy implements EvictionPolicy {
     this.#uses[slot] = Math.max(0, known);
     this.#hits[slot] = 1;
     this.#count += 1;
-    this.#place(slot);
+    this.#enqueue(slot);
   }
 
   access(slot: number): void {
@@ -108,18 +108,18 @@ export class RoundelPolicy implements EvictionPolicy {
         this.#remember(next);
         return next;
       }
-      this.#place(next);
+      this.#enqueue(next);
     }
     return NONE;
   }
 
-  /** The entry that was worth least when it was placed. */
+  /** The entry that was worth least when it was enqueued. */
   #next(): number {
     return this.#queues.head(this.#heads.least());
   }
 
-  /** Puts the entry at the end of the queue for its weight, which includes its uses since it was last placed. */
-  #place(slot: number): void {
+  /** Puts the entry at the end of the queue for its weight, which includes its uses since it was last enqueued. */
+  #enqueue(slot: number): void {
     const uses = Math.min(USES_MAX, (this.#uses[slot] as number) + (this.#hits[slot] as number));
     const weight = WEIGHT_OF_ONE + (USES_WEIGHT[uses] as number) - (this.#sizes[slot] as number);
     const inRange = Math.max(0, Math.min(WEIGHTS - 1, weight));

@@ -1,7 +1,7 @@
-// A body in memory on its way into the cache, which requests of this isolate read at their own pace. It is plain data.
-// Each reader polls it with its own timers, so no request depends on another. A slow reader whose bytes are in the way
-// is told to get the rest elsewhere, and keeps its place until it has found it: no reader is ever dropped for another.
-// If the fetching request is cancelled, a reader takes over.
+// An in-memory body on its way into the cache, which coalesced requests of this isolate stream at their own pace. It is
+// plain data. Each reader polls it with its own timers, so no request depends on another. A slow reader that pins
+// memory is directed to another source for the rest, and keeps its position until it has found one: no reader is ever
+// dropped for another. If the fetching request is cancelled, a reader takes over.
 import type { Pressure, Reservation } from '../../memory-budget.ts';
 import { checksumOf, EMPTY_CHECKSUM, free, type Segments, sliceOf } from './segments.ts';
 
@@ -34,7 +34,7 @@ export interface Reader {
   seenAt: number;
   /** How many times in a row `moveOf` has found it in the way. */
   strikes: number;
-  /** The last place that it was sent to. */
+  /** The last source that the reader was directed to. */
   tried: Move | null;
   /** How long faster readers have waited for it since. */
   heldUpMs: number;
@@ -172,7 +172,7 @@ export class SharedBody {
     return nowMs - this.#missedAt >= SECOND_LOOK_MS;
   }
 
-  /** Starts another fetch in place of a lost one, and returns its number. It serves only the current readers. */
+  /** Registers a fetch that replaces a lost one, and returns its number. It serves only the current readers. */
   takeOver(nowMs: number): number {
     this.#state = 'passing';
     this.fetchGoesOn(nowMs);

@@ -21,7 +21,7 @@ import { formatHttpDate } from '../../http/http-date.ts';
 import { isFromPlatformCache } from '../../origins/platform-cache.ts';
 import { asksForRange, type BypassReason, bypassReason, type CacheableRequest } from '../bypass.ts';
 import { dateFieldAt, type Lifetime, lifetimeOf } from '../freshness.ts';
-import { PART_FIELDS, partOf, rangeRefusal, wholeInPlaceOf } from '../parts.ts';
+import { PART_FIELDS, partOf, promoteToFull, rangeRefusal } from '../parts.ts';
 import { type CachePolicy, STALE_IF_ERROR_SECONDS } from '../policy.ts';
 import { identityOf, type RequestIdentity, unsharedIdentity } from '../request-identity.ts';
 import { HEURISTICALLY_CACHEABLE, UNDERSTOOD } from '../statuses.ts';
@@ -92,7 +92,7 @@ const STALE_KEEP_MS_MAX = 30 * 24 * 3_600_000;
 /** The caller must check that the body is complete. O(fields). */
 export function decideStorable(exchange: Exchange, policy: CachePolicy): Storable {
   const { request, keyParts, requestedAt, receivedAt } = exchange;
-  const response = asksForRange(request) ? wholeInPlaceOf(exchange.response) : exchange.response;
+  const response = asksForRange(request) ? promoteToFull(exchange.response) : exchange.response;
   // "the request method is understood by the cache": GET. A HEAD response has no body to store.
   const bypass = bypassReason(request);
   if (bypass !== null) return notStored(bypass);

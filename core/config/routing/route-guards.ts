@@ -18,7 +18,7 @@ import { hostPatternsOf, type RouteMatcher, splitHost } from './route-matcher.ts
 import { type Guard, hasRules, skippedGuardOf } from './rule-order.ts';
 import { compileSelfRedirect } from './self-redirect.ts';
 
-/** Judges the conditions of a route in their place, and returns the first that is not met. */
+/** Replaces the usual check of a route's conditions. Returns the first condition that is not met. */
 export type Unmet = (route: Route) => string | null;
 
 /**

@@ -5,7 +5,7 @@ import type { HealthCheck } from './health-schema.ts';
 /** Name of the only vantage if the pool names no regions. */
 export const VANTAGE_DEFAULT = 'default';
 
-/** The places from which a pool is probed, in the order of the configuration. At least one. */
+/** The regions from which a pool is probed, in the order of the configuration. At least one. */
 export function vantagesOf({ vantages }: Pick<HealthCheck, 'vantages'>): readonly string[] {
   return vantages.length === 0 ? [VANTAGE_DEFAULT] : vantages;
 }

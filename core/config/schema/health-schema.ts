@@ -3,7 +3,7 @@
 import * as z from 'zod';
 import { checkedString } from './checked-string.ts';
 import * as rules from './field-rules.ts';
-import { PLACES_TEXT, REGIONS } from './regions.ts';
+import { REGION_HOSTING_NOTE, REGIONS } from './regions.ts';
 import { MAY_BE_SECRET, orSecret } from './secret-schema.ts';
 
 export const PROBE_METHODS = ['GET', 'HEAD', 'OPTIONS'] as const;
@@ -119,7 +119,7 @@ export const healthSchema = z.strictObject({
     .default([])
     .describe(
       'Vantage points: regions to run health checks from. Each has one vote, and the ' +
-        `majority decides. Default: one monitor in no particular region. ${PLACES_TEXT}`,
+        `majority decides. Default: one monitor in no particular region. ${REGION_HOSTING_NOTE}`,
     ),
   jitterRatio: z
     .number()

@@ -27,7 +27,7 @@ const LIVES_IN: Partial<Record<Region, readonly Region[]>> = {
   apac: ['apac', 'apac-ne', 'apac-se'],
 };
 
-/** The two nearest regions that cannot be the same place as the key, or as each other. */
+/** The two nearest regions that cannot be the same location as the key, or as each other. */
 const NEIGHBOURS: Readonly<Record<Region, readonly [Region, Region]>> = {
   enam: ['wnam', 'weur'],
   wnam: ['enam', 'weur'],
@@ -73,14 +73,14 @@ export function hostRegionOf(hint: string): string {
   return LIVES_IN[hint as Region]?.[0] ?? hint;
 }
 
-export const PLACES_TEXT =
+export const REGION_HOSTING_NOTE =
   'Cloudflare has no Durable Objects in `sam`, `afr` and `me`. Those for `sam` run in `enam`, those for ' +
   'the other two in a region nearby such as `weur`. `apac` may be `apac-ne` or `apac-se`.';
 
-/** Regions of the list that may be the same place, if an outage there would leave no majority of the list. */
+/** Regions of the list that may be the same location, if an outage there would leave no majority of the list. */
 export function crowdedRegions(regions: readonly Region[]): readonly Region[] {
-  for (const place of REGIONS) {
-    const there = regions.filter((region) => (LIVES_IN[region] ?? [region]).includes(place));
+  for (const location of REGIONS) {
+    const there = regions.filter((region) => (LIVES_IN[region] ?? [region]).includes(location));
     if (there.length > 1 && 2 * there.length >= regions.length) return there;
   }
   return [];

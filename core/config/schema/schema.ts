@@ -19,7 +19,7 @@ import { originUrlProblem } from './origin-url.ts';
 import { outlierSchema } from './outlier-schema.ts';
 import { redisSchema } from './redis-schema.ts';
 import { refusalsSchema } from './refusals-schema.ts';
-import { PLACES_TEXT, REGIONS } from './regions.ts';
+import { REGION_HOSTING_NOTE, REGIONS } from './regions.ts';
 import { type JsonSchema, ROUTE_DEFAULTS_DESCRIPTION, writtenRouteSchemas } from './route-json-schema.ts';
 import { routeSchema } from './route-schema.ts';
 import { slowStartSchema, strategySchema } from './strategy-schema.ts';
@@ -210,7 +210,7 @@ export const shardsSchema = z
       .max(5)
       .default(['enam', 'wnam', 'weur'])
       .describe(
-        `One region for each replica. The primary is in the first. With \`ROUNDEL_HOME\`, the default is that region and two near it. ${PLACES_TEXT}`,
+        `One region for each replica. The primary is in the first. With \`ROUNDEL_HOME\`, the default is that region and two near it. ${REGION_HOSTING_NOTE}`,
       ),
     cache: cacheShardsSchema
       .optional()

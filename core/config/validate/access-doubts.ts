@@ -27,7 +27,7 @@ export function doubtAccess({ allow, deny, basicAuth, rateLimit }: Route, path: 
 /** Catches nginx's `allow 10.0.0.0/8; deny all;`. Sorted by their bits, networks follow those that contain them. */
 function doubtDenied(allow: readonly string[], deny: readonly string[], path: Path, doubt: Refuse): void {
   const networks = [...deny, ...allow]
-    .map((text, place) => ({ text, bits: prefixOf(text), allowIndex: place - deny.length }))
+    .map((text, index) => ({ text, bits: prefixOf(text), allowIndex: index - deny.length }))
     .sort((a, b) => Number(a.bits > b.bits) - Number(a.bits < b.bits));
   let denied: (typeof networks)[number] | undefined;
   for (const network of networks) {

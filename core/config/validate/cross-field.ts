@@ -48,8 +48,8 @@ export function crossFieldErrors(document: unknown): FieldError[] {
       refuseMissingPool(pools, member(member(route, 'mirror'), 'pool'), [...path, 'mirror', 'pool'], refuse);
       const split = member(route, 'split');
       if (Array.isArray(split)) {
-        split.forEach((part: unknown, place) => {
-          refuseMissingPool(pools, member(part, 'pool'), [...path, 'split', place, 'pool'], refuse);
+        split.forEach((part: unknown, splitIndex) => {
+          refuseMissingPool(pools, member(part, 'pool'), [...path, 'split', splitIndex, 'pool'], refuse);
         });
       }
       const cache = member(route, 'cache');
@@ -88,12 +88,12 @@ function checkTtlBounds(cache: unknown, path: Path, refuse: Refuse): void {
 }
 
 function refuseRepeatedIds(items: readonly unknown[], path: Path, refuse: Refuse): void {
-  const firstPlace = new Map<string, number>();
+  const firstIndex = new Map<string, number>();
   items.forEach((item, index) => {
     const id = member(item, 'id');
     if (typeof id !== 'string') return;
-    const first = firstPlace.get(id);
-    if (first === undefined) firstPlace.set(id, index);
+    const first = firstIndex.get(id);
+    if (first === undefined) firstIndex.set(id, index);
     else refuse([...path, index, 'id'], `must be unique: ${formatPath([...path, first])} has the same value`);
   });
 }

@@ -25,9 +25,9 @@ export function doubtFilters({ request, cache }: Route, path: Path, doubt: Refus
     );
   if (!cache.enabled) return;
   const { cookies, query } = cache.key;
-  const doubtKeyed = (field: string, ...place: Path): void =>
+  const doubtKeyed = (field: string, ...keyPath: Path): void =>
     doubt(
-      [...path, 'cache', 'key', ...place],
+      [...path, 'cache', 'key', ...keyPath],
       `does not distinguish clients: \`request.${field}\` removes it before the cache lookup`,
     );
   for (const [index, name] of cookies.entries()) {

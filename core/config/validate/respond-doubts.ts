@@ -91,9 +91,9 @@ function doubtStatus(template: AnswerTemplate, status: number, path: Path, doubt
 
 function doubtTemplate(template: AnswerTemplate, wildcards: Wildcards, path: Path, doubt: Refuse): void {
   const check = (text: string, ofText: Path): void => {
-    const [, kind = '', place = 0] = /^\{(host|path)\.(\d)\}$/.exec(text) ?? [];
+    const [, kind = '', wildcardNumber = 0] = /^\{(host|path)\.(\d)\}$/.exec(text) ?? [];
     if (!isPlaceholder(text)) doubt(ofText, `sends "${text}" literally: it is not a placeholder`);
-    else if (Number(place) > (wildcards[kind] ?? 0)) {
+    else if (Number(wildcardNumber) > (wildcards[kind] ?? 0)) {
       doubt(ofText, `leaves "${text}" empty: no pattern in \`match.${kind}s\` has that many "*"`);
     }
   };

@@ -36,12 +36,12 @@ export function defaultShards(home: Region, jurisdiction?: string): ShardsOfStat
  * changes. Groups that hold both kinds are split by any change.
  */
 export function shardsAsked(asked: Asked, state: ShardsOfState, stated = asked): ShardsOfState {
-  const places = (asked?.replicas ?? asked?.regions) === undefined ? undefined : stated;
+  const placement = (asked?.replicas ?? asked?.regions) === undefined ? undefined : stated;
   const replicas =
-    places?.replicas ?? (places?.regions?.length as ShardsConfig['replicas']) ?? state.replicas;
+    placement?.replicas ?? (placement?.regions?.length as ShardsConfig['replicas']) ?? state.replicas;
   const nearFirst = new Set([...defaultRegions(state.regions[0] ?? REGIONS[0]), ...REGIONS]);
   const more = [...nearFirst].filter((region) => !state.regions.includes(region));
-  const regions = places?.regions ?? [...state.regions, ...more].slice(0, replicas);
+  const regions = placement?.regions ?? [...state.regions, ...more].slice(0, replicas);
   const shards = { count: asked?.count ?? state.count, replicas, regions };
   const { cache: known, ...others } = state;
   const { count, replicas: copies, region } = asked?.cache ?? {};
@@ -64,9 +64,9 @@ export function shardsAsked(asked: Asked, state: ShardsOfState, stated = asked):
 
 /** One region for each replica: the chosen one, then the others of `shards.regions`, then any. */
 export function regionsOfCache({ replicas, region }: CacheShards, regions: readonly Region[]): Region[] {
-  // The list may name a region twice, so only its first place is left out.
-  const place = regions.indexOf(region);
-  const others = regions.filter((_, index) => index !== place);
+  // The list may name a region twice, so only its first occurrence is left out.
+  const chosenIndex = regions.indexOf(region);
+  const others = regions.filter((_, index) => index !== chosenIndex);
   const more = REGIONS.filter((one) => one !== region && !regions.includes(one));
   return [region, ...others, ...more].slice(0, replicas);
 }

@@ -31,9 +31,9 @@ export function doubtTelemetry({ accessLog, alerts }: Config, doubt: Refuse): vo
       doubt([...path, 'url'], `is also the URL of alerts[${first}]: alerts may arrive twice`);
     const keyProblem = routingKeyProblem(receiver);
     if (keyProblem !== null) doubt([...path, 'routingKey'], keyProblem);
-    for (const [place, event] of events.entries()) {
+    for (const [eventIndex, event] of events.entries()) {
       const problem = problemOfListed(event, events, minSeverity);
-      if (problem !== null) doubt([...path, 'events', place], problem);
+      if (problem !== null) doubt([...path, 'events', eventIndex], problem);
     }
   }
 }

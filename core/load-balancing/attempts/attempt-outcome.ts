@@ -8,7 +8,7 @@ import { compileGlob } from '../../glob.ts';
  */
 export type AttemptOutcome = 'success' | 'server-error' | 'gateway-error' | 'local-error' | 'edge-error';
 
-/** `status`: 100–599. `isOwn`: the backend sent it, not the platform in its place. */
+/** `status`: 100–599. `isOwn`: the backend sent it, not the platform. */
 export function outcomeOfStatus(status: number, isOwn = false): AttemptOutcome {
   if (status < 500) return 'success';
   if (status === 502 || status === 503 || status === 504) return 'gateway-error';
@@ -17,7 +17,7 @@ export function outcomeOfStatus(status: number, isOwn = false): AttemptOutcome {
 }
 
 /**
- * For a status that the platform sends in place of the backend: true if the backend had accepted the connection. Then
+ * For a status that the platform sends on behalf of the backend: true if the backend had accepted the connection. Then
  * the client's own body may have caused the failure.
  */
 export function hadConnection(status: number): boolean {

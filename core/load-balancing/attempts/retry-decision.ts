@@ -21,7 +21,7 @@ type Completed =
       readonly type: 'answered';
       readonly status: number;
       readonly retryAfterMs: number | null;
-      /** The backend sent the status, not the platform in its place. */
+      /** The backend sent the status, not the platform. */
       readonly isOwn?: boolean;
     }
   | {

@@ -20,7 +20,7 @@ export class RollingPair {
 
   /** O(1). If the clock goes back, the newest slot is used. */
   add(all: number, some: number, nowMs: number): void {
-    const at = this.#placeAt(nowMs);
+    const at = this.#indexAt(nowMs);
     this.#counts[at] = (this.#counts[at] ?? 0) + all;
     this.#counts[at + 1] = (this.#counts[at + 1] ?? 0) + some;
     this.#all += all;
@@ -29,13 +29,13 @@ export class RollingPair {
 
   /** All events that are certainly within the window. Never more than there were. */
   allAtLeast(nowMs: number): number {
-    const at = this.#placeAt(nowMs);
+    const at = this.#indexAt(nowMs);
     return this.#all - (this.#counts[(at + 2) % this.#counts.length] ?? 0);
   }
 
   /** The events within the window and up to one slot more. Never fewer than there were. */
   atMost(nowMs: number): { readonly all: number; readonly some: number } {
-    this.#placeAt(nowMs);
+    this.#indexAt(nowMs);
     return { all: this.#all, some: this.#some };
   }
 
@@ -46,7 +46,7 @@ export class RollingPair {
   }
 
   /** Index of the newest slot, after expired slots are emptied. */
-  #placeAt(nowMs: number): number {
+  #indexAt(nowMs: number): number {
     const slot = Math.floor(nowMs / this.#slotMs);
     if (slot > this.#newest) this.#advance(slot);
     return 2 * (this.#newest % (SLOTS + 1));

@@ -1,6 +1,6 @@
-// The queue of requests that wait because all backends of a pool are full, in order of arrival and with a maximum
-// length. Each request renews its own ticket; a ticket that is not renewed (the client left, the request was ended)
-// is skipped, so that no request waits behind one that is gone. A place is not handed over by resolving a promise:
+// The bounded FIFO queue of requests that wait because all backends of a pool are at their concurrency limit. Each
+// request renews its own ticket; a ticket that is not renewed (the client left, or the request was cancelled) is
+// skipped, so that no request waits behind an abandoned one. A permit is not handed over by resolving a promise:
 // workerd ties a promise to the request that resolves it, so the waiting requests could fail or hang with that one.
 
 export interface WaitTicket {
@@ -24,16 +24,16 @@ export class WaitLine {
   }
 
   /** Number of requests still waiting before this one; 0 = its turn. Renews the ticket. O(n). */
-  placeOf(ticket: WaitTicket, nowMs: number): number {
+  positionOf(ticket: WaitTicket, nowMs: number): number {
     ticket.seenAt = nowMs;
-    let place = 0;
+    let position = 0;
     for (const other of this.#tickets) {
-      if (other === ticket) return place;
-      if (!isGone(other, nowMs)) place++;
+      if (other === ticket) return position;
+      if (!isGone(other, nowMs)) position++;
     }
     // The ticket was removed as gone by mistake, so it joins again at the end.
     this.#tickets.push(ticket);
-    return place;
+    return position;
   }
 
   leave(ticket: WaitTicket): void {
@@ -60,6 +60,6 @@ function isGone({ seenAt }: WaitTicket, nowMs: number): boolean {
 }
 
 /** Time until the next look: the first in line looks often, others less so. */
-export function pauseMs(place: number): number {
-  return Math.min(2 + 4 * place, 50);
+export function pauseMs(position: number): number {
+  return Math.min(2 + 4 * position, 50);
 }

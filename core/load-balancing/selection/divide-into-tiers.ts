@@ -6,7 +6,7 @@ import { createBalancer } from '../strategies/create-balancer.ts';
 import { regionDistanceKm } from './region-distance.ts';
 import type { Tier } from './selection-layers.ts';
 
-export interface PlacedBackend extends BalancerBackend {
+export interface TieredBackend extends BalancerBackend {
   /** Lower comes first. */
   readonly priority: number;
   readonly region?: string | undefined;
@@ -17,12 +17,12 @@ export interface PlacedBackend extends BalancerBackend {
  */
 export type TiersFor = (region: string | null) => readonly Tier[];
 
-/** Requests name few places: regions, continents, and the names that users give their edges. */
+/** Requests name few locations: regions, continents, and the names that users give their edges. */
 const REMEMBERED_MAX = 64;
 
 /** A balancer is built when the first request needs it. A pool without backends has one empty tier. */
 export function divideIntoTiers(
-  backends: readonly PlacedBackend[],
+  backends: readonly TieredBackend[],
   parameters: BalancerParameters,
   preferRegion: boolean,
   random: Random,
@@ -47,7 +47,7 @@ export function divideIntoTiers(
     return balancer;
   };
   const divide = (region: string | null): Tier[] => {
-    const distanceOf = ({ region: own }: PlacedBackend): number | null => {
+    const distanceOf = ({ region: own }: TieredBackend): number | null => {
       if (region === null) return null;
       return own === undefined ? Number.POSITIVE_INFINITY : regionDistanceKm(region, own);
     };

@@ -1,6 +1,5 @@
-// Distances between the places that configurations and requests name. Regions (those of Durable Objects) are as far
-// apart as their centres, continents (two letters) as their nearest regions. Other names are either equal or
-// unrelated.
+// Distances between the locations that configurations and requests name. Regions (those of Durable Objects) are as far
+// apart as their centres, continents (two letters) as their nearest regions. Other names are either equal or unrelated.
 
 /** Degrees north and east of where most users and data centres of a region are, not of its geographical middle. */
 const CENTRES: Readonly<Record<string, readonly [north: number, east: number]>> = {
@@ -29,7 +28,7 @@ const CONTINENTS: Readonly<Record<string, readonly string[]>> = {
 
 const EARTH_RADIUS_KM = 6_371;
 
-/** km. 0 for the same place or if one contains the other; Infinity if a name is unknown. Ignores case. */
+/** km. 0 for the same location or if one contains the other; Infinity if a name is unknown. Ignores case. */
 export function regionDistanceKm(one: string, other: string): number {
   const [from, to] = [one.toLowerCase(), other.toLowerCase()];
   if (from === to) return 0;
@@ -67,10 +66,10 @@ function ownOf<T>(table: Readonly<Record<string, T>>, name: string): T | undefin
   return Object.hasOwn(table, name) ? table[name] : undefined;
 }
 
-type Place = readonly [north: number, east: number];
+type Coordinates = readonly [north: number, east: number];
 
 /** Great-circle distance in km (haversine formula). */
-function between(one: Place | undefined, other: Place | undefined): number {
+function between(one: Coordinates | undefined, other: Coordinates | undefined): number {
   if (!one || !other) return Number.POSITIVE_INFINITY;
   const radians = (degrees: number): number => (degrees * Math.PI) / 180;
   const half = (degrees: number): number => Math.sin(radians(degrees) / 2) ** 2;

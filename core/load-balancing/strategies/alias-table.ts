@@ -33,8 +33,8 @@ export function aliasTable(weights: readonly number[]): (random: Random) => numb
   }
 
   return (random) => {
-    const place = random.next() * count;
-    const column = Math.floor(place);
-    return place - column < (own[column] as number) ? column : (alias[column] as number);
+    const point = random.next() * count;
+    const column = Math.floor(point);
+    return point - column < (own[column] as number) ? column : (alias[column] as number);
   };
 }

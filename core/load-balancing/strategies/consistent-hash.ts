@@ -1,5 +1,5 @@
-// Sends a key to the same backend as long as that backend exists, by its place on a ring (core/sharding/hash-ring).
-// Requests without a key go to a random place.
+// Consistent hashing: sends a key to the same backend as long as that backend exists, by its position on a ring
+// (core/sharding/hash-ring). Requests without a key go to a random position.
 import { buildHashRing } from '../../sharding/hash-ring.ts';
 import type { BalancerFactory } from './balancer.ts';
 import { eligibleBackends } from './eligible-backends.ts';
@@ -20,17 +20,18 @@ export const consistentHash: BalancerFactory = (backends, { maxShare, hashSeed }
     usesKey: true,
     first: (key) => indexes[ring.locate(hashOf(key))] ?? -1,
     *order(key) {
-      for (const place of ring.order(hashOf(key))) yield indexes[place] as number;
+      for (const position of ring.order(hashOf(key))) yield indexes[position] as number;
     },
     scores(key) {
       const scores = new Array<number | null>(backends.length).fill(null);
       if (key === '') return scores;
-      for (const [place, cost] of ring.costs(hashOf(key)).entries()) scores[indexes[place] as number] = cost;
+      for (const [position, cost] of ring.costs(hashOf(key)).entries())
+        scores[indexes[position] as number] = cost;
       return scores;
     },
     shares() {
       const shares = new Array<number>(backends.length).fill(0);
-      for (const [place, share] of ring.shares.entries()) shares[indexes[place] as number] = share;
+      for (const [position, share] of ring.shares.entries()) shares[indexes[position] as number] = share;
       return shares;
     },
   };

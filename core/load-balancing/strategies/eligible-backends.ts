@@ -26,13 +26,13 @@ export function eligibleBackends(backends: readonly BalancerBackend[]): Eligible
     .sort((a, b) => (a.id < b.id ? -1 : 1));
 }
 
-/** `count` is the number of all backends; `scoreOf` gets a place among the eligible ones. O(n). */
+/** `count` is the number of all backends; `scoreOf` gets a position among the eligible ones. O(n). */
 export function scoresByIndex(
   count: number,
   eligible: readonly EligibleBackend[],
-  scoreOf: (place: number) => number,
+  scoreOf: (position: number) => number,
 ): (number | null)[] {
   const scores = new Array<number | null>(count).fill(null);
-  for (const [place, { index }] of eligible.entries()) scores[index] = scoreOf(place);
+  for (const [position, { index }] of eligible.entries()) scores[index] = scoreOf(position);
   return scores;
 }

@@ -16,7 +16,7 @@ export const firstAvailable: BalancerFactory = (backends) => {
     isSettled: true,
     first: () => indexes[0] ?? -1,
     order: () => indexes.values(),
-    scores: () => scoresByIndex(backends.length, listed, (place) => place),
+    scores: () => scoresByIndex(backends.length, listed, (position) => position),
     shares: () => backends.map((_, index) => (index === indexes[0] ? 1 : 0)),
   };
 };

@@ -4,13 +4,13 @@
 import { hashKey, mix32 } from '../../sharding/key-hash.ts';
 import type { EligibleBackend } from './eligible-backends.ts';
 
-/** Backends are identified by their place in the list from which the race was built, keys by a 32-bit hash. */
+/** Backends are identified by their position in the list from which the race was built, keys by a 32-bit hash. */
 export interface KeyRace {
   /** Above 0; the shortest wins. O(1). */
-  waitOf(place: number, hash: number): number;
-  /** Place of the shortest wait; −1 without backends. O(n); allocates nothing. */
+  waitOf(position: number, hash: number): number;
+  /** Position of the shortest wait; −1 without backends. O(n); allocates nothing. */
   winner(hash: number): number;
-  /** All places except `first`, shortest wait first. O(n log n). */
+  /** All positions except `first`, shortest wait first. O(n log n). */
   others(hash: number, first: number): number[];
 }
 
@@ -23,31 +23,31 @@ export function keyRace(eligible: readonly EligibleBackend[], seed: number): Key
   const salts = Uint32Array.from(eligible, ({ id }) => hashKey(id, ~seed));
 
   /** Uniform in (0, 1). */
-  const chanceOf = (place: number, hash: number): number =>
-    (mix32(mix32(hash ^ (ids[place] as number)) + (salts[place] as number)) + 0.5) / 2 ** 32;
-  const waitOf = (place: number, hash: number): number =>
-    -Math.log(chanceOf(place, hash)) / (weights[place] as number);
+  const chanceOf = (position: number, hash: number): number =>
+    (mix32(mix32(hash ^ (ids[position] as number)) + (salts[position] as number)) + 0.5) / 2 ** 32;
+  const waitOf = (position: number, hash: number): number =>
+    -Math.log(chanceOf(position, hash)) / (weights[position] as number);
 
   return {
     waitOf,
     winner(hash) {
       let best = -1;
       let shortest = Number.POSITIVE_INFINITY;
-      for (let place = 0; place < count; place++) {
+      for (let position = 0; position < count; position++) {
         // −ln(u) ≥ 1 − u, so most backends are ruled out without a logarithm.
-        if (1 - chanceOf(place, hash) >= shortest * (weights[place] as number)) continue;
-        const wait = waitOf(place, hash);
+        if (1 - chanceOf(position, hash) >= shortest * (weights[position] as number)) continue;
+        const wait = waitOf(position, hash);
         if (best < 0 || wait < shortest) {
-          best = place;
+          best = position;
           shortest = wait;
         }
       }
       return best;
     },
     others(hash, first) {
-      const places = [...weights.keys()].filter((place) => place !== first);
-      const waits = Float64Array.from(weights, (_, place) => waitOf(place, hash));
-      return places.sort((a, b) => (waits[a] as number) - (waits[b] as number) || a - b);
+      const positions = [...weights.keys()].filter((position) => position !== first);
+      const waits = Float64Array.from(weights, (_, position) => waitOf(position, hash));
+      return positions.sort((a, b) => (waits[a] as number) - (waits[b] as number) || a - b);
     },
   };
 }

@@ -7,8 +7,8 @@ import { twoChoices } from './two-choices.ts';
 /** O(1) for a pick. Score: requests in flight, plus recent failures, divided by the weight. */
 export const leastRequests: BalancerFactory = (backends, _parameters, random) => {
   const eligible = eligibleBackends(backends);
-  const loadOf = (place: number, pool: PoolView): number => {
-    const { index = -1, weight = 1 } = eligible[place] ?? {};
+  const loadOf = (position: number, pool: PoolView): number => {
+    const { index = -1, weight = 1 } = eligible[position] ?? {};
     return (pool.inFlight(index) + (pool.failureLoad?.(index) ?? 0)) / weight;
   };
 
@@ -16,6 +16,6 @@ export const leastRequests: BalancerFactory = (backends, _parameters, random) =>
     type: 'least-requests',
     usesLoad: true,
     ...twoChoices(eligible, random, (other, one, pool) => loadOf(other, pool) < loadOf(one, pool)),
-    scores: (_key, pool) => scoresByIndex(backends.length, eligible, (place) => loadOf(place, pool)),
+    scores: (_key, pool) => scoresByIndex(backends.length, eligible, (position) => loadOf(position, pool)),
   };
 };

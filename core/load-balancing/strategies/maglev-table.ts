@@ -17,7 +17,7 @@ const SIZES = [65_537, 524_287] as const;
 const ENTRIES_PER_BACKEND = 100;
 
 /**
- * For each entry, the place of its backend in `eligible`, which is sorted by id. Empty without backends; at most
+ * For each entry, the position of its backend in `eligible`, which is sorted by id. Empty without backends; at most
  * 5,242 backends. Expected O(size · ln size), some milliseconds for the smaller size.
  */
 export function maglevTable(eligible: readonly EligibleBackend[], seed: number): Uint16Array {
@@ -32,9 +32,9 @@ export function maglevTable(eligible: readonly EligibleBackend[], seed: number):
   const taken = new Int32Array((size >>> 5) + 1);
   const entries = Uint32Array.from(eligible, ({ id }) => hashKey(id, seed) % size);
   const skips = Uint32Array.from(eligible, ({ id }) => (hashKey(id, ~seed) % (size - 1)) + 1);
-  const takeNext = (place: number): void => {
-    const skip = skips[place]!;
-    let entry = entries[place]!;
+  const takeNext = (position: number): void => {
+    const skip = skips[position]!;
+    let entry = entries[position]!;
     while ((taken[entry >>> 5]! >>> (entry & 31)) & 1) {
       entry += skip;
       // Wraps around at the end of the table. Written without a branch, which the processor would predict wrongly
@@ -42,8 +42,8 @@ export function maglevTable(eligible: readonly EligibleBackend[], seed: number):
       entry -= size & ((size - 1 - entry) >> 31);
     }
     taken[entry >>> 5]! |= 1 << (entry & 31);
-    table[entry] = place;
-    entries[place] = entry;
+    table[entry] = position;
+    entries[position] = entry;
   };
 
   const heaviest = eligible.reduce((max, { weight }) => Math.max(max, weight), 0);
@@ -55,23 +55,23 @@ export function maglevTable(eligible: readonly EligibleBackend[], seed: number):
   const heads = new Int32Array(rounds + 1).fill(-1);
   const after = new Int32Array(count);
   const turns = new Uint32Array(count);
-  const enlist = (place: number): void => {
-    turns[place]! += 1;
-    const round = Math.ceil((turns[place]! - 0.5) * roundsPerTurn[place]!);
+  const enlist = (position: number): void => {
+    turns[position]! += 1;
+    const round = Math.ceil((turns[position]! - 0.5) * roundsPerTurn[position]!);
     if (round > rounds) return;
-    after[place] = heads[round]!;
-    heads[round] = place;
+    after[position] = heads[round]!;
+    heads[round] = position;
   };
-  for (let place = count - 1; place >= 0; place--) enlist(place);
+  for (let position = count - 1; position >= 0; position--) enlist(position);
 
   let left: number = size;
   for (let round = 1; ; round++) {
-    for (let place = heads[round]!; place >= 0; ) {
-      const next = after[place]!;
-      takeNext(place);
+    for (let position = heads[round]!; position >= 0; ) {
+      const next = after[position]!;
+      takeNext(position);
       if (--left === 0) return table;
-      enlist(place);
-      place = next;
+      enlist(position);
+      position = next;
     }
   }
 }

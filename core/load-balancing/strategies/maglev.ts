@@ -18,7 +18,7 @@ export const maglev: BalancerFactory = (backends, { hashSeed }, random) => {
   const race = keyRace(eligible, hashSeed);
   const hashOf = keyHasher(hashSeed, random);
   const locate = (hash: number): number => table[Math.floor((hash / 2 ** 32) * table.length)] ?? -1;
-  const indexOf = (place: number): number => eligible[place]?.index ?? -1;
+  const indexOf = (position: number): number => eligible[position]?.index ?? -1;
 
   return {
     type: 'maglev',
@@ -35,13 +35,14 @@ export const maglev: BalancerFactory = (backends, { hashSeed }, random) => {
       if (key === '') return new Array<null>(backends.length).fill(null);
       const hash = hashOf(key);
       const owner = locate(hash);
-      return scoresByIndex(backends.length, eligible, (place) =>
-        place === owner ? 0 : race.waitOf(place, hash),
+      return scoresByIndex(backends.length, eligible, (position) =>
+        position === owner ? 0 : race.waitOf(position, hash),
       );
     },
     shares() {
       const shares = new Array<number>(backends.length).fill(0);
-      for (const place of table) shares[indexOf(place)] = (shares[indexOf(place)] ?? 0) + 1 / table.length;
+      for (const position of table)
+        shares[indexOf(position)] = (shares[indexOf(position)] ?? 0) + 1 / table.length;
       return shares;
     },
   };

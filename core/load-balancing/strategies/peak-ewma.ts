@@ -13,12 +13,12 @@ import { twoChoices } from './two-choices.ts';
 export const peakEwma: BalancerFactory = (backends, _parameters, random) => {
   const eligible = eligibleBackends(backends);
   const average = eligible.reduce((sum, { weight }) => sum + weight, 0) / eligible.length;
-  const queueOf = (place: number, pool: PoolView): number => {
-    const { index = -1, weight = 1 } = eligible[place] ?? {};
+  const queueOf = (position: number, pool: PoolView): number => {
+    const { index = -1, weight = 1 } = eligible[position] ?? {};
     return 1 + ((pool.inFlight(index) + (pool.failureLoad?.(index) ?? 0)) * average) / weight;
   };
-  const latencyOf = (place: number, pool: PoolView): number | null =>
-    pool.latencyMs?.(eligible[place]?.index ?? -1) ?? null;
+  const latencyOf = (position: number, pool: PoolView): number | null =>
+    pool.latencyMs?.(eligible[position]?.index ?? -1) ?? null;
 
   return {
     type: 'peak-ewma',
@@ -33,12 +33,12 @@ export const peakEwma: BalancerFactory = (backends, _parameters, random) => {
       );
     }),
     scores(_key, pool) {
-      const known = eligible.flatMap((_, place) => latencyOf(place, pool) ?? []);
+      const known = eligible.flatMap((_, position) => latencyOf(position, pool) ?? []);
       const typicalMs = known.length === 0 ? 1 : known.reduce((sum, ms) => sum + ms, 0) / known.length;
       return scoresByIndex(
         backends.length,
         eligible,
-        (place) => queueOf(place, pool) * (latencyOf(place, pool) ?? typicalMs),
+        (position) => queueOf(position, pool) * (latencyOf(position, pool) ?? typicalMs),
       );
     },
   };

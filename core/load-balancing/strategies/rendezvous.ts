@@ -16,7 +16,7 @@ export const rendezvous: BalancerFactory = (backends, { hashSeed }, random) => {
   const eligible = eligibleBackends(backends);
   const race = keyRace(eligible, hashSeed);
   const hashOf = keyHasher(hashSeed, random);
-  const indexOf = (place: number): number => eligible[place]?.index ?? -1;
+  const indexOf = (position: number): number => eligible[position]?.index ?? -1;
 
   return {
     type: 'rendezvous',
@@ -32,7 +32,7 @@ export const rendezvous: BalancerFactory = (backends, { hashSeed }, random) => {
     scores(key) {
       if (key === '') return new Array<null>(backends.length).fill(null);
       const hash = hashOf(key);
-      return scoresByIndex(backends.length, eligible, (place) => 1 / race.waitOf(place, hash));
+      return scoresByIndex(backends.length, eligible, (position) => 1 / race.waitOf(position, hash));
     },
   };
 };

@@ -24,6 +24,6 @@ export const roundRobin: BalancerFactory = (backends, _parameters, random) => {
       }
       // All were refused: the turn is back where it was.
     },
-    scores: () => scoresByIndex(backends.length, eligible, (place) => (place - turn + count) % count),
+    scores: () => scoresByIndex(backends.length, eligible, (position) => (position - turn + count) % count),
   };
 };

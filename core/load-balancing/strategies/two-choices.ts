@@ -11,7 +11,7 @@ import type { EligibleBackend } from './eligible-backends.ts';
 const DRAWS_MAX = 8;
 
 /**
- * `isBetter`: true if `other` is better than `one`, both given by their place in `eligible`. O(1) for a pick, with
+ * `isBetter`: true if `other` is better than `one`, both given by their position in `eligible`. O(1) for a pick, with
  * one comparison. O(n) if one backend has nearly all of the weight, O(n log n) if more than two are needed (drawn
  * without replacement).
  */
@@ -21,15 +21,15 @@ export function twoChoices(
   isBetter: (other: number, one: number, pool: PoolView) => boolean,
 ): Pick<Balancer, 'order'> & Required<Pick<Balancer, 'first'>> {
   const draw = eligible.length > 0 ? aliasTable(eligible.map(({ weight }) => weight)) : null;
-  const indexOf = (place: number): number => eligible[place]?.index ?? -1;
+  const indexOf = (position: number): number => eligible[position]?.index ?? -1;
 
-  /** The places not in `taken`, drawn without replacement (Efraimidis and Spirakis 2006). */
+  /** The positions not in `taken`, drawn without replacement (Efraimidis and Spirakis 2006). */
   const drawRest = (...taken: number[]): number[] =>
     eligible
-      .map(({ weight }, place) => ({ place, wait: -Math.log(1 - random.next()) / weight }))
-      .filter(({ place }) => !taken.includes(place))
+      .map(({ weight }, position) => ({ position, wait: -Math.log(1 - random.next()) / weight }))
+      .filter(({ position }) => !taken.includes(position))
       .sort((a, b) => a.wait - b.wait)
-      .map(({ place }) => place);
+      .map(({ position }) => position);
 
   /** A backend other than `first`, in proportion to the weights; `first` if there is no other. */
   const drawOther = (first: number): number => {

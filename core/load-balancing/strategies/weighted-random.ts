@@ -29,6 +29,6 @@ export const weightedRandom: BalancerFactory = (backends, _parameters, random) =
         .map(({ index }) => index);
     },
     scores: () =>
-      scoresByIndex(backends.length, eligible, (place) => (eligible[place]?.weight ?? 0) / totalWeight),
+      scoresByIndex(backends.length, eligible, (position) => (eligible[position]?.weight ?? 0) / totalWeight),
   };
 };

@@ -68,7 +68,7 @@ export const weightedRoundRobin: BalancerFactory = (backends, _parameters, rando
     }
   };
 
-  // First one full cycle, which settles the start. Then on to a random place in the cycle, because otherwise every
+  // First one full cycle, which settles the start. Then on to a random position in the cycle, because otherwise every
   // new isolate would begin with the heaviest backend. Both are limited to keep this cheap.
   const cycle = Math.min(totalWeight / Math.max(1, count), Math.ceil(WARM_UP_STEPS / Math.max(1, count)));
   const warmUp = count === 0 ? 0 : cycle + Math.floor(random.next() * cycle);
@@ -131,9 +131,9 @@ export const weightedRoundRobin: BalancerFactory = (backends, _parameters, rando
       scoresByIndex(
         backends.length,
         eligible,
-        (place) =>
-          ((credit[place] as number) + (weights[place] as number)) / totalWeight -
-          ((away[place] as number) > 1 ? AWAY : 0),
+        (position) =>
+          ((credit[position] as number) + (weights[position] as number)) / totalWeight -
+          ((away[position] as number) > 1 ? AWAY : 0),
       ),
   };
 };

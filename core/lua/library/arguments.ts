@@ -1,4 +1,4 @@
-// How library functions check their arguments, in the words of Lua. Places count from 0.
+// Argument checks for library functions, with Lua's error messages. Positions count from 0.
 import { callSite, type LuaError, libraryError } from '../calls.ts';
 import { toInt64 } from '../number-text.ts';
 import { toNumber, toText } from '../operators.ts';
@@ -7,48 +7,51 @@ import { type LuaFunction, Table, typeOf, type Value } from '../values.ts';
 export type Args = readonly Value[];
 export type Library = Readonly<Record<string, LuaFunction>>;
 
-export function badArgument(place: number, problem: string): LuaError {
+export function badArgument(position: number, problem: string): LuaError {
   const { name = '?', isMethod } = callSite();
-  if (isMethod && place === 0) return libraryError(`calling '${name}' on bad self (${problem})`);
-  return libraryError(`bad argument #${isMethod ? place : place + 1} to '${name}' (${problem})`);
+  if (isMethod && position === 0) return libraryError(`calling '${name}' on bad self (${problem})`);
+  return libraryError(`bad argument #${isMethod ? position : position + 1} to '${name}' (${problem})`);
 }
 
-export const wrongType = (args: Args, place: number, wanted: string): LuaError =>
-  badArgument(place, `${wanted} expected, got ${place < args.length ? typeOf(args[place]) : 'no value'}`);
+export const wrongType = (args: Args, position: number, wanted: string): LuaError =>
+  badArgument(
+    position,
+    `${wanted} expected, got ${position < args.length ? typeOf(args[position]) : 'no value'}`,
+  );
 
-export function anyAt(args: Args, place: number): Value {
-  if (place >= args.length) throw badArgument(place, 'value expected');
-  return args[place];
+export function anyAt(args: Args, position: number): Value {
+  if (position >= args.length) throw badArgument(position, 'value expected');
+  return args[position];
 }
 
-export function numberAt(args: Args, place: number, fallback?: number): number {
-  const value = args[place] === undefined ? fallback : toNumber(args[place]);
-  if (value === undefined) throw wrongType(args, place, 'number');
+export function numberAt(args: Args, position: number, fallback?: number): number {
+  const value = args[position] === undefined ? fallback : toNumber(args[position]);
+  if (value === undefined) throw wrongType(args, position, 'number');
   return value;
 }
 
-export const integerAt = (args: Args, place: number, fallback?: number): number =>
-  toInt64(numberAt(args, place, fallback));
+export const integerAt = (args: Args, position: number, fallback?: number): number =>
+  toInt64(numberAt(args, position, fallback));
 
 /** Where Lua takes a C int, larger numbers wrap. */
-export const int32At = (args: Args, place: number, fallback?: number): number =>
-  integerAt(args, place, fallback) | 0;
+export const int32At = (args: Args, position: number, fallback?: number): number =>
+  integerAt(args, position, fallback) | 0;
 
-export function stringAt(args: Args, place: number, fallback?: string): string {
-  const value = args[place] === undefined ? fallback : toText(args[place]);
-  if (value === undefined) throw wrongType(args, place, 'string');
+export function stringAt(args: Args, position: number, fallback?: string): string {
+  const value = args[position] === undefined ? fallback : toText(args[position]);
+  if (value === undefined) throw wrongType(args, position, 'string');
   return value;
 }
 
-export function tableAt(args: Args, place: number): Table {
-  const value = args[place];
-  if (!(value instanceof Table)) throw wrongType(args, place, 'table');
+export function tableAt(args: Args, position: number): Table {
+  const value = args[position];
+  if (!(value instanceof Table)) throw wrongType(args, position, 'table');
   return value;
 }
 
-export function functionAt(args: Args, place: number): LuaFunction {
-  const value = args[place];
-  if (typeof value !== 'function') throw wrongType(args, place, 'function');
+export function functionAt(args: Args, position: number): LuaFunction {
+  const value = args[position];
+  if (typeof value !== 'function') throw wrongType(args, position, 'function');
   return value;
 }
 

@@ -6,8 +6,8 @@ import { type Args, type Library, numberAt } from './arguments.ts';
 const double = new DataView(new ArrayBuffer(8));
 
 /** As the C library does it, which decides how fractions round and what large numbers give. */
-function bitsAt(args: Args, place: number): number {
-  double.setFloat64(0, numberAt(args, place) + (2 ** 52 + 2 ** 51));
+function bitsAt(args: Args, position: number): number {
+  double.setFloat64(0, numberAt(args, position) + (2 ** 52 + 2 ** 51));
   return double.getInt32(4);
 }
 
@@ -15,7 +15,8 @@ const ofAll =
   (apply: (a: number, b: number) => number): LuaFunction =>
   (args) => {
     let result = bitsAt(args, 0);
-    for (let place = args.length - 1; place > 0; place--) result = apply(result, bitsAt(args, place));
+    for (let position = args.length - 1; position > 0; position--)
+      result = apply(result, bitsAt(args, position));
     return [result];
   };
 

@@ -13,10 +13,10 @@ const byte = String.fromCharCode;
 
 /** The first of `sizes` that holds `value`, behind its type. Types count up from `firstType`. */
 function sized(firstType: number, sizes: readonly number[], value: number): string {
-  const place = sizes.findIndex((size) =>
+  const position = sizes.findIndex((size) =>
     value < 0 ? -value <= 2 ** (8 * size - 1) : value < 2 ** (8 * size),
   );
-  return byte(firstType + place) + integerBytes(BigInt(value), sizes[place] ?? 0);
+  return byte(firstType + position) + integerBytes(BigInt(value), sizes[position] ?? 0);
 }
 
 function numberBytes(value: number): string {

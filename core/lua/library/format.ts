@@ -16,7 +16,7 @@ const CONVERSION = /([-+ #0]{0,6})(\d{0,3})(?:\.(\d{0,3}))?([\s\S]?)/y;
 export function format(args: Args): Args {
   const template = stringAt(args, 0);
   const out = new StringBuilder();
-  for (let at = 0, place = 0; ; ) {
+  for (let at = 0, position = 0; ; ) {
     const percent = template.indexOf('%', at);
     out.add(template.slice(at, percent < 0 ? undefined : percent));
     if (percent < 0) return [out.text()];
@@ -26,7 +26,7 @@ export function format(args: Args): Args {
       continue;
     }
     spend(40);
-    if (++place >= args.length) throw badArgument(place, 'no value');
+    if (++position >= args.length) throw badArgument(position, 'no value');
     CONVERSION.lastIndex = percent + 1;
     const [, flags = '', width = '', precision, letter = ''] = CONVERSION.exec(template) ?? [];
     at = CONVERSION.lastIndex;
@@ -34,22 +34,22 @@ export function format(args: Args): Args {
     if (width.length > 2 || (precision ?? '').length > 2) {
       throw libraryError('invalid format (width or precision too long)');
     }
-    const places = precision === undefined ? undefined : Number(precision);
-    out.add(converted({ flags, width: Number(width), precision: places, letter }, args, place));
+    const digitCount = precision === undefined ? undefined : Number(precision);
+    out.add(converted({ flags, width: Number(width), precision: digitCount, letter }, args, position));
   }
 }
 
-function converted(conversion: Conversion, args: Args, place: number): string {
+function converted(conversion: Conversion, args: Args, position: number): string {
   const { letter, precision } = conversion;
-  if (/[diouxX]/.test(letter)) return integer(conversion, numberAt(args, place));
-  if (/[eEfgG]/.test(letter)) return float(conversion, numberAt(args, place));
+  if (/[diouxX]/.test(letter)) return integer(conversion, numberAt(args, position));
+  if (/[eEfgG]/.test(letter)) return float(conversion, numberAt(args, position));
   if (letter === 'c') {
-    const code = numberAt(args, place);
+    const code = numberAt(args, position);
     return untilNul(padded(conversion, '', String.fromCharCode(Math.abs(code) < 2 ** 31 ? code & 255 : 0)));
   }
-  if (letter === 'q') return quoted(stringAt(args, place));
+  if (letter === 'q') return quoted(stringAt(args, position));
   if (letter !== 's') throw libraryError(`invalid option '%${untilNul(letter)}' to 'format'`);
-  const text = stringAt(args, place);
+  const text = stringAt(args, position);
   spendOnBytes(text.length);
   if (precision === undefined && text.length >= 100) return text;
   return padded(conversion, '', untilNul(text).slice(0, precision));

@@ -41,7 +41,7 @@ const extreme =
   (isBetter: (x: number, best: number) => boolean): LuaFunction =>
   (args) => [
     args
-      .map((_, place) => numberAt(args, place))
+      .map((_, position) => numberAt(args, position))
       .reduce((best, x) => (isBetter(x, best) ? x : best), numberAt(args, 0)),
   ];
 

@@ -56,10 +56,10 @@ export class Matcher {
   }
 
   /** Of the last match. Without captures, the first is the whole match. */
-  capture(place: number, start: number, end: number): string | number {
-    const capture = this.#captures[place];
+  capture(position: number, start: number, end: number): string | number {
+    const capture = this.#captures[position];
     if (capture === undefined) {
-      if (place === 0) return counted(this.#text.slice(start, end));
+      if (position === 0) return counted(this.#text.slice(start, end));
       throw libraryError('invalid capture index');
     }
     if (capture.length === OPEN) throw libraryError('unfinished capture');
@@ -93,7 +93,7 @@ export class Matcher {
       } else if (char === '%' && following === 'f') {
         if (pattern[item + 2] !== '[') throw libraryError("missing '[' after '%f' in pattern");
         const end = this.#endOfItem(item + 2);
-        const isInSet = (place: number) => this.#isInSet(this.#text[place] ?? '\0', item + 2, end - 1);
+        const isInSet = (position: number) => this.#isInSet(this.#text[position] ?? '\0', item + 2, end - 1);
         if (isInSet(at - 1) || !isInSet(at)) return FAILED;
         item = end;
       } else if (char === '%' && following >= '0' && following <= '9') {
@@ -207,8 +207,8 @@ export class Matcher {
     return FAILED;
   }
 
-  #repeated(at: number, place: number): number {
-    const capture = this.#captures[place];
+  #repeated(at: number, position: number): number {
+    const capture = this.#captures[position];
     if (capture === undefined || capture.length === OPEN) throw libraryError('invalid capture index');
     const { start, length } = capture;
     if (length === POSITION) return FAILED;

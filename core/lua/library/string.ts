@@ -55,8 +55,8 @@ function search(args: Args, isFind: boolean): Args {
   return [undefined];
 }
 
-function patternAt(args: Args, place: number): string {
-  const pattern = stringAt(args, place);
+function patternAt(args: Args, position: number): string {
+  const pattern = stringAt(args, position);
   spendOnBytes(pattern.length);
   return untilNul(pattern);
 }
@@ -160,9 +160,9 @@ export const STRING: Library = {
     return bytes.split('').map((char) => char.charCodeAt(0));
   },
   char(args) {
-    const chars = args.map((_, place) => {
-      const code = int32At(args, place);
-      if (code < 0 || code > 255) throw badArgument(place, 'invalid value');
+    const chars = args.map((_, position) => {
+      const code = int32At(args, position);
+      if (code < 0 || code > 255) throw badArgument(position, 'invalid value');
       return String.fromCharCode(code);
     });
     return [counted(chars.join(''))];

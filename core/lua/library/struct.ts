@@ -47,15 +47,15 @@ function pack(given: Args): Args {
   const out = new StringBuilder();
   // The C library has pushed a nil behind the arguments, which its messages show.
   const args = [...given, undefined];
-  let place = 1;
+  let position = 1;
   for (const { letter, size, ordered } of itemsOf(stringAt(given, 0))) {
     if (letter === 'x') out.add('\0');
-    else if (letter === 'f' || letter === 'd') out.add(ordered(floatBytes(numberAt(args, place++), size)));
+    else if (letter === 'f' || letter === 'd') out.add(ordered(floatBytes(numberAt(args, position++), size)));
     else if (letter === 'c' || letter === 's') {
-      const text = stringAt(args, place++);
-      if (text.length < size) throw badArgument(place, 'string too short');
+      const text = stringAt(args, position++);
+      if (text.length < size) throw badArgument(position, 'string too short');
       out.add(letter === 's' ? `${text}\0` : text.slice(0, size || undefined));
-    } else out.add(ordered(integerBytes(toUint64(numberAt(args, place++)), size)));
+    } else out.add(ordered(integerBytes(toUint64(numberAt(args, position++)), size)));
   }
   return [out.text()];
 }

@@ -55,20 +55,20 @@ export const TABLE: Library = {
     const table = tableAt(args, 0);
     if (args.length < 2 || args.length > 3) throw libraryError("wrong number of arguments to 'insert'");
     const end = table.length() + 1;
-    const place = args.length === 2 ? end : int32At(args, 1);
-    spend(Math.max(0, end - place));
-    for (let at = end; at > place; at--) rawSet(table, at, table.get(at - 1));
-    rawSet(table, place, args.at(-1));
+    const position = args.length === 2 ? end : int32At(args, 1);
+    spend(Math.max(0, end - position));
+    for (let at = end; at > position; at--) rawSet(table, at, table.get(at - 1));
+    rawSet(table, position, args.at(-1));
     return NOTHING;
   },
   remove(args) {
     const table = tableAt(args, 0);
     const end = table.length();
-    const place = int32At(args, 1, end);
-    if (place < 1 || place > end) return NOTHING;
-    spend(end - place);
-    const removed = table.get(place);
-    for (let at = place; at < end; at++) rawSet(table, at, table.get(at + 1));
+    const position = int32At(args, 1, end);
+    if (position < 1 || position > end) return NOTHING;
+    spend(end - position);
+    const removed = table.get(position);
+    for (let at = position; at < end; at++) rawSet(table, at, table.get(at + 1));
     rawSet(table, end, undefined);
     return [removed];
   },

@@ -60,7 +60,7 @@ const isWhole = (head: Head): head is Entry => 'value' in head.stored;
 const stringBytes = (head: Head | null | undefined): number =>
   head && isWhole(head) && head.stored.kind === 'string' ? head.stored.value.length : 0;
 
-/** The size is noted because collections are modified in place. */
+/** The size is recorded because collections are modified in place. */
 type Slot = { readonly head: Head | null; readonly members: number };
 
 const slotOf = (head: Head | null): Slot => ({

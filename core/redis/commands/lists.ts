@@ -131,14 +131,14 @@ export const LIST_COMMANDS: Commands = {
   RPOP: pop(false),
   LLEN: onKey(0, (space, [key = '']) => space.read('list', key)?.length ?? 0),
   LRANGE: onKey(2, (space, [key = '', from, to]) => {
-    const places = [boundOf(from), boundOf(to)] as const;
+    const bounds = [boundOf(from), boundOf(to)] as const;
     const list = listAt(space, key);
-    return list.slice(...rangeOf(list.length, ...places));
+    return list.slice(...rangeOf(list.length, ...bounds));
   }),
   LTRIM: onKey(2, function* (space, [key = '', from, to]) {
-    const places = [boundOf(from), boundOf(to)] as const;
+    const bounds = [boundOf(from), boundOf(to)] as const;
     const { length } = listAt(space, key);
-    const [start, end] = rangeOf(length, ...places);
+    const [start, end] = rangeOf(length, ...bounds);
     if (end < length) yield* take(space, key, length - end, false);
     if (start > 0) yield* take(space, key, start, true);
     return OK;
@@ -148,9 +148,9 @@ export const LIST_COMMANDS: Commands = {
     const list = yield* space.edit('list', key);
     if (list.length === 0) throw new RedisError('ERR no such key');
     const given = integerOf(at);
-    const place = given < 0 ? list.length + given : given;
-    if (place < 0 || place >= list.length) throw new RedisError('ERR index out of range');
-    list[place] = item;
+    const index = given < 0 ? list.length + given : given;
+    if (index < 0 || index >= list.length) throw new RedisError('ERR index out of range');
+    list[index] = item;
     store(space, key, list);
     return OK;
   }),

@@ -27,30 +27,30 @@ export function floatText(value: number): string {
   return `${sign}${mantissa}e${exponent < 0 ? '-' : '+'}${Math.abs(exponent)}`;
 }
 
-const PLACES = 17;
+const DECIMALS = 17;
 /** Of decimal exponents, so that a short text cannot make a number of a million digits. */
 const EXPONENT_MAX = 308;
 
 /** What `decimalSum` costs. */
 export const decimalSumSteps = (a: string, b: string): number => 400 + 2 * (a.length + b.length);
 
-/** The exact sum of two decimal numbers, to 17 places; null if a text is none. */
+/** Returns the exact sum of two decimal numbers, to 17 decimal places, or null if either text is not a number. */
 export function decimalSum(a: string, b: string): string | null {
   const [left, right] = [scaled(a), scaled(b)];
   if (left === null || right === null) return null;
   const sum = left + right;
-  const digits = (sum < 0n ? -sum : sum).toString().padStart(PLACES + 1, '0');
-  const places = digits.slice(-PLACES).replace(/0+$/, '');
-  return `${sum < 0n ? '-' : ''}${digits.slice(0, -PLACES)}${places === '' ? '' : `.${places}`}`;
+  const digits = (sum < 0n ? -sum : sum).toString().padStart(DECIMALS + 1, '0');
+  const fraction = digits.slice(-DECIMALS).replace(/0+$/, '');
+  return `${sum < 0n ? '-' : ''}${digits.slice(0, -DECIMALS)}${fraction === '' ? '' : `.${fraction}`}`;
 }
 
-/** In units of the last place. */
+/** Parses a decimal number into units of the last decimal place. */
 function scaled(text: string): bigint | null {
-  const [, sign, whole = '', places = '', exponent = '0'] =
+  const [, sign, whole = '', fraction = '', exponent = '0'] =
     /^([+-]?)(\d*)\.?(\d*)(?:e([+-]?\d+))?$/i.exec(text) ?? [];
-  if (sign === undefined || whole + places === '' || Math.abs(Number(exponent)) > EXPONENT_MAX) return null;
-  const shift = Number(exponent) - places.length + PLACES;
-  const digits = BigInt(whole + places);
+  if (sign === undefined || whole + fraction === '' || Math.abs(Number(exponent)) > EXPONENT_MAX) return null;
+  const shift = Number(exponent) - fraction.length + DECIMALS;
+  const digits = BigInt(whole + fraction);
   const units = shift >= 0 ? digits * 10n ** BigInt(shift) : digits / 10n ** BigInt(-shift);
   return sign === '-' ? -units : units;
 }

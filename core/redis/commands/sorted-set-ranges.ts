@@ -1,4 +1,4 @@
-// Commands on ranges of sorted sets: by place, by score, or by the bytes of the members.
+// Commands on ranges of sorted sets: by rank, by score, or lexicographically.
 
 import { type Command, type Commands, MANY, onKey, onTwoKeys } from './command.ts';
 import type { Keyspace } from './keyspace.ts';

@@ -102,8 +102,8 @@ const rank = (isReversed: boolean): Command =>
       const score = scoreAt(space, key, member);
       if (score === undefined) return withScore === undefined ? null : NULL_ARRAY;
       const ordered = yield* inOrder(space.work, space.read('zset', key));
-      const place = rankOf(ordered, [member, score]);
-      const shown = isReversed ? ordered.length - 1 - place : place;
+      const position = rankOf(ordered, [member, score]);
+      const shown = isReversed ? ordered.length - 1 - position : position;
       return withScore === undefined ? shown : [shown, { score }];
     },
     2,

@@ -184,11 +184,11 @@ export const STRING_COMMANDS: Commands = {
   ),
   STRLEN: onKey(0, (space, [key = '']) => space.read('string', key)?.length ?? 0),
   GETRANGE: onKey(2, (space, [key = '', from, to]) => {
-    const places = [boundOf(from), boundOf(to)] as const;
+    const bounds = [boundOf(from), boundOf(to)] as const;
     const value = readJoined(space, key);
-    const [start, end] = rangeOf(value.length, ...places);
-    // A last place before the first character counts as that one, unlike in lists.
-    const isBeforeAll = end === 0 && !(places[0] < 0 && places[0] > places[1]);
+    const [start, end] = rangeOf(value.length, ...bounds);
+    // Unlike in lists, an end index before the first character selects that character.
+    const isBeforeAll = end === 0 && !(bounds[0] < 0 && bounds[0] > bounds[1]);
     const part = value.slice(start, isBeforeAll ? 1 : end);
     if (2 * part.length >= value.length) return part;
     space.work.spend(part.length >> 7);
@@ -212,7 +212,7 @@ export const STRING_COMMANDS: Commands = {
   INCRBYFLOAT: onKey(1, addFloat),
 };
 
-/** Redis ranges name their last element, and count negative places from the end. */
+/** Redis ranges include their last element, and negative indexes count from the end. */
 export function rangeOf(length: number, first: number, last: number): readonly [start: number, end: number] {
   return [
     first < 0 ? Math.max(0, length + first) : first,

@@ -50,10 +50,10 @@ function resultOf(step: Step, point: ApplyPoint, { writes, places, votes }: Comm
     return votes.type === 'none-done' && votes.at < at ? votes : { ...own, at };
   }
   if (own?.type !== 'all-done' || votes.type !== 'all-done') return votes;
-  const ownPlaces = new Set(places);
+  const ownIndexes = new Set(places);
   const [here, elsewhere] = [own.results.values(), votes.results.values()];
-  const results = Array.from({ length: own.results.length + votes.results.length }, (_, place) => {
-    return (ownPlaces.has(place) ? here : elsewhere).next().value as CommandResult;
+  const results = Array.from({ length: own.results.length + votes.results.length }, (_, index) => {
+    return (ownIndexes.has(index) ? here : elsewhere).next().value as CommandResult;
   });
   return { type: 'all-done', results };
 }

@@ -1,5 +1,6 @@
-// The commands of a handover: a closed group takes the pages of its sources and opens; the sources are sealed meanwhile.
-// A driver may repeat any of them, or send it long after another driver has taken its place.
+// Applies the commands of a handover (resharding): a closed target group imports pages from its source groups and then
+// opens; the sources are sealed meanwhile. The resize driver may repeat any command, or send it long after another
+// driver has replaced it.
 
 import type { CarriedPair, Command, CommandResult, HandoverCommand, Intake } from '../state/commands.ts';
 import { mixHash } from '../state/digest.ts';

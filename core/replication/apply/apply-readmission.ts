@@ -20,7 +20,10 @@ export function applyReadmit(step: Step, { member, incarnation }: Readmit): Comm
   return { type: 'done' };
 }
 
-/** If a later incarnation of this member was readmitted, another storage has taken the place of this one. */
+/**
+ * Fences this storage if a later incarnation of this replica was readmitted, which means that another storage has
+ * replaced it.
+ */
 export function forsakeIfReplaced({ state }: Step): void {
   const { head, identity } = state;
   if (incarnationOf(head, identity.memberId) > identity.incarnation) state.loss.isForsaken = true;

@@ -54,9 +54,9 @@ export function forgetWrites(step: Step): Write[] {
 }
 
 /**
- * The oldest applied entries are cut once the newer ones exceed both lower limits. Entries that a backup still lacks
- * stay until one of the two upper limits is reached; beyond that the backup needs a snapshot. Returns the place of
- * the last entry cut. O(entries cut).
+ * The oldest applied entries are removed once the newer ones exceed both lower limits. Entries that a backup still
+ * lacks stay until one of the two upper limits is reached; beyond that the backup needs a snapshot. Returns the
+ * position of the last entry removed. O(entries removed).
  */
 function cutLog(step: Step): Viewstamp | null {
   const { state, store } = step;
@@ -69,12 +69,12 @@ function cutLog(step: Step): Viewstamp | null {
   const heldByAll = leastVerified(state);
   const held = state.primary === null ? Infinity : heldForInstalls(state.primary, step.nowMs);
   let cut: Viewstamp | null = null;
-  for (const place of store.logPlaces(first, CUT_MAX)) {
-    const { op } = place;
+  for (const position of store.logHeaders(first, CUT_MAX)) {
+    const { op } = position;
     // If this step replaced a contradicted entry, the store still shows the old one.
     const kept = inTail(state, op);
-    const { view } = kept?.entry ?? place;
-    const { bytes } = kept ?? place;
+    const { view } = kept?.entry ?? position;
+    const { bytes } = kept ?? position;
     const mayGo = op <= Math.min(head.applied, held) && ((overLower(op) && op <= heldByAll) || overUpper(op));
     if (!mayGo) break;
     log.bytes -= bytes;

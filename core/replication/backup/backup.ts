@@ -33,7 +33,7 @@ export function handlePrepare(step: Step, from: number, prepare: Prepare): void 
     send(step, from, { type: 'refuse', reason: 'rolled-back' });
     return;
   }
-  // An earlier primary wrote this place twice, and the present one has the other entry.
+  // An earlier primary wrote this log position twice, and the current one has the other entry.
   if (fork !== undefined && fork.op > state.head.commit) truncateSuffix(step, fork.op);
   const meetsAt = whereLogsMeet(step, prepare.prev);
   if (meetsAt !== prepare.prev.op) {

@@ -1,10 +1,10 @@
-// A bookmark names what a session has seen: the last op of each group it used. Clients send back the last one they
-// got, without reading it, and each answer adds to it. Its text is `b1.` and then `GROUP~VIEW~OP`, joined by `.`,
-// with group ids percent-encoded and numbers in base 36, so it can stand in a header field. A place's mark
-// follows its group as `!MARK`. Code that knows no marks takes that for a group that is gone, which is safe.
-import type { Place } from '../state/place.ts';
+// A bookmark (session token) records what a session has seen: the last op of each group it used. Clients send back the
+// last one they got, without reading it, and each response adds to it. Its text is `b1.` and then `GROUP~VIEW~OP`,
+// joined by `.`, with group ids percent-encoded and numbers in base 36, so it can stand in a header field. A position's
+// mark follows its group as `!MARK`. Code that knows no marks takes that for a group that is gone, which is safe.
+import type { LogPosition } from '../state/log-position.ts';
 
-export type Bookmark = Readonly<Record<string, Place>>;
+export type Bookmark = Readonly<Record<string, LogPosition>>;
 
 export type BookmarkReading =
   | { readonly type: 'bookmark'; readonly bookmark: Bookmark }
@@ -43,7 +43,7 @@ export function decodeBookmark(text: string): BookmarkReading {
   if (version !== VERSION) {
     return { type: 'refused', reason: /^b\d+$/.test(version ?? '') ? 'unknown-version' : 'malformed' };
   }
-  const groups = new Map<string, Place>();
+  const groups = new Map<string, LogPosition>();
   for (const part of parts) {
     const read = readGroup(part);
     if (read === null) return { type: 'refused', reason: 'malformed' };
@@ -57,8 +57,8 @@ export function decodeBookmark(text: string): BookmarkReading {
 }
 
 /**
- * The later place of each group. Session reads wait for an op, so the op decides: a place from before a storage was put
- * back may have a higher view than all that follow. Neither argument changes. O(groups).
+ * Returns the later position of each group. Session reads wait for an op, so the op decides: a position from before a
+ * storage was rolled back may have a higher view than all that follow. Neither argument changes. O(groups).
  */
 export function mergeBookmarks(a: Bookmark, b: Bookmark): Bookmark {
   const merged = new Map(Object.entries(a));
@@ -69,11 +69,11 @@ export function mergeBookmarks(a: Bookmark, b: Bookmark): Bookmark {
   return Object.fromEntries(merged);
 }
 
-function isLater(a: Place, b: Place): boolean {
+function isLater(a: LogPosition, b: LogPosition): boolean {
   return (a.op - b.op || a.view - b.view || (a.mark ?? -1) - (b.mark ?? -1)) > 0;
 }
 
-function readGroup(part: string): { group: string; stamp: Place } | null {
+function readGroup(part: string): { group: string; stamp: LogPosition } | null {
   const [name, view, op, ...more] = part.split('~');
   if (name === undefined || view === undefined || op === undefined || more.length > 0) return null;
   if (!GROUP.test(name) || !NUMBER.test(view) || !NUMBER.test(op)) return null;

@@ -9,7 +9,7 @@ import { KnownChanges } from './known-changes.ts';
 /** Where a copy was read. */
 export interface CopySource {
   readonly groupId: string;
-  /** The logged time at that place, and the staleness bound that held. */
+  /** The logged time at that position, and the staleness bound that held. */
   readonly appliedT: number;
   readonly boundMs: number;
   /** From `marksOfCopy`. Without them any change ends the copy. */
@@ -25,7 +25,7 @@ export interface SharedSource extends CopySource {
 
 interface Group {
   readonly changes: KnownChanges;
-  /** The changes are known up to this place. */
+  /** The changes are known up to this position. */
   appliedT: number;
   place: Viewstamp;
 }
@@ -50,8 +50,11 @@ export class CopyRenewals {
     return this.#groups.get(groupId)?.changes.seenT ?? 0;
   }
 
-  /** Takes the answer to a read at `place`. `until`: when it was asked, plus what is left of its bound. */
-  heard(groupId: string, terms: CopyTerms, place: Viewstamp, until: number): void {
+  /**
+   * Records the reply to a read at `position`. `until` is when the read was sent, plus what is left of its staleness
+   * bound.
+   */
+  heard(groupId: string, terms: CopyTerms, position: Viewstamp, until: number): void {
     const { appliedT, changedT, boundMs, changes: { afterT, list } = { afterT: changedT, list: [] } } = terms;
     this.#byChange.heard(groupId, changedT, until, boundMs);
     this.#byOp.heard(groupId, appliedT, until, boundMs);
@@ -60,11 +63,11 @@ export class CopyRenewals {
     if (group !== undefined && changedT < group.changes.fromT) return;
     if (group === undefined || !group.changes.connectsAt(afterT)) {
       if (this.#groups.size >= GROUPS_MAX) this.#groups.clear();
-      group = { changes: new KnownChanges(afterT, this.#marksMax), appliedT, place };
+      group = { changes: new KnownChanges(afterT, this.#marksMax), appliedT, place: position };
       this.#groups.set(groupId, group);
     }
     group.changes.add(list);
-    if (appliedT > group.appliedT) Object.assign(group, { appliedT, place });
+    if (appliedT > group.appliedT) Object.assign(group, { appliedT, place: position });
   }
 
   /** Takes the answer to a fill, which lists no changes. */
@@ -89,8 +92,8 @@ export class CopyRenewals {
     const { groupId, appliedT, boundMs, endsT = appliedT } = copy;
     const group = this.#sparing(copy);
     const knownT = Math.max(appliedT, Math.min(group?.appliedT ?? appliedT, endsT - 1));
-    const place = knownT === group?.appliedT ? group.place : copy.place;
-    if (purge !== null && isNewer(purge, place)) return Number.NEGATIVE_INFINITY;
+    const position = knownT === group?.appliedT ? group.place : copy.place;
+    if (purge !== null && isNewer(purge, position)) return Number.NEGATIVE_INFINITY;
     return this.#byOp.usableUntil(groupId, knownT, boundMs);
   }
 

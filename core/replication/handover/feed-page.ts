@@ -12,7 +12,7 @@ import { readTime } from '../state/group-time.ts';
 import { readRecords } from '../state/records.ts';
 import { requestBytes } from '../state/sizes.ts';
 import type { Step } from '../state/step.ts';
-import type { DedupeRow, ExpiryPlace, Row } from '../state/store.ts';
+import type { DedupeRow, ExpiryCursor, Row } from '../state/store.ts';
 import { hasIntents } from '../transactions/intents.ts';
 import { OUTCOME } from '../transactions/outcomes.ts';
 
@@ -23,14 +23,14 @@ const STRAIN_FREE = 8;
 const STRAIN_MAX = 58;
 const PACE_MS_PER_STRAIN = 10;
 
-type RequestPlace = Pick<DedupeRow, 'op' | 'reqId'>;
+type RequestPosition = Pick<DedupeRow, 'op' | 'reqId'>;
 
 interface Cursor {
   readonly feed: FeedCursor;
   /** The last request id that was looked at. */
-  readonly request: RequestPlace;
+  readonly request: RequestPosition;
   /** Pairs that have expired up to here were told as gone. */
-  readonly expired: ExpiryPlace;
+  readonly expired: ExpiryCursor;
   readonly copiedBytes: number;
   readonly strain: number;
 }
@@ -123,7 +123,7 @@ function strainAfter(from: Cursor | null, now: FeedCursor): number {
   return lagOf(now) < lagOf(from.feed) ? from.strain : Math.min(from.strain + 1, STRAIN_MAX);
 }
 
-const inOrder = (a: RequestPlace, b: RequestPlace): number =>
+const inOrder = (a: RequestPosition, b: RequestPosition): number =>
   a.op - b.op || Number(a.reqId > b.reqId) - Number(a.reqId < b.reqId);
 
 /** Groups of version 0.1.0 also remember requests about responses. */
@@ -132,9 +132,9 @@ const isAboutPairs = ({ type }: CommandResult): boolean =>
 
 function requestsAfter(
   { state, store }: Step,
-  after: RequestPlace,
+  after: RequestPosition,
   t: number,
-): { carried: CarriedRequest[]; upTo: RequestPlace; isAtEnd: boolean } {
+): { carried: CarriedRequest[]; upTo: RequestPosition; isAtEnd: boolean } {
   const limit = CHANGES_PER_ROW * state.limits.feedRows;
   const stored = store.dedupeFrom(after.op, limit);
   const isAllStored = stored.filter(({ op }) => op > after.op).length < limit;
@@ -159,9 +159,9 @@ function requestsAfter(
  */
 function expiredSince(
   { state: { overlay, limits }, store }: Step,
-  after: ExpiryPlace | null,
+  after: ExpiryCursor | null,
   t: number,
-): { keys: string[]; upTo: ExpiryPlace; isAtEnd: boolean } {
+): { keys: string[]; upTo: ExpiryCursor; isAtEnd: boolean } {
   const now = { expireAt: t + 1, key: '' };
   if (after === null) return { keys: [], upTo: now, isAtEnd: true };
   const limit = CHANGES_PER_ROW * limits.feedRows;

@@ -26,7 +26,7 @@ export function isFrozenAt({ upkeep }: ReplicaState, event: ReplicaEvent): boole
   return event.type === 'clients' && event.clients[0]?.request.type === 'freeze';
 }
 
-/** In place of everything else that a step does. */
+/** Replaces all other processing of a step. */
 export function handleFrozen(step: Step, event: ReplicaEvent): void {
   const { state } = step;
   state.primary = null;

@@ -1,5 +1,5 @@
-// What the driver of a handover asks of a primary. No majority is asked: what is applied is committed, so a deposed
-// primary only shows less, and the targets judge every page by its place.
+// Handles the requests that the resize driver sends to a primary during a handover. No majority is consulted: what is
+// applied is committed, so a deposed primary only returns less, and the targets check the position of every page.
 import { INTAKE } from '../apply/apply-handover.ts';
 import { setPace } from '../primary/pace.ts';
 import { useChunks } from '../state/body-chunks.ts';

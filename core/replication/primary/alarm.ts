@@ -26,7 +26,7 @@ export function armAlarm({ state, nowMs, outputs }: Step): void {
   outputs.push({ type: 'setAlarm', atMs: state.alarmAt });
 }
 
-/** In its place for a group that has been replaced: its whole storage will be deleted. */
+/** Used instead of `armAlarm` for a retired group, whose whole storage will be deleted. */
 export function dropAlarm({ state, outputs }: Step): void {
   if (state.alarmAt !== null) outputs.push({ type: 'setAlarm', atMs: null });
   state.alarmAt = null;

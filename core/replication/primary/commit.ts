@@ -18,10 +18,10 @@ import { type Command, type CommandResult, isPlainFill } from '../state/commands
 import { commandDigest } from '../state/digest.ts';
 import { groupTime, resumeTime } from '../state/group-time.ts';
 import type { LogEntry, LogItem } from '../state/log-entry.ts';
+import { positionOf } from '../state/log-position.ts';
 import { isNormal } from '../state/member-condition.ts';
 import { appendToLog, viewstampAt } from '../state/op-log.ts';
 import { readDedupe, readRowHead } from '../state/overlay.ts';
-import { placeOf } from '../state/place.ts';
 import { expectDiscards, type PendingItem, type PrimaryState } from '../state/primary-state.ts';
 import { heldByQuorum } from '../state/quorum.ts';
 import type { ReplicaState } from '../state/replica-state.ts';
@@ -206,7 +206,7 @@ function answerApplied(
   entry: LogEntry,
   results: readonly CommandResult[],
 ): void {
-  const bookmark = placeOf(entry);
+  const bookmark = positionOf(entry);
   let fills = 0;
   for (const { command } of entry.items) {
     if (command.type === 'fill') fills += 1;
@@ -236,8 +236,8 @@ function answerApplied(
     const limitMs = boundMaxMsOf(step.state);
     const copy = copyTerms(step, command, index);
     const isKnown = wasKnown(step, waiting.item, entry.op);
-    for (const [place, id] of waiting.clients.entries()) {
-      const isRepeat = isKnown || place > 0;
+    for (const [clientIndex, id] of waiting.clients.entries()) {
+      const isRepeat = isKnown || clientIndex > 0;
       reply(step, id, { type: 'result', result, bookmark, limitMs, copy, ...(isRepeat && { isRepeat }) });
     }
   });

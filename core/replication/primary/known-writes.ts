@@ -3,7 +3,7 @@
 // each further one an id made from its content. So it does not matter which other writes are sent along.
 
 import { stillRemembers } from '../apply/forget.ts';
-import type { BatchPlace } from '../state/client-requests.ts';
+import type { BatchPosition } from '../state/client-requests.ts';
 import { groupTime } from '../state/group-time.ts';
 import { isNormal } from '../state/member-condition.ts';
 import { readDedupe } from '../state/overlay.ts';
@@ -27,21 +27,23 @@ export function knownWrite(
   primary: PrimaryState,
   reqId: string,
   digest: string,
-  place: BatchPlace | undefined,
+  position: BatchPosition | undefined,
 ): KnownWrite {
   const given = recall(step, primary, reqId);
-  const { aloneId, firstDigest, equalBefore } = place ?? {
+  const { aloneId, firstDigest, equalBefore } = position ?? {
     aloneId: reqId,
     firstDigest: digest,
     equalBefore: 0,
   };
   const givenDigest = digestOf(given);
-  if (place === undefined ? givenDigest === undefined || givenDigest === digest : givenDigest !== undefined) {
+  if (
+    position === undefined ? givenDigest === undefined || givenDigest === digest : givenDigest !== undefined
+  ) {
     return given;
   }
   const own = recall(step, primary, `${aloneId} ${digest} ${equalBefore}`);
   if (digestOf(own) !== undefined) return own;
-  const alone = place === undefined ? given : recall(step, primary, aloneId);
+  const alone = position === undefined ? given : recall(step, primary, aloneId);
   const aloneDigest = digestOf(alone);
   if (equalBefore === 0 && (aloneDigest ?? firstDigest) === digest) return alone;
   // The batch's first write is known, so this one belongs to the same batch.

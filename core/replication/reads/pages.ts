@@ -6,7 +6,7 @@ import { compareTexts } from '../../sharding/text-order.ts';
 import type { PageEntry, PageWish } from '../state/client-requests.ts';
 import { etagOf } from '../state/etag.ts';
 import { readTime, STORED_FROM_MS } from '../state/group-time.ts';
-import { appliedPlace } from '../state/place.ts';
+import { appliedPosition } from '../state/log-position.ts';
 import { bodyBytes } from '../state/sizes.ts';
 import { reply, type Step } from '../state/step.ts';
 import type { PairHead } from '../state/store.ts';
@@ -27,7 +27,7 @@ export function handlePage(step: Step, id: number, wish: PageWish): void {
     return;
   }
   const t = readTime(state, nowMs);
-  const bookmark = appliedPlace(state);
+  const bookmark = appliedPosition(state);
   reply(step, id, movedRefusal(step) ?? { type: 'page', ...pageOf(step, wish, t), bookmark });
 }
 

@@ -3,8 +3,8 @@ import { absentFrom } from '../apply/absence.ts';
 import type { Body } from '../state/commands.ts';
 import { etagOf } from '../state/etag.ts';
 import { readTime } from '../state/group-time.ts';
+import { appliedPosition, type LogPosition } from '../state/log-position.ts';
 import { readRows } from '../state/overlay.ts';
-import { appliedPlace, type Place } from '../state/place.ts';
 import { visibilityOf } from '../state/row-visibility.ts';
 import { bodyBytes } from '../state/sizes.ts';
 import type { Step } from '../state/step.ts';
@@ -39,7 +39,7 @@ export type SeenPair =
 export interface SeenPairs {
   readonly type: 'seen';
   readonly pairs: readonly SeenPair[];
-  readonly bookmark: Place;
+  readonly bookmark: LogPosition;
   /** The group's time now. */
   readonly t: number;
 }
@@ -70,5 +70,5 @@ export function readPairs(step: Step, wish: PairsWish, bytesOf: (body: Body) => 
       bodyBytes: bytes,
     };
   });
-  return { type: 'seen', pairs, bookmark: appliedPlace(state), t };
+  return { type: 'seen', pairs, bookmark: appliedPosition(state), t };
 }

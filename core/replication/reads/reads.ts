@@ -10,9 +10,9 @@ import type { ClientAnswer, ClientRequest, LeaseWish, LiveRow, ReadSpan } from '
 import { hurries } from '../state/command-queue.ts';
 import { changesAfter } from '../state/copies.ts';
 import { readTime } from '../state/group-time.ts';
+import { appliedPosition } from '../state/log-position.ts';
 import { isInDoubt, isMajorityLost, isNormal, nextRound } from '../state/member-condition.ts';
 import { readRows } from '../state/overlay.ts';
-import { appliedPlace } from '../state/place.ts';
 import type { PrimaryState, WaitingRead } from '../state/primary-state.ts';
 import { primaryOf } from '../state/quorum.ts';
 import { visibilityOf } from '../state/row-visibility.ts';
@@ -145,7 +145,7 @@ function answerRows(
   for (const { value } of rows) if (value.body.type === 'chunks') useChunks(step, value.body.hashes);
   const wanted = primary !== null && wantsLease(wish, rows);
   const lease = wanted ? grantLease(state, primary, key, nowMs, asker) : null;
-  const bookmark = appliedPlace(state);
+  const bookmark = appliedPosition(state);
   const ageMs = ageMsOf(state, nowMs);
   const t = readTime(state, nowMs);
   const { appliedT, changedT } = state.head;

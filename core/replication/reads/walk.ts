@@ -5,7 +5,7 @@ import { isPairUnder } from '../../sharding/entry-key.ts';
 import { compareTexts } from '../../sharding/text-order.ts';
 import type { WalkWish } from '../state/client-requests.ts';
 import { readTime } from '../state/group-time.ts';
-import { appliedPlace } from '../state/place.ts';
+import { appliedPosition } from '../state/log-position.ts';
 import { bodyBytes } from '../state/sizes.ts';
 import { reply, type Step } from '../state/step.ts';
 import type { WalkedRow } from '../state/store.ts';
@@ -20,7 +20,7 @@ export function handleWalk(step: Step, id: number, wish: WalkWish): void {
     return;
   }
   const t = readTime(state, nowMs);
-  const bookmark = appliedPlace(state);
+  const bookmark = appliedPosition(state);
   reply(step, id, movedRefusal(step) ?? { type: 'pairs', ...spanOf(step, wish, t), t, bookmark });
 }
 

@@ -191,7 +191,7 @@ function switchOver(step: Step, from: number, end: NonNullable<SnapshotPart['end
   step.writes.push({ type: 'installed', head: { ...head, commit }, at, floor, keepsSuffix });
   step.switchedOver = true;
   const { log } = state;
-  const kept = keepsSuffix ? store.logPlaces(at.op + 1, log.last.op - at.op) : [];
+  const kept = keepsSuffix ? store.logHeaders(at.op + 1, log.last.op - at.op) : [];
   log.before = at;
   log.tail.splice(0, log.tail.length, ...log.tail.filter(({ entry }) => keepsSuffix && entry.op > at.op));
   log.bytes = kept.reduce((sum, { bytes }) => sum + bytes, 0);

@@ -1,12 +1,12 @@
-// A storage that was set back without notice looks like any other, but its member would vote as if it had promised
-// and verified less than it has. So every member remembers, in memory, how far each other one had come. A member that
-// boots tells the others where its disk is, and they answer if it was further before. This is an alarm and not a
-// guarantee: memories are short, and the member does not wait for the answers. An announced restore goes through the
-// Directory.
+// Detects a storage that was rolled back without notice, and fences it. Such a storage looks like any other, but its
+// replica would vote as if it had promised and verified less than it has. So every replica remembers, in memory, how
+// far each other one had come. A replica that boots greets the others, and they reply with how far it was before. This
+// is an alarm and not a guarantee: that knowledge is only in memory, and the replica does not wait for the replies. An
+// announced restore goes through the Directory.
 //
-// A primary that was set back would also log other entries at places that its backups hold, and answer reads from an old
-// state. Their disks show that, whatever they remember: logged time tells two entries of one place apart, and a backup
-// never holds more of a view than its primary.
+// A primary that was rolled back would also log different entries at positions that its backups hold, and serve reads
+// from an old state. Their disks reveal that, whatever they remember: logged time distinguishes two entries at one
+// position, and a backup never holds more of a view than its primary.
 
 import type { Message, MessageBody } from '../state/messages.ts';
 import { timeAt, viewstampAt } from '../state/op-log.ts';
@@ -63,7 +63,7 @@ export function handleHelloOk(step: Step, { seen }: Extract<MessageBody, { type:
   forsake(step, seen);
 }
 
-/** The first place of the prepare at which this log has another entry of the same view. O(entries that it has). */
+/** The first position of the prepare at which this log has another entry of the same view. O(entries that it has). */
 export function forkOf(
   { state, store }: Step,
   { prev, prevT, entries }: Extract<MessageBody, { type: 'prepare' }>,

@@ -13,7 +13,7 @@ const PART_BYTES = 1024 * 1024;
 /** A receiver that is silent for this long has given up. */
 const SILENCE_MAX_MS = 5_000;
 
-/** `id` null starts a snapshot. `after` is the place up to which the receiver has it. */
+/** `id` null starts a snapshot. `after` is the position up to which the receiver has it. */
 export function handleSnapshotAsk(step: Step, from: number, { id, after, atLeast }: SnapshotAsk): void {
   const { state, store, nowMs } = step;
   dropSilentSnapshot(step);

@@ -9,7 +9,7 @@ import type {
   PartName,
   TransactionHome,
 } from './commands.ts';
-import type { Place } from './place.ts';
+import type { LogPosition } from './log-position.ts';
 import type { PairWalk, Row, WalkedRow } from './store.ts';
 import type { Viewstamp } from './viewstamp.ts';
 
@@ -19,7 +19,7 @@ export type ClientRequest =
       readonly reqId: string;
       readonly command: Command;
       /** Only for a repeatable write in a batch. */
-      readonly place?: BatchPlace | undefined;
+      readonly place?: BatchPosition | undefined;
     }
   /** Asks for all live rows of a key. With `lease`, a miss may get a lease in the same step. */
   | {
@@ -186,8 +186,8 @@ export interface BoundNews {
   readonly since: number;
 }
 
-/** Where a repeatable write stands in its batch. Its `reqId` names that place. */
-export interface BatchPlace {
+/** The position of a repeatable write in its batch. Its `reqId` identifies that position. */
+export interface BatchPosition {
   /** The id that the write would have if it were sent alone. */
   readonly aloneId: string;
   /** Digest of the batch's first write of the same key. */
@@ -200,7 +200,7 @@ export type ClientAnswer =
   | {
       readonly type: 'result';
       readonly result: CommandResult;
-      readonly bookmark: Place;
+      readonly bookmark: LogPosition;
       /** The largest staleness bound of any answer that may not show this result yet. */
       readonly limitMs: number;
       /** The request id was known, and this is its first result. */
@@ -212,7 +212,7 @@ export type ClientAnswer =
       readonly type: 'rows';
       readonly rows: readonly LiveRow[];
       readonly lease: Lease | null;
-      readonly bookmark: Place;
+      readonly bookmark: LogPosition;
       /** The group's time now (`readTime`). */
       readonly t: number;
       /** The rows show everything committed longer ago than this; null = unknown. */
@@ -221,13 +221,13 @@ export type ClientAnswer =
       readonly latestT: number | null;
     } & CopyTerms)
   /** Answers `lease` and `token` requests. A `token` is always granted. */
-  | { readonly type: 'lease'; readonly lease: Lease; readonly bookmark: Place; readonly t: number }
+  | { readonly type: 'lease'; readonly lease: Lease; readonly bookmark: LogPosition; readonly t: number }
   | {
       readonly type: 'page';
       readonly entries: readonly PageEntry[];
       /** The page is complete up to this name; null = there are no more names. */
       readonly upTo: string | null;
-      readonly bookmark: Place;
+      readonly bookmark: LogPosition;
     }
   | {
       readonly type: 'pairs';
@@ -237,7 +237,7 @@ export type ClientAnswer =
       readonly upTo: string | null;
       /** The group's time now (`readTime`). */
       readonly t: number;
-      readonly bookmark: Place;
+      readonly bookmark: LogPosition;
     }
   | { readonly type: 'renewed'; readonly renewed: boolean }
   | { readonly type: 'released'; readonly released: boolean }

@@ -132,9 +132,9 @@ export interface Commit {
   readonly reqId: string;
   readonly digest: string;
   readonly parts: readonly PreparedPart[];
-  /** Of all prepared writes, by their places among all writes. */
+  /** The results of all prepared writes, by their indexes among all writes. */
   readonly votes: Extract<CommandResult, { type: 'all-done' | 'none-done' }>;
-  /** The home's writes that were not prepared, and their places. Bodies are inline. */
+  /** The home's writes that were not prepared, and their indexes among all writes. Bodies are inline. */
   readonly writes: readonly PairWrite[];
   readonly places: readonly number[];
 }
@@ -247,7 +247,7 @@ export type CommandResult =
   | { readonly type: 'full' }
   /** Of an atomic command: each write's own result, in order. */
   | { readonly type: 'all-done'; readonly results: readonly CommandResult[] }
-  /** Nothing was changed, because of the write at this place. */
+  /** Nothing was changed, because of the write at this index. */
   | { readonly type: 'none-done'; readonly at: number; readonly result: CommandResult }
   /** The command met an intent. Nothing was done, and no request id remembers this. */
   | { readonly type: 'busy' }

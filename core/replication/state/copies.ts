@@ -1,15 +1,16 @@
-// How long edges may use copies of what they have read. Each answer tells `changedT`, the logged time of the newest
-// op that may have made a copy wrong. So a single answer can renew all copies that an edge has of the group
-// (group-freshness). Places are named by logged time, which always grows, while a storage that was set back counts
-// its ops again from an earlier one.
+// Invalidation of the copies that edges cache. Each reply carries `changedT`, the logged time of the newest op that may
+// have invalidated a copy. So a single reply can revalidate all copies that an edge has of the group
+// (group-freshness.ts). Positions are given as logged time, which always grows, whereas a storage that was rolled back
+// repeats op numbers.
 //
-// A member also remembers what its recent changes concerned (change-marks), and lists those that the edge has not
-// seen, so that other copies outlast them. The list is only in memory. Where it does not reach back, all copies end.
+// A replica also remembers what its recent changes affected (change-marks.ts), and lists those that the edge has not
+// seen, so that other copies stay valid. The list is only in memory. Where it does not reach back far enough, all
+// copies are invalid.
 //
-// If a fill replaces a stale response, it makes no copy wrong: copies end when the response goes stale, which each
-// edge counts by its own clock. Whether the response was stale is judged by the group's time, which runs evenly only
-// during one life of one primary. So each life marks the log before its first op that is judged by time. What was
-// written before the mark may still be copied, whatever the time says.
+// A fill that replaces a stale response invalidates no copy: copies expire when the response goes stale, which each
+// edge counts by its own clock. Whether the response was stale is decided by the group's time, which runs evenly only
+// within one instance of one primary. So each instance marks the log before its first op that depends on time. What was
+// written before the mark may still be cached, whatever its age appears to be.
 import { isKvEntryKey } from '../../sharding/entry-key.ts';
 import type { Change, ChangeList } from './client-requests.ts';
 import type { Command } from './commands.ts';

@@ -1,8 +1,8 @@
-// The etag of a row says where it was written: view, logged time and place among the entry's items. So no two writes of
-// a group share one, and it gives the write's fencing token (fence). Rows from before the group's `timedEtags` command
-// keep the etag that they had, with the op in place of the time. A reborn shard, or a storage that was set back, reaches
-// the same ops again, so there is also a mark made from the group and the time of the write. A pair that was
-// handed over keeps the etag that it had.
+// The etag of a row encodes where it was written: view, logged time and index among the entry's items. So no two writes
+// of a group share one, and it gives the write's fencing token (fence). Rows from before the group's `timedEtags`
+// command keep the etag that they had, with the op instead of the time. A shard after a reset, or a storage that was
+// rolled back, reaches the same ops again, so there is also a mark made from the group and the time of the write. An
+// entry that was handed over keeps the etag that it had.
 //
 // Edges that know no timed etags take the time for an op that is too large: they give no token, not a low one.
 import { mixHash } from './digest.ts';
@@ -28,7 +28,7 @@ export function etagOf(
 ): string {
   if (carried !== undefined) return carried.etag;
   const when = timedFrom > 0 && op >= timedFrom ? writtenAt + etagLeadMs : op;
-  const place = `${view.toString(36)}-${when.toString(36)}-${item.toString(36)}`;
-  if (!groupId.startsWith(MARKS_ETAGS)) return place;
-  return `${place}-${mixHash(0, `${groupId} ${writtenAt}`).toString(36)}`;
+  const position = `${view.toString(36)}-${when.toString(36)}-${item.toString(36)}`;
+  if (!groupId.startsWith(MARKS_ETAGS)) return position;
+  return `${position}-${mixHash(0, `${groupId} ${writtenAt}`).toString(36)}`;
 }

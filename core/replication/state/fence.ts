@@ -1,14 +1,14 @@
 // Fencing tokens. A client that holds a lock gives its token to what the lock protects, which refuses each token that
 // is lower than one it has seen. So a client that was paused, and has lost the lock without knowing, does no harm.
 //
-// The token of a write is read from its etag: the logged time (or, in etags without it, the op), then the place among
+// The token of a write is read from its etag: the logged time (or, in etags without it, the op), then the index among
 // the entry's items. Logged time grows with every entry, so for a key the tokens only grow. It also follows the clock,
-// so they go on growing when a copy of the storage is put back. A lost group's time may have been ahead of the clock.
+// so they go on growing when a copy of the storage is restored. A lost group's time may have been ahead of the clock.
 // So the next group of the shard has a higher generation, which counts as much as 8 years. It is part of the group's
-// id, which the Directory stores before any member of the group exists.
+// id, which the Directory stores before any replica of the group exists.
 //
-// A group that takes pairs over uses up no generation. It has the highest one of its sources, and adds to the time in
-// its etags what that may lack. Carried pairs and results name the generation of the group that wrote them.
+// A group that takes entries over uses up no generation. It has the highest one of its sources, and adds to the time in
+// its etags what that may lack. Carried entries and results name the generation of the group that wrote them.
 import { MARKS_ETAGS } from './etag.ts';
 
 /** As many items as an entry may have (`entryItemsMax`). */

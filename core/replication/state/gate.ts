@@ -9,7 +9,7 @@ export interface Seal {
   readonly attempt: number;
   /** Attempts up to this one are cancelled, and their seals are refused for ever. */
   readonly lifted: number;
-  /** Other groups have opened in its place. */
+  /** Other groups have opened and replaced this one. */
   readonly isRetired?: true;
 }
 

@@ -1,4 +1,4 @@
-// The log's entries, the commands in them, and the place of a command.
+// The log's entries, the commands in them, and the position of a command.
 import type { Command } from './commands.ts';
 import type { Viewstamp } from './viewstamp.ts';
 
@@ -19,7 +19,7 @@ export interface LogEntry {
   readonly items: readonly LogItem[];
 }
 
-/** Where a command stands in the log: its entry, and its place among the entry's items. */
+/** The position of a command in the log: its entry, and its index among the entry's items. */
 export interface ApplyPoint {
   readonly stamp: Viewstamp;
   readonly item: number;

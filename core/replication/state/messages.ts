@@ -291,7 +291,7 @@ export type Refusal =
   | 'unknown-group'
   | 'unknown-member'
   | 'old-incarnation'
-  /** The receiver once logged another entry at the same place of this view. */
+  /** The receiver once logged another entry at the same position of this view. */
   | 'rolled-back'
   | 'old-view'
   | 'malformed'

@@ -44,11 +44,11 @@ export function truncateSuffix(step: Step, fromOp: number): void {
   const last = viewstampAt(state, store, fromOp - 1);
   assert(last !== undefined, () => `op ${fromOp - 1} is missing before a contradicted one`);
   for (let op = fromOp; op <= log.last.op; op++) {
-    const bytes = inTail(state, op)?.bytes ?? store.logPlaces(op, 1)[0]?.bytes ?? 0;
+    const bytes = inTail(state, op)?.bytes ?? store.logHeaders(op, 1)[0]?.bytes ?? 0;
     log.bytes -= bytes;
     if (bytes > INLINE_BYTES_MAX) expectUnusedChunks(step);
   }
-  log.lastT = inTail(state, last.op)?.entry.t ?? store.logPlaces(last.op, 1)[0]?.t ?? head.appliedT;
+  log.lastT = inTail(state, last.op)?.entry.t ?? store.logHeaders(last.op, 1)[0]?.t ?? head.appliedT;
   while ((log.tail.at(-1)?.entry.op ?? 0) >= fromOp) log.tail.pop();
   log.readmissions = log.readmissions.filter(({ op }) => op < fromOp);
   log.last = last;
@@ -69,7 +69,7 @@ export function viewstampAt(state: ReplicaState, store: ReplicaStore, op: number
 export function timeAt(state: ReplicaState, store: ReplicaStore, op: number): number | undefined {
   const { log } = state;
   if (op <= log.before.op || op > log.last.op) return undefined;
-  return op === log.last.op ? log.lastT : (inTail(state, op)?.entry.t ?? store.logPlaces(op, 1)[0]?.t);
+  return op === log.last.op ? log.lastT : (inTail(state, op)?.entry.t ?? store.logHeaders(op, 1)[0]?.t);
 }
 
 export function logEndOf({ log, view }: ReplicaState): LogEnd | undefined {

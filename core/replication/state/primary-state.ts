@@ -16,7 +16,7 @@ export interface PendingItem {
   readonly bytes: number;
   /** Callers that wait for the result. There are several if the request id came again meanwhile. */
   readonly clients: number[];
-  /** It has its place in the queue, and will meet no intent (transactions/held). */
+  /** The command was admitted to the queue, and will meet no intent (transactions/held.ts). */
   isCleared?: boolean;
 }
 

@@ -43,7 +43,7 @@ export interface Install {
   readonly source: number;
   id: string | null;
   at: Viewstamp | null;
-  /** The place up to which it is on the disk. */
+  /** The cursor up to which the snapshot is on the disk. */
   after: string | null;
   /** null: no question is on its way. */
   sentAt: number | null;

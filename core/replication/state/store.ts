@@ -13,7 +13,7 @@ import type { Viewstamp } from './viewstamp.ts';
 
 /** A row without its value: enough for conditions, expiry and eviction. */
 export interface RowHead extends RowAddress {
-  /** The op that wrote it, and its place among the op's items. Both make the etag. */
+  /** The op that wrote it, and its index among the op's items. Both make the etag. */
   readonly viewstamp: Viewstamp;
   readonly item: number;
   /** Purges and fills compare their age with this: a put's own viewstamp (or its `finish`), or a fill's token. */
@@ -188,7 +188,7 @@ export interface DurableHead extends AppliedHead {
 }
 
 /** A log entry without its items. */
-export interface LogPlace {
+export interface LogEntryHeader {
   readonly op: number;
   readonly view: number;
   readonly t: number;
@@ -224,8 +224,8 @@ export interface ReplicaStore {
   logEntries(fromOp: number, bytesMax: number): LogEntry[];
   /** The view of the entry at `op`; undefined if the log does not hold it. */
   viewAt(op: number): number | undefined;
-  /** Up to `limit` places of the log from `fromOp` on, in op order. */
-  logPlaces(fromOp: number, limit: number): LogPlace[];
+  /** Up to `limit` entry headers from `fromOp` on, in op order. */
+  logHeaders(fromOp: number, limit: number): LogEntryHeader[];
   /** What the storage takes, without free pages. */
   usedBytes(): number;
   hasChunk(hash: string): boolean;
@@ -234,8 +234,8 @@ export interface ReplicaStore {
   newestChunkAt(): number | null;
   /** Key-value rows with `expireAt <= t`, soonest first. */
   expired(t: number, limit: number): RowHead[];
-  /** The same after a place in the order of expiry, then key. */
-  expiredAfter(after: ExpiryPlace, t: number, limit: number): ExpiryPlace[];
+  /** The same after a cursor in the order of expiry, then key. */
+  expiredAfter(after: ExpiryCursor, t: number, limit: number): ExpiryCursor[];
   /** The least `expireAt > afterT` of any key-value row, or null. */
   nextExpiry(afterT: number): number | null;
   /**
@@ -244,7 +244,7 @@ export interface ReplicaStore {
    */
   expiredResponses(t: number, looked: number, limit: number): RowHead[];
   /**
-   * Up to `limit` rows after `cursor` (null: from the start), and the place where they end. New rows and removals do
+   * Up to `limit` rows after `cursor` (null: from the start), and the cursor where they end. New rows and removals do
    * not disturb the order.
    */
   rowsAfter(
@@ -252,8 +252,8 @@ export interface ReplicaStore {
     limit: number,
   ): { readonly rows: RowHead[]; readonly cursor: string | null };
   /**
-   * The state as writes that make it, in a fixed order over all tables: after the place `after` (null: from the
-   * start), at least one, then as many as fit in `bytesMax`. `to` is the place of the last; null = the end.
+   * The state as writes that make it, in a fixed order over all tables: after the cursor `after` (null: from the
+   * start), at least one, then as many as fit in `bytesMax`. `to` is the cursor of the last; null = the end.
    */
   snapshotPart(
     after: string | null,
@@ -279,7 +279,7 @@ export interface ReplicaStore {
   pairRowsAfter(after: string, limit: number): Row[];
 }
 
-export interface ExpiryPlace {
+export interface ExpiryCursor {
   readonly expireAt: number;
   readonly key: string;
 }

@@ -1,4 +1,4 @@
-// A viewstamp names a place in the group's history: the view that created an op, and the op's position in the log
+// A viewstamp names a point in the group's history: the view that created an op, and the op's position in the log
 // (Liskov & Cowling 2012, §4). An entry keeps its view for ever.
 
 export interface Viewstamp {

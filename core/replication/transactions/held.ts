@@ -6,7 +6,7 @@
 // an order that all edges share (core/transactions/transact), so no two wait for each other.
 import type { ClientAnswer } from '../state/client-requests.ts';
 import { type Command, type Prepare, writesOf } from '../state/commands.ts';
-import { appliedPlace } from '../state/place.ts';
+import { appliedPosition } from '../state/log-position.ts';
 import type { HeldCommand, PendingItem, PrimaryState } from '../state/primary-state.ts';
 import { reply, type Step } from '../state/step.ts';
 import { conflicts, hasIntents, intentId, intentsOf, type Lock, lockOf } from './intents.ts';
@@ -44,7 +44,7 @@ export function screenQueue(step: Step, primary: PrimaryState): boolean {
       admitted.push(pending);
       follow(locks, command);
     } else if (command.type === 'prepare' && !command.waits) {
-      const bookmark = appliedPlace(step.state);
+      const bookmark = appliedPosition(step.state);
       const result = { type: 'contended' } as const;
       drop(step, primary, pending, { type: 'result', result, bookmark, limitMs: 0 });
     } else {

@@ -1,6 +1,7 @@
-// How a new primary gets the best log of its majority. It asks for what follows the place where the two logs should
-// agree, and takes each batch in like a backup takes a prepare. A batch counts only while its source still promises
-// this view: until then only this primary could change the source's log, so it stands still.
+// Log catch-up during a view change (failover): the new primary pulls the best log of its majority. It requests what
+// follows the position where the two logs should agree, and accepts each batch as a backup accepts a prepare. A batch
+// counts only while its source still promises this view: until then only this primary could change the source's log, so
+// it stands still.
 import { takeEntries, whereLogsMeet } from '../backup/backup.ts';
 import { beginInstall, handleFetchedForInstall } from '../recovery/install.ts';
 import { CHUNKS_AT_ONCE, storeChunk } from '../state/body-chunks.ts';

@@ -1,7 +1,7 @@
-// What a member tells those who watch key-value pairs: the pairs that the log names since the place that the watcher
-// knows, as they are after the last applied op. Every member applies the same ops in the same order, so any of them can
-// answer, and one that lags only answers later. If the log no longer reaches back far enough, or is another log than
-// the watcher knows, it must read everything again (`isReset`).
+// Computes what a replica sends to watchers of key-value entries: the entries that the log mentions since the watcher's
+// position, as of the last applied op. Every replica applies the same ops in the same order, so any of them can reply,
+// and one that lags only replies later. If the log does not reach back far enough, or is not the log that the watcher
+// knows, the watcher must read everything again (`isReset`).
 
 import { isKvEntryKey, isPairUnder, nameOf } from '../../sharding/entry-key.ts';
 import type { Command } from '../state/commands.ts';
@@ -9,9 +9,9 @@ import { etagOf } from '../state/etag.ts';
 import { isClosed } from '../state/gate.ts';
 import { isAdmitted } from '../state/incarnations.ts';
 import type { LogEntry } from '../state/log-entry.ts';
+import { appliedPosition, type LogPosition, markOf, positionOf } from '../state/log-position.ts';
 import { readLog, timeAt, viewstampAt } from '../state/op-log.ts';
 import { readRows } from '../state/overlay.ts';
-import { appliedPlace, markOf, type Place, placeOf } from '../state/place.ts';
 import type { ReplicaState } from '../state/replica-state.ts';
 import { bodyBytes } from '../state/sizes.ts';
 import type { ReplicaStore } from '../state/store.ts';
@@ -33,8 +33,8 @@ export interface WatchQuestion {
   /** Namespace and group (core/sharding/entry-key). */
   readonly room: string;
   readonly prefix: string;
-  /** The watcher knows the state up to here; null = it knows no place in this log. */
-  readonly since: Place | null;
+  /** The watcher knows the state up to here; null = it knows no position in this log. */
+  readonly since: LogPosition | null;
   /** The watcher has seen pairs as they were after this op, so an older state would be no answer. */
   readonly atLeast: number;
 }
@@ -43,7 +43,7 @@ export interface WatchQuestion {
 export interface OpenQuestion {
   readonly question: WatchQuestion;
   /** Nothing that the log names up to here concerns the watcher. `ChangeLook` moves it on. At first: `since`. */
-  lookedUpTo: Place | null;
+  lookedUpTo: LogPosition | null;
   /** Set while the pairs that purges have removed are looked for. Then the member must look again by itself. */
   scan?: Scan | undefined;
 }
@@ -70,9 +70,9 @@ export type WatchedPair = PairNow & { readonly changedAt: number };
 
 export interface Changes {
   /** As in the question. */
-  readonly since: Place | null;
+  readonly since: LogPosition | null;
   /** All that the log names up to here is told. */
-  readonly at: Place;
+  readonly at: LogPosition;
   /** The pairs are told as they were after this op. */
   readonly shows: number;
   readonly isReset: boolean;
@@ -95,7 +95,7 @@ interface Named {
   /** With the last op that names each. */
   readonly keys: ReadonlyMap<string, number>;
   readonly purges: Extract<Command, { type: 'purge' }>['selector'][];
-  readonly upTo: Place;
+  readonly upTo: LogPosition;
 }
 
 /**
@@ -123,7 +123,7 @@ export class ChangeLook {
     if (isClosed({ state: this.#state, store: this.#store })) return null;
     const reset: Changes = {
       since,
-      at: appliedPlace(this.#state),
+      at: appliedPosition(this.#state),
       shows: head.applied,
       isReset: true,
       pairs: [],
@@ -161,8 +161,8 @@ export class ChangeLook {
     };
   }
 
-  /** Whether this log has the place, and not merely another entry of the same view and op. */
-  #isInLog({ view, op, mark }: Place): boolean {
+  /** Whether this log has the position, and not merely another entry of the same view and op. */
+  #isInLog({ view, op, mark }: LogPosition): boolean {
     const { head } = this.#state;
     if (viewstampAt(this.#state, this.#store, op)?.view !== view) return false;
     // Code that makes no marks has seen no op since `timedFrom`, unless it was one of another log.
@@ -171,7 +171,7 @@ export class ChangeLook {
     return op === 0 || (t !== undefined && markOf(t) === mark);
   }
 
-  #scanOn(scan: Scan, { room, prefix }: WatchQuestion, from: Place): void {
+  #scanOn(scan: Scan, { room, prefix }: WatchQuestion, from: LogPosition): void {
     const { named, after } = scan;
     const id = JSON.stringify([room, prefix, from.op, named.upTo.op, after]);
     const part =
@@ -182,7 +182,7 @@ export class ChangeLook {
     scan.after = part.after;
   }
 
-  #namedSince(since: Place): Named {
+  #namedSince(since: LogPosition): Named {
     const seen = this.#named.get(since.op);
     if (seen !== undefined) return seen;
     const state = this.#state;
@@ -196,7 +196,7 @@ export class ChangeLook {
       for (const entry of readLog(state, store, upTo.op + 1, LOG_PART_BYTES)) {
         if (entry.op > applied || keys.size >= watchedPairsMax) break;
         noteNames(entry, keys, purges);
-        upTo = placeOf(entry);
+        upTo = positionOf(entry);
       }
       bytes += LOG_PART_BYTES;
     }

@@ -1,26 +1,26 @@
-// How far a watcher is in each group's log. It asks all members of a group the same question, so that it hears of a
-// change whichever member is alive, and takes the first answer. Pairs are told as they are after some op, so the watcher
-// knows a whole state only where everything that the log names up to that op has been told too. Only such places become
-// bookmarks.
+// Tracks a watcher's position in each group's log. The watcher sends the same query to all replicas of a group, so that
+// it learns of a change whichever replica is alive, and takes the first reply. Entries are reported as of some op, so
+// the watcher knows a complete state only once everything that the log mentions up to that op has been reported too.
+// Only such positions become bookmarks.
 import type { Bookmark } from '../client/bookmark.ts';
-import { type Place, samePlace } from '../state/place.ts';
+import { type LogPosition, samePosition } from '../state/log-position.ts';
 import type { Changes, WatchedPair, WatchQuestion } from './changes.ts';
 
 type Answer<Pair> = Omit<Changes, 'pairs'> & { readonly pairs: readonly Pair[] };
 
 interface Progress {
-  /** All that the log names up to here was told; null = no place is known. */
-  reached: Place | null;
+  /** Everything that the log mentions up to here was reported; null if no position is known. */
+  reached: LogPosition | null;
   /** The newest op whose state was shown. */
   shown: number;
 }
 
 export class WatchProgress {
-  readonly #places: ReadonlyMap<string, Progress>;
+  readonly #progress: ReadonlyMap<string, Progress>;
 
   /** `known` may lack groups, or name others. */
   constructor(groupIds: readonly string[], known: Bookmark) {
-    this.#places = new Map(
+    this.#progress = new Map(
       groupIds.map((groupId) => {
         const reached = known[groupId] ?? null;
         return [groupId, { reached, shown: reached?.op ?? 0 }];
@@ -30,7 +30,7 @@ export class WatchProgress {
 
   /** The next question for any member of the group. */
   question(groupId: string): Pick<WatchQuestion, 'since' | 'atLeast'> {
-    const { reached, shown } = this.#placeOf(groupId);
+    const { reached, shown } = this.#progressOf(groupId);
     return { since: reached, atLeast: shown };
   }
 
@@ -39,34 +39,34 @@ export class WatchProgress {
     groupId: string,
     { since, at, shows, isReset, pairs }: Answer<Pair>,
   ): readonly Pair[] | null {
-    const place = this.#placeOf(groupId);
-    const { reached, shown } = place;
+    const progress = this.#progressOf(groupId);
+    const { reached, shown } = progress;
     if (isReset) {
-      const isAsked = reached === null || since === null ? reached === since : samePlace(reached, since);
+      const isAsked = reached === null || since === null ? reached === since : samePosition(reached, since);
       if (!isAsked) return null;
     } else if (reached === null || since === null || since.op > reached.op || at.op <= reached.op) {
       return null;
     } else if (shows < shown) {
       return null;
     }
-    place.reached = at;
-    place.shown = shows;
+    progress.reached = at;
+    progress.shown = shows;
     return isReset ? [] : pairs.filter(({ changedAt }) => changedAt > (reached?.op ?? 0));
   }
 
   /** null: some group has told only a part of what it shows. O(groups). */
   bookmark(): Bookmark | null {
-    const stamps: [string, Place][] = [];
-    for (const [groupId, { reached, shown }] of this.#places) {
+    const stamps: [string, LogPosition][] = [];
+    for (const [groupId, { reached, shown }] of this.#progress) {
       if (reached === null || reached.op < shown) return null;
       stamps.push([groupId, reached]);
     }
     return Object.fromEntries(stamps);
   }
 
-  #placeOf(groupId: string): Progress {
-    const place = this.#places.get(groupId);
-    if (place === undefined) throw new Error(`The watch does not cover the group ${groupId}`);
-    return place;
+  #progressOf(groupId: string): Progress {
+    const progress = this.#progress.get(groupId);
+    if (progress === undefined) throw new Error(`The watch does not cover the group ${groupId}`);
+    return progress;
   }
 }

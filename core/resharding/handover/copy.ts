@@ -1,5 +1,6 @@
-// Carries pages from the sources to the targets. The targets' logs know how far it has come, so a new driver asks them.
-// A page is read once for all targets that stand at the same place. They part only if a driver ends between their takes.
+// Copies pages of entries from the source groups to the target groups. The targets log their progress, so a new driver
+// resumes from there. A page is read once for all targets at the same position. They diverge only if a driver stops
+// between their `take` commands.
 import { NO_INTAKE } from '../../replication/apply/apply-handover.ts';
 import { chunksOf } from '../../replication/state/body-chunks.ts';
 import type { FeedAnswer } from '../../replication/state/client-requests.ts';
@@ -110,7 +111,7 @@ export class Copy {
     for (let open = feed.heirs; open.length > 0; ) {
       const startedAt = yield* now();
       if (startedAt >= goal.until || this.#calls >= goal.callsMax) return { type: 'unfinished' };
-      const ends = yield* all(byPlace(open).map((heirs) => this.#carryPage(feed, heirs, goal)));
+      const ends = yield* all(groupByPosition(open).map((heirs) => this.#carryPage(feed, heirs, goal)));
       const stopped = ends.find((end) => end !== null);
       if (stopped !== undefined) return stopped;
       open = open.filter((heir) => !isThere(heir));
@@ -198,11 +199,11 @@ export class Copy {
   }
 }
 
-function byPlace(heirs: readonly Heir[]): Heir[][] {
-  const places = new Map<string, Heir[]>();
+function groupByPosition(heirs: readonly Heir[]): Heir[][] {
+  const positions = new Map<string, Heir[]>();
   for (const heir of heirs) {
-    const place = `${heir.intake.pages} ${heir.intake.cursor}`;
-    places.set(place, [...(places.get(place) ?? []), heir]);
+    const position = `${heir.intake.pages} ${heir.intake.cursor}`;
+    positions.set(position, [...(positions.get(position) ?? []), heir]);
   }
-  return [...places.values()];
+  return [...positions.values()];
 }

@@ -37,9 +37,14 @@ export function cacheRegions({ cache, regions }: ShardsOfState): readonly Region
 /** The map of a deployment that has stored nothing. The groups for responses come after those for key-value data. */
 export function firstMap(layout: ShardsOfState, epoch: number, randomId: () => string): ShardMap {
   const { count, regions, cache } = layout;
-  const groups = (first: number, many: number, places: readonly string[], holds?: EntryKind): ShardGroup[] =>
+  const groups = (
+    first: number,
+    many: number,
+    replicaRegions: readonly string[],
+    holds?: EntryKind,
+  ): ShardGroup[] =>
     Array.from({ length: many }, (_, index) =>
-      createGroup(first + index, newGroupId(randomId(), null), places, holds),
+      createGroup(first + index, newGroupId(randomId(), null), replicaRegions, holds),
     );
   const slots = targetSlotMap(count);
   if (cache === undefined) return { epoch, slots, groups: groups(0, count, regions) };

@@ -10,7 +10,10 @@ export interface ShardMember {
 }
 
 export interface ShardGroup extends Holder {
-  /** Its place in the map. That of a cache group changes with the number of groups before it; `groupId` never does. */
+  /**
+   * The group's index in the map. That of a cache group changes with the number of groups before it; `groupId` never
+   * does.
+   */
   readonly shard: number;
   readonly groupId: string;
   readonly members: readonly ShardMember[];

@@ -286,9 +286,9 @@ function cacheStep(
 /** An only copy that is set back must not forget the `cede`, just as it must not forget a purge. */
 function afterCeding(map: ShardMap, ceded: readonly Ceded[], nowMs: number): ShardMap {
   const groups = map.groups.map((group) => {
-    const place = ceded.find(({ groupId }) => groupId === group.groupId)?.place;
-    const isNews = place !== undefined && (!group.newestPurge || isNewer(place, group.newestPurge));
-    return isNews && isOnlyCopyOfResponses(group) ? { ...group, newestPurge: place } : group;
+    const position = ceded.find(({ groupId }) => groupId === group.groupId)?.place;
+    const isNews = position !== undefined && (!group.newestPurge || isNewer(position, group.newestPurge));
+    return isNews && isOnlyCopyOfResponses(group) ? { ...group, newestPurge: position } : group;
   });
   return withFormerBound({ ...map, groups }, Math.max(0, ...ceded.map(({ limitMs }) => limitMs)), nowMs);
 }

@@ -1,4 +1,4 @@
-// The configuration: an editor with its difference in place, what a change would do, and the history.
+// The Configuration view: an editor with an inline diff, a preview of the change, and the history.
 
 import type { ConfigVersion } from '../../../core/api/config.ts';
 import { config } from '../../api/feeds.ts';

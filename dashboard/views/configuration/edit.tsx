@@ -13,7 +13,7 @@ import { useAction } from '../../parts/use-action.ts';
 import { count } from '../../words/numbers.ts';
 import { Editor, type Mistake } from './editor.tsx';
 import { FieldHelp } from './field-help.tsx';
-import { lineAt, offsetOf } from './field-place.ts';
+import { lineAt, offsetOf } from './field-position.ts';
 import { movedKeys } from './moved-keys.ts';
 import { withField } from './possible-fields.ts';
 import { type Draft, useDraft } from './use-draft.ts';
@@ -61,7 +61,7 @@ export function Edit({ current, children }: EditProps) {
         {mayChange && <FieldHelp text={draft.text} offset={caret} onAdd={add} />}
       </Section>
       <div class="stack">
-        {mayChange && <Pending draft={draft} onPlace={(path) => choose(offsetOf(draft.text, path))} />}
+        {mayChange && <Pending draft={draft} onLocate={(path) => choose(offsetOf(draft.text, path))} />}
         {children}
       </div>
     </div>
@@ -111,11 +111,11 @@ function Conflict({ draft, newer }: { readonly draft: Draft; readonly newer: Con
 
 interface PendingProps {
   readonly draft: Draft;
-  readonly onPlace: (path: string) => void;
+  readonly onLocate: (path: string) => void;
 }
 
 /** The consequences come before the button, so that nobody sees it without them. */
-function Pending({ draft, onPlace }: PendingProps) {
+function Pending({ draft, onLocate }: PendingProps) {
   const action = useAction();
   const [applied, setApplied] = useState<number | null>(null);
   const { base, tried, isChanged, newer } = draft;
@@ -128,7 +128,7 @@ function Pending({ draft, onPlace }: PendingProps) {
     <Section title="Pending changes" note={noteOf(draft)} class="apply">
       {isChanged && tried instanceof ApiError && <p class="bad">{tried.message}</p>}
       {isChanged && tried !== null && !(tried instanceof ApiError) && (
-        <Preview tried={tried} onPlace={onPlace} />
+        <Preview tried={tried} onLocate={onLocate} />
       )}
       <div class="form">
         <button
@@ -153,13 +153,13 @@ function Pending({ draft, onPlace }: PendingProps) {
   );
 }
 
-function Preview({ tried, onPlace }: { readonly tried: DryRun; readonly onPlace: (path: string) => void }) {
+function Preview({ tried, onLocate }: { readonly tried: DryRun; readonly onLocate: (path: string) => void }) {
   if (!tried.valid) {
     return (
       <ul class="changes">
         {tried.errors.map(({ path, message }) => (
           <li key={path + message}>
-            <button type="button" class="plain code" onClick={() => onPlace(path)}>
+            <button type="button" class="plain code" onClick={() => onLocate(path)}>
               {path === '' ? 'the document' : path}
             </button>{' '}
             <span class="bad">{message}</span>

@@ -1,5 +1,5 @@
-// A text field for the document that shows its difference to the version in use in place: new lines are marked, and what they
-// replaced stands behind them. Mistakes stand behind their lines too.
+// A text field for the document with an inline diff against the version in use: new lines are marked and followed by
+// what they replaced. Errors follow their lines too.
 import type { RefObject } from 'preact';
 import { useMemo } from 'preact/hooks';
 import { type LineChange, lineChanges } from './line-diff.ts';

@@ -31,7 +31,7 @@ export function lineChanges(before: readonly string[], after: readonly string[])
   });
 }
 
-/** Each new line takes the place of one old line; what is left over of the old ones stays with the last. */
+/** Each new line replaces one old line; the remaining old lines are attached to the last. */
 function paired(removed: readonly string[], first: number, added: number): LineChange[] {
   if (added === 0) return [{ line: first - 1, isNew: false, removed }];
   return Array.from({ length: added }, (_, index) => ({

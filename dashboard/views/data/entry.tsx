@@ -81,7 +81,7 @@ export function EditEntry({ scope, name, onChange }: EntryProps & { readonly nam
   const [loaded, setLoaded] = useState<Loaded | null>(null);
   const [fields, setFields] = useState(NEW_ENTRY.fields);
   const [isSaved, setSaved] = useState(false);
-  const place = useRef<HTMLDivElement>(null);
+  const factsRef = useRef<HTMLDivElement>(null);
   const read = async () => {
     const entry = await action.run(() => api.entry(namespace, name, group));
     if (entry === null) return;
@@ -91,7 +91,7 @@ export function EditEntry({ scope, name, onChange }: EntryProps & { readonly nam
   };
   useEffect(() => void read(), []);
   // The key may have been chosen far down a long list.
-  useEffect(() => place.current?.scrollIntoView({ block: 'nearest' }), [loaded === null]);
+  useEffect(() => factsRef.current?.scrollIntoView({ block: 'nearest' }), [loaded === null]);
   const title = <span class="code">{plain(name)}</span>;
   if (loaded === null) return <Section title={title} error={action.error} />;
 
@@ -120,7 +120,7 @@ export function EditEntry({ scope, name, onChange }: EntryProps & { readonly nam
         </a>
       }
     >
-      <div ref={place}>
+      <div ref={factsRef}>
         <Facts loaded={loaded} />
       </div>
       <form class="entry" onSubmit={(event) => void save(event)}>

@@ -80,7 +80,7 @@ function passedOver(
   candidates: readonly ExplainedCandidate[],
   chosen: string | null,
 ): readonly ExplainedCandidate[] {
-  const place = candidates.findIndex(({ backend }) => backend === chosen);
-  const before = place < 0 ? candidates : candidates.slice(0, place);
+  const chosenIndex = candidates.findIndex(({ backend }) => backend === chosen);
+  const before = chosenIndex < 0 ? candidates : candidates.slice(0, chosenIndex);
   return before.filter(({ accepted }) => !accepted).slice(0, PASSED_SHOWN);
 }

@@ -5,7 +5,7 @@ import { type PreviewedPool, sharesOf } from '../../../core/load-balancing/selec
 import { buildHashRing } from '../../../core/sharding/hash-ring.ts';
 
 /** Marks around a ring. */
-export const PLACES = 240;
+export const RING_MARKS = 240;
 
 /** What a document leaves out; core/config says the same. */
 export const DEFAULTS = {
@@ -40,13 +40,13 @@ export function keyShares(
   });
 }
 
-/** The backend that owns each place of the ring; null where none takes requests. */
+/** The backend that owns each mark of the ring; null where none takes requests. */
 export function ownersOf(pool: PoolDocument, shares: ReadonlyMap<string, number>): (string | null)[] {
   const { maxShare, hashSeed } = strategyOf(pool);
   const members = (pool.backends ?? []).map(withDefaults).filter(({ id }) => shares.has(id));
   const ring = buildHashRing(members, { maxShare, seed: hashSeed });
-  return Array.from({ length: PLACES }, (_, place) => {
-    const owner = ring.locate(Math.floor(((place + 0.5) / PLACES) * 2 ** 32));
+  return Array.from({ length: RING_MARKS }, (_, mark) => {
+    const owner = ring.locate(Math.floor(((mark + 0.5) / RING_MARKS) * 2 ** 32));
     return members[owner]?.id ?? null;
   });
 }

@@ -1,9 +1,10 @@
-// The hash ring of a pool, once for each backend: the places that it owns, gains (longer marks) and loses (shorter ones).
+// The hash ring of a pool, once for each backend: the segments that it owns, gains (longer marks) and loses (shorter
+// ones).
 import { useMemo } from 'preact/hooks';
 import type { PoolDocument } from '../../../core/config/schema/schema.ts';
 import { linkTo } from '../../browser/route.ts';
 import { percent } from '../../words/numbers.ts';
-import { ownersOf, PLACES } from './key-shares.ts';
+import { ownersOf, RING_MARKS } from './key-shares.ts';
 
 const CENTRE = 100;
 const EDGE = 96;
@@ -74,9 +75,9 @@ function marks(
   after: readonly (string | null)[],
 ): string {
   let path = '';
-  for (let place = 0; place < PLACES; place++) {
-    if (kindOf(before[place] === id, after[place] === id) !== kind) continue;
-    const angle = (2 * Math.PI * (place + 0.5)) / PLACES;
+  for (let mark = 0; mark < RING_MARKS; mark++) {
+    if (kindOf(before[mark] === id, after[mark] === id) !== kind) continue;
+    const angle = (2 * Math.PI * (mark + 0.5)) / RING_MARKS;
     const at = (radius: number) =>
       `${(CENTRE + radius * Math.sin(angle)).toFixed(1)} ${(CENTRE - radius * Math.cos(angle)).toFixed(1)}`;
     path += `M${at(INNER[kind])}L${at(EDGE)}`;

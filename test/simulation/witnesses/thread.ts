@@ -1,4 +1,4 @@
-// Plays seeds in a thread of its own, so that a mutant can take the place of the code.
+// Runs seeds in a separate thread, so that a mutant can replace the code.
 import { parentPort, workerData } from 'node:worker_threads';
 import type { Mutant } from '../../../tools/simulate/mutants/mutant.ts';
 import { plant } from '../../../tools/simulate/mutants/plant.ts';

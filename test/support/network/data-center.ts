@@ -1,8 +1,8 @@
-// One data center of the stand-in: the place of an edge, with three servers. Clients come to the door, the Worker's
-// fetches and sockets leave by the second, its `caches` are the third.
+// One data center of the Cloudflare emulator, which hosts one edge. It has three servers: one for clients (`door`), one
+// for the Worker's fetches and sockets (`outbound`), and one for the Cache API (`caches`).
 import { answerCaches } from './answer-caches.ts';
 import { answerFetch, joinSocket, joinWebSocket, type Surroundings } from './answer-fetch.ts';
-import { answerClient, joinClient, type Place } from './front-door.ts';
+import { answerClient, type GeoLocation, joinClient } from './front-door.ts';
 import { listen } from './listen.ts';
 import type { Cache } from './stored-response.ts';
 
@@ -16,7 +16,7 @@ export interface DataCenter {
   forgetResponses(): void;
 }
 
-const PLACES: readonly Place[] = [
+const LOCATIONS: readonly GeoLocation[] = [
   { colo: 'AMS', country: 'NL', continent: 'EU', latitude: '52.37', longitude: '4.90' },
   { colo: 'NRT', country: 'JP', continent: 'AS', latitude: '35.68', longitude: '139.69' },
   { colo: 'IAD', country: 'US', continent: 'NA', latitude: '38.94', longitude: '-77.46' },
@@ -27,17 +27,17 @@ export async function openDataCenter(
   edge: number,
   shared: Pick<Surroundings, 'behaviour' | 'names' | 'tell'>,
 ): Promise<DataCenter> {
-  const place = PLACES[edge];
-  if (!place) throw new Error(`There is no data center for edge ${edge}`);
+  const location = LOCATIONS[edge];
+  if (!location) throw new Error(`There is no data center for edge ${edge}`);
   const workersCaches: Cache = new Map();
   const surroundings: Surroundings = { ...shared, ownZone: new Map(), otherZones: new Map() };
   let workerPort = 0;
 
   const door = await listen((request, response) =>
-    answerClient({ ...shared.behaviour, place, workerPort }, request, response),
+    answerClient({ ...shared.behaviour, location, workerPort }, request, response),
   );
   door.server.on('upgrade', (request, socket, first) => {
-    void joinClient({ ...shared.behaviour, place, workerPort }, request, socket, first);
+    void joinClient({ ...shared.behaviour, location, workerPort }, request, socket, first);
   });
   const outbound = await listen((request, response) => answerFetch(surroundings, request, response));
   outbound.server.on('upgrade', (request, socket, first) => {

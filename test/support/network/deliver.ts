@@ -1,4 +1,5 @@
-// The only place where the stand-in opens connections: to servers at 127.0.0.1, whatever a message names.
+// Opens all outgoing connections of the Cloudflare emulator. They go to servers at 127.0.0.1, whatever host a message
+// names.
 import { Agent, request as httpRequest, type IncomingMessage, type ServerResponse } from 'node:http';
 import { connect } from 'node:net';
 import type { Duplex } from 'node:stream';

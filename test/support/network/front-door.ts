@@ -11,7 +11,7 @@ import type { Behaviour } from './orders.ts';
 import { PlatformError } from './platform-error.ts';
 import { CF_FIELD, CLIENT_FIELD, SCHEME_FIELD, withoutSideFields } from './side-fields.ts';
 
-export interface Place {
+export interface GeoLocation {
   readonly colo: string;
   readonly country: string;
   readonly continent: string;
@@ -21,7 +21,7 @@ export interface Place {
 }
 
 interface Door extends Pick<Behaviour, 'scheme' | 'normalizesUrls'> {
-  readonly place: Place;
+  readonly location: GeoLocation;
   readonly workerPort: number;
 }
 
@@ -87,13 +87,13 @@ const isBodiless = ({ method }: IncomingMessage, status: number) =>
   method === 'HEAD' || status === 204 || status === 304;
 
 /** fundamentals/reference/http-headers; workers/runtime-apis/request for `cf`. */
-function fieldsForWorker({ place, scheme }: Door, request: IncomingMessage): FieldLine[] {
+function fieldsForWorker({ location, scheme }: Door, request: IncomingMessage): FieldLine[] {
   const received = linesOf(request);
   const { ip = '127.0.0.1', ...from } = JSON.parse(fieldValue(received, CLIENT_FIELD) ?? '{}') as Partial<
-    Place & { readonly ip: string }
+    GeoLocation & { readonly ip: string }
   >;
   const cf = {
-    ...place,
+    ...location,
     ...from,
     httpProtocol: 'HTTP/1.1',
     clientAcceptEncoding: fieldValue(received, 'accept-encoding') ?? '',

@@ -81,17 +81,17 @@ describe('the most requested names', () => {
     );
   });
 
-  it('stay true when several places join what they have told in part', () => {
+  it('keep correct bounds when the top lists of several sources are merged', () => {
     fc.assert(
       fc.property(
         fc.array(fc.array(ask, { maxLength: 60, size: 'max' }), { maxLength: 8, size: 'max' }),
         fc.nat(9),
-        (places, told) => {
+        (sources, told) => {
           const all = new HeavyHitters(NAMES_MAX);
-          for (const asks of places) all.join(counted(asks).top(told));
+          for (const asks of sources) all.join(counted(asks).top(told));
           const joined = all.top(Number.POSITIVE_INFINITY);
           expect(joined.names.length).toBeLessThanOrEqual(NAMES_MAX);
-          expectTrue(joined, places.flat());
+          expectTrue(joined, sources.flat());
         },
       ),
       { seed: 1 },

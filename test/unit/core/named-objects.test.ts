@@ -27,7 +27,7 @@ describe('homeOf', () => {
 });
 
 describe('an object that is named', () => {
-  it('is hinted to its place', () => {
+  it('gets the hint of its location', () => {
     expect(singleObject(namespace, 'directory', 'weur')).toEqual({ name: 'directory', locationHint: 'weur' });
     expect(healthMonitor(namespace, 'web', 'apac')).toEqual({ name: 'web/apac', locationHint: 'apac' });
     expect(healthMonitor(namespace, 'web', 'default')).toEqual({ name: 'web/default' });

@@ -58,10 +58,10 @@ function lab(rgb: Vector): Vector {
 describe.each([
   ['light', 1],
   ['dark', 2],
-])('in the %s theme', (_, place) => {
+])('in the %s theme', (_, themeIndex) => {
   const colours = (name: string) =>
     [...tokens.matchAll(new RegExp(`--${name}: light-dark\\(#(\\w+), #(\\w+)\\)`, 'g'))].map((match) =>
-      [...Buffer.from(match[place] ?? '', 'hex')]
+      [...Buffer.from(match[themeIndex] ?? '', 'hex')]
         .map((byte) => byte / 255)
         .map((c) => (c <= 0.04045 ? c / 12.92 : ((c + 0.055) / 1.055) ** 2.4)),
     );

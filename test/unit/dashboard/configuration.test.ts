@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { formatPath } from '../../../core/config/schema/field-error.ts';
 import { configSchema } from '../../../core/config/schema/schema.ts';
-import { lineAt, offsetOf, parsePath } from '../../../dashboard/views/configuration/field-place.ts';
+import { lineAt, offsetOf, parsePath } from '../../../dashboard/views/configuration/field-position.ts';
 import { lineChanges } from '../../../dashboard/views/configuration/line-diff.ts';
 import { movedKeys } from '../../../dashboard/views/configuration/moved-keys.ts';
 import {

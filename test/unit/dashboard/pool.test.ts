@@ -2,7 +2,13 @@
 import { describe, expect, it } from 'vitest';
 import { type PoolDocument, poolSchema } from '../../../core/config/schema/schema.ts';
 import { actionsFor, consequenceOf } from '../../../dashboard/views/pools/consequences.ts';
-import { DEFAULTS, gains, keyShares, ownersOf, PLACES } from '../../../dashboard/views/pools/key-shares.ts';
+import {
+  DEFAULTS,
+  gains,
+  keyShares,
+  ownersOf,
+  RING_MARKS,
+} from '../../../dashboard/views/pools/key-shares.ts';
 import { barScale, trafficShares } from '../../../dashboard/views/pools/traffic-shares.ts';
 import { NARROW } from '../../../dashboard/words/numbers.ts';
 
@@ -28,8 +34,8 @@ describe('the shares of the keys', () => {
     expect(moved.reduce((sum, { share }) => sum + share, 0)).toBeCloseTo(before.get('b') ?? 0);
     const ownersBefore = ownersOf(pool, before);
     const ownersAfter = ownersOf(pool, drained);
-    expect(ownersBefore).toHaveLength(PLACES);
-    expect(ownersBefore.filter((owner, place) => owner !== 'b' && owner !== ownersAfter[place])).toEqual([]);
+    expect(ownersBefore).toHaveLength(RING_MARKS);
+    expect(ownersBefore.filter((owner, index) => owner !== 'b' && owner !== ownersAfter[index])).toEqual([]);
   });
 
   it('are empty where no backend takes requests', () => {

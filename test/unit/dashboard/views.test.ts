@@ -238,7 +238,7 @@ describe('shards', () => {
     bytes: 0,
   });
 
-  it('show regions only where they are places', () => {
+  it('show regions only where they are real locations', () => {
     const members = ['enam', 'weur', 'weur'].map((region, i) => ({
       ...member('normal'),
       id: `m${i}`,

@@ -14,13 +14,13 @@ const poolOf = (name: string) => ({
   backends: ['a', 'b'].map((id) => ({ id, url: `https://${id}.${name}.example`, maxInFlight: 10 })),
 });
 
-/** A complete configuration with the fragment in the place that its first field implies. */
+/** A complete configuration with the fragment at the level that its first field implies. */
 function around(fragment: object): object {
   const [first = ''] = Object.keys(fragment);
-  const place = TOP_FIELDS.includes(first) ? 'top' : ROUTE_FIELDS.includes(first) ? 'route' : 'pool';
-  const at = (wanted: string) => (place === wanted ? fragment : {});
+  const level = TOP_FIELDS.includes(first) ? 'top' : ROUTE_FIELDS.includes(first) ? 'route' : 'pool';
+  const at = (wanted: string) => (level === wanted ? fragment : {});
   const target = 'respond' in fragment ? {} : { pool: 'app' };
-  const cache = place === 'top' ? { cache: { enabled: true } } : {};
+  const cache = level === 'top' ? { cache: { enabled: true } } : {};
   return {
     pools: {
       ...Object.fromEntries(POOL_NAMES.map((name) => [name, poolOf(name)])),

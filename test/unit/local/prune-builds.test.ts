@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { IN_USE_MS, KEPT_MIN, noteUse, pruneBuilds } from '../../../local/bundle/build-place.ts';
+import { IN_USE_MS, KEPT_MIN, noteUse, pruneBuilds } from '../../../local/bundle/build-location.ts';
 
 const NOW = Date.UTC(2026, 0, 1);
 const NAMES = Array.from({ length: 2 * KEPT_MIN }, (_, i) => `build-${10 + i}`);

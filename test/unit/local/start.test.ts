@@ -6,7 +6,7 @@ import { gzipSync } from 'node:zlib';
 import { afterAll, describe, expect, it } from 'vitest';
 import { unstable_readConfig } from 'wrangler';
 import { parseConfig } from '../../../core/config/validate/parse-config.ts';
-import { buildPlace, linkProject } from '../../../local/bundle/build-place.ts';
+import { buildLocation, linkProject } from '../../../local/bundle/build-location.ts';
 import { readWranglerConfig } from '../../../local/bundle/wrangler-config.ts';
 import { documentDigest } from '../../../local/start/adopt-config.ts';
 import { demoConfig, isDemoConfig } from '../../../local/start/demo-config.ts';
@@ -239,11 +239,14 @@ describe('a repository that cannot be written', () => {
     const spare = join(folder, 'spare');
     for (const path of ['worker', '.git']) mkdirSync(join(clone, path), { recursive: true });
     writeFileSync(join(clone, 'wrangler.toml'), 'name = "x"');
-    expect(buildPlace(clone, spare)).toEqual({ builds: join(clone, '.roundel/build'), isOwnProject: true });
+    expect(buildLocation(clone, spare)).toEqual({
+      builds: join(clone, '.roundel/build'),
+      isOwnProject: true,
+    });
     // A file in the way keeps any user from writing, root too.
     rmSync(join(clone, '.roundel'), { recursive: true });
     writeFileSync(join(clone, '.roundel'), '');
-    expect(buildPlace(clone, spare)).toEqual({ builds: join(spare, 'build'), isOwnProject: false });
+    expect(buildLocation(clone, spare)).toEqual({ builds: join(spare, 'build'), isOwnProject: false });
 
     linkProject(clone, join(spare, 'project'));
     expect(readdirSync(join(spare, 'project')).sort()).toEqual(['worker', 'wrangler.toml']);

@@ -43,14 +43,14 @@ interface ReplayedPool {
 function replayedPool(config: Pool, random: Random): ReplayedPool {
   const { backends, strategy, overprovisioning } = config;
   const { type, maxShare, hashSeed, boundedLoad } = strategy;
-  const placed = backends.map(({ id, weight, priority, region }) => ({ id, weight, priority, region }));
+  const tierBackends = backends.map(({ id, weight, priority, region }) => ({ id, weight, priority, region }));
   const parameters = { type, maxShare, hashSeed };
-  const plain = divideIntoTiers(placed, parameters, false, random)(null);
+  const plain = divideIntoTiers(tierBackends, parameters, false, random)(null);
   const hotShare = strategy.hotKeys.maxShare;
   const spread =
     hotShare === 0
       ? plain
-      : divideIntoTiers(placed, parameters, false, random, (inner, members) =>
+      : divideIntoTiers(tierBackends, parameters, false, random, (inner, members) =>
           spreadHotKeys(inner, members, hotShare),
         )(null);
   const balancer = plain[0]?.balancer;

@@ -29,8 +29,8 @@ export function dotPlotSvg({ title, axis, series, rows }: DotPlot): string {
     const parts = labels[i] ?? [];
     const firstY = y + 4 - (LINE * (parts.length - 1)) / 2;
     const known = row.values.flatMap((value, k) => (value !== null && isDrawn(value) ? [{ value, k }] : []));
-    const places = known.map(({ value }) => scale.at(value));
-    const span = known.length > 1 ? line(Math.min(...places), y, Math.max(...places), y, 'span') : '';
+    const positions = known.map(({ value }) => scale.at(value));
+    const span = known.length > 1 ? line(Math.min(...positions), y, Math.max(...positions), y, 'span') : '';
     const dots = known.map(({ value, k }) =>
       dot(scale.at(value), y, k, `${row.label}, ${series[k] ?? ''}: ${tickText(value)}`),
     );

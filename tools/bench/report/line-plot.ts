@@ -38,14 +38,16 @@ export function linePlotSvg({ title, x, y, series }: LinePlot): string {
       text(right, yScale.at(y.mark.value) - 5, y.mark.label, 'end', 'mark-label')
     : '';
   const lines = series.map(({ name, points: own }, i) => {
-    const places = own.map(([a, b]) => [xScale.at(a), yScale.at(b)] as const);
-    const path = places.map(([a, b], k) => `${k === 0 ? 'M' : 'L'}${a.toFixed(1)} ${b.toFixed(1)}`).join('');
+    const positions = own.map(([a, b]) => [xScale.at(a), yScale.at(b)] as const);
+    const path = positions
+      .map(([a, b], k) => `${k === 0 ? 'M' : 'L'}${a.toFixed(1)} ${b.toFixed(1)}`)
+      .join('');
     const dash = lookOf(i).dash;
     return (
       `<path d="${path}" class="s${i} line"${dash ? ` stroke-dasharray="${dash}"` : ''}/>` +
       own
         .map(([a, b], k) =>
-          dot(places[k]?.[0] ?? 0, places[k]?.[1] ?? 0, i, `${name}, ${tickText(a)}: ${tickText(b)}`),
+          dot(positions[k]?.[0] ?? 0, positions[k]?.[1] ?? 0, i, `${name}, ${tickText(a)}: ${tickText(b)}`),
         )
         .join('')
     );

@@ -59,11 +59,11 @@ export function scaleOf(
     min = fitsData ? min - room : Math.min(0, min);
     max = max > min ? max + (fitsData ? room : 0.03 * (max - min)) : min + 1;
   }
-  const place = isLog
+  const fractionOf = isLog
     ? (value: number) => Math.log(value / min) / Math.log(max / min)
     : (value: number) => (value - min) / (max - min);
   return {
-    at: (value) => from + (to - from) * Math.min(1, Math.max(0, place(value))),
+    at: (value) => from + (to - from) * Math.min(1, Math.max(0, fractionOf(value))),
     ticks: isLog ? logTicks(min, max) : linearTicks(min, max),
   };
 }

@@ -14,7 +14,7 @@ export function escaped(text: string): string {
     .replaceAll('"', '&quot;');
 }
 
-const place = (value: number): string => value.toFixed(1);
+const coordinate = (value: number): string => value.toFixed(1);
 
 export function text(
   x: number,
@@ -24,16 +24,16 @@ export function text(
   name = '',
 ): string {
   const style = name === '' ? '' : ` class="${name}"`;
-  return `<text x="${place(x)}" y="${place(y)}" text-anchor="${anchor}"${style}>${escaped(content)}</text>`;
+  return `<text x="${coordinate(x)}" y="${coordinate(y)}" text-anchor="${anchor}"${style}>${escaped(content)}</text>`;
 }
 
 export function line(x1: number, y1: number, x2: number, y2: number, name: string): string {
-  return `<line x1="${place(x1)}" y1="${place(y1)}" x2="${place(x2)}" y2="${place(y2)}" class="${name}"/>`;
+  return `<line x1="${coordinate(x1)}" y1="${coordinate(y1)}" x2="${coordinate(x2)}" y2="${coordinate(y2)}" class="${name}"/>`;
 }
 
 export function dot(x: number, y: number, series: number, title: string): string {
   const { shape } = lookOf(series);
-  return `<g class="s${series}" transform="translate(${place(x)} ${place(y)})"><title>${escaped(title)}</title>${shape}</g>`;
+  return `<g class="s${series}" transform="translate(${coordinate(x)} ${coordinate(y)})"><title>${escaped(title)}</title>${shape}</g>`;
 }
 
 /** Ticks, grid and label of the horizontal axis. `top` and `bottom` are those of the plot. */
@@ -81,7 +81,7 @@ export function legend(
 
 export function svg(height: number, title: string, content: string): string {
   return (
-    `<svg viewBox="0 0 ${WIDTH} ${place(height)}" role="img" aria-label="${escaped(title)}" ` +
+    `<svg viewBox="0 0 ${WIDTH} ${coordinate(height)}" role="img" aria-label="${escaped(title)}" ` +
     `xmlns="http://www.w3.org/2000/svg">${content}</svg>`
   );
 }

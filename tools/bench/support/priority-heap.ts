@@ -4,7 +4,7 @@ export class PriorityHeap {
   readonly #items: number[] = [];
   readonly #priorities: number[] = [];
   /** The index of each item in the two arrays above, or undefined. */
-  readonly #places: (number | undefined)[] = [];
+  readonly #indexes: (number | undefined)[] = [];
 
   /** Returns Infinity if the heap is empty. */
   get lowestPriority(): number {
@@ -13,20 +13,20 @@ export class PriorityHeap {
 
   /** Adds the item or changes its priority. O(log n). */
   set(item: number, priority: number): void {
-    const place = this.#places[item] ?? this.#items.length;
-    this.#put(place, item, priority);
-    this.#sinkFrom(this.#riseFrom(place));
+    const index = this.#indexes[item] ?? this.#items.length;
+    this.#put(index, item, priority);
+    this.#sinkFrom(this.#riseFrom(index));
   }
 
   delete(item: number): void {
-    const place = this.#places[item];
-    if (place === undefined) return;
-    this.#places[item] = undefined;
+    const index = this.#indexes[item];
+    if (index === undefined) return;
+    this.#indexes[item] = undefined;
     const last = this.#items.pop() as number;
     const priority = this.#priorities.pop() as number;
     if (last === item) return;
-    this.#put(place, last, priority);
-    this.#sinkFrom(this.#riseFrom(place));
+    this.#put(index, last, priority);
+    this.#sinkFrom(this.#riseFrom(index));
   }
 
   /** Removes the item with the lowest priority. */
@@ -39,29 +39,29 @@ export class PriorityHeap {
   }
 
   #riseFrom(start: number): number {
-    let place = start;
-    while (place > 0) {
-      const parent = (place - 1) >> 1;
-      if ((this.#priorities[parent] as number) <= (this.#priorities[place] as number)) break;
-      this.#swap(place, parent);
-      place = parent;
+    let index = start;
+    while (index > 0) {
+      const parent = (index - 1) >> 1;
+      if ((this.#priorities[parent] as number) <= (this.#priorities[index] as number)) break;
+      this.#swap(index, parent);
+      index = parent;
     }
-    return place;
+    return index;
   }
 
   #sinkFrom(start: number): void {
-    let place = start;
+    let index = start;
     for (;;) {
-      const left = 2 * place + 1;
+      const left = 2 * index + 1;
       if (left >= this.#items.length) return;
       const right = left + 1;
       const isRight =
         right < this.#items.length &&
         (this.#priorities[right] as number) < (this.#priorities[left] as number);
       const child = isRight ? right : left;
-      if ((this.#priorities[place] as number) <= (this.#priorities[child] as number)) return;
-      this.#swap(place, child);
-      place = child;
+      if ((this.#priorities[index] as number) <= (this.#priorities[child] as number)) return;
+      this.#swap(index, child);
+      index = child;
     }
   }
 
@@ -72,9 +72,9 @@ export class PriorityHeap {
     this.#put(b, item, priority);
   }
 
-  #put(place: number, item: number, priority: number): void {
-    this.#items[place] = item;
-    this.#priorities[place] = priority;
-    this.#places[item] = place;
+  #put(index: number, item: number, priority: number): void {
+    this.#items[index] = item;
+    this.#priorities[index] = priority;
+    this.#indexes[item] = index;
   }
 }

@@ -2,7 +2,7 @@
 import type { ConfigDocument } from '../../../core/config/schema/schema.ts';
 import { billOfAccount } from '../../cost/bill.ts';
 import { startMeter } from '../../cost/measure/stand.ts';
-import { PLACE_NAMES, type Place, placeOf } from '../../cost/meter/geography.ts';
+import { REGION_NAMES, regionOf, type SimulatedRegion } from '../../cost/meter/geography.ts';
 import type { ObjectCalls, Outcome, WorldResult } from '../../cost/meter/world-protocol.ts';
 import { quantile } from '../support/statistics.ts';
 import { runOf, type Site } from './traffic.ts';
@@ -31,7 +31,7 @@ export interface Played {
   readonly failed: number;
   readonly hits: Hits;
   readonly popularHits: Hits;
-  readonly hitsByRegion: readonly (Hits & { readonly region: Place })[];
+  readonly hitsByRegion: readonly (Hits & { readonly region: SimulatedRegion })[];
   /** The one with the busiest second first. */
   readonly objects: readonly ObjectLoad[];
   /** For a month of this traffic. */
@@ -41,7 +41,7 @@ export interface Played {
 export const POPULAR_PAGES = 10;
 
 interface Seen {
-  readonly region: Place;
+  readonly region: SimulatedRegion;
   readonly target: number;
   readonly outcome: Outcome;
   readonly waitMs: number;
@@ -54,7 +54,7 @@ export async function play(site: Site, config: ConfigDocument, seed: number): Pr
   const seen = run.visits.flatMap(([atMs, isolate, target], i): Seen[] => {
     if (atMs < run.fromMs) return [];
     const [outcome, waitMs] = answers[i] as WorldResult['answers'][number];
-    return [{ region: placeOf(run.centers[isolate] as number), target, outcome, waitMs }];
+    return [{ region: regionOf(run.centers[isolate] as number), target, outcome, waitMs }];
   });
   const { rps, seconds } = site;
   return {
@@ -65,7 +65,7 @@ export async function play(site: Site, config: ConfigDocument, seed: number): Pr
     failed: seen.filter(({ outcome }) => outcome === 'failed').length,
     hits: hitsAmong(seen),
     popularHits: hitsAmong(seen.filter(({ target }) => target < POPULAR_PAGES)),
-    hitsByRegion: PLACE_NAMES.map((region) => ({
+    hitsByRegion: REGION_NAMES.map((region) => ({
       region,
       ...hitsAmong(seen.filter((one) => one.region === region)),
     })).filter(({ count }) => count > 0),

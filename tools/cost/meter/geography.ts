@@ -1,7 +1,7 @@
 // The simulated world: its regions, the round trips between them, and its data centers. All of it is assumed.
 
 /** `request.cf` of a visitor in each region. */
-export const PLACES = {
+export const REGION_LOCATIONS = {
   enam: { continent: 'NA', country: 'US', latitude: '39.0', longitude: '-77.5' },
   wnam: { continent: 'NA', country: 'US', latitude: '37.3', longitude: '-121.9' },
   weur: { continent: 'EU', country: 'NL', latitude: '52.4', longitude: '4.9' },
@@ -12,15 +12,15 @@ export const PLACES = {
   afr: { continent: 'AF', country: 'ZA', latitude: '-26.2', longitude: '28.0' },
 } as const;
 
-export type Place = keyof typeof PLACES;
+export type SimulatedRegion = keyof typeof REGION_LOCATIONS;
 
-export const PLACE_NAMES = Object.keys(PLACES) as readonly Place[];
+export const REGION_NAMES = Object.keys(REGION_LOCATIONS) as readonly SimulatedRegion[];
 
 /** Where the origin is, and the default home of the objects. */
-export const HOME: Place = 'enam';
+export const HOME: SimulatedRegion = 'enam';
 
 /** Columns in the order of the rows. Each way takes half, which is a multiple of `GRAIN_MS`. */
-const ROUND_TRIP_MS: Readonly<Record<Place, readonly number[]>> = {
+const ROUND_TRIP_MS: Readonly<Record<SimulatedRegion, readonly number[]>> = {
   enam: [20, 60, 80, 120, 120, 220, 200, 240],
   wnam: [60, 20, 140, 180, 180, 160, 140, 280],
   weur: [80, 140, 20, 40, 200, 160, 280, 160],
@@ -34,11 +34,11 @@ const ROUND_TRIP_MS: Readonly<Record<Place, readonly number[]>> = {
 /** Time passes in steps of this length, since each step takes real time. */
 export const GRAIN_MS = 10;
 
-export const roundTripMs = (from: Place, to: Place): number =>
-  ROUND_TRIP_MS[from][PLACE_NAMES.indexOf(to)] as number;
+export const roundTripMs = (from: SimulatedRegion, to: SimulatedRegion): number =>
+  ROUND_TRIP_MS[from][REGION_NAMES.indexOf(to)] as number;
 
 /** Cloudflare has no objects in `sam`, `afr` and `me` (core/config/schema/regions.ts). */
-const HOSTED_IN: Readonly<Record<string, Place>> = {
+const HOSTED_IN: Readonly<Record<string, SimulatedRegion>> = {
   sam: 'enam',
   afr: 'weur',
   me: 'weur',
@@ -47,11 +47,11 @@ const HOSTED_IN: Readonly<Record<string, Place>> = {
 };
 
 /** Where an object is created whose location hint, or first caller, is in this region. */
-export const hostOf = (region: string): Place => HOSTED_IN[region] ?? (region as Place);
+export const hostOf = (region: string): SimulatedRegion => HOSTED_IN[region] ?? (region as SimulatedRegion);
 
 export const DATA_CENTERS = 50;
 
-const IN_TURN: readonly Place[] = [
+const IN_TURN: readonly SimulatedRegion[] = [
   'enam',
   'weur',
   'apac',
@@ -67,7 +67,8 @@ const IN_TURN: readonly Place[] = [
 ];
 
 /** Data centers are numbered from 0, the largest first. */
-export const placeOf = (center: number): Place => IN_TURN[center % IN_TURN.length] as Place;
+export const regionOf = (center: number): SimulatedRegion =>
+  IN_TURN[center % IN_TURN.length] as SimulatedRegion;
 
 /** Shares by Zipf's law, for data centers and for pages: the nth gets 1/n as much as the first. */
 export function zipfShares(count: number): number[] {

@@ -1,7 +1,7 @@
 // The network of the simulated world: objects stay where they were created, each call takes its round trip, and
 // calls are counted where they arrive.
 import { doing } from './doing.ts';
-import { HOME, hostOf, type Place, placeOf, roundTripMs } from './geography.ts';
+import { HOME, hostOf, regionOf, roundTripMs, type SimulatedRegion } from './geography.ts';
 import type { ObjectCall } from './metered-env.ts';
 import { answerOfOrigin } from './origin.ts';
 import { currentCenter } from './platform.ts';
@@ -21,16 +21,16 @@ export function beginDistances(): void {
   hasDistances = true;
 }
 
-function here(): Place {
+function here(): SimulatedRegion {
   const center = currentCenter();
   const { object } = doing();
   if (object !== null) return objects.get(object)?.place ?? HOME;
-  return center === undefined ? HOME : placeOf(center);
+  return center === undefined ? HOME : regionOf(center);
 }
 
 const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
-async function travel<T>(to: Place, arrive: () => T | Promise<T>): Promise<T> {
+async function travel<T>(to: SimulatedRegion, arrive: () => T | Promise<T>): Promise<T> {
   if (!hasDistances) return arrive();
   const oneWayMs = roundTripMs(here(), to) / 2;
   await pause(oneWayMs);

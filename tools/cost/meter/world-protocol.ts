@@ -1,8 +1,8 @@
 // What the simulated world is asked to play, and what it reports, as JSON.
-import type { Place } from './geography.ts';
+import type { SimulatedRegion } from './geography.ts';
 import type { Account } from './protocol.ts';
 
-/** `isolate` and `target` are places in the lists of the run; `client` numbers the visitor's address. */
+/** `isolate` and `target` are indexes into the lists of the run; `client` numbers the visitor's address. */
 export type Visit = readonly [atMs: number, isolate: number, target: number, client: number];
 
 export interface WorldRun {
@@ -23,7 +23,7 @@ export type Outcome = 'hit' | 'passed' | 'failed';
 export interface ObjectCalls {
   readonly binding: string;
   readonly name: string;
-  readonly place: Place;
+  readonly place: SimulatedRegion;
   /** Calls that arrived, from edges and from other objects. */
   readonly byMethod: Readonly<Record<string, number>>;
   /** In its busiest second. */

@@ -6,7 +6,7 @@ import type { Edge } from '../../../worker/isolate/edge.ts';
 import { serve } from '../../../worker/serve.ts';
 import type { Env } from '../../../worker/types/env.ts';
 import { takeAccount } from './account.ts';
-import { GRAIN_MS, PLACES, placeOf } from './geography.ts';
+import { GRAIN_MS, REGION_LOCATIONS, regionOf } from './geography.ts';
 import { carryCallsBy, meteredEnv } from './metered-env.ts';
 import { objectsDue } from './metered-object.ts';
 import metered from './metered-worker.ts';
@@ -88,7 +88,7 @@ function requestOf({ method, url }: WorldRun['targets'][number], center: number,
     method,
     headers: { 'CF-Connecting-IP': `2001:db8:${center.toString(16)}:${client.toString(16)}::1` },
     body: method === 'POST' ? 'name=value' : null,
-    cf: { colo: `DC${center}`, ...PLACES[placeOf(center)] },
+    cf: { colo: `DC${center}`, ...REGION_LOCATIONS[regionOf(center)] },
   }) as Request<unknown, IncomingRequestCfProperties>;
 }
 

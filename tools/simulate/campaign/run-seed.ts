@@ -92,7 +92,7 @@ interface Stage {
   readonly nemesis: Nemesis;
 }
 
-/** In some runs the shard is then lost for good, and a new group takes its place. */
+/** In some runs the shard is then lost for good, and a shard reset replaces it with a new group. */
 function runWithRebirth(seed: number, options: RunOptions, clusters: Cluster[]): Run {
   const groupId = newGroupId('0', null);
   const { run: whole, fences } = run(seed, options, clusters, groupId);

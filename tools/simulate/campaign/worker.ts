@@ -1,5 +1,5 @@
-// A thread that runs seeds, with the code as it is or with one deliberate bug. The bug must be in place before the
-// first module of the code is loaded, so that is imported late.
+// A thread that runs seeds, with the code as it is or with one deliberate bug (a mutant). The bug must be planted
+// before the first module of the code is loaded, so that is imported late.
 import { parentPort, workerData } from 'node:worker_threads';
 import type { Mutant } from '../mutants/mutant.ts';
 import { plant } from '../mutants/plant.ts';

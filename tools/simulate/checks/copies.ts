@@ -1,6 +1,6 @@
-// I8 for copies that an edge uses longer than their own bound, because a later answer said that nothing has changed.
-// How the edge knows does not matter here. What it showed must be the state after some op, no older than the place
-// where the copy was read, that a bounded read could still have shown.
+// Checks invariant I8 for cached copies that an edge uses beyond their own staleness bound, because a later reply
+// reported that nothing has changed. How the edge knows does not matter here. The copy must match the state after some
+// op that is no older than the log position where it was read, and that a bounded read could still have returned.
 import type { LogEntry } from '../../../core/replication/state/log-entry.ts';
 import type { ObservedRead, Seen } from '../clients/history.ts';
 import { must } from '../engine/violation.ts';

@@ -41,7 +41,7 @@ export function checkLinearizable(history: History, skew: Skew): void {
   };
   const metaOfEtag = new Map<string, string>();
   for (const { rows } of history.reads) {
-    for (const row of rows) metaOfEtag.set(placeOf(row.key, tagOf(row)), row.value.meta);
+    for (const row of rows) metaOfEtag.set(versionKey(row.key, tagOf(row)), row.value.meta);
   }
   // Counters have no unique values that a search could tell apart. `replay` adds them up.
   const isCounter = (name: string): boolean => COUNTERS.includes(name);
@@ -54,12 +54,12 @@ export function checkLinearizable(history: History, skew: Skew): void {
         if (!isCounter(write.key)) keyOf(write.key);
         const own = results[at];
         if (write.type === 'put' && own?.type === 'stored')
-          metaOfEtag.set(placeOf(write.key, own.etag), write.value.meta);
+          metaOfEtag.set(versionKey(write.key, own.etag), write.value.meta);
       }
     }
     if (command.type !== 'put' && command.type !== 'touch') continue;
     if (command.type === 'put' && result?.type === 'stored')
-      metaOfEtag.set(placeOf(command.key, result.etag), command.value.meta);
+      metaOfEtag.set(versionKey(command.key, result.etag), command.value.meta);
     if (command.ttlMs === null || command.ttlMs === 'keep') continue;
     const slack = skew.ms;
     keyOf(command.key).fading.push({
@@ -110,7 +110,7 @@ function addWrite(
     }
     case 'touch': {
       const etag = command.condition?.type === 'etag' ? command.condition.etags[0] : undefined;
-      const value = etag === undefined ? undefined : metaOfEtag.get(placeOf(command.key, etag));
+      const value = etag === undefined ? undefined : metaOfEtag.get(versionKey(command.key, etag));
       if (value === undefined || typeof command.ttlMs !== 'number') return;
       keys.get(command.key)?.operations.push(ending(value, command.ttlMs, invokedAt, skew));
       return;
@@ -183,7 +183,7 @@ function conditional(
   switch (condition?.type) {
     case 'etag': {
       const [etag] = condition.etags;
-      const from = etag === undefined ? undefined : metaOfEtag.get(placeOf(name, etag));
+      const from = etag === undefined ? undefined : metaOfEtag.get(versionKey(name, etag));
       if (from === undefined || (matched === false && !absenceTells)) return matched === false ? null : write;
       return { type: 'cas', from, to, matched };
     }
@@ -201,7 +201,7 @@ function conditional(
 }
 
 /** The writes of one atomic command share an etag, each for its own key. */
-const placeOf = (key: string, etag: string): string => `${key} ${etag}`;
+const versionKey = (key: string, etag: string): string => `${key} ${etag}`;
 
 function hasMatched(result: CommandResult | null): boolean | null {
   return result === null ? null : result.type !== 'condition-failed';

@@ -14,7 +14,7 @@ import { slotOfKey } from '../../../core/sharding/slot-map.ts';
 import { covers } from '../clients/keys.ts';
 
 /** Where a command stands in the log. */
-interface Place extends Viewstamp {
+interface ItemPosition extends Viewstamp {
   readonly item: number;
 }
 
@@ -25,7 +25,7 @@ export interface ModelRow {
   /** The counter's value; null if the text is not a counter. */
   readonly number: number | null;
   readonly etag: string;
-  readonly writtenAt: Place;
+  readonly writtenAt: ItemPosition;
   readonly born: Viewstamp;
   readonly expireAt: number | null;
   readonly isHeld: boolean;
@@ -39,7 +39,7 @@ export interface LiveModelRow extends ModelRow {
 interface Purge {
   readonly selector: PurgeSelector;
   readonly isSoft: boolean;
-  readonly place: Place;
+  readonly position: ItemPosition;
   readonly t: number;
 }
 
@@ -75,7 +75,7 @@ export class Model {
 
   /** `told`: the result that the client got, if any. The model needs it where the design leaves a choice. */
   apply(entry: LogEntry, item: number, command: Command, told: CommandResult | null): Expected {
-    const place: Place = { view: entry.view, op: entry.op, item };
+    const position: ItemPosition = { view: entry.view, op: entry.op, item };
     switch (command.type) {
       case 'put': {
         const { key, value, ttlMs, tags } = command;
@@ -83,15 +83,15 @@ export class Model {
         const failed = conditionFailure(command, old);
         if (failed !== null) return failed;
         const expireAt = expiryOf(ttlMs, entry.t, old);
-        const etag = etagAt(place, entry.t);
+        const etag = etagAt(position, entry.t);
         this.store({
           key,
           variant: '',
           meta: value.meta,
           number: null,
           etag,
-          writtenAt: place,
-          born: place,
+          writtenAt: position,
+          born: position,
           expireAt,
           isHeld: command.hold ?? (ttlMs === 'keep' && old?.isHeld === true),
           tags,
@@ -107,17 +107,17 @@ export class Model {
           return { type: 'exactly', result: { type: 'not-an-integer', etag: old.etag } };
         }
         const number = (old?.number ?? 0) + by;
-        const etag = etagAt(place, entry.t);
+        const etag = etagAt(position, entry.t);
         const expireAt = ttlMs === null ? null : entry.t + ttlMs;
         const made = { key, variant: '', meta, expireAt, isHeld: false, tags };
-        this.store({ ...(old ?? made), number, etag, writtenAt: place, born: place });
+        this.store({ ...(old ?? made), number, etag, writtenAt: position, born: position });
         return { type: 'exactly', result: { type: 'incremented', value: number, etag } };
       }
       case 'delete': {
         const old = this.live(command.key, entry.t)[0];
         const failed = conditionFailure(command, old);
         if (failed !== null) return failed;
-        this.removeAll(command.key, place);
+        this.removeAll(command.key, position);
         return { type: 'exactly', result: { type: 'deleted', existed: old !== undefined } };
       }
       case 'touch': {
@@ -133,12 +133,12 @@ export class Model {
       case 'purge': {
         const { selector, soft = false } = command;
         if (selector.type === 'url' && this.hasCeded(selector.key)) return { type: 'moved' };
-        if (selector.type === 'url' && !soft) this.removeAll(selector.key, place);
-        else this.purges.push({ selector, isSoft: soft, place, t: entry.t });
+        if (selector.type === 'url' && !soft) this.removeAll(selector.key, position);
+        else this.purges.push({ selector, isSoft: soft, position, t: entry.t });
         return { type: 'exactly', result: { type: 'purged' } };
       }
       case 'fill':
-        return this.hasCeded(command.key) ? { type: 'moved' } : this.fill(entry, place, command, told);
+        return this.hasCeded(command.key) ? { type: 'moved' } : this.fill(entry, position, command, told);
       case 'cede':
         this.cededUpTo = Math.max(this.cededUpTo, command.upTo);
         return null;
@@ -193,12 +193,12 @@ export class Model {
 
   private fill(
     entry: LogEntry,
-    place: Place,
+    position: ItemPosition,
     command: Extract<Command, { type: 'fill' }>,
     told: CommandResult | null,
   ): Expected {
     const accepted = this.acceptsFill(entry.t, command);
-    if (command.purges) this.removeAll(command.key, place);
+    if (command.purges) this.removeAll(command.key, position);
     // A fill that the model would accept may be refused because of its age, so the client's answer decides.
     if (accepted && told?.type !== 'fill-refused') {
       const { key, variant, value, token, ttlMs, tags } = command;
@@ -209,8 +209,8 @@ export class Model {
         variant,
         meta: value.meta,
         number: null,
-        etag: etagAt(place, entry.t),
-        writtenAt: place,
+        etag: etagAt(position, entry.t),
+        writtenAt: position,
         born,
         expireAt: entry.t + ttlMs,
         isHeld: false,
@@ -225,7 +225,7 @@ export class Model {
     if (t < token.t || t - token.t > FILL_LIFE_MS) return false;
     if (compareViewstamps(token, this.newest.get(key) ?? NOTHING) < 0) return false;
     return !this.purges.some(
-      ({ selector, place }) => compareViewstamps(place, token) > 0 && covers(selector, key, tags),
+      ({ selector, position }) => compareViewstamps(position, token) > 0 && covers(selector, key, tags),
     );
   }
 
@@ -237,7 +237,7 @@ export class Model {
       if (row.variant !== variant && this.isPurged(row)) variants.delete(row.variant);
     }
     const others = [...variants.values()].filter((row) => row.variant !== variant);
-    others.sort((a, b) => comparePlaces(a.writtenAt, b.writtenAt));
+    others.sort((a, b) => comparePositions(a.writtenAt, b.writtenAt));
     for (const row of others.slice(0, Math.max(0, others.length - this.variantsMax + 1))) {
       variants.delete(row.variant);
     }
@@ -266,9 +266,9 @@ export class Model {
     this.note(row.key, row.born);
   }
 
-  private removeAll(key: string, place: Place): void {
+  private removeAll(key: string, position: ItemPosition): void {
     this.rowsByKey.delete(key);
-    this.note(key, place);
+    this.note(key, position);
   }
 
   private note(key: string, stamp: Viewstamp): void {
@@ -278,11 +278,11 @@ export class Model {
 }
 
 /** The purge covers the row and is newer. A response is as old as its token, a pair as its write. */
-function concerns({ selector, place }: Purge, row: ModelRow): boolean {
+function concerns({ selector, position }: Purge, row: ModelRow): boolean {
   if (!covers(selector, row.key, row.tags)) return false;
   return isKvEntryKey(row.key)
-    ? comparePlaces(place, row.writtenAt) > 0
-    : compareViewstamps(place, row.born) > 0;
+    ? comparePositions(position, row.writtenAt) > 0
+    : compareViewstamps(position, row.born) > 0;
 }
 
 function expiryOf(ttlMs: number | null | 'keep', t: number, old: ModelRow | undefined): number | null {
@@ -290,11 +290,11 @@ function expiryOf(ttlMs: number | null | 'keep', t: number, old: ModelRow | unde
   return ttlMs === null ? null : t + ttlMs;
 }
 
-function comparePlaces(a: Place, b: Place): number {
+function comparePositions(a: ItemPosition, b: ItemPosition): number {
   return compareViewstamps(a, b) || a.item - b.item;
 }
 
-function etagAt({ view, item }: Place, t: number): string {
+function etagAt({ view, item }: ItemPosition, t: number): string {
   return [view, t, item].map((part) => part.toString(36)).join('-');
 }
 

@@ -81,7 +81,8 @@ export function checkBounds(
       () =>
         `a read of ${key} at op ${bookmark.op} came with a limit of ${toldMs} ms, that of the op is ${limitMs} ms`,
     );
-    // If another answer said so, a copy is as fresh as that answer, not only as the place where it was read (copies).
+    // A copy that a later reply revalidated is as fresh as that reply, not only as the position where it was read.
+    // `LastingCopies` checks those.
     if ((level !== 'bounded' && level !== 'session') || isRenewed) continue;
     const staleForMs = staleForMsOf(limitMs);
     const committedBefore = countBefore(committedAt, invokedMs - staleForMs);

@@ -26,8 +26,8 @@ const ENDS_WITHIN_MS = 60_000;
 export class CacheMove {
   private state: JobState;
   private readonly world: World;
-  /** The driver's place in the groups' networks. */
-  private readonly place: number;
+  /** The driver's node id in the groups' networks. */
+  private readonly nodeId: number;
   /** The first clusters are the old groups. */
   private readonly oldGroups: number;
   private readonly warmSeconds: number;
@@ -40,10 +40,10 @@ export class CacheMove {
   /** Called when the Directory gives a URL to another group. */
   onMoved: (key: string, from: number) => void = () => {};
 
-  constructor(world: World, oldGroups: number, place: number) {
+  constructor(world: World, oldGroups: number, nodeId: number) {
     const { chance, clusters } = world;
     this.world = world;
-    this.place = place;
+    this.nodeId = nodeId;
     this.oldGroups = oldGroups;
     this.warmSeconds = chance.pick([0, 0, 1, 4, 12]);
     this.troubled = chance.pick([0, 0.02, 0.1]);
@@ -138,7 +138,7 @@ export class CacheMove {
   private startDriver(): void {
     const { clusters, scheduler } = this.world;
     const own = ++this.drivers;
-    const links = clusters.map((cluster) => new GroupLink(this.place, cluster));
+    const links = clusters.map((cluster) => new GroupLink(this.nodeId, cluster));
     const turn = (): void => {
       if (this.state.job === null || own !== this.drivers) return;
       this.run(drive(), own, links, (pauseMs) => scheduler.after(pauseMs ?? 0, turn));

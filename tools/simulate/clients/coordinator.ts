@@ -26,7 +26,7 @@ const ROUNDS_AT_ONCE = 16;
 const CALL_MS = 12_000;
 /** If the object ended before it was done, the platform repeats the alarm. */
 const ALARM_AGAIN_MS = 2_000;
-/** Its place in its network with the edges. */
+/** The coordinator's node id in its network with the edges. */
 const HERE = 0;
 
 /** One life of the object. */
@@ -48,8 +48,8 @@ export class Coordinator {
   /** Number of crashes so far. */
   crashes = 0;
   private readonly world: World;
-  /** Its place in the networks of the groups, counted from the first edge. */
-  private readonly place: number;
+  /** Its node id in the networks of the groups, counted from the first edge. */
+  private readonly nodeId: number;
   private durable = new MemoryIntents();
   private life: Life | null = null;
   private downUntil = 0;
@@ -62,9 +62,9 @@ export class Coordinator {
   /** Called when a fault of the run has ended the object. */
   onCrash: () => void = () => {};
 
-  constructor(world: World, place: number) {
+  constructor(world: World, nodeId: number) {
     this.world = world;
-    this.place = place;
+    this.nodeId = nodeId;
   }
 
   /** Whether no work is left. */
@@ -346,7 +346,7 @@ export class Coordinator {
     const life: Life = {
       intents,
       book: new PurgeBook(intents),
-      links: clusters.map((cluster) => new GroupLink(this.place, cluster)),
+      links: clusters.map((cluster) => new GroupLink(this.nodeId, cluster)),
       rounds: new Map(),
       callers: new Set(),
       offsetMs: Math.round(this.aheadMs ?? chance.between(-1, 1) * skewMs),

@@ -55,8 +55,8 @@ interface OpenCall {
 const FIRST_PRIMARY: PrimaryHint = { view: 0, primary: 0 };
 
 export class GroupLink {
-  /** The caller's place in the group's network, counted from the first edge. */
-  private readonly place: number;
+  /** The caller's node id in the group's network, counted from the first edge. */
+  private readonly nodeId: number;
   private readonly cluster: Cluster;
   private readonly news: () => BoundNews | null;
   private readonly gate: CallGate;
@@ -64,8 +64,8 @@ export class GroupLink {
   private readonly relays = new Relays();
 
   /** `news`: the configured staleness bound, sent with every call; null if there is none. */
-  constructor(place: number, cluster: Cluster, news: () => BoundNews | null = () => null) {
-    this.place = place;
+  constructor(nodeId: number, cluster: Cluster, news: () => BoundNews | null = () => null) {
+    this.nodeId = nodeId;
     this.cluster = cluster;
     this.news = news;
     // Its few clients never queue. The profile `overload` runs the queue and the circuit breaker.
@@ -125,7 +125,7 @@ export class GroupLink {
     let timer = scheduler.after(patience(startedAt), tick);
     // If a primary is silent, the next member that is asked is told so, and checks it.
     if (suspects !== null)
-      this.cluster.ask(this.place, target, [{ type: 'suspect', view: suspects }], () => {});
+      this.cluster.ask(this.nodeId, target, [{ type: 'suspect', view: suspects }], () => {});
     const answers: ClientAnswer[] = [];
     let left = requests.length;
     const hear = (outcome: Try, index: number): void => {
@@ -158,6 +158,6 @@ export class GroupLink {
     };
     const news = this.news();
     const all = news === null ? requests : [...requests, { type: 'bound' as const, ...news }];
-    this.cluster.ask(this.place, target, all, hear, asksRelay(call));
+    this.cluster.ask(this.nodeId, target, all, hear, asksRelay(call));
   }
 }

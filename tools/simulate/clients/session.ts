@@ -138,11 +138,11 @@ export class Session {
     edge.callAll(asked[0]?.shard ?? 0, requests, COMMAND, (outcome) => {
       const answers = outcome.type === 'answered' ? outcome.answers : [];
       const answeredAt = history.next();
-      const seen = answers.flatMap((answer, place) => {
+      const seen = answers.flatMap((answer, index) => {
         if (answer.type !== 'rows') return [];
         const { rows, bookmark, boundMs, t } = answer;
         const how = { isCopy: false, isRenewed: false, variant: null };
-        this.note({ ...(asked[place] as Asked), rows, bookmark, boundMs, t, answeredAt, ...how });
+        this.note({ ...(asked[index] as Asked), rows, bookmark, boundMs, t, answeredAt, ...how });
         return [answer];
       });
       if (outcome.type === 'answered' && !outcome.isRelayed && seen.length === keys.length) {

@@ -5,7 +5,7 @@ import { WatchProgress } from '../../../core/replication/watches/watch-progress.
 import type { Chance } from '../engine/chance.ts';
 import type { Cluster } from '../engine/cluster.ts';
 import type { Member } from '../engine/member.ts';
-import { EDGES_FROM, type Place } from '../engine/network.ts';
+import { EDGES_FROM, type NodeId } from '../engine/network.ts';
 import { WatchSocket } from '../engine/watch-socket.ts';
 import { NAMESPACE } from './keys.ts';
 
@@ -29,7 +29,7 @@ export class Watcher {
   readonly observed: ObservedChanges[] = [];
   private readonly cluster: Cluster;
   private readonly chance: Chance;
-  private readonly place: Place;
+  private readonly nodeId: NodeId;
   private progress: WatchProgress;
   /** It takes so long for what it is told, now and then. */
   private readonly slowMs: number;
@@ -37,7 +37,7 @@ export class Watcher {
   constructor(cluster: Cluster, chance: Chance, edge: number, room: string, prefix: string) {
     this.cluster = cluster;
     this.chance = chance;
-    this.place = EDGES_FROM + edge;
+    this.nodeId = EDGES_FROM + edge;
     this.room = room;
     this.prefix = prefix;
     this.slowMs = chance.pick([0, 50, 300]);
@@ -50,7 +50,7 @@ export class Watcher {
 
   private connect(member: Member, pauseMs: number): void {
     let isOpen = false;
-    const socket = new WatchSocket(this.cluster, member, this.place, {
+    const socket = new WatchSocket(this.cluster, member, this.nodeId, {
       told: (changes) => {
         this.take(changes);
         const slowMs = this.chance.hits(0.2) ? this.slowMs : 0;

@@ -6,7 +6,7 @@ import type { ClientAnswer, ClientRequest } from '../../../core/replication/stat
 import type { Message, MessageBody, ReplicaEvent } from '../../../core/replication/state/messages.ts';
 import type { Instance } from './instance.ts';
 import type { ClusterView, Member, Try } from './member.ts';
-import type { Place } from './network.ts';
+import type { NodeId } from './network.ts';
 import { forsake } from './storage-loss.ts';
 
 /** How long a primary may take to answer a relayed request. */
@@ -19,7 +19,7 @@ const RELAY_MS = 700;
  */
 export function askMember(
   cluster: ClusterView,
-  from: Place,
+  from: NodeId,
   member: Member,
   requests: readonly ClientRequest[],
   hear: (outcome: Try, index: number) => void,
@@ -94,7 +94,7 @@ function relayOf(cluster: ClusterView, instance: Instance, { type }: ClientAnswe
 /** As in the runtime: one hop, and only for a short time. */
 function handOn(
   cluster: ClusterView,
-  from: Place,
+  from: NodeId,
   primary: Member,
   request: ClientRequest,
   hear: (outcome: Try) => void,

@@ -80,8 +80,8 @@ export class Cluster {
     this.trace = options.trace ?? new Trace();
     this.onFault = options.happened ?? (() => {});
     const faults = options.faults ?? NO_FAULTS;
-    this.network = new Network(this.chance, faults, (fault, place) =>
-      this.happened(fault, this.member(place)),
+    this.network = new Network(this.chance, faults, (fault, nodeId) =>
+      this.happened(fault, this.member(nodeId)),
     );
     this.members = Array.from({ length: options.members }, (_, id) => this.createMember(id, options.members));
     this.setFaults(faults);

@@ -33,7 +33,7 @@ export class Instance {
   readonly bornAt: number;
   readonly state: ReplicaState;
   readonly store: MemoryStore;
-  /** Another object has taken its place. Its writes fail, and what waits for a write never leaves. */
+  /** Another object has replaced it. Its writes fail, and what waits for a write never leaves. */
   isSuperseded = false;
   isGone = false;
   /** Callers by id. Ids are unique in this life. */

@@ -53,7 +53,7 @@ export const NOTHING_APPLIED: AppliedHead = {
 };
 
 interface Item {
-  readonly place: string;
+  readonly sortKey: string;
   readonly write: Write;
   readonly remove: () => void;
 }
@@ -65,29 +65,29 @@ function itemsOf(maps: ReplicatedMaps, deleteRow: (row: Row) => void): Item[] {
   const items: Item[] = [];
   for (const variants of maps.rowsByKey.values()) {
     for (const row of variants.values()) {
-      const place = `0 ${row.key} ${row.variant}`;
-      items.push({ place, write: { type: 'putRow', row }, remove: () => deleteRow(row) });
+      const sortKey = `0 ${row.key} ${row.variant}`;
+      items.push({ sortKey, write: { type: 'putRow', row }, remove: () => deleteRow(row) });
     }
   }
   for (const [key, tombstone] of maps.tombstones) {
     const remove = () => maps.tombstones.delete(key);
-    items.push({ place: `1 ${key}`, write: { type: 'tombstone', tombstone }, remove });
+    items.push({ sortKey: `1 ${key}`, write: { type: 'tombstone', tombstone }, remove });
   }
   for (const [scope, row] of maps.invalidations) {
     const remove = () => maps.invalidations.delete(scope);
-    items.push({ place: `2 ${scope}`, write: { type: 'invalidation', row }, remove });
+    items.push({ sortKey: `2 ${scope}`, write: { type: 'invalidation', row }, remove });
   }
   for (const [reqId, row] of maps.dedupeRows) {
     const remove = () => maps.dedupeRows.delete(reqId);
-    items.push({ place: `3 ${reqId}`, write: { type: 'dedupe', row }, remove });
+    items.push({ sortKey: `3 ${reqId}`, write: { type: 'dedupe', row }, remove });
   }
   for (const [kind, records] of maps.recordsByKind) {
     for (const [id, content] of records) {
       const write: Write = { type: 'record', record: { kind, id, content } };
-      items.push({ place: `4 ${kind} ${id}`, write, remove: () => records.delete(id) });
+      items.push({ sortKey: `4 ${kind} ${id}`, write, remove: () => records.delete(id) });
     }
   }
-  return items.sort((a, b) => (a.place < b.place ? -1 : 1));
+  return items.sort((a, b) => (a.sortKey < b.sortKey ? -1 : 1));
 }
 
 export function snapshotPartOf(
@@ -95,11 +95,11 @@ export function snapshotPartOf(
   after: string | null,
   bytesMax: number,
 ): { writes: Write[]; to: string | null } {
-  const left = itemsOf(maps, () => {}).filter(({ place }) => after === null || place > after);
+  const left = itemsOf(maps, () => {}).filter(({ sortKey }) => after === null || sortKey > after);
   const part = left.slice(0, Math.max(1, Math.floor(bytesMax / ITEM_BYTES)));
   return {
     writes: part.map(({ write }) => write),
-    to: part.length === left.length ? null : (part.at(-1)?.place ?? null),
+    to: part.length === left.length ? null : (part.at(-1)?.sortKey ?? null),
   };
 }
 
@@ -109,8 +109,8 @@ export function clearRange(
   to: string | null,
   deleteRow: (row: Row) => void,
 ): void {
-  for (const { place, remove } of itemsOf(maps, deleteRow)) {
-    if ((after === null || place > after) && (to === null || place <= to)) remove();
+  for (const { sortKey, remove } of itemsOf(maps, deleteRow)) {
+    if ((after === null || sortKey > after) && (to === null || sortKey <= to)) remove();
   }
 }
 

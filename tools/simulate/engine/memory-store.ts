@@ -16,11 +16,11 @@ import type {
   AppliedHead,
   DedupeRow,
   DurableHead,
-  ExpiryPlace,
+  ExpiryCursor,
   Identity,
   Invalidation,
   InvalidationSpan,
-  LogPlace,
+  LogEntryHeader,
   PairHead,
   PairWalk,
   ReplicaStore,
@@ -190,7 +190,7 @@ export class MemoryStore implements ReplicaStore {
     return this.log[op - this.before.op - 1]?.view;
   }
 
-  logPlaces(fromOp: number, limit: number): LogPlace[] {
+  logHeaders(fromOp: number, limit: number): LogEntryHeader[] {
     const start = Math.max(0, fromOp - this.before.op - 1);
     const found = this.log.slice(start, start + limit);
     return found.map((entry) => ({ op: entry.op, view: entry.view, t: entry.t, bytes: entryBytes(entry) }));
@@ -217,11 +217,15 @@ export class MemoryStore implements ReplicaStore {
     return expiredPairs(this.everyRow(), t, limit);
   }
 
-  expiredAfter(after: ExpiryPlace, t: number, limit: number): ExpiryPlace[] {
-    const inOrder = (a: ExpiryPlace, b: ExpiryPlace) => a.expireAt - b.expireAt || compareTexts(a.key, b.key);
-    const places = this.expired(t, Infinity).map(({ key, expireAt }) => ({ expireAt: expireAt ?? 0, key }));
-    return places
-      .filter((place) => inOrder(place, after) > 0)
+  expiredAfter(after: ExpiryCursor, t: number, limit: number): ExpiryCursor[] {
+    const inOrder = (a: ExpiryCursor, b: ExpiryCursor) =>
+      a.expireAt - b.expireAt || compareTexts(a.key, b.key);
+    const positions = this.expired(t, Infinity).map(({ key, expireAt }) => ({
+      expireAt: expireAt ?? 0,
+      key,
+    }));
+    return positions
+      .filter((position) => inOrder(position, after) > 0)
       .sort(inOrder)
       .slice(0, limit);
   }
@@ -235,13 +239,13 @@ export class MemoryStore implements ReplicaStore {
   }
 
   rowsAfter(cursor: string | null, limit: number): { rows: RowHead[]; cursor: string | null } {
-    const place = ({ key, variant }: RowAddress): string => `${key}\0${variant}`;
+    const sortKey = ({ key, variant }: RowAddress): string => `${key}\0${variant}`;
     const rows = this.everyRow()
-      .filter((row) => cursor === null || place(row) > cursor)
-      .sort((a, b) => (place(a) < place(b) ? -1 : 1))
+      .filter((row) => cursor === null || sortKey(row) > cursor)
+      .sort((a, b) => (sortKey(a) < sortKey(b) ? -1 : 1))
       .slice(0, limit);
     const last = rows.at(-1);
-    return { rows, cursor: last === undefined ? cursor : place(last) };
+    return { rows, cursor: last === undefined ? cursor : sortKey(last) };
   }
 
   snapshotPart(after: string | null, bytesMax: number): { writes: Write[]; to: string | null } {

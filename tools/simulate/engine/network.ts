@@ -5,19 +5,19 @@ import type { Chance } from './chance.ts';
 import type { FaultName, Faults } from './faults.ts';
 
 /** A sender or receiver: members from 0 on, edges from `EDGES_FROM` on. */
-export type Place = number;
+export type NodeId = number;
 
 export const EDGES_FROM = 8;
-const PLACES = 16;
+const NODES = 16;
 
 export class Network {
   faults: Faults;
   private readonly chance: Chance;
-  /** How many causes cut the link from one place to another. */
-  private readonly cuts = new Uint8Array(PLACES * PLACES);
+  /** For each directed link, how many faults currently cut it. */
+  private readonly cuts = new Uint8Array(NODES * NODES);
   /** Links that only let through what is needed to take over a log. */
   private readonly pullsOnly = new Set<number>();
-  private readonly busyUntil = new Float64Array(PLACES * PLACES);
+  private readonly busyUntil = new Float64Array(NODES * NODES);
   private readonly happened: (fault: FaultName, member: number) => void;
 
   constructor(chance: Chance, faults: Faults, happened: (fault: FaultName, member: number) => void) {
@@ -26,22 +26,22 @@ export class Network {
     this.happened = happened;
   }
 
-  isCut(from: Place, to: Place): boolean {
-    return this.cuts[from * PLACES + to] !== 0;
+  isCut(from: NodeId, to: NodeId): boolean {
+    return this.cuts[from * NODES + to] !== 0;
   }
 
-  cut(from: Place, to: Place): void {
-    (this.cuts[from * PLACES + to] as number) += 1;
+  cut(from: NodeId, to: NodeId): void {
+    (this.cuts[from * NODES + to] as number) += 1;
   }
 
-  mend(from: Place, to: Place): void {
-    const at = from * PLACES + to;
+  mend(from: NodeId, to: NodeId): void {
+    const at = from * NODES + to;
     if (this.cuts[at] !== 0) (this.cuts[at] as number) -= 1;
   }
 
-  /** Both directions between two places. */
-  passPullsOnly(one: Place, other: Place, isOn: boolean): void {
-    for (const way of [one * PLACES + other, other * PLACES + one]) {
+  /** Applies to both directions between two nodes. */
+  passPullsOnly(one: NodeId, other: NodeId, isOn: boolean): void {
+    for (const way of [one * NODES + other, other * NODES + one]) {
       if (isOn) this.pullsOnly.add(way);
       else this.pullsOnly.delete(way);
     }
@@ -55,14 +55,14 @@ export class Network {
   }
 
   /** How long this message takes, ms. Without reordering, no message overtakes another on its link. */
-  delayMs(from: Place, to: Place, now: number): number {
+  delayMs(from: NodeId, to: NodeId, now: number): number {
     const { faults, chance } = this;
     let delay = 1 + chance.next() * 20;
     if (chance.hits(faults.slow)) {
       delay = chance.heavyTailed(30, 20_000, 0.7);
       this.happened('delay', memberOf(from, to));
     }
-    const way = from * PLACES + to;
+    const way = from * NODES + to;
     const earliest = this.busyUntil[way] as number;
     if (now + delay < earliest) {
       if (!faults.reorder) return earliest - now;
@@ -74,9 +74,9 @@ export class Network {
   }
 
   /** Whether this message gets lost. */
-  loses(from: Place, to: Place, type?: MessageBody['type']): boolean {
+  loses(from: NodeId, to: NodeId, type?: MessageBody['type']): boolean {
     if (this.isCut(from, to)) return true;
-    if (this.pullsOnly.size > 0 && this.pullsOnly.has(from * PLACES + to) && !isOfPull(type)) return true;
+    if (this.pullsOnly.size > 0 && this.pullsOnly.has(from * NODES + to) && !isOfPull(type)) return true;
     const { drop, dropMore } = this.faults;
     const probability = type !== undefined && type === dropMore?.type ? dropMore.probability : drop;
     if (!this.chance.hits(probability)) return false;
@@ -90,6 +90,6 @@ function isOfPull(type: MessageBody['type'] | undefined): boolean {
 }
 
 /** The member that a link belongs to: its end, or its beginning if the end is an edge. */
-export function memberOf(from: Place, to: Place): number {
+export function memberOf(from: NodeId, to: NodeId): number {
   return to < EDGES_FROM ? to : from;
 }

@@ -1,7 +1,7 @@
-// Storages that are lost or set back to an earlier point, as the platform could do it: another disk takes the place
-// of a member's. If this is announced, or the disk is empty, the Directory raises the member's incarnation before its
-// object begins. Only the other members can notice a storage that was set back without notice. So that is done only
-// when all of them can answer before the member has a vote to give.
+// Storage faults that the platform could cause: a replica's disk is lost, or rolled back to an earlier point. If this
+// is announced, or the disk is empty, the Directory raises the replica's incarnation before its object starts. Only the
+// other replicas can notice an unannounced rollback. So that is injected only when all of them can reply before the
+// replica has a vote to give.
 import { createReplica } from '../../../core/replication/replica.ts';
 import { isNewer } from '../../../core/replication/state/viewstamp.ts';
 import { isAdmitted } from './admitted.ts';

@@ -18,8 +18,8 @@ export function traceStep(
   trace.mix(head.stateHash ^ Math.imul(log.last.op, 0x85eb_ca6b) ^ (view << 20) ^ head.commit);
   if (trace.print === null) return;
   const name = `${cluster.nameOf(instance.memberId)}.${instance.life}${instance.isSuperseded ? ' (superseded)' : ''}`;
-  const place = `v${view} commit ${head.commit} of ${log.last.op}`;
-  cluster.print(`${name}  ${describeEvent(event)}  [${place}]`);
+  const position = `v${view} commit ${head.commit} of ${log.last.op}`;
+  cluster.print(`${name}  ${describeEvent(event)}  [${position}]`);
   for (const effect of effects) cluster.print(`    ${describeEffect(effect)}`);
 }
 

@@ -9,7 +9,7 @@ import {
 } from '../../../core/replication/watches/changes.ts';
 import type { Instance } from './instance.ts';
 import type { ClusterView, Member } from './member.ts';
-import type { Place } from './network.ts';
+import type { NodeId } from './network.ts';
 
 const NOTICED_WITHIN_MS = 2_000;
 
@@ -21,24 +21,24 @@ export interface SocketEvents {
 export class WatchSocket {
   private readonly cluster: ClusterView;
   private readonly member: Member;
-  private readonly place: Place;
+  private readonly nodeId: NodeId;
   private readonly events: SocketEvents;
   /** The question that waits at the member. */
   private open: OpenQuestion | null = null;
   private isBroken = false;
   private arrivesAt = 0;
 
-  constructor(cluster: ClusterView, member: Member, place: Place, events: SocketEvents) {
+  constructor(cluster: ClusterView, member: Member, nodeId: NodeId, events: SocketEvents) {
     this.cluster = cluster;
     this.member = member;
-    this.place = place;
+    this.nodeId = nodeId;
     this.events = events;
   }
 
   /** Calls `broke` if the member cannot be reached. */
   connect(opened: () => void): void {
-    this.travel(this.place, this.member.id, () => {
-      const instance = this.cluster.reached(this.member, this.place);
+    this.travel(this.nodeId, this.member.id, () => {
+      const instance = this.cluster.reached(this.member, this.nodeId);
       if (instance === null) {
         this.break();
         return;
@@ -46,12 +46,12 @@ export class WatchSocket {
       instance.watchers.add(this);
       this.print('is connected to');
       this.cluster.run(instance, { type: 'watched' }, null);
-      this.travel(this.member.id, this.place, opened);
+      this.travel(this.member.id, this.nodeId, opened);
     });
   }
 
   ask(question: WatchQuestion): void {
-    this.travel(this.place, this.member.id, () => {
+    this.travel(this.nodeId, this.member.id, () => {
       // An object that sleeps is woken.
       const holder = this.holder() ?? this.cluster.awake(this.member);
       if (holder === null || !holder.watchers.has(this)) {
@@ -71,7 +71,7 @@ export class WatchSocket {
     if (changes === null) return;
     this.open = null;
     this.print(`is told up to op ${changes.at.op} by`);
-    const tell = (): void => this.travel(this.member.id, this.place, () => this.events.told(changes));
+    const tell = (): void => this.travel(this.member.id, this.nodeId, () => this.events.told(changes));
     // A replaced object cannot write, and what it has read may leave.
     if (instance.isSuperseded) tell();
     else this.member.disk.behindGate(tell);
@@ -104,7 +104,7 @@ export class WatchSocket {
     return [instance, zombie].find((one) => one?.watchers.has(this)) ?? null;
   }
 
-  private travel(from: Place, to: Place, arrive: () => void): void {
+  private travel(from: NodeId, to: NodeId, arrive: () => void): void {
     if (this.isBroken) return;
     const { network, scheduler } = this.cluster;
     if (network.loses(from, to)) {

@@ -39,8 +39,8 @@ export const FLIGHT_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: `${R}reads/leases.ts`,
-        find: 'if (held !== undefined && !isOvertaken && isUnexpired(held, nowMs, leaseMs)) return',
-        replace: 'if (held !== undefined && !isOvertaken && isUnexpired(held, nowMs, leaseMs / 2)) return',
+        find: 'if (held !== undefined && !isOvertaken && isUnexpired(held, nowMs, leaseMs))',
+        replace: 'if (held !== undefined && !isOvertaken && isUnexpired(held, nowMs, leaseMs / 2))',
       },
     ],
   },

@@ -1,5 +1,5 @@
-// Puts a mutant in place of the code while modules are loaded, by a hook that returns the changed source. Nothing on
-// the disk changes, and other threads are not affected.
+// Applies a mutant while modules are loaded, by a hook that returns the changed source. Nothing on the disk changes,
+// and other threads are not affected.
 import { readFileSync } from 'node:fs';
 import { registerHooks } from 'node:module';
 import type { Edit, Mutant } from './mutant.ts';

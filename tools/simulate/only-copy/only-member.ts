@@ -72,7 +72,7 @@ export class OnlyMember {
     this.cluster.member(0).disk.replace(store.clone());
   }
 
-  /** Another storage takes its place. The next call makes it ask for its identity. */
+  /** Replaces the storage with another. The next call makes the replica request its identity. */
   lose(): void {
     this.isLost = true;
     this.evict();

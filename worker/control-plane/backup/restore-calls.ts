@@ -1,4 +1,5 @@
-// The calls that restore an export, which the client has verified: into an empty deployment, or in place of its pairs.
+// The calls that restore an export, which the client has verified: into an empty deployment, or replacing its key-value
+// data.
 
 import * as z from 'zod';
 import { type RestoreBegun, restoreBegunSchema } from '../../../core/api/backup.ts';

@@ -66,7 +66,7 @@ export async function changeConfig(
   return respond(answer, dryRun);
 }
 
-/** What the caller sent, at its place in a whole document. */
+/** Returns what the caller sent, nested at its path in a full configuration document. */
 function documentSentWith(edit: ConfigEdit): unknown {
   if ('document' in edit) return edit.document;
   const sent = 'patch' in edit ? edit.patch : 'value' in edit ? edit.value : undefined;

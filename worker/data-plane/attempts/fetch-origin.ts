@@ -25,11 +25,11 @@ import { bodyTooLarge } from '../rules/check-body-size.ts';
 import { hedgeDelayMs, makeHedgedAttempt } from './hedge.ts';
 import { lookAgain } from './look-at-backend.ts';
 import { type Answered, type Attempt, makeAttempt, noteAttempt, type Sending } from './make-attempt.ts';
-import { type Place, takeOther, takePlace, takePlaceAgain } from './place.ts';
+import { acquirePermit, acquireRetryPermit, type Permit, takeOther } from './permit.ts';
 import { tellFallBack } from './pool-events.ts';
+import { isFull, mustWait, noPermitError, waitForPermit } from './pool-queue.ts';
 import { unlessLooping } from './redirect-loop.ts';
 import { bodyToSend, notRepeatable } from './repetition.ts';
-import { isFull, mustWait, noPlace, waitForPlace } from './wait-for-place.ts';
 
 export type OriginOutcome = Answered | { readonly type: 'failed'; readonly error: EdgeError };
 
@@ -54,19 +54,19 @@ export async function fetchOrigin(visit: Visit, pool: RuntimePool, labeled: Fiel
     isOnce: whyOnce !== null,
     deadlineAt: startedAt + pool.config.timeouts.totalMs,
   };
-  let place = mustWait(pool, startedAt) ? null : takePlace(visit, pool, [], startedAt);
-  if (place === null || isFull(pool, place)) {
-    const waited = await waitForPlace(visit, pool);
-    if (waited.type === 'overloaded') return { type: 'failed', error: noPlace(visit, pool, waited) };
-    place = waited;
+  let permit = mustWait(pool, startedAt) ? null : acquirePermit(visit, pool, [], startedAt);
+  if (permit === null || isFull(pool, permit)) {
+    const waited = await waitForPermit(visit, pool);
+    if (waited.type === 'overloaded') return { type: 'failed', error: noPermitError(visit, pool, waited) };
+    permit = waited;
   }
-  if (place.type === 'no-backend') return { type: 'failed', error: noPlace(visit, pool, place) };
-  pool.state.retryBudget.request(place.takenAt);
-  lookAgain(visit, pool, place.takenAt);
+  if (permit.type === 'no-backend') return { type: 'failed', error: noPermitError(visit, pool, permit) };
+  pool.state.retryBudget.request(permit.takenAt);
+  lookAgain(visit, pool, permit.takenAt);
 
   const attempts = new Attempts(visit, pool, sending, whyOnce);
   for (;;) {
-    const attempt = await attempts.send(place);
+    const attempt = await attempts.send(permit);
     if (attempt === null) throw new Error('An attempt that cannot be cancelled was cancelled');
     const { end } = attempt;
     if (end.type === 'failed' && end.isUploadTooLarge) {
@@ -88,14 +88,14 @@ export async function fetchOrigin(visit: Visit, pool: RuntimePool, labeled: Fiel
         ? refusedByAll(visit, attempts.pool, attempt)
         : outcomeOf(visit, attempts.pool, attempt);
     }
-    place = next;
+    permit = next;
   }
 }
 
 interface Plan {
   readonly step: Decision;
   /** Where a step to `other` leads; where a step to `fallback` leads. */
-  readonly other: Place | null;
+  readonly other: Permit | null;
   readonly fallBack: FallBack | null;
 }
 
@@ -122,16 +122,16 @@ class Attempts {
     this.#whyOnce = whyOnce;
   }
 
-  send(place: Place): Promise<Attempt | null> {
+  send(permit: Permit): Promise<Attempt | null> {
     const { pool } = this;
     const visit = this.#visit;
-    this.#tried.push(place.index);
+    this.#tried.push(permit.index);
     const kind = this.#sentToEarlierPools + this.#tried.length === 1 ? 'first' : 'retry';
     if (pool.config.hedge.enabled && pool === this.#first && !this.#sending.isOnce && !visit.isUpgrade) {
       const delayMs = hedgeDelayMs(pool, visit.edge.now());
-      return makeHedgedAttempt(visit, pool, place, this.#sending, kind, this.#tried, delayMs);
+      return makeHedgedAttempt(visit, pool, permit, this.#sending, kind, this.#tried, delayMs);
     }
-    return makeAttempt(visit, pool, place, this.#sending, kind, null);
+    return makeAttempt(visit, pool, permit, this.#sending, kind, null);
   }
 
   planAfter(attempt: Attempt, isRefused: boolean): Plan {
@@ -159,7 +159,7 @@ class Attempts {
       leftMs: this.#sending.deadlineAt - nowMs,
     };
     let step = decideRetry(facts, result, edge.random);
-    let other: Place | null = null;
+    let other: Permit | null = null;
     if (step.type === 'retry' && step.to === 'other') {
       other = takeOther(visit, pool, this.#tried.slice(this.#triedBeforePause), nowMs);
       if (other === null) step = decideRetry({ ...facts, mayHaveOther: false }, result, edge.random);
@@ -167,8 +167,11 @@ class Attempts {
     return { step, other, fallBack: step.type === 'retry' && step.to === 'fallback' ? fallBack : null };
   }
 
-  /** Waits, takes the next place and lets go of `attempt`. null: there is no place, so `attempt` is the last. */
-  async carryOut(step: Retry, { other, fallBack }: Plan, attempt: Attempt): Promise<Place | null> {
+  /**
+   * Backs off, acquires the next permit and discards `attempt`. Returns null if there is no permit, so that `attempt`
+   * is the last.
+   */
+  async carryOut(step: Retry, { other, fallBack }: Plan, attempt: Attempt): Promise<Permit | null> {
     const visit = this.#visit;
     const { because, waitMs, to } = step;
     const { end } = attempt;
@@ -176,19 +179,19 @@ class Attempts {
     if (because === 'refused') this.#refusals++;
     if (to === 'any') this.#triedBeforePause = this.#tried.length;
     this.#refused = step.refused;
-    // The place is free for others during the pause. The response is kept: it may still be the answer.
+    // The permit is released during the backoff. The response is kept, because it may still be the final one.
     if (end.type === 'answered') end.done();
     if (waitMs > 0) await sleep(waitMs);
     const nowMs = visit.edge.now();
-    const place =
+    const permit =
       to === 'untried'
-        ? takePlaceAgain(visit, this.pool, this.#tried, nowMs)
-        : (other ?? takePlace(visit, fallBack?.pool ?? this.pool, [], nowMs));
-    if (place?.type !== 'backend') return null;
+        ? acquireRetryPermit(visit, this.pool, this.#tried, nowMs)
+        : (other ?? acquirePermit(visit, fallBack?.pool ?? this.pool, [], nowMs));
+    if (permit?.type !== 'backend') return null;
     noteAttempt(visit, attempt, { type: 'retry', because, waitMs });
     if (end.type === 'answered') cancelBody(end.response, end.first);
     if (fallBack !== null) this.#enter(fallBack, nowMs);
-    return place;
+    return permit;
   }
 
   #enter(fallBack: FallBack, nowMs: number): void {
@@ -218,7 +221,10 @@ function refusedByAll(visit: Visit, pool: RuntimePool, { end }: Attempt): Origin
     end.done();
     cancelBody(end.response, end.first);
   }
-  return { type: 'failed', error: noPlace(visit, pool, { type: 'overloaded', reason: 'refused-by-all' }) };
+  return {
+    type: 'failed',
+    error: noPermitError(visit, pool, { type: 'overloaded', reason: 'refused-by-all' }),
+  };
 }
 
 function resultOf({ end }: Attempt, nowMs: number): AttemptResult {

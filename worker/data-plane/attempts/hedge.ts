@@ -7,7 +7,7 @@ import type { RuntimePool } from '../../isolate/runtime-pool.ts';
 import { cancelBody } from '../origin/first-bytes.ts';
 import type { Visit } from '../request/visit.ts';
 import { type Attempt, type Leash, makeAttempt, noteAttempt, type Sending } from './make-attempt.ts';
-import { type Place, takeAlternative } from './place.ts';
+import { type Permit, takeAlternative } from './permit.ts';
 
 interface Runner {
   readonly leash: Leash;
@@ -25,16 +25,16 @@ export function hedgeDelayMs({ config, state }: RuntimePool, nowMs: number): num
 export async function makeHedgedAttempt(
   visit: Visit,
   pool: RuntimePool,
-  first: Place,
+  first: Permit,
   sending: Sending,
   kind: 'first' | 'retry',
   tried: number[],
   delayMs: number | null,
 ): Promise<Attempt> {
   const running = new Set<Runner>();
-  const start = (place: Place, as: Attempt['kind']): void => {
+  const start = (permit: Permit, as: Attempt['kind']): void => {
     const leash: Leash = { giveUp() {} };
-    const attempt = makeAttempt(visit, pool, place, sending, as, leash);
+    const attempt = makeAttempt(visit, pool, permit, sending, as, leash);
     const runner: Runner = { leash, ended: attempt.then((ended) => ({ runner, attempt: ended })) };
     running.add(runner);
   };
@@ -46,11 +46,11 @@ export async function makeHedgedAttempt(
     const next = Promise.race([...running].map(({ ended }) => ended));
     const end = hedgesLeft > 0 && delayMs !== null ? await within(next, delayMs) : await next;
     if (end === null) {
-      const place = takeHedge(visit, pool, tried, sending.deadlineAt);
-      if (place === null) hedgesLeft = 0;
+      const permit = takeHedge(visit, pool, tried, sending.deadlineAt);
+      if (permit === null) hedgesLeft = 0;
       else {
         hedgesLeft--;
-        start(place, 'hedge');
+        start(permit, 'hedge');
       }
       continue;
     }
@@ -74,7 +74,7 @@ export async function makeHedgedAttempt(
 }
 
 /** null if no other backend may be tried, or the budget is used up. */
-function takeHedge(visit: Visit, pool: RuntimePool, tried: number[], deadlineAt: number): Place | null {
+function takeHedge(visit: Visit, pool: RuntimePool, tried: number[], deadlineAt: number): Permit | null {
   const nowMs = visit.edge.now();
   if (nowMs >= deadlineAt) {
     visit.tally.record?.hedgeHeldBack('deadline');

@@ -19,7 +19,7 @@ import { withVarySpellings } from '../origin/vary-spellings.ts';
 import type { Visit } from '../request/visit.ts';
 import { circuitBroke, enterCircuit, leaveCircuit } from './circuit.ts';
 import { explainFailure, LateLook, lookAfter } from './look-at-backend.ts';
-import type { Place } from './place.ts';
+import type { Permit } from './permit.ts';
 import { tellFailure, tellPanic, tellPlatformCache, watchRefusals } from './pool-events.ts';
 import { type BodyFault, type HeadEnd, watchBody, watchHead } from './watch-outcome.ts';
 import { watchUpload } from './watch-upload.ts';
@@ -64,15 +64,15 @@ export interface Sending {
 
 /** Lets a hedged attempt be cancelled while it waits for its response headers. */
 export interface Leash {
-  /** Set when the attempt begins. Frees the backend's place at once. */
+  /** Set when the attempt begins. Releases the backend's permit at once. */
   giveUp(): void;
 }
 
-/** Owns `place` from here on. Never rejects. null if the attempt was cancelled. */
+/** Takes ownership of the permit. Never rejects. Returns null if the attempt was cancelled. */
 export async function makeAttempt(
   visit: Visit,
   pool: RuntimePool,
-  { backend, panic, takenAt: startedAt, leave, stay }: Place,
+  { backend, panic, takenAt: startedAt, leave, stay }: Permit,
   { fields, body, isOnce, deadlineAt }: Sending,
   kind: AttemptRecord['kind'],
   leash: Leash | null,
@@ -276,7 +276,7 @@ function countAttempt<T extends EndedAttempt>(visit: Visit, pool: { readonly nam
   const { backend, kind, startedAt, endedAt, end } = attempt;
   visit.tally.attempts++;
   const durationMs = endedAt - startedAt;
-  // An attempt fails in the same place whether its client or its backend has disconnected.
+  // An attempt fails in the same way whether its client or its backend has disconnected.
   const hasLeft = end.type === 'failed' && visit.request.signal.aborted;
   const outcome = hasLeft ? 'given-up' : outcomeOf(end);
   visit.edge.telemetry.attempt({

@@ -40,7 +40,7 @@ export function mirror(visit: Visit): void {
     tellMirrorSkipped(visit, pool, 'too-large');
     return;
   }
-  const copy = takePlace(pool, edge.now());
+  const copy = reserveMirrorSlot(pool, edge.now());
   if (copy === null) {
     tellMirrorSkipped(visit, pool, 'too-many');
     return;
@@ -49,7 +49,7 @@ export function mirror(visit: Visit): void {
   context.waitUntil(sendCopy(visit, pool, body === null ? request : request.clone()).then(leave, leave));
 }
 
-function takePlace({ config, state: { mirrors } }: RuntimePool, nowMs: number): MirrorCopy | null {
+function reserveMirrorSlot({ config, state: { mirrors } }: RuntimePool, nowMs: number): MirrorCopy | null {
   if (mirrors.size >= COPIES_MAX) {
     for (const other of mirrors) if (other.endsAt < nowMs) mirrors.delete(other);
     if (mirrors.size >= COPIES_MAX) return null;

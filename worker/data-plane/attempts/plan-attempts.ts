@@ -41,7 +41,7 @@ export function plannedBackends(
   return tried.map((index) => pool.backends[index]?.id ?? String(index));
 }
 
-/** Chooses as `takePlaceAgain` does. */
+/** Chooses as `acquireRetryPermit` does. */
 function nextOf(asking: Asking, pool: RuntimePool, tried: readonly number[], nowMs: number): number | null {
   for (const avoided of avoidedInTurn(tried)) {
     const { selection } = explainSelection(selectionQuestion(asking, pool, avoided, nowMs));

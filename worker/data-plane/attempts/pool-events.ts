@@ -101,7 +101,7 @@ export function tellFailure(
   edge.telemetry.event({ at, type: code, subject, detail: told }, context);
 }
 
-/** Cloudflare's own cache answered in the backend's place. Purges here do not reach it. */
+/** Cloudflare's own cache responded instead of the backend. Roundel's purges do not reach that cache. */
 export function tellPlatformCache(
   { edge, context, route }: Visit,
   { name }: RuntimePool,

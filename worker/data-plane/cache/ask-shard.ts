@@ -281,7 +281,7 @@ async function lookUpOnce(
   return early ?? { lookup: await edge.shards.cache.lookup(snapshot.shardMap, wish), askedAt };
 }
 
-/** Adds a group's place to the bookmark of the client's session. */
+/** Adds a group's log position to the bookmark of the client's session. */
 function see(visit: Visit, { groupId, bookmark }: Confirmation): void {
   if (visit.route.cache.consistency !== 'session') return;
   const map = visit.edge.shards.router.newest(visit.snapshot.shardMap);

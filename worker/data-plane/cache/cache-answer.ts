@@ -20,7 +20,7 @@ export interface CacheHit {
   readonly body: StoredBody | ReadAlong;
   /** Nothing but this request has the body's bytes. */
   readonly isBodyUnshared?: boolean | undefined;
-  /** In place of the body, until cache-lookup.ts has opened it. */
+  /** Stands in for the body until cache-lookup.ts has opened it. */
   readonly chunks?: ChunkedBody | undefined;
   /** Length of the whole body, 0 while unknown. `span`: the range that `body` holds; null = all. */
   readonly bodyBytes: number;

@@ -9,7 +9,7 @@ import { holdMemory } from '../../../runtime/hold-memory.ts';
 import { WRITE_BYTES_MAX } from '../bodies/download.ts';
 import type { Visit } from '../request/visit.ts';
 import type { CacheHit, KeyedLookup } from './cache-answer.ts';
-import { type ChunkPlaces, type ChunksEnd, readChunks } from './read-chunks.ts';
+import { type ChunkSources, type ChunksEnd, readChunks } from './read-chunks.ts';
 
 /** When a chunk of a held body could not be had. The response has probably changed, which its copy shows only later. */
 const failedAt = new WeakMap<ChunkedBody, number>();
@@ -28,7 +28,7 @@ export async function openChunks(
   const memory = edge.loans.reserveForChunks(CHUNK_BYTES);
   if (memory === null) return null;
   const span = needed.type === 'range' ? needed.range : { first: 0, last: chunks.bytes - 1 };
-  const pieces = readChunks(chunks, span, placesOf(visit, keyed, chunks));
+  const pieces = readChunks(chunks, span, chunkSourcesOf(visit, keyed, chunks));
   const next = async (): Promise<Piece> => {
     const { value } = await pieces.next();
     if (value === 'gone') failedAt.set(chunks, edge.now());
@@ -66,7 +66,11 @@ async function send(
   }
 }
 
-function placesOf(visit: Visit, { key, keyParts, policy }: KeyedLookup, body: ChunkedBody): ChunkPlaces {
+function chunkSourcesOf(
+  visit: Visit,
+  { key, keyParts, policy }: KeyedLookup,
+  body: ChunkedBody,
+): ChunkSources {
   const { edge, snapshot, context } = visit;
   return {
     find: (hash) => edge.platformCache.findChunk(key, hash),

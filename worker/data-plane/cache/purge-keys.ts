@@ -26,7 +26,7 @@ export type Invalidation =
 /** A fill with `purges`: one command that purges the URL and stores a response. */
 export type PurgingFill = Extract<UnstagedCommand, { type: 'fill' }>;
 
-/** `fill` takes the place of the purge of its key. Never rejects. */
+/** `fill` replaces the purge of its key. Never rejects. */
 export async function purgeKeys(
   visit: Visit,
   keys: ReadonlySet<string>,
@@ -42,7 +42,7 @@ export async function purgeKeys(
     const outcome = await edge.shards.cache.write(snapshot.shardMap, key, edge.newRequestId(), command);
     if (outcome.type === 'result' && outcome.result.type === 'filled') isStored = true;
     if (outcome.type === 'result') unconfirmed.delete(key);
-    await forgetCopies(edge, { keys: [key], ...placeOf(visit, outcome) });
+    await forgetCopies(edge, { keys: [key], ...positionOf(visit, outcome) });
     return outcome.type === 'result';
   });
   // Tagged responses may be in every shard, so the coordinator purges them.
@@ -101,7 +101,10 @@ async function purgeBatch(edge: Edge, batch: InvalidationBatch): Promise<boolean
   }
 }
 
-function placeOf({ edge, snapshot }: Visit, outcome: WriteOutcome | ShardFailure): Omit<PurgedHere, 'keys'> {
+function positionOf(
+  { edge, snapshot }: Visit,
+  outcome: WriteOutcome | ShardFailure,
+): Omit<PurgedHere, 'keys'> {
   const { ownersSince } = edge.shards.router.newest(snapshot.shardMap);
   return { seen: outcome.type === 'result' ? [[outcome.groupId, outcome.bookmark]] : [], ownersSince };
 }

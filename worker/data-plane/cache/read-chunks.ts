@@ -11,7 +11,7 @@ import { BodySource } from '../bodies/body-source.ts';
 type Stream = ReadableStream<Uint8Array>;
 
 /** None of these rejects. */
-export interface ChunkPlaces {
+export interface ChunkSources {
   find(hash: string): Promise<Stream | null>;
   /** The bytes are only valid during the call. */
   keep(hash: string, bytes: Uint8Array): void;
@@ -32,7 +32,7 @@ const SHARD_SILENCE_MS = 10_000;
 export async function* readChunks(
   { hashes, bytes }: ChunkedBody,
   span: ByteRange,
-  places: ChunkPlaces,
+  sources: ChunkSources,
 ): AsyncGenerator<Uint8Array, ChunksEnd> {
   const buffer = new Uint8Array(CHUNK_BYTES);
   const last = Math.floor(span.last / CHUNK_BYTES);
@@ -46,17 +46,17 @@ export async function* readChunks(
   let source: BodySource | null = null;
   try {
     for (let index = Math.floor(span.first / CHUNK_BYTES); index <= last; ) {
-      if (!missing?.has(hashAt(index)) && (await fromCache(places, hashAt(index), chunkAt(index)))) {
+      if (!missing?.has(hashAt(index)) && (await fromCache(sources, hashAt(index), chunkAt(index)))) {
         yield wanted(index++);
         continue;
       }
-      missing ??= await missingOf(places, hashes.slice(index + 1, last + 1));
+      missing ??= await missingOf(sources, hashes.slice(index + 1, last + 1));
       const first = index;
       let runLast = index;
       while (runLast < last && missing.has(hashAt(runLast + 1))) runLast += 1;
-      source = await fromShard(places, { first: first * CHUNK_BYTES, last: endOf(runLast) - 1 });
+      source = await fromShard(sources, { first: first * CHUNK_BYTES, last: endOf(runLast) - 1 });
       while (source !== null && index <= runLast && (await fill(chunkAt(index), source, hashAt(index)))) {
-        places.keep(hashAt(index), chunkAt(index));
+        sources.keep(hashAt(index), chunkAt(index));
         yield wanted(index++);
       }
       // Reading to the end spares the shard a cancelled stream.
@@ -72,8 +72,8 @@ export async function* readChunks(
   }
 }
 
-async function fromCache(places: ChunkPlaces, hash: string, chunk: Uint8Array): Promise<boolean> {
-  const body = await places.find(hash);
+async function fromCache(sources: ChunkSources, hash: string, chunk: Uint8Array): Promise<boolean> {
+  const body = await sources.find(hash);
   if (body === null) return false;
   const source = sourceOf(body, chunk.byteLength, CACHE_SILENCE_MS);
   // A cancelled stream would cost the connection to the cache.
@@ -82,10 +82,10 @@ async function fromCache(places: ChunkPlaces, hash: string, chunk: Uint8Array): 
   return isRight;
 }
 
-async function missingOf(places: ChunkPlaces, hashes: readonly string[]): Promise<Set<string>> {
+async function missingOf(sources: ChunkSources, hashes: readonly string[]): Promise<Set<string>> {
   const missing = new Set(hashes);
   const look = async (hash: string): Promise<void> => {
-    const body = await places.find(hash);
+    const body = await sources.find(hash);
     if (body !== null) missing.delete(hash);
     discard(body);
   };
@@ -93,8 +93,8 @@ async function missingOf(places: ChunkPlaces, hashes: readonly string[]): Promis
   return missing;
 }
 
-async function fromShard(places: ChunkPlaces, span: ByteRange): Promise<BodySource | null> {
-  const sent = await places.fromShard(span);
+async function fromShard(sources: ChunkSources, span: ByteRange): Promise<BodySource | null> {
+  const sent = await sources.fromShard(span);
   if (sent === null) return null;
   const source = sourceOf(sent.body, rangeBytes(sent.span), SHARD_SILENCE_MS);
   // If it fails, so does the first chunk.

@@ -1,4 +1,4 @@
-// Finds the stored response that a fetch supersedes, and removes it if nothing is stored in its place.
+// Finds the stored response that a fetch supersedes, and removes it if nothing replaces it.
 import type { CachePolicy } from '../../../core/cache/policy.ts';
 import type { Exchange, Storable } from '../../../core/cache/storing/storable.ts';
 import {

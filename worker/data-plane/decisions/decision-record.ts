@@ -80,16 +80,19 @@ export class DecisionRecord implements ChoiceRecord {
     this.#request = { ...this.#request, url: this.#shown(url) };
   }
 
-  /** The edge answers with an error of its own. If the cache was not asked yet, the error stands in its place. */
+  /**
+   * Records that the edge responds with an error of its own. If the cache was not consulted yet, the error is also
+   * shown as the cache decision.
+   */
   failed(code: string): void {
     this.#error = code;
     if (this.#explained.cache !== NOTHING_EXPLAINED.cache) return;
     this.#explained = { ...this.#explained, cache: { decision: 'refused', reason: code } };
   }
 
-  cached(place: Pick<Explained, 'cacheKey' | 'slot' | 'shard'>, cache: CacheDecision): void {
-    const cacheKey = place.cacheKey === null ? null : this.#shown(place.cacheKey);
-    this.#explained = { ...this.#explained, ...place, cacheKey, cache };
+  cached(location: Pick<Explained, 'cacheKey' | 'slot' | 'shard'>, cache: CacheDecision): void {
+    const cacheKey = location.cacheKey === null ? null : this.#shown(location.cacheKey);
+    this.#explained = { ...this.#explained, ...location, cacheKey, cache };
   }
 
   poolChosen(pool: string, path: readonly PoolStep[], plan: AttemptPlan): void {
@@ -102,7 +105,7 @@ export class DecisionRecord implements ChoiceRecord {
     { candidates, tiers, selection }: Pick<ExplainedSelection, 'candidates' | 'tiers' | 'selection'>,
     at: number,
   ): void {
-    // A request that waits for a place, or asks again less strictly, chooses once.
+    // A request that waits for a permit, or selects again with fewer constraints, is shown with a single choice.
     if (this.#choices.at(-1)?.chosen === null) this.#choices.pop();
     const isFirst = this.#choices.length === 0;
     const max = isFirst ? CANDIDATES_MAX : LATER_CANDIDATES_MAX;

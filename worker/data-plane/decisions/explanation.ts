@@ -38,7 +38,7 @@ export const NOTHING_EXPLAINED: Explained = {
 };
 
 /** Where the cache would store the response. */
-export function placeOf(
+export function cacheLocationOf(
   { shardMap }: EdgeSnapshot,
   target: Target,
   route: Route,

@@ -16,14 +16,14 @@ import {
 import { SelectionRecord } from '../../../core/load-balancing/selection/selection-record.ts';
 import { type KeySource, strategyKey } from '../../../core/load-balancing/strategies/strategy-key.ts';
 import { isPassedOver, limitOf, verdictOf } from '../../isolate/backend-condition.ts';
-import type { ClientPlace } from '../../isolate/client-region.ts';
+import type { ClientLocation } from '../../isolate/client-region.ts';
 import type { EdgeSnapshot } from '../../isolate/edge-snapshot.ts';
 import { selectionLayers } from '../../isolate/pool-layers.ts';
 import type { RuntimeBackend, RuntimePool } from '../../isolate/runtime-pool.ts';
 import type { ClientAffinity } from './client-affinity.ts';
 
 /** What a choice depends on. A visit has it all. */
-export interface Asking extends KeySource, ClientPlace {
+export interface Asking extends KeySource, ClientLocation {
   readonly snapshot: EdgeSnapshot;
   /** The client's affinity. Only its own pool uses it. */
   readonly affinity?: Pick<ClientAffinity, 'pool' | 'pinned'> | null;

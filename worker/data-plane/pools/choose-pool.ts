@@ -97,8 +97,9 @@ export function fallbackAfter(
 }
 
 /**
- * The fallback pool that `choosePool` would take now in place of the pool `name`, if any. It opens no affinity cookie,
- * which would take an `await`: a client whose cookie may keep it in the pool counts as staying. O(1) without a fallback.
+ * The fallback pool that `choosePool` would take now instead of the pool `name`, if any. It opens no affinity cookie,
+ * which would take an `await`: a client whose cookie may keep it in the pool counts as staying. O(1) without a
+ * fallback.
  */
 export function fallbackInUse(
   edge: Pick<Pools, 'pools'>,

@@ -37,7 +37,7 @@ export interface EdgeError {
   /** Names the action, the subject and the current value. */
   readonly detail: string;
   readonly retryAfterSeconds?: number;
-  /** In place of the code's own. */
+  /** Overrides the default status of the code. */
   readonly status?: number;
   readonly fields?: Fields;
 }

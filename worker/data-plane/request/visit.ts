@@ -190,7 +190,7 @@ export class Visit {
     return withFallback(this.keyPartsBy(this.fields), this.asFallback(pool));
   }
 
-  /** The name of `pool` if it answers in place of the route's own pool; otherwise null. */
+  /** Returns the name of `pool` if it is a fallback for the route's own pool; otherwise null. */
   asFallback({ name }: RuntimePool): string | null {
     return name === (this.half ?? this.route.pool) ? null : name;
   }

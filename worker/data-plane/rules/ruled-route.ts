@@ -1,4 +1,4 @@
-// What the rules of a route still do to the response: the RateLimit fields, and error pages in place of errors.
+// Applies a route's rules to the response: adds the RateLimit headers, and replaces errors with error pages.
 
 import type { Fields } from '../../../core/http/fields.ts';
 import { errorPageFor } from '../../../core/site-rules/error-pages.ts';

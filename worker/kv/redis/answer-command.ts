@@ -79,7 +79,7 @@ async function keys(store: RedisStore, [pattern = '']: readonly string[]): Promi
   for (let tries = 0; tries < LISTINGS_MAX; tries++) {
     const names: string[] = [];
     let bytes = 0;
-    /** Places in the logs at which the pages were read. */
+    /** The log positions at which the pages were read. */
     const seen = new Map<string, Set<string>>();
     for (let after: string | null = null; ; ) {
       const page = await store.kv.page(prefix, after, NAMES_AT_ONCE);
@@ -93,7 +93,7 @@ async function keys(store: RedisStore, [pattern = '']: readonly string[]): Promi
       after = page.upTo;
       if (after === null) break;
     }
-    if ([...seen.values()].every((places) => places.size === 1)) return names;
+    if ([...seen.values()].every((positions) => positions.size === 1)) return names;
   }
   throw new RedisError('ERR the shard changes faster than its keys can be listed at one moment: use SCAN');
 }

@@ -4,7 +4,7 @@ import { NO_RUNTIME_RETRIES } from '../../../core/overload/backoff.ts';
 import type { Job, JobResult } from '../../../core/redis/jobs.ts';
 import { within } from '../../../runtime/waiting.ts';
 import { Problem, type ProblemCode } from '../../api/problem.ts';
-import { placeOfKey } from '../store/kv-contention.ts';
+import { locateKey } from '../store/kv-contention.ts';
 import type { Database } from './database.ts';
 import { keyOf } from './redis-errors.ts';
 import type { JobWithInputs } from './run-jobs.ts';
@@ -39,7 +39,7 @@ export async function callCombiner(
   given: readonly JobWithInputs[],
 ): Promise<Forwarded> {
   const { env, isolateId } = caller.edge;
-  const { shard, region } = await placeOfKey(caller, kv.namespace, keyOf(key));
+  const { shard, region } = await locateKey(caller, kv.namespace, keyOf(key));
   const objects = env.PURGE_COORDINATOR;
   const options = { locationHint: region, ...NO_RUNTIME_RETRIES } as object;
   const combiner = objects.get(objects.idFromName(`combiner-${shard}-${region}`), options) as unknown as {

@@ -4,7 +4,7 @@ import { shardMapOf } from '../../api/call-object.ts';
 import { groupOfKey } from '../../shards/group-of-key.ts';
 import type { Caller } from './kv-store.ts';
 
-export async function placeOfKey(
+export async function locateKey(
   caller: Caller,
   namespace: string,
   key: string,

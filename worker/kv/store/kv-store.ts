@@ -136,9 +136,9 @@ export class KvStore {
   /** One call for each shard. Each operation succeeds or fails by itself, those on one key in their order. */
   async batch(ops: readonly Operation[], idempotencyKey?: string): Promise<(Outcome | Pair)[]> {
     const wanted = await Promise.all(
-      ops.map(async (op, place): Promise<KvOp> => {
+      ops.map(async (op, index): Promise<KvOp> => {
         if (op.op === 'get') return { type: 'read', key: this.#entryKey(op.key) };
-        const reqId = await this.#requestId(op.key, idempotencyKey, place);
+        const reqId = await this.#requestId(op.key, idempotencyKey, index);
         const aloneId = idempotencyKey && (await this.#requestId(op.key, idempotencyKey));
         return { type: 'write', reqId, aloneId, command: commandOf(this.#room, op) };
       }),
@@ -171,7 +171,7 @@ export class KvStore {
     ops: readonly Operation[],
     idempotencyKey?: string,
   ): Promise<Outcome[] | { readonly failedOp: number; readonly outcome: Exclude<Outcome, Done> }> {
-    const keyAt = (place: number) => ops[place]?.key ?? '';
+    const keyAt = (index: number) => ops[index]?.key ?? '';
     const staged = await stagedWritesOf(this.#room, ops);
     if (ops.length === 0) return [];
     // No key is empty, so this is no other write's id.
@@ -271,14 +271,21 @@ export class KvStore {
     client: Pick<PairWatchParts, 'probesClient' | 'isAuthorized'>,
   ): Promise<PairWatch> {
     const [shards, room] = [this.#shards, this.#room];
-    const newestPlace: PairWatchParts['newestPlace'] = async (map, asked) => {
-      const places = await shards.kv.newestPlaces(map, asked);
-      if (places.type !== 'places') throw failureProblem(places);
-      return places.bookmarks;
+    const latestPositions: PairWatchParts['latestPositions'] = async (map, asked) => {
+      const positions = await shards.kv.latestPositions(map, asked);
+      if (positions.type !== 'places') throw failureProblem(positions);
+      return positions.bookmarks;
     };
     const openSocket: PairWatchParts['openSocket'] = (group, replica) =>
       watchSocket(shards.caller, group, replica);
-    const parts = { openSocket, room, prefix, newestPlace, map: () => shardMapOf(this.#caller), ...client };
+    const parts = {
+      openSocket,
+      room,
+      prefix,
+      latestPositions,
+      map: () => shardMapOf(this.#caller),
+      ...client,
+    };
     const first = await shards.router.atLeast(await this.#map(), epochIn(known ?? {}), MAP_WAIT_MS);
     const { map, since } = known === null ? await endOfLogs(parts, first) : { map: first, since: known };
     const connected = async (firstMap: ShardMap): Promise<PairWatch> => {
@@ -317,9 +324,9 @@ export class KvStore {
     return outcome;
   }
 
-  #requestId(key: string, idempotencyKey: string | undefined, place?: number): string | Promise<string> {
+  #requestId(key: string, idempotencyKey: string | undefined, index?: number): string | Promise<string> {
     if (idempotencyKey === undefined) return this.#caller.edge.newRequestId();
-    return repeatableId(this.#room, key, idempotencyKey, place);
+    return repeatableId(this.#room, key, idempotencyKey, index);
   }
 
   async #map(): Promise<ShardMap> {

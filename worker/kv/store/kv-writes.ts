@@ -111,16 +111,16 @@ export function commandOf(room: string, write: Write): PairCommand {
 }
 
 /**
- * The request id of a write with an idempotency key: the same for each repeat. `place`: the write's place in a batch,
- * which gives it the id that the first release gave it there (core/replication/primary/known-writes).
+ * The request id of a write with an idempotency key: the same for each repeat. `batchIndex`: the write's index in a
+ * batch, which gives it the id that the first release gave it there (core/replication/primary/known-writes).
  */
 export async function repeatableId(
   room: string,
   key: string,
   idempotencyKey: string,
-  place?: number,
+  batchIndex?: number,
 ): Promise<string> {
-  const scope = [room, key, idempotencyKey, ...(place === undefined ? [] : [place])];
+  const scope = [room, key, idempotencyKey, ...(batchIndex === undefined ? [] : [batchIndex])];
   return `kv-${await sha256Hex(JSON.stringify(scope))}`;
 }
 

@@ -33,8 +33,8 @@ export interface PairWatchParts {
   readonly since: Bookmark;
   /** `since` is the client's. */
   readonly isResumed?: boolean;
-  /** The newest place of the groups, which shows every write that was confirmed before. */
-  newestPlace(map: ShardMap, groups: readonly ShardGroup[]): Promise<Bookmark>;
+  /** Returns the latest log positions of the groups, which include every write that was confirmed before. */
+  latestPositions(map: ShardMap, groups: readonly ShardGroup[]): Promise<Bookmark>;
   /** The newest map that this isolate knows. */
   map(): Promise<ShardMap>;
   /** The runtime does not report every disconnect, and a closed watch must not count against the shard's limit. */
@@ -51,12 +51,12 @@ interface Told {
 
 /** Where the logs of a room's groups end, and the map that has these groups. Throws if one does not answer. */
 export async function endOfLogs(
-  parts: Pick<PairWatchParts, 'room' | 'newestPlace' | 'map'>,
+  parts: Pick<PairWatchParts, 'room' | 'latestPositions' | 'map'>,
   map: ShardMap,
 ): Promise<{ readonly map: ShardMap; readonly since: Bookmark }> {
   const groups = holdersOf(map, parts.room);
   try {
-    return { map, since: await parts.newestPlace(map, groups) };
+    return { map, since: await parts.latestPositions(map, groups) };
   } catch (error) {
     const newest = await parts.map();
     if (!isReplacedIn(newest, map, groups)) throw error;
@@ -75,7 +75,7 @@ export class PairWatch {
   #groups: readonly ShardGroup[];
   #progress: WatchProgress;
   readonly #sockets = new Map<WebSocket, ShardGroup>();
-  /** Groups whose newest place is being read. */
+  /** Groups whose latest log position is being read. */
   readonly #verifying = new Set<ShardGroup>();
   /** Progress that turned out to be beyond the end of a log, or in groups that are gone. */
   #refuted: WatchProgress | null = null;
@@ -108,7 +108,7 @@ export class PairWatch {
     const silenceMs = probesClient ? PROBE_MS : KEEP_ALIVE_MS;
     let silentMs = 0;
     try {
-      await write(`retry: ${RETRY_MS}\n${this.#place()}\n`);
+      await write(`retry: ${RETRY_MS}\n${this.#idLine()}\n`);
       while (!this.#isOver) {
         if (this.#refuted === this.#progress) {
           await write(await this.#reset());
@@ -217,8 +217,8 @@ export class PairWatch {
   }
 
   /**
-   * A member cannot tell a place beyond its log from one that it has yet to reach, and stays silent. If the whole group
-   * has not reached it, its storage was put back.
+   * A replica cannot distinguish a position beyond its log from one that it has yet to reach, and stays silent. If the
+   * whole group has not reached the position, its storage was rolled back.
    */
   async #verify(group: ShardGroup): Promise<void> {
     if (this.#verifying.has(group)) return;
@@ -227,7 +227,7 @@ export class PairWatch {
       const progress = this.#progress;
       const { atLeast } = progress.question(group.groupId);
       this.#connects += 1;
-      const newest = await this.#parts.newestPlace(this.#map, [group]).catch(() => null);
+      const newest = await this.#parts.latestPositions(this.#map, [group]).catch(() => null);
       if (newest !== null) {
         if ((newest[group.groupId]?.op ?? 0) < atLeast && progress === this.#progress)
           this.#refuted = progress;
@@ -259,7 +259,7 @@ export class PairWatch {
   /** Only the last event has an id, since the bookmark holds once all are known. */
   #events(news: WatchAnswer['pairs']): string {
     const events = news.map(({ pair }) => event('etag' in pair ? 'put' : 'gone', pair));
-    return `${events.join('\n')}${this.#place()}\n`;
+    return `${events.join('\n')}${this.#idLine()}\n`;
   }
 
   /** The client reads everything again, so all groups begin anew: one group's log is rarely cut alone. */
@@ -273,9 +273,9 @@ export class PairWatch {
         );
         this.#turnTo(map);
         this.#progress = this.#from(since);
-        // Open questions may name places that their members will never reach.
+        // Pending queries may name positions that their replicas will never reach.
         for (const [socket, group] of this.#sockets) this.#ask(group, socket);
-        return `${event('reset', {}) + this.#place()}\n`;
+        return `${event('reset', {}) + this.#idLine()}\n`;
       } catch {
         if (this.#isOver) return '';
         await sleep(RECONNECT_MS_MAX);
@@ -304,7 +304,7 @@ export class PairWatch {
     );
   }
 
-  #place(): string {
+  #idLine(): string {
     const bookmark = this.#progress.bookmark();
     return bookmark === null ? '' : `id: ${encodeBookmark(withEpoch(bookmark, this.#map.ownersSince))}\n`;
   }

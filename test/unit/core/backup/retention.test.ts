@@ -106,7 +106,7 @@ describe('a reset', () => {
     expect(deployment.held()).toEqual([good.file]);
   });
 
-  it('places the backups of an earlier release by their time', () => {
+  it('orders the backups of an earlier release by their time', () => {
     const deployment = new Deployment();
     const good = deployment.begin();
     deployment.reset();

@@ -35,7 +35,7 @@ describe('the policies to which the product is compared', () => {
   });
 
   // NSDI 2024, figure 1, in words: the hand spares A, which was used, and goes on from where it evicted.
-  it('SIEVE keeps a used entry once, and its hand continues from its place', () => {
+  it('SIEVE keeps a used entry once, and its hand continues from its position', () => {
     expect(run(new Sieve(), 4, 'abcdae').held).toBe('acde');
     // The hand stands at c: f evicts it, though a, older, is no longer marked.
     expect(run(new Sieve(), 4, 'abcdaef').held).toBe('adef');
@@ -135,16 +135,16 @@ describe('the default policy', () => {
 });
 
 describe('their parts', () => {
-  it('a tournament always finds the lowest of its places', () => {
+  it('a tournament always finds the lowest of its slots', () => {
     fc.assert(
       fc.property(
         fc.array(fc.tuple(fc.nat(15), fc.double({ min: 0, max: 9, noNaN: true })), { maxLength: 60 }),
         (sets) => {
           const tournament = new Tournament(16);
           const values = new Array<number>(16).fill(Number.POSITIVE_INFINITY);
-          for (const [place, value] of sets) {
-            tournament.set(place, value);
-            values[place] = value;
+          for (const [index, value] of sets) {
+            tournament.set(index, value);
+            values[index] = value;
             expect(values[tournament.least()]).toBe(Math.min(...values));
           }
         },
@@ -171,7 +171,7 @@ describe('their parts', () => {
       ghosts.reserve(i + 1);
       ghosts.add(hash, i % 16);
     }
-    expect(ghosts.places).toBe(2048);
+    expect(ghosts.capacity).toBe(2048);
     const known = hashes.filter((hash, i) => ghosts.take(hash, 1000) === i % 16);
     // Just before it grows a bucket of four is given 2.7 on average: by Poisson 0.2 of them, one in thirteen, find no room.
     expect(known.length).toBeGreaterThan(850);

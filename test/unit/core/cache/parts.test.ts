@@ -14,7 +14,7 @@ import {
 const URL_OF_ALL = 'http://origin.example/';
 type Tags = 'strong' | 'weak' | 'none';
 
-/** Every character tells its version and its place. */
+/** Every character encodes its version and its offset. */
 const contentOf = (version: number): string =>
   Array.from({ length: 8 + (version % 3) }, (_, i) => String.fromCharCode(0x100 + version * 16 + i)).join('');
 

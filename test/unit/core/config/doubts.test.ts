@@ -31,10 +31,10 @@ it.each([
   [['apac', 'apac-ne', 'enam'], 'apac and apac-ne'],
   [['sam', 'wnam', 'weur'], null],
   [['apac-ne', 'apac-se', 'enam'], null],
-  // An outage of one place leaves three of five.
+  // An outage of one location leaves three of five.
   [['enam', 'sam', 'wnam', 'weur', 'oc'], null],
   [['weur', 'afr', 'me', 'enam', 'oc'], 'weur and afr and me'],
-])('of %j it says that %j may be one place', (regions, crowded) => {
+])('for %j it warns that %j may share a location', (regions, crowded) => {
   const shards = { replicas: regions.length, regions };
   expect(doubts({ shards })).toEqual(crowded === null ? [] : [['shards.regions', crowded]]);
   const pools = { web: { health: { path: '/', vantages: regions } } };
@@ -145,7 +145,7 @@ it('warns of a limit on requests in flight without an idle timeout', () => {
   expect([warned(0, 10), warned(0, 0), warned(1_000, 10)]).toEqual([true, false, false]);
 });
 
-it('warns that replicas of cached responses may be in the same place, if their region was chosen', () => {
+it('warns that replicas of cached responses may be in the same location, if their region was chosen', () => {
   expect(doubts({ shards: { cache: { region: 'sam' } } })).toEqual([['shards.cache.region', 'sam and enam']]);
   for (const cache of [{ region: 'sam', replicas: 1 }, { region: 'weur' }, { count: 2 }]) {
     expect(doubts({ shards: { cache } })).toEqual([]);

@@ -92,7 +92,7 @@ describe('an edit', () => {
     });
   });
 
-  it('keeps a backend at its place and appends a new one, with the id of the address', () => {
+  it('keeps a backend at its index and appends a new one, with the id of the address', () => {
     expect(
       backendsAfter({ type: 'putBackend', pool: 'web', backend: 'a', value: { url: 'http://x.example' } }),
     ).toEqual([
@@ -190,7 +190,7 @@ describe('equality', () => {
 });
 
 describe('a diff', () => {
-  it('names the smallest places, backends by their ids', () => {
+  it('names the narrowest paths, and backends by their ids', () => {
     const after = {
       pools: {
         web: {

@@ -7,7 +7,7 @@ import { DOCUMENT_OF_ALL_PARTS, parserMark } from '../../../../core/config/valid
 
 type Schema = z.core.JSONSchema.BaseSchema;
 
-/** Places of the schema that hold defaults or further parts, and of which none of the values has anything. */
+/** The schema paths that have defaults or children, and that none of the values uses. */
 function unused(schema: Schema, values: readonly unknown[], path: string): string[] {
   const { properties = {}, items, additionalProperties: members } = schema;
   const objects = values.filter((value) => typeof value === 'object' && value !== null) as object[];

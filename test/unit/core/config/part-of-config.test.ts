@@ -20,7 +20,7 @@ const pool = (limits: readonly number[], more = {}): ConfigDocument => ({
   },
   routes: [{ id: 'r', pool: 'p', rateLimit: { requests: 5, windowSeconds: 1 } }],
 });
-const placesIn = ({ pools }: Config) =>
+const permitsIn = ({ pools }: Config) =>
   pools.p?.backends.map(({ state, maxInFlight }) => (state === 'active' ? maxInFlight : null));
 
 it('divides limits so that they add up', () => {
@@ -29,7 +29,7 @@ it('divides limits so that they add up', () => {
     l1: { bytesMax: 1_001 },
   };
   const parts = partsOf(document, 2);
-  expect(parts.map(placesIn)).toEqual([
+  expect(parts.map(permitsIn)).toEqual([
     [5, 1],
     [5, 2],
   ]);
@@ -39,16 +39,16 @@ it('divides limits so that they add up', () => {
 });
 
 it('leaves alone what has no limit', () => {
-  expect(partsOf(pool([0]), 3).map(placesIn)).toEqual([[0], [0], [0]]);
+  expect(partsOf(pool([0]), 3).map(permitsIn)).toEqual([[0], [0], [0]]);
   expect(partsOf(pool([0]), 3)[2]?.pools.p?.queue.max).toBe(0);
 });
 
-it('gives a backend with too few places to as many processes, and each process a backend', () => {
-  expect(partsOf(pool([1, 1, 1]), 2).map(placesIn)).toEqual([
+it('gives a backend with too few permits to as many processes as it has permits, and each process a backend', () => {
+  expect(partsOf(pool([1, 1, 1]), 2).map(permitsIn)).toEqual([
     [1, null, 1],
     [null, 1, null],
   ]);
-  expect(partsOf(pool([1]), 2).map(placesIn)).toEqual([[1], [1]]);
+  expect(partsOf(pool([1]), 2).map(permitsIn)).toEqual([[1], [1]]);
 });
 
 it('has the requests of a client counted for all processes', () => {

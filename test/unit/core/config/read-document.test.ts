@@ -1,5 +1,5 @@
 // Configuration documents as people save them: each encoding and spelling gives the same document, or a refusal that
-// names the place.
+// names the location.
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { asSavedVersion, readDocument } from '../../../../core/config/read-document.ts';
@@ -108,7 +108,7 @@ describe('an invalid document', () => {
     ['{"a":1}x', 'is not JSON: line 1 column 8: cannot read x'],
     ['{"a":"C:\\dir"}', 'is not JSON: line 1 column 6: invalid escape in a string'],
     ['{} /* {', 'is not JSON: line 1 column 4: unterminated comment'],
-  ])('is refused with its place: %j', (text, why) => {
+  ])('is refused with its location: %j', (text, why) => {
     expect(whyNot(text)).toContain(why);
   });
 

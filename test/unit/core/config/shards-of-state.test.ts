@@ -29,7 +29,7 @@ it.each([
 });
 
 it.each(REGIONS)(
-  'a new state at home in %s has its primaries there, and no two replicas in one place',
+  'a new state with home region %s has its primaries there, and no two replicas in one location',
   (home) => {
     const { regions, cache } = defaultShards(home);
     expect([regions[0], cache?.region, regions.length, crowdedRegions(regions)]).toEqual([home, home, 3, []]);
@@ -71,7 +71,7 @@ it.each([
   [3, 'weur', ['weur', 'weur', 'weur'], ['weur', 'weur', 'weur']],
 ] as const)(
   '%i replicas of responses from %s on, with shards in %j, live in %j',
-  (replicas, region, regions, places) => {
-    expect(regionsOfCache({ count: 1, replicas, region }, regions)).toEqual(places);
+  (replicas, region, regions, locations) => {
+    expect(regionsOfCache({ count: 1, replicas, region }, regions)).toEqual(locations);
   },
 );

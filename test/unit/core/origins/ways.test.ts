@@ -1,4 +1,5 @@
-// What stands between the edge and its origins on Cloudflare: its errors in an origin's place, its cache, and its ways.
+// What stands between the edge and its origins on Cloudflare: error responses that Cloudflare sends instead of the
+// origin, its cache, and the transports.
 import { describe, expect, it } from 'vitest';
 import { errorBytesToRead } from '../../../../core/origins/error-code.ts';
 import { boundCacheStatus, isFromPlatformCache } from '../../../../core/origins/platform-cache.ts';
@@ -20,7 +21,7 @@ const head = (status: number, fields: Record<string, string> = {}) => ({
 });
 const OF_PLATFORM = { server: 'cloudflare', 'content-type': 'text/plain; charset=UTF-8' };
 
-describe("an answer in an origin's place", () => {
+describe('a response from Cloudflare instead of the origin', () => {
   it.each([
     [520, 'origin-unreachable'],
     [521, 'origin-unreachable'],

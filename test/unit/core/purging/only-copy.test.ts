@@ -4,9 +4,9 @@ import { isOnlyCopyOfResponses, OnlyCopy } from '../../../../core/purging/only-c
 
 /** A log with these ops, each logged at ten times its number, or at another time. */
 function copyWith(ops: readonly number[], times: Readonly<Record<number, number>> = {}): OnlyCopy {
-  const places = ops.map((op) => ({ op, view: 0, t: times[op] ?? 10 * op, bytes: 1 }));
+  const positions = ops.map((op) => ({ op, view: 0, t: times[op] ?? 10 * op, bytes: 1 }));
   return new OnlyCopy({
-    logPlaces: (fromOp, limit) => places.filter(({ op }) => op >= fromOp).slice(0, limit),
+    logHeaders: (fromOp, limit) => positions.filter(({ op }) => op >= fromOp).slice(0, limit),
   });
 }
 const purgeAt = (op: number, t: number | null = 10 * op) => ({ view: 0, op, t });

@@ -7,13 +7,13 @@ import { put, Solo } from '../../../support/solo.ts';
 
 function listed(group: Solo, groupsOf: string | null, limit: number): { names: string[]; calls: number } {
   const names: string[] = [];
-  let place: { after: string | null; resumeAt: string | null } = { after: null, resumeAt: null };
+  let cursor: { after: string | null; resumeAt: string | null } = { after: null, resumeAt: null };
   for (let calls = 1; ; calls++) {
-    const page = namesPage(group.state, group.store, { groupsOf, limit, ...place }, group.now);
+    const page = namesPage(group.state, group.store, { groupsOf, limit, ...cursor }, group.now);
     expect(page.names.length).toBeLessThanOrEqual(limit);
     names.push(...page.names);
     if (page.upTo === null && page.resumeAt === null) return { names, calls };
-    place = { after: page.upTo ?? place.after, resumeAt: page.resumeAt };
+    cursor = { after: page.upTo ?? cursor.after, resumeAt: page.resumeAt };
   }
 }
 

@@ -178,8 +178,8 @@ it('moves response slots in steps, each only after its old group has ceded it', 
   expect(directory.step({ type: 'cache-step', step: 1, ceded })).toBe(false);
   expect(directory.cacheStep(1, ceded)).toBe(true);
   expect(directory.responseOwners().findLastIndex((owner, slot) => owner !== owners[slot])).toBe(63);
-  const places = directory.state.map.groups.map(({ newestPurge }) => newestPurge?.op ?? 0);
-  expect(places).toEqual([0, 0, 5, 5, 0, 0, 0]);
+  const positions = directory.state.map.groups.map(({ newestPurge }) => newestPurge?.op ?? 0);
+  expect(positions).toEqual([0, 0, 5, 5, 0, 0, 0]);
   directory.rebirth(2);
   directory.rebirth(4);
   // The reborn group has not ceded, so its slots stay, and the step is not complete.

@@ -62,7 +62,7 @@ export class World {
     return solo;
   }
 
-  /** Takes the place of the group's one replica. */
+  /** Replaces the group's only replica. */
   replace({ groupId }: ShardGroup, solo: Solo): void {
     this.#solos.set(groupId, solo);
   }

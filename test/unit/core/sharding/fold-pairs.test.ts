@@ -58,14 +58,14 @@ describe('totals', () => {
         PAIRS,
         fc.infiniteStream(fc.nat(2)),
         fc.integer({ min: 1, max: 4 }),
-        (drawn, places, limit) => {
+        (drawn, assignments, limit) => {
           const pairs = drawn.map(({ key, value }) => pair(key, value));
           const whole = foldAll(pairs, { ...WISH, reducers: ['longest'] }, [LONGEST]);
           const found: unknown[] = [];
           for (let after: string | null = null; ; ) {
             const wish = { ...WISH, after, limit, reducers: ['longest'] };
             const parts = [0, 1, 2].map(() => new PairFold(wish, [LONGEST]));
-            for (const one of pairs.toReversed()) parts[places.next().value ?? 0]?.add(one);
+            for (const one of pairs.toReversed()) parts[assignments.next().value ?? 0]?.add(one);
             const merged = new PairFold(wish, [LONGEST]);
             for (const part of parts) merged.merge(part.result());
             const { groups, hasMore } = merged.result();

@@ -53,7 +53,7 @@ describe('a hash ring', () => {
             expect(order[0]).toBe(ring.locate(hash));
             expect([...order].sort((a, b) => a - b)).toEqual(members.map((_, i) => i));
             const inOrder = order.map((member) => costs[member] ?? 0);
-            // A border may fall to either side of a place that costs both the same, to within rounding.
+            // A border may fall to either side of a point that costs both the same, to within rounding.
             for (const [i, cost] of inOrder.entries()) {
               expect(cost).toBeGreaterThanOrEqual((inOrder[i - 1] ?? 0) * (1 - 1e-6) - 1e-9);
             }
@@ -64,7 +64,7 @@ describe('a hash ring', () => {
     );
   });
 
-  it('is exact to the last place for equal weights, at its borders too', () => {
+  it('is exact to the last point for equal weights, at its borders too', () => {
     fc.assert(
       fc.property(
         fc.integer({ min: 2, max: 6 }),
@@ -150,7 +150,7 @@ describe('a hash ring', () => {
   });
 
   it('is the same however its members are listed even where points of two of them meet', () => {
-    // 200,000 points: 200,000²/2^33 = 4.7 pairs are expected to share a place.
+    // 200,000 points: 200,000²/2^33 = 4.7 entries are expected to share a position.
     const members = equalMembers(400);
     const options = { ...DEFAULTS, pointsPerMember: 500 };
     const shares = buildHashRing(members, options).shares;
@@ -165,7 +165,7 @@ describe('a hash ring', () => {
       if (twin !== undefined) twins = [twin, `id ${i}`];
       seen.set(hashKey(`id ${i}`, DEFAULTS.seed), `id ${i}`);
     }
-    // With the same points the two would share one place's worth: 1/6 each instead of 1/4.
+    // With the same points the two would share one replica's portion: 1/6 each instead of 1/4.
     const members = [...twins, 'other', 'another'].map((id) => ({ id, weight: 1 }));
     expect(Math.min(...buildHashRing(members, DEFAULTS).shares)).toBeGreaterThan(0.23);
   });

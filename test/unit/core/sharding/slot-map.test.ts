@@ -43,7 +43,7 @@ describe('the target slot map', () => {
     }
   });
 
-  it('names shards by their place in the list, whatever the order', () => {
+  it('names shards by their index in the list, whatever the order', () => {
     const one = targetSlotMap(['a', 'b', 'c']).map((shard) => ['a', 'b', 'c'][shard]);
     const other = targetSlotMap(['c', 'a', 'b']).map((shard) => ['c', 'a', 'b'][shard]);
     expect(other).toEqual(one);

@@ -8,8 +8,8 @@ import { chunksOfWrites } from '../../../../core/replication/state/body-chunks.t
 import type { ClientRequest } from '../../../../core/replication/state/client-requests.ts';
 import type { Command, PairWrite } from '../../../../core/replication/state/commands.ts';
 import type { ReplicaLimits } from '../../../../core/replication/state/limits.ts';
+import { appliedPosition } from '../../../../core/replication/state/log-position.ts';
 import { protocolOfCommands, RESHARDING_PROTOCOL } from '../../../../core/replication/state/messages.ts';
-import { appliedPlace } from '../../../../core/replication/state/place.ts';
 import { beginStep } from '../../../../core/replication/state/step.ts';
 import { hasIntents } from '../../../../core/replication/transactions/intents.ts';
 import { ChangeLook } from '../../../../core/replication/watches/changes.ts';
@@ -152,7 +152,7 @@ describe('a read of a locked key', () => {
 it('watches and the feed that have passed the prepare hear of the finish', () => {
   const gone = { type: 'delete', key: key('b2'), condition: null } as const;
   const { b, finish } = committed([set('b1', 'x'), gone], [set('b2', 'old')]);
-  const since = appliedPlace(b.state);
+  const since = appliedPosition(b.state);
   const page = (from: Parameters<typeof feedPage>[2]) =>
     feedPage(b.state, b.store, from, { rows: 9, bytes: 9_999 }, b.now);
   const cursor = page(null)?.cursor ?? null;
@@ -221,7 +221,7 @@ describe('a locked row', () => {
   it('is shown past its TTL to readers that do not wait for the intent, until that is aborted', () => {
     const shards = new SoloShards();
     const b = shards.group('b');
-    const since = appliedPlace(b.state);
+    const since = appliedPosition(b.state);
     shards.command('b', set('b1', 'x', { ttlMs: 100 }));
     shards.command('b', prepareOf([{ type: 'touch', key: key('b1'), condition: null, ttlMs: null }]), '');
     b.now += 200;

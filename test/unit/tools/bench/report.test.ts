@@ -70,10 +70,10 @@ describe('the HTML report', () => {
     expect(page).toContain('<pre>a &lt; b</pre>');
   });
 
-  it('draws only values that have a place on the axis', () => {
+  it('draws only values that have a position on the axis', () => {
     const [svg = ''] = page.match(/<svg .*?<\/svg>/s) ?? [];
     const titles = [...svg.matchAll(/<title>(.*?)<\/title>/g)].map(([, title]) => title);
-    // The last two are in the legend. A logarithmic axis has no place for 0.
+    // The last two are in the legend. A logarithmic axis has no position for 0.
     expect(titles.sort()).toEqual(['b, one: 1', 'b, two: 10', 'd, two: 100', 'one', 'two']);
     expect(page).not.toMatch(/NaN|Infinity|undefined/);
   });
@@ -88,8 +88,8 @@ describe('the HTML report', () => {
     const written = texts.map(([, , text]) => text).join(' ');
     expect(written).toContain(label);
     // The rows do not overlap.
-    const places = [...long.matchAll(/class="row"/g)];
-    expect(places).toHaveLength(4);
+    const rows = [...long.matchAll(/class="row"/g)];
+    expect(rows).toHaveLength(4);
     const ys = [...long.matchAll(/<line [^>]*y1="([\d.]+)"[^>]*class="row"/g)].map(([, y]) => Number(y));
     expect((ys[3] ?? 0) - (ys[2] ?? 0)).toBeGreaterThan(24);
   });

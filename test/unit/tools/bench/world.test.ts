@@ -6,7 +6,7 @@ import { ceilingOf, nextRate } from '../../../../tools/bench/world/scenarios.ts'
 import { runOf, type Site } from '../../../../tools/bench/world/traffic.ts';
 import { MEASURED_CONFIG, page } from '../../../../tools/cost/measure/events.ts';
 import { startMeter } from '../../../../tools/cost/measure/stand.ts';
-import { GRAIN_MS, PLACE_NAMES, placeOf, roundTripMs } from '../../../../tools/cost/meter/geography.ts';
+import { GRAIN_MS, REGION_NAMES, regionOf, roundTripMs } from '../../../../tools/cost/meter/geography.ts';
 import type { WorldResult, WorldRun } from '../../../../tools/cost/meter/world-protocol.ts';
 
 const PAGE = { maxAge: 3_600, bytes: 100, takesMs: 0 };
@@ -22,8 +22,8 @@ const SITE: Site = {
 
 describe('the simulated world', () => {
   it('has the same round trip in both directions, in whole steps each way', () => {
-    for (const from of PLACE_NAMES) {
-      for (const to of PLACE_NAMES) {
+    for (const from of REGION_NAMES) {
+      for (const to of REGION_NAMES) {
         expect(roundTripMs(from, to)).toBe(roundTripMs(to, from));
         expect(roundTripMs(from, to) % (2 * GRAIN_MS)).toBe(0);
       }
@@ -87,7 +87,7 @@ describe('single requests in Oceania', () => {
   });
 
   it('share copies within a data center, and not beyond it', () => {
-    expect([placeOf(SYDNEY), placeOf(AUCKLAND)]).toEqual(['oc', 'oc']);
+    expect([regionOf(SYDNEY), regionOf(AUCKLAND)]).toEqual(['oc', 'oc']);
     expect(result.answers.slice(5, 7)).toEqual([
       ['hit', 0],
       ['hit', roundTripMs('oc', 'wnam')],
@@ -99,9 +99,9 @@ describe('single requests in Oceania', () => {
   });
 
   it('find the objects where their location hints put them', () => {
-    const members = result.objects.flatMap(({ name, place }) => {
+    const members = result.objects.flatMap(({ name, place: location }) => {
       const region = /member-\d\/(\w+)/.exec(name)?.[1];
-      return region === undefined ? [] : [`${region} in ${place}`];
+      return region === undefined ? [] : [`${region} in ${location}`];
     });
     expect(new Set(members)).toEqual(new Set(['enam in enam', 'wnam in wnam', 'weur in weur']));
   });

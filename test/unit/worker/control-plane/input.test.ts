@@ -193,8 +193,8 @@ describe('key-value requests', () => {
   });
 
   it('have the same id only if the write is repeated', async () => {
-    const id = (key: string, idempotencyKey: string, namespace = 'ns', place?: number) =>
-      repeatableId(namespace, key, idempotencyKey, place);
+    const id = (key: string, idempotencyKey: string, namespace = 'ns', index?: number) =>
+      repeatableId(namespace, key, idempotencyKey, index);
     expect(await id('a', 'once')).toBe(await id('a', 'once'));
     const ids = [
       id('a', 'once'),

@@ -46,7 +46,7 @@ function start({ groupId = 'g', probesClient = false, refuses = (_: number): boo
     room: 'ns',
     prefix: 'k',
     since: { [groupId]: { view: 0, op: 5 } },
-    newestPlace: async (_, groups) =>
+    latestPositions: async (_, groups) =>
       Object.fromEntries(groups.map((one) => [one.groupId, { view: 0, op: 70 }])),
     map: async () => map,
   });
@@ -145,7 +145,7 @@ describe('a watch', () => {
     watch.end();
   });
 
-  it('begins anew at the newest place if a member says that it cannot continue', async () => {
+  it('resets to the newest position if a replica reports that it cannot resume', async () => {
     const { watch, member, tell, read } = start();
     await watch.connect();
     tell();

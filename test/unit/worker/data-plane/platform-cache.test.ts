@@ -28,7 +28,7 @@ describe('GroupFreshness', () => {
     ]);
   });
 
-  it('uses a later answer from the same or an older place for its whole time', () => {
+  it('uses a later reply from the same or an older position for its whole time', () => {
     const contacts = new GroupFreshness();
     contacts.heard('g', 5, 1_000);
     contacts.heard('g', 5, 3_000);

@@ -98,7 +98,7 @@ describe('slow start at an edge', () => {
     },
   );
 
-  it('continues by backend id in a new version, with another place and address', () => {
+  it('continues by backend id in a new version, with another index and address', () => {
     const edge = edgeOf(slow);
     edge.judge('d', 'unhealthy');
     edge.choose();

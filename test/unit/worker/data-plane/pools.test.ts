@@ -68,7 +68,7 @@ describe('PoolRegistry', () => {
     const load = before?.backends[1]?.state;
     if (!load) throw new Error('There is no backend b');
     load.inFlight = 3;
-    // With another place in the list and another address, it is still the same backend.
+    // With another index in the list and another address, it is still the same backend.
     const moved = { ...backend('b'), url: 'http://elsewhere.example' };
     const after = registry.get(snapshotOf({ web: { backends: [moved] } }), 'web');
     expect(after?.backends[0]?.state).toBe(load);
@@ -95,7 +95,7 @@ describe('PoolRegistry', () => {
     expect(after.backends[1]?.state.circuit?.stateAt(0)).toBe('open');
     expect(after.backends[0]?.state.circuit?.stateAt(0)).toBe('closed');
     expect(after.state.retryBudget.take(0)).toBe(false);
-    expect(ticket && after.state.waiting.placeOf(ticket, 0)).toBe(0);
+    expect(ticket && after.state.waiting.positionOf(ticket, 0)).toBe(0);
     expect(poolOf(false, 'a').backends[0]?.state.circuit).toBeNull();
     expect(poolOf(true, 'a').backends[0]?.state.circuit?.stateAt(0)).toBe('closed');
   });

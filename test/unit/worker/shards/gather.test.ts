@@ -24,7 +24,7 @@ function patience(): Patience {
   const endsAt = Date.now() + LIMIT_MS;
   return (nowMs) => Math.min(50, endsAt - nowMs);
 }
-const HERE = { kind: 'any', place: 'here' };
+const HERE = { kind: 'any', batchKey: 'here' };
 const read = (key: string): CommonOp => ({ type: 'read', key, need: { level: 'bounded' }, withBody: true });
 const put = (bytes: number): CommonOp => ({
   type: 'command',
@@ -59,9 +59,9 @@ function world() {
       for (const resolve of turns.splice(0)) resolve();
     },
     cutOff: () => turns.splice(0),
-    ask: (op: CommonOp, place = 'here') =>
+    ask: (op: CommonOp, destination = 'here') =>
       gatherer.ask(
-        { kind: 'any', place },
+        { kind: 'any', batchKey: destination },
         op,
         async (ops) => {
           calls.push(ops.map(keyOf));
@@ -113,7 +113,7 @@ describe('operations that arrive while a call is under way', () => {
     expect(calls).toEqual([['first'], ['a', 'b'], ['c', 'd']]);
   });
 
-  it('leave together for several places, with one call for each', async () => {
+  it('are sent together to several destinations, with one call for each', async () => {
     const { ask, calls, nextTurn } = world();
     const asked = [
       ask(read('first')),
@@ -128,11 +128,11 @@ describe('operations that arrive while a call is under way', () => {
     expect(calls).toEqual([['first'], ['a', 'c'], ['b', 'd']]);
   });
 
-  it('wait for no other place, and do not fail with it', async () => {
+  it('wait for no other destination, and do not fail with it', async () => {
     const { ask, gatherer, nextTurn } = world();
     const first = ask(read('first'));
-    const to = (place: string, answer: Promise<string[]>) =>
-      gatherer.ask({ kind: 'any', place }, read('a'), () => answer, patience());
+    const to = (destination: string, answer: Promise<string[]>) =>
+      gatherer.ask({ kind: 'any', batchKey: destination }, read('a'), () => answer, patience());
     const slow = to('slow', new Promise(() => {}));
     const broken = to('broken', Promise.reject(new Error('gone')));
     const good = to('good', Promise.resolve(['good']));
@@ -147,7 +147,7 @@ describe('operations that arrive while a call is under way', () => {
     const { ask, calls, gatherer, nextTurn } = world();
     await ask(read('first'));
     const other = gatherer.ask(
-      { kind: 'other', place: 'here' },
+      { kind: 'other', batchKey: 'here' },
       read('a'),
       async () => ['other'],
       patience(),
@@ -157,7 +157,7 @@ describe('operations that arrive while a call is under way', () => {
     expect(calls).toEqual([['first']]);
   });
 
-  it('are limited in the places that one request calls', async () => {
+  it('are limited in the destinations that one request calls', async () => {
     const { ask, calls, nextTurn } = world();
     const first = ask(read('first'));
     const many = Array.from({ length: ROUND_CALLS_MAX + 1 }, (_, i) => ask(read(`${i}`), `place ${i}`));

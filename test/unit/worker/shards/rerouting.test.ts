@@ -26,7 +26,7 @@ const NEW = mapOf(2, 'a', 'b');
 const KEYS = Array.from({ length: 20 }, (_, n) => kvEntryKey('ns', `k${n}`));
 const [IN_A = '', IN_B = ''] = [0, 1].map((shard) => KEYS.find((key) => shardOfKey(NEW, key) === shard));
 const MOVED = { type: 'not-ready', reason: 'moved' };
-const PLACE = { view: 0, op: 1 };
+const POSITION = { view: 0, op: 1 };
 const FOLD = { groupBy: null, after: null, limit: 9, integers: false, reducers: [] };
 const LOOKUP = {
   key: httpEntryKey('http://a/'),
@@ -61,7 +61,10 @@ interface Call extends Asked {
 }
 
 function answerTo({ method, ops = [], group, after }: Call): object {
-  const outcomes = ops.map(({ type }) => ({ type: type === 'read' ? 'absent' : 'result', bookmark: PLACE }));
+  const outcomes = ops.map(({ type }) => ({
+    type: type === 'read' ? 'absent' : 'result',
+    bookmark: POSITION,
+  }));
   const one = new PairFold(FOLD, []);
   one.add({ key: 'k', value: '', bytes: 0, integer: null });
   const answers: Record<string, object> = {
@@ -76,7 +79,7 @@ function answerTo({ method, ops = [], group, after }: Call): object {
   return answers[method] ?? {};
 }
 
-/** `refusal`: what a member says in place of its answer. */
+/** `refusal` returns what a replica sends instead of its normal reply. */
 function edge(
   refusal: (call: Call) => object | false = ({ group }) => group === 'old' && MOVED,
   first = OLD,
@@ -86,7 +89,7 @@ function edge(
     const { name, member } = 'to' in asked ? asked.to : asked;
     const call = { ...asked, method, member, group: name.split('/')[0] ?? '' };
     world.calls.push(call);
-    return { groupId: call.group, view: 0, bookmark: PLACE, ...(refusal(call) || answerTo(call)) };
+    return { groupId: call.group, view: 0, bookmark: POSITION, ...(refusal(call) || answerTo(call)) };
   };
   const client = createShardClients({
     namespace: {
@@ -268,7 +271,7 @@ describe('a lookup', () => {
 
   it('asks a primary while the session, or a purge through this edge, is ahead of the map', async () => {
     const { client, world } = edge(() => false);
-    const bookmark = { old: PLACE };
+    const bookmark = { old: POSITION };
     for (const epoch of [1, 2])
       await ended(
         client.cache.lookup(OLD, {

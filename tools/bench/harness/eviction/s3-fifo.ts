@@ -31,7 +31,7 @@ export class S3Fifo implements EvictionPolicy {
   }
 
   get remembered(): number {
-    return this.#ghosts.places;
+    return this.#ghosts.capacity;
   }
 
   grow(slots: number): void {

@@ -39,7 +39,7 @@ export function columnsOf(line: string): Columns | null {
   for (const fields of waysToSplit(line.replace(/^#\s*/, ''))) {
     const at = (column: keyof Columns) => fields.findIndex((field) => NAMES[column].test(field));
     const columns = { time: at('time'), key: at('key'), size: at('size') };
-    if (Object.values(columns).every((place) => place >= 0)) return columns;
+    if (Object.values(columns).every((index) => index >= 0)) return columns;
   }
   return null;
 }

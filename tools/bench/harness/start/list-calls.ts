@@ -1,5 +1,5 @@
-// A program that runs the module in its argument as a Worker's start does, up to its first request. It prints as JSON
-// which functions were called, by their place in the module's text, and how often.
+// A program that evaluates the module in its argument as a Worker's start-up does, up to the first request. It prints
+// as JSON how often each function was called, by its offset in the module's text.
 import { Session } from 'node:inspector/promises';
 import { registerHooks } from 'node:module';
 import { pathToFileURL } from 'node:url';

@@ -16,7 +16,7 @@ interface Node {
   readonly until: number;
   /** A bit for each key. */
   readonly keys: number;
-  readonly places: readonly number[];
+  readonly keyIndexes: readonly number[];
   readonly isRead: boolean;
   after: readonly Node[];
   isDone: boolean;
@@ -67,12 +67,12 @@ class Search {
         if (isWrite(step) && step.type !== 'touch' && step.told)
           toldEtags.add(`${step.key} ${step.told.etag}`);
       }
-      const places = steps.map(({ key }) => this.#keys.indexOf(key));
+      const keyIndexes = steps.map(({ key }) => this.#keys.indexOf(key));
       nodes.set(operation, {
         operation,
         until: until ?? Infinity,
-        keys: places.reduce((keys, place) => keys | (1 << place), 0),
-        places,
+        keys: keyIndexes.reduce((keys, keyIndex) => keys | (1 << keyIndex), 0),
+        keyIndexes,
         isRead: steps.every(({ type }) => type === 'get'),
         after: [],
         isDone: false,
@@ -151,22 +151,22 @@ class Search {
       if (this.#goOn(next, first)) return true;
       node.isDone = false;
     }
-    for (const [place, pair] of pairs.entries()) {
-      const mayEnd = pair !== null && pair.endsFrom <= until && keys & (1 << place);
-      if (mayEnd && this.#goOn(pairs.with(place, null), first)) return true;
+    for (const [keyIndex, pair] of pairs.entries()) {
+      const mayEnd = pair !== null && pair.endsFrom <= until && keys & (1 << keyIndex);
+      if (mayEnd && this.#goOn(pairs.with(keyIndex, null), first)) return true;
     }
     this.#failed.add(state());
     return false;
   }
 
-  #apply(pairs: Pairs, { operation, places, after }: Node): Pairs | null {
+  #apply(pairs: Pairs, { operation, keyIndexes, after }: Node): Pairs | null {
     if (after.some(({ isDone, mayBeVoid }) => !isDone && !mayBeVoid)) return null;
     let next = pairs;
     for (const [index, step] of operation.steps.entries()) {
-      const place = places[index] as number;
-      const pair = this.#model.apply(pairs[place] ?? null, step, operation);
+      const keyIndex = keyIndexes[index] as number;
+      const pair = this.#model.apply(pairs[keyIndex] ?? null, step, operation);
       if (pair === undefined) return null;
-      if (pair !== pairs[place]) next = next.with(place, pair);
+      if (pair !== pairs[keyIndex]) next = next.with(keyIndex, pair);
     }
     return next;
   }

@@ -10,14 +10,14 @@ export interface Callee {
   /** The life that a call reaches now; null if there is none. */
   reach(caller: Actor): Actor | null;
   invoke(life: Actor, method: string, args: readonly unknown[]): unknown;
-  /** For a member: the network of its group, and its place in it. */
-  link?(): { readonly network: Network; readonly place: number } | null;
+  /** For a replica: the network of its group, and its node id in it. */
+  link?(): { readonly network: Network; readonly nodeId: number } | null;
 }
 
 export class Calls {
   faults: Faults = NO_FAULTS;
   readonly hunts: Hunts;
-  /** Places that do not reach the Directory. */
+  /** The node ids that cannot reach the Directory. */
   readonly stale = new Set<number>();
   /** When the slowest call so far arrives. */
   lastArrivesAt = 0;
@@ -134,7 +134,7 @@ export class Calls {
           if (fate === 'orphaned') scheduler.after(0, () => caller.strike?.());
           return fail();
         }
-        if (name === 'directory' && this.stale.has(caller.place)) return fail();
+        if (name === 'directory' && this.stale.has(caller.nodeId)) return fail();
         if ((this.#isolatedUntil.get(caller) ?? 0) > platform.now) return fail();
         if (fate === 'lost' || this.#isLost(callee, caller, true)) return lose();
         this.#arriveIn(fate === 'late' ? this.#lateMs() : this.#delayMs(), arrive);
@@ -158,11 +158,11 @@ export class Calls {
     (async () => callee.invoke(life, method, args))().catch((error) => platform.failIfBug(error));
   }
 
-  #isLost(callee: Callee, { place }: Actor, isOnItsWayThere: boolean): boolean {
+  #isLost(callee: Callee, { nodeId }: Actor, isOnItsWayThere: boolean): boolean {
     const link = callee.link?.();
     const isCut = isOnItsWayThere
-      ? link?.network.isCut(place, link.place)
-      : link?.network.isCut(link.place, place);
+      ? link?.network.isCut(nodeId, link.nodeId)
+      : link?.network.isCut(link.nodeId, nodeId);
     return isCut === true || this.#platform.chance.hits(this.faults.drop / 3);
   }
 

@@ -10,7 +10,7 @@ import type { Host } from '../host.ts';
 export class Actor {
   readonly name: string;
   /** Its end of the groups' networks. */
-  readonly place: number;
+  readonly nodeId: number;
   /** Each fails a call that it has not answered yet. */
   readonly open = new Set<() => void>();
   isGone = false;
@@ -20,9 +20,9 @@ export class Actor {
   /** Faults that may meet it; null if there are none. */
   strike: (() => void) | null = null;
 
-  constructor(name: string, place: number) {
+  constructor(name: string, nodeId: number) {
     this.name = name;
-    this.place = place;
+    this.nodeId = nodeId;
   }
 
   end(): void {

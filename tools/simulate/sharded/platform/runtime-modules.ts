@@ -1,4 +1,4 @@
-// Takes the place of `cloudflare:workers` and `cloudflare:sockets`.
+// A stand-in for `cloudflare:workers` and `cloudflare:sockets`.
 
 export class DurableObject {
   readonly ctx: unknown;

@@ -7,7 +7,7 @@ import { Storage } from './storage.ts';
 
 export interface ObjectKind {
   readonly name: string;
-  readonly place: number;
+  readonly nodeId: number;
   readonly id: DurableObjectId;
   create(ctx: DurableObjectState): object;
   /** After each turn in which it has written. */
@@ -101,8 +101,8 @@ export class SingleObject implements Callee {
 
   #awake(): Life {
     if (this.#life !== null) return this.#life;
-    const { name, place, id, create } = this.#kind;
-    const actor = new Actor(`${name}.${this.#lives.size + 1}`, place);
+    const { name, nodeId, id, create } = this.#kind;
+    const actor = new Actor(`${name}.${this.#lives.size + 1}`, nodeId);
     const blocked: Promise<unknown>[] = [];
     const isCurrent = (): boolean =>
       (this.#life?.actor ?? actor) === actor && this.#superseded?.actor !== actor;

@@ -28,11 +28,11 @@ export interface DeploymentParts {
   sealed(group: Group): void;
 }
 
-const PLACES: Readonly<Record<string, number>> = {
+const NODE_IDS: Readonly<Record<string, number>> = {
   'purge-coordinator': 8 + EDGES,
   'shard-driver': 9 + EDGES,
 };
-const OTHER_PLACE = 10 + EDGES;
+const OTHER_NODE_ID = 10 + EDGES;
 
 export class Deployment {
   readonly edges: Edges;
@@ -97,7 +97,7 @@ export class Deployment {
       new SingleObject(this.#parts.platform, {
         ...kind,
         name,
-        place: PLACES[name] ?? OTHER_PLACE,
+        nodeId: NODE_IDS[name] ?? OTHER_NODE_ID,
         id: namespace.idFromName(name),
       });
     this.objects.set(name, object);

@@ -18,7 +18,7 @@ import { loseStorage, mayLose } from '../../engine/storage-loss.ts';
 import type { Owners } from '../checks/owners.ts';
 import type { Callee } from '../platform/calls.ts';
 import type { Platform } from '../platform/platform.ts';
-import { MemberLife, type MemberPlace } from './member-life.ts';
+import { MemberLife, type ReplicaLocation } from './member-life.ts';
 import type { Holder, MemberEnd } from './sockets.ts';
 
 export interface GroupParts {
@@ -46,7 +46,7 @@ export class Group {
   readonly #nemesis: Nemesis;
   readonly #lives = new WeakMap<Instance, MemberLife>();
   readonly #objects = new WeakMap<MemberLife, ShardReplica>();
-  readonly #birth: MemberPlace['birth'] = { members: null };
+  readonly #birth: ReplicaLocation['birth'] = { members: null };
   readonly #emptied = new Map<Member, MemberLife>();
   readonly #primaries = new WeakMap<object, { isSealed: boolean }>();
   #lastRead: ClientRequest | null = null;
@@ -143,12 +143,12 @@ export class Group {
     const { cluster } = this;
     const member = cluster.member(id);
     return {
-      link: () => ({ network: cluster.network, place: id }),
-      reach: ({ place }) => {
+      link: () => ({ network: cluster.network, nodeId: id }),
+      reach: ({ nodeId }) => {
         const emptied = this.#emptied.get(member);
         if (emptied !== undefined) return emptied;
         const instance =
-          member.overloadedUntil > cluster.scheduler.now ? null : cluster.reached(member, place);
+          member.overloadedUntil > cluster.scheduler.now ? null : cluster.reached(member, nodeId);
         return (instance && this.#lives.get(instance)) ?? null;
       },
       invoke: (life, method, args) => {

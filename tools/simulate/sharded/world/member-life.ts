@@ -9,7 +9,7 @@ import { playingNow } from '../platform/globals.ts';
 import { Actor, type Platform } from '../platform/platform.ts';
 
 /** The members' end of other groups' networks. */
-const PLACE = 14;
+const NODE_ID = 14;
 
 const OF_THE_ENGINE: ReadonlySet<Effect['type']> = new Set([
   'persist',
@@ -19,7 +19,7 @@ const OF_THE_ENGINE: ReadonlySet<Effect['type']> = new Set([
   'lost',
 ]);
 
-export interface MemberPlace {
+export interface ReplicaLocation {
   readonly cluster: Cluster;
   readonly member: Member;
   /** Of the whole group: one member registers with the Directory for all, since births are costly. */
@@ -34,7 +34,7 @@ export class MemberLife extends Actor {
     return playingNow().current as MemberLife;
   }
 
-  readonly at: MemberPlace;
+  readonly at: ReplicaLocation;
   /** Has the object take the effects of a step that the engine has begun. */
   wake: () => void = () => {};
   /** Sees each step with its effects. */
@@ -43,15 +43,15 @@ export class MemberLife extends Actor {
   #effects: Effect[] = [];
   #isAsking = false;
 
-  constructor(platform: Platform, at: MemberPlace) {
+  constructor(platform: Platform, at: ReplicaLocation) {
     const { cluster, member, instance } = at;
-    super(`${cluster.nameOf(member.id)}.${instance?.life ?? 'emptied'}`, PLACE);
+    super(`${cluster.nameOf(member.id)}.${instance?.life ?? 'emptied'}`, NODE_ID);
     this.#platform = platform;
     this.at = at;
     if (instance === null) return;
     this.clock = (now) => instance.clock(now);
     this.behindGate = (leave) => (instance.isSuperseded ? leave() : member.disk.behindGate(leave));
-    instance.openCalls.add({ from: PLACE, answer() {}, fail: () => this.end() });
+    instance.openCalls.add({ from: NODE_ID, answer() {}, fail: () => this.end() });
   }
 
   /** The engine has taken a step. Returns whether it began there. */
@@ -61,7 +61,7 @@ export class MemberLife extends Actor {
     return !this.#isAsking;
   }
 
-  /** For the object, in place of the core's `step`. `event` null: the engine has taken the step already. */
+  /** The object calls this instead of the core's `step`. `event` is null if the engine has taken the step already. */
   step(event: ReplicaEvent | null): Effect[] {
     const { cluster, instance } = this.at;
     if (event !== null && instance !== null) {

@@ -1,4 +1,4 @@
-// What RunningReplica imports in place of core/replication/replica.ts: the engine has the state, and takes the steps.
+// What RunningReplica imports instead of core/replication/replica.ts: the engine has the state, and takes the steps.
 import type { ReplicaState } from '../../../../core/replication/replica.ts';
 import type { Effect } from '../../../../core/replication/state/effects.ts';
 import type { Message, ReplicaEvent } from '../../../../core/replication/state/messages.ts';

@@ -1,4 +1,4 @@
-// What ReplicaHost imports in place of its parts that use SQL: the engine has the member's disk.
+// What ReplicaHost imports instead of its parts that use SQL: the engine has the replica's disk.
 import { Birth as RealBirth } from '../../../../durable-objects/shard-replica/birth.ts';
 import { RunningReplica as Running } from '../../../../durable-objects/shard-replica/run-effects.ts';
 import { MemoryStore } from '../../engine/memory-store.ts';

@@ -22,7 +22,7 @@ export function drawLimits(chance: Chance): Partial<ReplicaLimits> {
     ...(chance.hits(0.25) && { feedBytes: chance.pick([150, 600]) }),
     ...(chance.hits(0.5) && { overlayRowsMax: 2 }),
     ...(chance.hits(0.7) && { idleMs: 2_500 }),
-    // A member that was away needs a snapshot, and a feed may lose its place.
+    // A replica that was down needs a snapshot, and a feed may lose its log position.
     ...(chance.hits(0.3) && { logOps: 8, logBytes: 0, logOpsMax: 10, overlayOpsMax: 3 }),
   };
 }

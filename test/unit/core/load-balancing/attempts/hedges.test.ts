@@ -95,9 +95,9 @@ function simulate(type: 'round-robin' | 'consistent-hash' | 'least-requests' | '
   const events: { at: number; run: () => void }[] = [];
   let now = START;
   const schedule = (at: number, run: () => void): void => {
-    let place = events.length;
-    while (place > 0 && (events[place - 1]?.at ?? 0) < at) place--;
-    events.splice(place, 0, { at, run });
+    let index = events.length;
+    while (index > 0 && (events[index - 1]?.at ?? 0) < at) index--;
+    events.splice(index, 0, { at, run });
   };
   const stateOf = (index: number) => {
     const state = states[index];

@@ -14,9 +14,9 @@ describe('a queue', () => {
     const line = new WaitLine();
     const tickets = [joined(line, 2, 0), joined(line, 2, 0)] as const;
     expect(line.join(2, 0)).toBeNull();
-    expect(tickets.map((ticket) => line.placeOf(ticket, 0))).toEqual([0, 1]);
+    expect(tickets.map((ticket) => line.positionOf(ticket, 0))).toEqual([0, 1]);
     line.leave(tickets[0]);
-    expect(line.placeOf(tickets[1], 0)).toBe(0);
+    expect(line.positionOf(tickets[1], 0)).toBe(0);
     joined(line, 2, 0);
     expect(line.length(0)).toBe(2);
   });
@@ -25,8 +25,8 @@ describe('a queue', () => {
     const line = new WaitLine();
     joined(line, 9, 0);
     const second = joined(line, 9, 0);
-    expect(line.placeOf(second, 500)).toBe(1);
-    expect(line.placeOf(second, 501)).toBe(0);
+    expect(line.positionOf(second, 500)).toBe(1);
+    expect(line.positionOf(second, 501)).toBe(0);
     expect(line.length(501)).toBe(1);
   });
 
@@ -34,7 +34,7 @@ describe('a queue', () => {
     const line = new WaitLine();
     const slow = joined(line, 9, 0);
     expect(line.length(10_000)).toBe(0);
-    expect(line.placeOf(slow, 10_000)).toBe(0);
+    expect(line.positionOf(slow, 10_000)).toBe(0);
     expect(line.length(10_000)).toBe(1);
     line.leave(slow);
     line.leave(slow);
@@ -61,12 +61,12 @@ describe('a queue', () => {
           } else if (what === 'leave' && one) {
             line.leave(one);
             tickets = tickets.filter((other) => other !== one);
-          } else if (one) line.placeOf(one, now);
+          } else if (one) line.positionOf(one, now);
           const waiting = tickets.filter(({ seenAt }) => now - seenAt <= 500);
-          const places = waiting.map((ticket) =>
-            line.placeOf(ticket, ticket.seenAt === now ? now : ticket.seenAt),
+          const positions = waiting.map((ticket) =>
+            line.positionOf(ticket, ticket.seenAt === now ? now : ticket.seenAt),
           );
-          expect(places.filter((place) => place === 0).length).toBeLessThanOrEqual(1);
+          expect(positions.filter((position) => position === 0).length).toBeLessThanOrEqual(1);
         }
       }),
     );

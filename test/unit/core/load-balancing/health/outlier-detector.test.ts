@@ -37,7 +37,7 @@ function pool(backends: readonly string[], more: Partial<OutlierParameters> = {}
   const detector = new OutlierDetector(parameters, seededRandom(1));
   detector.redefine(parameters, backends, backends);
   const unusable = new Set<string>();
-  /** One outcome a character, all at `nowMs`; shows each detection as its place and cause. */
+  /** One outcome a character, all at `nowMs`; shows each detection as its index and cause. */
   const play = (backend: string, outcomes: string, nowMs = 0): string[] =>
     [...outcomes].flatMap((letter, index) =>
       detector

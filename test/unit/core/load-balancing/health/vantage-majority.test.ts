@@ -61,10 +61,10 @@ describe('the verdict of several vantages', () => {
 
   it('is monotone: another vantage that finds the backend down never brings it up', () => {
     fc.assert(
-      fc.property(someSigns, someState, fc.nat(7), (signs, before, place) => {
-        const sicker = signs.map((sign, index) => (index === place % signs.length ? '-' : sign));
+      fc.property(someSigns, someState, fc.nat(7), (signs, before, position) => {
+        const sicker = signs.map((sign, index) => (index === position % signs.length ? '-' : sign));
         if (stateOf(signs, before) === 'unhealthy') expect(stateOf(sicker, before)).toBe('unhealthy');
-        const healthier = signs.map((sign, index) => (index === place % signs.length ? '+' : sign));
+        const healthier = signs.map((sign, index) => (index === position % signs.length ? '+' : sign));
         if (stateOf(signs, before) === 'healthy') expect(stateOf(healthier, before)).toBe('healthy');
       }),
       { seed: 23, numRuns: 2_000 },

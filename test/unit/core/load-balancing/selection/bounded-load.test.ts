@@ -24,8 +24,8 @@ describe('loadBound', () => {
 });
 
 /**
- * Requests of keys by Zipf's law come and go, `held` at once; the largest load against the average, each time right
- * after a request was placed.
+ * Simulates requests with Zipf-distributed keys, `held` at once. Measures the largest load against the average, right
+ * after each request is assigned.
  */
 function simulate(type: string, boundedLoad: number, exponent: number, count: number, weights = [1]) {
   const random = seededRandom(9);
@@ -37,25 +37,25 @@ function simulate(type: string, boundedLoad: number, exponent: number, count: nu
   const { pick } = layered({ type, backends, boundedLoad, inFlight: (i) => load[i] ?? 0, random });
   const held = 20 * count;
   const drawKey = aliasTable([...zipf(4_096, exponent)]);
-  const placed: number[] = [];
+  const assigned: number[] = [];
   let worst = 0;
   let overBound = 0;
   for (let i = 0; i < 2 * held; i++) {
-    if (placed.length === held) {
+    if (assigned.length === held) {
       // Any of those in flight ends: loads of long ago do not stay.
       const at = Math.floor(random.next() * held);
-      const ended = placed[at] ?? 0;
-      placed[at] = placed[held - 1] ?? 0;
-      placed.length--;
+      const ended = assigned[at] ?? 0;
+      assigned[at] = assigned[held - 1] ?? 0;
+      assigned.length--;
       load[ended] = (load[ended] ?? 0) - 1;
     }
     const chosen = pick(`key ${drawKey(random)}`);
     load[chosen] = (load[chosen] ?? 0) + 1;
-    placed.push(chosen);
+    assigned.push(chosen);
     const part = (backends[chosen]?.weight ?? 0) / totalWeight;
-    const average = placed.length * part;
-    if ((load[chosen] ?? 0) > loadBound(boundedLoad || 1, placed.length, part)) overBound++;
-    if (placed.length === held) worst = Math.max(worst, (load[chosen] ?? 0) / average);
+    const average = assigned.length * part;
+    if ((load[chosen] ?? 0) > loadBound(boundedLoad || 1, assigned.length, part)) overBound++;
+    if (assigned.length === held) worst = Math.max(worst, (load[chosen] ?? 0) / average);
   }
   return { worst, overBound };
 }

@@ -96,9 +96,9 @@ describe.each(ALL_TYPES)('with all layers around it, %s', (type) => {
 
   it('takes the pinned backend first, even if it is cold, busy or far away', () => {
     fc.assert(
-      fc.property(backends, circumstances, fc.nat(), (given, around, place) => {
+      fc.property(backends, circumstances, fc.nat(), (given, around, pinIndex) => {
         fc.pre(given.length > 0);
-        const index = place % given.length;
+        const index = pinIndex % given.length;
         const pinnedTo = given[index];
         fc.pre(pinnedTo !== undefined && pinnedTo.weight > 0 && pinnedTo.state !== 'disabled');
         fc.pre(pinnedTo?.health !== 'unhealthy');

@@ -247,7 +247,7 @@ describe('a pool of two tiers', () => {
 });
 
 describe('nearness', () => {
-  const placed = [
+  const located = [
     backend('paris', { region: 'weur' }),
     backend('warsaw', { region: 'eeur' }),
     backend('virginia', { region: 'enam' }),
@@ -256,8 +256,8 @@ describe('nearness', () => {
     backend('spare', { region: 'weur', priority: 1 }),
   ];
   const tiersFrom = (region: string | null) =>
-    layered({ type: 'round-robin', backends: placed, region }).tiers.map(({ members }) =>
-      members.map((index) => placed[index]?.id).join(' '),
+    layered({ type: 'round-robin', backends: located, region }).tiers.map(({ members }) =>
+      members.map((index) => located[index]?.id).join(' '),
     );
 
   it.each([
@@ -299,7 +299,7 @@ describe('nearness', () => {
     ['Sydney', 'OC', -33.9, 151.2, 'oc'],
     ['somewhere in Europe', 'EU', Number.NaN, Number.NaN, 'eu'],
     ['the Tor network', 'T1', 0, 0, null],
-  ])('places %s', (_city, continent, north, east, region) => {
+  ])('locates %s', (_city, continent, north, east, region) => {
     expect(regionAt(continent, north, east)).toBe(region);
   });
 
@@ -312,8 +312,8 @@ describe('nearness', () => {
     const { pick } = layered({ type: 'random', backends, region: 'weur' });
     const counts: Record<string, number> = {};
     for (let i = 0; i < 4_000; i++) {
-      const place = backends[pick('')]?.id.split('-')[0] ?? '';
-      counts[place] = (counts[place] ?? 0) + 1;
+      const location = backends[pick('')]?.id.split('-')[0] ?? '';
+      counts[location] = (counts[location] ?? 0) + 1;
     }
     // 70 % and 30 %: five deviations of √(0.21/4000) = 0.7 %.
     expect(Math.abs((counts.near ?? 0) / 4_000 - 0.7)).toBeLessThan(0.037);

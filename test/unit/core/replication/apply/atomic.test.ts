@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import type { PairWrite } from '../../../../../core/replication/state/commands.ts';
 import { commandDigest } from '../../../../../core/replication/state/digest.ts';
-import { kvEntryKey, kvRoom, namespaceOf, placingPart } from '../../../../../core/sharding/entry-key.ts';
+import { kvEntryKey, kvRoom, namespaceOf, routingKeyOf } from '../../../../../core/sharding/entry-key.ts';
 import { slotOfKey } from '../../../../../core/sharding/slot-map.ts';
 import { decodeItems, encodeItems } from '../../../../../durable-objects/storage/item-codec.ts';
 import { put, Solo } from '../../../../support/solo.ts';
@@ -103,6 +103,6 @@ describe('pairs of a group', () => {
 
   it('a pair whose own key contains the mark is not taken for a pair of a group', () => {
     const key = kvEntryKey('ns', 'a\0b');
-    expect(placingPart(key)).toBe(key);
+    expect(routingKeyOf(key)).toBe(key);
   });
 });

@@ -344,7 +344,7 @@ describe('a read of a session', () => {
     },
   );
 
-  it('a member is asked for the level and the place that the session has seen', () => {
+  it('a replica is queried with the level and the log position that the session has seen', () => {
     expect(promiseOf(needOf({ level: 'session', bookmark }, 'g1'))).toEqual({
       level: 'session',
       bookmark: { view: 1, op: 7 },

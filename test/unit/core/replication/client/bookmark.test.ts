@@ -52,9 +52,9 @@ describe('a bookmark', () => {
   });
 
   it('a bookmark of as many groups as there may be is accepted', () => {
-    const place = { view: 1_000, op: 2_000_000_000, mark: 7 };
+    const position = { view: 1_000, op: 2_000_000_000, mark: 7 };
     const given = Object.fromEntries(
-      Array.from({ length: 512 }, (_, i) => [`m2-${`${i}`.padStart(16, 'f')}`, place]),
+      Array.from({ length: 512 }, (_, i) => [`m2-${`${i}`.padStart(16, 'f')}`, position]),
     );
     expect(decodeBookmark(encodeBookmark(given))).toEqual({ type: 'bookmark', bookmark: given });
   });

@@ -31,11 +31,18 @@ function setUp({ tags = ['red'], marksMax = 1_024 } = {}) {
   };
   const store = (key: string) => solo.command(fill(key, 'a', solo.takeToken(key), { tags }));
   store(KEY);
-  const { rows, appliedT, boundMs, bookmark: place } = read(KEY, 0);
+  const { rows, appliedT, boundMs, bookmark: position } = read(KEY, 0);
   const [row] = rows;
   if (row === undefined) throw new Error('Nothing is stored');
   const endsT = copyEndsAt(row, { freshMsOf });
-  const copy: SharedSource = { groupId: 'g', appliedT, boundMs, place, marks: marksOfCopy(row), endsT };
+  const copy: SharedSource = {
+    groupId: 'g',
+    appliedT,
+    boundMs,
+    place: position,
+    marks: marksOfCopy(row),
+    endsT,
+  };
   hear();
   return {
     solo,
@@ -136,11 +143,11 @@ describe('a copy', () => {
   it('ends with a change that a storage which was set back has logged among the known ones', () => {
     const renewals = new CopyRenewals();
     const copy = { groupId: 'g', appliedT: 80, boundMs: 5, marks: [7] };
-    const place = { view: 0, op: 1 };
+    const position = { view: 0, op: 1 };
     const changes = { afterT: 70, list: [[100, 1]] } as const;
-    renewals.heard('g', { appliedT: 100, changedT: 100, boundMs: 5, changes }, place, 1_000);
+    renewals.heard('g', { appliedT: 100, changedT: 100, boundMs: 5, changes }, position, 1_000);
     expect(renewals.usableUntil(copy)).toBe(1_000);
-    renewals.heard('g', { appliedT: 95, changedT: 95, boundMs: 5 }, place, 2_000);
+    renewals.heard('g', { appliedT: 95, changedT: 95, boundMs: 5 }, position, 2_000);
     expect(renewals.usableUntil(copy)).toBeLessThan(2_000);
   });
 });

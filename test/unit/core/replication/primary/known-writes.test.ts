@@ -26,7 +26,7 @@ const remove = (key = 'k/n'): Extract<Command, { type: 'delete' }> => ({
 type Write = ReturnType<typeof add> | ReturnType<typeof remove> | Extract<Command, { type: 'put' }>;
 
 /** Request ids as the edge makes them from one Idempotency-Key. */
-const idOf = (key: string, place?: number) => `once ${key}${place === undefined ? '' : ` at ${place}`}`;
+const idOf = (key: string, index?: number) => `once ${key}${index === undefined ? '' : ` at ${index}`}`;
 
 /** The member's own side of a batch, with a group of one. */
 async function outcomesOf(group: Solo, ops: readonly BatchOp[]): Promise<readonly BatchOutcome[]> {
@@ -47,9 +47,9 @@ async function outcomesOf(group: Solo, ops: readonly BatchOp[]): Promise<readonl
 }
 
 async function batch(group: Solo, commands: readonly Write[]): Promise<CommandResult[]> {
-  const ops = commands.map((command, place): BatchOp => {
+  const ops = commands.map((command, index): BatchOp => {
     const { key } = command;
-    return { type: 'write', reqId: idOf(key, place), aloneId: idOf(key), command };
+    return { type: 'write', reqId: idOf(key, index), aloneId: idOf(key), command };
   });
   const outcomes = await outcomesOf(group, ops);
   return outcomes.flatMap((outcome) => (outcome.type === 'result' ? [outcome.result] : []));
@@ -61,7 +61,7 @@ const sums = (results: readonly CommandResult[]) =>
 const MISUSED = { type: 'request-mismatch' };
 
 describe('a write with an Idempotency-Key', () => {
-  it('a write counts once, alone and in any batch, at whatever place', async () => {
+  it('a write counts once, alone and in any batch, at whatever index', async () => {
     const group = new Solo();
     const [a, b] = [add(1, 'k/a'), add(1, 'k/b')];
     const first = await batch(group, [a, b]);
@@ -95,10 +95,10 @@ describe('a write with an Idempotency-Key', () => {
     expect(await batch(group, [remove(), add(1), add(3)])).toMatchObject([MISUSED, { value: 1 }, MISUSED]);
   });
 
-  it('a write is recognised by the place under which version 0.1.0 remembered it', async () => {
+  it('a write is recognised by the index under which version 0.1.0 remembered it', async () => {
     const group = new Solo();
     const writes = [add(1), add(1), add(1, 'k/b')];
-    const first = writes.map((command, place) => group.command(command, idOf(command.key, place)));
+    const first = writes.map((command, index) => group.command(command, idOf(command.key, index)));
     expect(sums(first)).toEqual([1, 2, 1]);
     expect(await batch(group, writes)).toEqual(first);
   });

@@ -380,7 +380,7 @@ describe('a backup that is asked to pass a request on to the primary', () => {
 });
 
 describe('the source of a log', () => {
-  it('the source gives the entries after the requested place, and their chunks', () => {
+  it('the source gives the entries after the requested position, and their chunks', () => {
     const member = backup(2);
     member.hear(0, { type: 'chunk', hash: 'h1', bytes: new Uint8Array(3) });
     const pulled = member.hear(1, { type: 'pull', after: 0 }, { view: 1 });

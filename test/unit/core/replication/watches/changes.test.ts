@@ -2,7 +2,7 @@
 
 import { describe, expect, it } from 'vitest';
 import type { Command } from '../../../../../core/replication/state/commands.ts';
-import { appliedPlace } from '../../../../../core/replication/state/place.ts';
+import { appliedPosition } from '../../../../../core/replication/state/log-position.ts';
 import type { Viewstamp } from '../../../../../core/replication/state/viewstamp.ts';
 import {
   ChangeLook,
@@ -15,7 +15,7 @@ import { httpEntryKey, kvEntryKey, kvRoom } from '../../../../../core/sharding/e
 import { put, Solo } from '../../../../support/solo.ts';
 
 const key = (name: string) => kvEntryKey('ns', name);
-const placeOf = ({ state }: Solo): Viewstamp => appliedPlace(state);
+const positionOf = ({ state }: Solo): Viewstamp => appliedPosition(state);
 const questionOf = (since: Viewstamp | null, more: Partial<WatchQuestion> = {}): OpenQuestion => ({
   question: { room: 'ns', prefix: '', since, atLeast: 0, ...more },
   lookedUpTo: since,
@@ -24,11 +24,11 @@ const answer = ({ state, store }: Solo, open: OpenQuestion) => new ChangeLook(st
 const namesOf = (changes: Changes | null) =>
   changes?.pairs.map((pair) => (pair.etag === null ? `-${pair.name}` : pair.name));
 
-/** A group of one with a pair "a" and its place after that. */
+/** A group of one with an entry "a", and its log position after that write. */
 function written(limits = {}): { solo: Solo; since: Viewstamp } {
   const solo = new Solo({ limits });
   solo.command(put(key('a'), 'a'));
-  return { solo, since: placeOf(solo) };
+  return { solo, since: positionOf(solo) };
 }
 
 describe('what a member tells a watcher', () => {
@@ -37,7 +37,7 @@ describe('what a member tells a watcher', () => {
     for (const name of ['b', 'c', 'b']) solo.command(put(key(name), name));
     solo.command({ type: 'delete', key: key('c'), condition: null });
     const changes = answer(solo, questionOf(since));
-    expect(changes).toMatchObject({ since, at: placeOf(solo), isReset: false });
+    expect(changes).toMatchObject({ since, at: positionOf(solo), isReset: false });
     expect(changes?.pairs).toEqual([
       { name: 'b', etag: expect.any(String), bytes: 4, value: new Uint8Array(4), changedAt: since.op + 3 },
       { name: 'c', etag: null, changedAt: since.op + 4 },
@@ -55,11 +55,11 @@ describe('what a member tells a watcher', () => {
   ])('nothing about %s', (_, command) => {
     const solo = new Solo();
     solo.command(put(key('pa'), 'a', { ttlMs: 60_000, tags: ['t'] }));
-    const open = questionOf(placeOf(solo), { prefix: 'p' });
+    const open = questionOf(positionOf(solo), { prefix: 'p' });
     solo.command(command);
     expect(answer(solo, open)).toBeNull();
     // And it does not look at that again.
-    expect(open.lookedUpTo).toEqual(placeOf(solo));
+    expect(open.lookedUpTo).toEqual(positionOf(solo));
     solo.command(put(key('pb'), 'b'));
     expect(namesOf(answer(solo, open))).toEqual(['pb']);
   });
@@ -67,7 +67,7 @@ describe('what a member tells a watcher', () => {
   it('that a pair is gone when it has expired and was removed', () => {
     const solo = new Solo();
     solo.command(put(key('lock'), 'x', { ttlMs: 2_000 }));
-    const since = placeOf(solo);
+    const since = positionOf(solo);
     solo.now += 3_000;
     solo.run({ type: 'alarm' });
     expect(namesOf(answer(solo, questionOf(since)))).toEqual(['-lock']);
@@ -82,7 +82,7 @@ describe('what a member tells a watcher', () => {
     // Writes what was applied.
     solo.boot();
     solo.command(put(key('c'), 'c', { tags: ['t'] }));
-    const since = placeOf(solo);
+    const since = positionOf(solo);
     solo.command(purge);
     solo.command(put(key('d'), 'd', { tags: ['t'] }));
     expect(namesOf(answer(solo, questionOf(since)))?.toSorted()).toEqual(['-a', '-b', '-c', 'd']);
@@ -97,16 +97,16 @@ describe('what a member tells a watcher', () => {
     }
     expect(answer(solo, open)).toBeNull();
     solo.command(put(key('a'), 'x'));
-    expect(answer(solo, open)).toMatchObject({ since, at: placeOf(solo), pairs: [] });
+    expect(answer(solo, open)).toMatchObject({ since, at: positionOf(solo), pairs: [] });
   });
 
   it('to begin anew if the log was cut, or is not the one that the watcher knows', () => {
     const { solo, since } = written({ logOps: 5, logBytes: 0, logOpsMax: 10 });
     for (let i = 0; i < 40; i++) solo.command(put(key('b'), 'b'));
-    const reset = { isReset: true, at: placeOf(solo), pairs: [] };
+    const reset = { isReset: true, at: positionOf(solo), pairs: [] };
     expect(answer(solo, questionOf(since))).toMatchObject(reset);
     expect(answer(solo, questionOf(null))).toMatchObject(reset);
-    expect(answer(solo, questionOf({ ...placeOf(solo), view: 7 }))).toMatchObject(reset);
+    expect(answer(solo, questionOf({ ...positionOf(solo), view: 7 }))).toMatchObject(reset);
   });
 
   it('to begin anew if its storage was put back and has reached the same op again', () => {
@@ -123,7 +123,7 @@ describe('what a member tells a watcher', () => {
   it('exactly what a purge removed of more pairs than it looks at in one turn', () => {
     const solo = new Solo({ limits: { watchScanRows: 3 } });
     for (const name of 'abcdefgh') solo.command(put(key(name), name, { tags: name === 'h' ? ['t'] : ['u'] }));
-    const open = questionOf(placeOf(solo));
+    const open = questionOf(positionOf(solo));
     const purgeAndLook = (tag: string) => {
       solo.command({ type: 'purge', selector: { type: 'tag', tag } });
       return [1, 2, 3].map(() => [namesOf(answer(solo, open)), open.scan !== undefined]);
@@ -139,7 +139,7 @@ describe('what a member tells a watcher', () => {
     for (const entry of [key('a1'), key('b1'), kvEntryKey(group, 'a2')]) {
       solo.command(put(entry, 'x', { tags: ['t'] }));
     }
-    const since = placeOf(solo);
+    const since = positionOf(solo);
     solo.command({ type: 'purge', selector: { type: 'tag', tag: 't' } });
     const look = new ChangeLook(solo.state, solo.store);
     const watched = [{ prefix: 'a' }, { prefix: 'b' }, { room: group, prefix: 'a' }];
@@ -150,8 +150,8 @@ describe('what a member tells a watcher', () => {
   it('nothing older than what the watcher has seen of any member', () => {
     const { solo, since } = written();
     solo.command(put(key('b'), 'b'));
-    expect(answer(solo, questionOf(since, { atLeast: placeOf(solo).op + 1 }))).toBeNull();
-    expect(namesOf(answer(solo, questionOf(since, { atLeast: placeOf(solo).op })))).toEqual(['b']);
+    expect(answer(solo, questionOf(since, { atLeast: positionOf(solo).op + 1 }))).toBeNull();
+    expect(namesOf(answer(solo, questionOf(since, { atLeast: positionOf(solo).op })))).toEqual(['b']);
   });
 
   it('much at a time, but not everything', () => {
@@ -167,7 +167,7 @@ describe('what a member tells a watcher', () => {
       answers += 1;
     }
     expect([names.size, answers]).toEqual([2_500, 3]);
-    expect(progress.bookmark()).toEqual({ g1: placeOf(solo) });
+    expect(progress.bookmark()).toEqual({ g1: positionOf(solo) });
   });
 });
 

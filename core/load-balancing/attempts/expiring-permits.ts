@@ -1,6 +1,6 @@
-// Counts requests in flight that nobody may be there to take off again: if a client leaves, the runtime ends the
-// request's code where it stands. So each place ends by itself after a while. Places taken at about the same time end
-// together, so that a place costs no timer and no entry in a list.
+// Concurrency permits for in-flight requests that may never release them: if a client disconnects, the runtime stops
+// the request's code wherever it is. So each permit expires by itself. Permits acquired at about the same time expire
+// together, so that a permit costs no timer and no list entry.
 
 interface Batch {
   /** Epoch ms. */
@@ -8,14 +8,14 @@ interface Batch {
   count: number;
 }
 
-/** A place may last that much longer than asked for, as a share. */
+/** A permit may outlast its TTL by this fraction. */
 const LONGER = 0.25;
 
-export class BriefPlaces {
+export class ExpiringPermits {
   /** In the order in which they end. */
   readonly #batches: Batch[] = [];
 
-  /** Returns what gives the place back. Further calls do nothing, and neither does one after `lastsMs`. */
+  /** Returns a function that releases the permit. Repeated calls do nothing, and neither does one after `lastsMs`. */
   take(nowMs: number, lastsMs: number): () => void {
     let batch = this.#batches.at(-1);
     if (batch === undefined || batch.endsAt < nowMs + lastsMs) {

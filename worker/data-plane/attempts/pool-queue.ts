@@ -1,12 +1,12 @@
-// A short queue for a pool whose backends are all full: in order of arrival, limited in length and time. A waiting
-// request looks for a place by its own timer, since a promise that another request resolves can hang.
+// A FIFO queue for a pool whose backends are all at their concurrency limit, bounded in length and time. A waiting
+// request polls for a permit with its own timer, since a promise that another request resolves can hang.
 import { pauseMs } from '../../../core/load-balancing/attempts/wait-line.ts';
 import { sleep } from '../../../runtime/waiting.ts';
 import type { RuntimePool } from '../../isolate/runtime-pool.ts';
 import type { Choice } from '../pools/choose-backend.ts';
 import type { EdgeError } from '../request/edge-error.ts';
 import type { Visit } from '../request/visit.ts';
-import { type Taken, takePlace } from './place.ts';
+import { acquirePermit, type Taken } from './permit.ts';
 import { tellOverloaded } from './pool-events.ts';
 
 export type Waited =
@@ -19,7 +19,7 @@ export function mustWait({ config, state }: RuntimePool, nowMs: number): boolean
   return config.queue.max > 0 && state.waiting.length(nowMs) > 0;
 }
 
-/** True if all backends are at capacity, so that a place may become free soon. */
+/** True if all backends are at capacity, so that a permit may be released soon. */
 export function isFull({ config }: RuntimePool, choice: Choice): boolean {
   return (
     config.queue.max > 0 &&
@@ -29,7 +29,7 @@ export function isFull({ config }: RuntimePool, choice: Choice): boolean {
   );
 }
 
-export async function waitForPlace(visit: Visit, pool: RuntimePool): Promise<Waited> {
+export async function waitForPermit(visit: Visit, pool: RuntimePool): Promise<Waited> {
   const { edge, request } = visit;
   const { max, timeoutMs } = pool.config.queue;
   const { waiting } = pool.state;
@@ -46,13 +46,13 @@ export async function waitForPlace(visit: Visit, pool: RuntimePool): Promise<Wai
   try {
     for (;;) {
       const nowMs = edge.now();
-      const place = waiting.placeOf(ticket, nowMs);
-      const choice = place === 0 ? takePlace(visit, pool, [], nowMs) : null;
+      const position = waiting.positionOf(ticket, nowMs);
+      const choice = position === 0 ? acquirePermit(visit, pool, [], nowMs) : null;
       if (choice !== null && !isFull(pool, choice)) return ends(choice);
       const leftMs = joinedAt + timeoutMs - nowMs;
       if (leftMs <= 0 || request.signal.aborted)
         return ends({ type: 'overloaded', reason: 'waited-in-vain' });
-      await sleep(Math.min(pauseMs(place), leftMs));
+      await sleep(Math.min(pauseMs(position), leftMs));
     }
   } finally {
     waiting.leave(ticket);
@@ -61,7 +61,7 @@ export async function waitForPlace(visit: Visit, pool: RuntimePool): Promise<Wai
 
 const RETRY_AFTER_SECONDS = 1;
 
-export function noPlace(
+export function noPermitError(
   visit: Visit,
   pool: RuntimePool,
   why:

@@ -13,7 +13,7 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 
-export interface BuildPlace {
+export interface BuildLocation {
   /** Holds the finished builds. */
   readonly builds: string;
   readonly isOwnProject: boolean;
@@ -23,7 +23,7 @@ export interface BuildPlace {
 const NOT_LINKED = new Set(['.wrangler', '.roundel', '.git']);
 
 /** @param spare a folder that can be written */
-export function buildPlace(repository: string, spare: string | undefined): BuildPlace {
+export function buildLocation(repository: string, spare: string | undefined): BuildLocation {
   const builds = join(repository, '.roundel/build');
   const isOwnProject = canWrite(builds) && canWrite(join(repository, '.wrangler/tmp'));
   return isOwnProject || spare === undefined

@@ -1,9 +1,9 @@
-// A place in the log as clients keep it. A storage that is put back reaches the same views and ops again with other
-// entries, but at other times. So a place has a mark made from its entry's logged time.
+// A log position as clients keep it. A storage that is rolled back reaches the same views and ops again with different
+// entries, but at different times. So a position has a mark made from its entry's logged time.
 import type { AppliedHead } from './store.ts';
 import type { Viewstamp } from './viewstamp.ts';
 
-export interface Place extends Viewstamp {
+export interface LogPosition extends Viewstamp {
   /** Absent in what older code made. */
   readonly mark?: number;
 }
@@ -15,20 +15,20 @@ export function markOf(t: number): number {
   return t % 36 ** MARK_DIGITS;
 }
 
-export function placeOf({ view, op, t }: Viewstamp & { readonly t: number }): Place {
+export function positionOf({ view, op, t }: Viewstamp & { readonly t: number }): LogPosition {
   return { view, op, mark: markOf(t) };
 }
 
-export function appliedPlace({
+export function appliedPosition({
   appliedView,
   head,
 }: {
   readonly appliedView: number;
   readonly head: AppliedHead;
-}): Place {
-  return placeOf({ view: appliedView, op: head.applied, t: head.appliedT });
+}): LogPosition {
+  return positionOf({ view: appliedView, op: head.applied, t: head.appliedT });
 }
 
-export function samePlace(a: Place, b: Place): boolean {
+export function samePosition(a: LogPosition, b: LogPosition): boolean {
   return a.view === b.view && a.op === b.op && a.mark === b.mark;
 }
