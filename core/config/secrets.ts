@@ -89,10 +89,10 @@ export function redactionErrors(document: unknown): FieldError[] {
 function mapField(value: unknown, field: readonly string[], map: Redactor, path: Path = []): unknown {
   const step = field[path.length];
   if (step === undefined) return typeof value === 'string' ? map(value, path) : value;
-  const visit = (child: unknown, key: string | number) => mapField(child, field, map, [...path, key]);
-  if (Array.isArray(value)) return step === '*' ? value.map(visit) : value;
+  const mapChild = (child: unknown, key: string | number) => mapField(child, field, map, [...path, key]);
+  if (Array.isArray(value)) return step === '*' ? value.map(mapChild) : value;
   if (!isJsonObject(value)) return value;
   if (step !== '*')
-    return Object.hasOwn(value, step) ? { ...value, [step]: visit(value[step], step) } : value;
-  return Object.fromEntries(Object.entries(value).map(([key, child]) => [key, visit(child, key)]));
+    return Object.hasOwn(value, step) ? { ...value, [step]: mapChild(value[step], step) } : value;
+  return Object.fromEntries(Object.entries(value).map(([key, child]) => [key, mapChild(child, key)]));
 }

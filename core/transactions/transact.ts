@@ -54,7 +54,7 @@ export function* transact({ reqId, writes }: Transaction, around: Surroundings):
         reqId,
         digest,
         parts: prepared,
-        votes: tally(voted.votes),
+        votes: combineVotes(voted.votes),
         writes: own.map(({ write }) => write),
         places: own.map(({ index }) => index),
       });
@@ -90,7 +90,7 @@ function writesInCommit(routed: readonly RoutedWrite[]): RoutedWrite[] {
 }
 
 /** The first write that fails, or the results of all, in the order of their indexes. */
-function tally(votes: readonly Vote[]): Commit['votes'] {
+function combineVotes(votes: readonly Vote[]): Commit['votes'] {
   const results: CommandResult[] = [];
   let failure: Extract<CommandResult, { type: 'none-done' }> | null = null;
   for (const { part, result } of votes) {

@@ -15,7 +15,7 @@ import type { BackendTens, RingSeen } from './backend-tens.ts';
 import { addHistogram, type DurationHistogram, quantileMs } from './duration-histogram.ts';
 import type { SecondCounters, Series } from './second-counters.ts';
 
-class Tally {
+class RequestCounter {
   requests = 0;
   private readonly statuses = new Map<string, number>();
   private readonly cache = new Map<string, number>();
@@ -35,35 +35,35 @@ class Tally {
   }
 }
 
-class Tallies {
-  private readonly byName = new Map<string, Tally>();
+class CountersByName {
+  private readonly byName = new Map<string, RequestCounter>();
 
   add(name: string, series: Series): void {
-    let tally = this.byName.get(name);
-    if (!tally) {
-      tally = new Tally();
-      this.byName.set(name, tally);
+    let counter = this.byName.get(name);
+    if (!counter) {
+      counter = new RequestCounter();
+      this.byName.set(name, counter);
     }
-    tally.add(series);
+    counter.add(series);
   }
 
   counts(): Record<string, Counts> {
-    return Object.fromEntries([...this.byName].map(([name, tally]) => [name, tally.counts()]));
+    return Object.fromEntries([...this.byName].map(([name, counter]) => [name, counter.counts()]));
   }
 }
 
 function totalsOf(totals: Iterable<Series>): Stats['totals'] {
-  const all = new Tally();
-  const routes = new Tallies();
-  const pools = new Tallies();
-  const backends = new Map<string, Tallies>();
+  const all = new RequestCounter();
+  const routes = new CountersByName();
+  const pools = new CountersByName();
+  const backends = new Map<string, CountersByName>();
   for (const series of totals) {
     all.add(series);
     if (series.route !== '') routes.add(series.route, series);
     if (series.pool === '') continue;
     pools.add(series.pool, series);
     if (series.backend === '') continue;
-    const ofPool = backends.get(series.pool) ?? new Tallies();
+    const ofPool = backends.get(series.pool) ?? new CountersByName();
     backends.set(series.pool, ofPool);
     ofPool.add(series.backend, series);
   }
@@ -90,7 +90,7 @@ function quantilesOf(histogram: DurationHistogram): DurationQuantiles {
 }
 
 function pointOf(second: number, counters: SecondCounters): StatsSecond {
-  const all = new Tally();
+  const all = new RequestCounter();
   const pools = new Map<string, number>();
   for (const series of counters.series.values()) {
     all.add(series);

@@ -337,7 +337,7 @@ describe('a mirror pool', () => {
 describe('affinity', () => {
   type Pinning = 'sticky' | 'temporary' | 'lone';
 
-  async function visit(pool: Pinning, cookie = '', { path = '/', edge = 0 } = {}) {
+  async function sendWithCookie(pool: Pinning, cookie = '', { path = '/', edge = 0 } = {}) {
     const headers = cookie === '' ? {} : { Cookie: cookie };
     const answer = await ask(`${pool}.test`, { path, headers }, edge);
     const given = answer.headers['set-cookie']?.find((line) => line.startsWith('sid='));
@@ -362,13 +362,16 @@ describe('affinity', () => {
   }
 
   it('keeps a client with its backend at every edge, and hides its cookie from the origin', async () => {
-    const first = await visit('sticky');
+    const first = await sendWithCookie('sticky');
     expect(first.headers['set-cookie']?.[0]).toMatch(
       /^sid=[\w.-]{60,}; Path=\/; Max-Age=3600; HttpOnly; SameSite=Lax$/,
     );
     expect(first.headers['cache-control']).toMatch(/\bprivate\b/);
     for (let i = 0; i < 6; i++) {
-      const next = await visit('sticky', `x=1; ${first.cookie}; y=2`, { path: '/again', edge: i % 2 });
+      const next = await sendWithCookie('sticky', `x=1; ${first.cookie}; y=2`, {
+        path: '/again',
+        edge: i % 2,
+      });
       expect([next.backend, next.cookie]).toEqual([first.backend, '']);
     }
     const seen = product.origins.flatMap((one) => one.ledger.wire({ on: '/again', fields: ['Cookie'] }));
@@ -380,31 +383,31 @@ describe('affinity', () => {
   });
 
   it('ignores and replaces a cookie that was changed or belongs to another pool', async () => {
-    const { cookie } = await visit('sticky');
+    const { cookie } = await sendWithCookie('sticky');
     const changed = cookie.slice(0, -1) + (cookie.endsWith('A') ? 'B' : 'A');
-    expect((await visit('sticky', changed)).cookie).toMatch(/^sid=/);
-    expect((await visit('temporary', cookie)).cookie).toMatch(/^sid=/);
-    expect((await visit('sticky', cookie)).cookie).toBe('');
+    expect((await sendWithCookie('sticky', changed)).cookie).toMatch(/^sid=/);
+    expect((await sendWithCookie('temporary', cookie)).cookie).toMatch(/^sid=/);
+    expect((await sendWithCookie('sticky', cookie)).cookie).toBe('');
   });
 
   it('lasts while a backend is drained, and then moves the clients of a disabled backend, or refuses them with "none"', async () => {
     const pools = ['temporary', 'sticky', 'lone'] as const;
     await Promise.all(
       pools.map(async (pool) => {
-        const { backend, cookie } = await visit(pool);
+        const { backend, cookie } = await sendWithCookie(pool);
         await setState(pool, backend, 'drain');
         for (let i = 0; i < 4; i++) {
-          expect((await visit(pool, cookie)).backend).toBe(backend);
-          expect((await visit(pool)).backend).not.toBe(backend);
+          expect((await sendWithCookie(pool, cookie)).backend).toBe(backend);
+          expect((await sendWithCookie(pool)).backend).not.toBe(backend);
         }
         await setState(pool, backend, 'disable');
-        const moved = await visit(pool, cookie);
+        const moved = await sendWithCookie(pool, cookie);
         if (pool === 'lone') {
           expect(moved.status).toBe(503);
           expect(JSON.parse(moved.body.toString()).type).toBe('urn:roundel:problem:no-backend');
         } else {
           expect([moved.backend === backend, moved.cookie]).toEqual([false, expect.stringMatching(/^sid=/)]);
-          expect((await visit(pool, moved.cookie)).backend).toBe(moved.backend);
+          expect((await sendWithCookie(pool, moved.cookie)).backend).toBe(moved.backend);
         }
         await setState(pool, backend, 'enable');
       }),
@@ -415,12 +418,13 @@ describe('affinity', () => {
     ['temporary', 'returns to it later', false],
     ['sticky', 'stays with its new backend', true],
   ] as const)('with "%s": a client of an ejected backend %s', async (pool, _what, isRepinned) => {
-    const { backend, cookie } = await visit(pool);
+    const { backend, cookie } = await sendWithCookie(pool);
     const origin = product.origins[NAMES.indexOf(backend as Name)];
     origin?.script({ on: '/broken', answer: '503' });
     // Five gateway errors in a row eject a backend.
-    for (let i = 0; i < 5; i++) expect((await visit(pool, cookie, { path: '/broken' })).status).toBe(503);
-    const away = await visit(pool, cookie, { path: '/away' });
+    for (let i = 0; i < 5; i++)
+      expect((await sendWithCookie(pool, cookie, { path: '/broken' })).status).toBe(503);
+    const away = await sendWithCookie(pool, cookie, { path: '/away' });
     expect([away.status, away.backend === backend, away.cookie !== '']).toEqual([200, false, isRepinned]);
   });
 
@@ -428,10 +432,10 @@ describe('affinity', () => {
     for (const one of product.origins) {
       one.script({ on: '/cached', answer: '200\nCache-Control: max-age=60\n\nshared' });
     }
-    const first = await visit('temporary', '', { path: '/cached' });
+    const first = await sendWithCookie('temporary', '', { path: '/cached' });
     expect(first.cookie).not.toBe('');
     const hit = await waitUntil(async () => {
-      const next = await visit('temporary', '', { path: '/cached' });
+      const next = await sendWithCookie('temporary', '', { path: '/cached' });
       return next.headers['cache-status']?.includes('; hit') ? next : null;
     });
     expect(hit.headers['set-cookie']).toBeUndefined();
@@ -439,11 +443,11 @@ describe('affinity', () => {
   });
 
   it('ends when its epoch changes', async () => {
-    const { cookie } = await visit('sticky');
+    const { cookie } = await sendWithCookie('sticky');
     const json = { affinity: { epoch: 1 } };
     const patched = await product.admin('/v1/pools/sticky', { method: 'PATCH', json });
     expect(patched.status).toBe(200);
-    await waitUntil(async () => (await visit('sticky', cookie)).cookie !== '');
+    await waitUntil(async () => (await sendWithCookie('sticky', cookie)).cookie !== '');
   });
 
   it('is off at an edge without the secret, which causes an event, and cannot be configured there', async () => {

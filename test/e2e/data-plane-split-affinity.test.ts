@@ -29,7 +29,7 @@ function configure(weight: number, ...affinities: PoolDocument['affinity'][]) {
   });
 }
 
-async function visit(key: string, cookie = '', path = '/who') {
+async function send(key: string, cookie = '', path = '/who') {
   const response = await fetch(product.url + path, { headers: { 'x-key': key, cookie } });
   const [line = ''] = response.headers.getSetCookie();
   const isHit = response.headers.get('cache-status')?.includes('hit') === true;
@@ -38,13 +38,13 @@ async function visit(key: string, cookie = '', path = '/who') {
 
 /** The pools that the keys lead to with this cookie. */
 async function poolsFor(cookie: string, path?: string): Promise<string[]> {
-  const visits = await Promise.all(KEYS.map((key) => visit(key, cookie, path)));
-  return [...new Set(visits.map(({ pool }) => pool))].sort();
+  const responses = await Promise.all(KEYS.map((key) => send(key, cookie, path)));
+  return [...new Set(responses.map(({ pool }) => pool))].sort();
 }
 
 async function cookieOf(pool: string): Promise<string> {
-  const visits = await Promise.all(KEYS.map((key) => visit(key)));
-  return visits.find((one) => one.pool === pool)?.cookie ?? '';
+  const responses = await Promise.all(KEYS.map((key) => send(key)));
+  return responses.find((one) => one.pool === pool)?.cookie ?? '';
 }
 
 describe.each([
@@ -57,14 +57,14 @@ describe.each([
     expect(await poolsFor('')).toEqual(['canary', 'stable']);
     expect(await poolsFor(cookie)).toEqual([pool]);
     for (const key of KEYS) {
-      await waitUntil(async () => (await visit(key, '', '/page')).isHit);
+      await waitUntil(async () => (await send(key, '', '/page')).isHit);
       const headers = { 'x-key': key, cookie };
       expect(await product.api.explain({ url: `${product.url}/who`, headers })).toMatchObject({
         pool,
         candidates: [{ reason: 'pinned' }],
       });
     }
-    for (const key of KEYS) expect(await visit(key, cookie, '/page')).toMatchObject({ pool, isHit: true });
+    for (const key of KEYS) expect(await send(key, cookie, '/page')).toMatchObject({ pool, isHit: true });
   });
 
   it('lets go of the clients of a pool without weight, and of cookies that are not valid', async () => {
@@ -100,9 +100,9 @@ it.each([
       routes: [{ id: 'all', pool: 'web' }],
     });
   await use({});
-  const old = await visit('');
+  const old = await send('');
   await use({ domain: 'example.com', ttlSeconds }, old.pool);
-  const moved = await visit('', old.cookie);
+  const moved = await send('', old.cookie);
   expect(moved.pool).not.toBe(old.pool);
-  expect(await visit('', `${old.cookie}; ${moved.cookie}`)).toMatchObject({ pool: moved.pool, line: '' });
+  expect(await send('', `${old.cookie}; ${moved.cookie}`)).toMatchObject({ pool: moved.pool, line: '' });
 });

@@ -141,7 +141,7 @@ describe.each<World>(['plain', 'cloudflare'])('in the world "%s"', (world) => {
     handlers.set('members', ({ headers }, response) => {
       response.writeHead(200, { 'set-cookie': cookies, 'x-got': headers.cookie ?? '' }).end();
     });
-    const visit = async (cookie: string) => {
+    const getPage = async (cookie: string) => {
       const request = `GET /members/x HTTP/1.1\r\nHost: ${EDGE}\r\nCookie: ${cookie}\r\nConnection: close\r\n\r\n`;
       const lines = (await rawExchange(product.url, request)).split('\r\n');
       const valuesOf = (name: string) =>
@@ -150,11 +150,11 @@ describe.each<World>(['plain', 'cloudflare'])('in the world "%s"', (world) => {
           .map((line) => line.slice(name.length + 2));
       return { set: valuesOf('set-cookie'), got: valuesOf('x-got')[0] };
     };
-    const first = await visit('q=1;w="a b";  e=2');
+    const first = await getPage('q=1;w="a b";  e=2');
     expect(first).toEqual({ set: [...cookies, expect.stringMatching(/^own=/)], got: 'q=1;w="a b";  e=2' });
     const own = first.set.at(-1)?.split(';')[0];
-    expect(await visit(`q=1;w="a b"; ${own};  e=2`)).toEqual({ set: cookies, got: 'q=1;w="a b";  e=2' });
-    expect((await visit(`latin=caf\xe9; ${own}`)).got).toBe(`latin=caf\xe9; ${own}`);
+    expect(await getPage(`q=1;w="a b"; ${own};  e=2`)).toEqual({ set: cookies, got: 'q=1;w="a b";  e=2' });
+    expect((await getPage(`latin=caf\xe9; ${own}`)).got).toBe(`latin=caf\xe9; ${own}`);
   });
 
   it('each pool of a split has its own cached pages, and a purge reaches both', async () => {
@@ -163,19 +163,19 @@ describe.each<World>(['plain', 'cloudflare'])('in the world "%s"', (world) => {
     handlers.set('old', answer).set('new', answer);
     const path = '/halves/page';
     const users = Array.from({ length: 12 }, (_, i) => `user-${i}`);
-    const visit = (user: string) => ask(path, { headers: { 'x-user': user } });
+    const getPage = (user: string) => ask(path, { headers: { 'x-user': user } });
     const halfOf = async (user: string) => {
       const json = { url: `http://${EDGE}${path}`, headers: { 'x-user': user } };
       const response = await product.admin('/v1/explain', { method: 'POST', json });
       const { pool, cache } = (await response.json()) as { pool: string; cache: { decision: string } };
       return { pool, cache: cache.decision };
     };
-    for (const user of users) expect((await visit(user)).text).toBe(`/${(await halfOf(user)).pool}${path}`);
+    for (const user of users) expect((await getPage(user)).text).toBe(`/${(await halfOf(user)).pool}${path}`);
     const pages = [`/new${path}`, `/old${path}`];
     expect(pages.map(requestsFor)).toEqual([1, 1]);
     expect(await halfOf('user-0')).toMatchObject({ cache: 'hit' });
     await purge({ urls: [`http://${EDGE}${path}`] });
-    for (const user of users) await visit(user);
+    for (const user of users) await getPage(user);
     expect(pages.map(requestsFor)).toEqual([2, 2]);
   });
 
@@ -448,7 +448,7 @@ describe.each<World>(['plain', 'cloudflare'])('in the world "%s"', (world) => {
   });
 
   describe('behind a trusted proxy', () => {
-    const visit = (path: string, host: string, proto: string) =>
+    const getPage = (path: string, host: string, proto: string) =>
       ask(path, { headers: { forwarded: `for=203.0.113.9;host=${host};proto=${proto}` } });
 
     beforeAll(() => {
@@ -464,19 +464,19 @@ describe.each<World>(['plain', 'cloudflare'])('in the world "%s"', (world) => {
     it('every site has its own pages, and a redirect to https is only for visitors over http', async () => {
       const path = '/sites/page';
       for (let i = 0; i < 2; i++) {
-        expect((await visit(path, 'a.example', 'http')).status).toBe(301);
-        expect((await visit(path, 'a.example', 'https')).text).toBe('page of https://a.example');
-        expect((await visit(path, 'b.example', 'https')).text).toBe('page of https://b.example');
+        expect((await getPage(path, 'a.example', 'http')).status).toBe(301);
+        expect((await getPage(path, 'a.example', 'https')).text).toBe('page of https://a.example');
+        expect((await getPage(path, 'b.example', 'https')).text).toBe('page of https://b.example');
       }
       expect(requestsFor(path)).toBe(3);
     });
 
     it("a purge of a visitor's URL removes the page of that site only", async () => {
       const path = '/sites/purged';
-      for (const host of ['a.example', 'b.example']) await visit(path, host, 'https');
+      for (const host of ['a.example', 'b.example']) await getPage(path, host, 'https');
       expect(await purge({ urls: [`https://a.example${path}`] })).toMatchObject({ status: 200 });
-      expect((await visit(path, 'a.example', 'https')).cache).toContain('fwd=uri-miss');
-      expect((await visit(path, 'b.example', 'https')).cache).toContain('hit');
+      expect((await getPage(path, 'a.example', 'https')).cache).toContain('fwd=uri-miss');
+      expect((await getPage(path, 'b.example', 'https')).cache).toContain('hit');
     });
 
     it("explain shows the same cache key for the proxy's request and for the visitor's URL", async () => {

@@ -226,7 +226,7 @@ describe('in a browser', { ...needs('chromium'), tags: 'slow' }, () => {
       const browser = await startBrowser();
       onTestFinished(() => browser.close());
       const page = await browser.newPage();
-      const visit = (host: string) => page.goto(`http://${host}:${(site.address() as AddressInfo).port}/`);
+      const openPage = (host: string) => page.goto(`http://${host}:${(site.address() as AddressInfo).port}/`);
       /** The status and one header as a script sees them. */
       const read = (path: string, header: string, init: object = {}) =>
         page.evaluate(
@@ -242,7 +242,7 @@ describe('in a browser', { ...needs('chromium'), tags: 'slow' }, () => {
         headers: { ...basic('ann:secret'), 'content-type': 'application/json' },
       };
 
-      await visit('localhost');
+      await openPage('localhost');
       expect(await read('/secret/browser', 'x-total', put)).toBe('200 7');
       expect(await read('/secret/browser', 'retry-after', put)).toMatch(/^429 \d+$/);
       await hit('/api/browser');
@@ -250,7 +250,7 @@ describe('in a browser', { ...needs('chromium'), tags: 'slow' }, () => {
       expect(await read('/api/browser', 'x-total', { cache: 'no-cache' })).toBe('200 7');
       expect(await read('/strict/browser', 'x-total', put)).toBe('blocked');
 
-      await visit('127.0.0.1');
+      await openPage('127.0.0.1');
       expect(await read('/api/browser', 'x-total')).toBe('blocked');
       expect(await read('/secret/foreign', 'x-total', put)).toBe('blocked');
       expect(await read('/public/browser', 'x-total', { ...put, credentials: 'omit' })).toBe('200 7');

@@ -2,7 +2,7 @@
 import { forgedHeaders, proxyHeaders } from './front-proxy.ts';
 import { FAILURES, isIn, namesOf, REJECTIONS, type StateName, WITHDRAWALS } from './page-states.ts';
 import { EDGES, type Plan, planOf } from './plan.ts';
-import { generateUrl, generateVisit, type Visit } from './request-generator.ts';
+import { generateRequest, generateUrl, type RequestDraft } from './request-generator.ts';
 import type { Resource } from './resources.ts';
 import type { Theme } from './route-features.ts';
 import { generateRoutes } from './route-generator.ts';
@@ -66,24 +66,28 @@ function stepGenerator(plan: Plan, routes: readonly Route[]) {
   const { seed, isFocused, pick, chance } = plan;
   const sent: ClientRequest[] = [];
   let url = generateUrl(plan);
-  const send = (visit: Visit, edge: number, isExplained: boolean): ClientRequest => {
+  const send = (draft: RequestDraft, edge: number, isExplained: boolean): ClientRequest => {
     const id = `${seed}.${sent.length}`;
-    const request = { ...visit, id, headers: { ...visit.headers, 'x-trace': id }, edge, isExplained };
+    const request = { ...draft, id, headers: { ...draft.headers, 'x-trace': id }, edge, isExplained };
     sent.push(request);
     return request;
   };
   const next = (isExplained: boolean): ClientRequest => {
     const isReload = sent.length > 0 && chance(0.3);
-    return send(isReload ? pick(sent.slice(-6)) : generateVisit(plan, routes, url), pick(EDGES), isExplained);
+    return send(
+      isReload ? pick(sent.slice(-6)) : generateRequest(plan, routes, url),
+      pick(EDGES),
+      isExplained,
+    );
   };
   return (period: number, states: Period['states']): Step[] =>
     Array.from({ length: isFocused ? FOCUSED_STEPS_PER_PERIOD : STEPS_PER_PERIOD }, (_, n): Step => {
       // A crowd is the first to ask for a page that has expired while its origin fails.
       const { path = '' } = plan.resources.slice(0, 2)[n] ?? {};
-      const visits = sent.filter((request) => request.path === path && isAnonymousGet(request));
-      if (isAfterLongPause(period) && isIn(FAILURES, states[path]) && visits.length > 0) {
-        const [visit, edge] = [pick(visits), pick(EDGES)];
-        return { requests: Array.from({ length: CROWD }, () => send(visit, edge, false)), isCrowd: true };
+      const earlierGets = sent.filter((request) => request.path === path && isAnonymousGet(request));
+      if (isAfterLongPause(period) && isIn(FAILURES, states[path]) && earlierGets.length > 0) {
+        const [draft, edge] = [pick(earlierGets), pick(EDGES)];
+        return { requests: Array.from({ length: CROWD }, () => send(draft, edge, false)), isCrowd: true };
       }
       // A purge would often remove the entry that a focused site is about.
       if (n === PURGE_STEP && PURGE_PERIODS.includes(period) && chance(isFocused ? 0.2 : 1))

@@ -37,7 +37,7 @@ export interface Url extends Pick<ClientRequest, 'host' | 'path' | 'isOrdinary'>
   readonly hasQuery: boolean;
 }
 
-export type Visit = Omit<ClientRequest, 'id' | 'edge' | 'isExplained'>;
+export type RequestDraft = Omit<ClientRequest, 'id' | 'edge' | 'isExplained'>;
 
 export function generateUrl(plan: Plan): Url {
   const { theme, isFocused, neighbor, pick, chance } = plan;
@@ -55,8 +55,8 @@ export function generateUrl(plan: Plan): Url {
   return { resource, host, path, isOrdinary, hasQuery };
 }
 
-/** `routes`: all that the site ever has, because a visit may be repeated later. */
-export function generateVisit(plan: Plan, routes: readonly Route[], url: Url): Visit {
+/** `routes` lists every route that the site ever has, because a request may be repeated later. */
+export function generateRequest(plan: Plan, routes: readonly Route[], url: Url): RequestDraft {
   const { theme, isFocused, proxy, pick, chance } = plan;
   const { host, path } = url;
   const user = pick(USERS);

@@ -471,7 +471,7 @@ describe('a store whose space runs out', () => {
     }
 
     /** Looks a page up, and stores it if it is missing. Returns whether it was there. */
-    async visit(key: string, body: Uint8Array): Promise<boolean> {
+    async request(key: string, body: Uint8Array): Promise<boolean> {
       const looked = await this.lookUp(key);
       if (looked.type !== 'decision') throw new Error(`No decision: ${looked.type}`);
       if (looked.decision.type === 'hit') return true;
@@ -503,14 +503,14 @@ describe('a store whose space runs out', () => {
     await inSmallShard(async (shard) => {
       const hot = Array.from({ length: 10 }, (_, n) => pageKey(n));
       for (let round = 0; round < 3; round++) {
-        for (const [n, key] of hot.entries()) await shard.visit(key, bodyOf(n));
+        for (const [n, key] of hot.entries()) await shard.request(key, bodyOf(n));
       }
       let most = 0;
       let hits = 0;
       // Nearly three times what fits is stored once, while a hot page is read now and then.
       for (let n = 0; n < 100; n++) {
-        await shard.visit(pageKey(1_000 + n), bodyOf(n));
-        if (n % 4 === 0 && (await shard.visit(hot[(n / 4) % 10] ?? '', bodyOf(n)))) hits += 1;
+        await shard.request(pageKey(1_000 + n), bodyOf(n));
+        if (n % 4 === 0 && (await shard.request(hot[(n / 4) % 10] ?? '', bodyOf(n)))) hits += 1;
         most = Math.max(most, shard.httpBytes);
         await shard.settled();
       }
@@ -525,11 +525,11 @@ describe('a store whose space runs out', () => {
   it('evicts large responses before small ones that are used as much', async () => {
     await inSmallShard(async (shard) => {
       const large = pageKey(1);
-      await shard.visit(large, pattern(30_000));
-      for (let n = 0; n < 30; n++) await shard.visit(pageKey(1_000 + n), bodyOf(n));
+      await shard.request(large, pattern(30_000));
+      for (let n = 0; n < 30; n++) await shard.request(pageKey(1_000 + n), bodyOf(n));
       await shard.settled();
-      expect(await shard.visit(large, pattern(30_000))).toBe(false);
-      expect(await shard.visit(pageKey(1_000), bodyOf(0))).toBe(true);
+      expect(await shard.request(large, pattern(30_000))).toBe(false);
+      expect(await shard.request(pageKey(1_000), bodyOf(0))).toBe(true);
     });
   });
 
@@ -545,7 +545,7 @@ describe('a store whose space runs out', () => {
       };
       const whole: Command = { ...command, tags: [] };
       await shard.replica.ask({ type: 'command', reqId: newRequestId(), command: whole });
-      for (let n = 0; n < 100; n++) await shard.visit(pageKey(n), bodyOf(n));
+      for (let n = 0; n < 100; n++) await shard.request(pageKey(n), bodyOf(n));
       await shard.settled();
       expect(shard.replica.state.head.kvBytes).toBeGreaterThan(40_000);
     });
@@ -553,13 +553,13 @@ describe('a store whose space runs out', () => {
 
   it('continues to evict after a restart, with rows that it knows nothing about', async () => {
     await inSmallShard(async (shard, storage) => {
-      for (let n = 0; n < 38; n++) await shard.visit(pageKey(n), bodyOf(n));
+      for (let n = 0; n < 38; n++) await shard.request(pageKey(n), bodyOf(n));
       const again = new SmallShard(storage);
       // The only page that was read since the start, so the only one whose use is known.
-      expect(await again.visit(pageKey(0), bodyOf(0))).toBe(true);
-      for (let n = 100; n < 115; n++) await again.visit(pageKey(n), bodyOf(n));
+      expect(await again.request(pageKey(0), bodyOf(0))).toBe(true);
+      for (let n = 100; n < 115; n++) await again.request(pageKey(n), bodyOf(n));
       await again.settled();
-      expect(await again.visit(pageKey(0), bodyOf(0))).toBe(true);
+      expect(await again.request(pageKey(0), bodyOf(0))).toBe(true);
       expect(again.httpBytes).toBeGreaterThan(HTTP_BYTES_MAX / 2);
     });
   });

@@ -13,7 +13,7 @@ import { interpret } from './cache/read-lookup.ts';
 import { reusePolicyOf } from './cache/reuse-policy.ts';
 import { leadFetch } from './cache/without-shard.ts';
 import { fetchForCache } from './refresh.ts';
-import type { Visit } from './request/visit.ts';
+import type { RequestContext } from './request/request-context.ts';
 import type { WholeBeside } from './store.ts';
 
 /**
@@ -23,16 +23,16 @@ import type { WholeBeside } from './store.ts';
 const STORED_FIRST_BYTES_MAX = 1_048_576;
 
 /** Starts to fetch the whole, at once or after the part is stored. null if there is nothing to fetch or to tell. */
-export function bringWhole(visit: Visit, cached: Miss, origin: Answered): WholeBeside | null {
+export function bringWhole(ctx: RequestContext, cached: Miss, origin: Answered): WholeBeside | null {
   const isBypass = cached.type === 'bypass' && cached.leads !== undefined;
   if ((cached.type !== 'forward' && !isBypass) || origin.response.status !== 206) return null;
-  const { key } = visit.keyedUrl;
-  const { request, route, fields, edge, context } = visit;
+  const { key } = ctx.keyedUrl;
+  const { request, route, fields, edge, context } = ctx;
   const { response, requestedAt, receivedAt } = origin;
   const exchange = {
-    request: { method: request.method, fields, credentials: visit.credentials },
+    request: { method: request.method, fields, credentials: ctx.credentials },
     response,
-    keyParts: visit.keyPartsBy(fields),
+    keyParts: ctx.keyPartsBy(fields),
     requestedAt,
     receivedAt,
   };
@@ -45,7 +45,7 @@ export function bringWhole(visit: Visit, cached: Miss, origin: Answered): WholeB
     edge.wholeFetches.end(key, false, edge.now());
     return { detail: 'no-memory', partIsOver: null };
   }
-  const begin = () => holdMemory(room, () => fetchWhole(visit.forCache(), isBypass, room));
+  const begin = () => holdMemory(room, () => fetchWhole(ctx.forCache(), isBypass, room));
   if (!isBypass && response.bodyBytes !== null && response.bodyBytes <= STORED_FIRST_BYTES_MAX) {
     return { detail: 'whole-follows', partIsOver: begin };
   }
@@ -53,17 +53,17 @@ export function bringWhole(visit: Visit, cached: Miss, origin: Answered): WholeB
   return { detail: 'whole-follows', partIsOver: null };
 }
 
-async function fetchWhole(visit: Visit, isBypass: boolean, room: Reservation): Promise<void> {
-  const { edge } = visit;
-  const { key } = visit.keyedUrl;
+async function fetchWhole(ctx: RequestContext, isBypass: boolean, room: Reservation): Promise<void> {
+  const { edge } = ctx;
+  const { key } = ctx.keyedUrl;
   let isStored = false;
   let letGo = (): void => {};
   try {
-    const cached = isBypass ? (leadFetch(visit) ?? true) : await takeLease(visit, key);
+    const cached = isBypass ? (leadFetch(ctx) ?? true) : await takeLease(ctx, key);
     if (typeof cached === 'boolean') isStored = cached;
     else {
-      letGo = holdLease(visit, cached);
-      isStored = await fetchForCache(visit, cached, room);
+      letGo = holdLease(ctx, cached);
+      isStored = await fetchForCache(ctx, cached, room);
     }
   } finally {
     letGo();
@@ -72,22 +72,22 @@ async function fetchWhole(visit: Visit, isBypass: boolean, room: Reservation): P
 }
 
 /** Without a lease: whether the whole is stored, as far as that is known. */
-async function takeLease(visit: Visit, key: string): Promise<Miss | boolean> {
-  const { edge, snapshot, fields } = visit;
+async function takeLease(ctx: RequestContext, key: string): Promise<Miss | boolean> {
+  const { edge, snapshot, fields } = ctx;
   const lookup = await edge.shards.cache.lookup(snapshot.shardMap, {
     key,
     method: 'GET',
     fields,
-    keyParts: visit.keyPartsBy(fields),
-    fallback: visit.fallbackNow(),
-    policy: reusePolicyOf(visit),
+    keyParts: ctx.keyPartsBy(fields),
+    fallback: ctx.fallbackNow(),
+    policy: reusePolicyOf(ctx),
     wish: { level: 'bounded', bookmark: {} },
     wantLease: true,
   });
   const cached = interpret(lookup, key);
   if (cached.type === 'hit') {
     discard(cached.body);
-    if (cached.refresh !== null) giveBackLease(visit, cached.refresh);
+    if (cached.refresh !== null) giveBackLease(ctx, cached.refresh);
     return true;
   }
   if (cached.type !== 'forward') return false;

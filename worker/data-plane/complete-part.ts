@@ -13,36 +13,36 @@ import { joinStreams } from './bodies/join-bodies.ts';
 import type { CacheForward, PartEntry } from './cache/cache-answer.ts';
 import { fetchUnderLease } from './cache/lease.ts';
 import { cancelBody } from './origin/first-bytes.ts';
-import type { Visit } from './request/visit.ts';
+import type { RequestContext } from './request/request-context.ts';
 
 /** Statuses that answer the question for the rest, and would not answer the client's. */
 const ONLY_FOR_THE_REST = new Set([206, 304, 416]);
 
 export async function completePart(
-  visit: Visit,
+  ctx: RequestContext,
   cached: CacheForward,
   { stored, body, bodyBytes }: PartEntry,
   pool: RuntimePool,
 ): Promise<OriginOutcome> {
-  const asked = fieldsForRest(visit.fields, stored);
+  const asked = fieldsForRest(ctx.fields, stored);
   // Without If-Range the rest may not fit. That takes a second request, which the pool may forbid.
   const mayAsk = pool.config.retry.attemptsMax > 1 || fieldValue(asked ?? [], 'if-range') !== undefined;
-  const isFrom = (other: RuntimePool) => fallbackOf(stored) === visit.asFallback(other);
+  const isFrom = (other: RuntimePool) => fallbackOf(stored) === ctx.asFallback(other);
   if (asked === null || !mayAsk || !isFrom(pool)) {
     discard(body);
-    return fetchUnderLease(visit, cached, pool, visit.fields);
+    return fetchUnderLease(ctx, cached, pool, ctx.fields);
   }
-  const outcome = await fetchUnderLease(visit, cached, pool, asked);
+  const outcome = await fetchUnderLease(ctx, cached, pool, asked);
   if (outcome.type === 'failed') return outcome;
   const { response, receivedAt } = outcome;
   const joined = isFrom(outcome.pool) && response.body && joinRest(stored, bodyBytes, response, receivedAt);
   if (joined) {
     const { completeBytes } = heldPart(stored, bodyBytes);
     const whole = {
-      ...asRequested(visit.fields, joined, completeBytes),
+      ...asRequested(ctx.fields, joined, completeBytes),
       reason: '',
       platform: null,
-      body: joinStreams(body, outcome, visit.context),
+      body: joinStreams(body, outcome, ctx.context),
       bodyBytes: completeBytes,
       webSocket: null,
     };
@@ -52,7 +52,7 @@ export async function completePart(
   if (!ONLY_FOR_THE_REST.has(response.status)) return { ...outcome, asked };
   outcome.done();
   cancelBody(response, outcome.first);
-  return fetchUnderLease(visit, cached, outcome.pool, visit.fields);
+  return fetchUnderLease(ctx, cached, outcome.pool, ctx.fields);
 }
 
 /** A request for all bytes by a range gets a 206: it tells players that they can seek. */

@@ -13,55 +13,55 @@ import { type FromStale, openStale } from './cache/from-stale.ts';
 import { fetchUnderLease, giveBackLease } from './cache/lease.ts';
 import { cancelBody } from './origin/first-bytes.ts';
 import type { EdgeError } from './request/edge-error.ts';
-import { type Visit, withoutConditions } from './request/visit.ts';
+import { type RequestContext, withoutConditions } from './request/request-context.ts';
 
 const ON_ERROR = { keepMs: 0, reason: 'stale-if-error' };
 
 export async function confirmStale(
-  visit: Visit,
+  ctx: RequestContext,
   cached: CacheForward,
   stale: StaleEntry,
   pool: RuntimePool,
 ): Promise<OriginOutcome | FromStale> {
   if (cached.skipsOrigin) {
-    const body = await openStale(visit, stale, ON_ERROR);
+    const body = await openStale(ctx, stale, ON_ERROR);
     if (body !== null) return { type: 'from-stale', cached, stored: stale.stored, ...body, origin: null };
   }
   // Only the pool that sent a response can confirm it. A retry may take the question to another one.
-  const isFrom = (other: RuntimePool) => fallbackOf(stale.stored) === visit.asFallback(other);
+  const isFrom = (other: RuntimePool) => fallbackOf(stale.stored) === ctx.asFallback(other);
   const isValidated = stale.mayBeConfirmed && isFrom(pool);
-  const asked = isValidated ? fieldsToRevalidate(visit.fields, stale.stored) : visit.fields;
-  const outcome = await fetchOrigin(visit, pool, asked);
+  const asked = isValidated ? fieldsToRevalidate(ctx.fields, stale.stored) : ctx.fields;
+  const outcome = await fetchOrigin(ctx, pool, asked);
   const isConfirmed = isValidated && outcome.type === 'answered' && outcome.response.status === 304;
-  if (!isConfirmed) return staleInstead(visit, cached, stale, pool, outcome);
+  if (!isConfirmed) return staleInstead(ctx, cached, stale, pool, outcome);
   outcome.done();
-  const confirmed = isFrom(outcome.pool) ? await confirmedBy(visit, cached, stale, outcome) : null;
+  const confirmed = isFrom(outcome.pool) ? await confirmedBy(ctx, cached, stale, outcome) : null;
   if (confirmed !== null) return confirmed;
   discard(stale.body);
-  return fetchUnderLease(visit, cached, outcome.pool, withoutConditions(visit.fields));
+  return fetchUnderLease(ctx, cached, outcome.pool, withoutConditions(ctx.fields));
 }
 
 /** null if the 304 is about another response, or the stored body is incomplete. */
 async function confirmedBy(
-  visit: Visit,
+  ctx: RequestContext,
   cached: CacheForward,
   stale: StaleEntry,
   origin: Answered,
 ): Promise<FromStale | null> {
   const { requestedAt, receivedAt, response } = origin;
-  const update = { fields: response.fields, request: visit, requestedAt, receivedAt };
-  const freshened = freshen(stale.stored, update, visit.route.cache);
-  const request = { method: visit.request.method, fields: visit.fields };
-  if (freshened.type !== 'freshened' || !canAnswer(freshened.stored, request, visit.edge.now())) return null;
+  const update = { fields: response.fields, request: ctx, requestedAt, receivedAt };
+  const freshened = freshen(stale.stored, update, ctx.route.cache);
+  const request = { method: ctx.request.method, fields: ctx.fields };
+  if (freshened.type !== 'freshened' || !canAnswer(freshened.stored, request, ctx.edge.now())) return null;
   const { stored, keepMs, notStoredReason } = freshened;
-  const body = await openStale(visit, stale, { keepMs, reason: notStoredReason ?? cached.reason });
+  const body = await openStale(ctx, stale, { keepMs, reason: notStoredReason ?? cached.reason });
   const isWithdrawn = notStoredReason !== null && !isOfIdentity(notStoredReason);
   return body && { type: 'from-stale', cached, stored, ...body, origin, isWithdrawn };
 }
 
 /** The origin has failed, or sent another response. */
 async function staleInstead(
-  visit: Visit,
+  ctx: RequestContext,
   cached: CacheForward,
   stale: StaleEntry,
   pool: RuntimePool,
@@ -69,11 +69,11 @@ async function staleInstead(
 ): Promise<OriginOutcome | FromStale> {
   const failure: OriginFailure =
     outcome.type === 'failed' ? { type: 'unreachable' } : { type: 'status', status: outcome.response.status };
-  const request = { method: visit.request.method, fields: visit.fields };
-  const answer = answerOnFailure(stale.stored, request, failure, visit.edge.now(), visit.route.cache);
-  const body = answer === 'serve-stale' ? await openStale(visit, stale, ON_ERROR) : null;
+  const request = { method: ctx.request.method, fields: ctx.fields };
+  const answer = answerOnFailure(stale.stored, request, failure, ctx.edge.now(), ctx.route.cache);
+  const body = answer === 'serve-stale' ? await openStale(ctx, stale, ON_ERROR) : null;
   if (body !== null) {
-    giveBackLease(visit, cached, pool.name);
+    giveBackLease(ctx, cached, pool.name);
     if (outcome.type === 'answered') {
       outcome.done();
       cancelBody(outcome.response, outcome.first);
@@ -85,7 +85,7 @@ async function staleInstead(
   }
   discard(stale.body);
   if (outcome.type === 'answered') return outcome;
-  giveBackLease(visit, cached, pool.name);
+  giveBackLease(ctx, cached, pool.name);
   const isOfOrigin = outcome.error.code !== 'secret-unavailable';
   return answer === 'cannot-revalidate' && isOfOrigin ? cannotRevalidate(outcome.error) : outcome;
 }

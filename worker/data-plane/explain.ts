@@ -40,7 +40,7 @@ import { heldHalf } from './pools/split-affinity.ts';
 import { directClientIp, peerOf } from './request/client-address.ts';
 import { fieldsOf } from './request/headers.ts';
 import { isWebSocketHandshake, outboundFields } from './request/outbound-fields.ts';
-import { visitorOn } from './request/visit.ts';
+import { visitorOn } from './request/request-context.ts';
 import { lineOfGuard, withoutPassword } from './rules/apply-rules.ts';
 import { bodySizeLine } from './rules/check-body-size.ts';
 import { explainLocation, explainRules } from './rules/explain-rules.ts';

@@ -12,27 +12,25 @@ import { fetchUnderLease } from './cache/lease.ts';
 import { completePart } from './complete-part.ts';
 import { confirmStale } from './confirm-stale.ts';
 import { offerVariants } from './offer-variants.ts';
-import { type Visit, withoutConditions } from './request/visit.ts';
+import { type RequestContext, withoutConditions } from './request/request-context.ts';
 
 export async function forward(
-  visit: Visit,
+  ctx: RequestContext,
   cached: Miss,
   pool: RuntimePool,
 ): Promise<OriginOutcome | FromStale> {
-  mirror(visit);
+  mirror(ctx);
   // A 304 would answer only this client.
-  if (cached.type === 'bypass' && cached.leads)
-    return fetchOrigin(visit, pool, withoutConditions(visit.fields));
-  if (cached.type !== 'forward') return fetchOrigin(visit, pool, visit.fields);
+  if (cached.type === 'bypass' && cached.leads) return fetchOrigin(ctx, pool, withoutConditions(ctx.fields));
+  if (cached.type !== 'forward') return fetchOrigin(ctx, pool, ctx.fields);
   const { part, offered, stale } = cached;
-  if (part?.rest) return completePart(visit, cached, part, pool);
-  if (offered.length > 0) return offerVariants(visit, cached, pool);
+  if (part?.rest) return completePart(ctx, cached, part, pool);
+  if (offered.length > 0) return offerVariants(ctx, cached, pool);
   if (stale !== null) {
     // The outage may have ended since the lookup. Then a fallback pool's response must not even be served on errors.
     const fallback = fallbackOf(stale.stored);
-    if (fallback === null || fallback === visit.asFallback(pool))
-      return confirmStale(visit, cached, stale, pool);
+    if (fallback === null || fallback === ctx.asFallback(pool)) return confirmStale(ctx, cached, stale, pool);
     discard(stale.body);
   }
-  return fetchUnderLease(visit, cached, pool, visit.fields);
+  return fetchUnderLease(ctx, cached, pool, ctx.fields);
 }

@@ -32,7 +32,7 @@ import { askerOf } from './request/client-address.ts';
 import { type EdgeError, edgeError, forVisitor, isOfOperator } from './request/edge-error.ts';
 import { fieldsOf } from './request/headers.ts';
 import { reportIgnoredAddress } from './request/report-address.ts';
-import { requestIdOf, type Tally, Visit } from './request/visit.ts';
+import { RequestContext, type RequestState, requestIdOf } from './request/request-context.ts';
 import { addAffinityCookie, respondFromCache, respondFromOrigin, respondFromStale } from './respond.ts';
 import { applyRules, withoutPassword } from './rules/apply-rules.ts';
 import { checkBodySize } from './rules/check-body-size.ts';
@@ -50,7 +50,7 @@ interface Arrival {
   readonly context: ExecutionContext;
   readonly startedAt: number;
   readonly received: Fields;
-  readonly tally: Tally;
+  readonly state: RequestState;
 }
 
 type Answer = Response | EdgeError;
@@ -65,7 +65,7 @@ export function handleRequest(
   context: ExecutionContext,
 ): Response | Promise<Response> {
   const startedAt = edge.now();
-  const tally: Tally = {
+  const state: RequestState = {
     id: null,
     route: '',
     pool: '',
@@ -76,7 +76,7 @@ export function handleRequest(
     ruled: null,
     attempts: 0,
     early: null,
-    visit: null,
+    ctx: null,
     stored: null,
     cors: null,
     isFallback: false,
@@ -86,7 +86,7 @@ export function handleRequest(
   };
   const { url } = request;
   const received = fieldsOf(request.headers);
-  const arrival: Arrival = { request, url, edge, context, startedAt, received, tally };
+  const arrival: Arrival = { request, url, edge, context, startedAt, received, state };
   let answer: Answer | Promise<Answer>;
   try {
     answer = accept(arrival);
@@ -102,15 +102,15 @@ export function handleRequest(
 
 /** Checks the target, and waits for a configuration if this isolate has none that is recent enough. */
 function accept(arrival: Arrival): Answer | Promise<Answer> {
-  const { request, url, edge, context, startedAt, received, tally } = arrival;
+  const { request, url, edge, context, startedAt, received, state } = arrival;
   const token = explainToken(received);
   const recording = token === undefined ? null : recordByToken(edge, request, token, startedAt);
   return whenKnown(recording, (record) => {
-    tally.record = record;
+    state.record = record;
     const target = acceptTarget(url, received, edge.targetOf);
     if (target.type !== 'target') return target.error;
     const current = edge.snapshots.forRouting(request, context, startedAt);
-    if (current instanceof Promise) tally.early = lookEarly(arrival, target);
+    if (current instanceof Promise) state.early = lookEarly(arrival, target);
     return whenKnown(current, (snapshot) =>
       snapshot === null ? noConfig(edge.snapshots.refusal()) : takeRoute(arrival, target, snapshot),
     );
@@ -123,31 +123,31 @@ const noConfig = (refusal: string | null): EdgeError => ({
 });
 
 function takeRoute(arrival: Arrival, asked: Target, snapshot: EdgeSnapshot): Answer | Promise<Answer> {
-  const { request, edge, startedAt, received, tally } = arrival;
+  const { request, edge, startedAt, received, state } = arrival;
   const { method } = request;
   const asker = askerOf(request, withRangeCodings(request, received), edge.env);
   const routes = routeTableOf(snapshot.config);
   const preflight = routePreflight(routes, asked, method, asker);
   const routed = preflight?.routed ?? routes.route(asked, method, asker);
-  if (routed) tally.record ??= recordAsSample(edge, request, routed.route, startedAt);
-  tally.record?.routed(
+  if (routed) state.record ??= recordAsSample(edge, request, routed.route, startedAt);
+  state.record?.routed(
     snapshot,
     routed?.route.id ?? null,
     preflight?.passedOver() ?? routes.passedOver(asked, method, asker),
   );
   if (!routed) return { code: 'no-route', detail: `Cannot route ${method} ${asked.canonicalUrl}` };
   const { route, target, guards } = routed;
-  if (target !== asked) tally.record?.visited(target.canonicalUrl);
-  tally.route = route.id;
-  tally.exposes = route.response.exposeBackend;
-  tally.cors = corsVerdictOf(routed, preflight, method, received);
+  if (target !== asked) state.record?.visited(target.canonicalUrl);
+  state.route = route.id;
+  state.exposes = route.response.exposeBackend;
+  state.cors = corsVerdictOf(routed, preflight, method, received);
   const passedOn = guards === null ? asker : withoutPassword(asker, route, guards);
-  const visit = new Visit({
+  const ctx = new RequestContext({
     request,
     edge,
     context: arrival.context,
     startedAt,
-    tally,
+    state,
     received: passedOn.received,
     lines: received,
     asked,
@@ -158,58 +158,52 @@ function takeRoute(arrival: Arrival, asked: Target, snapshot: EdgeSnapshot): Ans
     method,
     bodyBytesMax: routed.bodyBytesMax,
   });
-  tally.visit = visit;
-  tally.record?.follow(visit);
-  tally.record?.filtered(removedNames(target, received, route.request));
+  state.ctx = ctx;
+  state.record?.follow(ctx);
+  state.record?.filtered(removedNames(target, received, route.request));
   if (hasOwnCdnId(received, snapshot.deployment ?? null)) {
     return { code: 'loop', detail: 'Loop detected: the request has already passed through this edge' };
   }
   if (guards === null) return TOO_AMBIGUOUS;
   // `cors` alone keeps a hit synchronous.
-  const isCorsRuled = tally.cors !== null && (tally.cors.isPreflight || tally.record !== null);
+  const isCorsRuled = state.cors !== null && (state.cors.isPreflight || state.record !== null);
   const isRuled = hasRules(route) || guards.length > 0 || isCorsRuled;
-  if (isRuled || route.errorPages) tally.ruled = new RuledRoute(visit);
-  if (!isRuled) return answerVisit(visit);
-  return applyRules(visit, guards, received).then((answer) => answer ?? answerVisit(visit));
+  if (isRuled || route.errorPages) state.ruled = new RuledRoute(ctx);
+  if (!isRuled) return applyAffinity(ctx);
+  return applyRules(ctx, guards, received).then((answer) => answer ?? applyAffinity(ctx));
 }
 
 /** The cache keeps the pools of a split apart, so the client's pool must be known first. */
-function answerVisit(visit: Visit): Answer | Promise<Answer> {
-  const refusal = checkBodySize(visit);
+function applyAffinity(ctx: RequestContext): Answer | Promise<Answer> {
+  const refusal = checkBodySize(ctx);
   if (refusal !== null) return refusal;
-  const following = visit.followAffinity();
-  return following === null ? answerInCoding(visit) : answerAfter(following, visit);
+  const following = ctx.followAffinity();
+  return following === null ? answerInCoding(ctx) : answerAfter(following, ctx);
 }
 
-async function answerAfter(step: Promise<void>, visit: Visit): Promise<Answer> {
+async function answerAfter(step: Promise<void>, ctx: RequestContext): Promise<Answer> {
   await step;
-  return answerInCoding(visit);
+  return answerInCoding(ctx);
 }
 
-function answerInCoding(visit: Visit): Answer | Promise<Answer> {
-  return isRangeOnCloudflare(visit.request, visit.received)
-    ? answerRange(visit, answerInPool)
-    : answerInPool(visit);
+function answerInCoding(ctx: RequestContext): Answer | Promise<Answer> {
+  return isRangeOnCloudflare(ctx.request, ctx.received) ? answerRange(ctx, answerInPool) : answerInPool(ctx);
 }
 
 /** Answers from the cache if possible, else from an origin. */
-function answerInPool(visit: Visit): Answer | Promise<Answer> {
-  const { edge, snapshot, target, route, method, tally } = visit;
-  const looked = lookUp(visit);
+function answerInPool(ctx: RequestContext): Answer | Promise<Answer> {
+  const { edge, snapshot, target, route, method, state } = ctx;
+  const looked = lookUp(ctx);
   return whenKnown(looked, (cached) => {
-    tally.record?.cached(cacheLocationOf(snapshot, target, route), cacheDecisionOf(method, cached));
+    state.record?.cached(cacheLocationOf(snapshot, target, route), cacheDecisionOf(method, cached));
     if (cached.type === 'hit') {
-      refreshInBackground(visit, cached);
-      const response = respondFromCache(
-        visit,
-        cached,
-        looked instanceof Promise ? edge.now() : visit.startedAt,
-      );
+      refreshInBackground(ctx, cached);
+      const response = respondFromCache(ctx, cached, looked instanceof Promise ? edge.now() : ctx.startedAt);
       freeCopiedBody(cached);
       return response;
     }
     if (cached.type === 'not-cached') return { code: 'not-cached', detail: cached.detail };
-    return cached.type === 'shed' ? shedError(edge) : answerFromOrigin(visit, cached);
+    return cached.type === 'shed' ? shedError(edge) : answerFromOrigin(ctx, cached);
   });
 }
 
@@ -220,21 +214,20 @@ function shedError({ random }: Edge): EdgeError {
   return { code: 'cache-overloaded', detail, retryAfterSeconds };
 }
 
-async function answerFromOrigin(visit: Visit, cached: Miss): Promise<Answer> {
-  reportIgnoredAddress(visit);
-  const letGo = holdLease(visit, cached);
+async function answerFromOrigin(ctx: RequestContext, cached: Miss): Promise<Answer> {
+  reportIgnoredAddress(ctx);
+  const letGo = holdLease(ctx, cached);
   try {
-    const pool = await selectPool(visit);
-    const origin = await forward(visit, cached, pool);
+    const pool = await selectPool(ctx);
+    const origin = await forward(ctx, cached, pool);
     if (origin.type === 'failed') return origin.error;
-    if (origin.type === 'from-stale')
-      return respondFromStale(visit, origin, await storeRenewed(visit, origin));
-    const whole = bringWhole(visit, cached, origin);
-    const invalidation = await invalidate(visit, cached, origin);
-    const stored = store(visit, cached, origin, whole);
+    if (origin.type === 'from-stale') return respondFromStale(ctx, origin, await storeRenewed(ctx, origin));
+    const whole = bringWhole(ctx, cached, origin);
+    const invalidation = await invalidate(ctx, cached, origin);
+    const stored = store(ctx, cached, origin, whole);
     // The client that sees a page withdrawn does not get it again.
     if (stored.plan.type === 'none') await stored.plan.removal;
-    return await respondFromOrigin(visit, cached, origin, { ...stored, invalidation });
+    return await respondFromOrigin(ctx, cached, origin, { ...stored, invalidation });
   } finally {
     letGo();
   }
@@ -247,19 +240,19 @@ function internalError(cause: unknown): EdgeError {
 
 /** Turns an error into a response, puts the route's headers on it, and counts the request. */
 function finish(arrival: Arrival, answer: Answer, endedAt: number): Response | Promise<Response> {
-  const { edge, context, startedAt, tally } = arrival;
-  const { route, pool, backend, cache, record, visit, ruled } = tally;
-  tally.early?.drop();
+  const { edge, context, startedAt, state } = arrival;
+  const { route, pool, backend, cache, record, ctx, ruled } = state;
+  state.early?.drop();
   const made = answer instanceof Response ? answer : respondWithError(arrival, answer, endedAt);
   const response = ruled === null ? made : ruled.finish(made, made !== answer);
-  if (visit !== null) applyRouteHeaders(visit, response, response !== answer, endedAt);
-  if (tally.cookie !== null) addAffinityCookie(response.headers, tally.cookie);
-  if (tally.cors !== null) applyCors(response.headers, response.status, tally.cors);
+  if (ctx !== null) applyRouteHeaders(ctx, response, response !== answer, endedAt);
+  if (state.cookie !== null) addAffinityCookie(response.headers, state.cookie);
+  if (state.cors !== null) applyCors(response.headers, response.status, state.cors);
   const { status } = response;
   const durationMs = endedAt - startedAt;
   edge.telemetry.request({ route, pool, backend, cache, status, endedAt, durationMs }, context);
-  if (visit !== null && cache !== 'none' && cache !== 'method') {
-    edge.telemetry.cacheUsed(visit, tally.stored, cache === 'hit');
+  if (ctx !== null && cache !== 'none' && cache !== 'method') {
+    edge.telemetry.cacheUsed(ctx, state.stored, cache === 'hit');
   }
   logRequest(arrival, response, endedAt);
   if (record) {
@@ -270,17 +263,17 @@ function finish(arrival: Arrival, answer: Answer, endedAt: number): Response | P
   const isOwn = response !== answer || ruled?.isFixed === true;
   // After a 408 the client has already been waited for.
   const upload = isOwn && made.status !== 408 ? bodyOf(arrival.request) : null;
-  return upload === null ? response : lingering(response, upload, tally.releaseBody);
+  return upload === null ? response : lingering(response, upload, state.releaseBody);
 }
 
 function respondWithError(
-  { request, edge, context, tally, startedAt }: Arrival,
+  { request, edge, context, state, startedAt }: Arrival,
   error: EdgeError,
   at: number,
 ): Response {
-  const { route, exposes } = tally;
+  const { route, exposes } = state;
   const { code, detail } = error;
-  const id = requestIdOf(edge, tally);
+  const id = requestIdOf(edge, state);
   edge.telemetry.measure('refusals', code, at - startedAt);
   if (isOfOperator(code) || code === 'secret-unavailable')
     edge.telemetry.failure({ at, id, route, code, detail }, context);

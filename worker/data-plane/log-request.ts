@@ -4,7 +4,7 @@ import type { Target } from '../../core/http/url/target.ts';
 import { splitUrl } from '../isolate/control-prefix.ts';
 import type { Edge } from '../isolate/edge.ts';
 import { directClientIp } from './request/client-address.ts';
-import { requestIdOf, type Tally, type Visit } from './request/visit.ts';
+import { type RequestContext, type RequestState, requestIdOf } from './request/request-context.ts';
 
 type Site = Pick<Target, 'scheme' | 'host'>;
 
@@ -15,33 +15,36 @@ export interface EndedRequest {
   readonly context: ExecutionContext;
   readonly startedAt: number;
   readonly received: Fields;
-  readonly tally: Pick<Tally, 'id' | 'record' | 'route' | 'pool' | 'backend' | 'attempts' | 'cache'> & {
-    readonly visit: (Pick<Visit, 'clientIp' | 'method'> & { readonly target: Site }) | null;
+  readonly state: Pick<
+    RequestState,
+    'id' | 'record' | 'route' | 'pool' | 'backend' | 'attempts' | 'cache'
+  > & {
+    readonly ctx: (Pick<RequestContext, 'clientIp' | 'method'> & { readonly target: Site }) | null;
   };
 }
 
 /** Costs almost nothing if nothing is logged. */
 export function logRequest(ended: EndedRequest, response: Response, endedAt: number): void {
-  const { request, url, edge, context, startedAt, received, tally } = ended;
+  const { request, url, edge, context, startedAt, received, state } = ended;
   const settings = edge.snapshots.peek()?.config.accessLog;
-  if (!edge.accessLog.wants(settings, tally.route, response.status, endedAt)) return;
+  if (!edge.accessLog.wants(settings, state.route, response.status, endedAt)) return;
   const length = response.headers.get('content-length');
   const bytes = response.body === null ? 0 : length === null ? null : Number(length);
   edge.accessLog.add(
     {
       endedAt,
       durationMs: endedAt - startedAt,
-      requestId: requestIdOf(edge, tally),
-      clientIp: tally.visit?.clientIp ?? directClientIp(request, received),
-      method: tally.visit?.method ?? request.method,
-      url: tally.visit === null ? url : urlAt(tally.visit.target, url),
+      requestId: requestIdOf(edge, state),
+      clientIp: state.ctx?.clientIp ?? directClientIp(request, received),
+      method: state.ctx?.method ?? request.method,
+      url: state.ctx === null ? url : urlAt(state.ctx.target, url),
       status: response.status,
       bytes,
-      route: tally.route,
-      pool: tally.pool,
-      backend: tally.backend,
-      attempts: tally.attempts,
-      cache: tally.cache,
+      route: state.route,
+      pool: state.pool,
+      backend: state.backend,
+      attempts: state.attempts,
+      cache: state.cache,
       fields: received,
     },
     settings,

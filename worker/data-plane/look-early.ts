@@ -15,10 +15,10 @@ import { takeCopy } from './cache/platform-copies.ts';
 import { withRangeCodings } from './range-codings.ts';
 import { askerOf } from './request/client-address.ts';
 import { type EarlyAsked, EarlyLookup, questionOf } from './request/early-lookup.ts';
-import { Visit, type VisitParts } from './request/visit.ts';
+import { RequestContext, type RequestContextInit } from './request/request-context.ts';
 import { withoutPassword } from './rules/apply-rules.ts';
 
-type Arrival = Pick<VisitParts, 'request' | 'edge' | 'context' | 'startedAt' | 'received' | 'tally'>;
+type Arrival = Pick<RequestContextInit, 'request' | 'edge' | 'context' | 'startedAt' | 'received' | 'state'>;
 
 /** Null if there is nothing to gain. */
 export function lookEarly(arrival: Arrival, target: Target): EarlyLookup | null {
@@ -31,24 +31,24 @@ export function lookEarly(arrival: Arrival, target: Target): EarlyLookup | null 
 async function ask(arrival: Arrival, target: Target): Promise<EarlyAsked | null> {
   const { request, edge, startedAt } = arrival;
   const guess = await edge.snapshots.guess(request);
-  const visit = guess && visitBy(guess, arrival, target);
-  if (visit === null || refusalOf(visit) !== null) return null;
-  const { method, snapshot, route } = visit;
+  const ctx = guess && speculativeContext(guess, arrival, target);
+  if (ctx === null || refusalOf(ctx) !== null) return null;
+  const { method, snapshot, route } = ctx;
   const { consistency } = route.cache;
-  const keyed = keyedLookupOf(visit);
+  const keyed = keyedLookupOf(ctx);
   // Pools and memory are built from the isolate's own snapshot only.
   const isOwn = snapshot === edge.snapshots.peek();
   const mayUseCopies = isOwn && allowsCopies(consistency);
-  if (mayUseCopies && recall(visit, keyed, startedAt) !== null) return null;
+  if (mayUseCopies && recall(ctx, keyed, startedAt) !== null) return null;
   if (edge.uncacheable.has(keyed.key) || !edge.earlyKeys.claim(keyed.key, startedAt)) return null;
-  if (mayUseCopies && (await takeCopy(visit, keyed)) !== null) return null;
+  if (mayUseCopies && (await takeCopy(ctx, keyed)) !== null) return null;
   if (edge.invalidations.has(keyed.key)) return null;
   const wish = {
     ...keyed,
-    fallback: isOwn ? visit.fallbackNow() : null,
+    fallback: isOwn ? ctx.fallbackNow() : null,
     method,
-    fields: asksForPart(visit) ? visit.fields : withoutRange(visit.fields),
-    wish: { level: consistency, bookmark: consistency === 'session' ? sessionOf(visit) : {} },
+    fields: asksForPart(ctx) ? ctx.fields : withoutRange(ctx.fields),
+    wish: { level: consistency, bookmark: consistency === 'session' ? sessionOf(ctx) : {} },
     wantLease: false,
     isEarly: true,
     seenT: edge.renewals.seenIn(groupOfKey(snapshot.shardMap, keyed.key).groupId),
@@ -59,8 +59,8 @@ async function ask(arrival: Arrival, target: Target): Promise<EarlyAsked | null>
 }
 
 /** Null if the cache would not be asked. */
-function visitBy(snapshot: EdgeSnapshot, arrival: Arrival, asked: Target): Visit | null {
-  const { request, received, tally } = arrival;
+function speculativeContext(snapshot: EdgeSnapshot, arrival: Arrival, asked: Target): RequestContext | null {
+  const { request, received, state } = arrival;
   const { method } = request;
   const client = askerOf(request, withRangeCodings(request, received), arrival.edge.env);
   const routed = routeTableOf(snapshot.config).route(asked, method, client);
@@ -68,6 +68,16 @@ function visitBy(snapshot: EdgeSnapshot, arrival: Arrival, asked: Target): Visit
   const { route, target, guards, bodyBytesMax } = routed;
   if (!route.cache.enabled || route.respond !== undefined) return null;
   const asker = withoutPassword(client, route, guards);
-  const own = { received: asker.received, lines: received, tally: { ...tally, record: null } };
-  return new Visit({ ...arrival, ...own, asked, target, snapshot, route, asker, method, bodyBytesMax });
+  const own = { received: asker.received, lines: received, state: { ...state, record: null } };
+  return new RequestContext({
+    ...arrival,
+    ...own,
+    asked,
+    target,
+    snapshot,
+    route,
+    asker,
+    method,
+    bodyBytesMax,
+  });
 }

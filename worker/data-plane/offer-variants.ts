@@ -10,39 +10,39 @@ import { type FromStale, openStale } from './cache/from-stale.ts';
 import { fetchUnderLease } from './cache/lease.ts';
 import { interpret } from './cache/read-lookup.ts';
 import { reusePolicyOf } from './cache/reuse-policy.ts';
-import type { Visit } from './request/visit.ts';
+import type { RequestContext } from './request/request-context.ts';
 
 export async function offerVariants(
-  visit: Visit,
+  ctx: RequestContext,
   cached: CacheForward,
   pool: RuntimePool,
 ): Promise<OriginOutcome | FromStale> {
-  const asked = fieldsToOffer(visit.fields, cached.offered);
-  const outcome = await fetchUnderLease(visit, cached, pool, asked);
+  const asked = fieldsToOffer(ctx.fields, cached.offered);
+  const outcome = await fetchUnderLease(ctx, cached, pool, asked);
   if (outcome.type === 'failed' || outcome.response.status !== 304) return outcome;
   const { fields } = outcome.response;
   const tag = offeredTag(fields, cached.offered);
-  const adopted = tag === null ? null : await adoptVariant(visit, cached, outcome, tag);
+  const adopted = tag === null ? null : await adoptVariant(ctx, cached, outcome, tag);
   // The 304 confirms the copy that the client itself has.
-  if (adopted === null && isOfClient(fields, visit.fields)) return outcome;
+  if (adopted === null && isOfClient(fields, ctx.fields)) return outcome;
   outcome.done();
-  return adopted ?? fetchUnderLease(visit, cached, outcome.pool, visit.fields);
+  return adopted ?? fetchUnderLease(ctx, cached, outcome.pool, ctx.fields);
 }
 
 /** null if the variant is gone, is incomplete or does not match the 304. */
 async function adoptVariant(
-  visit: Visit,
+  ctx: RequestContext,
   cached: CacheForward,
   origin: Answered,
   tag: string,
 ): Promise<FromStale | null> {
-  const { edge, snapshot, request, fields, route } = visit;
-  const keyed = { method: request.method, fields, keyParts: visit.keyPartsIn(origin.pool) };
+  const { edge, snapshot, request, fields, route } = ctx;
+  const keyed = { method: request.method, fields, keyParts: ctx.keyPartsIn(origin.pool) };
   const lookup = await edge.shards.cache.lookup(snapshot.shardMap, {
     ...keyed,
     key: cached.key,
-    policy: reusePolicyOf(visit),
-    wish: { level: route.cache.consistency, bookmark: visit.session ?? {} },
+    policy: reusePolicyOf(ctx),
+    wish: { level: route.cache.consistency, bookmark: ctx.session ?? {} },
     wantLease: false,
     tag,
   });
@@ -51,10 +51,10 @@ async function adoptVariant(
   const { stale } = found;
   const { requestedAt, receivedAt, response } = origin;
   const notModified = { fields: response.fields, requestedAt, receivedAt };
-  const adopted = adopt(stale.stored, { ...keyed, credentials: visit.credentials }, notModified, route.cache);
+  const adopted = adopt(stale.stored, { ...keyed, credentials: ctx.credentials }, notModified, route.cache);
   const body =
     adopted.type === 'freshened'
-      ? await openStale(visit, stale, {
+      ? await openStale(ctx, stale, {
           keepMs: adopted.keepMs,
           reason: adopted.notStoredReason ?? cached.reason,
         })

@@ -10,7 +10,7 @@ import { discard } from '../../runtime/discard.ts';
 import { clientAcceptEncoding, isOnCloudflare } from '../../runtime/on-cloudflare.ts';
 import { bodyOf } from './origin/origin-message.ts';
 import type { EdgeError } from './request/edge-error.ts';
-import type { Visit } from './request/visit.ts';
+import type { RequestContext } from './request/request-context.ts';
 
 type Answer = Response | EdgeError;
 
@@ -30,17 +30,17 @@ export function withRangeCodings(request: Request, received: Fields): Fields {
  * `answer` is called a second time for the full response.
  */
 export async function answerRange(
-  visit: Visit,
-  answer: (visit: Visit) => Answer | Promise<Answer>,
+  ctx: RequestContext,
+  answer: (ctx: RequestContext) => Answer | Promise<Answer>,
 ): Promise<Answer> {
-  const { request, method, tally } = visit;
-  const part = await answer(visit);
+  const { request, method, state } = ctx;
+  const part = await answer(ctx);
   const mayRepeat = (method === 'GET' || method === 'HEAD') && bodyOf(request) === null;
   if (!(part instanceof Response) || !mayRepeat) return part;
   const accepted = clientAcceptEncoding(request);
   const isDecoded = ({ headers }: Response) => isDecodedByPlatform(headers.get('content-encoding'), accepted);
   // A 416 does not say whether the length that it names is that of a compressed file. A stored response does.
-  const stored = part.status === 416 ? tally.stored : null;
+  const stored = part.status === 416 ? state.stored : null;
   const isUnusable = stored
     ? isDecodedByPlatform(fieldValue(stored.fields, 'content-encoding') ?? null, accepted)
     : part.status === 206 && isDecoded(part);
@@ -48,7 +48,7 @@ export async function answerRange(
   if (!isUnusable && !isUncertain) return part;
 
   if (isUnusable) discard(part.body);
-  const second = visit.forFullResponse();
+  const second = ctx.forFullResponse();
   const full = await answer(second);
   if (isUncertain) {
     if (!(full instanceof Response)) return part;
@@ -56,6 +56,6 @@ export async function answerRange(
     discard((isPartRight ? full : part).body);
     if (isPartRight) return part;
   }
-  Object.assign(tally, second.tally, { record: tally.record });
+  Object.assign(state, second.state, { record: state.record });
   return full;
 }

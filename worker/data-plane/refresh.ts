@@ -12,7 +12,7 @@ import { type CacheForward, type CacheHit, discardBodies, type Miss } from './ca
 import { giveBackLease, holdLeaseAside } from './cache/lease.ts';
 import { interpret } from './cache/read-lookup.ts';
 import { forward } from './forward.ts';
-import type { Visit } from './request/visit.ts';
+import type { RequestContext } from './request/request-context.ts';
 import { selectPool } from './select-pool.ts';
 import { store, storeRenewed } from './store.ts';
 
@@ -20,30 +20,30 @@ import { store, storeRenewed } from './store.ts';
  * Does nothing unless this request holds the lease, or has yet to ask for it. Call before the hit's body is sent: the
  * refresh may need it, too.
  */
-export function refreshInBackground(visit: Visit, hit: CacheHit): void {
-  const wish = visit.tally.early?.staleWish;
-  if (wish && visit.method === 'GET') visit.context.waitUntil(leaseAndRefresh(visit, wish));
-  else refreshUnderLease(visit, hit);
+export function refreshInBackground(ctx: RequestContext, hit: CacheHit): void {
+  const wish = ctx.state.early?.staleWish;
+  if (wish && ctx.method === 'GET') ctx.context.waitUntil(leaseAndRefresh(ctx, wish));
+  else refreshUnderLease(ctx, hit);
 }
 
-async function leaseAndRefresh(visit: Visit, wish: LookupWish): Promise<void> {
-  const lookup = await visit.edge.shards.cache.lookup(visit.snapshot.shardMap, { ...wish, wantLease: true });
+async function leaseAndRefresh(ctx: RequestContext, wish: LookupWish): Promise<void> {
+  const lookup = await ctx.edge.shards.cache.lookup(ctx.snapshot.shardMap, { ...wish, wantLease: true });
   const answer = interpret(lookup, wish.key);
   if (answer.type === 'hit') {
-    refreshUnderLease(visit, answer);
+    refreshUnderLease(ctx, answer);
     discard(answer.body instanceof ReadableStream ? answer.body : null);
   } else if (answer.type === 'forward') {
     // The response has just been purged, or has expired. The next request fetches it.
-    giveBackLease(visit, answer);
+    giveBackLease(ctx, answer);
     discardBodies(answer);
   }
 }
 
-function refreshUnderLease(visit: Visit, hit: CacheHit): void {
+function refreshUnderLease(ctx: RequestContext, hit: CacheHit): void {
   if (hit.refresh === null) return;
   const { stored, body, bodyBytes, refresh } = hit;
-  if (!visit.edge.budget.hasRoom(bodyBytes)) {
-    giveBackLease(visit.forCache(), refresh);
+  if (!ctx.edge.budget.hasRoom(bodyBytes)) {
+    giveBackLease(ctx.forCache(), refresh);
     return;
   }
   // A stream belongs to the client. A 304 would be useless without the body, so the whole response is fetched then.
@@ -61,23 +61,23 @@ function refreshUnderLease(visit: Visit, hit: CacheHit): void {
     part: null,
     offered: [],
   };
-  visit.context.waitUntil(
+  ctx.context.waitUntil(
     renew(
-      visit.forCache((fields) =>
-        fieldsToRefresh({ fields, credentials: visit.credentials }, stored, visit.route.cache),
+      ctx.forCache((fields) =>
+        fieldsToRefresh({ fields, credentials: ctx.credentials }, stored, ctx.route.cache),
       ),
       cached,
     ),
   );
 }
 
-async function renew(visit: Visit, cached: CacheForward): Promise<void> {
-  const letGo = holdLeaseAside(visit, cached);
+async function renew(ctx: RequestContext, cached: CacheForward): Promise<void> {
+  const letGo = holdLeaseAside(ctx, cached);
   try {
-    await fetchForCache(visit, cached);
+    await fetchForCache(ctx, cached);
   } finally {
     letGo();
-    visit.edge.memory(visit.snapshot.config.l1.bytesMax).refreshEnded(cached.key);
+    ctx.edge.memory(ctx.snapshot.config.l1.bytesMax).refreshEnded(cached.key);
   }
 }
 
@@ -85,23 +85,23 @@ async function renew(visit: Visit, cached: CacheForward): Promise<void> {
  * Call while holding the lease. True if the response came whole and may be stored. `room` was set aside for the body,
  * and is released just before the fill reserves it.
  */
-export async function fetchForCache(visit: Visit, cached: Miss, room?: Reservation): Promise<boolean> {
+export async function fetchForCache(ctx: RequestContext, cached: Miss, room?: Reservation): Promise<boolean> {
   // A revalidation reserves for itself, before it returns.
   if (cached.type === 'forward' && cached.stale !== null) room?.release();
-  const origin = await forward(visit, cached, await selectPool(visit));
+  const origin = await forward(ctx, cached, await selectPool(ctx));
   room?.release();
   if (origin.type === 'failed') return false;
-  const fallback = origin.type === 'from-stale' ? fallbackOf(origin.stored) : visit.asFallback(origin.pool);
+  const fallback = origin.type === 'from-stale' ? fallbackOf(origin.stored) : ctx.asFallback(origin.pool);
   const leader = cached.type === 'bypass' ? cached.leads?.leader : undefined;
-  const isShared = () => !visit.edge.uncacheable.has(leader?.id ?? keyInPool(visit.keyedUrl.key, fallback));
+  const isShared = () => !ctx.edge.uncacheable.has(leader?.id ?? keyInPool(ctx.keyedUrl.key, fallback));
   if (origin.type === 'from-stale') {
-    await storeRenewed(visit, origin);
+    await storeRenewed(ctx, origin);
     discard(origin.body);
   } else {
     // The copy for the shard is made while the body passes.
-    const { body, plan } = store(visit, cached, origin);
+    const { body, plan } = store(ctx, cached, origin);
     const isKept = cached.type === 'bypass' ? isShared() : plan.type === 'fill';
-    const bytesMax = isKept ? visit.route.cache.maxObjectBytes : 0;
+    const bytesMax = isKept ? ctx.route.cache.maxObjectBytes : 0;
     if (!(await readUpTo(body, origin.response.bodyBytes, bytesMax))) return false;
   }
   return isShared();

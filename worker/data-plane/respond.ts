@@ -22,26 +22,26 @@ import { isShort, multipartBody, storedBody } from './cache/stored-body.ts';
 import { hasNoContent, type OriginResponse } from './origin/origin-message.ts';
 import { affinityCookie } from './pools/client-affinity.ts';
 import { editHeaders, headersOf } from './request/headers.ts';
-import type { Visit } from './request/visit.ts';
+import type { RequestContext } from './request/request-context.ts';
 import { recipientOf } from './resume-body.ts';
 import { prepareRouteHeaders } from './rules/route-headers.ts';
 import type { Stored } from './store.ts';
 
-export function respondFromCache(visit: Visit, hit: CacheHit, nowMs: number): Response {
+export function respondFromCache(ctx: RequestContext, hit: CacheHit, nowMs: number): Response {
   const { stored, body, bodyBytes, ttlSeconds, collapsed = false } = hit;
-  const { method, ownFields, session, route, tally } = visit;
-  tally.stored = stored;
-  tally.isFallback = fallbackOf(stored) !== null;
+  const { method, ownFields, session, route, state } = ctx;
+  state.stored = stored;
+  state.isFallback = fallbackOf(stored) !== null;
   const status: CacheStatus = { type: 'hit', ttlSeconds, collapsed };
   // Such headers are for this client alone, so they cannot be shared.
   if (session !== null || !isWholeAsked(stored, { method, fields: ownFields })) {
-    return fromStored(visit, hit, status, null);
+    return fromStored(ctx, hit, status, null);
   }
   const headers = hitHeaders(stored, route, nowMs, status, () => {
     const answer = answerFromStored(stored, { method, fields: ownFields }, bodyBytes, nowMs);
     const fields = withOwnCookies(answer.fields, null, route.cache);
-    const made = headersOf(clientFields(visit, fields, stored.receivedAt, status, null));
-    prepareRouteHeaders(visit, made, stored.status, nowMs);
+    const made = headersOf(clientFields(ctx, fields, stored.receivedAt, status, null));
+    prepareRouteHeaders(ctx, made, stored.status, nowMs);
     return made;
   });
   const whole = isShort(body)
@@ -49,17 +49,17 @@ export function respondFromCache(visit: Visit, hit: CacheHit, nowMs: number): Re
     : storedBody(
         { type: 'whole' },
         { body, bodyBytes, span: null },
-        recipientOf(visit, stored),
-        visit.edge.loans,
+        recipientOf(ctx, stored),
+        ctx.edge.loans,
       );
-  tally.isPrepared = true;
+  state.isPrepared = true;
   return new Response(whole, { status: stored.status, headers, encodeBody: 'manual' });
 }
 
-export function respondFromStale(visit: Visit, answer: FromStale, isStored: boolean): Response {
+export function respondFromStale(ctx: RequestContext, answer: FromStale, isStored: boolean): Response {
   const { cached, origin, stored, body, bodyBytes, reason } = answer;
-  visit.tally.stored = stored;
-  visit.tally.isFallback = fallbackOf(stored) !== null;
+  ctx.state.stored = stored;
+  ctx.state.isFallback = fallbackOf(stored) !== null;
   const cacheStatus: CacheStatus = {
     type: 'forward',
     forward: cached.forward,
@@ -68,21 +68,21 @@ export function respondFromStale(visit: Visit, answer: FromStale, isStored: bool
     collapsed: cached.skipsOrigin ?? false,
     ...detailOf(cached.forward, reason),
   };
-  return fromStored(visit, { stored, body, bodyBytes }, cacheStatus, origin);
+  return fromStored(ctx, { stored, body, bodyBytes }, cacheStatus, origin);
 }
 
 export async function respondFromOrigin(
-  visit: Visit,
+  ctx: RequestContext,
   cached: Miss,
   origin: Answered,
   stored: Stored & { readonly invalidation: Invalidation },
 ): Promise<Response> {
   const { response, receivedAt } = origin;
-  visit.tally.isFallback = visit.asFallback(origin.pool) !== null;
+  ctx.state.isFallback = ctx.asFallback(origin.pool) !== null;
   const cacheStatus = forwardStatus(cached, origin, stored);
-  const fields = clientFields(visit, response.fields, receivedAt, cacheStatus, origin);
+  const fields = clientFields(ctx, response.fields, receivedAt, cacheStatus, origin);
   const answer = withFields(response, fields, stored.body);
-  visit.tally.cookie = await cookieFor(visit, origin);
+  ctx.state.cookie = await cookieFor(ctx, origin);
   return answer;
 }
 
@@ -104,7 +104,7 @@ function withFields(
 
 /** null if the client keeps the cookie that it has. A failure pins no client to its backend. */
 async function cookieFor(
-  { affinity, edge, target }: Visit,
+  { affinity, edge, target }: RequestContext,
   { response, backend }: Answered,
 ): Promise<string | null> {
   if (affinity === null || response.status >= 500) return null;
@@ -125,12 +125,12 @@ interface StoredAnswer {
 }
 
 function fromStored(
-  visit: Visit,
+  ctx: RequestContext,
   { stored, body, bodyBytes, span = null }: StoredAnswer,
   cacheStatus: CacheStatus,
   origin: Answered | null,
 ): Response {
-  const { request, ownFields, edge, route } = visit;
+  const { request, ownFields, edge, route } = ctx;
   // A body whose length is not known yet has no ranges.
   const isEndless = body instanceof ReadAlong && bodyBytes === 0;
   const answerTo = (fields: Fields) =>
@@ -142,9 +142,9 @@ function fromStored(
   if (isBuffered && memory === null && stored.part === null) answer = answerTo(withoutRange(ownFields));
   const confirmation = origin?.response.status === 304 ? origin.response.fields : null;
   const fields = withOwnCookies(answer.fields, confirmation, route.cache);
-  const headers = headersOf(clientFields(visit, fields, stored.receivedAt, cacheStatus, origin));
+  const headers = headersOf(clientFields(ctx, fields, stored.receivedAt, cacheStatus, origin));
   const init = { status: answer.status, headers, encodeBody: 'manual' } as const;
-  const client = recipientOf(visit, stored);
+  const client = recipientOf(ctx, stored);
   const content =
     answer.body.type === 'ranges'
       ? multipartBody(answer.body, body, headers, client, memory)
@@ -156,18 +156,18 @@ const BACKEND_FIELD = 'roundel-backend';
 
 /** The origin's fields as the client gets them, before the route's changes. */
 function clientFields(
-  visit: Visit,
+  ctx: RequestContext,
   fields: Fields,
   receivedAt: number,
   cacheStatus: CacheStatus | null,
   origin: Answered | null,
 ): Fields {
-  const { route, session } = visit;
+  const { route, session } = ctx;
   let made = fieldsToClient({ fields, receivedAt });
-  if (visit.tally.isFallback) made = fallbackFieldsToClient(made);
+  if (ctx.state.isFallback) made = fallbackFieldsToClient(made);
   if (origin?.response.echoes) made = [...made, ...origin.response.echoes];
   if (cacheStatus) {
-    const key = route.cache.exposeKey ? { key: visit.keyedUrl.key } : {};
+    const key = route.cache.exposeKey ? { key: ctx.keyedUrl.key } : {};
     made = appendCacheStatus(made, { ...cacheStatus, ...key });
   }
   if (session !== null) made = [...made, ['roundel-bookmark', encodeBookmark(session)]];

@@ -18,7 +18,7 @@ import { stallMsOf } from './bodies/download.ts';
 import type { Recipient, Rest } from './bodies/recipient.ts';
 import { readStored } from './cache/read-stored.ts';
 import { reusePolicyOf } from './cache/reuse-policy.ts';
-import { type Visit, withoutConditions } from './request/visit.ts';
+import { type RequestContext, withoutConditions } from './request/request-context.ts';
 import { selectPool } from './select-pool.ts';
 
 /** Without Last-Modified: backends with equal files often differ in it, and many applications send the time of day. */
@@ -27,50 +27,50 @@ const IDENTIFYING = ['etag', 'content-type', 'content-encoding'];
 /** The response whose body the client gets. */
 type Sent = StoredResponse | Answered;
 
-export function recipientOf(visit: Visit, sent: Sent, idleMs = idleMsOf(visit)): Recipient {
-  return new VisitsClient(visit, sent, idleMs);
+export function recipientOf(ctx: RequestContext, sent: Sent, idleMs = idleMsOf(ctx)): Recipient {
+  return new RequestRecipient(ctx, sent, idleMs);
 }
 
-/** A class: a getter in an object literal would keep the visit until a full garbage collection. */
-class VisitsClient implements Recipient {
+/** A class: a getter in an object literal would keep the request context until a full garbage collection. */
+class RequestRecipient implements Recipient {
   readonly context: ExecutionContext;
   readonly idleMs: number;
-  readonly #visit: Visit;
+  readonly #ctx: RequestContext;
   readonly #sent: Sent;
 
-  constructor(visit: Visit, sent: Sent, idleMs: number) {
-    this.context = visit.context;
+  constructor(ctx: RequestContext, sent: Sent, idleMs: number) {
+    this.context = ctx.context;
     this.idleMs = idleMs;
-    this.#visit = visit;
+    this.#ctx = ctx;
     this.#sent = sent;
   }
 
   get signal(): AbortSignal {
-    return this.#visit.request.signal;
+    return this.#ctx.request.signal;
   }
 
   readonly resume: Recipient['resume'] = async (body, reader, move) => {
-    const visit = this.#visit;
-    const head = headOf(visit, this.#sent);
+    const ctx = this.#ctx;
+    const head = headOf(ctx, this.#sent);
     return (
-      (await advance(await fromShard(visit.forCache(), head, body, stallMsOf(this)), body, reader)) ??
-      (move === 'origin' ? advance(await fromOrigin(visit, head, body), body, reader) : null)
+      (await advance(await fromShard(ctx.forCache(), head, body, stallMsOf(this)), body, reader)) ??
+      (move === 'origin' ? advance(await fromOrigin(ctx, head, body), body, reader) : null)
     );
   };
 
   refetch(body: SharedBody): Promise<Rest | null> {
-    const [visit, sent] = [this.#visit, this.#sent];
-    const head = headOf(visit, sent);
+    const [ctx, sent] = [this.#ctx, this.#sent];
+    const head = headOf(ctx, sent);
     const edit = (fields: Fields): Fields =>
       'pool' in sent
         ? fields
-        : fieldsToRefresh({ fields, credentials: visit.credentials }, sent, visit.route.cache);
-    return fromOrigin(visit, head, body, { edit, accepts: (...fetched) => isForAll(head, ...fetched) });
+        : fieldsToRefresh({ fields, credentials: ctx.credentials }, sent, ctx.route.cache);
+    return fromOrigin(ctx, head, body, { edit, accepts: (...fetched) => isForAll(head, ...fetched) });
   }
 }
 
 /** Other clients get the bytes that this one's request has fetched, so the cache's rules for sharing apply. */
-function isForAll(sent: Head, aside: Visit, fields: Fields, origin: Answered): boolean {
+function isForAll(sent: Head, aside: RequestContext, fields: Fields, origin: Answered): boolean {
   const { response, pool, requestedAt, receivedAt } = origin;
   const request = { method: 'GET', fields, credentials: aside.credentials, isAlias: aside.keyedUrl.isAlias };
   const exchange = { request, response, keyParts: aside.keyPartsIn(pool), requestedAt, receivedAt };
@@ -80,7 +80,7 @@ function isForAll(sent: Head, aside: Visit, fields: Fields, origin: Answered): b
 /** Who a copy is fetched for decides which request headers are sent, and which responses will do. */
 interface Audience {
   edit(fields: Fields): Fields;
-  accepts(aside: Visit, fields: Fields, origin: Answered): boolean;
+  accepts(aside: RequestContext, fields: Fields, origin: Answered): boolean;
 }
 
 const OWN_CLIENT: Audience = { edit: (fields) => fields, accepts: () => true };
@@ -90,31 +90,31 @@ interface Head extends ReceivedResponse {
   readonly fallback: string | null;
 }
 
-function headOf(visit: Visit, sent: Sent): Head {
-  if ('pool' in sent) return { ...sent.response, fallback: visit.asFallback(sent.pool) };
+function headOf(ctx: RequestContext, sent: Sent): Head {
+  if ('pool' in sent) return { ...sent.response, fallback: ctx.asFallback(sent.pool) };
   return { ...sent, fallback: fallbackOf(sent) };
 }
 
-function idleMsOf({ snapshot, route }: Visit): number {
+function idleMsOf({ snapshot, route }: RequestContext): number {
   const pool = snapshot.config.pools[route.pool ?? ''];
   // A route with a split has no single pool.
   return pool === undefined ? IDLE_MS_DEFAULT : idleLimitMs(pool.timeouts);
 }
 
 async function fromShard(
-  visit: Visit,
+  ctx: RequestContext,
   sent: Head,
   shared: SharedBody,
   silenceMs: number,
 ): Promise<Rest | null> {
   if (shared.end !== 'whole') return null;
-  const { edge, snapshot, fields } = visit;
+  const { edge, snapshot, fields } = ctx;
   const lookup = await edge.shards.cache.lookup(snapshot.shardMap, {
-    key: visit.keyedUrl.key,
+    key: ctx.keyedUrl.key,
     method: 'GET',
     fields,
-    keyParts: withFallback(visit.keyPartsBy(fields), sent.fallback),
-    policy: reusePolicyOf(visit),
+    keyParts: withFallback(ctx.keyPartsBy(fields), sent.fallback),
+    policy: reusePolicyOf(ctx),
     wish: { level: 'linearizable', bookmark: {} },
     wantLease: false,
   });
@@ -138,13 +138,13 @@ async function fromShard(
 }
 
 async function fromOrigin(
-  visit: Visit,
+  ctx: RequestContext,
   sent: Head,
   shared: SharedBody,
   { edit, accepts } = OWN_CLIENT,
 ): Promise<Rest | null> {
-  const aside = visit.forCache(edit);
-  const fields = sent.status === 206 ? edit(withoutConditions(visit.fields)) : aside.fields;
+  const aside = ctx.forCache(edit);
+  const fields = sent.status === 206 ? edit(withoutConditions(ctx.fields)) : aside.fields;
   const origin = await fetchOrigin(aside, await selectPool(aside), fields);
   if (origin.type === 'failed') return null;
   const { response, first, pool, done } = origin;
@@ -152,7 +152,7 @@ async function fromOrigin(
   const source =
     body && new BodySource({ body, lengthBytes, first, silenceMs: idleLimitMs(pool.config.timeouts) });
   const isSame =
-    visit.asFallback(pool) === sent.fallback &&
+    ctx.asFallback(pool) === sent.fallback &&
     response.status === sent.status &&
     (shared.lengthBytes === null || lengthBytes === shared.lengthBytes) &&
     // A private response must not go out under the headers of a public one.

@@ -5,16 +5,16 @@ import { planOf } from './attempts/plan-attempts.ts';
 import { tellAffinityOff, tellFallBack } from './attempts/pool-events.ts';
 import { notRepeatable } from './attempts/repetition.ts';
 import { choosePool } from './pools/choose-pool.ts';
-import type { Visit } from './request/visit.ts';
+import type { RequestContext } from './request/request-context.ts';
 
-export async function selectPool(visit: Visit): Promise<RuntimePool> {
-  const { edge, route, tally } = visit;
-  const choice = await choosePool(edge, visit, route, edge.now());
+export async function selectPool(ctx: RequestContext): Promise<RuntimePool> {
+  const { edge, route, state } = ctx;
+  const choice = await choosePool(edge, ctx, route, edge.now());
   const { pool, path, first, affinity } = choice;
-  tally.record?.poolChosen(pool.name, path, planOf(pool, notRepeatable(visit, pool), edge.now()));
-  tally.pool = pool.name;
-  visit.affinity = affinity;
-  if (pool !== first) tellFallBack(visit, choice);
-  if (pool.config.affinity.type === 'cookie' && edge.affinitySigner === null) tellAffinityOff(visit, pool);
+  state.record?.poolChosen(pool.name, path, planOf(pool, notRepeatable(ctx, pool), edge.now()));
+  state.pool = pool.name;
+  ctx.affinity = affinity;
+  if (pool !== first) tellFallBack(ctx, choice);
+  if (pool.config.affinity.type === 'cookie' && edge.affinitySigner === null) tellAffinityOff(ctx, pool);
   return pool;
 }

@@ -18,7 +18,7 @@ import { giveBackLease } from './cache/lease.ts';
 import { abandonFill } from './cache/superseded.ts';
 import { shareBypass } from './cache/without-shard.ts';
 import { hasNoContent } from './origin/origin-message.ts';
-import type { Visit } from './request/visit.ts';
+import type { RequestContext } from './request/request-context.ts';
 import { recipientOf } from './resume-body.ts';
 
 /** What happens to the whole response if the client gets a part. */
@@ -37,34 +37,34 @@ export interface Stored {
 }
 
 export function store(
-  visit: Visit,
+  ctx: RequestContext,
   cached: Miss,
   origin: Answered,
   whole: WholeBeside | null = null,
 ): Stored {
-  const { request, context, edge, tally } = visit;
+  const { request, context, edge, state } = ctx;
   const { response, pool, done } = origin;
-  const { plan: fill, keep: filling } = planFill(visit, cached, origin);
+  const { plan: fill, keep: filling } = planFill(ctx, cached, origin);
   // Without room, the response is stored only if it finds some later.
   const plan: FillPlan = filling?.hasRoom === false ? { type: 'none', reason: 'no-memory' } : fill;
-  if (plan.type === 'fill') tally.stored = plan.stored;
+  if (plan.type === 'fill') state.stored = plan.stored;
   if (response.webSocket) {
     // The runtime connects both ends of a WebSocket, and does not tell when they close.
     done();
     return { plan, whole, body: null };
   }
-  const updating = plan.type === 'none' && plan.removal ? undefined : updateByHead(visit, cached, origin);
+  const updating = plan.type === 'none' && plan.removal ? undefined : updateByHead(ctx, cached, origin);
   if (updating) context.waitUntil(updating);
   const leads = cached.type === 'bypass' ? cached.leads : undefined;
-  const bypass = leads && shareBypass(visit, leads, origin, whole?.detail === 'whole-follows');
+  const bypass = leads && shareBypass(ctx, leads, origin, whole?.detail === 'whole-follows');
   const keep = filling ?? bypass?.keep ?? null;
   const onEnd = (end: BodyEnd): Promise<void> | undefined => {
     done(bodyFault(end, response.bodyBytes));
-    const filled = bypass ? bypass.finish(end) : finishFill(visit, fill, end);
+    const filled = bypass ? bypass.finish(end) : finishFill(ctx, fill, end);
     return whole?.partIsOver ? Promise.resolve(filled).then(whole.partIsOver, whole.partIsOver) : filled;
   };
   if (response.body === null || request.method === 'HEAD' || hasNoContent(response.status)) {
-    handOverWhole({ keep, onEnd }, new Uint8Array(0), visit);
+    handOverWhole({ keep, onEnd }, new Uint8Array(0), ctx);
     return { plan, whole, body: null };
   }
   const { timeouts } = pool.config;
@@ -78,7 +78,7 @@ export function store(
     now: edge.now,
     onEnd,
   };
-  const client = recipientOf(visit, origin, idleLimitMs(timeouts));
+  const client = recipientOf(ctx, origin, idleLimitMs(timeouts));
   const isPiped = isUntimed && origin.first === null && response.body === response.pipeable;
   return { plan, whole, body: isPiped ? pipeBody(options, client) : relayBody(options, client) };
 }
@@ -95,31 +95,26 @@ function bodyFault(end: BodyEnd, lengthBytes: number | null): BodyFault | undefi
 const RENEWED = { cameBytes: null, join: null, isStored: true } as const;
 
 /** Stores a response again after a 304 has renewed it. True if it will be stored. */
-export async function storeRenewed(visit: Visit, answer: FromStale): Promise<boolean> {
+export async function storeRenewed(ctx: RequestContext, answer: FromStale): Promise<boolean> {
   const { cached, stored, keepMs, buffered, isWithdrawn = false } = answer;
   if (buffered === null) {
     if (answer.reason === 'no-memory') {
-      visit.edge.telemetry.noMemory(visit.context);
+      ctx.edge.telemetry.noMemory(ctx.context);
       // Otherwise the waiting requests would revalidate one after the other.
-      visit.edge.uncacheable.remember(keyInPool(cached.key, fallbackOf(stored)));
+      ctx.edge.uncacheable.remember(keyInPool(cached.key, fallbackOf(stored)));
     }
-    await abandonFill(visit, cached, isWithdrawn);
+    await abandonFill(ctx, cached, isWithdrawn);
     return false;
   }
   const superseding = cached.stale && !overwrites(stored, cached.stale.stored) ? 'withdrawn' : 'unaffected';
-  const plan = planToStore(
-    visit,
-    cached,
-    { stored, variant: variantOf(stored), keepMs, superseding },
-    RENEWED,
-  );
+  const plan = planToStore(ctx, cached, { stored, variant: variantOf(stored), keepMs, superseding }, RENEWED);
   if (plan.type === 'none') {
     buffered.close();
-    giveBackLease(visit, cached);
+    giveBackLease(ctx, cached);
     return false;
   }
-  shareFill(visit, plan, buffered.body);
-  const filled = finishFill(visit, plan, { type: 'complete', bytes: buffered.segments });
-  if (filled) visit.context.waitUntil(filled.finally(buffered.close));
+  shareFill(ctx, plan, buffered.body);
+  const filled = finishFill(ctx, plan, { type: 'complete', bytes: buffered.segments });
+  if (filled) ctx.context.waitUntil(filled.finally(buffered.close));
   return true;
 }

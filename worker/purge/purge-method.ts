@@ -10,7 +10,7 @@ import { logRequest } from '../data-plane/log-request.ts';
 import { acceptTarget } from '../data-plane/request/accept-target.ts';
 import { askerOf } from '../data-plane/request/client-address.ts';
 import { fieldsOf } from '../data-plane/request/headers.ts';
-import { visitorOn } from '../data-plane/request/visit.ts';
+import { visitorOn } from '../data-plane/request/request-context.ts';
 import type { Edge } from '../isolate/edge.ts';
 import type { PurgeReport } from './purge-selected.ts';
 import { authorize, explainedPurge, tokensIn, withoutTokens } from './purge-sender.ts';
@@ -58,13 +58,13 @@ export async function answerPurge(
   const response = await purge(id);
   const endedAt = edge.now();
   const route = judged.acceptedBy.id;
-  const visit = {
+  const ctx = {
     method,
     clientIp: judged.clientIp,
     target: visitorOn(judged.acceptedBy, judged.target, asker),
   };
-  const tally = { ...UNFORWARDED, id, record, route, visit };
-  logRequest({ request, url, edge, context, startedAt, received, tally }, response, endedAt);
+  const state = { ...UNFORWARDED, id, record, route, ctx };
+  logRequest({ request, url, edge, context, startedAt, received, state }, response, endedAt);
   if (record) {
     const { rules, cache } = explainedPurge(judged, tokens);
     record.routed(snapshot, route, []);

@@ -64,9 +64,9 @@ function* combine(work: WorkMeter, how: How, { sets, weights, aggregate }: Wish)
       const before = result.get(member);
       result.set(member, before === undefined ? score : aggregate(before, score));
     };
-    const forEach = (of: Input, visit: (member: string) => void) =>
+    const forEach = (of: Input, callback: (member: string) => void) =>
       work.each(of.keys(), (member) => {
-        visit(member);
+        callback(member);
         return lookupSteps(member, set) + lookupSteps(member, result);
       });
     if (at === 0 || how === 'union') yield* forEach(set, add);

@@ -57,10 +57,10 @@ export class WorkMeter {
     return true;
   }
 
-  /** `visit` returns the steps that it took for the item. */
-  *each<T>(items: Iterable<T>, visit: (item: T) => number): Sliced<void> {
+  /** `callback` returns the steps that it took for the item. */
+  *each<T>(items: Iterable<T>, callback: (item: T) => number): Sliced<void> {
     for (const item of items) {
-      this.spend(visit(item));
+      this.spend(callback(item));
       if (this.endsSlice()) yield;
     }
   }

@@ -99,7 +99,7 @@ export async function playSnapshots(setting: WorldSetting): Promise<WorldOutcome
     },
   });
 
-  const visit = async (source: SnapshotSource, now: () => number) => {
+  const sendRequest = async (source: SnapshotSource, now: () => number) => {
     const cameAt = nowMs;
     const snapshot = await source.forRouting({ url: '' }, { waitUntil: () => {} }, now());
     if (snapshot === null) throw new Error('An isolate got no snapshot');
@@ -128,7 +128,7 @@ export async function playSnapshots(setting: WorldSetting): Promise<WorldOutcome
     const source = new SnapshotSource({ now, random, sleep, shared, directory: () => ({ snapshot }) });
     while (nowMs < endsAt) {
       await sleep(-setting.gapMs * Math.log(1 - random.next()));
-      void visit(source, now);
+      void sendRequest(source, now);
     }
   };
 

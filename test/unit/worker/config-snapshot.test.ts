@@ -118,28 +118,28 @@ describe('with a Directory that is starting, on storage that was rolled back,', 
   function starting() {
     const parts = setUp(60_000);
     Object.assign(parts.directory, { version: 2, startsUntil: 1_000_000 + START_MS });
-    return { ...parts, visit: () => parts.ask(5_000, new Request('http://site.test/')) };
+    return { ...parts, getAsVisitor: () => parts.ask(5_000, new Request('http://site.test/')) };
   }
 
   it('visitors do not wait, and the isolate polls until it has the recovered version', async () => {
-    const { visit, advance } = starting();
-    expect(await visit()).toEqual({ version: 1, tookMs: 1 });
+    const { getAsVisitor, advance } = starting();
+    expect(await getAsVisitor()).toEqual({ version: 1, tookMs: 1 });
     await advance(START_MS);
-    expect(await visit()).toEqual({ version: 1, tookMs: 0 });
+    expect(await getAsVisitor()).toEqual({ version: 1, tookMs: 0 });
     await advance(10);
-    expect(await visit()).toEqual({ version: 2, tookMs: 0 });
+    expect(await getAsVisitor()).toEqual({ version: 2, tookMs: 0 });
   });
 
   it('a long `configMs` does not apply to the provisional snapshot', async () => {
-    const { visit, advance } = starting();
-    await visit();
+    const { getAsVisitor, advance } = starting();
+    await getAsVisitor();
     await advance(2_000);
-    expect((await visit()).version).toBe(2);
+    expect((await getAsVisitor()).version).toBe(2);
   });
 
   it('other callers wait for the recovered version, also if they come with the first visitor', async () => {
     const later = starting();
-    await later.visit();
+    await later.getAsVisitor();
     expect((await later.ask()).version).toBe(2);
 
     const { source, ask } = starting();

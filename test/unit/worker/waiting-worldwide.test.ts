@@ -3,7 +3,7 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import { MEASURED_CONFIG, page } from '../../../tools/cost/measure/events.ts';
 import { startMeter } from '../../../tools/cost/measure/stand.ts';
-import type { Visit, WorldResult, WorldRun } from '../../../tools/cost/meter/world-protocol.ts';
+import type { WorldRequest, WorldResult, WorldRun } from '../../../tools/cost/meter/world-protocol.ts';
 
 const [HOME, SYDNEY, JOHANNESBURG] = [0, 8, 11];
 
@@ -27,29 +27,29 @@ const callsOf = ({ objects }: WorldResult, method: string): number =>
 const times = (fromMs: number, everyMs: number, count: number): number[] =>
   Array.from({ length: count }, (_, i) => fromMs + i * everyMs);
 
-const inOrder = (visits: Visit[]): Visit[] => visits.sort(([a], [b]) => a - b);
+const inOrder = (requests: WorldRequest[]): WorldRequest[] => requests.sort(([a], [b]) => a - b);
 
 describe('requests of five isolates in one data center that wait three seconds for a fetch', () => {
   const isolates = [1, 2, 3, 4, 5];
   const [FETCH_AT, FETCH_MS] = [4_000, 3_000];
-  const visits = inOrder([
+  const requests = inOrder([
     [0, 0, 0, 0],
     // Only isolates that serve copies look for notices.
-    ...isolates.flatMap((isolate) => [3_000, 3_900].map((atMs): Visit => [atMs, isolate, 0, 0])),
+    ...isolates.flatMap((isolate) => [3_000, 3_900].map((atMs): WorldRequest => [atMs, isolate, 0, 0])),
     [FETCH_AT, 0, 1, 0],
     ...isolates.flatMap((isolate) =>
-      times(isolate === 1 ? 4_200 : 4_800, 500, 4).map((atMs): Visit => [atMs, isolate, 1, 0]),
+      times(isolate === 1 ? 4_200 : 4_800, 500, 4).map((atMs): WorldRequest => [atMs, isolate, 1, 0]),
     ),
   ]);
   let result: WorldResult;
   beforeAll(async () => {
     const urls = [page('/cached/first', 3_600), `${page('/cached/slow', 3_600)}&takesMs=${FETCH_MS}`];
     const centers = [HOME, ...isolates.map(() => SYDNEY)];
-    result = await play(urls, { centers, visits, fromMs: 4_190, untilMs: 9_000 });
+    result = await play(urls, { centers, visits: requests, fromMs: 4_190, untilMs: 9_000 });
   });
 
   it('all get the response soon after it is stored', () => {
-    const waiters = visits.flatMap(([atMs], i) =>
+    const waiters = requests.flatMap(([atMs], i) =>
       atMs > FETCH_AT ? [{ atMs, answer: result.answers[i] }] : [],
     );
     expect(waiters).toHaveLength(20);
@@ -70,17 +70,17 @@ describe('requests of five isolates in one data center that wait three seconds f
     const config = { ...MEASURED_CONFIG, routes: [exact, ...(MEASURED_CONFIG.routes ?? [])] };
     const urls = [page('/cached/first', 3_600), `${page('/cached/slow', 3_600)}&takesMs=${FETCH_MS}`];
     const centers = [HOME, ...isolates.map(() => SYDNEY)];
-    const played = await play(urls, { centers, visits, fromMs: 4_190, untilMs: 9_000 }, config);
+    const played = await play(urls, { centers, visits: requests, fromMs: 4_190, untilMs: 9_000 }, config);
     expect(callsOf(played, 'awaitFill')).toBeGreaterThanOrEqual(isolates.length);
   });
 });
 
 describe('isolates far from the shard', () => {
   const [BUSY, QUIET] = [1, 2];
-  const visits = inOrder([
+  const requests = inOrder([
     [0, 0, 0, 0],
-    ...times(3_000, 100, 130).map((atMs): Visit => [atMs, BUSY, 0, 0]),
-    ...times(3_000, 1_100, 12).map((atMs): Visit => [atMs, QUIET, 0, 0]),
+    ...times(3_000, 100, 130).map((atMs): WorldRequest => [atMs, BUSY, 0, 0]),
+    ...times(3_000, 1_100, 12).map((atMs): WorldRequest => [atMs, QUIET, 0, 0]),
   ]);
   let result: WorldResult;
   beforeAll(async () => {
@@ -88,12 +88,13 @@ describe('isolates far from the shard', () => {
     const config = { ...MEASURED_CONFIG, staleness: { boundMs: 5_000 } };
     result = await play(
       [page('/cached/a', 3_600)],
-      { centers, visits, fromMs: 5_000, untilMs: 16_000 },
+      { centers, visits: requests, fromMs: 5_000, untilMs: 16_000 },
       config,
     );
   });
   const waitsAt = (isolate: number): number =>
-    visits.filter(([atMs, at], i) => at === isolate && atMs >= 5_000 && result.answers[i]?.[1] !== 0).length;
+    requests.filter(([atMs, at], i) => at === isolate && atMs >= 5_000 && result.answers[i]?.[1] !== 0)
+      .length;
 
   it('renew their copies without a wait if they are busy, in a call for every three seconds', () => {
     expect([waitsAt(BUSY), waitsAt(QUIET) > 0]).toEqual([0, true]);
@@ -106,10 +107,12 @@ describe('busy isolates whose copies go stale within stale-while-revalidate', ()
     const cache = { enabled: true, staleWhileRevalidateSeconds: 60 };
     const config = { ...MEASURED_CONFIG, routes: [{ id: 'cached', pool: 'web', cache }] };
     const centers = Array(4).fill(SYDNEY);
-    const visits = [0, ...times(3_000, 20, 450)].map((atMs, i): Visit => [atMs, i % centers.length, 0, 0]);
-    const run = { centers, visits, fromMs: 4_000, untilMs: 12_000 };
+    const requests = [0, ...times(3_000, 20, 450)].map(
+      (atMs, i): WorldRequest => [atMs, i % centers.length, 0, 0],
+    );
+    const run = { centers, visits: requests, fromMs: 4_000, untilMs: 12_000 };
     const result = await play([`${page('/cached/a', 7)}&takesMs=1000`], run, config);
-    const answers = result.answers.filter((_, i) => (visits[i]?.[0] ?? 0) >= run.fromMs);
+    const answers = result.answers.filter((_, i) => (requests[i]?.[0] ?? 0) >= run.fromMs);
     expect(answers.filter(([outcome]) => outcome !== 'hit')).toEqual([]);
     expect(answers.filter(([, waitMs]) => waitMs > 0).length).toBeLessThanOrEqual(3);
     // The fill.

@@ -86,14 +86,14 @@ export async function longestDelay<T>(
   const working = work().finally(() => {
     hasEnded = true;
   });
-  const visit = async () => {
+  const pollPages = async () => {
     while (!hasEnded) {
       await getPage();
       const nowMs = cpuMs();
       [lastMs, delayMs] = [nowMs, Math.max(delayMs, nowMs - lastMs)];
     }
   };
-  const [result] = await Promise.all([working, visit()]);
+  const [result] = await Promise.all([working, pollPages()]);
   return { result, delayMs };
 }
 

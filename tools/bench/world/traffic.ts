@@ -1,7 +1,7 @@
-// Makes the visits of a simulated site: random arrivals, with data centers and pages chosen by Zipf's law.
+// Generates the requests of a simulated site: random arrivals, with data centers and pages chosen by Zipf's law.
 import { type Random, seededRandom } from '../../../core/random.ts';
 import { GRAIN_MS, isolatesFor, zipfShares } from '../../cost/meter/geography.ts';
-import type { Visit, WorldRun } from '../../cost/meter/world-protocol.ts';
+import type { WorldRequest, WorldRun } from '../../cost/meter/world-protocol.ts';
 
 export interface Page {
   readonly maxAge: number;
@@ -36,22 +36,22 @@ export function runOf(site: Site, seed: number): WorldRun {
   const untilMs = 1_000 * (warmUpSeconds + seconds);
   const nextPage = chooser(zipfShares(pages.length), random);
   const centers: number[] = [];
-  const visits: Visit[] = [];
-  const visit = (atMs: number, isolate: number, target: number): void => {
+  const requests: WorldRequest[] = [];
+  const addRequest = (atMs: number, isolate: number, target: number): void => {
     const client = Math.floor(random.next() * CLIENTS_OF_CENTER);
-    visits.push([GRAIN_MS * Math.floor(atMs / GRAIN_MS), isolate, target, client]);
+    requests.push([GRAIN_MS * Math.floor(atMs / GRAIN_MS), isolate, target, client]);
   };
   // Without a preload, pages are stored as visitors ask for them, so they do not all expire at once.
-  if (preloaded > 0) for (const page of pages.keys()) visit(0, 0, page);
+  if (preloaded > 0) for (const page of pages.keys()) addRequest(0, 0, page);
   for (const [center, share] of zipfShares(site.dataCenters).entries()) {
     const isolates = isolatesFor(rps * share);
     const gapMs = () => (-1_000 * Math.log(1 - random.next()) * isolates) / (rps * share);
     for (let i = 0; i < isolates; i++) {
       const isolate = centers.push(center) - 1;
       const startMs = FIRST_START_MS + random.next() * STARTS_WITHIN_MS;
-      for (let page = 0; page < preloaded; page++) visit(startMs, isolate, page);
+      for (let page = 0; page < preloaded; page++) addRequest(startMs, isolate, page);
       for (let atMs = startMs + gapMs(); atMs < untilMs; atMs += gapMs()) {
-        visit(atMs, isolate, random.next() < postShare ? pages.length : nextPage());
+        addRequest(atMs, isolate, random.next() < postShare ? pages.length : nextPage());
       }
     }
   }
@@ -62,8 +62,8 @@ export function runOf(site: Site, seed: number): WorldRun {
     })),
     { method: 'POST', url: 'https://shop.test/cached/form' },
   ];
-  visits.sort(([a], [b]) => a - b);
-  return { seed, centers, targets, visits, fromMs: 1_000 * warmUpSeconds, untilMs };
+  requests.sort(([a], [b]) => a - b);
+  return { seed, centers, targets, visits: requests, fromMs: 1_000 * warmUpSeconds, untilMs };
 }
 
 function chooser(shares: readonly number[], random: Random): () => number {

@@ -3,7 +3,7 @@ import type { SimulatedRegion } from './geography.ts';
 import type { Account } from './protocol.ts';
 
 /** `isolate` and `target` are indexes into the lists of the run; `client` numbers the visitor's address. */
-export type Visit = readonly [atMs: number, isolate: number, target: number, client: number];
+export type WorldRequest = readonly [atMs: number, isolate: number, target: number, client: number];
 
 export interface WorldRun {
   readonly seed: number;
@@ -11,7 +11,7 @@ export interface WorldRun {
   readonly centers: readonly number[];
   readonly targets: readonly { readonly method: 'GET' | 'POST'; readonly url: string }[];
   /** In the order of their times. */
-  readonly visits: readonly Visit[];
+  readonly visits: readonly WorldRequest[];
   /** What happens before is warm-up. Both are whole seconds since the start. */
   readonly fromMs: number;
   readonly untilMs: number;
@@ -31,7 +31,7 @@ export interface ObjectCalls {
 }
 
 export interface WorldResult {
-  /** For each visit, warm-up included. The wait ends with the last byte. */
+  /** One for each request, warm-up included. The wait ends with the last byte. */
   readonly answers: readonly (readonly [outcome: Outcome, waitMs: number])[];
   /** These are without the warm-up. */
   readonly objects: readonly ObjectCalls[];

@@ -13,7 +13,7 @@ import metered from './metered-worker.ts';
 import { beginDistances, carry, fetchFromOrigin, takeObjectCalls } from './network.ts';
 import { inCenter, takeOverCaches, takeOverChance } from './platform.ts';
 import { BEGINNING_MS, noteActivity, now, passInSteps, passTo } from './virtual-time.ts';
-import type { Outcome, Visit, WorldResult, WorldRun } from './world-protocol.ts';
+import type { Outcome, WorldRequest, WorldResult, WorldRun } from './world-protocol.ts';
 
 export { Directory, HealthMonitor, PurgeCoordinator, ShardReplica, Telemetry } from './metered-worker.ts';
 
@@ -49,7 +49,7 @@ async function play(run: WorldRun, env: Env, context: ExecutionContext): Promise
   const answers = visits.map((): [Outcome, number] => ['failed', PATIENCE_MS]);
   let [sent, ended] = [0, 0];
 
-  const ask = async ([atMs, isolate, target, client]: Visit, number: number): Promise<void> => {
+  const ask = async ([atMs, isolate, target, client]: WorldRequest, number: number): Promise<void> => {
     const center = centers[isolate] as number;
     const request = requestOf(targets[target] as WorldRun['targets'][number], center, client);
     try {
@@ -62,10 +62,10 @@ async function play(run: WorldRun, env: Env, context: ExecutionContext): Promise
     }
   };
   const visitors = {
-    at: () => (sent < visits.length ? BEGINNING_MS + (visits[sent] as Visit)[0] : null),
+    at: () => (sent < visits.length ? BEGINNING_MS + (visits[sent] as WorldRequest)[0] : null),
     run() {
       for (; (visitors.at() ?? Number.POSITIVE_INFINITY) <= now(); sent++) {
-        context.waitUntil(ask(visits[sent] as Visit, sent));
+        context.waitUntil(ask(visits[sent] as WorldRequest, sent));
       }
     },
   };

@@ -43,7 +43,7 @@ interface Flight {
 }
 
 export function invalidationOperations(chance: Chance, origin: Origin): Operate {
-  const visit = (
+  const requestUrl = (
     session: Session,
     workload: Workload,
     done: () => void,
@@ -251,15 +251,15 @@ export function invalidationOperations(chance: Chance, origin: Origin): Operate 
     const moved = workload.justMoved.pop();
     if (moved !== undefined) {
       const selection = { keys: [moved], tags: [], prefixes: [], all: false, namespaces: [], soft: false };
-      publish(session, () => visit(session, workload, done, true, moved), selection);
+      publish(session, () => requestUrl(session, workload, done, true, moved), selection);
       return;
     }
     if (workload.onlyLooks()) {
-      visit(session, workload, done, true);
+      requestUrl(session, workload, done, true);
       return;
     }
     const drawn = chance.next();
-    if (drawn < 0.8) visit(session, workload, done);
+    if (drawn < 0.8) requestUrl(session, workload, done);
     else if (drawn < 0.86) invalidate(session, done);
     else if (drawn < 0.96) publish(session, done);
     else post(session, workload, done);

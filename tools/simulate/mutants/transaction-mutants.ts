@@ -91,7 +91,7 @@ const BUGS: readonly Mutant[] = [
         file: EDGE,
         find: '      // A refusal goes to the home too',
         replace:
-          "      if (tally(voted.votes).type === 'none-done') {\n        yield* abort(id, prepared);\n        return { type: 'transacted', result: tally(voted.votes), isRepeat: false, bookmarks: {} };\n      }\n      // A refusal goes to the home too",
+          "      if (combineVotes(voted.votes).type === 'none-done') {\n        yield* abort(id, prepared);\n        return { type: 'transacted', result: combineVotes(voted.votes), isRepeat: false, bookmarks: {} };\n      }\n      // A refusal goes to the home too",
       },
     ],
   },

@@ -75,7 +75,7 @@ class OnlyCopyRun {
       this.scheduler.after(this.chance.next() * thinkMs, () => this.work(edge, left - 1, thinkMs));
     };
     if (this.chance.hits(0.2)) this.publish(next);
-    else this.visit(edge, this.chance.pick(URLS), next);
+    else this.requestUrl(edge, this.chance.pick(URLS), next);
   }
 
   /** Causes faults of the member again and again, until the run heals. */
@@ -92,7 +92,7 @@ class OnlyCopyRun {
     this.isHealed = true;
   }
 
-  visit(edge: number, key: string, done: (isServed: boolean) => void): void {
+  requestUrl(edge: number, key: string, done: (isServed: boolean) => void): void {
     const askedAt = this.scheduler.now;
     const group = this.directory.knownAt(edge);
     const asker = `${edge}-${this.operations}-${askedAt}`;
@@ -186,7 +186,7 @@ export function runOnlyCopy(seed: number, { operations, print }: RunOptions): Ru
   run.heal();
   let unserved = EDGES;
   const untilServed = (edge: number): void =>
-    run.visit(edge, URLS[0] as string, (isServed) => {
+    run.requestUrl(edge, URLS[0] as string, (isServed) => {
       if (isServed) unserved -= 1;
       else scheduler.after(100, () => untilServed(edge));
     });

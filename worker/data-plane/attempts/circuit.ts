@@ -3,9 +3,9 @@
 import type { AttemptOutcome } from '../../../core/load-balancing/attempts/attempt-outcome.ts';
 import type { CircuitChange, Era } from '../../../core/load-balancing/attempts/circuit-breaker.ts';
 import type { RuntimeBackend, RuntimePool } from '../../isolate/runtime-pool.ts';
-import type { Visit } from '../request/visit.ts';
+import type { RequestContext } from '../request/request-context.ts';
 
-type Asking = Pick<Visit, 'edge' | 'context'>;
+type Asking = Pick<RequestContext, 'edge' | 'context'>;
 
 /** Call when a request is sent. Pass the result on when it ends. */
 export function enterCircuit(

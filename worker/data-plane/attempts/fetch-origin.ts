@@ -20,7 +20,7 @@ import type { OriginBody } from '../origin/origin-message.ts';
 import { withSecrets } from '../origin/secret-headers.ts';
 import { type FallBack, fallbackAfter } from '../pools/choose-pool.ts';
 import type { EdgeError } from '../request/edge-error.ts';
-import type { Visit } from '../request/visit.ts';
+import type { RequestContext } from '../request/request-context.ts';
 import { bodyTooLarge } from '../rules/check-body-size.ts';
 import { hedgeDelayMs, makeHedgedAttempt } from './hedge.ts';
 import { lookAgain } from './look-at-backend.ts';
@@ -34,14 +34,18 @@ import { bodyToSend, notRepeatable } from './repetition.ts';
 export type OriginOutcome = Answered | { readonly type: 'failed'; readonly error: EdgeError };
 
 /** Never rejects. */
-export async function fetchOrigin(visit: Visit, pool: RuntimePool, labeled: Fields): Promise<OriginOutcome> {
-  const { edge } = visit;
-  const fields = withSecrets(visit, labeled);
+export async function fetchOrigin(
+  ctx: RequestContext,
+  pool: RuntimePool,
+  labeled: Fields,
+): Promise<OriginOutcome> {
+  const { edge } = ctx;
+  const fields = withSecrets(ctx, labeled);
   if ('code' in fields) return { type: 'failed', error: fields };
-  const whyOnce = notRepeatable(visit, pool);
+  const whyOnce = notRepeatable(ctx, pool);
   let body: OriginBody;
   try {
-    body = await bodyToSend(visit, pool);
+    body = await bodyToSend(ctx, pool);
   } catch (error) {
     const detail = `Cannot read the request body: ${error instanceof Error ? error.message : error}`;
     const code = error instanceof StreamStalled ? 'request-timeout' : 'origin-unreachable';
@@ -49,44 +53,42 @@ export async function fetchOrigin(visit: Visit, pool: RuntimePool, labeled: Fiel
   }
   const startedAt = edge.now();
   const sending: Sending = {
-    fields: visit.isUpgrade ? [...fields, ['upgrade', 'websocket']] : fields,
+    fields: ctx.isUpgrade ? [...fields, ['upgrade', 'websocket']] : fields,
     body,
     isOnce: whyOnce !== null,
     deadlineAt: startedAt + pool.config.timeouts.totalMs,
   };
-  let permit = mustWait(pool, startedAt) ? null : acquirePermit(visit, pool, [], startedAt);
+  let permit = mustWait(pool, startedAt) ? null : acquirePermit(ctx, pool, [], startedAt);
   if (permit === null || isFull(pool, permit)) {
-    const waited = await waitForPermit(visit, pool);
-    if (waited.type === 'overloaded') return { type: 'failed', error: noPermitError(visit, pool, waited) };
+    const waited = await waitForPermit(ctx, pool);
+    if (waited.type === 'overloaded') return { type: 'failed', error: noPermitError(ctx, pool, waited) };
     permit = waited;
   }
-  if (permit.type === 'no-backend') return { type: 'failed', error: noPermitError(visit, pool, permit) };
+  if (permit.type === 'no-backend') return { type: 'failed', error: noPermitError(ctx, pool, permit) };
   pool.state.retryBudget.request(permit.takenAt);
-  lookAgain(visit, pool, permit.takenAt);
+  lookAgain(ctx, pool, permit.takenAt);
 
-  const attempts = new Attempts(visit, pool, sending, whyOnce);
+  const attempts = new Attempts(ctx, pool, sending, whyOnce);
   for (;;) {
     const attempt = await attempts.send(permit);
     if (attempt === null) throw new Error('An attempt that cannot be cancelled was cancelled');
     const { end } = attempt;
     if (end.type === 'failed' && end.isUploadTooLarge) {
-      noteAttempt(visit, attempt, { type: 'last', because: 'body-too-large' });
-      return { type: 'failed', error: bodyTooLarge(null, visit.bodyBytesMax ?? 0) };
+      noteAttempt(ctx, attempt, { type: 'last', because: 'body-too-large' });
+      return { type: 'failed', error: bodyTooLarge(null, ctx.bodyBytesMax ?? 0) };
     }
     // A body that is streamed from the client is gone, so the client gets the refusal.
     const isRefused = end.type === 'answered' && end.isRefused === true && !(body instanceof ReadableStream);
     const isPlain =
       !isRefused && end.type === 'answered' && isPlainAnswer(pool.config.retry, end.response.status);
-    if (isPlain && visit.attempts === null && visit.tally.record === null) return unlessLooping(visit, end);
+    if (isPlain && ctx.attempts === null && ctx.state.record === null) return unlessLooping(ctx, end);
 
     const plan = attempts.planAfter(attempt, isRefused);
     const { step } = plan;
     const next = step.type === 'retry' ? await attempts.carryOut(step, plan, attempt) : null;
     if (next === null) {
-      noteAttempt(visit, attempt, step.type === 'last' ? step : { type: 'last', because: 'no-backend' });
-      return isRefused
-        ? refusedByAll(visit, attempts.pool, attempt)
-        : outcomeOf(visit, attempts.pool, attempt);
+      noteAttempt(ctx, attempt, step.type === 'last' ? step : { type: 'last', because: 'no-backend' });
+      return isRefused ? refusedByAll(ctx, attempts.pool, attempt) : outcomeOf(ctx, attempts.pool, attempt);
     }
     permit = next;
   }
@@ -103,7 +105,7 @@ interface Plan {
 class Attempts {
   /** The pool that is being tried. */
   pool: RuntimePool;
-  readonly #visit: Visit;
+  readonly #ctx: RequestContext;
   readonly #first: RuntimePool;
   readonly #sending: Sending;
   readonly #whyOnce: NotRepeatable | null;
@@ -114,9 +116,9 @@ class Attempts {
   #refusals = 0;
   #refused = NEVER_REFUSED;
 
-  constructor(visit: Visit, pool: RuntimePool, sending: Sending, whyOnce: NotRepeatable | null) {
+  constructor(ctx: RequestContext, pool: RuntimePool, sending: Sending, whyOnce: NotRepeatable | null) {
     this.pool = pool;
-    this.#visit = visit;
+    this.#ctx = ctx;
     this.#first = pool;
     this.#sending = sending;
     this.#whyOnce = whyOnce;
@@ -124,26 +126,26 @@ class Attempts {
 
   send(permit: Permit): Promise<Attempt | null> {
     const { pool } = this;
-    const visit = this.#visit;
+    const ctx = this.#ctx;
     this.#tried.push(permit.index);
     const kind = this.#sentToEarlierPools + this.#tried.length === 1 ? 'first' : 'retry';
-    if (pool.config.hedge.enabled && pool === this.#first && !this.#sending.isOnce && !visit.isUpgrade) {
-      const delayMs = hedgeDelayMs(pool, visit.edge.now());
-      return makeHedgedAttempt(visit, pool, permit, this.#sending, kind, this.#tried, delayMs);
+    if (pool.config.hedge.enabled && pool === this.#first && !this.#sending.isOnce && !ctx.isUpgrade) {
+      const delayMs = hedgeDelayMs(pool, ctx.edge.now());
+      return makeHedgedAttempt(ctx, pool, permit, this.#sending, kind, this.#tried, delayMs);
     }
-    return makeAttempt(visit, pool, permit, this.#sending, kind, null);
+    return makeAttempt(ctx, pool, permit, this.#sending, kind, null);
   }
 
   planAfter(attempt: Attempt, isRefused: boolean): Plan {
     const { pool } = this;
-    const visit = this.#visit;
-    const { edge } = visit;
+    const ctx = this.#ctx;
+    const { edge } = ctx;
     const nowMs = edge.now();
     const result: AttemptResult = isRefused ? { type: 'refused' } : resultOf(attempt, nowMs);
     const failure = attempt.end.type === 'failed' ? attempt.end : null;
     // A refused request leaves a pool whose backends are healthy but busy, so all count as tried.
     const tried = isRefused ? [...pool.backends.keys()] : this.#tried;
-    const fallBack = fallbackAfter(edge, visit, pool, tried, nowMs);
+    const fallBack = fallbackAfter(edge, ctx, pool, tried, nowMs);
     const facts: RetryFacts = {
       policy: this.#first.config.retry,
       sent: this.#sentToEarlierPools + this.#tried.length - this.#refusals,
@@ -161,7 +163,7 @@ class Attempts {
     let step = decideRetry(facts, result, edge.random);
     let other: Permit | null = null;
     if (step.type === 'retry' && step.to === 'other') {
-      other = takeOther(visit, pool, this.#tried.slice(this.#triedBeforePause), nowMs);
+      other = takeOther(ctx, pool, this.#tried.slice(this.#triedBeforePause), nowMs);
       if (other === null) step = decideRetry({ ...facts, mayHaveOther: false }, result, edge.random);
     }
     return { step, other, fallBack: step.type === 'retry' && step.to === 'fallback' ? fallBack : null };
@@ -172,58 +174,58 @@ class Attempts {
    * is the last.
    */
   async carryOut(step: Retry, { other, fallBack }: Plan, attempt: Attempt): Promise<Permit | null> {
-    const visit = this.#visit;
+    const ctx = this.#ctx;
     const { because, waitMs, to } = step;
     const { end } = attempt;
-    if (step.usesBudget) this.#first.state.retryBudget.take(visit.edge.now());
+    if (step.usesBudget) this.#first.state.retryBudget.take(ctx.edge.now());
     if (because === 'refused') this.#refusals++;
     if (to === 'any') this.#triedBeforePause = this.#tried.length;
     this.#refused = step.refused;
     // The permit is released during the backoff. The response is kept, because it may still be the final one.
     if (end.type === 'answered') end.done();
     if (waitMs > 0) await sleep(waitMs);
-    const nowMs = visit.edge.now();
+    const nowMs = ctx.edge.now();
     const permit =
       to === 'untried'
-        ? acquireRetryPermit(visit, this.pool, this.#tried, nowMs)
-        : (other ?? acquirePermit(visit, fallBack?.pool ?? this.pool, [], nowMs));
+        ? acquireRetryPermit(ctx, this.pool, this.#tried, nowMs)
+        : (other ?? acquirePermit(ctx, fallBack?.pool ?? this.pool, [], nowMs));
     if (permit?.type !== 'backend') return null;
-    noteAttempt(visit, attempt, { type: 'retry', because, waitMs });
+    noteAttempt(ctx, attempt, { type: 'retry', because, waitMs });
     if (end.type === 'answered') cancelBody(end.response, end.first);
     if (fallBack !== null) this.#enter(fallBack, nowMs);
     return permit;
   }
 
   #enter(fallBack: FallBack, nowMs: number): void {
-    const visit = this.#visit;
-    tellFallBack(visit, fallBack);
+    const ctx = this.#ctx;
+    tellFallBack(ctx, fallBack);
     this.pool = fallBack.pool;
     this.pool.state.retryBudget.request(nowMs);
-    visit.tally.pool = this.pool.name;
+    ctx.state.pool = this.pool.name;
     // The client keeps the cookie that leads back to the first pool.
-    visit.affinity = null;
+    ctx.affinity = null;
     this.#sentToEarlierPools += this.#tried.length;
     this.#tried = [];
     this.#triedBeforePause = 0;
   }
 }
 
-function outcomeOf(visit: Visit, pool: RuntimePool, { backend, end }: Attempt): OriginOutcome {
-  if (end.type === 'answered') return unlessLooping(visit, end);
+function outcomeOf(ctx: RequestContext, pool: RuntimePool, { backend, end }: Attempt): OriginOutcome {
+  if (end.type === 'answered') return unlessLooping(ctx, end);
   if (end.isUploadStalled) return { type: 'failed', error: { code: 'request-timeout', detail: end.detail } };
   const detail = `${pool.name}/${backend.id}: ${end.detail}`;
   return { type: 'failed', error: { code: end.code, detail } };
 }
 
 /** Lets go of the last refusal: its status means something only between the backends and this edge. */
-function refusedByAll(visit: Visit, pool: RuntimePool, { end }: Attempt): OriginOutcome {
+function refusedByAll(ctx: RequestContext, pool: RuntimePool, { end }: Attempt): OriginOutcome {
   if (end.type === 'answered') {
     end.done();
     cancelBody(end.response, end.first);
   }
   return {
     type: 'failed',
-    error: noPermitError(visit, pool, { type: 'overloaded', reason: 'refused-by-all' }),
+    error: noPermitError(ctx, pool, { type: 'overloaded', reason: 'refused-by-all' }),
   };
 }
 

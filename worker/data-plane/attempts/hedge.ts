@@ -5,7 +5,7 @@ import { isPlainAnswer } from '../../../core/load-balancing/attempts/retry-decis
 import { within } from '../../../runtime/waiting.ts';
 import type { RuntimePool } from '../../isolate/runtime-pool.ts';
 import { cancelBody } from '../origin/first-bytes.ts';
-import type { Visit } from '../request/visit.ts';
+import type { RequestContext } from '../request/request-context.ts';
 import { type Attempt, type Leash, makeAttempt, noteAttempt, type Sending } from './make-attempt.ts';
 import { type Permit, takeAlternative } from './permit.ts';
 
@@ -23,7 +23,7 @@ export function hedgeDelayMs({ config, state }: RuntimePool, nowMs: number): num
 
 /** `tried`: indexes of the backends that this request has tried, that of `first` included. Hedges are added. */
 export async function makeHedgedAttempt(
-  visit: Visit,
+  ctx: RequestContext,
   pool: RuntimePool,
   first: Permit,
   sending: Sending,
@@ -34,7 +34,7 @@ export async function makeHedgedAttempt(
   const running = new Set<Runner>();
   const start = (permit: Permit, as: Attempt['kind']): void => {
     const leash: Leash = { giveUp() {} };
-    const attempt = makeAttempt(visit, pool, permit, sending, as, leash);
+    const attempt = makeAttempt(ctx, pool, permit, sending, as, leash);
     const runner: Runner = { leash, ended: attempt.then((ended) => ({ runner, attempt: ended })) };
     running.add(runner);
   };
@@ -46,7 +46,7 @@ export async function makeHedgedAttempt(
     const next = Promise.race([...running].map(({ ended }) => ended));
     const end = hedgesLeft > 0 && delayMs !== null ? await within(next, delayMs) : await next;
     if (end === null) {
-      const permit = takeHedge(visit, pool, tried, sending.deadlineAt);
+      const permit = takeHedge(ctx, pool, tried, sending.deadlineAt);
       if (permit === null) hedgesLeft = 0;
       else {
         hedgesLeft--;
@@ -63,10 +63,10 @@ export async function makeHedgedAttempt(
       isPlainAnswer(retry, attempt.end.response.status);
     const best: Attempt = isGood || spare === null || spare.end.type === 'failed' ? attempt : spare;
     const worse: Attempt | null = best === attempt ? spare : attempt;
-    if (worse !== null) giveAway(visit, worse);
+    if (worse !== null) giveAway(ctx, worse);
     if (isGood || running.size === 0) {
       for (const { leash } of running) leash.giveUp();
-      visit.tally.backend = best.backend.id;
+      ctx.state.backend = best.backend.id;
       return best;
     }
     spare = best;
@@ -74,18 +74,23 @@ export async function makeHedgedAttempt(
 }
 
 /** null if no other backend may be tried, or the budget is used up. */
-function takeHedge(visit: Visit, pool: RuntimePool, tried: number[], deadlineAt: number): Permit | null {
-  const nowMs = visit.edge.now();
+function takeHedge(
+  ctx: RequestContext,
+  pool: RuntimePool,
+  tried: number[],
+  deadlineAt: number,
+): Permit | null {
+  const nowMs = ctx.edge.now();
   if (nowMs >= deadlineAt) {
-    visit.tally.record?.hedgeHeldBack('deadline');
+    ctx.state.record?.hedgeHeldBack('deadline');
     return null;
   }
-  return takeAlternative(visit, pool, tried, nowMs, () => pool.state.retryBudget.take(nowMs));
+  return takeAlternative(ctx, pool, tried, nowMs, () => pool.state.retryBudget.take(nowMs));
 }
 
 /** Lets go of an attempt that ended, but is not the answer. */
-function giveAway(visit: Visit, attempt: Attempt): void {
-  noteAttempt(visit, attempt, { type: 'last', because: 'other-better' });
+function giveAway(ctx: RequestContext, attempt: Attempt): void {
+  noteAttempt(ctx, attempt, { type: 'last', because: 'other-better' });
   if (attempt.end.type === 'failed') return;
   attempt.end.done();
   cancelBody(attempt.end.response, attempt.end.first);

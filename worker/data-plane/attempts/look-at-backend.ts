@@ -9,7 +9,7 @@ import { isOnCloudflare } from '../../../runtime/on-cloudflare.ts';
 import { sleep } from '../../../runtime/waiting.ts';
 import type { RuntimeBackend, RuntimePool } from '../../isolate/runtime-pool.ts';
 import type { AttemptFailure } from '../origin/attempt.ts';
-import type { Visit } from '../request/visit.ts';
+import type { RequestContext } from '../request/request-context.ts';
 import { suspect } from './suspect.ts';
 import { watchLook } from './watch-outcome.ts';
 
@@ -69,8 +69,8 @@ export async function isSilent(
  * Looks again, once a second, at backends that are passed over as unreachable. One that takes connections is used
  * again, but a pool with health checks waits for a check to confirm it.
  */
-export function lookAgain(visit: Visit, pool: RuntimePool, nowMs: number): void {
-  const { edge, context } = visit;
+export function lookAgain(ctx: RequestContext, pool: RuntimePool, nowMs: number): void {
+  const { edge, context } = ctx;
   const { reachability } = pool.state;
   for (const id of reachability.dueLooks(nowMs)) {
     const backend = pool.backends.find((candidate) => candidate.id === id);
@@ -84,7 +84,7 @@ export function lookAgain(visit: Visit, pool: RuntimePool, nowMs: number): void 
     context.waitUntil(
       look.then((found) => {
         if (found !== 'open') return;
-        if (pool.config.health) suspect(visit, pool, id, 'unreachable', true);
+        if (pool.config.health) suspect(ctx, pool, id, 'unreachable', true);
         else reachability.reached(id, edge.now());
       }),
     );
@@ -112,15 +112,15 @@ const SILENT: AttemptFailure = {
  * received this one over an older connection.
  */
 export class LateLook {
-  readonly #visit: Visit;
+  readonly #ctx: RequestContext;
   readonly #backend: RuntimeBackend;
   readonly #startedAt: number;
   readonly #limitMs: number;
   #isSilent = false;
   #hasEnded = false;
 
-  constructor(visit: Visit, backend: RuntimeBackend, startedAt: number, limitMs: number) {
-    this.#visit = visit;
+  constructor(ctx: RequestContext, backend: RuntimeBackend, startedAt: number, limitMs: number) {
+    this.#ctx = ctx;
     this.#backend = backend;
     this.#startedAt = startedAt;
     this.#limitMs = limitMs;
@@ -130,8 +130,8 @@ export class LateLook {
   async look(attempt: AbortController): Promise<void> {
     if (this.#backend.binding !== null) return;
     // Another request has had an answer since, or this is Cloudflare, where sockets do not tell.
-    if (this.#backend.state.answeredAt > this.#startedAt || isOnCloudflare(this.#visit.request)) return;
-    const { now } = this.#visit.edge;
+    if (this.#backend.state.answeredAt > this.#startedAt || isOnCloudflare(this.#ctx.request)) return;
+    const { now } = this.#ctx.edge;
     const isOff = await isSilent(this.#backend, this.#startedAt, this.#limitMs, now);
     if (!isOff || this.#hasEnded) return;
     this.#isSilent = true;
@@ -150,22 +150,22 @@ export class LateLook {
  * failure is counted. On Cloudflare the status has told the cause already.
  */
 export async function explainFailure(
-  visit: Visit,
+  ctx: RequestContext,
   pool: RuntimePool,
   backend: RuntimeBackend,
   failure: AttemptFailure,
   limitMs: number,
 ): Promise<AttemptFailure> {
   const { code, detail, status, reach } = failure;
-  const { request } = visit;
+  const { request } = ctx;
   if (code !== 'origin-unreachable' || status !== undefined) return failure;
   if (request.signal.aborted || isOnCloudflare(request) || backend.binding !== null) return failure;
   if (failure.look !== undefined) {
-    watchLook(visit, pool, backend, failure.look);
+    watchLook(ctx, pool, backend, failure.look);
     return failure;
   }
-  const { look, cause } = await findCauseAt(backend, detail, limitMs, visit.edge.now);
-  watchLook(visit, pool, backend, look);
+  const { look, cause } = await findCauseAt(backend, detail, limitMs, ctx.edge.now);
+  watchLook(ctx, pool, backend, look);
   if (look === 'open') return { ...failure, detail: cause };
   return { ...failure, detail: cause, reach: reach ?? 'unreachable' };
 }

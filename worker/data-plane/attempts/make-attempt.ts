@@ -16,7 +16,7 @@ import type { OriginBody, OriginResponse } from '../origin/origin-message.ts';
 import { hostFor, originTarget } from '../origin/origin-target.ts';
 import { sendToOrigin } from '../origin/send-to-origin.ts';
 import { withVarySpellings } from '../origin/vary-spellings.ts';
-import type { Visit } from '../request/visit.ts';
+import type { RequestContext } from '../request/request-context.ts';
 import { circuitBroke, enterCircuit, leaveCircuit } from './circuit.ts';
 import { explainFailure, LateLook, lookAfter } from './look-at-backend.ts';
 import type { Permit } from './permit.ts';
@@ -70,19 +70,19 @@ export interface Leash {
 
 /** Takes ownership of the permit. Never rejects. Returns null if the attempt was cancelled. */
 export async function makeAttempt(
-  visit: Visit,
+  ctx: RequestContext,
   pool: RuntimePool,
   { backend, panic, takenAt: startedAt, leave, stay }: Permit,
   { fields, body, isOnce, deadlineAt }: Sending,
   kind: AttemptRecord['kind'],
   leash: Leash | null,
 ): Promise<Attempt | null> {
-  const { edge, request, forwarded: target, route } = visit;
+  const { edge, request, forwarded: target, route } = ctx;
   const { attemptMs, firstByteMs } = pool.config.timeouts;
   const idleMs = idleLimitMs(pool.config.timeouts);
-  if (panic) tellPanic(visit, pool, backend, panic);
-  visit.tally.backend = backend.id;
-  const era = enterCircuit(visit, pool, backend, startedAt);
+  if (panic) tellPanic(ctx, pool, backend, panic);
+  ctx.state.backend = backend.id;
+  const era = enterCircuit(ctx, pool, backend, startedAt);
   const controller = new AbortController();
   let isGivenUp = false;
   if (leash !== null) {
@@ -94,10 +94,10 @@ export async function makeAttempt(
       leave();
       backend.state.meter.lost(elapsedMs, endedAt);
       pool.state.hedgeDelay.record(backend.id, elapsedMs, endedAt);
-      leaveCircuit(visit, pool, backend, era, startedAt, 'edge-error');
-      countAttempt(visit, pool, { backend, kind, startedAt, endedAt, end: { type: 'given-up' } });
+      leaveCircuit(ctx, pool, backend, era, startedAt, 'edge-error');
+      countAttempt(ctx, pool, { backend, kind, startedAt, endedAt, end: { type: 'given-up' } });
       const record = { backend: backend.id, kind, startedAt, endedAt, status: null } as const;
-      visit.noteAttempt({
+      ctx.noteAttempt({
         ...record,
         outcome: 'given-up',
         next: { type: 'last', because: 'other-quicker' },
@@ -116,17 +116,17 @@ export async function makeAttempt(
     }
     stay();
     limit.allow(limitMs - lookAfterMs);
-    late = new LateLook(visit, backend, startedAt, limitMs);
+    late = new LateLook(ctx, backend, startedAt, limitMs);
     void late.look(controller);
   };
   const limit = new TimeLimit(edge.now, () => whenOver());
   limit.allow(lookAfterMs ?? limitMs);
-  const upload = watchUpload(visit, body, limit, { limitMs, idleMs }, controller);
+  const upload = watchUpload(ctx, body, limit, { limitMs, idleMs }, controller);
   const lateness = () => upload?.lateness() ?? `no response headers within ${limitMs} ms`;
   const ended = await attemptOnce(limit, controller.signal, lateness, (signal) =>
     sendToOrigin({
       request,
-      lines: visit.lines,
+      lines: ctx.lines,
       backend,
       host: hostFor(pool, backend, target.host),
       target: originTarget(target.pathAndQuery, route.request, backend.basePath),
@@ -150,38 +150,35 @@ export async function makeAttempt(
     limit.stop();
     if (end.type === 'answered') cancelBody(end.response, null);
     leave();
-    leaveCircuit(visit, pool, backend, era, startedAt, 'edge-error');
-    return countAttempt(visit, pool, { backend, kind, startedAt, endedAt, end: CUT_UPLOAD });
+    leaveCircuit(ctx, pool, backend, era, startedAt, 'edge-error');
+    return countAttempt(ctx, pool, { backend, kind, startedAt, endedAt, end: CUT_UPLOAD });
   }
   const isRefused = end.type === 'answered' && isRefusalOf(pool, end.response);
   // A refusal says nothing against the backend, and its quick answer says nothing about the time of a request.
   const seen = isRefused
     ? 'edge-error'
-    : watchHead(visit, pool, backend, end, { at: upload?.takenAt() ?? startedAt, body }, endedAt);
-  leaveCircuit(visit, pool, backend, era, startedAt, seen);
+    : watchHead(ctx, pool, backend, end, { at: upload?.takenAt() ?? startedAt, body }, endedAt);
+  leaveCircuit(ctx, pool, backend, era, startedAt, seen);
   if (end.type === 'failed') {
     leave();
-    const isOut = panic === null && isPassedOver(visit.snapshot, pool, backend.id, endedAt);
+    const isOut = panic === null && isPassedOver(ctx.snapshot, pool, backend.id, endedAt);
     // The attempt has ended, so it can no longer be cancelled.
     if (leash !== null) leash.giveUp = () => {};
     const explained = {
-      ...(await explainFailure(visit, pool, backend, end, limitMs)),
+      ...(await explainFailure(ctx, pool, backend, end, limitMs)),
       isPassedOver: isOut,
       isUploadStalled: controller.signal.aborted && upload?.awaitsClient() === true,
     };
-    tellFailure(visit, pool, backend, explained);
-    return countAttempt(visit, pool, { backend, kind, startedAt, endedAt, end: explained });
+    tellFailure(ctx, pool, backend, explained);
+    return countAttempt(ctx, pool, { backend, kind, startedAt, endedAt, end: explained });
   }
   if (seen !== 'edge-error' || isRefused) backend.state.answeredAt = endedAt;
-  watchRefusals(visit, pool, backend, isRefused, endedAt);
-  if (seen === 'edge-error') tellPlatformCache(visit, pool, backend, end.response);
+  watchRefusals(ctx, pool, backend, isRefused, endedAt);
+  if (seen === 'edge-error') tellPlatformCache(ctx, pool, backend, end.response);
   if (leash !== null && seen === 'success') {
     pool.state.hedgeDelay.record(backend.id, endedAt - startedAt, endedAt);
   }
-  const response = withEchoesAside(
-    visit,
-    withVarySpellings(visit, forVisitor(visit, pool, backend, end.response)),
-  );
+  const response = withEchoesAside(ctx, withVarySpellings(ctx, forVisitor(ctx, pool, backend, end.response)));
   const reading = readFirstBytes(request.method, response, () => {
     limit.allow(idleMs);
     return new Promise((resolve) => {
@@ -198,23 +195,23 @@ export async function makeAttempt(
     leave();
     // A backend cannot be blamed for its response to half a request.
     if (upload?.isTooLarge()) return;
-    watchBody(visit, pool, backend, seen, fault ?? null);
-    if (fault !== undefined && seen === 'success') circuitBroke(visit, pool, backend, era);
+    watchBody(ctx, pool, backend, seen, fault ?? null);
+    if (fault !== undefined && seen === 'success') circuitBroke(ctx, pool, backend, era);
   });
   const isLate = first !== 'broken' && first?.chunk === null;
   if (first === 'broken' || isLate) {
     if (first !== 'broken') cancelBody(response, first);
     done(isLate ? 'silent' : 'broken');
     if (upload?.isTooLarge())
-      return countAttempt(visit, pool, { backend, kind, startedAt, endedAt: edge.now(), end: CUT_UPLOAD });
+      return countAttempt(ctx, pool, { backend, kind, startedAt, endedAt: edge.now(), end: CUT_UPLOAD });
     const failure = bodyFailure(isLate, idleMs);
-    tellFailure(visit, pool, backend, failure);
-    return countAttempt(visit, pool, { backend, kind, startedAt, endedAt: edge.now(), end: failure });
+    tellFailure(ctx, pool, backend, failure);
+    return countAttempt(ctx, pool, { backend, kind, startedAt, endedAt: edge.now(), end: failure });
   }
   if (!isWhole(response, first)) stay();
   const times = { requestedAt: startedAt, receivedAt: endedAt };
   const answered: Answered = { type: 'answered', response, pool, backend, ...times, first, isRefused, done };
-  return countAttempt(visit, pool, { backend, kind, startedAt, endedAt, end: answered });
+  return countAttempt(ctx, pool, { backend, kind, startedAt, endedAt, end: answered });
 }
 
 const CUT_UPLOAD: AttemptFailure = {
@@ -249,9 +246,9 @@ function once<T>(action: (argument: T) => void): (argument: T) => void {
 }
 
 /** Adds an attempt to the request's journal. */
-export function noteAttempt(visit: Visit, attempt: Attempt, next: NextStep): void {
+export function noteAttempt(ctx: RequestContext, attempt: Attempt, next: NextStep): void {
   const { backend, kind, startedAt, endedAt, end } = attempt;
-  visit.noteAttempt({
+  ctx.noteAttempt({
     backend: backend.id,
     kind,
     startedAt,
@@ -272,14 +269,18 @@ interface EndedAttempt {
 }
 
 /** Counts an attempt that has ended, by who caused a failure, and returns it. */
-function countAttempt<T extends EndedAttempt>(visit: Visit, pool: { readonly name: string }, attempt: T): T {
+function countAttempt<T extends EndedAttempt>(
+  ctx: RequestContext,
+  pool: { readonly name: string },
+  attempt: T,
+): T {
   const { backend, kind, startedAt, endedAt, end } = attempt;
-  visit.tally.attempts++;
+  ctx.state.attempts++;
   const durationMs = endedAt - startedAt;
   // An attempt fails in the same way whether its client or its backend has disconnected.
-  const hasLeft = end.type === 'failed' && visit.request.signal.aborted;
+  const hasLeft = end.type === 'failed' && ctx.request.signal.aborted;
   const outcome = hasLeft ? 'given-up' : outcomeOf(end);
-  visit.edge.telemetry.attempt({
+  ctx.edge.telemetry.attempt({
     pool: pool.name,
     backend: backend.id,
     kind,

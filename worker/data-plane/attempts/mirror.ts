@@ -12,7 +12,7 @@ import { hostFor, originTarget } from '../origin/origin-target.ts';
 import { withSecrets } from '../origin/secret-headers.ts';
 import { sendToOrigin } from '../origin/send-to-origin.ts';
 import { chooseBackend } from '../pools/choose-backend.ts';
-import type { Visit } from '../request/visit.ts';
+import type { RequestContext } from '../request/request-context.ts';
 import { enterCircuit, leaveCircuit } from './circuit.ts';
 import { tellMirrorSkipped } from './pool-events.ts';
 import { bodyToSend } from './repetition.ts';
@@ -28,8 +28,8 @@ const COPIES_MAX = 100;
 const DRAINED_BYTES_MAX = 65_536;
 
 /** Call before the request's body is read. Returns at once; later failures are ignored. */
-export function mirror(visit: Visit): void {
-  const { edge, context, snapshot, route, request, isUpgrade } = visit;
+export function mirror(ctx: RequestContext): void {
+  const { edge, context, snapshot, route, request, isUpgrade } = ctx;
   if (!route.mirror || isUpgrade) return;
   const { pool: name, ratio, unsafeMethods } = route.mirror;
   if (!(unsafeMethods || SAFE.has(request.method)) || edge.random.next() >= ratio) return;
@@ -37,16 +37,16 @@ export function mirror(visit: Visit): void {
   if (!pool) throw new Error(`Cannot mirror to pool "${name}": version ${snapshot.version} lacks it`);
   const body = bodyOf(request);
   if (body !== null && !(Number(request.headers.get('content-length') ?? Number.NaN) <= BODY_BYTES_MAX)) {
-    tellMirrorSkipped(visit, pool, 'too-large');
+    tellMirrorSkipped(ctx, pool, 'too-large');
     return;
   }
   const copy = reserveMirrorSlot(pool, edge.now());
   if (copy === null) {
-    tellMirrorSkipped(visit, pool, 'too-many');
+    tellMirrorSkipped(ctx, pool, 'too-many');
     return;
   }
   const leave = () => pool.state.mirrors.delete(copy);
-  context.waitUntil(sendCopy(visit, pool, body === null ? request : request.clone()).then(leave, leave));
+  context.waitUntil(sendCopy(ctx, pool, body === null ? request : request.clone()).then(leave, leave));
 }
 
 function reserveMirrorSlot({ config, state: { mirrors } }: RuntimePool, nowMs: number): MirrorCopy | null {
@@ -63,23 +63,23 @@ function limitMsOf({ timeouts }: RuntimePool['config']): number {
   return Math.min(timeouts.totalMs, timeouts.attemptMs);
 }
 
-async function sendCopy(visit: Visit, pool: RuntimePool, request: Request): Promise<void> {
-  const { edge, forwarded: target, route } = visit;
-  const fields = withSecrets(visit, visit.fields);
+async function sendCopy(ctx: RequestContext, pool: RuntimePool, request: Request): Promise<void> {
+  const { edge, forwarded: target, route } = ctx;
+  const fields = withSecrets(ctx, ctx.fields);
   // The client's own request reports it.
   if ('code' in fields) return;
   // Lets the client's own request go first. A slow upload does not use up the copy's time limit.
   const body = await bodyToSend({ request, isUpgrade: false }, pool);
-  const choice = chooseBackend(visit, pool, [], edge.now());
+  const choice = chooseBackend(ctx, pool, [], edge.now());
   if (choice.type === 'no-backend') {
-    tellMirrorSkipped(visit, pool, 'no-backend');
+    tellMirrorSkipped(ctx, pool, 'no-backend');
     return;
   }
   const { backend } = choice;
   const limitMs = limitMsOf(pool.config);
   const controller = new AbortController();
   const requestedAt = edge.now();
-  const era = enterCircuit(visit, pool, backend, requestedAt);
+  const era = enterCircuit(ctx, pool, backend, requestedAt);
   backend.state.inFlight++;
   try {
     const sent = sendToOrigin({
@@ -95,8 +95,8 @@ async function sendCopy(visit: Visit, pool: RuntimePool, request: Request): Prom
       openMs: openMsOf(limitMs),
     });
     const end = await endOf(sent, limitMs);
-    const seen = watchOutcome(visit, pool, backend, end, { at: requestedAt, body });
-    leaveCircuit(visit, pool, backend, era, requestedAt, seen);
+    const seen = watchOutcome(ctx, pool, backend, end, { at: requestedAt, body });
+    leaveCircuit(ctx, pool, backend, era, requestedAt, seen);
     if (end.type === 'answered') await within(drain(end.response), limitMs);
   } finally {
     controller.abort();

@@ -4,7 +4,7 @@ import { avoidedInTurn } from '../../../core/load-balancing/attempts/retry-decis
 import type { RuntimePool } from '../../isolate/runtime-pool.ts';
 import { type Choice, chooseBackend } from '../pools/choose-backend.ts';
 import { type Entered, enterBackend } from '../pools/enter-backend.ts';
-import type { Visit } from '../request/visit.ts';
+import type { RequestContext } from '../request/request-context.ts';
 
 export type Permit = Extract<Choice, { type: 'backend' }> &
   Entered & {
@@ -16,26 +16,26 @@ export type Taken = Permit | Exclude<Choice, { type: 'backend' }>;
 
 /** `avoided`: indexes of backends that must not be chosen. */
 export function acquirePermit(
-  visit: Visit,
+  ctx: RequestContext,
   pool: RuntimePool,
   avoided: readonly number[],
   nowMs: number,
 ): Taken {
-  const choice = chooseBackend(visit, pool, avoided, nowMs, visit.tally.record);
+  const choice = chooseBackend(ctx, pool, avoided, nowMs, ctx.state.record);
   return choice.type === 'backend'
-    ? { ...choice, takenAt: nowMs, ...enterBackend(choice.backend, visit.request, nowMs) }
+    ? { ...choice, takenAt: nowMs, ...enterBackend(choice.backend, ctx.request, nowMs) }
     : choice;
 }
 
 /** Returns null if no backend may be tried. */
 export function acquireRetryPermit(
-  visit: Visit,
+  ctx: RequestContext,
   pool: RuntimePool,
   tried: readonly number[],
   nowMs: number,
 ): Permit | null {
   for (const avoided of avoidedInTurn(tried)) {
-    const choice = acquirePermit(visit, pool, avoided, nowMs);
+    const choice = acquirePermit(ctx, pool, avoided, nowMs);
     if (choice.type === 'backend') return choice;
     if (choice.reason !== 'all-tried') break;
   }
@@ -47,26 +47,26 @@ export function acquireRetryPermit(
  * edge.
  */
 export function takeOther(
-  visit: Visit,
+  ctx: RequestContext,
   pool: RuntimePool,
   tried: readonly number[],
   nowMs: number,
 ): Permit | null {
-  const choice = chooseBackend(visit, pool, tried, nowMs, visit.tally.record, true);
+  const choice = chooseBackend(ctx, pool, tried, nowMs, ctx.state.record, true);
   if (choice.type !== 'backend' || choice.panic !== null) return null;
-  return { ...choice, takenAt: nowMs, ...enterBackend(choice.backend, visit.request, nowMs) };
+  return { ...choice, takenAt: nowMs, ...enterBackend(choice.backend, ctx.request, nowMs) };
 }
 
 /** Acquires a permit for a hedge, at a backend that has not been tried. `isAllowed` is called only if there is one. */
 export function takeAlternative(
-  visit: Visit,
+  ctx: RequestContext,
   pool: RuntimePool,
   tried: number[],
   nowMs: number,
   isAllowed: () => boolean,
 ): Permit | null {
-  const { record } = visit.tally;
-  const choice = chooseBackend(visit, pool, tried, nowMs, record);
+  const { record } = ctx.state;
+  const choice = chooseBackend(ctx, pool, tried, nowMs, record);
   // No hedges in a panic: they would add load where too few backends are healthy.
   const isThere = choice.type === 'backend' && choice.panic === null;
   if (!isThere || !isAllowed()) {
@@ -74,5 +74,5 @@ export function takeAlternative(
     return null;
   }
   tried.push(choice.index);
-  return { ...choice, takenAt: nowMs, ...enterBackend(choice.backend, visit.request, nowMs) };
+  return { ...choice, takenAt: nowMs, ...enterBackend(choice.backend, ctx.request, nowMs) };
 }

@@ -13,10 +13,10 @@ import type { AttemptFailure } from '../origin/attempt.ts';
 import type { OriginResponse } from '../origin/origin-message.ts';
 import type { Panic } from '../pools/choose-backend.ts';
 import type { FallBack } from '../pools/choose-pool.ts';
-import type { Visit } from '../request/visit.ts';
+import type { RequestContext } from '../request/request-context.ts';
 
 /** A pool with affinity gives no cookies, since the secret that signs them is missing. */
-export function tellAffinityOff({ edge, context }: Visit, { name, state }: RuntimePool): void {
+export function tellAffinityOff({ edge, context }: RequestContext, { name, state }: RuntimePool): void {
   const at = edge.now();
   // A configuration is refused without the secret, so it was removed later: a reminder each minute is enough.
   if (state.events.occurred('affinity-off', at, 60_000) === 0) return;
@@ -25,7 +25,10 @@ export function tellAffinityOff({ edge, context }: Visit, { name, state }: Runti
 }
 
 /** Requests go to another pool, since `first` has no healthy backend for them. */
-export function tellFallBack({ edge, context, route }: Visit, { pool, first, path }: FallBack): void {
+export function tellFallBack(
+  { edge, context, route }: RequestContext,
+  { pool, first, path }: FallBack,
+): void {
   const at = edge.now();
   const { name, state } = first;
   if (state.events.occurred('pool-fell-back', at) === 0) return;
@@ -35,7 +38,7 @@ export function tellFallBack({ edge, context, route }: Visit, { pool, first, pat
 
 /** All backends of the pool are full, and no more requests may wait. */
 export function tellOverloaded(
-  { edge, context, route }: Visit,
+  { edge, context, route }: RequestContext,
   { name, state }: RuntimePool,
   reason: string,
 ): void {
@@ -47,7 +50,7 @@ export function tellOverloaded(
 
 /** A request goes to a backend that is unhealthy or ejected, since too few others are healthy. */
 export function tellPanic(
-  { edge, context }: Visit,
+  { edge, context }: RequestContext,
   { name, config, state }: RuntimePool,
   backend: RuntimeBackend,
   { despite, healthy, eligible }: Panic,
@@ -62,7 +65,7 @@ export function tellPanic(
 
 /** Call for each answer of a backend. In pools whose backends refuse, one may take everything by mistake. */
 export function watchRefusals(
-  { edge, context }: Visit,
+  { edge, context }: RequestContext,
   { name, config, state }: RuntimePool,
   { id, config: { refuses } }: RuntimeBackend,
   isRefused: boolean,
@@ -77,7 +80,7 @@ export function watchRefusals(
 }
 
 export function tellMirrorSkipped(
-  { edge, context, route }: Visit,
+  { edge, context, route }: RequestContext,
   { name, state }: RuntimePool,
   reason: 'too-large' | 'too-many' | 'no-backend',
 ): void {
@@ -89,7 +92,7 @@ export function tellMirrorSkipped(
 }
 
 export function tellFailure(
-  { edge, context, route }: Visit,
+  { edge, context, route }: RequestContext,
   pool: RuntimePool,
   backend: RuntimeBackend,
   { code, detail }: AttemptFailure,
@@ -103,7 +106,7 @@ export function tellFailure(
 
 /** Cloudflare's own cache responded instead of the backend. Roundel's purges do not reach that cache. */
 export function tellPlatformCache(
-  { edge, context, route }: Visit,
+  { edge, context, route }: RequestContext,
   { name }: RuntimePool,
   { id, origin, binding, state }: RuntimeBackend,
   { fields }: OriginResponse,

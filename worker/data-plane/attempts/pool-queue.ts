@@ -5,7 +5,7 @@ import { sleep } from '../../../runtime/waiting.ts';
 import type { RuntimePool } from '../../isolate/runtime-pool.ts';
 import type { Choice } from '../pools/choose-backend.ts';
 import type { EdgeError } from '../request/edge-error.ts';
-import type { Visit } from '../request/visit.ts';
+import type { RequestContext } from '../request/request-context.ts';
 import { acquirePermit, type Taken } from './permit.ts';
 import { tellOverloaded } from './pool-events.ts';
 
@@ -29,8 +29,8 @@ export function isFull({ config }: RuntimePool, choice: Choice): boolean {
   );
 }
 
-export async function waitForPermit(visit: Visit, pool: RuntimePool): Promise<Waited> {
-  const { edge, request } = visit;
+export async function waitForPermit(ctx: RequestContext, pool: RuntimePool): Promise<Waited> {
+  const { edge, request } = ctx;
   const { max, timeoutMs } = pool.config.queue;
   const { waiting } = pool.state;
   const joinedAt = edge.now();
@@ -39,7 +39,7 @@ export async function waitForPermit(visit: Visit, pool: RuntimePool): Promise<Wa
   const ends = <T extends Waited>(waited: T): T => {
     const end =
       waited.type === 'backend' ? 'got-place' : waited.type === 'overloaded' ? waited.reason : waited.type;
-    visit.tally.record?.waitedInLine({ ahead, ms: edge.now() - joinedAt, end });
+    ctx.state.record?.waitedInLine({ ahead, ms: edge.now() - joinedAt, end });
     return waited;
   };
   if (ticket === null) return ends({ type: 'overloaded', reason: 'queue-full' });
@@ -47,7 +47,7 @@ export async function waitForPermit(visit: Visit, pool: RuntimePool): Promise<Wa
     for (;;) {
       const nowMs = edge.now();
       const position = waiting.positionOf(ticket, nowMs);
-      const choice = position === 0 ? acquirePermit(visit, pool, [], nowMs) : null;
+      const choice = position === 0 ? acquirePermit(ctx, pool, [], nowMs) : null;
       if (choice !== null && !isFull(pool, choice)) return ends(choice);
       const leftMs = joinedAt + timeoutMs - nowMs;
       if (leftMs <= 0 || request.signal.aborted)
@@ -62,7 +62,7 @@ export async function waitForPermit(visit: Visit, pool: RuntimePool): Promise<Wa
 const RETRY_AFTER_SECONDS = 1;
 
 export function noPermitError(
-  visit: Visit,
+  ctx: RequestContext,
   pool: RuntimePool,
   why:
     | Extract<Choice, { type: 'no-backend' }>
@@ -71,7 +71,7 @@ export function noPermitError(
 ): EdgeError {
   const { queue } = pool.config;
   if (why.type === 'overloaded') {
-    tellOverloaded(visit, pool, why.reason);
+    tellOverloaded(ctx, pool, why.reason);
     if (why.reason === 'refused-by-all') {
       const detail = `Pool "${pool.name}" is overloaded: every backend that was tried shed the request`;
       return { code: 'overloaded', detail, retryAfterSeconds: RETRY_AFTER_SECONDS };
@@ -82,13 +82,13 @@ export function noPermitError(
     return { code: 'overloaded', detail, retryAfterSeconds: Math.ceil(queue.timeoutMs / 1_000) };
   }
   const opensInMs =
-    why.reason === 'all-limited' && why.limit === 'circuit-open' ? firstOpening(visit, pool) : 0;
+    why.reason === 'all-limited' && why.limit === 'circuit-open' ? firstOpening(ctx, pool) : 0;
   const retryAfterSeconds = Math.max(RETRY_AFTER_SECONDS, Math.ceil(opensInMs / 1_000));
   return { code: 'no-backend', detail: why.detail, retryAfterSeconds };
 }
 
 /** ms until the first open circuit breaker allows a trial. */
-function firstOpening({ edge }: Visit, { backends }: RuntimePool): number {
+function firstOpening({ edge }: RequestContext, { backends }: RuntimePool): number {
   const nowMs = edge.now();
   const waits = backends.flatMap(({ state: { circuit } }) => {
     const ms = circuit?.opensInMs(nowMs) ?? 0;

@@ -6,22 +6,22 @@ import { parseTarget } from '../../../core/http/url/target.ts';
 import { REDIRECTS } from '../../../core/site-rules/fixed-answer.ts';
 import { cancelBody } from '../origin/first-bytes.ts';
 import type { EdgeError } from '../request/edge-error.ts';
-import type { Visit } from '../request/visit.ts';
+import type { RequestContext } from '../request/request-context.ts';
 import type { Answered } from './make-attempt.ts';
 
 /** Lets go of a redirect that would make the origin get this same request again. */
 export function unlessLooping(
-  visit: Visit,
+  ctx: RequestContext,
   answered: Answered,
 ): Answered | { readonly type: 'failed'; readonly error: EdgeError } {
-  if (visit.forwarded === visit.target || !isLoop(visit, answered)) return answered;
+  if (ctx.forwarded === ctx.target || !isLoop(ctx, answered)) return answered;
   answered.done();
   cancelBody(answered.response, answered.first);
   const detail = 'The origin redirects to this URL with a parameter that `request.removeQuery` removes';
   return { type: 'failed', error: { code: 'loop', detail } };
 }
 
-function isLoop({ method, target, forwarded, route }: Visit, { response }: Answered): boolean {
+function isLoop({ method, target, forwarded, route }: RequestContext, { response }: Answered): boolean {
   const { status, fields } = response;
   if ((method !== 'GET' && method !== 'HEAD') || !REDIRECTS.includes(status)) return false;
   const location = fieldValue(fields, 'location');

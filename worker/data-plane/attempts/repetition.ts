@@ -7,11 +7,11 @@ import { type NotRepeatable, whyNotRepeatable } from '../../../core/load-balanci
 import { readStream } from '../../../runtime/read-stream.ts';
 import type { RuntimePool } from '../../isolate/runtime-pool.ts';
 import { bodyOf, isBodyOfGet, type OriginBody } from '../origin/origin-message.ts';
-import type { Visit } from '../request/visit.ts';
+import type { RequestContext } from '../request/request-context.ts';
 
 /** null if the request may be repeated. */
 export function notRepeatable(
-  { request, method, received }: Visit,
+  { request, method, received }: RequestContext,
   { config }: RuntimePool,
 ): NotRepeatable | null {
   const hasBody = bodyOf(request) !== null;
@@ -27,7 +27,7 @@ export function notRepeatable(
 
 /** Rejects if the client does not send all of the body: with StreamStalled if it pauses for `idleMs`. */
 export async function bodyToSend(
-  { request, isUpgrade }: Pick<Visit, 'request' | 'isUpgrade'>,
+  { request, isUpgrade }: Pick<RequestContext, 'request' | 'isUpgrade'>,
   { config }: RuntimePool,
 ): Promise<OriginBody> {
   const body = bodyOf(request);

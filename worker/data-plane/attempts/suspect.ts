@@ -4,14 +4,14 @@ import { vantagesOf } from '../../../core/config/schema/health-checks.ts';
 import type { SuspicionAnswer } from '../../../core/load-balancing/health/suspicion-pacer.ts';
 import { within } from '../../../runtime/waiting.ts';
 import type { RuntimePool } from '../../isolate/runtime-pool.ts';
-import type { Visit } from '../request/visit.ts';
+import type { RequestContext } from '../request/request-context.ts';
 
 /** Longer than a probe should take. */
 const ANSWER_WAIT_MS = 10_000;
 
 /** `sign`: the failure in words; `isOutlier`: there was more than a single failure. */
 export function suspect(
-  { edge, context }: Visit,
+  { edge, context }: RequestContext,
   { name, config, state: { suspicions, reachability } }: RuntimePool,
   backend: string,
   sign: string,

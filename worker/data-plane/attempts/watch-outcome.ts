@@ -14,7 +14,7 @@ import { verdictOf } from '../../isolate/backend-condition.ts';
 import type { RuntimeBackend, RuntimePool } from '../../isolate/runtime-pool.ts';
 import type { AttemptFailure } from '../origin/attempt.ts';
 import type { OriginBody, OriginResponse } from '../origin/origin-message.ts';
-import type { Visit } from '../request/visit.ts';
+import type { RequestContext } from '../request/request-context.ts';
 import { recordProof } from './record-proof.ts';
 import { suspect } from './suspect.ts';
 
@@ -34,114 +34,114 @@ export type BodyFault = 'broken' | 'silent';
 
 /** For attempts whose body does not matter. */
 export function watchOutcome(
-  visit: Visit,
+  ctx: RequestContext,
   pool: RuntimePool,
   backend: RuntimeBackend,
   end: HeadEnd,
   sent: SentToOrigin,
 ): AttemptOutcome {
-  const seen = watchHead(visit, pool, backend, end, sent);
-  watchBody(visit, pool, backend, seen, null);
+  const seen = watchHead(ctx, pool, backend, end, sent);
+  watchBody(ctx, pool, backend, seen, null);
   return seen;
 }
 
 /** Call when an attempt's wait for the response headers has ended. Counts failures. */
 export function watchHead(
-  visit: Visit,
+  ctx: RequestContext,
   pool: RuntimePool,
   backend: RuntimeBackend,
   end: HeadEnd,
   sent: SentToOrigin,
-  nowMs = visit.edge.now(),
+  nowMs = ctx.edge.now(),
 ): AttemptOutcome {
   const isUnsure = mayBeOfClient(end, sent);
-  const outcome = isUnsure ? 'edge-error' : outcomeOf(visit, pool, end, nowMs - sent.at);
+  const outcome = isUnsure ? 'edge-error' : outcomeOf(ctx, pool, end, nowMs - sent.at);
   if (outcome !== 'edge-error' || end.type === 'answered') {
     const isFailure = outcome !== 'success' && outcome !== 'edge-error';
     backend.state.meter.record(nowMs - sent.at, isFailure, nowMs);
   }
-  recordProof(visit, pool, backend.id, outcome, end.type === 'answered' ? end.response.status : null, nowMs);
-  if (outcome !== 'success') count(visit, pool, backend, outcome, signOf(end), nowMs);
+  recordProof(ctx, pool, backend.id, outcome, end.type === 'answered' ? end.response.status : null, nowMs);
+  if (outcome !== 'success') count(ctx, pool, backend, outcome, signOf(end), nowMs);
   // Counted before the look at the backend, which may show something else.
   if (outcome === 'local-error' && mayBeUnreachable(end)) {
-    pool.state.reachability.doubt(backend.id, nowMs, usableIn(visit, pool));
+    pool.state.reachability.doubt(backend.id, nowMs, usableIn(ctx, pool));
   }
   // The client may have caused the failure, so the monitor is asked: no client can influence its probes.
-  if (isUnsure && !visit.request.signal.aborted) suspect(visit, pool, backend.id, signOf(end), false);
+  if (isUnsure && !ctx.request.signal.aborted) suspect(ctx, pool, backend.id, signOf(end), false);
   return outcome;
 }
 
 /** Uses what a look has shown at a backend that failed to connect. */
-export function watchLook(visit: Visit, pool: RuntimePool, backend: RuntimeBackend, look: Look): void {
-  const nowMs = visit.edge.now();
+export function watchLook(ctx: RequestContext, pool: RuntimePool, backend: RuntimeBackend, look: Look): void {
+  const nowMs = ctx.edge.now();
   const { reachability, suspicions } = pool.state;
   if (look === 'open') {
     // The backend may take connections and still answer nothing. If a probe is under way, its result counts.
     if (!suspicions.isAwaited(backend.id, nowMs)) reachability.reached(backend.id, nowMs);
     return;
   }
-  const detection = reachability.unreachable(backend.id, nowMs, usableIn(visit, pool));
-  if (detection !== null) detected(visit, pool, detection, nowMs);
+  const detection = reachability.unreachable(backend.id, nowMs, usableIn(ctx, pool));
+  if (detection !== null) detected(ctx, pool, detection, nowMs);
 }
 
 /** Call when the body has ended. `head`: what `watchHead` returned. Counts successes, and failures of the body. */
 export function watchBody(
-  visit: Visit,
+  ctx: RequestContext,
   pool: RuntimePool,
   backend: RuntimeBackend,
   head: AttemptOutcome,
   fault: BodyFault | null,
 ): void {
   if (head !== 'success') return;
-  const nowMs = visit.edge.now();
+  const nowMs = ctx.edge.now();
   if (fault === null) {
-    count(visit, pool, backend, 'success', '', nowMs);
+    count(ctx, pool, backend, 'success', '', nowMs);
     return;
   }
   backend.state.meter.fail(nowMs);
   const outcome = fault === 'broken' ? 'local-error' : 'gateway-error';
-  recordProof(visit, pool, backend.id, outcome, null, nowMs);
-  count(visit, pool, backend, outcome, `body ${fault}`, nowMs);
+  recordProof(ctx, pool, backend.id, outcome, null, nowMs);
+  count(ctx, pool, backend, outcome, `body ${fault}`, nowMs);
 }
 
 function count(
-  visit: Visit,
+  ctx: RequestContext,
   pool: RuntimePool,
   backend: RuntimeBackend,
   outcome: AttemptOutcome,
   sign: string,
   nowMs: number,
 ): void {
-  const requested = pool.config.health ? visit : null;
+  const requested = pool.config.health ? ctx : null;
   for (const detection of pool.state.outliers.record(
     backend.id,
     outcome,
     nowMs,
-    usableIn(visit, pool),
+    usableIn(ctx, pool),
     requested,
   )) {
-    detected(visit, pool, detection, nowMs);
+    detected(ctx, pool, detection, nowMs);
   }
-  if (outcome === 'local-error' || outcome === 'gateway-error') suspect(visit, pool, backend.id, sign, false);
+  if (outcome === 'local-error' || outcome === 'gateway-error') suspect(ctx, pool, backend.id, sign, false);
 }
 
 /** Tells, by a backend's id, whether its verdict lets it be used. */
-function usableIn({ snapshot }: Visit, { name, config }: RuntimePool): (id: string) => boolean {
+function usableIn({ snapshot }: RequestContext, { name, config }: RuntimePool): (id: string) => boolean {
   const initial = config.health?.initial ?? 'healthy';
   return (id) => (verdictOf(snapshot, name, id)?.state ?? initial) !== 'unhealthy';
 }
 
 function detected(
-  visit: Visit,
+  ctx: RequestContext,
   pool: RuntimePool,
   { backend, cause, ejectedUntil }: Detection,
   at: number,
 ): void {
-  suspect(visit, pool, backend, cause, true);
+  suspect(ctx, pool, backend, cause, true);
   if (ejectedUntil === null) return;
   const subject = `${pool.name}/${backend}`;
   const detail = { pool: pool.name, backend, cause, until: ejectedUntil };
-  visit.edge.telemetry.event({ at, type: 'backend-ejected', subject, detail }, visit.context);
+  ctx.edge.telemetry.event({ at, type: 'backend-ejected', subject, detail }, ctx.context);
 }
 
 /** True if the failure may mean that no connection was made. */
@@ -171,7 +171,7 @@ function signOf(end: HeadEnd): string {
 /** Timers may fire this much too early. */
 const TIMER_SLACK_MS = 10;
 
-function outcomeOf(visit: Visit, pool: RuntimePool, end: HeadEnd, elapsedMs: number): AttemptOutcome {
+function outcomeOf(ctx: RequestContext, pool: RuntimePool, end: HeadEnd, elapsedMs: number): AttemptOutcome {
   if (end.type === 'answered') {
     return isFromCache(end.response) ? 'edge-error' : outcomeOfStatus(end.response.status, true);
   }
@@ -185,7 +185,7 @@ function outcomeOf(visit: Visit, pool: RuntimePool, end: HeadEnd, elapsedMs: num
     }
     case 'origin-unreachable':
       // The client may have disconnected during the upload, or the platform's limit of fetches was reached.
-      return visit.request.signal.aborted || /subrequest/i.test(end.detail) ? 'edge-error' : 'local-error';
+      return ctx.request.signal.aborted || /subrequest/i.test(end.detail) ? 'edge-error' : 'local-error';
     case 'origin-protocol':
       return 'local-error';
     default:

@@ -5,7 +5,7 @@ import type { TimeLimit } from '../../../runtime/waiting.ts';
 import { bodyBytesOf, isBodyOfGet, type OriginBody } from '../origin/origin-message.ts';
 import { watchedBody } from '../origin/send-body.ts';
 import { fieldsOf } from '../request/headers.ts';
-import type { Visit } from '../request/visit.ts';
+import type { RequestContext } from '../request/request-context.ts';
 
 export interface Upload {
   readonly body: OriginBody;
@@ -28,7 +28,7 @@ export interface Upload {
  * which has `idleMs`. null for a body that is in memory, or that can only be sent with its own request.
  */
 export function watchUpload(
-  { edge, request, bodyBytesMax, tally }: Visit,
+  { edge, request, bodyBytesMax, state }: RequestContext,
   body: OriginBody,
   limit: TimeLimit,
   { limitMs, idleMs }: { readonly limitMs: number; readonly idleMs: number },
@@ -58,7 +58,7 @@ export function watchUpload(
       return !isTooLarge;
     },
   });
-  tally.releaseBody = watched.release;
+  state.releaseBody = watched.release;
   return {
     body: watched.body,
     mayBeCut: lengthBytes === null && bodyBytesMax !== null,

@@ -27,7 +27,7 @@ import type { Lookup, LookupWish } from '../../shards/cache-client.ts';
 import { groupOfKey } from '../../shards/group-of-key.ts';
 import type { ShardFailure } from '../../shards/shard-call.ts';
 import { type EarlyAnswer, questionOf } from '../request/early-lookup.ts';
-import type { Visit } from '../request/visit.ts';
+import type { RequestContext } from '../request/request-context.ts';
 import {
   type CacheAnswer,
   type CacheForward,
@@ -46,22 +46,22 @@ import { RemoteFetch } from './remote-fetch.ts';
 import { staleWhileOtherAsks } from './stale-turns.ts';
 import { withoutShard } from './without-shard.ts';
 
-export async function askShard(visit: Visit, keyed: KeyedLookup): Promise<CacheAnswer> {
-  const { edge, method, fields, route } = visit;
-  repeatInvalidations(visit);
-  if (edge.invalidations.has(keyed.key)) return withoutShard(visit, keyed);
+export async function askShard(ctx: RequestContext, keyed: KeyedLookup): Promise<CacheAnswer> {
+  const { edge, method, fields, route } = ctx;
+  repeatInvalidations(ctx);
+  if (edge.invalidations.has(keyed.key)) return withoutShard(ctx, keyed);
   // A request that is fetching the key has looked for a copy already.
   const mayUseCopies =
     allowsCopies(route.cache.consistency) && edge.flights.known(keyed.key, edge.now()) === null;
   const copied =
     mayUseCopies && edge.platformCache.isThere
-      ? ((await takeCopy(visit, keyed)) ?? (await staleWhileOtherAsks(visit, keyed)))
+      ? ((await takeCopy(ctx, keyed)) ?? (await staleWhileOtherAsks(ctx, keyed)))
       : null;
   if (copied !== null) return copied;
   const isForPart = asksForPart({ method, fields });
-  const near = isForPart ? await partOfFlight(visit, keyed) : null;
-  if (near === null) return new ShardInquiry(visit, keyed, isForPart).answer();
-  see(visit, near.confirmation);
+  const near = isForPart ? await partOfFlight(ctx, keyed) : null;
+  if (near === null) return new ShardInquiry(ctx, keyed, isForPart).answer();
+  see(ctx, near.confirmation);
   return near.hit;
 }
 
@@ -69,7 +69,7 @@ export async function askShard(visit: Visit, keyed: KeyedLookup): Promise<CacheA
 type Step = { readonly type: 'answer'; readonly answer: CacheAnswer } | { readonly type: 'wait' | 'join' };
 
 class ShardInquiry {
-  readonly #visit: Visit;
+  readonly #ctx: RequestContext;
   readonly #keyed: KeyedLookup;
   /** The fields for the shard. */
   readonly #fields: Fields;
@@ -83,30 +83,30 @@ class ShardInquiry {
   /** What the client's session has seen. */
   readonly #bookmark: Bookmark;
 
-  constructor(visit: Visit, keyed: KeyedLookup, isForPart: boolean) {
-    const { edge, method, route } = visit;
-    this.#visit = visit;
+  constructor(ctx: RequestContext, keyed: KeyedLookup, isForPart: boolean) {
+    const { edge, method, route } = ctx;
+    this.#ctx = ctx;
     this.#keyed = keyed;
     // A response to one range is of no use to most other requests.
     this.#mayWait = method === 'GET' && !isForPart;
-    this.#fields = isForPart ? visit.fields : withoutRange(visit.fields);
+    this.#fields = isForPart ? ctx.fields : withoutRange(ctx.fields);
     this.#asker = edge.newRequestId();
-    this.#bookmark = route.cache.consistency === 'session' ? sessionOf(visit) : {};
+    this.#bookmark = route.cache.consistency === 'session' ? sessionOf(ctx) : {};
     this.#mayWaitUnasked = this.#mayWait && mayWaitUnasked(this.#fields);
     this.#wait = new FlightWaiter(edge.flights, keyed.key, edge.now(), WAIT_LIMITS, this.#mayWaitUnasked);
-    this.#remote = new RemoteFetch(visit, keyed, this.#wait, () => this.#waiting());
+    this.#remote = new RemoteFetch(ctx, keyed, this.#wait, () => this.#waiting());
   }
 
   async answer(): Promise<CacheAnswer> {
-    const { edge, route } = this.#visit;
+    const { edge, route } = this.#ctx;
     const wait = this.#wait;
     const beganAt = edge.now();
     if (this.#mayWaitUnasked && !wait.hasJoined && !this.#waitsInVain(beganAt)) await this.#joinUnasked();
     for (;;) {
-      const joined = this.#mayWait ? joinFlight(this.#visit, wait, this.#keyed) : WAIT;
+      const joined = this.#mayWait ? joinFlight(this.#ctx, wait, this.#keyed) : WAIT;
       if (joined.type === 'joined') {
         wait.resign();
-        see(this.#visit, joined.confirmation);
+        see(this.#ctx, joined.confirmation);
         return joined.hit;
       }
       const cannotShare = !this.#mayWait || joined.type === 'alone' || this.#waitsInVain(beganAt);
@@ -116,14 +116,14 @@ class ShardInquiry {
       if (step?.type === 'join') continue;
       await sleep(wait.backOff());
       const mayRecall = allowsCopies(route.cache.consistency);
-      const found = mayRecall ? recall(this.#visit, this.#keyed, edge.now()) : null;
+      const found = mayRecall ? recall(this.#ctx, this.#keyed, edge.now()) : null;
       if (found !== null) return { ...found, collapsed: wait.hasJoined };
     }
   }
 
   /** Joins a request of this isolate or data center that waits for the same variant already. */
   async #joinUnasked(): Promise<void> {
-    const { edge } = this.#visit;
+    const { edge } = this.#ctx;
     const here = edge.flights.awaited(this.#keyed.key, edge.now());
     const variant = here !== null && awaitsSame(this.#waiting(), here) ? here : await this.#remote.noticed();
     if (variant === null) return;
@@ -133,8 +133,8 @@ class ShardInquiry {
 
   #waiting(): WaitingRequest {
     const { keyParts, isAlias } = this.#keyed;
-    const fallback = this.#visit.fallbackNow();
-    return { routeId: this.#visit.route.id, fields: this.#fields, keyParts, isAlias, fallback };
+    const fallback = this.#ctx.fallbackNow();
+    return { routeId: this.#ctx.route.id, fields: this.#fields, keyParts, isAlias, fallback };
   }
 
   /** Null if the answer depends on this request's own directives, or does not tell by which fields responses vary. */
@@ -145,16 +145,16 @@ class ShardInquiry {
   }
 
   #waitsInVain(beganAt: number): boolean {
-    const { uncacheable } = this.#visit.edge;
+    const { uncacheable } = this.#ctx.edge;
     const { key } = this.#keyed;
-    const isUncacheable = uncacheable.has(keyInPool(key, this.#visit.fallbackNow()));
+    const isUncacheable = uncacheable.has(keyInPool(key, this.#ctx.fallbackNow()));
     return isUncacheable || uncacheable.hasSince(keyOfDiverted(key), beganAt);
   }
 
   async #waitOrAsk(nowMs: number): Promise<Step> {
     if (!this.#remote.isKnown || !this.#wait.mayWaitRemotely(nowMs)) return this.#ask(nowMs);
     this.#wait.heartbeat(nowMs);
-    const waited = await this.#remote.wait(() => this.#wish(this.#visit.route.cache.consistency));
+    const waited = await this.#remote.wait(() => this.#wish(this.#ctx.route.cache.consistency));
     if (waited.type === 'looked-up') return this.#take(waited.lookup, waited.askedAt, null);
     if (waited.type === 'nothing') return { type: 'wait' };
     this.#wait.endFlight();
@@ -162,10 +162,10 @@ class ShardInquiry {
   }
 
   #wish(level: Consistency): LookupWish {
-    const { edge, snapshot, method, route } = this.#visit;
+    const { edge, snapshot, method, route } = this.#ctx;
     return {
       ...this.#keyed,
-      fallback: this.#visit.fallbackNow(),
+      fallback: this.#ctx.fallbackNow(),
       method,
       fields: this.#fields,
       wish: { level, bookmark: this.#bookmark },
@@ -177,12 +177,12 @@ class ShardInquiry {
   }
 
   async #ask(nowMs: number): Promise<Step> {
-    const { route } = this.#visit;
+    const { route } = this.#ctx;
     const wait = this.#wait;
     // To join a fetch before its response is stored, a request must know what a majority of the shard knows.
     const question = this.#mayWait ? wait.confirmationRequest(nowMs) : null;
     const level = question === null ? route.cache.consistency : 'linearizable';
-    const { lookup, askedAt } = await lookUpOnce(this.#visit, nowMs, this.#wish(level));
+    const { lookup, askedAt } = await lookUpOnce(this.#ctx, nowMs, this.#wish(level));
     if (lookup.type !== 'decision') {
       if (question === null) {
         if (this.#mayWait) wait.endFlight();
@@ -196,15 +196,15 @@ class ShardInquiry {
   }
 
   async #take(lookup: Lookup, askedAt: number, question: ConfirmationRequest | null): Promise<Step> {
-    const { edge, route } = this.#visit;
+    const { edge, route } = this.#ctx;
     const { consistency } = route.cache;
     const wait = this.#wait;
     const answer = interpret(lookup, this.#keyed.key);
-    see(this.#visit, lookup);
+    see(this.#ctx, lookup);
     noteContact(edge, lookup, askedAt);
     if (answer.type === 'forward' && this.#takesStale(answer, lookup)) {
       wait.endFlight();
-      giveBackLease(this.#visit, answer);
+      giveBackLease(this.#ctx, answer);
       return { type: 'answer', answer: { ...answer, lease: null, skipsOrigin: true } };
     }
     const { isFirst = false, takenBy } = lookup;
@@ -242,50 +242,50 @@ class ShardInquiry {
    * that gets the lease without having waited tries the origin itself, so a recovery is noticed at once.
    */
   #takesStale({ stale, lease }: CacheForward, { failedPool }: Lookup): boolean {
-    const visit = this.#visit;
-    const { edge, route } = visit;
+    const ctx = this.#ctx;
+    const { edge, route } = ctx;
     if (stale === null || (lease !== null && !this.#wait.hasJoined)) return false;
-    const hasFailed = failedPool === (visit.fallbackNow() ?? visit.half ?? route.pool);
+    const hasFailed = failedPool === (ctx.fallbackNow() ?? ctx.half ?? route.pool);
     const hangs = lease === null && this.#wait.hasTimedOut(edge.now());
     if (!hasFailed && !hangs) return false;
     return (
-      answerOnFailure(stale.stored, visit, { type: 'unreachable' }, edge.now(), route.cache) === 'serve-stale'
+      answerOnFailure(stale.stored, ctx, { type: 'unreachable' }, edge.now(), route.cache) === 'serve-stale'
     );
   }
 
   async #keep(lookup: Lookup, hit: CacheHit, askedAt: number): Promise<CacheAnswer> {
     const { key } = this.#keyed;
-    const whole = await withBodyInMemory(this.#visit, key, lookup, hit);
+    const whole = await withBodyInMemory(this.#ctx, key, lookup, hit);
     if (whole === null)
       return this.#afterFailure({ type: 'unavailable', detail: 'a cached body was truncated' });
-    remember(this.#visit, key, lookup, whole, askedAt);
+    remember(this.#ctx, key, lookup, whole, askedAt);
     return whole;
   }
 
   async #afterFailure(failure: ShardFailure): Promise<CacheAnswer> {
     if (failure.type === 'unavailable' && failure.isShed) return { type: 'shed' };
-    const { edge, snapshot, context } = this.#visit;
+    const { edge, snapshot, context } = this.#ctx;
     edge.snapshots.doubt();
     edge.telemetry.shardTrouble('cache-bypassed', shardOfKey(snapshot.shardMap, this.#keyed.key), context);
-    return withoutShard(this.#visit, this.#keyed);
+    return withoutShard(this.#ctx, this.#keyed);
   }
 }
 
 /** Asks the shard, unless the request's early lookup has the answer. */
 async function lookUpOnce(
-  { edge, snapshot, tally }: Visit,
+  { edge, snapshot, state }: RequestContext,
   askedAt: number,
   wish: LookupWish,
 ): Promise<EarlyAnswer> {
-  const early = tally.early && (await tally.early.take(questionOf(snapshot.shardMap, wish)));
+  const early = state.early && (await state.early.take(questionOf(snapshot.shardMap, wish)));
   return early ?? { lookup: await edge.shards.cache.lookup(snapshot.shardMap, wish), askedAt };
 }
 
 /** Adds a group's log position to the bookmark of the client's session. */
-function see(visit: Visit, { groupId, bookmark }: Confirmation): void {
-  if (visit.route.cache.consistency !== 'session') return;
-  const map = visit.edge.shards.router.newest(visit.snapshot.shardMap);
-  visit.session = bookmarkUnder(mergeBookmarks(sessionOf(visit), { [groupId]: bookmark }), map);
+function see(ctx: RequestContext, { groupId, bookmark }: Confirmation): void {
+  if (ctx.route.cache.consistency !== 'session') return;
+  const map = ctx.edge.shards.router.newest(ctx.snapshot.shardMap);
+  ctx.session = bookmarkUnder(mergeBookmarks(sessionOf(ctx), { [groupId]: bookmark }), map);
 }
 
 /** A request with cache directives asks the shard first whether there is a fetch to wait for. */
@@ -311,7 +311,7 @@ const OF_THIS_REQUEST = new Set([
 ]);
 
 /** What the client's session has seen. An unreadable bookmark counts as none. */
-export function sessionOf({ received }: Visit): Bookmark {
+export function sessionOf({ received }: RequestContext): Bookmark {
   const reading = decodeBookmark(fieldValue(received, 'roundel-bookmark') ?? '');
   return reading.type === 'bookmark' ? reading.bookmark : {};
 }

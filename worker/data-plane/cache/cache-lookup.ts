@@ -8,7 +8,7 @@ import type { Target } from '../../../core/http/url/target.ts';
 import { allowsCopies } from '../../../core/replication/client/read-level.ts';
 import { within } from '../../../runtime/waiting.ts';
 import { keyOfPosts } from '../../isolate/uncacheable-keys.ts';
-import type { Visit } from '../request/visit.ts';
+import type { RequestContext } from '../request/request-context.ts';
 import { askShard } from './ask-shard.ts';
 import type { CacheAnswer, KeyedLookup } from './cache-answer.ts';
 import { heldBytesMax } from './large-copies.ts';
@@ -19,60 +19,63 @@ import { reusePolicyOf } from './reuse-policy.ts';
 const OFF: CacheAnswer = { type: 'off' };
 
 /** Returns at once if the route does not cache, or the isolate's memory has the answer. */
-export function lookUp(visit: Visit): CacheAnswer | Promise<CacheAnswer> {
-  const { tally, route } = visit;
+export function lookUp(ctx: RequestContext): CacheAnswer | Promise<CacheAnswer> {
+  const { state, route } = ctx;
   if (!route.cache.enabled) return OFF;
-  const refused = refusalOf(visit);
-  if (refused !== null) return askCache(visit, refused);
-  const keyed = keyedLookupOf(visit);
-  const recalled = allowsCopies(route.cache.consistency) ? recall(visit, keyed, visit.startedAt, true) : null;
+  const refused = refusalOf(ctx);
+  if (refused !== null) return askCache(ctx, refused);
+  const keyed = keyedLookupOf(ctx);
+  const recalled = allowsCopies(route.cache.consistency) ? recall(ctx, keyed, ctx.startedAt, true) : null;
   if (recalled === null || recalled.chunks !== undefined)
-    return askCache(visit, withBody(visit, keyed, recalled ?? askShard(visit, keyed)));
-  tally.cache = 'hit';
+    return askCache(ctx, withBody(ctx, keyed, recalled ?? askShard(ctx, keyed)));
+  state.cache = 'hit';
   return recalled;
 }
 
-export function refusalOf(visit: Visit): CacheAnswer | null {
-  const { method, target, ownFields, isUpgrade } = visit;
-  return cannotAsk(method, target, ownFields, { hasBody: hasBody(visit), isUpgrade });
+export function refusalOf(ctx: RequestContext): CacheAnswer | null {
+  const { method, target, ownFields, isUpgrade } = ctx;
+  return cannotAsk(method, target, ownFields, { hasBody: hasBody(ctx), isUpgrade });
 }
 
-export function keyedLookupOf(visit: Visit): KeyedLookup {
-  const { edge, snapshot, ownFields, route } = visit;
+export function keyedLookupOf(ctx: RequestContext): KeyedLookup {
+  const { edge, snapshot, ownFields, route } = ctx;
   const { headers } = route.cache.key;
   // Few keys contain headers, and hardly any of those depends on the client, so the cheaper fields are enough.
-  const keyedBy = headers.length > 0 && headers.some(dependsOnClient) ? visit.fields : ownFields;
+  const keyedBy = headers.length > 0 && headers.some(dependsOnClient) ? ctx.fields : ownFields;
   const usesChunks = edge.platformCache.isThere && allowsCopies(route.cache.consistency);
   return {
-    key: visit.keyedUrl.key,
-    keyParts: visit.keyPartsBy(keyedBy),
-    isAlias: visit.keyedUrl.isAlias,
-    policy: reusePolicyOf(visit),
+    key: ctx.keyedUrl.key,
+    keyParts: ctx.keyPartsBy(keyedBy),
+    isAlias: ctx.keyedUrl.isAlias,
+    policy: reusePolicyOf(ctx),
     chunksAbove: usesChunks ? heldBytesMax(snapshot.config.l1) : undefined,
   };
 }
 
 /** If a body's chunks cannot be had, nothing has been sent yet: the shard is asked for a response with its body. */
 async function withBody(
-  visit: Visit,
+  ctx: RequestContext,
   keyed: KeyedLookup,
   asked: CacheAnswer | Promise<CacheAnswer>,
 ): Promise<CacheAnswer> {
   const answer = await asked;
   if (answer.type !== 'hit' || answer.chunks === undefined) return answer;
-  const opened = await openChunks(visit, keyed, answer, answer.chunks);
-  return opened ?? askShard(visit, { ...keyed, chunksAbove: undefined });
+  const opened = await openChunks(ctx, keyed, answer, answer.chunks);
+  return opened ?? askShard(ctx, { ...keyed, chunksAbove: undefined });
 }
 
 function dependsOnClient(name: string): boolean {
   return isPattern(name) || isOfArrival(name.toLowerCase());
 }
 
-async function askCache(visit: Visit, asked: CacheAnswer | Promise<CacheAnswer>): Promise<CacheAnswer> {
-  const { tally, method, isUpgrade } = visit;
+async function askCache(
+  ctx: RequestContext,
+  asked: CacheAnswer | Promise<CacheAnswer>,
+): Promise<CacheAnswer> {
+  const { state, method, isUpgrade } = ctx;
   const answer = await asked;
-  if (answer.type === 'bypass' && method === 'POST' && !isUpgrade) return withToken(visit, answer);
-  tally.cache = answer.type === 'bypass' || answer.type === 'forward' ? answer.forward : answer.type;
+  if (answer.type === 'bypass' && method === 'POST' && !isUpgrade) return withToken(ctx, answer);
+  state.cache = answer.type === 'bypass' || answer.type === 'forward' ? answer.forward : answer.type;
   return answer;
 }
 
@@ -84,20 +87,20 @@ const TOKEN_WAIT_MS = 250;
  * No token is requested for a while after a response that could not be stored.
  */
 async function withToken(
-  visit: Visit,
+  ctx: RequestContext,
   answer: Extract<CacheAnswer, { type: 'bypass' }>,
 ): Promise<CacheAnswer> {
-  const { edge, snapshot, fields, route } = visit;
-  visit.tally.cache = answer.forward;
-  const { key } = visit.keyedUrl;
-  const isReadHere = visit.routeFor('GET')?.id === route.id;
+  const { edge, snapshot, fields, route } = ctx;
+  ctx.state.cache = answer.forward;
+  const { key } = ctx.keyedUrl;
+  const isReadHere = ctx.routeFor('GET')?.id === route.id;
   if (answer.forward !== 'method' || !isReadHere || edge.uncacheable.has(keyOfPosts(key))) return answer;
   const asked = edge.shards.cache.lookup(snapshot.shardMap, {
     key,
     method: 'POST',
     fields: [],
-    keyParts: visit.keyPartsBy(fields),
-    policy: reusePolicyOf(visit),
+    keyParts: ctx.keyPartsBy(fields),
+    policy: reusePolicyOf(ctx),
     wish: { level: 'any', bookmark: {} },
     wantLease: true,
   });
@@ -122,6 +125,6 @@ export function cannotAsk(
 }
 
 /** An announced length of 0 means that there is no body. */
-function hasBody({ request }: Visit): boolean {
+function hasBody({ request }: RequestContext): boolean {
   return request.body !== null && request.headers.get('content-length') !== '0';
 }

@@ -22,7 +22,7 @@ import { INLINE_BODY_BYTES } from '../../shards/staging.ts';
 import type { Answered } from '../attempts/make-attempt.ts';
 import type { BodyEnd, Keeping } from '../bodies/body-source.ts';
 import { bufferStored } from '../bodies/buffer-stored.ts';
-import type { Visit } from '../request/visit.ts';
+import type { RequestContext } from '../request/request-context.ts';
 import type { CacheAnswer, CacheForward, PartEntry } from './cache-answer.ts';
 import { holdLeaseAside, holdsLease, release, reportProgress } from './lease.ts';
 import { keepFilled } from './memory-copies.ts';
@@ -62,22 +62,22 @@ interface Join extends Pick<JoinedParts, 'bytesBefore' | 'restFrom'> {
 
 /** Decides whether the response will be stored. A lease that is not needed is given back. */
 export function planFill(
-  visit: Visit,
+  ctx: RequestContext,
   cached: CacheAnswer,
   origin: Answered,
 ): { plan: FillPlan; keep: Keeping | null } {
   if (cached.type !== 'forward') return { plan: { type: 'none', reason: null }, keep: null };
-  const plan = planToFill(visit, cached, origin);
+  const plan = planToFill(ctx, cached, origin);
   const { part } = cached;
   if (part !== null && !part.rest && (plan.type === 'none' || plan.join === null)) discard(part.body);
   if (plan.type === 'none') return { plan, keep: null };
   const { key, token } = plan;
-  const keep = keepBody(visit, origin, {
-    share: (body) => shareFill(visit, plan, body),
-    onProgress: reportProgress(visit, key, token),
+  const keep = keepBody(ctx, origin, {
+    share: (body) => shareFill(ctx, plan, body),
+    onProgress: reportProgress(ctx, key, token),
     onCopyDropped(isUnshareable) {
-      if (isUnshareable) rememberUncacheable(visit, key, fallbackOf(plan.stored));
-      abandonFill(visit, { key, lease: token }, plan.superseding !== 'unaffected');
+      if (isUnshareable) rememberUncacheable(ctx, key, fallbackOf(plan.stored));
+      abandonFill(ctx, { key, lease: token }, plan.superseding !== 'unaffected');
     },
   });
   return { plan, keep };
@@ -90,7 +90,7 @@ interface Sharing extends Pick<Keeping, 'share' | 'onProgress'> {
 
 /** A body is shared even without room: it may find some, or else pass through to the requests that have joined it. */
 export function keepBody(
-  { edge, route, method, context }: Visit,
+  { edge, route, method, context }: RequestContext,
   { response }: Answered,
   sharing: Sharing,
 ): Keeping {
@@ -115,34 +115,34 @@ export function keepBody(
   };
 }
 
-function planToFill(visit: Visit, cached: CacheForward, origin: Answered): FillPlan {
-  const { request, route, fields, credentials, edge } = visit;
+function planToFill(ctx: RequestContext, cached: CacheForward, origin: Answered): FillPlan {
+  const { request, route, fields, credentials, edge } = ctx;
   const { response, requestedAt, receivedAt, asked = fields } = origin;
-  const joined = joinedWith(visit, cached.part, origin);
+  const joined = joinedWith(ctx, cached.part, origin);
   const { status, fields: responseFields } = joined?.response ?? response;
   const exchange = {
-    request: { method: request.method, fields: asked, credentials, isAlias: visit.keyedUrl.isAlias },
+    request: { method: request.method, fields: asked, credentials, isAlias: ctx.keyedUrl.isAlias },
     response: { status, fields: responseFields },
-    keyParts: visit.keyPartsIn(origin.pool),
+    keyParts: ctx.keyPartsIn(origin.pool),
     requestedAt,
     receivedAt,
   };
-  const fallback = visit.asFallback(origin.pool);
-  if (isDiverted(visit, fallback)) edge.uncacheable.remember(keyOfDiverted(cached.key));
+  const fallback = ctx.asFallback(origin.pool);
+  if (isDiverted(ctx, fallback)) edge.uncacheable.remember(keyOfDiverted(cached.key));
   const verdict = decideStorable(exchange, route.cache);
   const superseding = supersedingOf(cached, exchange, verdict, route.cache);
   const isTooLarge = response.bodyBytes !== null && response.bodyBytes > route.cache.maxObjectBytes;
   if (verdict.type === 'not-stored' || isTooLarge) {
     const isOfRequest = verdict.type === 'not-stored' && OF_THE_REQUEST.has(verdict.reason);
-    if (isTooLarge || !isOfRequest) rememberUncacheable(visit, cached.key, fallback);
-    const removal = abandonFill(visit, cached, superseding !== 'unaffected');
+    if (isTooLarge || !isOfRequest) rememberUncacheable(ctx, cached.key, fallback);
+    const removal = abandonFill(ctx, cached, superseding !== 'unaffected');
     return { type: 'none', reason: verdict.type === 'not-stored' ? verdict.reason : 'too-large', removal };
   }
   edge.uncacheable.forget(keyInPool(cached.key, fallback));
   const { stored, variant, keepMs } = verdict;
   const join = joined && cached.part && { ...joined, part: cached.part };
   const plan = planToStore(
-    visit,
+    ctx,
     cached,
     { stored, variant, keepMs, superseding },
     { cameBytes: bytesNamed(response), join, isStored: false },
@@ -150,40 +150,40 @@ function planToFill(visit: Visit, cached: CacheForward, origin: Answered): FillP
   if (plan.type === 'fill') return plan;
   // Without the lease, another request is fetching the replacement, and a purge would refuse its fill.
   const isSuperseded = superseding === 'withdrawn' || (superseding === 'replaced' && cached.lease !== null);
-  return { ...plan, removal: abandonFill(visit, cached, isSuperseded) };
+  return { ...plan, removal: abandonFill(ctx, cached, isSuperseded) };
 }
 
-function rememberUncacheable(visit: Visit, key: string, fallback: string | null): void {
-  if (holdsLease(visit)) visit.edge.uncacheable.remember(keyInPool(key, fallback));
+function rememberUncacheable(ctx: RequestContext, key: string, fallback: string | null): void {
+  if (holdsLease(ctx)) ctx.edge.uncacheable.remember(keyInPool(key, fallback));
 }
 
 /** A fallback pool that only a retry has reached answers none of the requests that wait. */
-function isDiverted(visit: Visit, fallback: string | null): boolean {
-  if (fallback === null || !holdsLease(visit) || fallback === visit.fallbackNow()) return false;
-  return visit.attempts?.some(({ kind }) => kind === 'retry') ?? false;
+function isDiverted(ctx: RequestContext, fallback: string | null): boolean {
+  if (fallback === null || !holdsLease(ctx) || fallback === ctx.fallbackNow()) return false;
+  return ctx.attempts?.some(({ kind }) => kind === 'retry') ?? false;
 }
 
 /**
  * The response to a POST that a later GET may get, as one command that purges the URL and stores it. null if there is
  * none. The whole body must have come already, since the purge must not wait for it.
  */
-export function planPostFill(visit: Visit, cached: CacheAnswer, origin: Answered): PurgingFill | null {
+export function planPostFill(ctx: RequestContext, cached: CacheAnswer, origin: Answered): PurgingFill | null {
   const change = cached.type === 'bypass' ? cached.change : undefined;
   if (change === undefined) return null;
-  const { request, route, fields, edge, forwarded: target } = visit;
+  const { request, route, fields, edge, forwarded: target } = ctx;
   const { response, requestedAt, receivedAt, first } = origin;
   const { status, fields: responseFields, bodyBytes } = response;
   const exchange = {
-    request: { method: request.method, fields, credentials: visit.credentials },
+    request: { method: request.method, fields, credentials: ctx.credentials },
     response: { status, fields: responseFields },
-    keyParts: visit.keyPartsIn(origin.pool),
+    keyParts: ctx.keyPartsIn(origin.pool),
     requestedAt,
     receivedAt,
   };
   const verdict = decidePostStorable(exchange, target, route.cache);
   const bytes = first?.chunk?.value;
   const isWhole = bytes !== undefined && bytes.byteLength === bodyBytes;
-  const read = verdict.type === 'storable' ? storedTagsOf(verdict.stored.fields, change.key, visit) : null;
+  const read = verdict.type === 'storable' ? storedTagsOf(verdict.stored.fields, change.key, ctx) : null;
   const isStored = isWhole && bytes.byteLength <= route.cache.maxObjectBytes && read?.type === 'tags';
   if (verdict.type === 'not-stored' || !isStored) {
     edge.uncacheable.remember(keyOfPosts(change.key));
@@ -204,24 +204,24 @@ export function planPostFill(visit: Visit, cached: CacheAnswer, origin: Answered
 }
 
 /** null if the response is complete by itself, or was joined already. */
-function joinedWith(visit: Visit, part: PartEntry | null, origin: Answered): JoinedParts | null {
+function joinedWith(ctx: RequestContext, part: PartEntry | null, origin: Answered): JoinedParts | null {
   if (part === null || part.rest) return null;
   const { stored, bodyBytes } = part;
-  if (fallbackOf(stored) !== visit.asFallback(origin.pool)) return null;
+  if (fallbackOf(stored) !== ctx.asFallback(origin.pool)) return null;
   const joined = joinParts(stored, bodyBytes, origin.response, origin.receivedAt);
   const length = Number(fieldValue(joined?.response.fields ?? [], 'content-length') ?? 0);
-  return length > visit.route.cache.maxObjectBytes ? null : joined;
+  return length > ctx.route.cache.maxObjectBytes ? null : joined;
 }
 
 /** Plans to store the response under its tags. Needs the lease. */
 export function planToStore(
-  visit: Visit,
+  ctx: RequestContext,
   { key, lease, reason }: CacheForward,
   stored: Pick<FillToMake, 'stored' | 'variant' | 'keepMs' | 'superseding'>,
   body: Pick<FillToMake, 'cameBytes' | 'join' | 'isStored'>,
 ): FillPlan {
   if (lease === null) return { type: 'none', reason };
-  const read = storedTagsOf(stored.stored.fields, key, visit);
+  const read = storedTagsOf(stored.stored.fields, key, ctx);
   if (read.type === 'refused') return { type: 'none', reason: read.reason };
   return { type: 'fill', key, token: lease, ...stored, tags: read.tags, ...body };
 }
@@ -237,61 +237,61 @@ const OF_THE_REQUEST: ReadonlySet<NotStoredReason> = new Set<NotStoredReason>([
 ]);
 
 /** Lets requests of this isolate that wait for the response have it, if they may. */
-export function shareFill(visit: Visit, plan: FillToMake, body: SharedBody | Uint8Array): void {
+export function shareFill(ctx: RequestContext, plan: FillToMake, body: SharedBody | Uint8Array): void {
   // A part that is still to be joined is not what the response's fields describe.
-  if (plan.join === null) localFetchOf(visit, plan)?.share({ stored: plan.stored, body }, visit.edge.now());
+  if (plan.join === null) localFetchOf(ctx, plan)?.share({ stored: plan.stored, body }, ctx.edge.now());
 }
 
 /** null if no request here can wait for it, as for a fetch without a lease. */
-function localFetchOf(visit: Visit, { key, token }: FillToMake): LocalFetch | null {
-  return holdsLease(visit) ? visit.edge.flights.held(key, fetchIdOf(token), visit.edge.now()) : null;
+function localFetchOf(ctx: RequestContext, { key, token }: FillToMake): LocalFetch | null {
+  return holdsLease(ctx) ? ctx.edge.flights.held(key, fetchIdOf(token), ctx.edge.now()) : null;
 }
 
 /** Stores a body that came whole. undefined if there is nothing to wait for. */
-export function finishFill(visit: Visit, plan: FillPlan, end: BodyEnd): Promise<void> | undefined {
+export function finishFill(ctx: RequestContext, plan: FillPlan, end: BodyEnd): Promise<void> | undefined {
   if (plan.type === 'none') return undefined;
-  const localFetch = localFetchOf(visit, plan);
-  localFetch?.heartbeat(visit.edge.now());
-  return fill(visit, plan, end).finally(() => {
+  const localFetch = localFetchOf(ctx, plan);
+  localFetch?.heartbeat(ctx.edge.now());
+  return fill(ctx, plan, end).finally(() => {
     localFetch?.end();
   });
 }
 
-async function fill(visit: Visit, plan: FillToMake, end: BodyEnd): Promise<void> {
+async function fill(ctx: RequestContext, plan: FillToMake, end: BodyEnd): Promise<void> {
   const { key, token, cameBytes, join } = plan;
   const came = end.type === 'complete' ? end.bytes : null;
   if (came !== null && (cameBytes === null || lengthOf(came) === cameBytes)) {
-    if (join === null) return write(visit, plan, came);
-    const held = await bufferStored(visit.edge, join.part.body, join.part.bodyBytes);
+    if (join === null) return write(ctx, plan, came);
+    const held = await bufferStored(ctx.edge, join.part.body, join.part.bodyBytes);
     if (held !== null && held !== 'no-memory') {
       const joined = [
         ...sliceOf(held.segments, 0, join.bytesBefore),
         ...came,
         ...sliceOf(held.segments, join.restFrom),
       ];
-      return write(visit, plan, joined).finally(held.close);
+      return write(ctx, plan, joined).finally(held.close);
     }
   }
   discard(join?.part.body);
-  if (came !== null) rememberUncacheable(visit, key, fallbackOf(plan.stored));
+  if (came !== null) rememberUncacheable(ctx, key, fallbackOf(plan.stored));
   // A body that breaks off is a failure of the origin, but the status and headers of a withdrawal have arrived.
-  await (plan.superseding === 'withdrawn' ? purgeKeys(visit, new Set([key])) : release(visit, key, token));
+  await (plan.superseding === 'withdrawn' ? purgeKeys(ctx, new Set([key])) : release(ctx, key, token));
 }
 
-async function write(visit: Visit, plan: FillToMake, body: Segments): Promise<void> {
-  const { edge, snapshot } = visit;
+async function write(ctx: RequestContext, plan: FillToMake, body: Segments): Promise<void> {
+  const { edge, snapshot } = ctx;
   const { key, variant, token, keepMs, stored, tags, isStored } = plan;
   const sentAt = edge.now();
   const meta = encodeStored({ ...stored, sentAt });
   const command = { type: 'fill', key, variant, meta, body, token, ttlMs: keepMs, tags } as const;
   // Sending the chunks can take longer than a lease lasts.
-  const letGo = lengthOf(body) > INLINE_BODY_BYTES ? holdLeaseAside(visit, { key, lease: token }) : undefined;
+  const letGo = lengthOf(body) > INLINE_BODY_BYTES ? holdLeaseAside(ctx, { key, lease: token }) : undefined;
   if (plan.superseding === 'withdrawn') {
-    await purgeKeys(visit, new Set([key]), [], { ...command, purges: true }).finally(letGo);
+    await purgeKeys(ctx, new Set([key]), [], { ...command, purges: true }).finally(letGo);
     return;
   }
   const outcome = await edge.shards.cache
     .write(snapshot.shardMap, key, edge.newRequestId(), command, isStored)
     .finally(letGo);
-  keepFilled(visit, { key, tags }, { stored, body }, outcome, sentAt);
+  keepFilled(ctx, { key, tags }, { stored, body }, outcome, sentAt);
 }

@@ -5,7 +5,7 @@ import type { Answered } from '../attempts/make-attempt.ts';
 import type { StoredBody } from '../bodies/body-source.ts';
 import { type Buffered, bufferStored } from '../bodies/buffer-stored.ts';
 import { ReadAlong } from '../bodies/send-shared.ts';
-import type { Visit } from '../request/visit.ts';
+import type { RequestContext } from '../request/request-context.ts';
 import type { CacheForward, StaleEntry } from './cache-answer.ts';
 
 /** The origin confirmed it, or failed and it may be served stale. */
@@ -32,7 +32,7 @@ type Renewal = Pick<FromStale, 'keepMs' | 'reason'>;
 
 /** Buffers the body if it is to be stored again and there is room; otherwise it streams. Null if it is incomplete. */
 export async function openStale(
-  { request, edge }: Visit,
+  { request, edge }: RequestContext,
   { body, bodyBytes }: Pick<StaleEntry, 'body' | 'bodyBytes'>,
   renewal: Renewal,
 ): Promise<(Renewal & Pick<FromStale, 'body' | 'bodyBytes' | 'buffered'>) | null> {

@@ -9,29 +9,33 @@ import { discard } from '../../../runtime/discard.ts';
 import { forgetCopies } from '../../processes/other-edges.ts';
 import type { Answered } from '../attempts/make-attempt.ts';
 import { bufferStored } from '../bodies/buffer-stored.ts';
-import { type Visit, withoutConditions } from '../request/visit.ts';
+import { type RequestContext, withoutConditions } from '../request/request-context.ts';
 import type { CacheAnswer } from './cache-answer.ts';
 import { reusePolicyOf } from './reuse-policy.ts';
 
 /** undefined if there is nothing to update. Never rejects. */
-export function updateByHead(visit: Visit, cached: CacheAnswer, origin: Answered): Promise<void> | undefined {
-  if (visit.request.method !== 'HEAD' || cached.type !== 'forward' || cached.stale === null) return undefined;
+export function updateByHead(
+  ctx: RequestContext,
+  cached: CacheAnswer,
+  origin: Answered,
+): Promise<void> | undefined {
+  if (ctx.request.method !== 'HEAD' || cached.type !== 'forward' || cached.stale === null) return undefined;
   const { stored, bodyBytes } = cached.stale;
   // An update may make all variants of the URL stale, so fallback pools have no part in it.
-  if (fallbackOf(stored) !== null || visit.asFallback(origin.pool) !== null) return undefined;
+  if (fallbackOf(stored) !== null || ctx.asFallback(origin.pool) !== null) return undefined;
   const { response, requestedAt, receivedAt } = origin;
   const { status, fields } = response;
-  const head = { status, fields, requestedAt, receivedAt, request: visit };
-  const update = judgeHead(stored, bodyBytes, head, visit.route.cache);
+  const head = { status, fields, requestedAt, receivedAt, request: ctx };
+  const update = judgeHead(stored, bodyBytes, head, ctx.route.cache);
   if (update.type === 'unrelated') return undefined;
   // A response that is stale already needs no purge.
   if (update.type === 'outdated') {
-    return stored.freshUntilAt > receivedAt ? markStale(visit, cached.key).catch(() => {}) : undefined;
+    return stored.freshUntilAt > receivedAt ? markStale(ctx, cached.key).catch(() => {}) : undefined;
   }
-  return storeAnew(visit, cached.key, stored, update).catch(() => {});
+  return storeAnew(ctx, cached.key, stored, update).catch(() => {});
 }
 
-async function markStale({ edge, snapshot }: Visit, key: string): Promise<void> {
+async function markStale({ edge, snapshot }: RequestContext, key: string): Promise<void> {
   await edge.shards.cache.write(snapshot.shardMap, key, edge.newRequestId(), {
     type: 'purge',
     selector: { type: 'url', key },
@@ -42,25 +46,25 @@ async function markStale({ edge, snapshot }: Visit, key: string): Promise<void> 
 
 /** Fills under a lease like any other fetch: a newer change of the entry is not overwritten. */
 async function storeAnew(
-  visit: Visit,
+  ctx: RequestContext,
   key: string,
   before: StoredResponse,
   { stored, variant, keepMs }: { stored: StoredResponse; variant: string; keepMs: number },
 ): Promise<void> {
-  const { edge, snapshot } = visit;
+  const { edge, snapshot } = ctx;
   const lookup = await edge.shards.cache.lookup(snapshot.shardMap, {
     key,
     method: 'GET',
-    fields: withoutConditions(visit.fields),
+    fields: withoutConditions(ctx.fields),
     keyParts: before.keyParts,
-    policy: reusePolicyOf(visit),
+    policy: reusePolicyOf(ctx),
     wish: { level: 'bounded', bookmark: {} },
     wantLease: true,
   });
   if (lookup.type !== 'decision') return;
   const { meta: found, body, bodyBytes, lease: token } = lookup;
   const isSame = found !== null && decodeStored(found).receivedAt === before.receivedAt;
-  const read = storedTagsOf(stored.fields, key, visit);
+  const read = storedTagsOf(stored.fields, key, ctx);
   if (!isSame || token === null || read.type === 'refused') {
     discard(body);
     if (token !== null) await edge.shards.cache.release(snapshot.shardMap, key, token);

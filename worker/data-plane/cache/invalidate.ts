@@ -5,7 +5,7 @@ import { groupTagsToInvalidate } from '../../../core/cache/purging/response-tags
 import { routeTableOf } from '../../../core/config/routing/route-table.ts';
 import { parseTarget } from '../../../core/http/url/target.ts';
 import type { Answered } from '../attempts/make-attempt.ts';
-import type { Visit } from '../request/visit.ts';
+import type { RequestContext } from '../request/request-context.ts';
 import type { CacheAnswer } from './cache-answer.ts';
 import { planPostFill } from './fill.ts';
 import { keysOfUrl } from './keys-of-url.ts';
@@ -13,26 +13,26 @@ import { type Invalidation, purgeKeys } from './purge-keys.ts';
 
 /** Returns at once if there is nothing to invalidate. */
 export function invalidate(
-  visit: Visit,
+  ctx: RequestContext,
   cached: CacheAnswer,
   origin: Answered,
 ): Invalidation | Promise<Invalidation> {
-  const { request, target, forwarded, route, snapshot } = visit;
+  const { request, target, forwarded, route, snapshot } = ctx;
   const { response } = origin;
   const exchange = { method: request.method, target, status: response.status, fields: response.fields };
   const urls = urlsToInvalidate(exchange);
   if (urls.length === 0) return 'nothing-to-do';
   // The origin has changed what it was asked for, and another route may cache that.
   if (forwarded !== target) urls.push(forwarded.canonicalUrl);
-  const keys = new Set(urls.flatMap((url) => cachedKeysOf(visit, url)));
+  const keys = new Set(urls.flatMap((url) => cachedKeysOf(ctx, url)));
   const groups = route.cache.cacheGroups ? groupTagsToInvalidate(exchange) : [];
   const tags = groups.length > 0 && snapshot.config.routes.some(({ cache }) => cache.enabled) ? groups : [];
   if (keys.size === 0 && tags.length === 0) return 'nothing-to-do';
-  return purgeKeys(visit, keys, tags, planPostFill(visit, cached, origin));
+  return purgeKeys(ctx, keys, tags, planPostFill(ctx, cached, origin));
 }
 
 /** Empty if no route caches the URL. Otherwise shards would get a write for each change of something that none stores. */
-function cachedKeysOf({ route, snapshot, asked }: Visit, url: string): readonly string[] {
+function cachedKeysOf({ route, snapshot, asked }: RequestContext, url: string): readonly string[] {
   const target = parseTarget(url);
   if (target.type !== 'target') return [];
   // Other clients may read the URL through a route that this one does not take.

@@ -11,7 +11,7 @@ import { fieldValue } from '../../../core/http/fields.ts';
 import { fetchIdOf } from '../../../core/replication/state/commands.ts';
 import { discard } from '../../../runtime/discard.ts';
 import { ReadAlong } from '../bodies/send-shared.ts';
-import type { Visit } from '../request/visit.ts';
+import type { RequestContext } from '../request/request-context.ts';
 import type { CacheHit, KeyedLookup } from './cache-answer.ts';
 
 export type Joined =
@@ -24,23 +24,23 @@ export type Joined =
 export const WAIT = { type: 'wait' } as const;
 const ALONE = { type: 'alone' } as const;
 
-export function joinFlight(visit: Visit, wait: FlightWaiter, keyed: KeyedLookup): Joined {
-  const shared = wait.sharedResponse(visit.edge.now());
+export function joinFlight(ctx: RequestContext, wait: FlightWaiter, keyed: KeyedLookup): Joined {
+  const shared = wait.sharedResponse(ctx.edge.now());
   if (shared === null) return WAIT;
   const { groupId, bookmark } = shared;
-  const hit = hitOfShared(visit, shared, keyed);
+  const hit = hitOfShared(ctx, shared, keyed);
   return hit.type === 'hit' ? { type: 'joined', hit, confirmation: { groupId, bookmark } } : hit;
 }
 
 /** The caller has made sure that no purge forbids the response. */
 export function hitOfShared(
-  visit: Visit,
+  ctx: RequestContext,
   { stored, body }: SharedAnswer,
   { keyParts, isAlias }: KeyedLookup,
 ): CacheHit | typeof WAIT | typeof ALONE {
-  const { edge, request, fields, route } = visit;
+  const { edge, request, fields, route } = ctx;
   const nowMs = edge.now();
-  const asked = { method: request.method, fields, keyParts, isAlias, fallback: visit.fallbackNow() };
+  const asked = { method: request.method, fields, keyParts, isAlias, fallback: ctx.fallbackNow() };
   const { decision } = decideReuse(asked, [stored], nowMs, route.cache);
   if (decision.type !== 'hit') {
     return decision.reason === 'vary-miss' ? WAIT : ALONE;
@@ -63,19 +63,19 @@ const NEAR_BYTES = 1_048_576;
  * the response would not answer. Then the origin is asked for the range.
  */
 export async function partOfFlight(
-  visit: Visit,
+  ctx: RequestContext,
   { key, keyParts, isAlias, policy }: KeyedLookup,
 ): Promise<{ readonly hit: CacheHit; readonly confirmation: Confirmation } | null> {
-  const { edge, snapshot, fields, method, route, context } = visit;
+  const { edge, snapshot, fields, method, route, context } = ctx;
   const localFetch = edge.flights.heldHere(key, edge.now());
-  if (localFetch === null || localFetch.answer === null || !isNear(visit, localFetch.answer)) return null;
+  if (localFetch === null || localFetch.answer === null || !isNear(ctx, localFetch.answer)) return null;
   // As for all that join a fetch, a majority must confirm that no purge came between.
   const lookup = await edge.shards.cache.lookup(snapshot.shardMap, {
     key,
     method,
     fields: withoutRange(fields),
     keyParts,
-    fallback: visit.fallbackNow(),
+    fallback: ctx.fallbackNow(),
     policy,
     wish: { level: 'linearizable', bookmark: {} },
     wantLease: true,
@@ -90,7 +90,7 @@ export async function partOfFlight(
   const isConfirmed = lookup.takenBy && fetchIdOf(lookup.takenBy) === localFetch.fetchId;
   if (!isConfirmed || answer === null || !localFetch.isAlive(nowMs)) return null;
   const { stored, body } = answer;
-  const asked = { method, fields, keyParts, isAlias, fallback: visit.fallbackNow() };
+  const asked = { method, fields, keyParts, isAlias, fallback: ctx.fallbackNow() };
   const { decision } = decideReuse(asked, [stored], nowMs, route.cache);
   if (decision.type !== 'hit' || decision.refresh) return null;
   const { ttlSeconds } = decision;
@@ -105,7 +105,7 @@ export async function partOfFlight(
 }
 
 /** True for one range whose beginning has come or will come soon. */
-function isNear({ fields }: Visit, { body }: SharedAnswer): boolean {
+function isNear({ fields }: RequestContext, { body }: SharedAnswer): boolean {
   if (body instanceof Uint8Array) return true;
   if (body.lengthBytes === null) return false;
   const asked = requestedRanges(fieldValue(fields, 'range') ?? '', body.lengthBytes);

@@ -4,7 +4,7 @@ import { holdMemory } from '../../../runtime/hold-memory.ts';
 import type { Lookup } from '../../shards/cache-client.ts';
 import { INLINE_BODY_BYTES } from '../../shards/staging.ts';
 import { BodySource } from '../bodies/body-source.ts';
-import type { Visit } from '../request/visit.ts';
+import type { RequestContext } from '../request/request-context.ts';
 import type { CacheHit, KeyedLookup } from './cache-answer.ts';
 
 const BODY_BYTES_MAX = 2 * 1024 * 1024;
@@ -18,7 +18,11 @@ export function heldBytesMax({ bytesMax }: { readonly bytesMax: number }): numbe
 }
 
 /** Whether this request can be answered with a copy's body. If not, the shard sends it. */
-export function maySend({ edge }: Visit, { chunksAbove }: KeyedLookup, body: HeldResponse['body']): boolean {
+export function maySend(
+  { edge }: RequestContext,
+  { chunksAbove }: KeyedLookup,
+  body: HeldResponse['body'],
+): boolean {
   if (!(body instanceof Uint8Array)) return chunksAbove !== undefined;
   return body.byteLength <= INLINE_BODY_BYTES || edge.loans.mayLend(body);
 }
@@ -43,7 +47,7 @@ export function hitOfCopy(
 
 /** The hit with its body in memory, or as it is if that is not worth it. Null: the shard's stream broke off. */
 export async function withBodyInMemory(
-  { edge, snapshot }: Visit,
+  { edge, snapshot }: RequestContext,
   key: string,
   { isOnlyChoice, ageMs, copy }: Lookup,
   hit: CacheHit,

@@ -10,14 +10,14 @@ import { fetchIdOf } from '../../../core/replication/state/commands.ts';
 import type { RuntimePool } from '../../isolate/runtime-pool.ts';
 import { fetchOrigin, type OriginOutcome } from '../attempts/fetch-origin.ts';
 import { fallbackInUse } from '../pools/choose-pool.ts';
-import type { Visit } from '../request/visit.ts';
+import type { RequestContext } from '../request/request-context.ts';
 import { type CacheForward, discardBodies, type Miss } from './cache-answer.ts';
 
 /** Well below the life of a lease (core/replication/state/limits). */
 const RENEW_EVERY_MS = 1_500;
 
 /** False for a request for a part: it has a token, but no other request waits for it. */
-export function holdsLease({ request: { method }, fields }: Visit): boolean {
+export function holdsLease({ request: { method }, fields }: RequestContext): boolean {
   return method === 'GET' && !asksForPart({ method, fields });
 }
 
@@ -27,20 +27,20 @@ interface Leased {
 }
 
 /** Renews the lease, and keeps the request alive, until the returned function is called. */
-export function holdLease(visit: Visit, cached: Miss): () => void {
-  if (cached.type === 'bypass' && cached.leads) return holdBypassFetch(visit, cached.leads);
-  if (cached.type !== 'forward' || cached.lease === null || !holdsLease(visit)) return () => {};
+export function holdLease(ctx: RequestContext, cached: Miss): () => void {
+  if (cached.type === 'bypass' && cached.leads) return holdBypassFetch(ctx, cached.leads);
+  if (cached.type !== 'forward' || cached.lease === null || !holdsLease(ctx)) return () => {};
   const { key, lease } = cached;
-  const { edge } = visit;
+  const { edge } = ctx;
   const localFetch = new LocalFetch(fetchIdOf(lease), edge.now());
   edge.flights.hold(key, localFetch, edge.now());
-  const fallback = visit.fallbackNow();
-  const letGo = keepLease(visit, key, lease, () => {
+  const fallback = ctx.fallbackNow();
+  const letGo = keepLease(ctx, key, lease, () => {
     localFetch.heartbeat(edge.now());
-    if (fallback === null || fallback === latestFallback(visit)) return;
+    if (fallback === null || fallback === latestFallback(ctx)) return;
     // The outage is over, so this fetch can answer no other request. The next one gets the lease.
     localFetch.end();
-    giveBackLease(visit, cached);
+    giveBackLease(ctx, cached);
   });
   return () => {
     // If the response was shared, `finishFill` ends this after storing it.
@@ -50,35 +50,35 @@ export function holdLease(visit: Visit, cached: Miss): () => void {
 }
 
 /** A request keeps the snapshot that it began with, so `fallbackNow` never sees a backend's verdict change. */
-function latestFallback(visit: Visit): string | null {
-  const { edge, route, half, target, received, clientIp, request } = visit;
-  const snapshot = edge.snapshots.peek() ?? visit.snapshot;
+function latestFallback(ctx: RequestContext): string | null {
+  const { edge, route, half, target, received, clientIp, request } = ctx;
+  const snapshot = edge.snapshots.peek() ?? ctx.snapshot;
   const asking = { snapshot, target, received, clientIp, request };
   return fallbackInUse(edge, asking, half ?? route.pool ?? '', edge.now());
 }
 
 /** Holds the lease of a background fetch, which other requests do not wait for. */
-export function holdLeaseAside(visit: Visit, { key, lease }: Leased): () => void {
-  return lease === null || !holdsLease(visit) ? () => {} : keepLease(visit, key, lease, () => {});
+export function holdLeaseAside(ctx: RequestContext, { key, lease }: Leased): () => void {
+  return lease === null || !holdsLease(ctx) ? () => {} : keepLease(ctx, key, lease, () => {});
 }
 
-function holdBypassFetch(visit: Visit, running: BypassFetch): () => void {
-  const { edge } = visit;
-  const letGo = keepAlive(visit, () => running.heartbeat(edge.now()));
+function holdBypassFetch(ctx: RequestContext, running: BypassFetch): () => void {
+  const { edge } = ctx;
+  const letGo = keepAlive(ctx, () => running.heartbeat(edge.now()));
   return () => {
     if (running.answer === null) edge.bypassFetches.end(running, null);
     letGo();
   };
 }
 
-function keepLease(visit: Visit, key: string, lease: FillToken, heartbeat: () => void): () => void {
-  return keepAlive(visit, () => {
+function keepLease(ctx: RequestContext, key: string, lease: FillToken, heartbeat: () => void): () => void {
+  return keepAlive(ctx, () => {
     heartbeat();
-    visit.context.waitUntil(visit.edge.shards.cache.renew(visit.snapshot.shardMap, key, lease));
+    ctx.context.waitUntil(ctx.edge.shards.cache.renew(ctx.snapshot.shardMap, key, lease));
   });
 }
 
-function keepAlive({ context }: Visit, heartbeat: () => void): () => void {
+function keepAlive({ context }: RequestContext, heartbeat: () => void): () => void {
   let timer: ReturnType<typeof setTimeout>;
   let letGo = (): void => {};
   context.waitUntil(
@@ -100,9 +100,9 @@ function keepAlive({ context }: Visit, heartbeat: () => void): () => void {
 }
 
 /** Call for each piece of the body: a lease expires if nothing comes. */
-export function reportProgress(visit: Visit, key: string, token: FillToken): () => void {
-  if (!holdsLease(visit)) return () => {};
-  const { edge, snapshot, context } = visit;
+export function reportProgress(ctx: RequestContext, key: string, token: FillToken): () => void {
+  if (!holdsLease(ctx)) return () => {};
+  const { edge, snapshot, context } = ctx;
   let toldAt = edge.now();
   return () => {
     const nowMs = edge.now();
@@ -113,30 +113,29 @@ export function reportProgress(visit: Visit, key: string, token: FillToken): () 
 }
 
 /** `failedPool`: the pool that has failed the fetch. The requests that wait for it then get the stale response. */
-export function giveBackLease(visit: Visit, { key, lease }: Leased, failedPool?: string): void {
-  if (lease !== null) visit.context.waitUntil(release(visit, key, lease, failedPool));
+export function giveBackLease(ctx: RequestContext, { key, lease }: Leased, failedPool?: string): void {
+  if (lease !== null) ctx.context.waitUntil(release(ctx, key, lease, failedPool));
 }
 
 export async function release(
-  visit: Visit,
+  ctx: RequestContext,
   key: string,
   token: FillToken,
   failedPool?: string,
 ): Promise<void> {
-  if (holdsLease(visit))
-    await visit.edge.shards.cache.release(visit.snapshot.shardMap, key, token, failedPool);
+  if (holdsLease(ctx)) await ctx.edge.shards.cache.release(ctx.snapshot.shardMap, key, token, failedPool);
 }
 
 /** Fetches. If that fails, gives the lease back, and lets go of the stored bodies. */
 export async function fetchUnderLease(
-  visit: Visit,
+  ctx: RequestContext,
   cached: CacheForward,
   pool: RuntimePool,
   fields: Fields,
 ): Promise<OriginOutcome> {
-  const outcome = await fetchOrigin(visit, pool, fields);
+  const outcome = await fetchOrigin(ctx, pool, fields);
   if (outcome.type === 'failed') {
-    giveBackLease(visit, cached);
+    giveBackLease(ctx, cached);
     discardBodies(cached);
   }
   return outcome;

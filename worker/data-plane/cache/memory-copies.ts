@@ -17,7 +17,7 @@ import { groupOfKey } from '../../shards/group-of-key.ts';
 import type { WriteOutcome } from '../../shards/send-command.ts';
 import type { ShardFailure } from '../../shards/shard-call.ts';
 import { INLINE_BODY_BYTES } from '../../shards/staging.ts';
-import type { Visit } from '../request/visit.ts';
+import type { RequestContext } from '../request/request-context.ts';
 import type { CacheHit, KeyedLookup } from './cache-answer.ts';
 import { hitOfCopy, maySend } from './large-copies.ts';
 import { leaveCopy } from './platform-copies.ts';
@@ -43,9 +43,14 @@ export function noteContact(edge: Edge, lookup: Lookup, askedAt: number): void {
 }
 
 /** Counts a hit on a copy, and renews the copies of its group in the background if that is due. */
-function renewIfDue(visit: Visit, keyed: KeyedLookup, groupId: string | undefined, nowMs: number): void {
-  if (groupId !== undefined && visit.edge.renewalPace.isDueAtHit(groupId, nowMs)) {
-    visit.context.waitUntil(renew(visit, keyed, groupId));
+function renewIfDue(
+  ctx: RequestContext,
+  keyed: KeyedLookup,
+  groupId: string | undefined,
+  nowMs: number,
+): void {
+  if (groupId !== undefined && ctx.edge.renewalPace.isDueAtHit(groupId, nowMs)) {
+    ctx.context.waitUntil(renew(ctx, keyed, groupId));
   }
 }
 
@@ -54,7 +59,7 @@ function renewIfDue(visit: Visit, keyed: KeyedLookup, groupId: string | undefine
  * no heartbeat and answers bounded reads from an ever older state, so its primary must confirm.
  */
 async function renew(
-  { edge, snapshot }: Visit,
+  { edge, snapshot }: RequestContext,
   { key, policy }: KeyedLookup,
   groupId: string,
 ): Promise<void> {
@@ -85,7 +90,7 @@ async function renew(
  * no lookup. A large body must first prove popular (large-copies.ts).
  */
 export function keepFilled(
-  { edge, snapshot, route }: Visit,
+  { edge, snapshot, route }: RequestContext,
   row: { readonly key: string; readonly tags: readonly string[] },
   { stored, body }: { readonly stored: StoredResponse; readonly body: Segments },
   outcome: WriteOutcome | ShardFailure,
@@ -109,34 +114,45 @@ export function keepFilled(
  * Looks in the isolate's memory. null if the shard must be asked. `mayBeStale`: the request has not asked it yet, and
  * will unless another one does.
  */
-export function recall(visit: Visit, keyed: KeyedLookup, nowMs: number, mayBeStale = false): CacheHit | null {
+export function recall(
+  ctx: RequestContext,
+  keyed: KeyedLookup,
+  nowMs: number,
+  mayBeStale = false,
+): CacheHit | null {
   const { key, keyParts, isAlias, policy } = keyed;
-  const { edge, snapshot, method } = visit;
+  const { edge, snapshot, method } = ctx;
   const asking: AskingRequest = {
     method,
-    fields: () => visit.fields,
-    ownFields: visit.ownFields,
+    fields: () => ctx.fields,
+    ownFields: ctx.ownFields,
     keyParts,
     isAlias,
   };
   const memory = edge.memory(snapshot.config.l1.bytesMax);
   let found = memory.find(key, asking, nowMs, policy);
   // A hit of the route's own pool does not pay for a look at the backends.
-  const fallback = found === null ? visit.fallbackNow() : null;
+  const fallback = found === null ? ctx.fallbackNow() : null;
   if (fallback !== null) found = memory.find(key, { ...asking, fallback }, nowMs, policy);
   else if (found === null && mayBeStale) found = memory.findStale(key, asking, nowMs, policy);
   if (found === null) return null;
   const { held, ttlSeconds } = found;
   // Bytes that cannot last were fetched while there was no shard to send them.
   const isOnlyHere = held.lasting === undefined && held.body instanceof Uint8Array;
-  if (!isOnlyHere && !maySend(visit, keyed, held.body)) return null;
-  renewIfDue(visit, keyed, held.lasting?.groupId, nowMs);
+  if (!isOnlyHere && !maySend(ctx, keyed, held.body)) return null;
+  renewIfDue(ctx, keyed, held.lasting?.groupId, nowMs);
   return hitOfCopy(held, ttlSeconds);
 }
 
 /** Keeps a complete response that is the only variant, for as long as the staleness bound allows. */
-export function remember(visit: Visit, key: string, lookup: Lookup, hit: CacheHit, askedAt: number): void {
-  const { edge, snapshot } = visit;
+export function remember(
+  ctx: RequestContext,
+  key: string,
+  lookup: Lookup,
+  hit: CacheHit,
+  askedAt: number,
+): void {
+  const { edge, snapshot } = ctx;
   const { stored, body: bytes, bodyBytes, chunks } = hit;
   const body = bytes instanceof Uint8Array && bytes.byteLength === bodyBytes ? bytes : chunks;
   const { ageMs, boundMs, isOnlyChoice } = lookup;
@@ -155,5 +171,5 @@ export function remember(visit: Visit, key: string, lookup: Lookup, hit: CacheHi
   const memory = edge.memory(snapshot.config.l1.bytesMax);
   memory.keep(key, held, edge.now());
   if (hit.ttlSeconds >= 0) memory.refreshEnded(key);
-  leaveCopy(visit, key, lookup, { stored, body });
+  leaveCopy(ctx, key, lookup, { stored, body });
 }

@@ -7,7 +7,7 @@ import { rangeBytes } from '../../../core/http/caching/ranges.ts';
 import { CHUNK_BYTES } from '../../../core/replication/state/sizes.ts';
 import { holdMemory } from '../../../runtime/hold-memory.ts';
 import { WRITE_BYTES_MAX } from '../bodies/download.ts';
-import type { Visit } from '../request/visit.ts';
+import type { RequestContext } from '../request/request-context.ts';
 import type { CacheHit, KeyedLookup } from './cache-answer.ts';
 import { type ChunkSources, type ChunksEnd, readChunks } from './read-chunks.ts';
 
@@ -16,19 +16,19 @@ const failedAt = new WeakMap<ChunkedBody, number>();
 
 /** Null if there is no room, or if the first chunk cannot be had, or lately another one. */
 export async function openChunks(
-  visit: Visit,
+  ctx: RequestContext,
   keyed: KeyedLookup,
   hit: CacheHit,
   chunks: ChunkedBody,
 ): Promise<CacheHit | null> {
-  const { edge, snapshot, context, method, ownFields: fields } = visit;
+  const { edge, snapshot, context, method, ownFields: fields } = ctx;
   const needed = answerFromStored(hit.stored, { method, fields }, chunks.bytes, edge.now()).body;
   if (needed.type === 'none') return hit;
   if (edge.now() - (failedAt.get(chunks) ?? 0) < snapshot.config.staleness.boundMs) return null;
   const memory = edge.loans.reserveForChunks(CHUNK_BYTES);
   if (memory === null) return null;
   const span = needed.type === 'range' ? needed.range : { first: 0, last: chunks.bytes - 1 };
-  const pieces = readChunks(chunks, span, chunkSourcesOf(visit, keyed, chunks));
+  const pieces = readChunks(chunks, span, chunkSourcesOf(ctx, keyed, chunks));
   const next = async (): Promise<Piece> => {
     const { value } = await pieces.next();
     if (value === 'gone') failedAt.set(chunks, edge.now());
@@ -67,16 +67,16 @@ async function send(
 }
 
 function chunkSourcesOf(
-  visit: Visit,
+  ctx: RequestContext,
   { key, keyParts, policy }: KeyedLookup,
   body: ChunkedBody,
 ): ChunkSources {
-  const { edge, snapshot, context } = visit;
+  const { edge, snapshot, context } = ctx;
   return {
     find: (hash) => edge.platformCache.findChunk(key, hash),
     keep: (hash, bytes) => context.waitUntil(edge.platformCache.keepChunk(key, hash, bytes)),
     async fromShard(span) {
-      const asked = { key, keyParts, policy, fields: visit.forCache().fields, fallback: visit.fallbackNow() };
+      const asked = { key, keyParts, policy, fields: ctx.forCache().fields, fallback: ctx.fallbackNow() };
       const sent = await edge.shards.cache.chunks(snapshot.shardMap, asked, { body, span });
       if (!(sent?.body instanceof ReadableStream)) return null;
       return { body: sent.body, span: sent.span ?? { first: 0, last: sent.bodyBytes - 1 } };

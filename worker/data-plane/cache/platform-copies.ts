@@ -9,14 +9,14 @@ import type { Edge } from '../../isolate/edge.ts';
 import type { PlatformCopy } from '../../isolate/platform-cache.ts';
 import type { Lookup } from '../../shards/cache-client.ts';
 import { groupOfKey } from '../../shards/group-of-key.ts';
-import type { Visit } from '../request/visit.ts';
+import type { RequestContext } from '../request/request-context.ts';
 import type { CacheHit, KeyedLookup } from './cache-answer.ts';
 import { heldBytesMax, hitOfCopy, maySend } from './large-copies.ts';
 
 /** For bounded reads. null: the shard must be asked. */
-export async function takeCopy(visit: Visit, keyed: KeyedLookup): Promise<CacheHit | null> {
+export async function takeCopy(ctx: RequestContext, keyed: KeyedLookup): Promise<CacheHit | null> {
   const { key, keyParts, isAlias, policy } = keyed;
-  const { edge, snapshot, request, fields } = visit;
+  const { edge, snapshot, request, fields } = ctx;
   const askedAt = edge.now();
   const { groupId } = groupOfKey(snapshot.shardMap, key);
   // Without a recent contact no copy could be used, so none is looked for.
@@ -27,9 +27,9 @@ export async function takeCopy(visit: Visit, keyed: KeyedLookup): Promise<CacheH
   if (copy === null || copy.groupId !== groupId) return null;
   const { stored, body, ...source } = copy;
   const usableUntil = edge.renewals.sharedUntil(source, edge.shards.cache.lastPurgeIn(groupId));
-  if (nowMs >= usableUntil || !maySend(visit, keyed, body)) return null;
+  if (nowMs >= usableUntil || !maySend(ctx, keyed, body)) return null;
   const { decision } = decideReuse(
-    { method: request.method, fields, keyParts, isAlias, fallback: visit.fallbackNow() },
+    { method: request.method, fields, keyParts, isAlias, fallback: ctx.fallbackNow() },
     [stored],
     nowMs,
     policy,
@@ -55,7 +55,7 @@ function lastingOf({ renewals }: Edge, source: SharedSource, endsAt: number): La
 
 /** Leaves a copy of what a bounded read of the shard returned. */
 export function leaveCopy(
-  { edge, context }: Visit,
+  { edge, context }: RequestContext,
   key: string,
   { groupId, bookmark, copy }: Lookup,
   { stored, body }: Pick<PlatformCopy, 'stored' | 'body'>,

@@ -9,7 +9,7 @@ import { forgetCopies, type PurgedHere } from '../../processes/other-edges.ts';
 import type { WriteOutcome } from '../../shards/send-command.ts';
 import type { ShardFailure } from '../../shards/shard-call.ts';
 import type { UnstagedCommand } from '../../shards/staging.ts';
-import type { Visit } from '../request/visit.ts';
+import type { RequestContext } from '../request/request-context.ts';
 
 const PURGE_WAIT_MS = 3_000;
 const REPEAT_PAUSE_MS = 1_000;
@@ -28,12 +28,12 @@ export type PurgingFill = Extract<UnstagedCommand, { type: 'fill' }>;
 
 /** `fill` replaces the purge of its key. Never rejects. */
 export async function purgeKeys(
-  visit: Visit,
+  ctx: RequestContext,
   keys: ReadonlySet<string>,
   tags: readonly string[] = [],
   fill: PurgingFill | null = null,
 ): Promise<Invalidation> {
-  const { request, target, edge, snapshot } = visit;
+  const { request, target, edge, snapshot } = ctx;
   const unconfirmed = new Set(keys);
   let isStored = false;
   const purges = [...keys].map(async (key) => {
@@ -42,7 +42,7 @@ export async function purgeKeys(
     const outcome = await edge.shards.cache.write(snapshot.shardMap, key, edge.newRequestId(), command);
     if (outcome.type === 'result' && outcome.result.type === 'filled') isStored = true;
     if (outcome.type === 'result') unconfirmed.delete(key);
-    await forgetCopies(edge, { keys: [key], ...positionOf(visit, outcome) });
+    await forgetCopies(edge, { keys: [key], ...positionOf(ctx, outcome) });
     return outcome.type === 'result';
   });
   // Tagged responses may be in every shard, so the coordinator purges them.
@@ -51,7 +51,7 @@ export async function purgeKeys(
   const confirmed = await within(Promise.all(purges), PURGE_WAIT_MS);
   if (confirmed?.every((isDone) => isDone)) return isStored ? 'done-and-stored' : 'done';
   edge.invalidations.add(unconfirmed, tags);
-  repeatInvalidations(visit);
+  repeatInvalidations(ctx);
   // Without a shard, isolates reuse their own fetches, and the client reads here next.
   await forgetCopies(edge, { keys: [...keys], marks: marksOfScopes({ tags }), seen: [] });
   edge.telemetry.event(
@@ -61,13 +61,13 @@ export async function purgeKeys(
       subject: target.canonicalUrl,
       detail: { method: request.method },
     },
-    visit.context,
+    ctx.context,
   );
   return 'not-confirmed';
 }
 
 /** Sends what is pending in the background, unless another request does. */
-export function repeatInvalidations({ edge, context }: Visit): void {
+export function repeatInvalidations({ edge, context }: RequestContext): void {
   if (edge.invalidations.needsSender(edge.now())) context.waitUntil(sendPending(edge));
 }
 
@@ -102,7 +102,7 @@ async function purgeBatch(edge: Edge, batch: InvalidationBatch): Promise<boolean
 }
 
 function positionOf(
-  { edge, snapshot }: Visit,
+  { edge, snapshot }: RequestContext,
   outcome: WriteOutcome | ShardFailure,
 ): Omit<PurgedHere, 'keys'> {
   const { ownersSince } = edge.shards.router.newest(snapshot.shardMap);

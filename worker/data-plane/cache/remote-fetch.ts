@@ -18,7 +18,7 @@ import { discard } from '../../../runtime/discard.ts';
 import { sleep, within } from '../../../runtime/waiting.ts';
 import type { HeldLookup, Lookup, LookupWish } from '../../shards/cache-client.ts';
 import { groupOfKey } from '../../shards/group-of-key.ts';
-import type { Visit } from '../request/visit.ts';
+import type { RequestContext } from '../request/request-context.ts';
 import type { CacheHit, KeyedLookup } from './cache-answer.ts';
 import { takeCopy } from './platform-copies.ts';
 
@@ -37,7 +37,7 @@ export type Waited =
 const NOTHING = { type: 'nothing' } as const;
 
 export class RemoteFetch {
-  readonly #visit: Visit;
+  readonly #ctx: RequestContext;
   readonly #keyed: KeyedLookup;
   readonly #wait: FlightWaiter;
   readonly #request: () => WaitingRequest;
@@ -49,8 +49,8 @@ export class RemoteFetch {
   /** After a hold that failed the request polls, which finds its way round a failed member. */
   #mayHold = true;
 
-  constructor(visit: Visit, keyed: KeyedLookup, wait: FlightWaiter, request: () => WaitingRequest) {
-    this.#visit = visit;
+  constructor(ctx: RequestContext, keyed: KeyedLookup, wait: FlightWaiter, request: () => WaitingRequest) {
+    this.#ctx = ctx;
     this.#keyed = keyed;
     this.#wait = wait;
     this.#request = request;
@@ -70,7 +70,7 @@ export class RemoteFetch {
 
   /** What another isolate of the data center waits for, if this request needs the same and could use its copy. */
   async noticed(): Promise<AwaitedVariant | null> {
-    const { edge, snapshot } = this.#visit;
+    const { edge, snapshot } = this.#ctx;
     const { key } = this.#keyed;
     this.#notice = 'none';
     if (!this.#sharesCopies() || noticePauseMs(this.#looks) === null) return null;
@@ -100,12 +100,12 @@ export class RemoteFetch {
     const pauseMs = noticePauseMs(this.#looks++) ?? 0;
     await this.#withHeartbeat(sleep(pauseMs).then(() => true));
     if ((await this.noticed()) !== null) return NOTHING;
-    const hit = await takeCopy(this.#visit, this.#keyed);
+    const hit = await takeCopy(this.#ctx, this.#keyed);
     return hit === null ? NOTHING : { type: 'copied', hit };
   }
 
   async #waitAtShard(wish: LookupWish, token: FillToken): Promise<Waited> {
-    const { edge, snapshot, context } = this.#visit;
+    const { edge, snapshot, context } = this.#ctx;
     const askedAt = edge.now();
     const holding = edge.shards.cache.awaitFill(snapshot.shardMap, wish, token);
     if (this.#variant !== null && this.#sharesCopies()) {
@@ -122,7 +122,7 @@ export class RemoteFetch {
   }
 
   async #showNotice(variant: AwaitedVariant, holding: Promise<HeldLookup>): Promise<void> {
-    const { platformCache } = this.#visit.edge;
+    const { platformCache } = this.#ctx.edge;
     const { key } = this.#keyed;
     await platformCache.leaveNotice(key, 'awaited', JSON.stringify(variant), NOTICE_SECONDS);
     // The next hold renews it.
@@ -135,14 +135,14 @@ export class RemoteFetch {
   async #withHeartbeat<T>(work: Promise<T>): Promise<T | null> {
     for (;;) {
       const result = await within(work, HEARTBEAT_MS);
-      const nowMs = this.#visit.edge.now();
+      const nowMs = this.#ctx.edge.now();
       if (result !== null || !this.#wait.mayWaitRemotely(nowMs)) return result;
       this.#wait.heartbeat(nowMs);
     }
   }
 
   #sharesCopies(): boolean {
-    const { edge, route } = this.#visit;
+    const { edge, route } = this.#ctx;
     return edge.platformCache.isThere && allowsCopies(route.cache.consistency);
   }
 }

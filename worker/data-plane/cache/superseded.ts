@@ -6,7 +6,7 @@ import {
   type Superseding,
   withdrawsSibling,
 } from '../../../core/cache/storing/supersede.ts';
-import type { Visit } from '../request/visit.ts';
+import type { RequestContext } from '../request/request-context.ts';
 import type { CacheForward } from './cache-answer.ts';
 import { giveBackLease } from './lease.ts';
 import { purgeKeys } from './purge-keys.ts';
@@ -29,12 +29,12 @@ export function supersedingOf(
  * first, a waiting request would revalidate the same response again.
  */
 export function abandonFill(
-  visit: Visit,
+  ctx: RequestContext,
   leased: Pick<CacheForward, 'key' | 'lease'>,
   isSuperseded: boolean,
 ): Promise<unknown> | undefined {
-  if (!isSuperseded) return void giveBackLease(visit, leased);
-  const removal = purgeKeys(visit, new Set([leased.key]));
-  visit.context.waitUntil(removal);
+  if (!isSuperseded) return void giveBackLease(ctx, leased);
+  const removal = purgeKeys(ctx, new Set([leased.key]));
+  ctx.context.waitUntil(removal);
   return removal;
 }

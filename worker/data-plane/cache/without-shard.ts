@@ -20,7 +20,7 @@ import { BOUND_MS } from '../../../core/replication/state/limits.ts';
 import { sleep } from '../../../runtime/waiting.ts';
 import type { Answered } from '../attempts/make-attempt.ts';
 import type { BodyEnd, Keeping } from '../bodies/body-source.ts';
-import type { Visit } from '../request/visit.ts';
+import type { RequestContext } from '../request/request-context.ts';
 import type { CacheAnswer, KeyedLookup, Miss } from './cache-answer.ts';
 import { keepBody } from './fill.ts';
 import { hitOfShared } from './join-flight.ts';
@@ -31,14 +31,14 @@ const BYPASS = { type: 'bypass', forward: 'bypass', reason: 'shard-unavailable' 
 /** Requests with these headers, or with credentials, fetch apart from plain ones: their responses often cannot be shared. */
 const SPECIAL = new Set(['cookie', 'cache-control', 'range']);
 
-export async function withoutShard(visit: Visit, keyed: KeyedLookup): Promise<CacheAnswer> {
-  const { edge, route, method, fields } = visit;
+export async function withoutShard(ctx: RequestContext, keyed: KeyedLookup): Promise<CacheAnswer> {
+  const { edge, route, method, fields } = ctx;
   const { bypassFetches, uncacheable } = edge;
-  const isForPart = asksForPart(visit);
-  const ofKind = waiterOf(visit);
-  const ofWhole = { ...ofKind, id: idOf(visit, 'GET', withoutRange(fields)) };
+  const isForPart = asksForPart(ctx);
+  const ofKind = waiterOf(ctx);
+  const ofWhole = { ...ofKind, id: idOf(ctx, 'GET', withoutRange(fields)) };
   const ofRange = { ...ofKind, id: JSON.stringify([ofKind.id, fieldValue(fields, 'range')]) };
-  const ownKeyed = { ...keyed, keyParts: keyPartsOf(visit) };
+  const ownKeyed = { ...keyed, keyParts: keyPartsOf(ctx) };
   const givesUpAt = edge.now() + WAIT_LIMITS.waitMs;
   let running = null as BypassFetch | null;
   for (let pauseMs = WAIT_LIMITS.pauseMinMs; ; pauseMs = Math.min(2 * pauseMs, WAIT_LIMITS.pauseMaxMs)) {
@@ -46,12 +46,12 @@ export async function withoutShard(visit: Visit, keyed: KeyedLookup): Promise<Ca
     const shared = running?.answerFor(ofKind, nowMs);
     // A range needs the length.
     if (shared && !(isForPart && 'lengthBytes' in shared.body && shared.body.lengthBytes === null)) {
-      const hit = hitOfShared(visit, shared, running?.leader.id === ofWhole.id ? keyed : ownKeyed);
+      const hit = hitOfShared(ctx, shared, running?.leader.id === ofWhole.id ? keyed : ownKeyed);
       if (hit.type === 'hit') return hit;
       if (hit.type === 'alone' && shared.stored.part === null) return BYPASS;
     }
     if (allowsCopies(route.cache.consistency)) {
-      const copy = recall(visit, keyed, nowMs) ?? (method === 'HEAD' ? recall(visit, ownKeyed, nowMs) : null);
+      const copy = recall(ctx, keyed, nowMs) ?? (method === 'HEAD' ? recall(ctx, ownKeyed, nowMs) : null);
       if (copy !== null) return copy;
     }
     if (nowMs >= givesUpAt) return BYPASS;
@@ -67,48 +67,48 @@ export async function withoutShard(visit: Visit, keyed: KeyedLookup): Promise<Ca
 }
 
 /** For a fetch without a client. Null if another one is running. */
-export function leadFetch(visit: Visit): Miss | null {
-  const waiter = waiterOf(visit);
-  const running = visit.edge.bypassFetches.join(waiter, visit.edge.now());
+export function leadFetch(ctx: RequestContext): Miss | null {
+  const waiter = waiterOf(ctx);
+  const running = ctx.edge.bypassFetches.join(waiter, ctx.edge.now());
   return running?.leader === waiter ? { ...BYPASS, leads: running } : null;
 }
 
 /** A response to HEAD has no body, so it is kept under a key part that no GET has. */
-function keyPartsOf(visit: Visit): SelectingFields {
-  const keyParts = visit.keyPartsBy(visit.fields);
-  return visit.method === 'HEAD' ? [...keyParts, ['request method', 'HEAD']] : keyParts;
+function keyPartsOf(ctx: RequestContext): SelectingFields {
+  const keyParts = ctx.keyPartsBy(ctx.fields);
+  return ctx.method === 'HEAD' ? [...keyParts, ['request method', 'HEAD']] : keyParts;
 }
 
-function idOf(visit: Visit, method = visit.method, fields: Fields = visit.fields): string {
-  const { key, isAlias } = visit.keyedUrl;
+function idOf(ctx: RequestContext, method = ctx.method, fields: Fields = ctx.fields): string {
+  const { key, isAlias } = ctx.keyedUrl;
   const special = fields.map(([name]) => name).filter((name) => SPECIAL.has(name));
   return JSON.stringify([
     key,
-    visit.keyPartsBy(fields),
-    visit.fallbackNow(),
+    ctx.keyPartsBy(fields),
+    ctx.fallbackNow(),
     isAlias,
     special,
-    visit.credentials,
+    ctx.credentials,
     method,
     asksForPart({ method, fields }),
   ]);
 }
 
-function waiterOf(visit: Visit): Waiter {
-  const { edge, snapshot, route, fields } = visit;
+function waiterOf(ctx: RequestContext): Waiter {
+  const { edge, snapshot, route, fields } = ctx;
   const { forgottenAt } = edge.memory(snapshot.config.l1.bytesMax);
   return {
-    id: idOf(visit),
+    id: idOf(ctx),
     fields,
     number: edge.bypassFetches.arrive(),
     acceptsAfter: allowsCopies(route.cache.consistency)
-      ? Math.max(edge.now() - reuseMsOf(visit), forgottenAt)
+      ? Math.max(edge.now() - reuseMsOf(ctx), forgottenAt)
       : Infinity,
   };
 }
 
 /** Strict purges wait for the bound that the shard knows, and it may not have heard of one above the default. */
-function reuseMsOf({ snapshot }: Visit): number {
+function reuseMsOf({ snapshot }: RequestContext): number {
   return Math.min(snapshot.config.staleness.boundMs, BOUND_MS);
 }
 
@@ -120,17 +120,17 @@ export interface SharedBypass {
 
 /** Null if the leader's response can answer no other request. */
 export function shareBypass(
-  visit: Visit,
+  ctx: RequestContext,
   running: BypassFetch,
   origin: Answered,
   bringsWhole: boolean,
 ): SharedBypass | null {
-  const { edge, snapshot, route, method, fields, credentials } = visit;
+  const { edge, snapshot, route, method, fields, credentials } = ctx;
   const { response, requestedAt, receivedAt } = origin;
-  const { key, isAlias } = visit.keyedUrl;
+  const { key, isAlias } = ctx.keyedUrl;
   const isHead = method === 'HEAD';
   const request = { method: 'GET', fields: isHead ? withoutRange(fields) : fields, isAlias, credentials };
-  const keyParts = withFallback(keyPartsOf(visit), visit.asFallback(origin.pool));
+  const keyParts = withFallback(keyPartsOf(ctx), ctx.asFallback(origin.pool));
   const exchange = { request, response, keyParts, requestedAt, receivedAt };
   const verdict = decideStorable(exchange, route.cache);
   const stored = verdict.type === 'storable' ? verdict.stored : null;
@@ -138,16 +138,15 @@ export function shareBypass(
   const isFresh = stored !== null && !stored.alwaysValidate && stored.freshUntilAt > receivedAt;
   const fits = isHead || (response.bodyBytes ?? 0) <= route.cache.maxObjectBytes;
   const answers =
-    isFresh &&
-    (stored.part === null || (response.bodyBytes !== null && canAnswer(stored, visit, receivedAt)));
+    isFresh && (stored.part === null || (response.bodyBytes !== null && canAnswer(stored, ctx, receivedAt)));
   if (!answers || !fits) {
     releaseWaiters();
     return null;
   }
   edge.uncacheable.forget(running.leader.id);
-  if (stored.part !== null && !bringsWhole) edge.uncacheable.remember(idOf(visit));
+  if (stored.part !== null && !bringsWhole) edge.uncacheable.remember(idOf(ctx));
   return {
-    keep: keepBody(visit, origin, {
+    keep: keepBody(ctx, origin, {
       share: (body) => edge.bypassFetches.share(running, { stored, body }, edge.now()),
       onProgress() {},
       onCopyDropped: (isUnshareable) => isUnshareable && releaseWaiters(),
@@ -163,7 +162,7 @@ export function shareBypass(
       edge.bypassFetches.end(running, body);
       if (body === null || !allowsCopies(route.cache.consistency)) return undefined;
       const askedAt = running.beganAt;
-      const copy = { stored, body, askedAt, usableUntil: askedAt + reuseMsOf(visit) };
+      const copy = { stored, body, askedAt, usableUntil: askedAt + reuseMsOf(ctx) };
       edge.memory(snapshot.config.l1.bytesMax).keep(key, copy, edge.now());
       return undefined;
     },

@@ -44,7 +44,7 @@ export class DecisionRecord implements ChoiceRecord {
   #waited: ExplainedWait | null = null;
   #hedgeHeldBack: HedgeHeldBack | null = null;
   #error: string | null = null;
-  #visit: { readonly attempts: readonly AttemptRecord[] | null } = { attempts: null };
+  #ctx: { readonly attempts: readonly AttemptRecord[] | null } = { attempts: null };
 
   constructor(id: string, source: KeptExplanation['source'], startedAt: number, method: string, url: string) {
     this.id = id;
@@ -53,9 +53,9 @@ export class DecisionRecord implements ChoiceRecord {
     this.#request = { method, url: this.#shown(url) };
   }
 
-  /** Sets the visit whose attempts are recorded. */
-  follow(visit: { readonly attempts: readonly AttemptRecord[] | null }): void {
-    this.#visit = visit;
+  /** Sets the request context whose attempts are recorded. */
+  follow(ctx: { readonly attempts: readonly AttemptRecord[] | null }): void {
+    this.#ctx = ctx;
   }
 
   routed(
@@ -151,7 +151,7 @@ export class DecisionRecord implements ChoiceRecord {
       chosen: first?.chosen ?? null,
       laterChoices: laterChoices.slice(0, LATER_CHOICES_MAX),
       waited: this.#waited,
-      attempts: this.#visit.attempts ?? [],
+      attempts: this.#ctx.attempts ?? [],
       hedgeHeldBack: this.#hedgeHeldBack,
       status,
       error: this.#error,

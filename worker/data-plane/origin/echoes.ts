@@ -4,14 +4,14 @@ import { isControl, keepPrivate } from '../../../core/http/caching/keep-private.
 import type { Fields } from '../../../core/http/fields.ts';
 import { echoesIn } from '../../../core/site-rules/echoes.ts';
 import { editHeaders, fieldsOf } from '../request/headers.ts';
-import type { Visit } from '../request/visit.ts';
+import type { RequestContext } from '../request/request-context.ts';
 import type { OriginResponse } from './origin-message.ts';
 
-export function withEchoesAside(visit: Visit, response: OriginResponse): OriginResponse {
-  const { route, changes } = visit;
+export function withEchoesAside(ctx: RequestContext, response: OriginResponse): OriginResponse {
+  const { route, changes } = ctx;
   const { fields, platform, webSocket } = response;
   if (changes === route.request || !route.cache.enabled || webSocket !== null) return response;
-  const found = echoesIn(fields, route, visit);
+  const found = echoesIn(fields, route, ctx);
   if (found === null) return response;
   const echoes = found.aside;
   const others = fields.filter((line) => !echoes.includes(line));

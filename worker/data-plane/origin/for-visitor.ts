@@ -4,12 +4,12 @@
 import { withVisitorsAddress } from '../../../core/http/forwarding/own-addresses.ts';
 import type { RuntimeBackend, RuntimePool } from '../../isolate/runtime-pool.ts';
 import { editHeaders, fieldsOf } from '../request/headers.ts';
-import type { Visit } from '../request/visit.ts';
+import type { RequestContext } from '../request/request-context.ts';
 import type { OriginResponse } from './origin-message.ts';
 import { hostFor, originTarget, pathChange } from './origin-target.ts';
 
 export function forVisitor(
-  { route, forwarded: target, method }: Visit,
+  { route, forwarded: target, method }: RequestContext,
   pool: RuntimePool,
   backend: RuntimeBackend,
   response: OriginResponse,

@@ -4,10 +4,13 @@ import { SecretResolver } from '../../../core/config/schema/resolve-secret.ts';
 import type { Fields } from '../../../core/http/fields.ts';
 import { isSecretReference } from '../../../core/secret-reference.ts';
 import { type EdgeError, secretUnavailable } from '../request/edge-error.ts';
-import type { Visit } from '../request/visit.ts';
+import type { RequestContext } from '../request/request-context.ts';
 
 /** Selects by name and never by label, because a client can send a label too. */
-export function withSecrets({ edge, snapshot, route, changes }: Visit, fields: Fields): Fields | EdgeError {
+export function withSecrets(
+  { edge, snapshot, route, changes }: RequestContext,
+  fields: Fields,
+): Fields | EdgeError {
   if (changes === route.request) return fields;
   const references = Object.entries(route.request.setHeaders).flatMap(([name, value]) =>
     isSecretReference(value) ? [[name, value] as const] : [],

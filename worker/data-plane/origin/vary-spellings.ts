@@ -3,13 +3,13 @@
 import { type Fields, fieldLines } from '../../../core/http/fields.ts';
 import { unvariedSpellings } from '../../../core/http/forwarding/header-names.ts';
 import { editHeaders, fieldsOf } from '../request/headers.ts';
-import type { Visit } from '../request/visit.ts';
+import type { RequestContext } from '../request/request-context.ts';
 import type { OriginResponse } from './origin-message.ts';
 
-export function withVarySpellings(visit: Visit, response: OriginResponse): OriginResponse {
+export function withVarySpellings(ctx: RequestContext, response: OriginResponse): OriginResponse {
   const { fields, platform, webSocket } = response;
-  if (!visit.route.cache.enabled || webSocket !== null) return response;
-  const spellings = unvariedSpellings(fields, visit.fields);
+  if (!ctx.route.cache.enabled || webSocket !== null) return response;
+  const spellings = unvariedSpellings(fields, ctx.fields);
   if (spellings.length === 0) return response;
   const vary = [...fieldLines(fields, 'vary'), ...spellings].join(', ');
   const extended: Fields = [...fields.filter(([name]) => name !== 'vary'), ['vary', vary]];

@@ -22,7 +22,7 @@ import { selectionLayers } from '../../isolate/pool-layers.ts';
 import type { RuntimeBackend, RuntimePool } from '../../isolate/runtime-pool.ts';
 import type { ClientAffinity } from './client-affinity.ts';
 
-/** What a choice depends on. A visit has it all. */
+/** What a selection depends on. `Visit` satisfies this interface. */
 export interface Asking extends KeySource, ClientLocation {
   readonly snapshot: EdgeSnapshot;
   /** The client's affinity. Only its own pool uses it. */

@@ -1,7 +1,7 @@
 // Reports an ignored CF-Connecting-IP. If a proxy that is not listed sends it, all clients share that proxy's address.
 import { canonicalIp } from '../../../core/http/ip.ts';
 import type { Edge } from '../../isolate/edge.ts';
-import type { Visit } from './visit.ts';
+import type { RequestContext } from './request-context.ts';
 
 /** Any client can cause the event, so it must not crowd out others. */
 const EVERY_MS = 60_000;
@@ -9,11 +9,11 @@ const EVERY_MS = 60_000;
 const reportedAt = new WeakMap<Edge['identity'], number>();
 
 /** Call where the client's address is needed anyway: a plain cache hit does not pay for determining it. */
-export function reportIgnoredAddress(visit: Visit): void {
-  const { edge, context, route, startedAt: at } = visit;
-  const { clientIp: claimed, connectionIp: peer = '', isOnCloudflare } = visit.asker.peer;
+export function reportIgnoredAddress(ctx: RequestContext): void {
+  const { edge, context, route, startedAt: at } = ctx;
+  const { clientIp: claimed, connectionIp: peer = '', isOnCloudflare } = ctx.asker.peer;
   if (isOnCloudflare || claimed === peer || at - (reportedAt.get(edge.identity) ?? 0) < EVERY_MS) return;
-  const { clientIp, proxy } = visit.visitor;
+  const { clientIp, proxy } = ctx.visitor;
   if ([clientIp, proxy?.ip].includes(canonicalIp(claimed))) return;
   reportedAt.set(edge.identity, at);
   const detail = { route: route.id, peer: canonicalIp(peer), claimed, clientIp: clientIp || 'unknown' };

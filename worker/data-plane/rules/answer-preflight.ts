@@ -2,10 +2,10 @@
 import { formatHttpDate } from '../../../core/http/http-date.ts';
 import type { CorsVerdict } from '../../../core/site-rules/cors.ts';
 import type { EdgeError } from '../request/edge-error.ts';
-import type { Visit } from '../request/visit.ts';
+import type { RequestContext } from '../request/request-context.ts';
 
 /** null: the request is not a preflight. */
-export function answerPreflight({ edge, tally: { cors } }: Visit): Response | EdgeError | null {
+export function answerPreflight({ edge, state: { cors } }: RequestContext): Response | EdgeError | null {
   if (!cors?.isPreflight) return null;
   if (cors.refusal !== null) return { code: 'cors-refused', detail: cors.refusal };
   return new Response(null, { status: 204, headers: { date: formatHttpDate(edge.now()) } });

@@ -13,7 +13,7 @@ import type { Filling } from '../../../core/site-rules/placeholders.ts';
 import type { RuleLine } from '../decisions/explanation.ts';
 import type { EdgeError } from '../request/edge-error.ts';
 import { reportIgnoredAddress } from '../request/report-address.ts';
-import { type Visit, visitorOn } from '../request/visit.ts';
+import { type RequestContext, visitorOn } from '../request/request-context.ts';
 import { answerPreflight, corsReason } from './answer-preflight.ts';
 import { checkBasicAuth } from './check-basic-auth.ts';
 import { checkRateLimit } from './check-rate-limit.ts';
@@ -21,24 +21,24 @@ import { routeContentType } from './route-headers.ts';
 
 /** Null: the request passes. `received`: its headers as the client sent them. */
 export async function applyRules(
-  visit: Visit,
+  ctx: RequestContext,
   guards: readonly Guard[],
   received: Fields,
 ): Promise<Response | EdgeError | null> {
-  reportIgnoredAddress(visit);
-  const { cors } = visit.tally;
-  for (const route of inRuleOrder(visit.route, guards)) {
-    const isGuard = route !== visit.route;
+  reportIgnoredAddress(ctx);
+  const { cors } = ctx.state;
+  for (const route of inRuleOrder(ctx.route, guards)) {
+    const isGuard = route !== ctx.route;
     // Each route has its own trusted proxies.
-    const { clientIp } = isGuard ? visitorOn(route, visit.target, visit.asker) : visit;
+    const { clientIp } = isGuard ? visitorOn(route, ctx.target, ctx.asker) : ctx;
     for (const rule of rulesOf(route, isGuard, cors?.isPreflight === true)) {
-      const answer = await RULES[rule](visit, route, clientIp, received);
+      const answer = await RULES[rule](ctx, route, clientIp, received);
       const line = {
         rule,
         passes: answer === null,
         reason: rule === 'cors' ? corsReason(cors) : reasonOf(answer),
       };
-      visit.tally.record?.ruled(isGuard ? lineOfGuard(line, route) : line);
+      ctx.state.record?.ruled(isGuard ? lineOfGuard(line, route) : line);
       if (answer !== null) return answer;
     }
   }
@@ -66,14 +66,14 @@ export function withoutPassword(asker: Asker, route: Route, guards: readonly Rou
 }
 
 type Apply = (
-  visit: Visit,
+  ctx: RequestContext,
   route: Route,
   clientIp: string,
   received: Fields,
 ) => Response | EdgeError | null | Promise<EdgeError | null>;
 
 const RULES: Record<SiteRule, Apply> = {
-  addresses: (_visit, route, clientIp) =>
+  addresses: (_ctx, route, clientIp) =>
     addressRefusal(clientIp, route) && {
       code: 'address-refused',
       detail: `Access denied for IP address ${clientIp || '(unknown)'}`,
@@ -85,14 +85,14 @@ const RULES: Record<SiteRule, Apply> = {
 
   'basic-auth': checkBasicAuth,
 
-  respond(visit, route) {
-    const { target, asked, request, edge, tally, requestId } = visit;
+  respond(ctx, route) {
+    const { target, asked, request, edge, state, requestId } = ctx;
     const { respond } = route;
     if (respond === undefined) return null;
-    if (tally.ruled) tally.ruled.isFixed = true;
+    if (state.ruled) state.ruled.isFixed = true;
     const { status = defaultStatus(respond.headers) } = respond;
     const filling = fillingOf(route, [target, asked], requestId, status);
-    const { fields, body } = fixedAnswer(respond, filling, routeContentType(visit.route));
+    const { fields, body } = fixedAnswer(respond, filling, routeContentType(ctx.route));
     const headers = new Headers(fields.map(([name, value]): [string, string] => [name, value]));
     if (!headers.has('date')) headers.set('date', formatHttpDate(edge.now()));
     const isBodiless = request.method === 'HEAD' || [204, 205, 304].includes(status);

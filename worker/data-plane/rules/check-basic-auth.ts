@@ -6,11 +6,11 @@ import { type Fields, fieldValue } from '../../../core/http/fields.ts';
 import { isSecretReference, type TextOrSecret } from '../../../core/secret-reference.ts';
 import { clientNetwork } from '../../../core/site-rules/client-network.ts';
 import { type EdgeError, secretUnavailable } from '../request/edge-error.ts';
-import type { Visit } from '../request/visit.ts';
+import type { RequestContext } from '../request/request-context.ts';
 
 /** Null: the request passes. `received`: its headers as the client sent them. */
 export async function checkBasicAuth(
-  { edge, snapshot }: Visit,
+  { edge, snapshot }: RequestContext,
   route: Route,
   clientIp: string,
   received: Fields,

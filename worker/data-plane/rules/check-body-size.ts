@@ -4,12 +4,18 @@ import type { Fields } from '../../../core/http/fields.ts';
 import type { RuleLine } from '../decisions/explanation.ts';
 import { bodyBytesOf, bodyOf } from '../origin/origin-message.ts';
 import type { EdgeError } from '../request/edge-error.ts';
-import type { Visit } from '../request/visit.ts';
+import type { RequestContext } from '../request/request-context.ts';
 
 /** Null: the request passes. */
-export function checkBodySize({ bodyBytesMax, request, method, received, tally }: Visit): EdgeError | null {
+export function checkBodySize({
+  bodyBytesMax,
+  request,
+  method,
+  received,
+  state,
+}: RequestContext): EdgeError | null {
   if (bodyBytesMax === null || bodyOf(request) === null) return null;
-  tally.record?.ruled(bodySizeLine(method, received, bodyBytesMax));
+  state.record?.ruled(bodySizeLine(method, received, bodyBytesMax));
   return refusalOf(method, received, bodyBytesMax);
 }
 

@@ -8,11 +8,11 @@ import { rateKey } from '../../../core/site-rules/rate-key.ts';
 import type { ShardReplicaRpc } from '../../../durable-objects/interfaces/shard-replica.ts';
 import type { GlobalCounter } from '../../isolate/rate-limits.ts';
 import type { EdgeError } from '../request/edge-error.ts';
-import type { Visit } from '../request/visit.ts';
+import type { RequestContext } from '../request/request-context.ts';
 
 /** Counts the request against the limit of `route`. Null: it passes. */
 export async function checkRateLimit(
-  visit: Visit,
+  ctx: RequestContext,
   route: Route,
   clientIp: string,
 ): Promise<EdgeError | null> {
@@ -23,15 +23,15 @@ export async function checkRateLimit(
     snapshot,
     target,
     received,
-    tally: { ruled },
-  } = visit;
+    state: { ruled },
+  } = ctx;
   const { requests, windowSeconds, scope, status } = rateLimit;
   const key = rateKey(route.id, { target, received, clientIp }, rateLimit.key);
   const rule = { requests, windowMs: windowSeconds * 1_000, version: snapshot.version };
   const standing =
     scope === 'edge'
       ? edge.rateLimits.take(key, rule)
-      : await edge.rateLimits.takeShared(key, rule, counterOf(visit, route, key));
+      : await edge.rateLimits.takeShared(key, rule, counterOf(ctx, route, key));
   if (ruled) {
     const own = rateFields(rule, standing);
     // Clients that read one policy must see the exhausted one.
@@ -43,7 +43,7 @@ export async function checkRateLimit(
   return { code: 'rate-limited', status, retryAfterSeconds, detail };
 }
 
-function counterOf({ edge, snapshot, context }: Visit, { id }: Route, key: string): GlobalCounter {
+function counterOf({ edge, snapshot, context }: RequestContext, { id }: Route, key: string): GlobalCounter {
   const { SHARD_REPLICA: namespace, ROUNDEL_HOME, ROUNDEL_ONE_MACHINE } = edge.env;
   const name = rateCounterOf(key, ROUNDEL_ONE_MACHINE !== undefined);
   return {

@@ -11,7 +11,7 @@ import {
   isTemporaryRedirect,
   setHeaders,
 } from '../../../core/site-rules/response-headers.ts';
-import type { Tally, Visit } from '../request/visit.ts';
+import type { RequestContext, RequestState } from '../request/request-context.ts';
 
 const compiled = new WeakMap<Route, HeaderRules | null>();
 
@@ -38,38 +38,36 @@ export function routeContentType(route: Route): string | undefined {
 }
 
 /** The TTL of a fixed redirect is meant for that redirect. */
-const isTransientAs = (status: number, { isFallback, ruled }: Tally): boolean =>
+const isTransientAs = (status: number, { isFallback, ruled }: RequestState): boolean =>
   status >= 400 || isFallback || (isTemporaryRedirect(status) && ruled?.isFixed !== true);
 
 /** For headers that the hits of one stored response share. */
 export function prepareRouteHeaders(
-  { route, tally }: Visit,
+  { route, state }: RequestContext,
   headers: Headers,
   status: number,
   nowMs: number,
 ): void {
   const rules = rulesOf(route);
-  const isTransient = isTransientAs(status, tally);
+  const isTransient = isTransientAs(status, state);
   if (rules !== null) applyLiterals(headers, rules, { isTransient, hasOwnBody: false, nowMs });
 }
 
 /** `hasOwnBody`: an error of the edge, or an error page, whatever its status. */
 export function applyRouteHeaders(
-  visit: Visit,
+  ctx: RequestContext,
   response: Response,
   hasOwnBody: boolean,
   nowMs: number,
 ): void {
-  const { route, tally } = visit;
+  const { route, state } = ctx;
   const rules = rulesOf(route);
-  const isPrepared = tally.isPrepared && !hasOwnBody;
+  const isPrepared = state.isPrepared && !hasOwnBody;
   if (rules === null || (isPrepared && rules.templates.length === 0)) return;
   const { headers, status } = response;
-  const kind = { isTransient: hasOwnBody || isTransientAs(status, tally), hasOwnBody, nowMs };
+  const kind = { isTransient: hasOwnBody || isTransientAs(status, state), hasOwnBody, nowMs };
   if (!isPrepared) applyLiterals(headers, rules, kind);
   if (rules.templates.length === 0) return;
-  const filled = rules.templates.map(
-    ([name, text]) => [name, fillTemplate(text, visit, tally.cache)] as const,
-  );
+  const filled = rules.templates.map(([name, text]) => [name, fillTemplate(text, ctx, state.cache)] as const);
   setHeaders(headers, rules, filled, kind);
 }

@@ -5,7 +5,7 @@ import { errorPageFor } from '../../../core/site-rules/error-pages.ts';
 import { fixedAnswer } from '../../../core/site-rules/fixed-answer.ts';
 import { isRateHeader, mergedRateFields } from '../../../core/site-rules/rate-fields.ts';
 import { hasNoContent } from '../origin/origin-message.ts';
-import type { Finish, Visit } from '../request/visit.ts';
+import type { Finish, RequestContext } from '../request/request-context.ts';
 import { fillingOf } from './apply-rules.ts';
 
 /** Of the response that a page replaces: what clients and operators act on. */
@@ -25,12 +25,12 @@ const KEPT = [
 ];
 
 export class RuledRoute implements Finish {
-  readonly #visit: Visit;
+  readonly #ctx: RequestContext;
   rateFields: Fields = [];
   isFixed = false;
 
-  constructor(visit: Visit) {
-    this.#visit = visit;
+  constructor(ctx: RequestContext) {
+    this.#ctx = ctx;
   }
 
   finish(response: Response, isOwnError: boolean): Response {
@@ -38,17 +38,17 @@ export class RuledRoute implements Finish {
     const merged = mergedRateFields(this.rateFields, (name) => finished.headers.get(name));
     for (const [name, value] of merged) finished.headers.set(name, value);
     // The route's headers come last, also where a hit had them already.
-    if (merged.length > 0) this.#visit.tally.isPrepared = false;
+    if (merged.length > 0) this.#ctx.state.isPrepared = false;
     return finished;
   }
 
   #withErrorPage(response: Response, isOwnError: boolean): Response {
-    const { route, target, asked, request } = this.#visit;
+    const { route, target, asked, request } = this.#ctx;
     const page = route.errorPages && errorPageFor(route.errorPages, response.status, !isOwnError);
     if (!page) return response;
     const status = page.status ?? response.status;
     // The error itself is what a placeholder tells, whatever status clients get.
-    const filling = fillingOf(route, [target, asked], this.#visit.requestId, response.status);
+    const filling = fillingOf(route, [target, asked], this.#ctx.requestId, response.status);
     const { fields, body } = fixedAnswer(page, filling);
     const headers = new Headers();
     for (const name of KEPT) {

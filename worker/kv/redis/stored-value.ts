@@ -194,24 +194,24 @@ export function* decodeValue(
 function* eachPiece(
   work: WorkMeter,
   length: number,
-  visit: (start: number, end: number) => void,
+  callback: (start: number, end: number) => void,
 ): Sliced<void> {
   for (let start = 0; start < length; start += STRING_PIECE_BYTES) {
     const end = Math.min(start + STRING_PIECE_BYTES, length);
-    visit(start, end);
+    callback(start, end);
     work.spend(Math.floor((end - start) / BYTES_PER_STEP));
     if (work.endsSlice()) yield;
   }
 }
 
-/** `visit` returns the steps that it took. */
+/** `callback` returns the steps that it took. */
 function* eachItem<T extends Item>(
   work: WorkMeter,
   json: Uint8Array,
-  visit: (item: T) => number,
+  callback: (item: T) => number,
 ): Sliced<void> {
   for (const piece of splitJsonArray(json, PIECE_BYTES)) {
     work.spend(Math.floor(piece.length / BYTES_PER_STEP));
-    yield* work.each(JSON.parse(piece) as T[], (item) => ITEM_STEPS + visit(item));
+    yield* work.each(JSON.parse(piece) as T[], (item) => ITEM_STEPS + callback(item));
   }
 }

@@ -32,8 +32,8 @@ describe('the simulated world', () => {
 
   it('has traffic at the stated rate, from data centers of unequal size, that its seed decides', () => {
     const site = { ...SITE, rps: 1_000, dataCenters: 50, postShare: 0.01, seconds: 20 };
-    const { visits, centers, targets, fromMs } = runOf(site, 1);
-    const counted = visits.filter(([atMs]) => atMs >= fromMs);
+    const { visits: requests, centers, targets, fromMs } = runOf(site, 1);
+    const counted = requests.filter(([atMs]) => atMs >= fromMs);
     const shareOf = (center: number) =>
       counted.filter(([, isolate]) => centers[isolate] === center).length / counted.length;
     expect(counted.length / 20_000).toBeCloseTo(1, 1);

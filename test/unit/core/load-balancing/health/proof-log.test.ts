@@ -57,9 +57,9 @@ describe('what an edge records', () => {
     const proved = (health?: { skipWhenTrafficProves: boolean }) => {
       const proofs = new ProofLog();
       proofs.note(1, 'web', 'b', true, 0);
-      const visit = { edge: { proofs }, snapshot: { version: 1 } };
+      const ctx = { edge: { proofs }, snapshot: { version: 1 } };
       const pool = { name: 'web', config: { health } };
-      for (const backend of ['a', 'b']) recordProof(visit, pool, backend, outcome, status, 0);
+      for (const backend of ['a', 'b']) recordProof(ctx, pool, backend, outcome, status, 0);
       return (proofs.take(1, 0) ?? []).map(([, backend]) => backend).join();
     };
     const seen = { proved: 'b,a', nothing: 'b', 'taken away': '' }[expected];

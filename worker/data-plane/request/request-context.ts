@@ -28,8 +28,8 @@ import { heldHalf } from '../pools/split-affinity.ts';
 import type { EarlyLookup } from './early-lookup.ts';
 import { isWebSocketHandshake, outboundFields } from './outbound-fields.ts';
 
-/** What is known when a visit begins. */
-export interface VisitParts {
+/** What is known once a request has been routed. */
+export interface RequestContextInit {
   readonly request: Request;
   readonly edge: Edge;
   readonly context: ExecutionContext;
@@ -48,15 +48,15 @@ export interface VisitParts {
   readonly received: Fields;
   /** All headers of `request`, with that password. Only for taking them out of a copy (`exactHeaders`). */
   readonly lines: Fields;
-  readonly tally: Tally;
+  readonly state: RequestState;
   /** The request's method. */
   readonly method: string;
   /** Null: no limit. */
   readonly bodyBytesMax: number | null;
 }
 
-/** Never copy a visit by spreading it: fields that are made when first used would be missing. */
-export class Visit {
+/** Never copy a context by spreading it: lazily computed fields would be missing. */
+export class RequestContext {
   readonly request: Request;
   readonly edge: Edge;
   readonly context: ExecutionContext;
@@ -68,7 +68,7 @@ export class Visit {
   readonly startedAt: number;
   readonly received: Fields;
   readonly lines: Fields;
-  readonly tally: Tally;
+  readonly state: RequestState;
   readonly method: string;
   /** The route's changes to request headers, with placeholders filled. */
   readonly changes: FieldChanges;
@@ -89,7 +89,7 @@ export class Visit {
   #half: string | null | undefined;
   #keyedUrl: KeyedUrl | null = null;
 
-  constructor(parts: VisitParts) {
+  constructor(parts: RequestContextInit) {
     const { snapshot, route, received } = parts;
     this.request = parts.request;
     this.edge = parts.edge;
@@ -102,7 +102,7 @@ export class Visit {
     this.startedAt = parts.startedAt;
     this.received = received;
     this.lines = parts.lines;
-    this.tally = parts.tally;
+    this.state = parts.state;
     this.method = parts.method;
     this.bodyBytesMax = parts.bodyBytesMax;
     this.forwarded = filterQuery(parts.target, route.request);
@@ -141,7 +141,7 @@ export class Visit {
   }
 
   get requestId(): string {
-    return requestIdOf(this.edge, this.tally);
+    return requestIdOf(this.edge, this.state);
   }
 
   /** The route that a request of the same visitor with another method would take. */
@@ -206,20 +206,21 @@ export class Visit {
   }
 
   /**
-   * A visit that fetches for the cache: the whole response, without the client's conditions, affinity or explanation.
+   * Returns a context that fetches for the cache: the full response, without the client's conditional headers, affinity
+   * or explanation.
    */
-  forCache(edit = (fields: Fields) => fields): Visit {
-    const aside = new Visit({ ...this, tally: { ...this.tally, record: null } });
+  forCache(edit = (fields: Fields) => fields): RequestContext {
+    const aside = new RequestContext({ ...this, state: { ...this.state, record: null } });
     aside.#ownFields = edit(withoutRange(withoutConditions(this.#ownFields)));
     aside.#fields = edit(withoutRange(withoutConditions(this.fields)));
     aside.#half = this.half;
     return aside;
   }
 
-  /** The same client's request without its range, with a tally of its own and without an explanation. */
-  forFullResponse(): Visit {
-    const tally = { ...this.tally, record: null, isPrepared: false };
-    const full = new Visit({ ...this, tally, received: withoutRange(this.received) });
+  /** Returns a context for the same request without its range, with its own state and without an explanation. */
+  forFullResponse(): RequestContext {
+    const state = { ...this.state, record: null, isPrepared: false };
+    const full = new RequestContext({ ...this, state, received: withoutRange(this.received) });
     full.#fields = withoutRange(this.fields);
     full.#half = this.half;
     return full;
@@ -227,9 +228,9 @@ export class Visit {
 }
 
 /** One id for backends, the client, the access log and the explanation. Made when first used. */
-export function requestIdOf(edge: Edge, tally: Pick<Tally, 'id' | 'record'>): string {
-  tally.id ??= tally.record?.id ?? edge.newRequestId();
-  return tally.id;
+export function requestIdOf(edge: Edge, state: Pick<RequestState, 'id' | 'record'>): string {
+  state.id ??= state.record?.id ?? edge.newRequestId();
+  return state.id;
 }
 
 export function visitorOn({ request }: Route, { scheme, host }: Target, { received, peer }: Asker): Visitor {
@@ -243,7 +244,7 @@ export function withoutConditions(fields: Fields): Fields {
 }
 
 /** Filled in by the steps, and counted once the response is decided. */
-export interface Tally {
+export interface RequestState {
   /** Read it with `requestIdOf`. */
   id: string | null;
   route: string;
@@ -260,7 +261,7 @@ export interface Tally {
   /** null unless the request has waited for the configuration. */
   early: EarlyLookup | null;
   /** null until the request has a route. */
-  visit: Visit | null;
+  ctx: RequestContext | null;
   /** The stored response that answers the request, or that is stored because of it; null if there is none. */
   stored: StoredResponse | null;
   /** null on a route without rules of its own. */
