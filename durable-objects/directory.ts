@@ -13,18 +13,18 @@ import { EdgeSnapshots } from './directory/edge-snapshots.ts';
 import { ShardJobs } from './directory/shard-jobs.ts';
 import { ShardMembership } from './directory/shard-membership.ts';
 import type {
-  BirthAnswer,
-  ChangeAnswer,
+  ChangeReply,
   ChangeRequest,
   DirectoryRpc,
   HealthVerdict,
   NewestThereIs,
-  RebirthAnswer,
+  RegistrationReply,
   RetentionView,
   ShardJob,
   ShardMap,
-  SnapshotAnswer,
+  ShardResetReply,
   SnapshotQuestion,
+  SnapshotReply,
 } from './interfaces/directory.ts';
 import { ResumableObject } from './shared/resumable-object.ts';
 
@@ -57,7 +57,7 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
     if (!state.outbox.isEmpty()) ctx.waitUntil(ctx.storage.setAlarm(Date.now()));
   }
 
-  snapshot(edge: SnapshotQuestion): Promise<SnapshotAnswer> {
+  snapshot(edge: SnapshotQuestion): Promise<SnapshotReply> {
     return this.#snapshots.snapshot(edge);
   }
 
@@ -65,11 +65,11 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
     return this.#snapshots.newest();
   }
 
-  change(request: ChangeRequest): Promise<ChangeAnswer> {
+  change(request: ChangeRequest): Promise<ChangeReply> {
     return this.#configuration.change(request);
   }
 
-  adoptFile(document: unknown, digest: string): Promise<ChangeAnswer> {
+  adoptFile(document: unknown, digest: string): Promise<ChangeReply> {
     return this.#configuration.adoptFile(document, digest);
   }
 
@@ -89,7 +89,7 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
     return this.#membership.shardMap();
   }
 
-  registerBirth(shard: number, member: number, nonce: string, name?: string): Promise<BirthAnswer> {
+  registerBirth(shard: number, member: number, nonce: string, name?: string): Promise<RegistrationReply> {
     return this.#membership.registerReplica(shard, member, nonce, name);
   }
 
@@ -101,7 +101,7 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
     return this.#membership.declareLost(shard, member, by);
   }
 
-  rebirth(shard: number, groupId: string, by: string, leastGeneration = 0): Promise<RebirthAnswer> {
+  rebirth(shard: number, groupId: string, by: string, leastGeneration = 0): Promise<ShardResetReply> {
     return this.#membership.resetShard(shard, groupId, by, leastGeneration);
   }
 

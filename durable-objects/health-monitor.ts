@@ -4,7 +4,7 @@ import { checksOf, vantagesOf } from '../core/config/schema/health-checks.ts';
 import type { HealthCheck } from '../core/config/schema/health-schema.ts';
 import { jsonEquals } from '../core/config/schema/json.ts';
 import type { Pool } from '../core/config/schema/schema.ts';
-import type { SuspicionAnswer } from '../core/load-balancing/health/suspicion-pacer.ts';
+import type { SuspicionReply } from '../core/load-balancing/health/suspicion-pacer.ts';
 import { aliveEveryMs } from '../core/load-balancing/health/vantage-majority.ts';
 import { newWaysMet, type WaysMet } from '../core/origins/way.ts';
 import { type Random, seededRandom } from '../core/random.ts';
@@ -121,7 +121,7 @@ export class HealthMonitor extends ResumableObject<HealthMonitorEnv> implements 
     return probeAll(definition, vantage, PROBES_AT_ONCE, this.env, this.#causeOf());
   }
 
-  async suspect(pool: string, backend: string, sign: string): Promise<SuspicionAnswer> {
+  async suspect(pool: string, backend: string, sign: string): Promise<SuspicionReply> {
     const others = this.#otherVantages();
     if (others.length === 0) return this.verify(pool, backend, sign);
     return this.#rounds.verify(backend, Date.now(), () =>
@@ -134,7 +134,7 @@ export class HealthMonitor extends ResumableObject<HealthMonitorEnv> implements 
     );
   }
 
-  async verify(pool: string, backend: string, sign: string): Promise<SuspicionAnswer> {
+  async verify(pool: string, backend: string, sign: string): Promise<SuspicionReply> {
     const known = this.#assignment?.pool === pool ? probedBackend(this.#state, backend) : undefined;
     if (known === undefined || known.nextProbeAt === null) return 'not-probed';
     if (known.health.state === 'unhealthy') return 'confirmed';

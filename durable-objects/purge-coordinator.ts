@@ -12,8 +12,8 @@ import type { PurgeSelection } from '../core/purging/purge-selection.ts';
 import { BackupDriver, type BackupEnv } from './backups/backup-driver.ts';
 import type { BackupDriverRpc } from './interfaces/backup-driver.ts';
 import type {
-  PurgeAnswer,
   PurgeCoordinatorRpc,
+  PurgeReply,
   PurgeRequest,
   WaitingPurges,
 } from './interfaces/purge-coordinator.ts';
@@ -65,7 +65,7 @@ export class PurgeCoordinator
     return this.#role().alarm();
   }
 
-  async purge(request: PurgeRequest): Promise<PurgeAnswer> {
+  async purge(request: PurgeRequest): Promise<PurgeReply> {
     return this.#as(Purges).purge(request);
   }
 

@@ -9,31 +9,30 @@ import { type Offer, type Testimony, WITNESS_NAMES } from '../core/directory/wit
 import type { PurgeSelector } from '../core/replication/state/commands.ts';
 import { RATE_COUNTER_NAMES } from '../core/site-rules/rate-counters.ts';
 import type {
-  AwaitFillAnswer,
+  AwaitFillReply,
   AwaitFillRequest,
-  BatchAnswer,
+  BatchReply,
   BatchRequest,
   CountedMessage,
   EdgeHeader,
-  GatheredAnswer,
   GatheredRequest,
-  HandOverAnswer,
+  HandOverReply,
   HandOverRequest,
-  KvExportAnswer,
+  KvEntriesReply,
+  KvExportReply,
   KvExportRequest,
-  KvFoldAnswer,
+  KvFoldReply,
   KvFoldRequest,
-  KvNamesAnswer,
+  KvNamesReply,
   KvNamesRequest,
-  KvPageAnswer,
+  KvPageReply,
   KvPageRequest,
-  KvPairsAnswer,
   KvPairsRequest,
-  KvReadAnswer,
+  KvReadReply,
   KvReadRequest,
-  LookupAnswer,
+  LookupReply,
   LookupRequest,
-  LookupsAnswer,
+  LookupsReply,
   LookupsRequest,
   MemberAddress,
   MemberStatus,
@@ -41,10 +40,11 @@ import type {
   PurgedMemberRpc,
   Reservation,
   ShardReplicaRpc,
-  SpendAnswer,
+  SharedCallReply,
+  SpendReply,
   SpendRequest,
-  StageAnswer,
-  SubmitAnswer,
+  StageReply,
+  SubmitReply,
   SubmitRequest,
 } from './interfaces/shard-replica.ts';
 import type { WitnessRpc } from './interfaces/witness.ts';
@@ -113,7 +113,7 @@ export class ShardReplica
     }
   }
 
-  spend(request: SpendRequest): Promise<SpendAnswer> {
+  spend(request: SpendRequest): Promise<SpendReply> {
     return this.#counter().spend(request);
   }
 
@@ -137,55 +137,55 @@ export class ShardReplica
     return this.#replica().deliver(to, message);
   }
 
-  submit(request: SubmitRequest): Promise<SubmitAnswer> {
+  submit(request: SubmitRequest): Promise<SubmitReply> {
     return this.#replica().submit(request);
   }
 
-  lookup(request: LookupRequest): Promise<LookupAnswer> {
+  lookup(request: LookupRequest): Promise<LookupReply> {
     return this.#replica().lookup(request);
   }
 
-  lookups(request: LookupsRequest): Promise<LookupsAnswer> {
+  lookups(request: LookupsRequest): Promise<LookupsReply> {
     return this.#replica().lookups(request);
   }
 
-  awaitFill(request: AwaitFillRequest): Promise<AwaitFillAnswer> {
+  awaitFill(request: AwaitFillRequest): Promise<AwaitFillReply> {
     return this.#replica().awaitFill(request);
   }
 
-  gathered(request: GatheredRequest): Promise<GatheredAnswer> {
+  gathered(request: GatheredRequest): Promise<SharedCallReply> {
     return this.#replica().gathered(request);
   }
 
-  kvRead(request: KvReadRequest): Promise<KvReadAnswer> {
+  kvRead(request: KvReadRequest): Promise<KvReadReply> {
     return this.#replica().kvRead(request);
   }
 
-  kvBatch(request: BatchRequest): Promise<BatchAnswer> {
+  kvBatch(request: BatchRequest): Promise<BatchReply> {
     return this.#replica().kvBatch(request);
   }
 
-  kvPairs(request: KvPairsRequest): Promise<KvPairsAnswer> {
+  kvPairs(request: KvPairsRequest): Promise<KvEntriesReply> {
     return this.#replica().kvPairs(request);
   }
 
-  kvNames(request: KvNamesRequest): Promise<KvNamesAnswer> {
+  kvNames(request: KvNamesRequest): Promise<KvNamesReply> {
     return this.#replica().kvNames(request);
   }
 
-  kvPage(request: KvPageRequest): Promise<KvPageAnswer> {
+  kvPage(request: KvPageRequest): Promise<KvPageReply> {
     return this.#replica().kvPage(request);
   }
 
-  kvFold(request: KvFoldRequest): Promise<KvFoldAnswer> {
+  kvFold(request: KvFoldRequest): Promise<KvFoldReply> {
     return this.#replica().kvFold(request);
   }
 
-  kvExport(request: KvExportRequest): Promise<KvExportAnswer> {
+  kvExport(request: KvExportRequest): Promise<KvExportReply> {
     return this.#replica().kvExport(request);
   }
 
-  handOver(request: HandOverRequest): Promise<HandOverAnswer> {
+  handOver(request: HandOverRequest): Promise<HandOverReply> {
     return this.#replica().handOver(request);
   }
 
@@ -193,7 +193,7 @@ export class ShardReplica
     return this.#replica().reserve(reservation);
   }
 
-  stage(to: MemberAddress, header: EdgeHeader, hash: string, bytes: Uint8Array): Promise<StageAnswer> {
+  stage(to: MemberAddress, header: EdgeHeader, hash: string, bytes: Uint8Array): Promise<StageReply> {
     return this.#replica().stage(to, header, hash, bytes);
   }
 

@@ -10,7 +10,7 @@ import type { PassiveHealth } from '../core/metrics/passive-health.ts';
 import { isNewHostEvent } from '../core/status/incidents.ts';
 import type { Incidents } from '../core/status/known.ts';
 import type {
-  AppendAnswer,
+  AppendReply,
   Counted,
   RecentCacheUse,
   TelemetryBatch,
@@ -79,7 +79,7 @@ export class Telemetry extends ResumableObject<TelemetryEnv> implements Telemetr
     return this.alerts.run();
   }
 
-  async append(batch: TelemetryBatch, isAwaited = false): Promise<AppendAnswer> {
+  async append(batch: TelemetryBatch, isAwaited = false): Promise<AppendReply> {
     const nowMs = Date.now();
     const gapMs = this.crowd.heard(batch.isolate, nowMs);
     await this.gathered.add(batch, this.crowd.isLarge && !isAwaited);

@@ -56,7 +56,7 @@ function filterOf(query: ControlRequest['query']): LedgerFilter {
   return { ...(on === undefined ? {} : { on }), after: Number(after ?? 0) };
 }
 
-/** Answers wrong scripts with 400 and a sentence that says what is wrong. */
+/** Responds to invalid scripts with 400 and a message that explains the mistake. */
 export async function controlReply(request: ArrivedRequest, controlled: Controlled): Promise<Reply> {
   const { method, target, body } = request;
   try {

@@ -1,4 +1,5 @@
-// Answers that wait until a test lets them go, so that the test decides what comes first and the machine's speed does not.
+// Holds responses back until a test releases them, so that the test decides the order of events, not the machine's
+// speed.
 import { covers } from './script-book.ts';
 
 export interface HoldWish {
@@ -6,7 +7,7 @@ export interface HoldWish {
   readonly on?: string;
   /** Applies to this many requests. Default: all. */
   readonly times?: number;
-  /** What waits: the whole answer (default), or the body after its first chunk. */
+  /** What is held: the entire response (default), or the body after its first chunk. */
   readonly part?: 'answer' | 'rest-of-body';
 }
 
@@ -24,7 +25,7 @@ interface Entry extends Hold {
 export class Holds {
   readonly #entries = new Set<Entry>();
 
-  /** Returns the function that lets the answers go and ends the hold. */
+  /** Returns the function that releases the responses and ends the hold. */
   add({ on = '*', times = Number.POSITIVE_INFINITY, part = 'answer' }: HoldWish = {}): () => void {
     let letGo = (): void => {};
     const released = new Promise<void>((resolve) => {

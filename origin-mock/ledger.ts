@@ -23,7 +23,7 @@ export interface LedgerEntry {
   /** The first 64 KiB of the body as text. */
   readonly body: string;
   readonly outcome: 'pending' | 'answered' | 'fault' | 'client-left';
-  /** The status of the answer; null before there is one, and if there is none. */
+  /** The status of the response; null before there is one, and if there is none. */
   readonly status: number | null;
 }
 

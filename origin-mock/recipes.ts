@@ -3,10 +3,10 @@
 // There is no script for a dead backend: stop the origin, and let `keepDoor` (doorkeeper.ts) take its port.
 import type { ScriptInput } from './script.ts';
 
-/** Answers with an error at once. Such a backend looks like the fastest of its pool. */
+/** Responds with an error at once. Such a backend seems to be the fastest of its pool. */
 export const failFast = (on = '*', status = 503): ScriptInput => ({ on, answer: `${status}\n\nscripted\n` });
 
-/** Answers normally, but only after `ms` milliseconds. */
+/** Responds normally, but only after `ms` milliseconds. */
 export const slow = (ms: number, on = '*'): ScriptInput => ({ on, latency: { type: 'fixed', ms } });
 
 /** Works for `upMs`, then resets every connection for `downMs`, and repeats this. */
@@ -16,7 +16,7 @@ export const flapping = (upMs: number, downMs: number, on = '*'): ScriptInput =>
   during: { fromMs: upMs, forMs: downMs, everyMs: upMs + downMs },
 });
 
-/** Answers 503 with Retry-After. */
+/** Responds with 503 and Retry-After. */
 export const comeBackLater = (seconds: number, on = '*'): ScriptInput => ({
   on,
   answer: `503\nRetry-After: ${seconds}\n\nscripted\n`,
@@ -36,7 +36,7 @@ export const resetMidBody = (bodyBytes = 20_000, on = '*'): ScriptInput => ({
 /** Sends bytes that are not HTTP. */
 export const garbage = (on = '*'): ScriptInput => ({ on, fault: 'garbage' });
 
-/** Accepts the request and never answers. */
+/** Accepts the request and never responds. */
 export const silent = (on = '*'): ScriptInput => ({ on, fault: 'hang' });
 
 /** Sends a head and nothing of the body that it promises. */

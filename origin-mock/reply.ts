@@ -5,7 +5,7 @@
 export type FieldLine = readonly [name: string, value: string];
 
 /**
- * Before the headers: never answer (`hang`), reset or close the connection, or send bytes that are not HTTP. After
+ * Before the headers: never respond (`hang`), reset or close the connection, or send bytes that are not HTTP. After
  * some of the body: reset, close, or send nothing more.
  */
 export const FAULTS = [

@@ -1,4 +1,4 @@
-// The answers of an origin without scripts: headers, statuses, sizes and streams, chosen by the request's path.
+// The responses of an origin without scripts: headers, statuses, sizes and streams, chosen by the request's path.
 import { type IRequest, IttyRouter } from 'itty-router';
 import {
   type Body,
@@ -45,7 +45,7 @@ router
   .all('/echo', ({ request, origin }) =>
     jsonReply(200, { origin, ...request, fields: request.fields.map(([n, v]) => `${n}: ${v}`) }),
   )
-  // Repeats the request in an answer that caches may store. Tests of cache poisoning need this.
+  // Repeats the request in a response that caches may store. Tests of cache poisoning need this.
   .all('/reflect/:seconds/:rest+', ({ request, params }) => {
     const { method, target, body, fields } = request;
     const told = { method, target, body, fields: fields.map(([n, v]) => `${n}: ${v}`) };

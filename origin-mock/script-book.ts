@@ -63,7 +63,9 @@ export class ScriptBook {
       .map(({ script, left }) => (script.times === undefined ? script : { ...script, times: left }));
   }
 
-  /** Answers a request and uses up one of the script's `times`. `unscripted` is the answer without a script. */
+  /**
+   * Returns the reply to a request and uses up one of the script's `times`. `unscripted` is the reply without a script.
+   */
   reply(request: ScriptedRequest, unscripted: Reply): Reply {
     const nowMs = this.#now();
     const entry = this.#entries.find(

@@ -1,4 +1,5 @@
-// The format of a script: how an origin treats the requests that match. The answer is written as it is sent.
+// The format of a script: how an origin treats the requests that match. The response (`source`) is written as it is
+// sent.
 import * as z from 'zod';
 import { latencySchema } from './latency.ts';
 import { bodyOf, FAULTS, type FieldLine, FRAMINGS, patternBody, type Reply, replyOf } from './reply.ts';
@@ -46,7 +47,7 @@ export const scriptSchema = z.strictObject({
    * body", or a list of its lines. Without it, the path decides.
    */
   answer: z.union([z.string(), z.array(z.string())]).optional(),
-  /** The size of a generated body that replaces the answer's body. */
+  /** The size of a generated body that replaces the body in `source`. */
   bodyBytes: count.optional(),
   framing: z.enum(FRAMINGS).optional(),
   chunkBytes: z.int().min(1).optional(),
@@ -69,7 +70,7 @@ export function parseScript(input: unknown): Script {
     );
     throw new Error(`Cannot use the script: ${problems.join('; ')}`);
   }
-  if (parsed.data.answer !== undefined) parseAnswer(parsed.data.answer);
+  if (parsed.data.answer !== undefined) parseResponse(parsed.data.answer);
   return parsed.data;
 }
 
@@ -81,14 +82,14 @@ export function isDuring({ during }: Pick<Script, 'during'>, ageMs: number): boo
   return sinceMs >= 0 && (everyMs === undefined ? sinceMs : sinceMs % everyMs) < forMs;
 }
 
-interface Answer {
+interface ScriptedResponse {
   readonly status: number;
   readonly fields: readonly FieldLine[];
   readonly body: string;
 }
 
-export function parseAnswer(answer: string | readonly string[]): Answer {
-  const text = typeof answer === 'string' ? answer : answer.join('\n');
+export function parseResponse(source: string | readonly string[]): ScriptedResponse {
+  const text = typeof source === 'string' ? source : source.join('\n');
   const [, head = '', body = ''] = /^([\s\S]*?)(?:\r?\n\r?\n([\s\S]*))?$/.exec(text) ?? [];
   const [first = '', ...lines] = head.split(/\r?\n/).filter((line) => line !== '');
   const status = /^(?:HTTP\/1\.[01] )?([1-9]\d\d)(?: .*)?$/.exec(first)?.[1];
@@ -101,12 +102,12 @@ export function parseAnswer(answer: string | readonly string[]): Answer {
   return { status: Number(status), fields, body };
 }
 
-/** Turns the answer that the path alone would give into the script's answer. The caller handles `delayMs`. */
+/** Turns the reply that the path alone would give into the script's reply. The caller handles `delayMs`. */
 export function scriptedReply(script: Script, unscripted: Reply): Reply {
   const { chunkBytes, chunkIntervalMs: intervalMs } = script;
-  const answer = script.answer === undefined ? null : parseAnswer(script.answer);
-  const base = answer
-    ? replyOf(answer.status, answer.fields, bodyOf(answer.body, chunkBytes, intervalMs))
+  const response = script.answer === undefined ? null : parseResponse(script.answer);
+  const base = response
+    ? replyOf(response.status, response.fields, bodyOf(response.body, chunkBytes, intervalMs))
     : unscripted;
   const body =
     script.bodyBytes === undefined ? base.body : patternBody(script.bodyBytes, chunkBytes, intervalMs);

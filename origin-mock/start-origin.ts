@@ -30,7 +30,7 @@ export interface RunningOrigin extends Origin {
   readonly controlUrl: string;
   /** Adds scripts. Throws a message if one is wrong. */
   script(...scripts: readonly ScriptInput[]): void;
-  /** Makes answers wait until the returned function or `reset` is called. */
+  /** Holds responses back until the returned function or `reset` is called. */
   hold(wish?: HoldWish): () => void;
   /** Clears scripts and ledger. */
   reset(): void;

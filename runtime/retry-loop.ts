@@ -15,12 +15,12 @@ import {
   isFailure,
   isMoved,
   type PrimaryHint,
-  unanswered,
+  timeoutFailure,
 } from '../core/sharding/group-call.ts';
 import { NearestMember } from '../core/sharding/nearest-member.ts';
 import { Relays } from '../core/sharding/relays.ts';
 import { firstTarget } from '../core/sharding/rerouting.ts';
-import { LateAnswers } from './late-answers.ts';
+import { LateReplies } from './late-replies.ts';
 import { RecentTexts } from './recent-texts.ts';
 import { type Background, sleep } from './waiting.ts';
 
@@ -41,7 +41,7 @@ export interface Reply {
 
 export interface Replied<A> {
   readonly type: 'answered';
-  readonly answer: Exclude<A, FailedTry>;
+  readonly reply: Exclude<A, FailedTry>;
   /** An earlier attempt may have been carried out, in whole or in part. */
   readonly maybeDone: boolean;
 }
@@ -72,7 +72,7 @@ export interface RetryOptions<A> {
   /** False if the call's duration says nothing about how near the replica is. */
   readonly isTypical?: boolean;
   /** True if the reply to an attempt that timed out still counts until the deadline. */
-  readonly takesLateAnswers?: boolean;
+  readonly acceptsLateReplies?: boolean;
   /** True if an attempt that outlasts its timeout does not extend the deadline. */
   readonly isDeadlineFixed?: boolean;
   /** Receives each reply that is not used. */
@@ -83,13 +83,13 @@ export interface RetryOptions<A> {
 export type TryCall<A> = (
   call: GroupCall,
   patience: Patience,
-  onLate: (answer: A | FailedTry) => void,
+  onLate: (reply: A | FailedTry) => void,
 ) => Promise<A | FailedTry>;
 
 interface EndedTry<A> {
   readonly call: GroupCall;
   readonly startedAt: number;
-  readonly answer: A | FailedTry;
+  readonly reply: A | FailedTry;
 }
 
 /** A primary that takes longer for one attempt is suspected to be down. */
@@ -138,7 +138,7 @@ export class RetryLoop {
       tryMs = TRY_MS,
       anyMember = false,
       isTypical = true,
-      takesLateAnswers = false,
+      acceptsLateReplies = false,
       isDeadlineFixed = false,
       discard,
     } = options;
@@ -150,43 +150,43 @@ export class RetryLoop {
       if (options.turn) call = firstTarget(call, options.turn, members.length);
       else if (!options.prefersPrimary) call = this.#toNearest(group, call);
     }
-    const late = new LateAnswers<EndedTry<A>>(this.#parts, ({ answer }) => {
-      if (!isFailure(answer)) discard?.(answer);
+    const late = new LateReplies<EndedTry<A>>(this.#parts, ({ reply }) => {
+      if (!isFailure(reply)) discard?.(reply);
     });
-    if (!takesLateAnswers) late.close();
+    if (!acceptsLateReplies) late.close();
     for (;;) {
       const begun = { call, startedAt: now() };
       const leftMs = Math.max(1, deadlineAt - begun.startedAt);
       const limitMs = Math.min(leftMs, tryMs);
-      const record = (answer: A | FailedTry): EndedTry<A> => {
+      const record = (reply: A | FailedTry): EndedTry<A> => {
         const nowMs = now();
-        if (!isFailure(answer)) gate.answered(isTypical ? nowMs - begun.startedAt : 0, nowMs);
-        else if (isMoved(answer)) gate.answered(0, nowMs);
-        else if (answer.type === 'threw' && answer.overloaded) gate.overloaded(nowMs);
-        return { ...begun, answer: answer.type === 'timed-out' ? unanswered(ticket) : answer };
+        if (!isFailure(reply)) gate.recordReply(isTypical ? nowMs - begun.startedAt : 0, nowMs);
+        else if (isMoved(reply)) gate.recordReply(0, nowMs);
+        else if (reply.type === 'threw' && reply.overloaded) gate.overloaded(nowMs);
+        return { ...begun, reply: reply.type === 'timed-out' ? timeoutFailure(ticket) : reply };
       };
-      const trying = tryCall(call, gate.patience(ticket, limitMs, leftMs <= tryMs), (answer) => {
-        if (!isFailure(answer)) late.add(record(answer));
+      const trying = tryCall(call, gate.patience(ticket, limitMs, leftMs <= tryMs), (reply) => {
+        if (!isFailure(reply)) late.add(record(reply));
       }).then(record);
-      const first = await (takesLateAnswers && call.tries > 0 ? late.orElse(trying) : trying);
-      const ended = isFailure(first.answer) ? (late.take() ?? first) : first;
-      const { answer } = ended;
-      if (!isFailure(answer)) {
+      const first = await (acceptsLateReplies && call.tries > 0 ? late.orElse(trying) : trying);
+      const ended = isFailure(first.reply) ? (late.take() ?? first) : first;
+      const { reply } = ended;
+      if (!isFailure(reply)) {
         late.close();
-        this.#learnFrom(group, ended, answer.view ?? 0, options);
-        return { type: 'answered', answer: answer as never, maybeDone: call.maybeDone };
+        this.#learnFrom(group, ended, reply.view ?? 0, options);
+        return { type: 'answered', reply: reply as never, maybeDone: call.maybeDone };
       }
-      if (call.isShortcut && !isMoved(answer))
+      if (call.isShortcut && !isMoved(reply))
         this.#nearest.failed(groupId, call.target, call.hint.primary, now() - begun.startedAt);
       // Time spent on a slow replica, or on this isolate's own event loop, is not taken from the other replicas.
       if (!isDeadlineFixed) deadlineAt += Math.max(0, now() - begun.startedAt - limitMs);
-      if (answer.type === 'not-primary' || answer.type === 'deposed') this.#remember(groupId, answer);
-      if (asksRelay(call) && !isMoved(answer)) this.#relays.forget(groupId);
-      let move = afterFailure(call, answer, deadlineAt - now(), members.length, random.next(), seeksSurvivor);
+      if (reply.type === 'not-primary' || reply.type === 'deposed') this.#remember(groupId, reply);
+      if (asksRelay(call) && !isMoved(reply)) this.#relays.forget(groupId);
+      let move = afterFailure(call, reply, deadlineAt - now(), members.length, random.next(), seeksSurvivor);
       if (move.type === 'try' && move.afterMs > 0) {
         await sleep(move.afterMs);
         // A try that has no time left would only make the outcome unknown.
-        if (now() >= deadlineAt) move = afterFailure(call, answer, 0, members.length);
+        if (now() >= deadlineAt) move = afterFailure(call, reply, 0, members.length);
       }
       if (move.type === 'give-up') {
         late.close();
@@ -217,7 +217,7 @@ export class RetryLoop {
     { anyMember = false, isTypical = true }: RetryOptions<A>,
   ): void {
     const { now } = this.#parts;
-    if (anyMember && isTypical) this.#nearest.answered(groupId, call.target, now() - startedAt);
+    if (anyMember && isTypical) this.#nearest.recordReply(groupId, call.target, now() - startedAt);
     // Unless any replica may reply, the primary did, perhaps by way of a relay.
     if (!anyMember) this.#remember(groupId, { view, primary: primaryOf(view, members.length) });
     if (asksRelay(call)) this.#relays.served(groupId, call.target, now());

@@ -2,7 +2,7 @@
 import { PurgeCoordinator as Coordinator } from '../durable-objects/purge-coordinator.ts';
 import { MEMBER_SHARES } from '../durable-objects/storage/isolate-shares.ts';
 import { edgeOf, shareMemoryWith } from './isolate/compose.ts';
-import type { CombinerAnswer, CombinerRequest } from './kv/redis/call-combiner.ts';
+import type { CombinerReply, CombinerRequest } from './kv/redis/call-combiner.ts';
 import { serve } from './serve.ts';
 import type { Env } from './types/env.ts';
 
@@ -17,7 +17,7 @@ shareMemoryWith(MEMBER_SHARES);
 
 /** Adds the role of the Redis combiner, which runs the edge's code and so cannot be in durable-objects/. */
 export class PurgeCoordinator extends Coordinator {
-  async combine(request: CombinerRequest): Promise<CombinerAnswer> {
+  async combine(request: CombinerRequest): Promise<CombinerReply> {
     const { combine } = await import('./kv/redis/combiner.ts');
     return combine({ edge: edgeOf(this.env as Env), context: this.ctx }, request);
   }

@@ -15,7 +15,7 @@ export interface Edge {
   fetch(request: Request, env: Env, context: ExecutionContext): Response | Promise<Response>;
 }
 
-/** Answers requests as the product's own Worker does, including those for the control plane. */
+/** Handles requests as the product's own Worker does, including those for the control plane. */
 export function createEdge(): Edge {
   return { fetch: product.default.fetch };
 }

@@ -6,7 +6,7 @@ import { handleRequest } from './data-plane/handle-request.ts';
 import { clientRegion } from './isolate/client-region.ts';
 import { isControlPlane } from './isolate/control-prefix.ts';
 import type { Edge } from './isolate/edge.ts';
-import { answerHeartbeat, isHeartbeat } from './processes/heartbeat.ts';
+import { handleHeartbeat, isHeartbeat } from './processes/heartbeat.ts';
 import { hearOthers } from './processes/other-edges.ts';
 
 export function serve(request: Request, edge: Edge, context: ExecutionContext): Response | Promise<Response> {
@@ -23,8 +23,8 @@ export function serve(request: Request, edge: Edge, context: ExecutionContext): 
 async function purge(request: Request, edge: Edge, context: ExecutionContext): Promise<Response> {
   const heard = await hearOthers(request, edge);
   if (heard !== null) return heard;
-  const { answerPurge } = await import('./purge/purge-method.ts');
-  return answerPurge(request, edge, context);
+  const { handlePurgeMethod } = await import('./purge/purge-method.ts');
+  return handlePurgeMethod(request, edge, context);
 }
 
 /**
@@ -32,7 +32,7 @@ async function purge(request: Request, edge: Edge, context: ExecutionContext): P
  * than everything else at the start.
  */
 async function control(request: Request, edge: Edge, context: ExecutionContext): Promise<Response> {
-  if (isHeartbeat(request, edge)) return answerHeartbeat(request, edge, context);
+  if (isHeartbeat(request, edge)) return handleHeartbeat(request, edge, context);
   const { handleControl } = await import('./control-plane/handle-control.ts');
   const response = await handleControl(request, edge, context);
   const { body, bodyUsed } = request;

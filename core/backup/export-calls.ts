@@ -13,26 +13,26 @@ export interface LinesWish<Group> {
 }
 
 export type ExportCall<Group> =
-  /** All at the same time. The answer is a `LinesAnswer`. */
+  /** The requests are sent concurrently. The result is a `LinesReply`. */
   | { readonly type: 'lines'; readonly wishes: readonly LinesWish<Group>[] }
   | { readonly type: 'sleep'; readonly ms: number };
 
-export interface LinesAnswer {
+export interface LinesReply {
   /** One for each wish. */
-  readonly answers: readonly (ShardLines | { readonly type: 'failed'; readonly detail: string })[];
+  readonly replies: readonly (ShardLines | { readonly type: 'failed'; readonly detail: string })[];
   readonly nowMs: number;
 }
 
-export type ExportSteps<Group, Result> = Generator<ExportCall<Group>, Result, LinesAnswer | undefined>;
+export type ExportSteps<Group, Result> = Generator<ExportCall<Group>, Result, LinesReply | undefined>;
 
-export interface Answered {
+export interface LinesReceived {
   readonly type: 'answered';
   readonly lines: readonly ShardLines[];
   readonly nowMs: number;
 }
 
 /** The same cursor may be tried again. */
-export interface Unanswered {
+export interface ShardUnavailable {
   readonly type: 'unanswered';
   readonly shard: number;
   readonly detail: string;
@@ -41,16 +41,16 @@ export interface Unanswered {
 
 export function* linesOf<Group extends { readonly shard: number }>(
   wishes: readonly LinesWish<Group>[],
-): ExportSteps<Group, Answered | Unanswered> {
-  const { answers, nowMs } = (yield { type: 'lines', wishes }) as LinesAnswer;
+): ExportSteps<Group, LinesReceived | ShardUnavailable> {
+  const { replies, nowMs } = (yield { type: 'lines', wishes }) as LinesReply;
   const lines: ShardLines[] = [];
-  for (const [index, answer] of answers.entries()) {
+  for (const [index, reply] of replies.entries()) {
     const shard = wishes[index]?.group.shard ?? 0;
-    if (answer.type === 'failed')
-      return { type: 'unanswered', shard, detail: answer.detail, isRestoring: false };
-    if (answer.isRestoring)
+    if (reply.type === 'failed')
+      return { type: 'unanswered', shard, detail: reply.detail, isRestoring: false };
+    if (reply.isRestoring)
       return { type: 'unanswered', shard, detail: RESTORE_UNFINISHED, isRestoring: true };
-    lines.push(answer);
+    lines.push(reply);
   }
   return { type: 'answered', lines, nowMs };
 }

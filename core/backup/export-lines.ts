@@ -6,7 +6,7 @@ import { base64Of, valueText } from '../value-text.ts';
 
 export const EXPORT_FORMAT = 1;
 
-/** A survivor of a lost majority answers only at `any`. */
+/** The survivor of a lost majority can be exported only with `any`. */
 export type ExportConsistency = 'linearizable' | 'any';
 
 export interface ExportHeader {

@@ -1,5 +1,5 @@
 // Makes the parts of an export. Several shards show one instant, unless the export must do without majorities.
-import { type ExportSteps, linesOf, type Unanswered } from './export-calls.ts';
+import { type ExportSteps, linesOf, type ShardUnavailable } from './export-calls.ts';
 import type { ExportConsistency } from './export-lines.ts';
 import {
   type DraftPart,
@@ -27,13 +27,13 @@ export function firstPart(
 export function* nextPart<Group extends ExportedGroup>(
   all: readonly Group[],
   cursor: string,
-): ExportSteps<Group, DraftPart | ExportFailure | Unanswered> {
+): ExportSteps<Group, DraftPart | ExportFailure | ShardUnavailable> {
   if (isOfOneInstant(cursor)) return yield* nextOfOneInstant(withPairs(all), cursor);
   const next = nextLines(all, cursor);
   if (next.type === 'failed') return next;
-  const answered = yield* linesOf([{ group: next.group, level: next.consistency, from: next.from }]);
-  if (answered.type === 'unanswered') return answered;
-  const [lines] = answered.lines;
+  const received = yield* linesOf([{ group: next.group, level: next.consistency, from: next.from }]);
+  if (received.type === 'unanswered') return received;
+  const [lines] = received.lines;
   if (lines === undefined) throw new Error('Cannot export: a shard was asked, and has no answer');
-  return next.draft(lines, answered.nowMs);
+  return next.draft(lines, received.nowMs);
 }

@@ -14,7 +14,13 @@ import {
   requested,
   withoutDeferral,
 } from './deferral.ts';
-import { type Answered, type ExportSteps, linesOf, pause, type Unanswered } from './export-calls.ts';
+import {
+  type ExportSteps,
+  type LinesReceived,
+  linesOf,
+  pause,
+  type ShardUnavailable,
+} from './export-calls.ts';
 import { lineOf } from './export-lines.ts';
 import {
   type Chain,
@@ -117,12 +123,12 @@ export const isOfOneInstant = (cursor: string): boolean => progressOf(cursor) !=
 export function* nextOfOneInstant<Group extends ExportedGroup>(
   groups: readonly Group[],
   cursor: string,
-): ExportSteps<Group, DraftPart | ExportFailure | Unanswered> {
+): ExportSteps<Group, DraftPart | ExportFailure | ShardUnavailable> {
   const [chain, progress] = progressOf(cursor) as [Chain, Progress];
   if (digestOf(groups) !== progress.groups) return final(REPLACED);
   const part = new Part(groups, progress);
-  const unanswered = yield* part.instant ? part.sendDeferred() : approachInstant(part);
-  if (unanswered !== null) return unanswered;
+  const unavailable = yield* part.instant ? part.sendDeferred() : approachInstant(part);
+  if (unavailable !== null) return unavailable;
   if (part.instant && part.isComplete) {
     const end = lineOf({ end: true, ...part.instant, oneInstant: true });
     return draftOf(chain, [...part.lines, encode(end)], null, part.pairs, CURSOR_KIND);
@@ -133,7 +139,7 @@ export function* nextOfOneInstant<Group extends ExportedGroup>(
 
 function* approachInstant<Group extends ExportedGroup>(
   part: Part<Group>,
-): ExportSteps<Group, Unanswered | null> {
+): ExportSteps<Group, ShardUnavailable | null> {
   const round = yield* part.follow();
   if (round.type === 'unanswered') return round;
   if (!round.isCurrent || !part.hasBegunAll) return null;
@@ -219,13 +225,13 @@ class Part<Group extends ExportedGroup> {
   }
 
   /** Continues with one group's deferred values. The instant is lost if its replica has to follow the log for them. */
-  *sendDeferred(): ExportSteps<Group, Unanswered | null> {
+  *sendDeferred(): ExportSteps<Group, ShardUnavailable | null> {
     const index = this.#feeds.findIndex(hasUnsent);
     const before = this.#feeds[index] as FeedCursor;
     const from = requested(before, { room: this.#roomOf(index), goal: 'finish' });
-    const answered = yield* linesOf([{ group: this.#groups[index] as Group, level: 'linearizable', from }]);
-    if (answered.type === 'unanswered') return answered;
-    const lines = answered.lines[0] as ShardLines;
+    const received = yield* linesOf([{ group: this.#groups[index] as Group, level: 'linearizable', from }]);
+    if (received.type === 'unanswered') return received;
+    const lines = received.lines[0] as ShardLines;
     this.#add(lines, index);
     // A replica of an earlier release is current without the deferred keys.
     const isIgnored = lines.isCurrent && hasDeferred(lines.cursor);
@@ -239,11 +245,11 @@ class Part<Group extends ExportedGroup> {
   }
 
   /** Asks every group that has begun, and one more if all their scans are complete. */
-  *follow(pauseMs?: number): ExportSteps<Group, Round | Unanswered> {
+  *follow(pauseMs?: number): ExportSteps<Group, Round | ShardUnavailable> {
     const count = this.#feeds.length + Number(this.#feeds.every(({ scanned }) => scanned === null));
-    const answered = yield* this.#ask(count, pauseMs);
-    if (answered.type === 'unanswered') return answered;
-    const { lines, nowMs } = answered;
+    const received = yield* this.#ask(count, pauseMs);
+    if (received.type === 'unanswered') return received;
+    const { lines, nowMs } = received;
     const kept = lines.filter((one, index) => this.#add(one, index));
     return {
       type: 'round',
@@ -291,7 +297,7 @@ class Part<Group extends ExportedGroup> {
     return Math.max(0, (costs[index] ?? 0) + Math.floor(free * share));
   }
 
-  #ask(count: number, pauseMs: number | undefined): ExportSteps<Group, Answered | Unanswered> {
+  #ask(count: number, pauseMs: number | undefined): ExportSteps<Group, LinesReceived | ShardUnavailable> {
     const goal: Deferral['goal'] = pauseMs ? 'hold' : 'follow';
     const wishes = this.#groups.slice(0, count).map((group, index) => {
       const from = requested(this.#feeds[index] ?? null, { room: this.#roomOf(index), goal });

@@ -60,7 +60,7 @@ const ONE_ROW: FeedRoom = { rows: 1, bytes: 1 };
 
 /** How long a caller waits for one member. */
 export const LINES_TRY_MS = 4_000;
-/** A busy member takes its time between turns. It answers with fewer lines then, or every try would time out. */
+/** A busy replica has long gaps between turns. It then replies with fewer lines, or every try would time out. */
 const COLLECT_MS_MAX = 500;
 
 export class ShardLinesCollector {

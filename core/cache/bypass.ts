@@ -1,4 +1,4 @@
-// Requests that bypass the cache: they are not answered from it, and their responses are not stored.
+// Requests that bypass the cache: they are not served from it, and their responses are not stored.
 
 import type { SelectingFields } from '../http/caching/vary.ts';
 import type { Fields } from '../http/fields.ts';
@@ -41,7 +41,7 @@ export function asksForRange({ method, fields }: CacheableRequest): boolean {
   return method === 'GET' && fields.some(([name]) => name === 'range');
 }
 
-/** Null if the cache may answer, and may store what the origin answers. O(fields). */
+/** Returns null if the cache may serve the request and store the origin's response. O(fields). */
 export function bypassReason(request: CacheableRequest): BypassReason | null {
   if (request.method !== 'GET' && request.method !== 'HEAD') return 'method';
   if (request.hasBody) return 'request-body';

@@ -1,10 +1,10 @@
-// The possible answers of the cache. Cache-Status, the counters and `explain` use the same words.
+// The possible results of a cache lookup. Cache-Status, the counters and `explain` use the same words.
 import type { ForwardReason } from '../http/caching/cache-status.ts';
 
 export type { ForwardReason } from '../http/caching/cache-status.ts';
 
 export type CacheDecision =
-  /** Answer from the stored response. `ttlSeconds` is negative if it is stale and may be used anyway. */
+  /** Serve the stored response. `ttlSeconds` is negative if it is stale and may be used anyway. */
   | {
       readonly type: 'hit';
       readonly ageSeconds: number;

@@ -24,8 +24,8 @@ export function fallbackFieldsToClient(fields: Fields): Fields {
 }
 
 /**
- * After the outage, the route's own pool would answer 304 to any later date, and to a tag that happens to be its own.
- * Only pages lose their tag: clients of APIs and object stores need it for If-Match and as a checksum.
+ * After the outage, the route's own pool would respond with 304 to any later date, and to a tag that happens to be its
+ * own. Only pages lose their tag: clients of APIs and object stores need it for If-Match and as a checksum.
  */
 function withoutValidators(fields: Fields): Fields {
   const isPage = /^\s*(?:$|text\/html\b|application\/xhtml\b)/i.test(

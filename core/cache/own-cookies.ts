@@ -7,7 +7,7 @@ import type { CachePolicy } from './policy.ts';
 const isCookie = ([name]: Fields[number]): boolean => name === 'set-cookie';
 
 /**
- * `confirmation`: headers of the 304 that answered this client's request; null if the origin was not asked.
+ * `confirmation` holds the headers of the 304 to this client's request, or null if the origin was not contacted.
  * O(fields).
  */
 export function withOwnCookies(

@@ -8,7 +8,7 @@ import { asksForRange, type CacheableRequest } from './bypass.ts';
 import type { StoredResponse } from './stored-response.ts';
 import { entityTagOf, lastModifiedAt } from './validators.ts';
 
-/** Not stored with a part, since every answer needs its own. */
+/** These headers are not stored with a partial response, since they differ for every range that is served. */
 export const PART_FIELDS: readonly string[] = ['content-range', 'content-length'];
 
 /**
@@ -32,7 +32,7 @@ export function promoteToFull<R extends { readonly status: number; readonly fiel
   return { status: 200, fields: response.fields.filter(([name]) => name !== 'content-range') };
 }
 
-/** Why the answer to a request for a part may not be stored. Null: the range does not prevent it. */
+/** Returns why the response to a range request may not be stored, or null if the range does not prevent it. */
 export function rangeRefusal(
   requestFields: Fields,
   { status, fields }: { readonly status: number; readonly fields: Fields },
@@ -67,11 +67,11 @@ export function adjoins(one: Pick<Part, 'first' | 'last'>, other: Pick<Part, 'fi
 }
 
 /**
- * Request headers that ask for what follows a stored beginning. Null: ask for everything. The client's own conditions
- * are left out and applied to the complete response. RFC 9111 §3.4: two parts can only be joined if they have the
- * same strong tag, so the tag is sent as If-Range (RFC 9110 §13.1.5); with a weaker validator they could not be
- * joined. Without any validator they could not be joined either, but such origins rarely support ranges and answer
- * with everything.
+ * Returns request headers for the bytes that follow a stored prefix, or null if the full response must be requested.
+ * The client's own conditions are left out and applied to the full response. RFC 9111 §3.4: two ranges can be combined
+ * only if they have the same strong ETag, so it is sent as If-Range (RFC 9110 §13.1.5); with a weaker validator they
+ * could not be combined. Without any validator they could not be combined either, but such origins rarely support
+ * ranges and send the full response.
  */
 export function fieldsForRest(requestFields: Fields, stored: StoredResponse): Fields | null {
   const { part, fields, receivedAt } = stored;

@@ -45,7 +45,10 @@ export interface StoredResponse {
    * RFC 9111 §5.2.2.2, .8, .10: `must-revalidate`, `proxy-revalidate`, or `s-maxage` without a time for stale use.
    */
   readonly neverStale: boolean;
-  /** RFC 9111 §3.5: `public`, `must-revalidate` or `s-maxage` allow it to answer requests with Authorization. So does a route that sets that header itself. */
+  /**
+   * RFC 9111 §3.5: `public`, `must-revalidate` or `s-maxage` allow it to serve requests with Authorization. So does a
+   * route that sets that header itself.
+   */
   readonly servesAuthorized: boolean;
   /** RFC 5861 §3 `stale-while-revalidate` and §4 `stale-if-error` in seconds; null if not stated. */
   readonly staleWhileRevalidateSeconds: number | null;

@@ -54,7 +54,7 @@ export interface Standing {
 }
 
 export type Decision =
-  /** No witness that answered knows more than the Directory. */
+  /** No witness that replied knows more than the Directory. */
   | { readonly type: 'keep' }
   /** The deployment is new. */
   | { readonly type: 'create' }
@@ -65,16 +65,19 @@ export type Decision =
   /** `witness` has the copy to go on with; null: the Directory's own wins over a fork. */
   | { readonly type: 'recover'; readonly witness: number | null };
 
-/** `answers`: by witness, null if it is silent. `hasMembers`: the host knows that shards have storage. */
+/**
+ * `replies` is indexed by witness, with null for one that did not reply. `hasMembers` means that the host knows that
+ * shards have storage.
+ */
 export function decide(
   own: Standing,
-  answers: readonly (Pick<Testimony, 'position'> | null)[],
+  replies: readonly (Pick<Testimony, 'position'> | null)[],
   hasMembers: boolean,
 ): Decision {
-  if (own.position === null && answers.includes(null)) return { type: 'wait' };
+  if (own.position === null && replies.includes(null)) return { type: 'wait' };
   let best: { readonly witness: number; readonly position: Position } | null = null;
-  for (const [witness, answer] of answers.entries()) {
-    const position = answer?.position ?? null;
+  for (const [witness, reply] of replies.entries()) {
+    const position = reply?.position ?? null;
     if (position === null || !isAhead(position, own.position)) continue;
     if (best === null || isNewer(position, best.position)) best = { witness, position };
   }

@@ -1,5 +1,5 @@
 // The edge's own limits for a request's URL and headers. They are checked before the request is forwarded, because an
-// origin with lower limits would answer with its own error, which must not be stored.
+// origin with lower limits would respond with its own error, which must not be stored.
 import { type Fields, fieldValue } from './fields.ts';
 
 /** For the whole URL. Longer ones get 414. */

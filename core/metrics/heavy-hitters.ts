@@ -5,7 +5,7 @@
 export interface FrequentName {
   readonly name: string;
   readonly requests: number;
-  /** Those of `requests` that the cache answered. */
+  /** Those of `requests` that were served from the cache. */
   readonly hits: number;
   /** At most so many further requests came before the name was known, or where it was left out. */
   readonly missedMax: number;

@@ -19,10 +19,10 @@ export interface MetricsSeen {
   /** By active health checks. */
   isUnhealthy(pool: string, backend: string): boolean;
   readonly shards: readonly ShardSeen[];
-  /** Null if none runs; absent if the Directory does not answer. */
+  /** Null if no job runs; absent if the Directory does not reply. */
   readonly job?: Pick<ShardJobStatus, 'copiedBytes' | 'totalBytes' | 'waitsFor'> | null | undefined;
   readonly isDiskFull: boolean;
-  /** Absent unless `backup` is configured; null if its driver does not answer. */
+  /** Absent unless `backup` is configured; null if its driver does not reply. */
   readonly backup?: BackupStatus | null | undefined;
 }
 

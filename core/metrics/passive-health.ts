@@ -1,5 +1,6 @@
-// What the requests of all isolates together say about a backend. Ejections are local to an isolate, and the last backend
-// of a pool is never ejected, so the isolate that answers a scrape cannot tell by itself which backends are down.
+// Passive health of backends, aggregated from the requests of all isolates. Ejections are local to an isolate, and the
+// last backend of a pool is never ejected, so the isolate that serves a scrape cannot know by itself which backends are
+// down.
 import { detailOf, type EventRecord } from '../events/event.ts';
 import { OTHER } from './configured-names.ts';
 

@@ -1,7 +1,7 @@
 // Finds the number of an error that Cloudflare has generated. Its body is HTML, JSON or Markdown, as the request's Accept
 // header asks (fundamentals/reference/error-responses), or one line of text.
 
-export interface AnswerHead {
+export interface StatusAndHeaders {
   readonly status: number;
   /** `name` is in lower case; undefined if the header is absent. */
   readonly field: (name: string) => string | undefined;
@@ -22,13 +22,13 @@ const PAGE_BYTES_MAX = 16_384;
 const LINE_BYTES_MAX = 32;
 
 /** Null if the response cannot be one of Cloudflare's errors. */
-export function errorFormatOf({ status, field }: AnswerHead): ErrorFormat | null {
+export function errorFormatOf({ status, field }: StatusAndHeaders): ErrorFormat | null {
   if (status < 400 || field('server') !== 'cloudflare') return null;
   return FORMAT_BY_TYPE.get(field('content-type')?.split(';')[0]?.trim().toLowerCase() ?? '') ?? null;
 }
 
 /** The longest body that may be an error and must be read for its code; 0 if there is no need to read it. */
-export function errorBytesToRead(head: AnswerHead): number {
+export function errorBytesToRead(head: StatusAndHeaders): number {
   const format = errorFormatOf(head);
   if (format === null || codeInHeader(head) !== null) return 0;
   const bytesMax = format === 'text' ? LINE_BYTES_MAX : PAGE_BYTES_MAX;
@@ -36,7 +36,7 @@ export function errorBytesToRead(head: AnswerHead): number {
 }
 
 /** `text`: the decoded body, or null if it was not read. Null if the response names no error of Cloudflare. */
-export function errorCodeOf(head: AnswerHead, text: string | null): number | null {
+export function errorCodeOf(head: StatusAndHeaders, text: string | null): number | null {
   const format = errorFormatOf(head);
   const inBody = format === null || text === null ? undefined : CODE_IN_BODY[format](text);
   return codeInHeader(head) ?? (inBody === undefined ? null : Number(inBody));
@@ -46,7 +46,7 @@ export function errorCodeOf(head: AnswerHead, text: string | null): number | nul
  * The header also covers HEAD requests and a zone's custom error pages
  * (support/troubleshooting/http-status-codes/cloudflare-error-headers).
  */
-function codeInHeader({ status, field }: AnswerHead): number | null {
+function codeInHeader({ status, field }: StatusAndHeaders): number | null {
   const type = field('cf-error-type') ?? '';
   return status >= 400 && field('server') === 'cloudflare' && /^\d{3,4}$/.test(type) ? Number(type) : null;
 }

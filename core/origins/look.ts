@@ -3,7 +3,10 @@
 // Cloudflare, whose sockets come from addresses that many firewalls block.
 import { openMsOf } from './way.ts';
 
-/** `closed`: refused, or accepted and closed at once, as by a proxy whose server is gone. `silent`: no answer. */
+/**
+ * `closed`: refused, or accepted and closed at once, as by a proxy whose server is gone. `silent`: the connection timed
+ * out.
+ */
 export type Look = 'open' | 'closed' | 'silent';
 
 /** The type of `connect` in cloudflare:sockets. */

@@ -1,6 +1,6 @@
 // Responses that Cloudflare sends on behalf of an origin that it cannot reach. A Worker gets a response where `fetch`
 // in other runtimes rejects; here both count as the same failure. Source: support/troubleshooting/http-status-codes.
-import { type AnswerHead, errorCodeOf, errorFormatOf } from './error-code.ts';
+import { errorCodeOf, errorFormatOf, type StatusAndHeaders } from './error-code.ts';
 import { isAddress } from './way.ts';
 
 export interface PlatformFailure {
@@ -47,8 +47,8 @@ const BY_STATUS: Readonly<Record<number, string>> = {
 const BEFORE_SENDING: ReadonlySet<number> = new Set([521, 523, 525, 526, 530]);
 
 /**
- * Errors which mean that no request can reach the backend. Other errors (a client's address is banned or rate
- * limited, the Worker that answers there has failed) are that site's answer to this one request.
+ * Errors which mean that no request can reach the backend. Other errors (a client's address is banned or rate limited,
+ * the Worker that serves it has failed) are that site's response to this one request.
  */
 const BY_ERROR_CODE: Readonly<Record<number, string>> = {
   1000: 'its DNS record points to a prohibited address: point it to the origin itself',
@@ -74,7 +74,7 @@ const ADDRESS_REFUSED = 1003;
  * `hostname`: the name that was fetched. A status with another `Server` header comes from that server.
  */
 export function platformFailure(
-  head: AnswerHead,
+  head: StatusAndHeaders,
   text: string | null,
   hostname: string,
 ): PlatformFailure | null {

@@ -14,7 +14,7 @@ export type Way = 'fetch' | 'socket' | 'renamed';
 export interface WaysMet {
   addressRefusedAt: number;
   socketRefusedAt: number;
-  /** Cloudflare answered from its cache although it was told not to. */
+  /** Cloudflare responded from its cache although the request disabled it. */
   cacheMetAt: number;
   /** A fetch has got a response from it. */
   hasAnswered: boolean;
@@ -120,7 +120,7 @@ function labelsFromEnd(hostname: string): string[] {
   return hostname.toLowerCase().replace(/\.$/, '').split('.').reverse();
 }
 
-/** A lost packet is sent again after a second. A server that has not answered two of them is not there. */
+/** A lost packet is retransmitted after a second. A server that has not responded to two of them is considered down. */
 const OPEN_MS_MAX = 3_000;
 
 /** How much of an attempt's time may be spent on opening a connection. The rest is for another backend. */
@@ -131,7 +131,7 @@ export function openMsOf(limitMs: number): number {
 /** No connection could be opened, so nothing was sent. The runtime gives no reliable reason. */
 export class SocketNotOpened extends Error {
   override readonly name = 'SocketNotOpened';
-  /** There was no answer in time. */
+  /** True if the connection timed out. */
   readonly isSilent: boolean;
 
   constructor(message: string, isSilent = false) {

@@ -1,8 +1,9 @@
-// Admission control and timeouts for one kind of call to one shard. It tells three cases apart: a slow shard is waited
-// for, an overloaded one sheds calls, and a silent one opens a circuit breaker.
+// Admission control (a concurrency limit with a queue) and timeouts for one kind of call to one shard. It distinguishes
+// three cases: a slow shard is waited for, an overloaded one sheds calls, and an unresponsive one opens a circuit
+// breaker.
 //
 // Timeouts count the caller's timer ticks, not the clock. A late tick counts no more than a punctual one, so time in
-// which the caller's own event loop was too busy to read answers is not held against the shard.
+// which the caller's own event loop was too busy to read replies is not held against the shard.
 import type { Random } from '../random.ts';
 import { Backoff, type BackoffRange } from './backoff.ts';
 
@@ -30,7 +31,7 @@ export const LARGE_LOOKUP_LIMITS: GateLimits = {
 /** Higher, since one request may start thousands of key-value operations. */
 export const CALL_LIMITS: GateLimits = { inFlightMax: 1_024, queueMax: 16_384, hasFallback: false };
 
-/** A call that has waited this long for a shard that answers others is shed. */
+/** A call that has waited this long for a shard that replies to others is shed. */
 export const WAIT_MAX_MS = 10_000;
 /** No load explains a longer silence. */
 export const SILENCE_MAX_MS = 3_000;
@@ -57,10 +58,10 @@ export type Patience = (nowMs: number) => number;
 export interface Ticket {
   state: 'queued' | 'admitted' | 'shed' | 'unavailable';
   readonly arrivedAt: number;
-  readonly answersAtArrival: number;
-  /** The time and the gate's count of answers at the last tick. */
+  readonly repliesAtArrival: number;
+  /** The time and the gate's count of replies at the last tick. */
   tickedAt: number;
-  answers: number;
+  replies: number;
   silentMs: number;
   wake: (() => void) | null;
 }
@@ -72,8 +73,8 @@ export class CallGate {
   readonly #queue = new Set<Ticket>();
   readonly #overload: Backoff;
   readonly #probes: Backoff;
-  #answers = 0;
-  /** The longest that any call has waited since the last answer. */
+  #replies = 0;
+  /** The longest that any call has waited since the last reply. */
   #silentMs = 0;
   #peak = { latencyMs: 0, at: Number.NEGATIVE_INFINITY };
   #openUntil = Number.NEGATIVE_INFINITY;
@@ -90,13 +91,13 @@ export class CallGate {
   enter(nowMs: number): Ticket {
     this.#sweep(nowMs);
     const state = this.#admission(nowMs);
-    const answers = this.#answers;
+    const replies = this.#replies;
     const ticket: Ticket = {
       state,
       arrivedAt: nowMs,
-      answersAtArrival: answers,
+      repliesAtArrival: replies,
       tickedAt: nowMs,
-      answers,
+      replies,
       silentMs: 0,
       wake: null,
     };
@@ -120,8 +121,9 @@ export class CallGate {
   }
 
   /**
-   * For one attempt: `limitMs`, or longer while the shard's answers are slow. `isLast`: the deadline leaves no time for
-   * another replica, so waiting delays no failover. If the ticket is `shed` afterwards, there must be no retry.
+   * Returns the timeout for one attempt: `limitMs`, or longer while the shard's replies are slow. `isLast`: the
+   * deadline leaves no time for another replica, so waiting delays no failover. If the ticket is `shed` afterwards,
+   * there must be no retry.
    */
   patience(ticket: Ticket, limitMs: number, isLast: boolean): Patience {
     let waitedMs = 0;
@@ -142,8 +144,8 @@ export class CallGate {
   }
 
   /** The shard has served a call, however late. */
-  answered(latencyMs: number, nowMs: number): void {
-    this.#answers += 1;
+  recordReply(latencyMs: number, nowMs: number): void {
+    this.#replies += 1;
     this.#silentMs = 0;
     this.#openUntil = Number.NEGATIVE_INFINITY;
     this.#probes.succeeded();
@@ -163,7 +165,7 @@ export class CallGate {
   /** `hasFailed`: no replica served it, for a reason other than overload. */
   leave(ticket: Ticket, hasFailed: boolean, nowMs: number): void {
     this.#inFlight.delete(ticket);
-    const isSilent = ticket.answersAtArrival === this.#answers || this.#isSilent(nowMs);
+    const isSilent = ticket.repliesAtArrival === this.#replies || this.#isSilent(nowMs);
     if (hasFailed && isSilent && this.#limits.hasFallback) {
       this.#openUntil = nowMs + OPEN_MS;
       for (const queued of this.#queue) this.#dequeue(queued, 'unavailable');
@@ -171,7 +173,7 @@ export class CallGate {
     this.#admitQueued();
   }
 
-  /** True while the breaker refuses calls. Any answer closes it. */
+  /** True while the breaker refuses calls. Any reply closes it. */
   isOpen(nowMs: number): boolean {
     return nowMs < this.#openUntil;
   }
@@ -206,8 +208,8 @@ export class CallGate {
   }
 
   #tick(ticket: Ticket, tickMs: number, nowMs: number): void {
-    ticket.silentMs = ticket.answers === this.#answers ? ticket.silentMs + tickMs : 0;
-    ticket.answers = this.#answers;
+    ticket.silentMs = ticket.replies === this.#replies ? ticket.silentMs + tickMs : 0;
+    ticket.replies = this.#replies;
     ticket.tickedAt = nowMs;
     if (ticket.state === 'admitted') this.#silentMs = Math.max(this.#silentMs, ticket.silentMs);
   }
@@ -221,9 +223,9 @@ export class CallGate {
     return this.#silentMs >= Math.min(Math.max(SILENCE_MIN_MS, this.#slowMs(nowMs)), SILENCE_MAX_MS);
   }
 
-  #isOverdue({ arrivedAt, answersAtArrival }: Ticket, nowMs: number): boolean {
+  #isOverdue({ arrivedAt, repliesAtArrival }: Ticket, nowMs: number): boolean {
     const { waitMaxMs = WAIT_MAX_MS } = this.#limits;
-    return nowMs - arrivedAt >= waitMaxMs && answersAtArrival < this.#answers && !this.#isSilent(nowMs);
+    return nowMs - arrivedAt >= waitMaxMs && repliesAtArrival < this.#replies && !this.#isSilent(nowMs);
   }
 
   #admitQueued(): void {

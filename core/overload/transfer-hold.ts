@@ -1,5 +1,6 @@
-// How long a call counts as in flight after its answer, while the body streams: as long as the shard is what the reader
-// waits for. A slow client, or a body that nobody reads, holds up no other call. Like the gate, it counts timer ticks.
+// Decides how long a shard call keeps its concurrency permit after the reply, while the body streams: as long as the
+// reader is waiting for the shard. A slow client, or a body that nobody reads, holds up no other call. Like the gate,
+// it counts timer ticks.
 
 export const TRANSFER_TICK_MS = 10;
 const IDLE_TICKS_MAX = 4;

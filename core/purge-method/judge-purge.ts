@@ -1,4 +1,4 @@
-// Decides whether the edge answers a PURGE or BAN itself, and what the sender's address may purge without a token.
+// Decides whether the edge handles a PURGE or BAN itself, and what the sender's address may purge without a token.
 import { type Asker, routeTableOf } from '../config/routing/route-table.ts';
 import type { Config, Route } from '../config/schema/schema.ts';
 import { fieldValue } from '../http/fields.ts';
@@ -19,7 +19,7 @@ export interface JudgedPurge {
   /** With the host that a trusted proxy names. */
   readonly target: Target;
   readonly read: ReadPurge;
-  /** The route on whose behalf the edge answers. Null: the request is routed like any other. */
+  /** The route on whose behalf the edge handles the purge. Null means that the request is routed like any other. */
   readonly acceptedBy: Route | null;
   /** False if no route can have stored what the request selects. */
   readonly mayBeCached: boolean;

@@ -24,7 +24,7 @@ export interface Target extends Holder {
   readonly ownersSince?: number;
   /** Where the shard committed it; null = not yet. */
   readonly bookmark: Viewstamp | null;
-  /** The largest staleness bound of answers that the shard gave before the purge. Old records do not have it. */
+  /** The largest staleness bound of replies that the shard gave before the purge. Old records do not have it. */
   readonly limitMs?: number;
   /** How many rows the purge covered there; null or absent = unknown. */
   readonly matched?: number | null;

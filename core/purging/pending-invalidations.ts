@@ -55,8 +55,8 @@ export class PendingInvalidations {
     return this.#unsent ?? this.#stored.values().next().value ?? null;
   }
 
-  /** The coordinator has answered. */
-  answered(batch: InvalidationBatch, isDone: boolean): void {
+  /** Records the coordinator's reply for a batch. */
+  recordReply(batch: InvalidationBatch, isDone: boolean): void {
     if (this.#unsent === batch) this.#unsent = null;
     else if (!this.#stored.delete(batch)) return;
     if (!isDone) return void this.#stored.add(batch);

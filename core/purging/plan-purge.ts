@@ -25,7 +25,7 @@ export interface PurgedMap<G extends PurgedGroup> extends SlotOwners {
 
 /** Edges may still hold copies from groups that have ceded their slots, and a strict purge must outwait them. */
 export interface FormerBound {
-  /** The largest staleness bound with which those groups answered. */
+  /** The largest staleness bound with which those groups replied. */
   readonly limitMs: number;
   /** By the Directory's clock. From then on it leaves the bound out of the maps that it gives the coordinator. */
   readonly endsAt: number;

@@ -10,7 +10,7 @@ import { coversPairs, PairBarrier, purgedPairs } from './pair-barrier.ts';
 import { type PurgedGroup, type PurgedMap, planPurge, type ShardPurge } from './plan-purge.ts';
 import type { PurgeSelection } from './purge-selection.ts';
 
-export interface PurgeAnswer {
+export interface PurgeReply {
   /** `done`: committed by every shard that it concerns, and as strict as the caller asked for. */
   readonly type: 'done' | 'pending' | 'mismatch';
   readonly purgeId: string;
@@ -41,7 +41,7 @@ export interface WaitingPurges {
 export interface ShardCommitted {
   /** Where the last command of the purge is committed. */
   readonly bookmark: Viewstamp;
-  /** The largest staleness bound of answers that the shard gave before the purge, ms. */
+  /** The largest staleness bound of replies that the shard gave before the purge, ms. */
   readonly limitMs: number;
   /** How many rows it covered; null or absent = unknown. */
   readonly matched?: number | null;
@@ -132,27 +132,27 @@ export class PurgeBook {
   }
 
   /**
-   * How long the caller of a finished purge waits for it to become strict, and what it is told then. If that takes
-   * longer than a call may, the answer says how much time is left, and the caller asks again with the same id.
+   * Returns how long the caller of a finished purge waits for it to become strict, and the reply that it then gets. If
+   * that takes longer than a call may, the reply states the remaining time, and the caller retries with the same id.
    */
-  strictly(done: PurgeAnswer, nowMs: number): { readonly waitMs: number; readonly answer: PurgeAnswer } {
+  strictly(done: PurgeReply, nowMs: number): { readonly waitMs: number; readonly reply: PurgeReply } {
     const leftMs = this.untilStrictMs(done.purgeId, nowMs);
     if (leftMs <= STRICT_WAIT_MS) {
       const tookMs = done.tookMs + this.strictMs(done.purgeId);
-      return { waitMs: leftMs, answer: { ...done, tookMs } };
+      return { waitMs: leftMs, reply: { ...done, tookMs } };
     }
     const strictInMs = leftMs - STRICT_WAIT_MS;
-    return { waitMs: STRICT_WAIT_MS, answer: { ...done, type: 'pending', strictInMs } };
+    return { waitMs: STRICT_WAIT_MS, reply: { ...done, type: 'pending', strictInMs } };
   }
 
-  /** The whole waiting time, by the largest bound of any answer that its shards gave before. */
+  /** The total wait, given the largest staleness bound of any earlier reply from the purge's shards. */
   strictMs(purgeId: string): number {
     const targets = this.#store.find(purgeId)?.targets ?? [];
     return strictAfterMs(Math.max(0, ...targets.map(({ limitMs = BOUND_MS }) => limitMs)));
   }
 
   /** null: the purge was given up. */
-  report(purgeId: string, nowMs: number): PurgeAnswer | null {
+  report(purgeId: string, nowMs: number): PurgeReply | null {
     const intent = this.#store.find(purgeId);
     if (intent === null) return null;
     const { targets, createdAt, doneAt } = intent;
@@ -284,7 +284,7 @@ export function mustBePurged(shard: number, results: readonly CommandResult[]): 
   if (odd !== undefined) throw new Error(`shard ${shard} answered a purge with "${odd.type}"`);
 }
 
-export function mismatch(purgeId: string): PurgeAnswer {
+export function mismatch(purgeId: string): PurgeReply {
   return {
     type: 'mismatch',
     purgeId,

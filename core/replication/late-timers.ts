@@ -18,7 +18,7 @@ export function makeUpForStandstill({ state, nowMs }: Step): void {
   watch.evidenceAt += lostMs;
   if (watch.suspectedAt !== null) watch.suspectedAt += lostMs;
   if (joining !== null) joining.since += lostMs;
-  if (primary !== null) primary.answeredAt += lostMs;
+  if (primary !== null) primary.quorumSeenAt += lostMs;
   if (install !== null) install.movedAt += lostMs;
   if (snapshot !== null) snapshot.askedAt += lostMs;
 }

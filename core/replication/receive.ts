@@ -26,7 +26,13 @@ import { handleHello, handleHelloOk, noteSeen, noticeRollback } from './recovery
 import { handleSnapshotAsk, handleSnapshotDone } from './recovery/snapshot-source.ts';
 import { armBatch } from './state/command-queue.ts';
 import { isAdmitted, newestIncarnation } from './state/incarnations.ts';
-import { ANSWERS, FROM_PRIMARY, type Message, PROTOCOLS_UNDERSTOOD, type Refusal } from './state/messages.ts';
+import {
+  FROM_PRIMARY,
+  type Message,
+  PROTOCOLS_UNDERSTOOD,
+  REPLY_TYPES,
+  type Refusal,
+} from './state/messages.ts';
 import type { PrimaryState } from './state/primary-state.ts';
 import { primaryOf } from './state/quorum.ts';
 import { type Step, send } from './state/step.ts';
@@ -46,8 +52,8 @@ export function handleMessage(step: Step, message: Message): void {
   const { body } = message;
   const refusal = refuse(step, message);
   if (refusal !== null) {
-    // An answer is never refused with an answer: two members would go on refusing each other for ever.
-    if (!ANSWERS.has(body.type)) send(step, message.from, { type: 'refuse', reason: refusal });
+    // A reply never gets a refusal in return, or two replicas would keep refusing each other for ever.
+    if (!REPLY_TYPES.has(body.type)) send(step, message.from, { type: 'refuse', reason: refusal });
     return;
   }
   state.protocols.set(message.from, message.understands ?? message.protocol);
@@ -59,7 +65,7 @@ export function handleMessage(step: Step, message: Message): void {
     return;
   }
   noteSeen(state, message);
-  if (!ANSWERS.has(body.type) && body.type !== 'quiesce') wake(step);
+  if (!REPLY_TYPES.has(body.type) && body.type !== 'quiesce') wake(step);
   if (message.view > state.view) promiseView(step, message.view);
   if (FROM_PRIMARY.has(body.type) && state.joining !== null) viewHasStarted(step);
   if (FROM_PRIMARY.has(body.type) && !('isHeard' in body && body.isHeard === false)) noteEvidence(step);

@@ -20,7 +20,7 @@ import { wake } from './primary/idle-group.ts';
 import { onSendFailed } from './primary/peers.ts';
 import { settleBound } from './primary/staleness-bound.ts';
 import { expectWatchers, freeSpace, handleAlarm, resumeUpkeep } from './primary/upkeep.ts';
-import { answerHeldReads, answerSessions } from './reads/reads.ts';
+import { serveHeldReads, serveSessionReads } from './reads/reads.ts';
 import { handleMessage } from './receive.ts';
 import { onAskFailed } from './recovery/install.ts';
 import { greet } from './recovery/rollback-alarm.ts';
@@ -66,7 +66,7 @@ export function step(state: ReplicaState, store: ReplicaStore, event: ReplicaEve
   handleEvent(current, event);
   runLateTimers(current);
   watchOver(current);
-  answerSessions(current);
+  serveSessionReads(current);
   const { primary } = state;
   settleBound(current);
   if (primary !== null && !state.isAtRest) {
@@ -85,7 +85,7 @@ export function step(state: ReplicaState, store: ReplicaStore, event: ReplicaEve
 
 /** Lets go what has waited for an intent that has ended. True if there is more to log. */
 function releaseHeld(current: Step, primary: PrimaryState): boolean {
-  answerHeldReads(current, primary);
+  serveHeldReads(current, primary);
   return primary.held.length > 0 && screenQueue(current, primary);
 }
 

@@ -1,9 +1,9 @@
-// Requests of clients. Only the primary answers commands; other members say which one that is.
+// Handles client requests. Only the primary accepts commands; other replicas redirect the caller to it.
 
 import { boundMaxMsOf } from './apply/apply-bound.ts';
 import { isForClients, isTurnedAway } from './apply/apply-handover.ts';
 import { leavesStamp } from './apply/apply-purge.ts';
-import { answerHandover } from './handover/requests.ts';
+import { handleHandoverRequest } from './handover/requests.ts';
 import { noteActivity, wake } from './primary/idle-group.ts';
 import { knownWrite } from './primary/known-writes.ts';
 import { isPaused, setPause } from './primary/pace.ts';
@@ -63,7 +63,7 @@ export function handleClients(step: Step, clients: readonly Client[]): void {
   if (primary !== null) noteActivity(step, primary);
 }
 
-/** Why this member can answer no request at all; null = it can. */
+/** Why this replica can serve no request at all; null if it can. */
 function whyUnable(state: ReplicaState): NotReady | null {
   if (isAdmitted(state)) return null;
   return isMajorityLost(state) ? 'majority-lost' : 'lost';
@@ -135,7 +135,7 @@ function handleClient(
     case 'feed':
     case 'chunk':
     case 'intakes':
-      reply(step, id, answerHandover(step, primary, request));
+      reply(step, id, handleHandoverRequest(step, primary, request));
       break;
     default:
       request satisfies never;
@@ -217,8 +217,8 @@ function handleCommand(
 }
 
 /**
- * The queue is full, so the caller should come back later. But if no majority answers this primary, its queue never
- * empties, and another primary may be at work: then the caller should ask the other members.
+ * The queue is full, so the caller should come back later. But if no majority replies to this primary, its queue never
+ * empties, and another primary may be at work: then the caller should try the other replicas.
  */
 function refuseAsFull(step: Step, primary: PrimaryState, id: number): void {
   const isHopeless = isDeaf(step.state, primary, step.nowMs);

@@ -15,7 +15,7 @@ export function handleTimer(step: Step, name: TimerName): void {
   timers.delete(name);
   if (name === 'watch') watch.dueAt = null;
   if (primary === null) return;
-  // Also done at rest, where the timer has no other effect: a late answer may have armed it.
+  // Also done while quiesced, when the timer has no other effect: a late reply may have armed it.
   if (name === 'batch') primary.batchArmed = false;
   if (name === 'follow') primary.followArmed = false;
   if (step.state.isAtRest) return;
@@ -62,7 +62,7 @@ function followLastCommit(step: Step, primary: PrimaryState): void {
   pumpAll(step, primary);
 }
 
-/** Keeps the resend timer armed while a backup owes an answer or must be tried again, or a request waits. */
+/** Keeps the resend timer armed while a backup owes a reply or must be tried again, or a request waits. */
 export function armResend(step: Step, primary: PrimaryState): void {
   const { state, nowMs } = step;
   let due = heldUntil(primary);

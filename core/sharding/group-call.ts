@@ -1,12 +1,12 @@
-// What a caller of a shard's group does after an attempt without an answer: try another member, try again later with
-// the same request id, or give up and say whether something may have been carried out. The edge and the objects that
-// call shards share this policy.
+// The retry and failover policy for calls to a shard. After a failed attempt, the caller tries another replica, retries
+// later with the same request id, or gives up and reports whether the request may have been executed. The edge and the
+// objects that call shards share this policy.
 import { type BackoffRange, backoffMs, isOverloaded } from '../overload/backoff.ts';
 import type { Ticket } from '../overload/call-gate.ts';
 
 /**
- * Why an attempt brought no answer. `isPartlyDone`: some of several commands in one call were carried out, or may
- * have been. Their request ids are remembered, so the call can be repeated.
+ * Why an attempt failed. `isPartlyDone`: some of several commands in one call were executed, or may have been. Their
+ * request ids are remembered, so the call can be repeated.
  */
 export type FailedTry = FailureReason & { readonly isPartlyDone?: boolean };
 
@@ -33,20 +33,20 @@ export interface GroupCall {
   /** The member to call now: the primary as far as known, or another member that may know better. */
   readonly target: number;
   /**
-   * The view whose primary did not answer. The member called now is told, so that it checks the primary itself. Null
-   * if the primary was only overloaded.
+   * The view whose primary did not reply. The next replica called is notified, so that it probes the primary itself.
+   * Null if the primary was only overloaded.
    */
   readonly suspects: number | null;
-  /** The primary does not answer this caller, so another member must pass the request on to it. */
+  /** The primary does not reply to this caller, so another replica must relay the request to it. */
   readonly isCutOff: boolean;
   /** The member of `hint` says that another one is the primary: the view of the hint may never have started. */
   readonly isDenied: boolean;
-  /** The target is a backup that is nearer than the primary. It passes on what it cannot answer. */
+  /** The target is a backup that is nearer than the primary. It relays what it cannot serve. */
   readonly isShortcut?: boolean;
   readonly tries: number;
   /** How often the caller has switched to another member. */
   readonly turns: number;
-  /** An attempt may have been carried out although no answer came. */
+  /** An attempt may have been executed although no reply came. */
   readonly maybeDone: boolean;
 }
 
@@ -87,8 +87,8 @@ export function betterHint(known: PrimaryHint, told: PrimaryHint): PrimaryHint {
 }
 
 /**
- * `leftMs`: time until the caller's deadline. `members`: number of members in the group. `jitter`: in [0, 1).
- * `seeksSurvivor`: one member may answer although the majority is lost.
+ * Decides the next move after a failed attempt. `leftMs` is the time until the caller's deadline, and `jitter` is in
+ * [0, 1). `seeksSurvivor` means that a single replica may serve the request although the majority is lost.
  */
 export function afterFailure(
   call: GroupCall,
@@ -144,7 +144,7 @@ export function afterFailure(
 }
 
 /** The failure of an attempt whose patience has ended. */
-export function unanswered({ state }: Ticket): FailedTry {
+export function timeoutFailure({ state }: Ticket): FailedTry {
   return state === 'shed' ? { type: 'overloaded', isPartlyDone: true } : { type: 'timed-out' };
 }
 
@@ -153,7 +153,7 @@ export function thrown(error: unknown): FailedTry {
   return { type: 'threw', overloaded: isOverloaded(error), message };
 }
 
-/** Such an answer shows a healthy member, so it counts against no gate. */
+/** Such a reply shows a healthy replica, so it counts against no gate. */
 export function isMoved(failure: FailedTry): boolean {
   return failure.type === 'not-ready' && failure.reason === 'moved';
 }
@@ -226,6 +226,6 @@ const FAILURES: ReadonlySet<string> = new Set<FailedTry['type']>([
   'threw',
 ]);
 
-export function isFailure(answer: { readonly type: string }): answer is FailedTry {
-  return FAILURES.has(answer.type);
+export function isFailure(reply: { readonly type: string }): reply is FailedTry {
+  return FAILURES.has(reply.type);
 }

@@ -1,6 +1,6 @@
-// Chooses the member for a read that any member may answer: the primary, unless another one is clearly faster. Times
-// begin as estimates from the distances, if those are known, and follow this isolate's own calls. Now and then another
-// member is tried, to learn its time.
+// Latency-based replica selection for reads that any replica may serve: the primary, unless another one is clearly
+// faster. Latencies begin as estimates from the distances, if those are known, and follow this isolate's own calls. Now
+// and then another replica is tried, to measure its latency.
 
 /** One read in this many goes to another member. */
 const TRY_ANOTHER_EVERY = 64;
@@ -21,7 +21,7 @@ interface Known {
   reads: number;
   /** Null until `locate` is called. */
   isLocated: boolean | null;
-  /** Mean time to an answer by member, ms. */
+  /** The mean latency of each replica, in ms. */
   readonly meanMs: Map<number, number>;
 }
 
@@ -55,15 +55,15 @@ export class NearestMember {
   }
 
   /** `tookMs` includes the time for which a backup passed the read on to the primary. */
-  answered(groupId: string, member: number, tookMs: number): void {
+  recordReply(groupId: string, member: number, tookMs: number): void {
     const { meanMs } = this.#known(groupId);
     const mean = meanMs.get(member);
     meanMs.set(member, mean === undefined ? tookMs : mean + WEIGHT * (tookMs - mean));
   }
 
-  /** A backup gave no answer, so the primary's time comes on top of its own. */
+  /** A backup did not reply, so the primary's latency is added to its own. */
   failed(groupId: string, member: number, primary: number, tookMs: number): void {
-    this.answered(groupId, member, tookMs + (this.#known(groupId).meanMs.get(primary) ?? 0));
+    this.recordReply(groupId, member, tookMs + (this.#known(groupId).meanMs.get(primary) ?? 0));
   }
 
   #known(groupId: string): Known {

@@ -1,6 +1,6 @@
-// Remembers which groups are called by way of a backup because their primary does not answer this caller. Every ten
-// seconds one call goes to the primary itself to check whether it answers again; the others do not wait for the
-// result.
+// Remembers which groups are called through a backup (a relay) because their primary does not reply to this caller.
+// Every ten seconds one call goes to the primary itself to check whether it is reachable again; the others do not wait
+// for the result.
 
 interface Relay {
   readonly member: number;
@@ -35,7 +35,7 @@ export class Relays {
     this.#byGroup.set(groupId, { member, retryAt: nowMs + RETRY_MS });
   }
 
-  /** The primary answers again, or the member no longer does. */
+  /** Called when the primary replies again, or the relay stops replying. */
   forget(groupId: string): void {
     this.#byGroup.delete(groupId);
   }

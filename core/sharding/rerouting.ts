@@ -1,6 +1,7 @@
-// What a caller does when a group answers `moved`. The group may have given its keys up for good, or be sealed for a
-// handover that is then cancelled, or not be open yet. So the caller asks for a newer map, and goes on as soon as it has one,
-// or after a pause with the map that it has. Each such try is a leg. All legs of an operation carry the same request id.
+// Reroutes a call when a group replies `moved` during resharding. The group may have given its keys up for good, or be
+// sealed for a handover that is then cancelled, or not be open yet. So the caller requests a newer shard map, and
+// retries as soon as it has one, or after a pause with the map that it has. Each such try is a leg. All legs of an
+// operation carry the same request id.
 import { type BackoffRange, backoffMs } from '../overload/backoff.ts';
 import type { GroupCall } from './group-call.ts';
 
@@ -49,8 +50,9 @@ export function afterLeg(
 }
 
 /**
- * For a read that any member may answer. One that lags may not know that its group is open or unsealed, so the primary is
- * asked. That may have been deposed without knowing it, so later turns ask the others too.
+ * Chooses the target when rerouting a read that any replica may serve. A lagging replica may not know that its group is
+ * open or unsealed, so the primary is called. That may have been deposed without knowing it, so later turns call the
+ * others too.
  */
 export function firstTarget(call: GroupCall, turn: number, members: number): GroupCall {
   return { ...call, target: (call.hint.primary + Math.max(0, turn - PRIMARY_TURNS)) % members };

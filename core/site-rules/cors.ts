@@ -1,5 +1,5 @@
-// Cross-origin resource sharing (Fetch standard, "CORS protocol"): which origins may read a route's responses, and the answers to
-// their preflights. Browsers enforce it; the edge refuses nothing but preflights.
+// Cross-origin resource sharing (Fetch standard, "CORS protocol"): which origins may read a route's responses, and the
+// responses to their preflights. Browsers enforce it; the edge refuses nothing but preflights.
 import { isListed } from '../glob.ts';
 import type { EditableHeaders } from '../http/caching/keep-private.ts';
 import { isToken, listMembers } from '../http/field-syntax.ts';

@@ -1,4 +1,5 @@
-// Creates commands that a user can paste into a shell. They call the edge that answered, with the token in $TOKEN.
+// Creates commands that a user can paste into a shell. They call the edge that served the status, with the token in
+// $TOKEN.
 
 /** Has no characters with a special meaning in a shell. */
 const HARMLESS_ADDRESS = /^https?:\/\/[\w.:[\]/~-]+$/;

@@ -3,8 +3,8 @@ import type { Explained } from '../api/explain.ts';
 
 const PASSED_OVER_MAX = 20;
 
-/** True if the rule ends the request with a fixed answer or a preflight's 204, which is no refusal. */
-export const isAnswer = ({ passes, reason }: Explained['rules'][number]): boolean =>
+/** True if the rule ends the request with a fixed response or a preflight's 204, which is not a rejection. */
+export const isEdgeResponse = ({ passes, reason }: Explained['rules'][number]): boolean =>
   !passes && reason.startsWith('the edge answers');
 
 /** Empty if nothing was removed. */

@@ -22,7 +22,7 @@ export class HeldEvents {
     this.#expiresAt = nowMs + TTL_MS;
   }
 
-  /** `stored` is null if Telemetry does not answer. */
+  /** `stored` is null if Telemetry does not reply. */
   mergeWith(stored: Incidents | null, nowMs: number): Merged {
     let incidents = stored ?? NO_INCIDENTS;
     const unstored: StoredEvent[] = [];

@@ -1,4 +1,4 @@
-// Reports a configuration with which requests cannot be answered: no route, or a pool without a usable backend.
+// Reports a configuration with which requests cannot be served: no route, or a pool without a usable backend.
 
 import type { Backend } from '../config/schema/schema.ts';
 import { findTakers } from '../config/validate/pool-doubts.ts';

@@ -29,7 +29,7 @@ interface Trouble {
 
 export interface PoolsJudged {
   readonly problems: Problem[];
-  /** Null if the Directory does not answer. */
+  /** Null if the Directory does not reply. */
   readonly pools: Record<string, PoolSummary> | null;
 }
 

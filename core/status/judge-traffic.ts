@@ -17,7 +17,7 @@ type TrafficSummary = NonNullable<Status['traffic']>;
 
 export interface TrafficJudged {
   readonly problems: Problem[];
-  /** Null if Telemetry does not answer. */
+  /** Null if Telemetry does not reply. */
   readonly traffic: TrafficSummary | null;
 }
 

@@ -80,17 +80,17 @@ const OBJECTS = {
   events: ['telemetry', 'warning', 'recent requests and errors are unknown'],
 } as const;
 
-/** One problem for each object that does not answer, since the rest of the status lacks its information. */
+/** One problem for each object that does not reply, since the rest of the status lacks its information. */
 function judgeSilence(known: Known): Problem[] {
   const silent = new Map<string, Problem>();
   for (const [part, [subject, severity, effect]] of Object.entries(OBJECTS)) {
-    const answer = known[part as keyof typeof OBJECTS];
-    if (answer?.type !== 'silent' || silent.has(subject)) continue;
+    const reply = known[part as keyof typeof OBJECTS];
+    if (reply?.type !== 'silent' || silent.has(subject)) continue;
     silent.set(subject, {
       severity,
       subject,
       since: null,
-      what: `No response from the ${subject}, so ${effect}: ${plain(answer.why)}`,
+      what: `No response from the ${subject}, so ${effect}: ${plain(reply.why)}`,
       todo:
         'Check again in a minute: this is temporary during a start or a deployment. If it persists, check the ' +
         'log: the output of `roundel start` or `npm start`, or `npx wrangler tail` on Cloudflare',

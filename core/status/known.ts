@@ -1,5 +1,4 @@
-// The information from which the status is derived: the answers of the product's objects, or the reason why one is
-// missing.
+// The inputs from which the status is derived: the replies of the Durable Objects, or the reason why one is missing.
 
 import type { HeldBackup } from '../api/backup.ts';
 import type { VersionSummary } from '../api/config.ts';
@@ -10,7 +9,7 @@ import type { Config } from '../config/schema/schema.ts';
 import type { EventType, StoredEvent } from '../events/event.ts';
 import type { EvictionSeries } from '../events/evictions.ts';
 
-export type Answer<T> =
+export type StatusReply<T> =
   | { readonly type: 'known'; readonly value: T }
   | { readonly type: 'silent'; readonly why: string };
 
@@ -65,16 +64,16 @@ export interface PurgeSeen {
 
 export interface Known {
   readonly nowMs: number;
-  readonly version: Answer<VersionSummary>;
-  readonly pools: Answer<PoolsSeen>;
-  readonly shards: Answer<readonly ShardSeen[]>;
-  readonly stats: Answer<StatsSeen>;
+  readonly version: StatusReply<VersionSummary>;
+  readonly pools: StatusReply<PoolsSeen>;
+  readonly shards: StatusReply<readonly ShardSeen[]>;
+  readonly stats: StatusReply<StatsSeen>;
   /** The newest events, in any order. */
-  readonly events: Answer<readonly StoredEvent[]>;
+  readonly events: StatusReply<readonly StoredEvent[]>;
   /** The active ones. */
   readonly incidents: readonly Incident[];
   /** The oldest purges that are not complete, and the number of all. */
-  readonly purges: Answer<{ readonly oldest: readonly PurgeSeen[]; readonly total: number }>;
+  readonly purges: StatusReply<{ readonly oldest: readonly PurgeSeen[]; readonly total: number }>;
   /** The Worker's bindings. Default: none. */
   readonly env?: object;
   /** Id of the restore that is unfinished. */
@@ -82,7 +81,7 @@ export interface Known {
   /** The one that changes the shards. */
   readonly job?: ShardJobStatus | undefined;
   /** Absent unless `backup` is configured. */
-  readonly backup?: Answer<BackupStatus> | undefined;
+  readonly backup?: StatusReply<BackupStatus> | undefined;
   /** The shard resets whose data is still to be restored. */
   readonly heldBackups?: readonly HeldBackup[] | undefined;
 }
@@ -90,7 +89,7 @@ export interface Known {
 export type Problem = Omit<StatusProblem, 'sinceTime'>;
 
 export function newestEvent(
-  events: Answer<readonly StoredEvent[]>,
+  events: StatusReply<readonly StoredEvent[]>,
   types: readonly EventType[],
   isMeant: (event: StoredEvent) => boolean,
 ): StoredEvent | null {

@@ -1,4 +1,4 @@
-// Makes text from others (names, URLs, answers of origins) safe to show in a sentence, also in a terminal.
+// Makes untrusted text (names, URLs, responses of origins) safe to show in a sentence, also in a terminal.
 
 const TEXT_MAX = 400;
 

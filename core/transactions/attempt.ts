@@ -77,8 +77,8 @@ type Ended = Pick<PreparedPart, 'groupId' | 'part'> & { readonly op?: number };
 export function* finish(attempt: string, parts: readonly Ended[]): Work<Reply[]> {
   const replies = new Map<Ended, Reply | undefined>();
   for (const wave of wavesOf(parts)) {
-    const answered = yield* send(wave.map((part) => finishCall(attempt, part)));
-    for (const [i, part] of wave.entries()) replies.set(part, answered[i]);
+    const waveReplies = yield* send(wave.map((part) => finishCall(attempt, part)));
+    for (const [i, part] of wave.entries()) replies.set(part, waveReplies[i]);
   }
   return parts.map((part) => replies.get(part) as Reply);
 }

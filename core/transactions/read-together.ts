@@ -24,7 +24,7 @@ export type ReadTogether =
   | Failed;
 
 const CALL_KEYS_MAX = 1_000;
-/** Of the bodies that are on their way at a time before their size is known, and of those in a later answer. */
+/** The most bytes of bodies in flight at a time before their size is known, and in each later reply. */
 const BODY_BYTES = 4 * 1024 * 1024;
 const UNLOCKED_TRIES = 2;
 
@@ -98,7 +98,7 @@ function callsFor(keys: readonly string[], around: Surroundings, bytesOf: (key: 
   return calls;
 }
 
-/** Each call shows one moment of its own. Bodies that did not fit its answer are read afterwards. */
+/** Each call shows one moment of its own. Bodies that did not fit its reply are read afterwards. */
 function* collect(
   calls: readonly Call[],
   withBodies: boolean,
@@ -128,14 +128,14 @@ function* readAll(
 ): Work<Extract<ReadTogether, { type: 'read' }> | Failed> {
   const pairs = new Map<string, PairRead>();
   for (const wave of wavesOf(calls)) {
-    const answers = yield* read(
+    const replies = yield* read(
       wave.map((call) => ({ groupId: call.groupId, wish: { keys: call.keys, ...termsOf(call) } })),
     );
-    for (const [i, answer] of answers.entries()) {
-      if (answer.type === 'failed') return { ...answer, maybeDone: false };
+    for (const [i, reply] of replies.entries()) {
+      if (reply.type === 'failed') return { ...reply, maybeDone: false };
       const { groupId, keys } = wave[i] as Call;
-      const { bookmark, t } = answer;
-      for (const [k, pair] of answer.pairs.entries())
+      const { bookmark, t } = reply;
+      for (const [k, pair] of reply.pairs.entries())
         pairs.set(keys[k] ?? '', { ...pair, groupId, bookmark, t });
     }
   }

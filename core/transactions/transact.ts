@@ -110,7 +110,7 @@ function* complete({ id, home }: Attempt, parts: readonly PreparedPart[]): Work<
   }
 }
 
-/** A commit without an answer may still arrive. Only the home can say that it will not count. */
+/** A commit without a reply may still arrive. Only the home can decide that it will not count. */
 function* settle(attempt: Attempt, parts: readonly PreparedPart[]): Work<void> {
   const { id, home } = attempt;
   const reply = yield* sendOne(home.groupId, { type: 'settle', attempt: id, home });

@@ -2,7 +2,7 @@
 import { ApiClient, ApiError, type CallOptions } from '../../worker/api/client.ts';
 import { Connection } from './connection.ts';
 
-/** Longer than the control plane takes for any answer but that of a purge. */
+/** Longer than the control plane takes for any response except that of a purge. */
 const READ_TIMEOUT_MS = 15_000;
 const CHANGE_TIMEOUT_MS = 30_000;
 
@@ -22,7 +22,7 @@ class PageClient extends ApiClient {
     connection.asked(performance.now());
     try {
       const response = await super.request(path, { signal, ...options });
-      connection.answered();
+      connection.recordResponse();
       return response;
     } catch (error) {
       const { status, problem } = error as ApiError;
@@ -35,7 +35,7 @@ class PageClient extends ApiClient {
         );
       // A proxy's response on behalf of a dead edge does not show that the edge is up.
       if (problem === null) throw new ApiError(0, `A proxy in front of the edge returned ${status}`);
-      connection.answered();
+      connection.recordResponse();
       if (status === 401) onUnauthorized();
       throw error;
     }

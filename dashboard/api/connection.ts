@@ -1,17 +1,17 @@
-// Whether the edge answers: only some seconds without any answer count as a lost connection.
+// Tracks whether the edge responds. Only several seconds without any response count as a lost connection.
 
-/** Without any answer for so long, it is not known whether all is well. */
+/** After this long without any response, the state of the edge counts as unknown. */
 export const SILENCE_MS = 5_000;
 
 export class Connection {
-  /** When the first request was sent that no later answer made up for; by a clock that never jumps. */
+  /** When the first request since the last response was sent, by a monotonic clock. */
   #waitingSince: number | null = null;
 
   asked(nowMs: number): void {
     this.#waitingSince ??= nowMs;
   }
 
-  answered(): void {
+  recordResponse(): void {
     this.#waitingSince = null;
   }
 

@@ -39,7 +39,7 @@ export function useNow(): number {
   return edgeClock.now(performance.now());
 }
 
-/** How long the edge has not answered; null while it does. */
+/** How long the edge has not responded; null while it responds. */
 export function useSilence(): number | null {
   useNow();
   return connection.silentFor(performance.now());

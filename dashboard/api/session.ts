@@ -13,7 +13,10 @@ export const session = new Store<SessionState>({ type: 'signed-out', why: '' });
 
 const RENEW_EVERY_MS = 3_600_000;
 
-/** What was opened last, without the session itself: the next page need not wait for an answer to begin. */
+/**
+ * Stores the roles and expiry of the last session, but not its credential, so that the next page load need not wait for
+ * a response.
+ */
 const STORAGE_KEY = 'roundel-session';
 
 function signedIn(opened: Session): void {

@@ -82,7 +82,7 @@ export const Mark = () => (
   </svg>
 );
 
-/** The worst problem of each view; none while the edge does not answer. */
+/** The worst problem of each view; none while the edge does not respond. */
 function useTroubles(): ReadonlyMap<View, Problem['severity']> {
   const { value } = useFeed(status, useRights().mayLook);
   const isSilent = useSilence() !== null;

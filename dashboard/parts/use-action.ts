@@ -6,7 +6,7 @@ import { useSilence } from '../api/hooks.ts';
 
 export interface Action {
   readonly isRunning: boolean;
-  /** No click makes sense now: it is under way, or the edge does not answer. */
+  /** Buttons should be disabled: the call is in progress, or the edge does not respond. */
   readonly isBlocked: boolean;
   readonly error: ApiError | null;
   /** Resolves to what `change` gives, or to null when it was refused. What it changed shows at once. */

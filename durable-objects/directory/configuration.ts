@@ -5,7 +5,7 @@ import { homeProblem } from '../../core/config/named-objects.ts';
 import type { FieldError } from '../../core/config/schema/field-error.ts';
 import type { AcceptedChange, ChangeSource } from '../../core/directory/plan-config-change.ts';
 import { type Stated, statedAs } from '../../core/resharding/job/asked-layout.ts';
-import type { ChangeAnswer, ChangeRequest } from '../interfaces/directory.ts';
+import type { ChangeReply, ChangeRequest } from '../interfaces/directory.ts';
 import type { DirectoryState } from './directory-state.ts';
 import type { Measurements, ShardJobs } from './shard-jobs.ts';
 
@@ -37,11 +37,11 @@ export class Configuration {
     return this.#state.versions.list();
   }
 
-  async change(request: ChangeRequest): Promise<ChangeAnswer> {
+  async change(request: ChangeRequest): Promise<ChangeReply> {
     return this.#changeAndConfirm(request, { type: 'api' });
   }
 
-  async adoptFile(document: unknown, digest: string): Promise<ChangeAnswer> {
+  async adoptFile(document: unknown, digest: string): Promise<ChangeReply> {
     const { witnesses, meta, versions } = this.#state;
     await witnesses.ready();
     if (meta.read('fileDigest') === digest)
@@ -78,7 +78,7 @@ export class Configuration {
     this.#state.recordEvents([{ at: Date.now(), type: 'setting-ignored', subject: 'ROUNDEL_HOME', detail }]);
   }
 
-  async #changeAndConfirm(request: ChangeRequest, source: Source): Promise<ChangeAnswer> {
+  async #changeAndConfirm(request: ChangeRequest, source: Source): Promise<ChangeReply> {
     const { witnesses } = this.#state;
     await witnesses.ready();
     let result = this.#change(request, source, null);
@@ -95,7 +95,7 @@ export class Configuration {
     request: ChangeRequest,
     source: Source,
     measured: Measurements | null,
-  ): ChangeAnswer | { readonly type: 'needs-sizes' } {
+  ): ChangeReply | { readonly type: 'needs-sizes' } {
     const { ctx, env, rules, versions, config, shards, deliveries } = this.#state;
     const plan = rules.planConfigChange(request, source.type, {
       current: versions.current(),

@@ -1,7 +1,7 @@
 // Serves the edges' polls: each gets the configuration, the health statuses and the shard map, unless it has them already.
 import { QuestionRate } from '../../core/directory/shared-checks.ts';
 import { knowsMore } from '../../core/directory/witnesses.ts';
-import type { NewestThereIs, SnapshotAnswer, SnapshotQuestion } from '../interfaces/directory.ts';
+import type { NewestThereIs, SnapshotQuestion, SnapshotReply } from '../interfaces/directory.ts';
 import type { BackendHealth } from './backend-health.ts';
 import type { DirectoryState } from './directory-state.ts';
 
@@ -15,7 +15,7 @@ export class EdgeSnapshots {
     this.#health = health;
   }
 
-  async snapshot(edge: SnapshotQuestion): Promise<SnapshotAnswer> {
+  async snapshot(edge: SnapshotQuestion): Promise<SnapshotReply> {
     const state = this.#state;
     const isProvisional = this.#mayServeProvisional(edge);
     const ready = state.witnesses.ready();

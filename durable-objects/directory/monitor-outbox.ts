@@ -1,5 +1,6 @@
-// The HealthMonitors that must be told about a change. An entry is written together with the change and removed when
-// the monitor has answered. Monitors always get the current definition, so repeated and late deliveries do no harm.
+// An outbox of the HealthMonitors that must be notified of a configuration change. An entry is written together with
+// the change and removed when the monitor has replied. Monitors always get the current definition, so repeated and late
+// deliveries do no harm.
 import { vantagesOf } from '../../core/config/schema/health-checks.ts';
 import { jsonEquals } from '../../core/config/schema/json.ts';
 import type { Config, Pool } from '../../core/config/schema/schema.ts';

@@ -1,5 +1,5 @@
-// When each backend last answered a client well, as reported by the edges. Kept in memory only: after a restart, some
-// unnecessary probes are made. Edges report ages, because each has its own clock.
+// Tracks proofs of health: when each backend last served a client successfully, as reported by the edges. Kept in
+// memory only: after a restart, some unnecessary probes are made. Edges report ages, because each has its own clock.
 import type { Proof } from '../../core/load-balancing/health/proof-log.ts';
 
 export class ProofBook {

@@ -3,7 +3,7 @@
 import type { RetentionRequest } from '../../core/backup/retention.ts';
 import type { LoggedPurge } from '../../core/purging/only-copy.ts';
 import { withoutEndedBound } from '../../core/resharding/job/groups.ts';
-import type { BirthAnswer, RebirthAnswer, RetentionView, ShardMap } from '../interfaces/directory.ts';
+import type { RegistrationReply, RetentionView, ShardMap, ShardResetReply } from '../interfaces/directory.ts';
 import type { DirectoryState } from './directory-state.ts';
 
 export class ShardMembership {
@@ -18,7 +18,12 @@ export class ShardMembership {
     return withoutEndedBound(this.#state.map(), Date.now());
   }
 
-  async registerReplica(shard: number, member: number, nonce: string, name?: string): Promise<BirthAnswer> {
+  async registerReplica(
+    shard: number,
+    member: number,
+    nonce: string,
+    name?: string,
+  ): Promise<RegistrationReply> {
     const { shards } = this.#state;
     const replica = { shard, member, nonce, name };
     const { reset, result } = await this.#state.witnessed(() => ({
@@ -50,7 +55,7 @@ export class ShardMembership {
     groupId: string,
     by: string,
     leastGeneration: number,
-  ): Promise<RebirthAnswer> {
+  ): Promise<ShardResetReply> {
     const result = await this.#state.witnessed(() =>
       this.#state.shards.rebirth(shard, groupId, leastGeneration),
     );
@@ -66,7 +71,7 @@ export class ShardMembership {
     return apply();
   }
 
-  #recordReset(result: RebirthAnswer, by: string, isForRestore = false): void {
+  #recordReset(result: ShardResetReply, by: string, isForRestore = false): void {
     if (result.type !== 'reborn') return;
     const { before, after, epoch } = result;
     const { shard } = before;

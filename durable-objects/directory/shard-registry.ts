@@ -8,7 +8,7 @@ import { type Circumstances, firstMap, groupsOf } from '../../core/resharding/jo
 import { EMPTY_BOOK, type JobBook, type JobRequest, type JobState } from '../../core/resharding/job/job.ts';
 import { decide, rebirth } from '../../core/resharding/job/transitions.ts';
 import { mayHold } from '../../core/sharding/key-owners.ts';
-import type { BirthAnswer, RebirthAnswer, ShardGroup, ShardMap } from '../interfaces/directory.ts';
+import type { RegistrationReply, ShardGroup, ShardMap, ShardResetReply } from '../interfaces/directory.ts';
 import { type MetaStore, randomId } from './meta-store.ts';
 import { RetentionStore } from './retention-store.ts';
 
@@ -142,10 +142,10 @@ export class ShardRegistry {
   }
 
   /**
-   * The same nonce always gets the same answer. A new nonce means that the member's storage was lost, so it replaces
-   * the old one with the next incarnation.
+   * Registers a replica's storage. The same nonce always gets the same reply. A new nonce means that the replica's
+   * storage was lost, so it replaces the old one with the next incarnation.
    */
-  registerBirth(birth: BirthCall, nowMs: number): BirthAnswer {
+  registerBirth(birth: BirthCall, nowMs: number): RegistrationReply {
     const { member, nonce } = birth;
     const map = this.map();
     const group = this.#groupOf(birth);
@@ -209,7 +209,7 @@ export class ShardRegistry {
   /**
    * Replaces the group by a new one with other members, in a new epoch. The old members no longer belong to the map.
    */
-  rebirth(shard: number, groupId: string, leastGeneration = 0): RebirthAnswer {
+  rebirth(shard: number, groupId: string, leastGeneration = 0): ShardResetReply {
     const map = this.map();
     const before = map.groups.find((group) => group.shard === shard);
     if (before === undefined) return { type: 'unknown-shard' };
@@ -225,7 +225,7 @@ export class ShardRegistry {
    * Call before a birth. If a group with the only copy of its responses comes with a new storage, it is replaced by a
    * new, empty group.
    */
-  replaceLostCache(birth: BirthCall): RebirthAnswer | null {
+  replaceLostCache(birth: BirthCall): ShardResetReply | null {
     const { member, nonce, name } = birth;
     const group = this.#groupOf(birth);
     if (group === undefined || name === undefined || !isOnlyCopyOfResponses(group)) return null;

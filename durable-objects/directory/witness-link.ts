@@ -1,6 +1,6 @@
-// The Directory's calls to its witnesses, in rounds that never overlap. core/directory decides what their answers
-// mean. Witnesses are called for a change, and for a look when the Directory starts in an isolate that does not know
-// its storage: only then can that have been replaced.
+// The Directory's calls to its witnesses, in rounds that never overlap. core/directory decides what their replies mean.
+// Witnesses are called for a change, and for a check when the Directory starts in an isolate that does not know its
+// storage: only then can the storage have been replaced.
 import { advance, continues, type Position, supersede } from '../../core/directory/position.ts';
 import { NO_MAP, waitsFor } from '../../core/directory/refusals.ts';
 import {
@@ -67,9 +67,9 @@ export interface WitnessLinkParts {
   warn(line: string): void;
 }
 
-const ANSWER_TIMEOUT_MS = 3_000;
-/** How long a Directory with a record waits for the second answer. */
-const SECOND_ANSWER_MS = 1_000;
+const REPLY_TIMEOUT_MS = 3_000;
+/** How long a Directory with a record waits for the second reply. */
+const SECOND_REPLY_MS = 1_000;
 /** A Directory that runs for days looks again, which refills a witness that has lost its copy. */
 export const LOOK_EVERY_MS = 6 * 3_600_000;
 
@@ -89,7 +89,7 @@ export class WitnessLink {
     this.#known = parts.known;
     this.#standing = parts.record.standing();
     this.#isReady = this.#standing?.position?.id === this.#known.positionId;
-    if (!this.#isReady) this.#forgetAnswers();
+    if (!this.#isReady) this.#forgetReplies();
   }
 
   /** True while it has a record, but has not yet compared it with the witnesses in this isolate. */
@@ -101,13 +101,13 @@ export class WitnessLink {
   async ready(): Promise<void> {
     if (!this.#isReady) await (this.#running ?? this.#round());
     if (this.#parts.now() - this.#known.lookedAt < LOOK_EVERY_MS) return;
-    this.#forgetAnswers();
+    this.#forgetReplies();
     this.#parts.unsettled();
   }
 
   /** Asks the witnesses again, because something suggests that the Directory was set back. */
   async look(): Promise<void> {
-    this.#forgetAnswers();
+    this.#forgetReplies();
     await this.#round();
   }
 
@@ -120,14 +120,15 @@ export class WitnessLink {
       throw new Error('the Directory was recovered from a witness meanwhile; check the result and try again');
     }
     const confirmed = this.#standing?.confirmed ?? null;
-    // A state of an earlier release goes on as before until a witness answers: they may still run that release.
+    // A state from an earlier release continues as before until a witness replies: the witnesses may still run that
+    // release.
     if (confirmed === null || (offered !== null && continues(confirmed, offered))) return;
     throw new Error(
       'no witness is responding, so the change is in effect but would be lost with the Directory',
     );
   }
 
-  /** Brings both witnesses up to date, as far as they answer. Never rejects. */
+  /** Brings both witnesses up to date, if they reply. Never rejects. */
   async catchUp(): Promise<void> {
     if (!this.isSettled()) await this.#round().catch(() => {});
   }
@@ -139,7 +140,7 @@ export class WitnessLink {
     return id === undefined || (!isTouched && held.every((one) => one === id));
   }
 
-  #forgetAnswers(): void {
+  #forgetReplies(): void {
     this.#known.held = this.#known.held.map(() => undefined);
     this.#known.lookedAt = this.#parts.now();
   }
@@ -178,29 +179,29 @@ export class WitnessLink {
     return offered;
   }
 
-  /** True if a witness answered, and lacks the record. */
+  /** Returns true if a witness replied and lacks the record. */
   async #exchange(): Promise<boolean> {
     const { record, hasMembers, now, randomId } = this.#parts;
     const own: Standing = this.#standing ?? { position: null, confirmed: null };
-    const answers = await this.#askBoth(own);
-    const decision = decide(own, answers, hasMembers);
+    const replies = await this.#askBoth(own);
+    const decision = decide(own, replies, hasMembers);
     switch (decision.type) {
       case 'wait':
-        throw new Error(waitsFor(WITNESS_NAMES.filter((_, witness) => answers[witness] === null)));
+        throw new Error(waitsFor(WITNESS_NAMES.filter((_, witness) => replies[witness] === null)));
       case 'refuse':
         throw new Error(NO_MAP);
       case 'create': {
-        await this.#parts.guardCreation(answers);
+        await this.#parts.guardCreation(replies);
         const position = advance(null, null, randomId(), now());
         this.#keep({ position, confirmed: position, fingerprint: record.fingerprint() });
         break;
       }
       case 'recover':
-        this.#recover(own, answers, decision.witness);
+        this.#recover(own, replies, decision.witness);
         break;
       case 'keep':
         if (this.#standing === null || own.confirmed?.id === own.position?.id) break;
-        if (answers.some((answer) => answer?.position?.id === own.position?.id)) {
+        if (replies.some((reply) => reply?.position?.id === own.position?.id)) {
           this.#keep({ ...this.#standing, confirmed: own.position });
         }
     }
@@ -221,40 +222,38 @@ export class WitnessLink {
   async #askBoth({ position, confirmed }: Standing): Promise<(Testimony | null)[]> {
     const { record, within } = this.#parts;
     const known = this.#known.held;
-    const answers: (Testimony | null)[] = known.map(() => null);
+    const replies: (Testimony | null)[] = known.map(() => null);
     let text: string | null = null;
     const calls = known.flatMap((id, witness) => {
       if (position !== null && id === position.id) {
-        answers[witness] = { position, text: null };
+        replies[witness] = { position, text: null };
         return [];
       }
       const mayHaveIt = position === null || (id === undefined && position.id === confirmed?.id);
       if (!mayHaveIt) text ??= record.text();
-      return this.#ask(witness, { position, text: mayHaveIt ? null : text }).then((answer) => {
-        answers[witness] = answer;
+      return this.#ask(witness, { position, text: mayHaveIt ? null : text }).then((reply) => {
+        replies[witness] = reply;
       });
     });
-    if (calls.length === 0) return answers;
+    if (calls.length === 0) return replies;
     const all = Promise.all(calls);
-    await within(Promise.race(calls), ANSWER_TIMEOUT_MS);
-    const canGoOn = position !== null && answers.some((answer) => answer !== null);
-    await (canGoOn ? within(all, SECOND_ANSWER_MS) : all);
-    // A look that began meanwhile wants answers of its own.
+    await within(Promise.race(calls), REPLY_TIMEOUT_MS);
+    const canGoOn = position !== null && replies.some((reply) => reply !== null);
+    await (canGoOn ? within(all, SECOND_REPLY_MS) : all);
+    // A recheck that began meanwhile needs its own replies.
     if (this.#known.held === known) {
-      this.#known.held = answers.map((answer) =>
-        answer === null ? undefined : (answer.position?.id ?? null),
-      );
+      this.#known.held = replies.map((reply) => (reply === null ? undefined : (reply.position?.id ?? null)));
     }
-    return [...answers];
+    return [...replies];
   }
 
   async #ask(witness: number, offer: Offer): Promise<Testimony | null> {
     const { ask, within, warn } = this.#parts;
     try {
-      const answer = await within(ask(witness, offer), ANSWER_TIMEOUT_MS);
-      if (answer === null) throw new Error(`no response within ${ANSWER_TIMEOUT_MS} ms`);
+      const reply = await within(ask(witness, offer), REPLY_TIMEOUT_MS);
+      if (reply === null) throw new Error(`no response within ${REPLY_TIMEOUT_MS} ms`);
       this.#warnedOf.delete(witness);
-      return answer;
+      return reply;
     } catch (error) {
       if (!this.#warnedOf.has(witness)) warn(`Cannot reach ${WITNESS_NAMES[witness]}: ${String(error)}`);
       this.#warnedOf.add(witness);
@@ -262,11 +261,11 @@ export class WitnessLink {
     }
   }
 
-  #recover(own: Standing, answers: readonly (Testimony | null)[], witness: number | null): void {
+  #recover(own: Standing, replies: readonly (Testimony | null)[], witness: number | null): void {
     const { record, recover, transaction, randomId } = this.#parts;
-    const copy = witness === null ? null : answers[witness];
+    const copy = witness === null ? null : replies[witness];
     const winner = (copy ? copy.position : own.position) as Position;
-    const others = [own, ...answers].flatMap((one) => one?.position ?? []);
+    const others = [own, ...replies].flatMap((one) => one?.position ?? []);
     this.#recoveries += 1;
     transaction(() => {
       recover(copy?.text ?? null, own.position === null ? 'lost' : 'rolled-back');

@@ -5,8 +5,8 @@ import type { OriginUrl } from '../../core/config/schema/origin-url.ts';
 import { parseOriginUrl } from '../../core/config/schema/origin-url.ts';
 import { resolveReference } from '../../core/http/url/resolve-reference.ts';
 import type { WaysMet } from '../../core/origins/way.ts';
-import { boundAnswer } from './fetch-answer.ts';
-import type { ProbeAnswer } from './judge-answer.ts';
+import type { ProbeResponse } from './check-response.ts';
+import { fetchThroughBinding } from './fetch-check.ts';
 import type { ProbeAddress } from './probe-address.ts';
 import { sendCheck } from './send-check.ts';
 
@@ -14,7 +14,7 @@ const REDIRECTS_MAX = 5;
 const REDIRECTS: ReadonlySet<number> = new Set([301, 302, 303, 307, 308]);
 
 /**
- * The backend answered, but with a redirect that is not allowed. The message is reported as it is, unlike that of a
+ * The backend responded, but with a redirect that is not allowed. The message is reported as it is, unlike that of a
  * failed connection.
  */
 export class RefusedRedirect extends Error {
@@ -31,7 +31,7 @@ export async function askBackend(
   vantage: string,
   signal: AbortSignal,
   met: WaysMet,
-): Promise<ProbeAnswer> {
+): Promise<ProbeResponse> {
   const parsed = parseOriginUrl(backend.url);
   if (!parsed.ok) throw new Error(`Cannot check ${backend.url}: it ${parsed.message}`);
   const origin = parsed.url;
@@ -50,9 +50,9 @@ export async function askBackend(
   let target = origin.basePath + check.path;
   for (let redirects = 0; ; redirects++) {
     const sent = { origin, base, host, method, target, headers, wantsBody, signal, met, isOnCloudflare };
-    const answer = await (backend.binding ? boundAnswer(sent, backend.binding) : sendCheck(sent));
-    const location = answer.fields.get('location');
-    if (!check.followRedirects || !REDIRECTS.has(answer.status) || location === undefined) return answer;
+    const response = await (backend.binding ? fetchThroughBinding(sent, backend.binding) : sendCheck(sent));
+    const location = response.fields.get('location');
+    if (!check.followRedirects || !REDIRECTS.has(response.status) || location === undefined) return response;
     if (redirects === REDIRECTS_MAX) throw new RefusedRedirect(`more than ${REDIRECTS_MAX} redirects`);
     target = targetWithin(origin, host, target, location);
   }

@@ -1,22 +1,22 @@
 // Asks all vantages of a pool about a suspicion at the same time, and returns as soon as a majority agrees.
-import type { SuspicionAnswer } from '../../core/load-balancing/health/suspicion-pacer.ts';
-import { majorityAnswer } from '../../core/load-balancing/health/vantage-majority.ts';
+import type { SuspicionReply } from '../../core/load-balancing/health/suspicion-pacer.ts';
+import { majorityReply } from '../../core/load-balancing/health/vantage-majority.ts';
 import { within } from '../../runtime/waiting.ts';
 
-/** As long as an edge waits. A vantage that does not answer must not delay the next suspicion. */
-const ANSWER_WAIT_MS = 10_000;
+/** As long as an edge waits. A vantage that does not reply must not delay the next suspicion. */
+const REPLY_TIMEOUT_MS = 10_000;
 
 /** Never rejects. A vantage that fails or takes too long counts as `pending`. */
-export function askVantages(asked: readonly Promise<SuspicionAnswer>[]): Promise<SuspicionAnswer> {
+export function askVantages(asked: readonly Promise<SuspicionReply>[]): Promise<SuspicionReply> {
   return new Promise((resolve) => {
-    const answers: SuspicionAnswer[] = [];
-    const hear = (answer: SuspicionAnswer | null): void => {
-      answers.push(answer ?? 'pending');
-      const joint = majorityAnswer(answers, asked.length);
+    const replies: SuspicionReply[] = [];
+    const hear = (reply: SuspicionReply | null): void => {
+      replies.push(reply ?? 'pending');
+      const joint = majorityReply(replies, asked.length);
       if (joint !== null) resolve(joint);
     };
-    for (const answer of asked) {
-      within(answer, ANSWER_WAIT_MS).then(hear, (error: unknown) => {
+    for (const reply of asked) {
+      within(reply, REPLY_TIMEOUT_MS).then(hear, (error: unknown) => {
         console.warn(`Cannot confirm a failure from another vantage point: ${String(error)}`);
         hear(null);
       });

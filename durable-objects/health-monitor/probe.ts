@@ -12,8 +12,8 @@ import { labelOf } from '../../core/secret-reference.ts';
 import type { ProbeResult, ProbeRound } from '../interfaces/health-monitor.ts';
 import { askBackend, RefusedRedirect } from './ask-backend.ts';
 import type { CauseOfError } from './cause-of-error.ts';
-import { AnswerOfCache } from './fetch-answer.ts';
-import { problemOfAnswer } from './judge-answer.ts';
+import { responseProblem } from './check-response.ts';
+import { ServedByCache } from './fetch-check.ts';
 import { type ProbeAddress, probeAddressOf } from './probe-address.ts';
 
 /** Limit for the message that is stored with the backend's state. */
@@ -25,9 +25,9 @@ export const CHECK_MS_MAX = 60_000;
 type Outcome = Pick<ProbeResult, 'status' | 'error' | 'unknownBecause'>;
 
 /**
- * Never throws. Each check takes at most its `timeoutMs`, body included, and never more than a minute. The first
- * check that fails ends the probe. `met`: what is known about ways to reach the backend. A refusal by `refusals` is a
- * good answer: the backend works, and has enough to do. `env`: the Worker's bindings.
+ * Never throws. Each check takes at most its `timeoutMs`, body included, and never more than a minute. The first check
+ * that fails ends the probe. `transportHistory` is what is known about how to reach the backend. A refusal that matches
+ * `refusals` counts as success: the backend works, but is busy. `env` has the Worker's bindings.
  */
 export async function probe(
   backend: ProbeAddress,
@@ -71,13 +71,13 @@ async function askOnce(
   const aborter = new AbortController();
   const timer = setTimeout(() => aborter.abort(), limitMs);
   try {
-    const answer = await askBackend(backend, check, vantage, aborter.signal, met);
-    const isRefused = refusals !== undefined && isRefusal(refusals, answer.status, answer.fields);
-    return { status: answer.status, error: isRefused ? null : problemOfAnswer(answer, check.expect) };
+    const response = await askBackend(backend, check, vantage, aborter.signal, met);
+    const isRefused = refusals !== undefined && isRefusal(refusals, response.status, response.fields);
+    return { status: response.status, error: isRefused ? null : responseProblem(response, check.expect) };
   } catch (error) {
     if (aborter.signal.aborted) return { status: null, error: `no response within ${limitMs} ms` };
     const why = error instanceof Error ? error.message : String(error);
-    if (error instanceof AnswerOfCache) return { status: null, error: why, unknownBecause: 'cache' };
+    if (error instanceof ServedByCache) return { status: null, error: why, unknownBecause: 'cache' };
     // "Too many subrequests" is a limit of the platform, not a failure of the backend.
     if (/subrequest/i.test(why)) return { status: null, error: why, unknownBecause: 'limit' };
     if (error instanceof RefusedRedirect || backend.binding !== undefined)

@@ -13,9 +13,9 @@ import {
   wayTo,
   wayWithoutSocket,
 } from '../../core/origins/way.ts';
-import { AnswerOfCache, type FetchedCheck, fetchAnswer } from './fetch-answer.ts';
-import type { ProbeAnswer } from './judge-answer.ts';
-import { socketAnswer } from './socket-probe.ts';
+import type { ProbeResponse } from './check-response.ts';
+import { type FetchedCheck, fetchCheck, ServedByCache } from './fetch-check.ts';
+import { probeOverSocket } from './socket-probe.ts';
 
 export interface CheckToSend extends Omit<FetchedCheck, 'resolveOverride'> {
   /** The parsed form of `base`. */
@@ -28,14 +28,14 @@ export interface CheckToSend extends Omit<FetchedCheck, 'resolveOverride'> {
   readonly isOnCloudflare: boolean;
 }
 
-export async function sendCheck(check: CheckToSend): Promise<ProbeAnswer> {
+export async function sendCheck(check: CheckToSend): Promise<ProbeResponse> {
   const { base, host, target, met } = check;
   if (check.isOnCloudflare && needsSocketOnCloudflare(base)) return bySocket(check);
   const way = wayTo({ origin: base, host, target }, met, Date.now());
   if (way === 'renamed') return fetchRenamed(check);
   if (way === 'socket') return trySocket(check);
   try {
-    return await fetchAnswer(check);
+    return await fetchCheck(check);
   } catch (error) {
     const isRefused = error instanceof FailedByPlatform && error.failure.isAddressRefused;
     if (!isRefused || !isAddress(hostnameOf(base))) throw error;
@@ -49,28 +49,28 @@ function bySocket({
   base,
   host = base.replace(/^.*:\/\//, ''),
   ...check
-}: CheckToSend): Promise<ProbeAnswer> {
-  return socketAnswer({ ...check, origin, host });
+}: CheckToSend): Promise<ProbeResponse> {
+  return probeOverSocket({ ...check, origin, host });
 }
 
 /**
  * A socket that does not open gives no reason. If `fetch` does get a response under the backend's own name, sockets
  * cannot reach it, as with everything that Cloudflare proxies. Otherwise the backend is down.
  */
-async function trySocket(check: CheckToSend): Promise<ProbeAnswer> {
+async function trySocket(check: CheckToSend): Promise<ProbeResponse> {
   const { base, host, met } = check;
   try {
     return await bySocket(check);
   } catch (error) {
     if (!(error instanceof SocketNotOpened) || isAddress(hostnameOf(base))) throw error;
-    const isThere = fetchAnswer(check);
+    const isThere = fetchCheck(check);
     if (host === undefined) {
-      const answer = await isThere;
+      const response = await isThere;
       met.socketRefusedAt = Date.now();
-      return answer;
+      return response;
     }
     await isThere.catch((why: unknown) => {
-      if (!(why instanceof AnswerOfCache)) throw why;
+      if (!(why instanceof ServedByCache)) throw why;
     });
     if (wayWithoutSocket({ origin: base, host }) === null) {
       throw new Error(`it cannot be reached by a socket; ${adviceOnHost(base)}`);
@@ -80,7 +80,7 @@ async function trySocket(check: CheckToSend): Promise<ProbeAnswer> {
   }
 }
 
-function fetchRenamed(check: CheckToSend): Promise<ProbeAnswer> {
+function fetchRenamed(check: CheckToSend): Promise<ProbeResponse> {
   const { base, host = '' } = check;
-  return fetchAnswer({ ...check, base: renamedOrigin(base, host), resolveOverride: hostnameOf(base) });
+  return fetchCheck({ ...check, base: renamedOrigin(base, host), resolveOverride: hostnameOf(base) });
 }

@@ -9,7 +9,7 @@ import type { ResponseHead } from '../../core/http/wire/response-head.ts';
 import { ResponseReader } from '../../core/http/wire/response-reader.ts';
 import { SocketNotOpened } from '../../core/origins/way.ts';
 import { BodyPrefix } from './body-prefix.ts';
-import type { ProbeAnswer } from './judge-answer.ts';
+import type { ProbeResponse } from './check-response.ts';
 
 export interface SocketProbe {
   readonly origin: OriginUrl;
@@ -31,7 +31,10 @@ type Connect = (address: SocketAddress, options: SocketOptions) => Connection;
  * Returns the final response. Rejects if there is none (with SocketNotOpened if nothing was sent), and if it is not
  * valid HTTP/1.1.
  */
-export async function socketAnswer(probe: SocketProbe, connectTo: Connect = connect): Promise<ProbeAnswer> {
+export async function probeOverSocket(
+  probe: SocketProbe,
+  connectTo: Connect = connect,
+): Promise<ProbeResponse> {
   const { origin, signal } = probe;
   const isTls = origin.scheme === 'https';
   const socket = connectTo(
@@ -49,7 +52,7 @@ export async function socketAnswer(probe: SocketProbe, connectTo: Connect = conn
       .getWriter()
       .write(head)
       .catch(() => {});
-    return await readAnswer(socket.readable, probe);
+    return await readResponse(socket.readable, probe);
   } finally {
     signal.removeEventListener('abort', close);
     close();
@@ -67,10 +70,10 @@ function opened(socket: Connection, signal: AbortSignal): Promise<unknown> {
 }
 
 /** Reads only as much of the body as a probe needs. */
-async function readAnswer(
+async function readResponse(
   readable: ReadableStream<Uint8Array>,
   { method, wantsBody }: SocketProbe,
-): Promise<ProbeAnswer> {
+): Promise<ProbeResponse> {
   const reader = readable.getReader();
   const response = new ResponseReader(method);
   const body = new BodyPrefix();

@@ -1,6 +1,6 @@
-// Lets only one suspicion of a backend through at a time, and only a few in all: thousands of edges see the same
-// failure at the same moment, and one probe answers them all.
-import type { SuspicionAnswer } from '../../core/load-balancing/health/suspicion-pacer.ts';
+// Coalesces and rate-limits the probes of suspected backends: one at a time for each backend, and only a few in all.
+// Thousands of edges see the same failure at the same moment, and one probe serves them all.
+import type { SuspicionReply } from '../../core/load-balancing/health/suspicion-pacer.ts';
 
 /** Shortest time between two probes for suspicions of the same backend. */
 const SPACING_MS = 250;
@@ -8,17 +8,18 @@ const SPACING_MS = 250;
 const AT_ONCE_MAX = 6;
 
 export class SuspicionGate {
-  readonly #running = new Map<string, Promise<SuspicionAnswer>>();
+  readonly #running = new Map<string, Promise<SuspicionReply>>();
   readonly #startedAt = new Map<string, number>();
 
   /**
-   * Calls that come while the backend is being checked get the same answer. `pending` if it cannot be checked now.
+   * Calls that arrive while the backend is being checked get the same result. Returns `pending` if it cannot be checked
+   * now.
    */
   async verify(
     backend: string,
     nowMs: number,
-    probe: () => Promise<SuspicionAnswer>,
-  ): Promise<SuspicionAnswer> {
+    probe: () => Promise<SuspicionReply>,
+  ): Promise<SuspicionReply> {
     const running = this.#running.get(backend);
     if (running) return running;
     if (this.#running.size >= AT_ONCE_MAX) return 'pending';

@@ -47,7 +47,7 @@ export interface SnapshotQuestion {
 }
 
 /** `config`, `health` and `shardMap` are null if the edge has the current one. */
-export interface SnapshotAnswer {
+export interface SnapshotReply {
   readonly version: number;
   readonly healthEpoch: number;
   /** The version that set the current `staleness.boundMs`; 0 = it was never changed. */
@@ -84,7 +84,7 @@ interface Accepted extends Doubtful {
   readonly job?: ShardJobStatus;
 }
 
-export type ChangeAnswer =
+export type ChangeReply =
   | (Accepted & { readonly type: 'changed' })
   /** The document is the same, so there is no new version. */
   | (Accepted & { readonly type: 'unchanged' })
@@ -98,7 +98,7 @@ export type ChangeAnswer =
   | { readonly type: 'version-conflict'; readonly current: number }
   | { readonly type: 'not-found'; readonly what: string };
 
-export type BirthAnswer =
+export type RegistrationReply =
   | {
       readonly type: 'born';
       readonly groupId: string;
@@ -113,7 +113,7 @@ export type BirthAnswer =
   | { readonly type: 'unknown-member' };
 
 /** The Directory records this before anything else happens. */
-export type RebirthAnswer =
+export type ShardResetReply =
   | {
       readonly type: 'reborn';
       readonly epoch: number;
@@ -142,12 +142,12 @@ export interface RetentionView {
 }
 
 export interface DirectoryRpc {
-  snapshot(question: SnapshotQuestion): Promise<SnapshotAnswer>;
+  snapshot(question: SnapshotQuestion): Promise<SnapshotReply>;
   /** The numbers of the newest configuration, verdicts and shard map. */
   newest(): Promise<NewestThereIs>;
   /** Whether its own storage holds a deployment. Unlike every other call, this one never creates one. */
   hasRecord(): Promise<boolean>;
-  change(request: ChangeRequest): Promise<ChangeAnswer>;
+  change(request: ChangeRequest): Promise<ChangeReply>;
   current(): Promise<ConfigVersion>;
   version(version: number): Promise<ConfigVersion | null>;
   /** Newest first. */
@@ -156,7 +156,7 @@ export interface DirectoryRpc {
    * Takes the configuration file of the start command. It becomes a new version only if its text differs from the
    * last one.
    */
-  adoptFile(document: unknown, digest: string): Promise<ChangeAnswer>;
+  adoptFile(document: unknown, digest: string): Promise<ChangeReply>;
   /**
    * `name`: the object's own name, which decides, since the numbers of groups change. `isReadmittable` is always true: a
    * Directory of version 0.1.0 needs it during a deployment.
@@ -167,7 +167,7 @@ export interface DirectoryRpc {
     nonce: string,
     name?: string,
     isReadmittable?: true,
-  ): Promise<BirthAnswer>;
+  ): Promise<RegistrationReply>;
   /**
    * Marks the storage of this member as lost. Whatever it contains, it must be readmitted as a new one. False: there
    * is no such member.
@@ -179,16 +179,16 @@ export interface DirectoryRpc {
    */
   keepPurges(newest: Readonly<Record<string, LoggedPurge>>): Promise<readonly string[]>;
   /** Resets the shard: replaces the given group by a new, empty one. */
-  rebirth(shard: number, groupId: string, by: string, leastGeneration?: number): Promise<RebirthAnswer>;
+  rebirth(shard: number, groupId: string, by: string, leastGeneration?: number): Promise<ShardResetReply>;
   /**
    * Called by a HealthMonitor with its new verdicts, or with none to show that it is still probing. Ignores verdicts
    * with an older epoch, and those on backends or from a vantage that the pool no longer has.
    */
   reportVerdicts(pool: string, vantage: string, verdicts: Record<string, HealthVerdict>): Promise<void>;
-  /** For a HealthMonitor: the pool's backends that answered clients well, and how many ms ago. */
+  /** For a HealthMonitor: the pool's backends that served clients successfully, and how many ms ago. */
   proofsOf(pool: string): Promise<(readonly [backend: string, ageMs: number])[]>;
   shardMap(): Promise<ShardMap>;
-  /** Reads or moves on a change of the shards. Answers once a witness has the state. Earlier releases lack this call. */
+  /** Reads or advances a resharding job. Replies once a witness has the state. Earlier releases lack this call. */
   job(request: JobRequest, progress?: Progress): Promise<JobView>;
   /** For display: it does not wait for a witness. Earlier releases lack this call. */
   shardJob(withDisk?: boolean): Promise<ShardJob>;

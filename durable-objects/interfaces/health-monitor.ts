@@ -1,7 +1,7 @@
 // The calls of a HealthMonitor. There is one object for each pool and vantage, named "POOL/VANTAGE".
 import type { Config } from '../../core/config/schema/schema.ts';
 import type { HealthState } from '../../core/load-balancing/health/health.ts';
-import type { SuspicionAnswer } from '../../core/load-balancing/health/suspicion-pacer.ts';
+import type { SuspicionReply } from '../../core/load-balancing/health/suspicion-pacer.ts';
 
 export interface BackendProbeState {
   readonly state: HealthState;
@@ -19,7 +19,7 @@ export interface ProbeResult {
   readonly error: string | null;
   readonly tookMs: number;
   /**
-   * Set if the result says nothing about the backend: `cache` = Cloudflare's own cache answered; `limit` = Cloudflare
+   * Set if the result says nothing about the backend: `cache` = Cloudflare's own cache responded; `limit` = Cloudflare
    * lets this invocation make no more requests.
    */
   readonly unknownBecause?: 'cache' | 'limit' | 'secret';
@@ -47,9 +47,9 @@ export interface HealthMonitorRpc {
    * An edge saw the failure `sign` at a backend. This monitor has every vantage of the pool check the backend at
    * once, and returns what the majority found.
    */
-  suspect(pool: string, backend: string, sign: string): Promise<SuspicionAnswer>;
+  suspect(pool: string, backend: string, sign: string): Promise<SuspicionReply>;
   /** One vantage's part of that: a single probe, whose failure becomes this vantage's verdict. */
-  verify(pool: string, backend: string, sign: string): Promise<SuspicionAnswer>;
+  verify(pool: string, backend: string, sign: string): Promise<SuspicionReply>;
   /** Probes every backend of `definition` once, including disabled ones. Changes nothing and makes no verdict. */
   probeOnce(definition: Config['pools'][string], vantage: string): Promise<ProbeRound>;
 }

@@ -1,14 +1,14 @@
 // The calls of the PurgeCoordinator, a single object named "purge-coordinator".
-import type { PurgeAnswer, WaitingPurges } from '../../core/purging/purge-book.ts';
+import type { PurgeReply, WaitingPurges } from '../../core/purging/purge-book.ts';
 import type { PurgeSelection } from '../../core/purging/purge-selection.ts';
 
-export type { PurgeAnswer, WaitingPurges };
+export type { PurgeReply, WaitingPurges };
 
 export interface PurgeRequest extends PurgeSelection {
   readonly purgeId: string;
   readonly by: string;
   /**
-   * `strict` answers later: when only reads with consistency `any` may still show the old data. Default `committed`.
+   * `strict` replies later: when only reads with consistency `any` may still show the old data. Default `committed`.
    */
   readonly guarantee?: 'committed' | 'strict';
   /** Whether to count the purged entries, for which shards must search their data. Default false. */
@@ -17,7 +17,7 @@ export interface PurgeRequest extends PurgeSelection {
 
 export interface PurgeCoordinatorRpc {
   /** Stores the purge before it starts. `mismatch`: the id was used for another selection. */
-  purge(request: PurgeRequest): Promise<PurgeAnswer>;
+  purge(request: PurgeRequest): Promise<PurgeReply>;
   /**
    * How many stored responses and pairs a purge would cover; null = unknown. Nothing changes. Objects of version 0.1.0 do
    * not have this call.

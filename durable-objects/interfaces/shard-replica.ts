@@ -1,4 +1,4 @@
-// The calls that a ShardReplica answers. Each member of a group is one object.
+// The RPC interface of a ShardReplica. Each replica of a group is one Durable Object.
 
 import type { ExportConsistency } from '../../core/backup/export-lines.ts';
 import type { ShardLines } from '../../core/backup/shard-lines.ts';
@@ -32,7 +32,7 @@ import type {
 import type { LogEntry } from '../../core/replication/state/log-entry.ts';
 import type { Message } from '../../core/replication/state/messages.ts';
 import type { Viewstamp } from '../../core/replication/state/viewstamp.ts';
-import type { PrimaryAnswer, PrimaryRequest } from '../../core/resharding/handover/calls.ts';
+import type { PrimaryReply, PrimaryRequest } from '../../core/resharding/handover/calls.ts';
 import type { Folded, FoldWish } from '../../core/sharding/fold-pairs.ts';
 import type { Grant, RateRule } from '../../core/site-rules/rate-windows.ts';
 
@@ -67,7 +67,9 @@ export interface LookupQuery {
   readonly wantLease: boolean;
   /** It takes no lease either, but a client will probably get the response. */
   readonly isEarly?: boolean;
-  /** Names the request that gets the lease. If the answer was late or lost, the same asker gets the lease again. */
+  /**
+   * Identifies the request that gets the lease. If the reply was late or lost, the same requester gets the lease again.
+   */
   readonly asker?: string | undefined;
   /** True if the response is to be stored only when its URL is requested a second time. */
   readonly storesFromSecond?: boolean;
@@ -81,7 +83,7 @@ export interface LookupQuery {
   readonly chunksAbove?: number | undefined;
 }
 
-/** Whole chunks of a body that an earlier answer has named. */
+/** Whole chunks of a body that an earlier reply has named. */
 export interface NamedChunks {
   readonly body: ChunkedBody;
   readonly span: ByteRange;
@@ -94,7 +96,7 @@ export interface LookupRequest extends LookupQuery {
   readonly header: EdgeHeader;
 }
 
-/** A lookup to be answered once the fetch with this token has ended. It takes no lease. */
+/** A lookup that waits until the fetch with this token has ended. It takes no lease. */
 export interface AwaitFillRequest extends LookupRequest {
   readonly token: FillToken;
 }
@@ -156,7 +158,7 @@ export interface KvPairsRequest extends PairsWish {
   readonly header: EdgeHeader;
 }
 
-export type KvPairsAnswer = Answered & (SeenPairs | MemberRefusal);
+export type KvEntriesReply = ReplyEnvelope & (SeenPairs | MemberRefusal);
 
 export interface KvPageRequest extends PageWish {
   readonly to: MemberAddress;
@@ -194,11 +196,11 @@ export interface HandOverRequest {
   readonly request: PrimaryRequest;
 }
 
-export type HandOverAnswer = Answered & (PrimaryAnswer | MemberRefusal);
+export type HandOverReply = ReplyEnvelope & (PrimaryReply | MemberRefusal);
 
-/** Work of members that no answer has reported yet. If an answer gets lost, its work is not counted. */
+/** Work by replicas that no reply has reported yet. If a reply is lost, its work is not counted. */
 export interface MemberWork {
-  /** Calls from the answering member to others. */
+  /** Calls from the replying replica to others. */
   readonly objectCalls: number;
   /** Rows of tables and indexes: its own, and those that others reported to it. */
   readonly rowsWritten: number;
@@ -213,7 +215,7 @@ export type PackedMessage = Message & { readonly packed?: readonly PackedEntry[]
 /** A message between members, and the rows that its sender has written since its last report. */
 export type CountedMessage = Message & { readonly rowsWritten: number };
 
-export type StageAnswer = { readonly type: 'staged' } | MemberRefusal;
+export type StageReply = { readonly type: 'staged' } | MemberRefusal;
 
 /** How old the result may be: it shows everything committed longer ago than `ageMs`; null = unknown. */
 export interface Aged {
@@ -222,7 +224,7 @@ export interface Aged {
   readonly boundMs: number;
 }
 
-export type SubmitAnswer = Answered &
+export type SubmitReply = ReplyEnvelope &
   (
     | {
         readonly type: 'results';
@@ -230,7 +232,7 @@ export type SubmitAnswer = Answered &
         readonly bookmark: Viewstamp;
         /** Logged time of that entry; null or absent = unknown. */
         readonly t?: number | null;
-        /** The largest staleness bound of any answer that may not show these results yet. */
+        /** The largest staleness bound of any reply that may not show these results yet. */
         readonly limitMs: number;
         /** Rows that the purges in the call covered; null or absent = unknown. */
         readonly matched?: number | null;
@@ -255,7 +257,7 @@ export interface LookedUp extends Aged {
   readonly bodyBytes: number;
   /** Which bytes of the body are in `body`; null = all. Only for a hit that asks for a range. */
   readonly span: ByteRange | null;
-  /** All responses stored for the key depend on the same request fields, so no other one could answer. */
+  /** All responses stored for the key depend on the same request fields, so no other one could be selected. */
   readonly isOnlyChoice: boolean;
   readonly lease: FillToken | null;
   /** The fetch of the key that is under way. */
@@ -285,7 +287,7 @@ export interface LastingTerms extends CopyTerms {
   readonly endsT?: number;
 }
 
-export type LookupAnswer = Answered & (LookedUp | MemberRefusal);
+export type LookupReply = ReplyEnvelope & (LookedUp | MemberRefusal);
 
 export type FillAwaited =
   /** A hit that needs no refresh. */
@@ -297,9 +299,9 @@ export type FillAwaited =
   /** The member holds too many. */
   | { readonly type: 'not-held' };
 
-export type AwaitFillAnswer = Answered & (FillAwaited | MemberRefusal);
+export type AwaitFillReply = ReplyEnvelope & (FillAwaited | MemberRefusal);
 
-/** The body or value is too large for a shared answer. Ask for it alone. Nothing was done. */
+/** The body or value is too large for a shared reply, and must be requested alone. Nothing was done. */
 export interface TooMuch {
   readonly type: 'too-much';
 }
@@ -307,7 +309,7 @@ export interface TooMuch {
 /** The result of one of several lookups. Its body is not a stream. */
 export type LookupOutcome = LookedUp | TooMuch | MemberRefusal;
 
-export type LookupsAnswer = Answered &
+export type LookupsReply = ReplyEnvelope &
   (
     | {
         readonly type: 'looked-up';
@@ -339,7 +341,7 @@ export type KvFound<Body = Uint8Array> =
 /** A large value that is read alone comes as a stream. */
 export type KvOpened = KvFound<Uint8Array | ReadableStream<Uint8Array>>;
 
-export type KvReadAnswer = Answered & (KvOpened | MemberRefusal);
+export type KvReadReply = ReplyEnvelope & (KvOpened | MemberRefusal);
 
 export type GatheredOutcome =
   | {
@@ -355,7 +357,7 @@ export type GatheredOutcome =
   | TooMuch
   | MemberRefusal;
 
-export type GatheredAnswer = Answered &
+export type SharedCallReply = ReplyEnvelope &
   (
     | {
         readonly type: 'gathered';
@@ -373,10 +375,10 @@ export type BatchOutcome =
       readonly isRepeat?: boolean | undefined;
     }
   | KvFound
-  /** The values are too many bytes together for one answer. */
+  /** The values together are too large for one reply. */
   | { readonly type: 'too-much' };
 
-export type BatchAnswer = Answered &
+export type BatchReply = ReplyEnvelope &
   (
     | {
         readonly type: 'outcomes';
@@ -387,7 +389,7 @@ export type BatchAnswer = Answered &
     | MemberRefusal
   );
 
-export type KvPageAnswer = Answered &
+export type KvPageReply = ReplyEnvelope &
   (
     | {
         readonly type: 'page';
@@ -399,7 +401,7 @@ export type KvPageAnswer = Answered &
     | MemberRefusal
   );
 
-export type KvNamesAnswer = Answered & (({ readonly type: 'names' } & NamesPage) | MemberRefusal);
+export type KvNamesReply = ReplyEnvelope & (({ readonly type: 'names' } & NamesPage) | MemberRefusal);
 
 export type KvFolded =
   | {
@@ -412,9 +414,9 @@ export type KvFolded =
   /** A function of the user threw. */
   | { readonly type: 'reducer-failed'; readonly reducer: string; readonly message: string };
 
-export type KvFoldAnswer = Answered & (KvFolded | MemberRefusal);
+export type KvFoldReply = ReplyEnvelope & (KvFolded | MemberRefusal);
 
-export type KvExportAnswer = Answered & (ShardLines | MemberRefusal);
+export type KvExportReply = ReplyEnvelope & (ShardLines | MemberRefusal);
 
 export interface MemberStatus {
   readonly member: number;
@@ -450,7 +452,7 @@ export interface SpendRequest {
   readonly rule: RateRule;
 }
 
-export interface SpendAnswer extends Grant {
+export interface SpendReply extends Grant {
   /** Objects of an earlier release do not send it. */
   readonly work?: MemberWork;
 }
@@ -470,23 +472,23 @@ export interface Reservation {
 export interface ShardReplicaRpc {
   /** From member to member. There is at most one message in return, which the caller takes as an event. */
   deliver(to: MemberAddress, message: PackedMessage): Promise<CountedMessage | null>;
-  submit(request: SubmitRequest): Promise<SubmitAnswer>;
-  lookup(request: LookupRequest): Promise<LookupAnswer>;
-  lookups(request: LookupsRequest): Promise<LookupsAnswer>;
-  awaitFill(request: AwaitFillRequest): Promise<AwaitFillAnswer>;
-  kvRead(request: KvReadRequest): Promise<KvReadAnswer>;
-  gathered(request: GatheredRequest): Promise<GatheredAnswer>;
-  kvBatch(request: BatchRequest): Promise<BatchAnswer>;
-  kvPairs(request: KvPairsRequest): Promise<KvPairsAnswer>;
-  kvPage(request: KvPageRequest): Promise<KvPageAnswer>;
+  submit(request: SubmitRequest): Promise<SubmitReply>;
+  lookup(request: LookupRequest): Promise<LookupReply>;
+  lookups(request: LookupsRequest): Promise<LookupsReply>;
+  awaitFill(request: AwaitFillRequest): Promise<AwaitFillReply>;
+  kvRead(request: KvReadRequest): Promise<KvReadReply>;
+  gathered(request: GatheredRequest): Promise<SharedCallReply>;
+  kvBatch(request: BatchRequest): Promise<BatchReply>;
+  kvPairs(request: KvPairsRequest): Promise<KvEntriesReply>;
+  kvPage(request: KvPageRequest): Promise<KvPageReply>;
   /** A page of namespaces, or of the groups of one. */
-  kvNames(request: KvNamesRequest): Promise<KvNamesAnswer>;
-  kvFold(request: KvFoldRequest): Promise<KvFoldAnswer>;
-  kvExport(request: KvExportRequest): Promise<KvExportAnswer>;
+  kvNames(request: KvNamesRequest): Promise<KvNamesReply>;
+  kvFold(request: KvFoldRequest): Promise<KvFoldReply>;
+  kvExport(request: KvExportRequest): Promise<KvExportReply>;
   /** From the driver of a handover. */
-  handOver(request: HandOverRequest): Promise<HandOverAnswer>;
+  handOver(request: HandOverRequest): Promise<HandOverReply>;
   /** Stores a chunk of a large body at this member and its peers, before the command that names it. */
-  stage(to: MemberAddress, header: EdgeHeader, hash: string, bytes: Uint8Array): Promise<StageAnswer>;
+  stage(to: MemberAddress, header: EdgeHeader, hash: string, bytes: Uint8Array): Promise<StageReply>;
   /** The fetches under this lease and under `more` still run. Earlier releases ignore `more`; those leases expire. */
   renew(
     to: MemberAddress,
@@ -507,7 +509,7 @@ export interface ShardReplicaRpc {
   /** Earlier releases do not have this call. */
   reserve(reservation: Reservation): Promise<void>;
   status(to: MemberAddress): Promise<MemberStatus>;
-  spend(request: SpendRequest): Promise<SpendAnswer>;
+  spend(request: SpendRequest): Promise<SpendReply>;
   /**
    * The Directory has recorded that this storage belongs to no member. It is emptied, and the object starts again.
    */
@@ -526,19 +528,19 @@ export interface MemberAddress {
   readonly newestPurge?: LoggedPurge | undefined;
 }
 
-/** Sent with every request and answer, so that an edge with an old configuration notices. */
+/** Sent with every request and reply, so that an edge with an old configuration notices. */
 export interface EdgeHeader {
   readonly protocol: number;
   readonly mapEpoch: number;
   readonly configVersion: number;
   readonly healthEpoch: number;
-  /** In answers: how long ago, in ms, the Directory knew nothing newer. */
+  /** In replies: how long ago, in ms, the Directory knew nothing newer. */
   readonly newestAgoMs?: number;
   /** The configured staleness bound, if the caller knows one that was ever changed. */
   readonly staleness?: BoundNews;
   /** `cache.shardBytesMax` of that configuration. Only edges send it. */
   readonly cacheBytesMax?: number | undefined;
-  /** The caller got no answer from the primary of this view. */
+  /** The caller got no reply from the primary of this view. */
   readonly suspects?: number | null;
   /** The caller cannot reach the primary, or is far from it. If this member refuses the request, it should pass it on. */
   readonly relay?: boolean;
@@ -557,12 +559,12 @@ type RefusalReason =
   | { readonly type: 'not-ready'; readonly reason: NotReady }
   | { readonly type: 'overloaded' }
   | { readonly type: 'unknown-protocol' }
-  /** No answer in time. A command may or may not take effect; a read was not answered. */
+  /** No reply in time. A command may or may not take effect; a read has no result. */
   | { readonly type: 'timed-out' }
   /** Larger than a log item or chunk may be: it was never logged. */
   | { readonly type: 'too-large'; readonly bytes: number; readonly bytesMax: number };
 
-interface Answered {
+interface ReplyEnvelope {
   readonly header: EdgeHeader;
   readonly groupId: string;
   readonly view: number;

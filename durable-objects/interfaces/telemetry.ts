@@ -80,7 +80,7 @@ export interface AttemptCount {
   readonly durationsMs: readonly number[];
 }
 
-/** Requests that the edge answered with its own error, by error code; and purges, by what they select. */
+/** Requests that the edge rejected with its own error, by error code; and purges, by what they select. */
 export interface MeasureCount {
   readonly name: 'refusals' | 'purges';
   readonly labels: readonly string[];
@@ -129,7 +129,7 @@ export interface Counted {
   readonly alertsDropped?: number;
 }
 
-export interface AppendAnswer {
+export interface AppendReply {
   /** How often the isolate should report, in ms. More often while a user watches the figures. */
   readonly everyMs: number;
   /**
@@ -142,8 +142,8 @@ export interface AppendAnswer {
 }
 
 export interface TelemetryRpc {
-  /** Under load the answer takes up to a second, unless the batch `isAwaited` by someone who reads the counts next. */
-  append(batch: TelemetryBatch, isAwaited?: boolean): Promise<AppendAnswer>;
+  /** Under load the reply takes up to a second, unless the batch `isAwaited` by someone who reads the counts next. */
+  append(batch: TelemetryBatch, isAwaited?: boolean): Promise<AppendReply>;
   /** Called by other objects. */
   record(events: readonly NewEvent[]): Promise<void>;
   /** Idempotent. Drops an event that resolves a problem which is not open. */

@@ -1,6 +1,6 @@
-// What a watcher of key-value pairs and a member of a shard say to each other, as JSON over a WebSocket. The watcher asks
-// (`WatchQuestion`), and the member answers once it has news. The request that opens the WebSocket has the member's
-// `MemberAddress` as JSON in its query, as `to`.
+// The messages between a watcher of key-value entries and a shard replica, as JSON over a WebSocket. The watcher sends
+// a `WatchQuestion`, and the replica replies once there are changes. The request that opens the WebSocket has the
+// replica's `MemberAddress` as JSON in its query, as `to`.
 import type { Changes } from '../../core/replication/watches/changes.ts';
 import type { ValueText } from '../../core/value-text.ts';
 
@@ -11,6 +11,6 @@ export type ToldPair =
   | ({ readonly key: string; readonly etag: string; readonly bytes: number } & Partial<ValueText>)
   | { readonly key: string };
 
-export interface WatchAnswer extends Omit<Changes, 'pairs'> {
+export interface WatchReply extends Omit<Changes, 'pairs'> {
   readonly pairs: readonly { readonly changedAt: number; readonly pair: ToldPair }[];
 }

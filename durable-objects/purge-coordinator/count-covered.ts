@@ -5,9 +5,9 @@ import type { ShardGroup } from '../interfaces/directory.ts';
 import type { PurgedMemberRpc } from '../interfaces/shard-replica.ts';
 import { memberAt } from '../shared/primary-client.ts';
 
-const ANSWER_MS = 1_000;
+const REPLY_TIMEOUT_MS = 1_000;
 
-/** null: a shard does not answer, or has too many to count. */
+/** Returns null if a shard does not reply, or has too many to count. */
 export async function countCovered(
   namespace: DurableObjectNamespace,
   purges: readonly ShardPurge<ShardGroup>[],
@@ -26,7 +26,7 @@ async function countInShard(
   const selectors = commands.map(({ command }) => command.selector);
   for (const member of group.members.keys()) {
     const { stub, to } = memberAt<PurgedMemberRpc>(namespace, group, member);
-    const count = await within(stub.covered(to, selectors), ANSWER_MS).catch(() => null);
+    const count = await within(stub.covered(to, selectors), REPLY_TIMEOUT_MS).catch(() => null);
     if (count !== null) return count;
   }
   return null;

@@ -85,7 +85,7 @@ export class SqlIntentStore implements IntentStore {
     this.#sql.exec('UPDATE purges SET targets = ? WHERE purgeId = ? AND targets != ?', text, purgeId, text);
   }
 
-  /** A write that changes nothing. An instance that was replaced cannot write, so its answer never leaves. */
+  /** A write that fences this instance. An instance that was replaced cannot write, so its reply is never sent. */
   touch(): void {
     this.#sql.exec('CREATE TABLE IF NOT EXISTS touched (id INTEGER PRIMARY KEY, times INTEGER NOT NULL)');
     this.#sql.exec('INSERT INTO touched VALUES (1, 1) ON CONFLICT DO UPDATE SET times = times + 1');

@@ -19,7 +19,7 @@ import { afterLeg, beginRoute } from '../../core/sharding/rerouting.ts';
 import { sha256Hex } from '../../runtime/sha256.ts';
 import { sleep, within } from '../../runtime/waiting.ts';
 import type { ShardGroup, ShardMap } from '../interfaces/directory.ts';
-import type { PurgeAnswer, PurgeRequest, WaitingPurges } from '../interfaces/purge-coordinator.ts';
+import type { PurgeReply, PurgeRequest, WaitingPurges } from '../interfaces/purge-coordinator.ts';
 import { directoryOf, recordEvents } from '../shared/other-objects.ts';
 import type { PrimaryClient } from '../shared/primary-client.ts';
 import { countCovered } from './count-covered.ts';
@@ -66,7 +66,7 @@ export class Purges {
     this.#shards = shards;
   }
 
-  async purge({ purgeId, by, guarantee, counts = false, ...selected }: PurgeRequest): Promise<PurgeAnswer> {
+  async purge({ purgeId, by, guarantee, counts = false, ...selected }: PurgeRequest): Promise<PurgeReply> {
     const selection = inOrder(selected);
     const digest = await sha256Hex(selectionText(selection));
     // Set the alarm first: one without work does no harm, but a stored purge without an alarm would wait for the next
@@ -80,9 +80,9 @@ export class Purges {
     const report = this.#book.report(purgeId, Date.now());
     if (report === null) throw new Error(`Cannot report on purge "${purgeId}": it was abandoned`);
     if (guarantee !== 'strict' || report.type !== 'done') return report;
-    const { waitMs, answer } = this.#book.strictly(report, Date.now());
+    const { waitMs, reply } = this.#book.strictly(report, Date.now());
     if (waitMs > 0) await sleep(waitMs);
-    return answer;
+    return reply;
   }
 
   async preview(selection: PurgeSelection): Promise<number | null> {
@@ -171,7 +171,7 @@ export class Purges {
     return map;
   }
 
-  /** True if a group answered `moved`. */
+  /** Returns true if a group replied `moved`. */
   async #askShards(purgeId: string, map: ShardMap, deadlineAt: number, counts: boolean): Promise<boolean> {
     const round = this.#book.round(purgeId, map);
     if (round === null) return false;

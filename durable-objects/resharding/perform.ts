@@ -1,4 +1,5 @@
-// Performs the calls that a driver yields (core/resharding/job/calls.ts). A call that fails has an answer too.
+// Performs the calls that the resize driver yields (core/resharding/job/calls.ts). A failed call returns a result
+// instead of throwing.
 import { homeOf, singleObject } from '../../core/config/named-objects.ts';
 import type { OwnCall } from '../../core/resharding/driver/drive.ts';
 import { giveWay, mayWait } from '../../core/resharding/driver/give-way.ts';
@@ -88,7 +89,7 @@ export class Performer {
     }
   }
 
-  async #tellPurges<Answer>(call: (purges: PurgeBarrier) => Promise<Answer>): Promise<Answer | null> {
+  async #tellPurges<Reply>(call: (purges: PurgeBarrier) => Promise<Reply>): Promise<Reply | null> {
     const { PURGE_COORDINATOR, ROUNDEL_HOME } = this.#env;
     try {
       const purges = singleObject<PurgeBarrier>(PURGE_COORDINATOR, 'purge-coordinator', homeOf(ROUNDEL_HOME));

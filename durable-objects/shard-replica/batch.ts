@@ -1,6 +1,6 @@
-// Reads and writes of one call inside the member, in waves (core/replication/client/batch-waves). They are answered
-// together or refused as a whole. A refused call may have been carried out in part. That part is remembered by
-// request id, so the same call again completes it.
+// Executes a batch of reads and writes inside the replica, in waves (core/replication/client/batch-waves). They succeed
+// together or are refused as a whole. A refused call may have been executed in part. That part is remembered by request
+// id, so repeating the call completes it.
 import { wavesOf } from '../../core/replication/client/batch-waves.ts';
 import { chunksOf } from '../../core/replication/state/body-chunks.ts';
 import type { BatchPosition } from '../../core/replication/state/client-requests.ts';
@@ -8,9 +8,9 @@ import { commandDigest } from '../../core/replication/state/digest.ts';
 import { bodyBytes } from '../../core/replication/state/sizes.ts';
 import { isNewer, type Viewstamp } from '../../core/replication/state/viewstamp.ts';
 import type {
-  BatchAnswer,
   BatchOp,
   BatchOutcome,
+  BatchReply,
   BatchRequest,
   KvFound,
   MemberRefusal,
@@ -21,13 +21,13 @@ import { afterPart } from './refusal.ts';
 import type { RunningReplica } from './run-effects.ts';
 import { submitAll } from './submit.ts';
 
-export type Outcomes = Omit<Extract<BatchAnswer, { type: 'outcomes' }>, 'header' | 'groupId' | 'view'>;
+export type Outcomes = Omit<Extract<BatchReply, { type: 'outcomes' }>, 'header' | 'groupId' | 'view'>;
 
 type ReadChunk = (hash: string) => Uint8Array | undefined;
 type Write = Extract<BatchOp, { type: 'write' }>;
 type Read = Extract<BatchOp, { type: 'read' }>;
 
-/** Most bytes of values in one answer. Larger values must be asked for alone. */
+/** The most bytes of values in one reply. Larger values must be requested alone. */
 const VALUES_BYTES_MAX = 4 * 1024 * 1024;
 
 export async function runBatch(
@@ -120,8 +120,8 @@ function positionsOf(ops: readonly BatchOp[]): ReadonlyMap<BatchOp, BatchPositio
 }
 
 /**
- * Room for the values in one answer. Smaller values come first, in whatever order they arrive. So a value is refused
- * only if values no larger than it fill the room.
+ * Holds the values of one reply within a byte budget. Smaller values have priority, in whatever order they arrive, so a
+ * value is refused only if values no larger than it use up the budget.
  */
 class ValueRoom {
   readonly #bytesMax: number;

@@ -4,13 +4,16 @@
 // (core/replication).
 
 import { within } from '../../runtime/waiting.ts';
-import type { BirthAnswer, DirectoryRpc, ShardMember } from '../interfaces/directory.ts';
+import type { DirectoryRpc, RegistrationReply, ShardMember } from '../interfaces/directory.ts';
 import type { MemberAddress } from '../interfaces/shard-replica.ts';
 import type { SqliteStore } from '../storage/sqlite-store.ts';
 
 export type BirthOutcome =
   | { readonly type: 'born'; readonly incarnation: number }
-  /** `unborn`: the Directory did not answer. `moved`: the member's group has left the map, and so must the caller's. */
+  /**
+   * `unborn`: the Directory did not reply. `moved`: the replica's group has left the shard map, so the caller's map is
+   * outdated.
+   */
   | { readonly type: 'unborn' | 'moved' };
 
 export interface BirthSurroundings {
@@ -21,7 +24,7 @@ export interface BirthSurroundings {
   transaction(body: () => void): void;
 }
 
-const ANSWER_TIMEOUT_MS = 3_000;
+const REPLY_TIMEOUT_MS = 3_000;
 
 /** After a failure, callers are refused for this long without asking the Directory again. */
 const RETRY_AFTER_MS = 250;
@@ -55,9 +58,9 @@ export class Birth {
   async #register({ shard, member, name }: MemberAddress): Promise<BirthOutcome> {
     // The nonce is durable before the Directory hears of it: the output gate holds the call back until then.
     const nonce = this.#record.nonce();
-    const answer = await this.#ask(shard, member, nonce, name);
-    if (answer?.type === 'born') {
-      const { groupId, incarnation, epoch, members, firstBoundMs } = answer;
+    const reply = await this.#ask(shard, member, nonce, name);
+    if (reply?.type === 'born') {
+      const { groupId, incarnation, epoch, members, firstBoundMs } = reply;
       const memberCount = members.length;
       const identity = { groupId, shard, memberId: member, memberCount, incarnation, epoch };
       this.#around.transaction(() => {
@@ -72,16 +75,16 @@ export class Birth {
     }
     // The nonce belongs to an earlier storage: this one was set back to before its member was lost. With a new nonce
     // it may ask again.
-    if (answer?.type === 'superseded') this.#around.transaction(() => this.#record.renew());
+    if (reply?.type === 'superseded') this.#around.transaction(() => this.#record.renew());
     this.#retryAt = this.#around.now() + RETRY_AFTER_MS;
-    this.#refusal = { type: answer?.type === 'unknown-member' ? 'moved' : 'unborn' };
+    this.#refusal = { type: reply?.type === 'unknown-member' ? 'moved' : 'unborn' };
     return this.#refusal;
   }
 
-  async #ask(shard: number, member: number, nonce: string, name: string): Promise<BirthAnswer | null> {
+  async #ask(shard: number, member: number, nonce: string, name: string): Promise<RegistrationReply | null> {
     try {
-      const answer = this.#around.directory().registerBirth(shard, member, nonce, name, true);
-      return await within(answer, ANSWER_TIMEOUT_MS);
+      const reply = this.#around.directory().registerBirth(shard, member, nonce, name, true);
+      return await within(reply, REPLY_TIMEOUT_MS);
     } catch (error) {
       console.warn(`Cannot register the new replica "${name}": ${String(error)}`);
       return null;
@@ -120,7 +123,7 @@ export class BirthRecord {
     this.#sql.exec('UPDATE birth SET nonce = ?, members = NULL', crypto.randomUUID());
   }
 
-  /** The members of the group; null before the Directory has answered. */
+  /** The replicas of the group; null before the Directory has replied. */
   members(): readonly ShardMember[] | null {
     const members = this.#row()?.members ?? null;
     return members === null ? null : JSON.parse(members);

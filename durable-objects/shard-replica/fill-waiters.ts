@@ -1,5 +1,6 @@
-// Answers lookups that wait for another request's fetch (core/replication/reads/held-lookups). They take no lease, so a
-// caller that has left meanwhile delays no other request.
+// The shard's side of request coalescing: serves lookups that wait for another request's fetch
+// (core/replication/reads/held-lookups). They take no lease, so a caller that has left meanwhile delays no other
+// request.
 
 import { HeldLookups, type HoldEnd } from '../../core/replication/reads/held-lookups.ts';
 import type { ReplicaState } from '../../core/replication/state/replica-state.ts';
@@ -12,7 +13,11 @@ export class FillWaiters {
   #timer: ReturnType<typeof setTimeout> | null = null;
   #dueAt = Number.POSITIVE_INFINITY;
 
-  async answer(replica: RunningReplica, store: LookupStore, request: AwaitFillRequest): Promise<FillAwaited> {
+  async awaitFill(
+    replica: RunningReplica,
+    store: LookupStore,
+    request: AwaitFillRequest,
+  ): Promise<FillAwaited> {
     const end = await new Promise<HoldEnd | 'not-held'>((resolve) => {
       if (this.#held.hold(request.key, request.token, resolve, Date.now())) this.look(replica.state);
       else resolve('not-held');

@@ -1,5 +1,5 @@
-// Operations of several requests that came in one call. Unlike those of a batch they are independent: each is
-// answered or refused by itself.
+// Executes the operations of several requests that the edge sent in one call. Unlike those of a batch (batch.ts) they
+// are independent: each succeeds or is refused by itself.
 
 import { promiseOf } from '../../core/replication/client/read-level.ts';
 import type { ClientRequest } from '../../core/replication/state/client-requests.ts';
@@ -11,7 +11,7 @@ import { describeKv } from './kv-read.ts';
 import { refusalOf } from './refusal.ts';
 import type { Ask, RunningReplica } from './run-effects.ts';
 
-/** Most bytes of values in one answer. Larger values must be asked for alone. */
+/** The most bytes of values in one reply. Larger values must be requested alone. */
 const VALUES_BYTES_MAX = 4 * 1024 * 1024;
 
 /** One outcome for each operation, in order, when all are known. */
@@ -23,7 +23,7 @@ export function runGathered(
   let bytesLeft = VALUES_BYTES_MAX;
   const outcomeOf = (op: GatheredOp, ask: Ask): GatheredOutcome => {
     if (op.type === 'command') {
-      return ask.type === 'answered' && ask.answer.type === 'result' ? ask.answer : refusalOf(ask);
+      return ask.type === 'answered' && ask.reply.type === 'result' ? ask.reply : refusalOf(ask);
     }
     const found = describeKv(replica, ask, (body) => {
       if (!op.withBody || isStreamed(body) || bodyBytes(body) > bytesLeft) return null;
@@ -39,7 +39,7 @@ export function runGathered(
     replica.askEach(
       ops.map((op, i) => ({
         request: requestOf(op),
-        // Called in the turn of the answer, since a body may have to be read.
+        // Called in the turn of the reply, since a body may have to be read.
         callback: (ask) => {
           try {
             outcomes[i] = outcomeOf(op, ask);

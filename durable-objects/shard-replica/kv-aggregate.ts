@@ -56,7 +56,9 @@ export async function foldKv(
   }
 }
 
-/** The read of an unused key makes sure that this member may answer. `next` begins in the turn of its answer. */
+/**
+ * The read of an unused key makes sure that this replica may serve the request. `next` begins in the turn of its reply.
+ */
 async function afterRead<T>(
   replica: RunningReplica,
   need: ReadNeed,
@@ -68,12 +70,12 @@ async function afterRead<T>(
     [''],
     need,
     (read) => ({
-      answer: read.type === 'answered' && read.answer.type === 'rows' ? next() : refusalOf(read),
+      result: read.type === 'answered' && read.reply.type === 'rows' ? next() : refusalOf(read),
     }),
     { type: 'prefix', room: namespace, prefix },
   );
   if (begun === undefined) throw new Error('A read has no answer');
-  return begun.answer;
+  return begun.result;
 }
 
 /** `add` gets the rows in the turn in which they were read. */
@@ -85,11 +87,11 @@ function walk(
   return new Promise((resolve, reject) => {
     replica.askThen({ type: 'walk', ...wish }, (ask) => {
       try {
-        if (ask.type !== 'answered' || ask.answer.type !== 'pairs') {
+        if (ask.type !== 'answered' || ask.reply.type !== 'pairs') {
           resolve(refusalOf(ask));
           return;
         }
-        const { rows, upTo, bookmark } = ask.answer;
+        const { rows, upTo, bookmark } = ask.reply;
         add(rows);
         resolve({ type: 'span', upTo, bookmark });
       } catch (error) {

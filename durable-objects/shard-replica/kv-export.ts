@@ -15,12 +15,12 @@ export async function exportKv(
   { need, from, pauseMs }: KvExportRequest,
 ): Promise<ShardLines | MemberRefusal> {
   if (pauseMs !== undefined) await replica.ask({ type: 'pause', ms: pauseMs });
-  // The read of an unused key makes sure that this member may answer.
+  // The read of an unused key makes sure that this replica may serve the request.
   const [refusal] = await askKvs(
     replica,
     [''],
     need,
-    (read) => (read.type === 'answered' && read.answer.type === 'rows' ? null : refusalOf(read)),
+    (read) => (read.type === 'answered' && read.reply.type === 'rows' ? null : refusalOf(read)),
     { type: 'all' },
   );
   if (refusal) return refusal;

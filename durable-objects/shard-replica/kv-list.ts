@@ -7,14 +7,14 @@ import { beginStep } from '../../core/replication/state/step.ts';
 import type { ReplicaStore } from '../../core/replication/state/store.ts';
 import type {
   KvNamesRequest,
-  KvPageAnswer,
+  KvPageReply,
   KvPageRequest,
   MemberRefusal,
 } from '../interfaces/shard-replica.ts';
 import { refusalOf } from './refusal.ts';
 import type { RunningReplica } from './run-effects.ts';
 
-export type KvPage = Omit<Extract<KvPageAnswer, { type: 'page' }>, 'header' | 'groupId' | 'view'>;
+export type KvPage = Omit<Extract<KvPageReply, { type: 'page' }>, 'header' | 'groupId' | 'view'>;
 
 /** One page of a namespace's keys, in the same turn as the read. */
 export function pageKv(
@@ -24,18 +24,18 @@ export function pageKv(
   return new Promise((resolve, reject) => {
     const span = { type: 'prefix', room: namespace, prefix } as const;
     replica.askThen({ type: 'read', key: '', lease: 'none', span, ...promiseOf(need) }, (read) => {
-      if (read.type !== 'answered' || read.answer.type !== 'rows') {
+      if (read.type !== 'answered' || read.reply.type !== 'rows') {
         settle(() => refusalOf(read));
         return;
       }
       replica.askThen({ type: 'page', namespace, prefix, after, limit }, (ask) =>
-        settle(() => (ask.type === 'answered' && ask.answer.type === 'page' ? ask.answer : refusalOf(ask))),
+        settle(() => (ask.type === 'answered' && ask.reply.type === 'page' ? ask.reply : refusalOf(ask))),
       );
     });
 
-    function settle(answer: () => KvPage | MemberRefusal): void {
+    function settle(getResult: () => KvPage | MemberRefusal): void {
       try {
-        resolve(answer());
+        resolve(getResult());
       } catch (error) {
         reject(error);
       }
@@ -51,7 +51,7 @@ export async function listNames(
 ): Promise<({ readonly type: 'names' } & NamesPage) | MemberRefusal> {
   const span = { type: 'all' } as const;
   const read = await replica.ask({ type: 'read', key: '', lease: 'none', span, ...promiseOf(request.need) });
-  if (read.type !== 'answered' || read.answer.type !== 'rows') return refusalOf(read);
+  if (read.type !== 'answered' || read.reply.type !== 'rows') return refusalOf(read);
   if (replica.state.isInstalling) return { type: 'not-ready', reason: 'installing' };
   const { state, nowMs } = survivingState(beginStep(replica.state, store, Date.now()));
   return { type: 'names', ...namesPage(state, store, request, nowMs) };

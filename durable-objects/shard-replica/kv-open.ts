@@ -39,7 +39,7 @@ export async function readKvPairs(
   wish: PairsWish,
 ): Promise<SeenPairs | MemberRefusal> {
   const look = (read: Ask) => {
-    if (read.type !== 'answered' || read.answer.type !== 'rows') return refusalOf(read);
+    if (read.type !== 'answered' || read.reply.type !== 'rows') return refusalOf(read);
     const step = beginStep(replica.state, store, Date.now());
     return readPairs(step, wish, (body) => joinBody(body, (hash) => store.chunk(hash)));
   };

@@ -9,7 +9,10 @@ import type { KvFound, MemberRefusal } from '../interfaces/shard-replica.ts';
 import { refusalOf } from './refusal.ts';
 import type { Ask, RunningReplica } from './run-effects.ts';
 
-/** One answer for each key, in order. `describe` is called in the turn of the answer, since a body may have to be read. */
+/**
+ * Returns one result for each key, in order. `describe` is called in the turn of the reply, since a body may have to be
+ * read.
+ */
 export function askKvs<T>(
   replica: RunningReplica,
   keys: readonly string[],
@@ -17,10 +20,10 @@ export function askKvs<T>(
   describe: (ask: Ask, index: number) => T,
   span?: ReadSpan,
 ): Promise<T[]> {
-  const answers: Promise<T>[] = [];
+  const results: Promise<T>[] = [];
   const asks = keys.map((key, index) => {
     const { promise, resolve, reject } = Promise.withResolvers<T>();
-    answers.push(promise);
+    results.push(promise);
     return {
       request: { type: 'read', key, lease: 'none', span, ...promiseOf(need) } as const,
       callback: (ask: Ask) => {
@@ -33,17 +36,17 @@ export function askKvs<T>(
     };
   });
   if (asks.length > 0) replica.askEach(asks);
-  return Promise.all(answers);
+  return Promise.all(results);
 }
 
-/** The result of reading a pair's key. Call it in the turn of the answer, as `askKvs` says. */
+/** Converts the outcome of a read to the entry that it found. Call it in the turn of the reply; see `askKvs`. */
 export function describeKv<T>(
   { state }: Pick<RunningReplica, 'state'>,
   ask: Ask,
   read: (body: Body) => T | null,
 ): KvFound<T> | MemberRefusal {
-  if (ask.type !== 'answered' || ask.answer.type !== 'rows') return refusalOf(ask);
-  const { rows, bookmark, t } = ask.answer;
+  if (ask.type !== 'answered' || ask.reply.type !== 'rows') return refusalOf(ask);
+  const { rows, bookmark, t } = ask.reply;
   const row = rows[0];
   if (row === undefined) return { type: 'absent', bookmark };
   const { value, writtenAt, expireAt, tags } = row;

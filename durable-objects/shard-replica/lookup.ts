@@ -6,7 +6,7 @@ import type { CacheDecision } from '../../core/cache/decision.ts';
 import { free } from '../../core/cache/flights/segments.ts';
 import { isLegacy, upgradeLegacy } from '../../core/cache/legacy-responses.ts';
 import { haveSameSource } from '../../core/cache/route-scope.ts';
-import { answerFromStored } from '../../core/cache/serving/respond.ts';
+import { respondFromStored } from '../../core/cache/serving/respond.ts';
 import { decideReuse } from '../../core/cache/serving/reuse.ts';
 import {
   byOtherClock,
@@ -20,7 +20,7 @@ import { siblingOf } from '../../core/cache/storing/supersede.ts';
 import { rangeBytes } from '../../core/http/caching/ranges.ts';
 import type { SelectingFields } from '../../core/http/caching/vary.ts';
 import { marksOfCopy } from '../../core/replication/state/change-marks.ts';
-import type { ClientAnswer, ClientRequest, LiveRow } from '../../core/replication/state/client-requests.ts';
+import type { ClientReply, ClientRequest, LiveRow } from '../../core/replication/state/client-requests.ts';
 import type { Body } from '../../core/replication/state/commands.ts';
 import { copyEndsAt } from '../../core/replication/state/copies.ts';
 import { ownTime } from '../../core/replication/state/group-time.ts';
@@ -55,7 +55,7 @@ export interface LookupStore {
   isFirstMiss(key: string, asker: string): boolean;
 }
 
-/** Most bytes of bodies in a shared answer: for each, and for all together. */
+/** The most bytes of bodies in a shared reply: for each, and for all together. */
 const COMMON_BODY_BYTES_MAX = 64 * 1024;
 const COMMON_BODIES_BYTES_MAX = 4 * 1024 * 1024;
 
@@ -67,14 +67,14 @@ export function lookUp(
 ): Promise<LookedUp | MemberRefusal> {
   return new Promise((resolve, reject) => {
     // Room for any body.
-    const answer = resolve as (outcome: LookupOutcome) => void;
+    const respond = resolve as (outcome: LookupOutcome) => void;
     replica.askThen(readOf(query), (ask) =>
-      settle(() => answerTo(replica, store, query, nowMs, ask, null, answer), reject),
+      settle(() => completeLookup(replica, store, query, nowMs, ask, null, respond), reject),
     );
   });
 }
 
-/** Lookups of several requests: each is answered by itself, and all are returned together. No body is a stream. */
+/** Lookups of several requests: each is handled independently, and all are returned together. No body is a stream. */
 export function lookUpEach(
   replica: RunningReplica,
   store: LookupStore,
@@ -90,19 +90,19 @@ export function lookUpEach(
       queries.map((query, i) => ({
         request: readOf(query),
         callback: (ask) => {
-          const answer = (outcome: LookupOutcome): void => {
+          const respond = (outcome: LookupOutcome): void => {
             outcomes[i] = outcome;
             open -= 1;
             if (open === 0) resolve(outcomes);
           };
-          settle(() => answerTo(replica, store, query, nowMs, ask, room, answer), reject);
+          settle(() => completeLookup(replica, store, query, nowMs, ask, room, respond), reject);
         },
       })),
     );
   });
 }
 
-/** The room left for bodies in an answer that several lookups share. */
+/** The space left for bodies in a reply that several lookups share. */
 interface Room {
   bytesLeft: number;
 }
@@ -119,35 +119,38 @@ function settle(run: () => void, reject: (error: unknown) => void): void {
   }
 }
 
-/** Call it in the turn of the read's answer. `room` null: a body of any length, as a stream if it is large. */
-function answerTo(
+/**
+ * Call it in the turn of the read's reply. If `budget` is null, a body may have any length, and is streamed if it is
+ * large.
+ */
+function completeLookup(
   replica: RunningReplica,
   store: LookupStore,
   query: LookupQuery,
   nowMs: number,
   ask: Ask,
   room: Room | null,
-  answer: (outcome: LookupOutcome) => void,
+  respond: (outcome: LookupOutcome) => void,
 ): void {
-  if (ask.type !== 'answered' || ask.answer.type !== 'rows') {
-    answer(refusalOf(ask));
+  if (ask.type !== 'answered' || ask.reply.type !== 'rows') {
+    respond(refusalOf(ask));
     return;
   }
-  const looked = decide(replica, ask.answer, store, query, nowMs, room);
+  const looked = decide(replica, ask.reply, store, query, nowMs, room);
   const wish = query.wantLease && looked.type === 'decision' ? fetchWish(looked.decision, query) : null;
-  if (wish === null || looked.type !== 'decision') answer(looked);
+  if (wish === null || looked.type !== 'decision') respond(looked);
   else {
     const { key, asker, storesFromSecond = false } = query;
     const mayBeFirst = storesFromSecond && asker !== undefined && isUnknown(looked.decision);
     const isFirst = mayBeFirst && store.isFirstMiss(key, asker);
     // Only the primary counts misses. If a token is available, this member is the primary.
-    withLease(replica, isFirst ? 'token' : wish, query, isFirst ? { ...looked, isFirst } : looked, answer);
+    withLease(replica, isFirst ? 'token' : wish, query, isFirst ? { ...looked, isFirst } : looked, respond);
   }
 }
 
-/** If an answer is not read, its stream must not stay open. */
-export function cancelBody(answer: { readonly type: string; readonly body?: unknown }): void {
-  if (answer.body instanceof ReadableStream) answer.body.cancel().catch(() => {});
+/** If an reply is not read, its stream must not stay open. */
+export function cancelBody(reply: { readonly type: string; readonly body?: unknown }): void {
+  if (reply.body instanceof ReadableStream) reply.body.cancel().catch(() => {});
 }
 
 /**
@@ -163,14 +166,14 @@ export function freeOnceSent(outcomes: readonly LookupOutcome[]): void {
 
 function decide(
   replica: RunningReplica,
-  answer: Extract<ClientAnswer, { type: 'rows' }>,
+  reply: Extract<ClientReply, { type: 'rows' }>,
   store: LookupStore,
   request: LookupQuery,
   nowMs: number,
   room: Room | null,
 ): LookedUp | TooMuch {
   const { method, fields, keyParts, isAlias, fallback, policy, wantLease, tag } = request;
-  const { rows, bookmark, ageMs, boundMs } = answer;
+  const { rows, bookmark, ageMs, boundMs } = reply;
   const candidates = rows.flatMap((row) => candidateOf(replica, row, request));
   const keyed = { method, fields, keyParts, isAlias, fallback };
   const stored = candidates.map((candidate) => candidate.stored);
@@ -195,7 +198,7 @@ function decide(
       bookmark,
       ageMs,
       boundMs,
-      copy: lastingTerms(replica, answer, request, null),
+      copy: lastingTerms(replica, reply, request, null),
     };
   }
   const { value } = chosen.row;
@@ -205,7 +208,7 @@ function decide(
   const bytes = isDeferred ? body.length : bodyBytes(body);
   // Revalidation needs the whole response.
   const isFinal = decision.type === 'hit' && !(wantLease && isRefreshed(decision, request));
-  const needed = isFinal ? answerFromStored(chosen.stored, { method, fields }, bytes, nowMs).body : null;
+  const needed = isFinal ? respondFromStored(chosen.stored, { method, fields }, bytes, nowMs).body : null;
   const span = needed?.type === 'range' && rangeBytes(needed.range) < bytes ? needed.range : null;
   const isNamed = isFinal && body.type === 'chunks' && bytes > (request.chunksAbove ?? bytes);
   const isNeeded = method !== 'HEAD' && needed?.type !== 'none' && !isNamed;
@@ -228,14 +231,14 @@ function decide(
     bookmark,
     ageMs,
     boundMs,
-    copy: lastingTerms(replica, answer, request, chosen.row),
+    copy: lastingTerms(replica, reply, request, chosen.row),
   };
 }
 
-/** `row`: the one that the answer shows. */
+/** `row` is the one that the reply contains. */
 function lastingTerms(
   { state }: RunningReplica,
-  { appliedT, changedT, boundMs, changes, latestT }: Extract<ClientAnswer, { type: 'rows' }>,
+  { appliedT, changedT, boundMs, changes, latestT }: Extract<ClientReply, { type: 'rows' }>,
   { seenT }: LookupQuery,
   row: LiveRow | null,
 ): LastingTerms {
@@ -263,7 +266,7 @@ const CHOSEN: CacheDecision = {
   ttlSeconds: 0,
 };
 
-/** If all variants of a route and pool depend on the same fields, two of them never answer the same request. */
+/** If all variants of a route and pool depend on the same fields, two of them never match the same request. */
 function areToldApartAlike(one: StoredResponse, other: StoredResponse): boolean {
   if (!haveSameSource(one, other)) return true;
   return haveSameNames(one.vary, other.vary) && haveSameNames(one.keyParts, other.keyParts);
@@ -342,16 +345,16 @@ function withLease(
 ): void {
   replica.askThen(type === 'lease' ? { type, key, asker } : { type, key }, (ask) => {
     // A backup can show what it holds, but only the primary gives leases, so the caller must ask there.
-    if (ask.type === 'answered' && ask.answer.type === 'not-primary') {
+    if (ask.type === 'answered' && ask.reply.type === 'not-primary') {
       cancelBody(looked);
-      resolve(ask.answer);
+      resolve(ask.reply);
       return;
     }
-    if (ask.type !== 'answered' || ask.answer.type !== 'lease') {
+    if (ask.type !== 'answered' || ask.reply.type !== 'lease') {
       resolve({ ...looked, isLeaseUnknown: true });
       return;
     }
-    const { type, token, ...failure } = ask.answer.lease;
+    const { type, token, ...failure } = ask.reply.lease;
     const lease = type === 'granted' ? { lease: token } : { takenBy: token, holdsLookups: true };
     resolve({ ...looked, ...lease, ...failure });
   });

@@ -21,7 +21,7 @@ const NOTHING_STORED: LookedUp = {
   boundMs: 0,
 };
 
-/** The answer has no body if the chunks are gone. */
+/** The reply has no body if the chunks are gone. */
 export async function lookUpNamed(
   replica: RunningReplica,
   store: LookupStore & { hasChunk(hash: string): boolean },

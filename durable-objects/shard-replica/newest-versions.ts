@@ -1,7 +1,7 @@
-// The newest versions of configuration, health and shard map that any caller has mentioned to this object. It does
-// not use them. It passes them on with every answer, so that an edge with older ones learns of the newer from the
-// shards that it asks anyway. While it gets many calls, it also asks the Directory on behalf of all its edges. Its
-// answers say how long ago that was, so the edges need not ask.
+// Tracks the newest versions of configuration, health and shard map that any caller has sent to this object. It does
+// not use them, but piggybacks them on every reply, so that an outdated edge learns of newer ones from the shards that
+// it calls anyway. While it gets many calls, it also polls the Directory on behalf of all its edges. Its replies state
+// how long ago that was, so the edges need not poll.
 import { Backoff, isOverloaded, OVERLOAD_BACKOFF } from '../../core/overload/backoff.ts';
 import { PROTOCOL_VERSION } from '../../core/replication/state/messages.ts';
 import type { NewestThereIs } from '../interfaces/directory.ts';
@@ -22,10 +22,10 @@ export class NewestVersions {
   #calls = 0;
   #calledAt = Number.NEGATIVE_INFINITY;
   #askedAt = Number.NEGATIVE_INFINITY;
-  /** When the last question was asked that the Directory has answered. */
+  /** When the last poll that the Directory replied to was sent. */
   #newestAt = Number.NEGATIVE_INFINITY;
 
-  /** `ask` asks the Directory. No call waits for its answer. */
+  /** `poll` queries the Directory. No call waits for its reply. */
   constructor(ask: () => Promise<NewestThereIs>) {
     this.#ask = ask;
   }

@@ -28,10 +28,10 @@ export class PeerCalls {
 
   async deliver(message: Message): Promise<Message | null> {
     const member = message.to;
-    const answer = await this.call(member, (stub, to) => stub.deliver(to, pack(message)));
-    if (answer === null) return null;
-    this.#work.wrote(answer.rowsWritten);
-    return answer;
+    const reply = await this.call(member, (stub, to) => stub.deliver(to, pack(message)));
+    if (reply === null) return null;
+    this.#work.wrote(reply.rowsWritten);
+    return reply;
   }
 
   async call<A>(member: number, call: (stub: ShardReplicaRpc, to: MemberAddress) => Promise<A>): Promise<A> {

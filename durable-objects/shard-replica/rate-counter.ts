@@ -4,7 +4,7 @@ import { routePrefix } from '../../core/site-rules/rate-key.ts';
 import { WriteAheadStore } from '../../core/site-rules/rate-window-store.ts';
 import { RateWindows } from '../../core/site-rules/rate-windows.ts';
 import { sha256 } from '../../runtime/sha256.ts';
-import type { SpendAnswer, SpendRequest } from '../interfaces/shard-replica.ts';
+import type { SpendReply, SpendRequest } from '../interfaces/shard-replica.ts';
 import { hasRateTable, RateTable } from '../storage/rate-table.ts';
 import { countedSql, WorkCount } from './work-count.ts';
 
@@ -26,7 +26,7 @@ export class RateCounter {
     if (hasRateTable(sql)) this.#open().sweep(Date.now());
   }
 
-  async spend({ key, wanted, needed, rule }: SpendRequest): Promise<SpendAnswer> {
+  async spend({ key, wanted, needed, rule }: SpendRequest): Promise<SpendReply> {
     const stored = await storedKey(key);
     if (!this.#hasAlarm && (await this.#alarms?.getAlarm()) === null) await this.#setAlarm();
     this.#hasAlarm = true;

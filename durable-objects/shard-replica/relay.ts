@@ -1,5 +1,5 @@
-// Passes what this member refused on to the primary, if the caller cannot reach that, and returns its answer. One hop
-// only: a relayed request does not ask to be relayed again.
+// Relays a request that this replica refused to the primary, if the caller cannot reach it, and returns the primary's
+// reply. One hop only: a relayed request is not relayed again.
 import { relayTarget } from '../../core/replication/backup/relay.ts';
 import type { FailedTry } from '../../core/sharding/group-call.ts';
 import { within } from '../../runtime/waiting.ts';
@@ -22,12 +22,12 @@ export interface Ready {
 
 export type Readiness = Ready | Extract<MemberRefusal, { type: 'not-ready' | 'unknown-protocol' }>;
 
-/** An answer with the fields that every answer has. */
+/** A reply with the fields that every reply has. */
 export type Told<A> = A & { header: EdgeHeader; work: MemberWork; groupId: string; view: number };
 
 interface Member {
   ready(to: MemberAddress, header: EdgeHeader): Promise<Readiness>;
-  answer<A extends object>(answer: A): Told<A>;
+  reply<A extends object>(reply: A): Told<A>;
 }
 
 interface Addressed {
@@ -36,9 +36,9 @@ interface Addressed {
 }
 
 type Typed = { readonly type: string };
-type AnswerTo<Name extends keyof ShardReplicaRpc> = Awaited<ReturnType<ShardReplicaRpc[Name]>>;
+type ReplyTo<Name extends keyof ShardReplicaRpc> = Awaited<ReturnType<ShardReplicaRpc[Name]>>;
 
-/** A healthy primary answers sooner, and the caller has other members to ask. */
+/** A healthy primary replies sooner, and the caller has other replicas to try. */
 const RELAY_MS = 700;
 
 const TIMED_OUT: MemberRefusal = { type: 'timed-out' };
@@ -51,7 +51,7 @@ export class Relay {
     this.#member = member;
   }
 
-  /** Answers a call as a whole: this member does, or the primary if it must. */
+  /** Serves a call as a whole: on this replica, or on the primary if necessary. */
   async whole<
     Name extends
       | 'submit'
@@ -69,23 +69,23 @@ export class Relay {
     name: Name,
     request: Parameters<ShardReplicaRpc[Name]>[0],
     serve: (replica: RunningReplica) => Promise<Own>,
-    discard?: (late: AnswerTo<Name>) => void,
-  ): Promise<AnswerTo<Name> | Told<Own> | Told<MemberRefusal>> {
+    discard?: (late: ReplyTo<Name>) => void,
+  ): Promise<ReplyTo<Name> | Told<Own> | Told<MemberRefusal>> {
     const ready = await this.#member.ready(request.to, request.header);
-    if (ready.type !== 'ready') return this.#member.answer(ready);
+    if (ready.type !== 'ready') return this.#member.reply(ready);
     const own = await serve(ready.replica);
-    if (!request.header.relay || !isForPrimary(own)) return this.#member.answer(own);
+    if (!request.header.relay || !isForPrimary(own)) return this.#member.reply(own);
     const header = withoutRelay(request.header);
     const pass = (primary: ShardReplicaRpc, to: MemberAddress) => {
-      const calls = primary as unknown as Record<Name, (passed: object) => Promise<AnswerTo<Name>>>;
+      const calls = primary as unknown as Record<Name, (passed: object) => Promise<ReplyTo<Name>>>;
       return calls[name]({ ...request, to, header });
     };
-    const answer = await askPrimary(ready, pass, discard);
-    if (answer === null) return this.#member.answer(own);
-    return isOfThisMember(answer) ? this.#member.answer(answer) : answer;
+    const reply = await askPrimary(ready, pass, discard);
+    if (reply === null) return this.#member.reply(own);
+    return isOfThisMember(reply) ? this.#member.reply(reply) : reply;
   }
 
-  /** Answers a call of independent operations. The primary gets only those that need it. */
+  /** Serves a call of independent operations. The primary gets only those that need it. */
   async each<Type extends string, Op, Outcome extends Typed>(
     type: Type,
     { to, header }: Addressed,
@@ -98,18 +98,18 @@ export class Relay {
     ) => Promise<{ readonly outcomes: readonly (Outcome | MemberRefusal)[] } | MemberRefusal>,
   ): Promise<Told<{ type: Type; outcomes: readonly (Outcome | MemberRefusal)[] }> | Told<MemberRefusal>> {
     const ready = await this.#member.ready(to, header);
-    if (ready.type !== 'ready') return this.#member.answer(ready);
+    if (ready.type !== 'ready') return this.#member.reply(ready);
     const own = await serve(ready.replica);
     const isPassed = header.relay ? own.map(isForPrimary) : [];
-    if (!isPassed.includes(true)) return this.#member.answer({ type, outcomes: own });
+    if (!isPassed.includes(true)) return this.#member.reply({ type, outcomes: own });
     const passed = ops.filter((_, i) => isPassed[i]);
-    const answer = await askPrimary(ready, (primary, to) =>
+    const reply = await askPrimary(ready, (primary, to) =>
       pass(primary, { to, header: withoutRelay(header) }, passed),
     );
-    if (answer === null) return this.#member.answer({ type, outcomes: own });
-    const relayed = 'outcomes' in answer ? [...answer.outcomes] : passed.map(() => answer);
+    if (reply === null) return this.#member.reply({ type, outcomes: own });
+    const relayed = 'outcomes' in reply ? [...reply.outcomes] : passed.map(() => reply);
     const outcomes = own.map((outcome, i) => (isPassed[i] ? (relayed.shift() ?? TIMED_OUT) : outcome));
-    return this.#member.answer({ type, outcomes });
+    return this.#member.reply({ type, outcomes });
   }
 }
 
@@ -119,8 +119,8 @@ export function isForPrimary({ type, isPartlyDone }: Pick<FailedTry, 'isPartlyDo
 }
 
 /**
- * The primary's answer, whatever it is; or that the outcome is unknown. null: this member relays nothing now. `discard`
- * gets an answer that comes too late.
+ * Returns the primary's reply, whatever it is, or 'timed-out' if the outcome is unknown. Returns null if this replica
+ * cannot relay now. `discard` gets a reply that arrives too late.
  */
 export async function askPrimary<A extends object>(
   { replica, peers }: Ready,
@@ -131,11 +131,11 @@ export async function askPrimary<A extends object>(
   if (primary === null) return null;
   const running = peers.call(primary, call);
   try {
-    const answer = await within(running, RELAY_MS);
-    if (answer !== null) {
+    const reply = await within(running, RELAY_MS);
+    if (reply !== null) {
       // The one symbol of a call's result is its disposer. If it were copied, the receiver would have to call it.
-      for (const symbol of Object.getOwnPropertySymbols(answer)) Reflect.deleteProperty(answer, symbol);
-      return answer;
+      for (const symbol of Object.getOwnPropertySymbols(reply)) Reflect.deleteProperty(reply, symbol);
+      return reply;
     }
     running.then(discard, () => {});
   } catch (error) {
@@ -145,9 +145,9 @@ export async function askPrimary<A extends object>(
   return TIMED_OUT;
 }
 
-/** The primary's answer already has the common fields. */
-function isOfThisMember<A extends object>(answer: A | MemberRefusal): answer is MemberRefusal {
-  return !('header' in answer);
+/** The primary's reply already has the common fields. */
+function isOfThisMember<A extends object>(reply: A | MemberRefusal): reply is MemberRefusal {
+  return !('header' in reply);
 }
 
 /** For the call that passes a request on. */

@@ -11,39 +11,39 @@ import { NEWEST_PROTOCOL } from '../../core/replication/state/messages.ts';
 import { beginStep } from '../../core/replication/state/step.ts';
 import { logEndIn, replicaStatus } from '../../core/replication/status.ts';
 import type {
-  AwaitFillAnswer,
+  AwaitFillReply,
   AwaitFillRequest,
-  BatchAnswer,
+  BatchReply,
   BatchRequest,
   CountedMessage,
   EdgeHeader,
-  GatheredAnswer,
   GatheredRequest,
-  HandOverAnswer,
+  HandOverReply,
   HandOverRequest,
-  KvExportAnswer,
+  KvEntriesReply,
+  KvExportReply,
   KvExportRequest,
-  KvFoldAnswer,
+  KvFoldReply,
   KvFoldRequest,
-  KvNamesAnswer,
+  KvNamesReply,
   KvNamesRequest,
-  KvPageAnswer,
+  KvPageReply,
   KvPageRequest,
-  KvPairsAnswer,
   KvPairsRequest,
-  KvReadAnswer,
+  KvReadReply,
   KvReadRequest,
   Lease,
-  LookupAnswer,
+  LookupReply,
   LookupRequest,
-  LookupsAnswer,
+  LookupsReply,
   LookupsRequest,
   MemberAddress,
   MemberStatus,
   PackedMessage,
   Reservation,
-  StageAnswer,
-  SubmitAnswer,
+  SharedCallReply,
+  StageReply,
+  SubmitReply,
   SubmitRequest,
 } from '../interfaces/shard-replica.ts';
 import { directoryOf, recordEvents } from '../shared/other-objects.ts';
@@ -52,7 +52,7 @@ import { runBatch } from './batch.ts';
 import { checked, checkStaged } from './chunk-hash.ts';
 import { countPurged, countSelected } from './count-purged.ts';
 import { runGathered } from './gathered.ts';
-import { answerDriver } from './hand-over.ts';
+import { handleDriverRequest } from './hand-over.ts';
 import { foldKv } from './kv-aggregate.ts';
 import { exportKv } from './kv-export.ts';
 import { listNames, pageKv } from './kv-list.ts';
@@ -75,7 +75,7 @@ export class Replica {
   readonly #reservations = new Reservations();
   readonly #relay = new Relay({
     ready: (to, header) => this.#host.ready(to, header),
-    answer: (result) => this.#host.reply(result),
+    reply: (result) => this.#host.reply(result),
   });
   readonly #readChunk = (hash: string): Uint8Array | undefined => this.#store.chunk(hash);
 
@@ -97,12 +97,12 @@ export class Replica {
     if (ready.type !== 'ready')
       throw new Error(`Cannot accept a message: this replica is not ready (${ready.type})`);
     const { body } = message;
-    const answer = ready.replica.receive(body.type === 'chunk' ? await checked(message) : message);
+    const reply = ready.replica.receive(body.type === 'chunk' ? await checked(message) : message);
     if (body.type === 'chunk') free(body.bytes);
-    return answer && this.#host.work.tellWith(answer);
+    return reply && this.#host.work.tellWith(reply);
   }
 
-  submit(request: SubmitRequest): Promise<SubmitAnswer> {
+  submit(request: SubmitRequest): Promise<SubmitReply> {
     return this.#relay.whole('submit', request, async (replica) => {
       const { requests, counts } = request;
       const matched = counts ? await countPurged(replica.state, this.#store, requests) : null;
@@ -113,40 +113,40 @@ export class Replica {
     });
   }
 
-  async lookup(request: LookupRequest): Promise<LookupAnswer> {
+  async lookup(request: LookupRequest): Promise<LookupReply> {
     const { named } = request;
     const serve = (replica: RunningReplica) =>
       named === undefined
         ? lookUp(replica, this.#store, request, Date.now())
         : lookUpNamed(replica, this.#store, request, named, Date.now());
-    const answer = await this.#relay.whole('lookup', request, serve, cancelBody);
-    freeOnceSent([answer]);
-    return answer;
+    const reply = await this.#relay.whole('lookup', request, serve, cancelBody);
+    freeOnceSent([reply]);
+    return reply;
   }
 
-  async lookups(request: LookupsRequest): Promise<LookupsAnswer> {
-    const answer = await this.#relay.each(
+  async lookups(request: LookupsRequest): Promise<LookupsReply> {
+    const reply = await this.#relay.each(
       'looked-up',
       request,
       request.queries,
       (replica) => lookUpEach(replica, this.#store, request.queries, Date.now()),
       (primary, addressed, queries) => primary.lookups({ ...addressed, queries }),
     );
-    if (answer.type === 'looked-up') freeOnceSent(answer.outcomes);
-    return answer;
+    if (reply.type === 'looked-up') freeOnceSent(reply.outcomes);
+    return reply;
   }
 
-  async awaitFill(request: AwaitFillRequest): Promise<AwaitFillAnswer> {
+  async awaitFill(request: AwaitFillRequest): Promise<AwaitFillReply> {
     const ready = await this.#host.ready(request.to, request.header);
     if (ready.type !== 'ready') return this.#host.reply(ready);
-    return this.#host.reply(await this.#host.fillWaiters.answer(ready.replica, this.#store, request));
+    return this.#host.reply(await this.#host.fillWaiters.awaitFill(ready.replica, this.#store, request));
   }
 
-  kvRead(request: KvReadRequest): Promise<KvReadAnswer> {
+  kvRead(request: KvReadRequest): Promise<KvReadReply> {
     return this.#relay.whole('kvRead', request, (own) => readKv(own, this.#readChunk, request), cancelBody);
   }
 
-  gathered(request: GatheredRequest): Promise<GatheredAnswer> {
+  gathered(request: GatheredRequest): Promise<SharedCallReply> {
     return this.#relay.each(
       'gathered',
       request,
@@ -157,7 +157,7 @@ export class Replica {
     );
   }
 
-  kvBatch(request: BatchRequest): Promise<BatchAnswer> {
+  kvBatch(request: BatchRequest): Promise<BatchReply> {
     return this.#relay.whole('kvBatch', request, (replica) =>
       this.#reservations.after(request.ops, () => runBatch(replica, this.#readChunk, request)),
     );
@@ -167,38 +167,38 @@ export class Replica {
     this.#reservations.set(reservation);
   }
 
-  kvPairs(request: KvPairsRequest): Promise<KvPairsAnswer> {
+  kvPairs(request: KvPairsRequest): Promise<KvEntriesReply> {
     return this.#relay.whole('kvPairs', request, (replica) => readKvPairs(replica, this.#store, request));
   }
 
-  kvNames(request: KvNamesRequest): Promise<KvNamesAnswer> {
+  kvNames(request: KvNamesRequest): Promise<KvNamesReply> {
     return this.#relay.whole('kvNames', request, (replica) => listNames(replica, this.#store, request));
   }
 
-  kvPage(request: KvPageRequest): Promise<KvPageAnswer> {
+  kvPage(request: KvPageRequest): Promise<KvPageReply> {
     return this.#relay.whole('kvPage', request, (replica) => pageKv(replica, request));
   }
 
-  kvFold(request: KvFoldRequest): Promise<KvFoldAnswer> {
+  kvFold(request: KvFoldRequest): Promise<KvFoldReply> {
     return this.#relay.whole('kvFold', request, (replica) => foldKv(replica, this.#readChunk, request));
   }
 
-  kvExport(request: KvExportRequest): Promise<KvExportAnswer> {
+  kvExport(request: KvExportRequest): Promise<KvExportReply> {
     return this.#relay.whole('kvExport', request, (replica) => exportKv(replica, this.#store, request));
   }
 
-  handOver(request: HandOverRequest): Promise<HandOverAnswer> {
-    return this.#relay.whole('handOver', request, (replica) => answerDriver(replica, request.request));
+  handOver(request: HandOverRequest): Promise<HandOverReply> {
+    return this.#relay.whole('handOver', request, (replica) => handleDriverRequest(replica, request.request));
   }
 
-  async stage(to: MemberAddress, header: EdgeHeader, hash: string, bytes: Uint8Array): Promise<StageAnswer> {
+  async stage(to: MemberAddress, header: EdgeHeader, hash: string, bytes: Uint8Array): Promise<StageReply> {
     const ready = await this.#host.ready(to, header);
     if (ready.type !== 'ready') return ready;
     await checkStaged(bytes, hash);
     const ask = await ready.replica.ask({ type: 'stage', hash, bytes });
-    if (ask.type === 'answered' && ask.answer.type === 'staged') {
+    if (ask.type === 'answered' && ask.reply.type === 'staged') {
       free(bytes); // It is written, and the calls to the backups have copied it.
-      return ask.answer;
+      return ask.reply;
     }
     const own = refusalOf(ask);
     if (!header.relay || !isForPrimary(own)) return own;
@@ -242,7 +242,7 @@ export class Replica {
     const [ask] = await ready.replica.askAll(
       leases.map(({ key, token }) => ({ type, key, token, failedPool })),
     );
-    if (isRelayed || ask?.type !== 'answered' || !isForPrimary(ask.answer)) return;
+    if (isRelayed || ask?.type !== 'answered' || !isForPrimary(ask.reply)) return;
     const [{ key, token }, ...more] = leases;
     await askPrimary(ready, async (primary, address) => ({
       done: await (type === 'renew'

@@ -1,14 +1,15 @@
-// Carries out the effects of the core's steps. One event is one step, and its writes are one transaction. Then its
-// messages and replies leave in order, held back by the runtime's output gate until the transaction is durable. The
-// protocol's decisions are not made here: the answer of a call, or its failure, is the next event.
+// Runs the replication core and executes the effects of its steps. One event is one step, and its writes are one
+// transaction. Then its messages and replies leave in order, held back by the runtime's output gate until the
+// transaction is durable. The protocol's decisions are not made here: the reply to a call, or its failure, is the next
+// event.
 import { freshMsOf } from '../../core/cache/stored-response.ts';
 import { createReplica, type ReplicaState, step } from '../../core/replication/replica.ts';
-import type { BoundNews, ClientAnswer, ClientRequest } from '../../core/replication/state/client-requests.ts';
+import type { BoundNews, ClientReply, ClientRequest } from '../../core/replication/state/client-requests.ts';
 import type { Effect } from '../../core/replication/state/effects.ts';
 import type { ReplicaLimits } from '../../core/replication/state/limits.ts';
 import {
-  ANSWERS,
   type Message,
+  REPLY_TYPES,
   type ReplicaEvent,
   type TimerName,
 } from '../../core/replication/state/messages.ts';
@@ -37,7 +38,7 @@ export interface ReplicaSurroundings {
     setAlarm(atMs: number): Promise<void>;
     deleteAlarm(): Promise<void>;
   };
-  /** Calls the member `message.to`; null if it had nothing to answer. */
+  /** Calls the replica `message.to`. Resolves to null if it had no reply. */
   deliver(message: Message): Promise<Message | null>;
   /** Reports an event to operators. Never throws. */
   tell(
@@ -55,8 +56,8 @@ export interface ReplicaSurroundings {
 }
 
 export type Ask =
-  | { readonly type: 'answered'; readonly answer: ClientAnswer }
-  /** There was no answer in time. A command may or may not take effect. */
+  | { readonly type: 'answered'; readonly reply: ClientReply }
+  /** There was no reply in time. A command may or may not take effect. */
   | { readonly type: 'timed-out' };
 
 type Callback = (ask: Ask) => void;
@@ -90,8 +91,8 @@ export class RunningReplica {
   /** Of the configuration that gave the cache's size. */
   #sizeVersion = 0;
   #expiryTimer: ReturnType<typeof setTimeout> | null = null;
-  /** Set while a delivered message is an event: its sender, and the answer for the same call. */
-  #answering: { readonly to: number; answer: Message | null } | null = null;
+  /** Set while a delivered message is being processed: its sender, and the reply to return from the same call. */
+  #pendingReply: { readonly to: number; reply: Message | null } | null = null;
 
   /**
    * The store must hold an identity. `limits`: where they differ from the defaults. They must be equal on all
@@ -119,16 +120,16 @@ export class RunningReplica {
     this.state.limits = { ...this.state.limits, httpBytesMax };
   }
 
-  /** A message from another member. The answer, if there is one, is ready when this returns. */
+  /** Handles a message from another replica, and returns the reply if there is one. */
   receive(message: Message): Message | null {
-    const answering = { to: message.from, answer: null };
-    this.#answering = answering;
+    const pendingReply = { to: message.from, reply: null };
+    this.#pendingReply = pendingReply;
     try {
       this.#dispatch({ type: 'message', message });
     } finally {
-      this.#answering = null;
+      this.#pendingReply = null;
     }
-    return answering.answer;
+    return pendingReply.reply;
   }
 
   ask(request: ClientRequest): Promise<Ask> {
@@ -136,8 +137,8 @@ export class RunningReplica {
   }
 
   /**
-   * `callback` is called exactly once. If the answer is known at once, that is in this very turn, and what the
-   * callback then asks is answered before any other event can reach the replica. It must not throw.
+   * `callback` is called exactly once. If the reply is known at once, that is in this very turn, and requests that the
+   * callback makes are handled before any other event can reach the replica. It must not throw.
    */
   askThen(request: ClientRequest, callback: Callback): void {
     const id = this.#await(callback);
@@ -156,13 +157,13 @@ export class RunningReplica {
     this.#armExpiry();
   }
 
-  /** The same, as a promise of all answers. */
+  /** Like `askEach`, but returns a promise of all outcomes. */
   askAll(requests: readonly ClientRequest[]): Promise<Ask[]> {
-    const answers: Promise<Ask>[] = [];
+    const outcomes: Promise<Ask>[] = [];
     this.askEach(
       requests.map((request) => {
         let callback: Callback = () => {};
-        answers.push(
+        outcomes.push(
           new Promise((resolve) => {
             callback = resolve;
           }),
@@ -170,10 +171,10 @@ export class RunningReplica {
         return { request, callback };
       }),
     );
-    return Promise.all(answers);
+    return Promise.all(outcomes);
   }
 
-  /** A caller got no answer from the primary of this view. */
+  /** Reports that a caller got no reply from the primary of this view. */
   suspect(view: number): void {
     this.askThen({ type: 'suspect', view }, () => {});
   }
@@ -228,7 +229,7 @@ export class RunningReplica {
         this.#send(effect.message);
         break;
       case 'reply':
-        this.#reply(effect.id, { type: 'answered', answer: effect.answer });
+        this.#reply(effect.id, { type: 'answered', reply: effect.reply });
         break;
       case 'event':
         this.#around.tell(effect.name, effect.subject, effect.detail);
@@ -248,13 +249,13 @@ export class RunningReplica {
   }
 
   #send(message: Message): void {
-    if (this.#answering?.to === message.to && ANSWERS.has(message.body.type)) {
-      this.#answering.answer = message;
+    if (this.#pendingReply?.to === message.to && REPLY_TYPES.has(message.body.type)) {
+      this.#pendingReply.reply = message;
       return;
     }
     const isOver = this.#around.deliver(message).then(
-      (answer) => {
-        if (answer !== null) this.#dispatch({ type: 'message', message: answer });
+      (reply) => {
+        if (reply !== null) this.#dispatch({ type: 'message', message: reply });
       },
       () => this.#dispatch({ type: 'sendFailed', message }),
     );

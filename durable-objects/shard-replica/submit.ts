@@ -1,15 +1,15 @@
-// Commands of one call inside the member. They are answered together, or the call is refused as a whole. What was
-// done of a refused call is remembered by request id, so the same call again completes it.
+// Submits the commands of one call inside the replica. They succeed together, or the call is refused as a whole. What a
+// refused call has done is remembered by request id, so repeating the call completes it.
 
 import type { BatchPosition } from '../../core/replication/state/client-requests.ts';
 import type { CommandResult } from '../../core/replication/state/commands.ts';
 import { isNewer, type Viewstamp } from '../../core/replication/state/viewstamp.ts';
 import { mayHaveRun } from '../../core/sharding/group-call.ts';
-import type { MemberRefusal, SubmitAnswer, SubmitRequest } from '../interfaces/shard-replica.ts';
+import type { MemberRefusal, SubmitReply, SubmitRequest } from '../interfaces/shard-replica.ts';
 import { afterPart, refusalOf } from './refusal.ts';
 import type { Ask, RunningReplica } from './run-effects.ts';
 
-export type Results = Omit<Extract<SubmitAnswer, { type: 'results' }>, 'header' | 'groupId' | 'view'> & {
+export type Results = Omit<Extract<SubmitReply, { type: 'results' }>, 'header' | 'groupId' | 'view'> & {
   /** Of each result: whether it is that of an earlier call. */
   readonly repeats: readonly boolean[];
 };
@@ -28,18 +28,18 @@ export async function submitAll(
   let bookmark = NOTHING_SEEN;
   let limitMs = 0;
   for (const ask of asks) {
-    if (ask.type !== 'answered' || ask.answer.type !== 'result') {
+    if (ask.type !== 'answered' || ask.reply.type !== 'result') {
       return afterPart(refusalOf(ask), asks.some(mayBeDone));
     }
-    results.push(ask.answer.result);
-    repeats.push(ask.answer.isRepeat === true);
-    limitMs = Math.max(limitMs, ask.answer.limitMs);
-    if (isNewer(ask.answer.bookmark, bookmark)) bookmark = ask.answer.bookmark;
+    results.push(ask.reply.result);
+    repeats.push(ask.reply.isRepeat === true);
+    limitMs = Math.max(limitMs, ask.reply.limitMs);
+    if (isNewer(ask.reply.bookmark, bookmark)) bookmark = ask.reply.bookmark;
   }
   return { type: 'results', results, repeats, bookmark, limitMs };
 }
 
 function mayBeDone(ask: Ask): boolean {
-  const isDone = ask.type === 'answered' && ask.answer.type === 'result';
+  const isDone = ask.type === 'answered' && ask.reply.type === 'result';
   return isDone || mayHaveRun(refusalOf(ask));
 }

@@ -1,6 +1,7 @@
-// Watchers of key-value pairs at this member. Each has a WebSocket that lets the object hibernate, with one open question
-// at a time, which is kept with the socket. It is answered soon after the step that brings news, and the watcher asks again
-// when it can take more. So a slow watcher costs no memory, and an idle one nothing at all.
+// The watchers of key-value entries at this replica. Each has a WebSocket that lets the object hibernate, with one
+// pending request at a time, which is stored with the socket. The reply is sent soon after the step that makes a
+// change, and the watcher sends its next request when it can take more. So a slow watcher costs no memory, and an idle
+// one nothing at all.
 import { isRetired } from '../../core/replication/state/gate.ts';
 import type { ReplicaState } from '../../core/replication/state/replica-state.ts';
 import type { ReplicaStore } from '../../core/replication/state/store.ts';
@@ -13,7 +14,7 @@ import {
   type WatchQuestion,
 } from '../../core/replication/watches/changes.ts';
 import { valueText } from '../../core/value-text.ts';
-import type { ToldPair, WatchAnswer } from '../interfaces/watch.ts';
+import type { ToldPair, WatchReply } from '../interfaces/watch.ts';
 
 /** Cloudflare lets an object have 32,768. Each change is sent to all that watch it. */
 const WATCHERS_MAX = 1_000;
@@ -21,7 +22,7 @@ const WATCHERS_MAX = 1_000;
 export class Watchers {
   readonly #context: DurableObjectState;
   readonly #store: ReplicaStore;
-  /** Watchers that wait for an answer; null = not read since the object woke. */
+  /** Watchers that wait for a reply; null = not read since the object woke. */
   #waiting: Map<WebSocket, OpenQuestion> | null = null;
   /** The last op after which all questions were looked at. */
   #lookedAt = -1;
@@ -51,7 +52,7 @@ export class Watchers {
     socket.serializeAttachment(question);
     const open = { question, lookedUpTo: question.since };
     this.#open().set(socket, open);
-    this.#answer([[socket, open]], state);
+    this.#reply([[socket, open]], state);
   }
 
   /** Call it after each step. Watchers are told in a turn of their own, so that no write waits for them. */
@@ -61,16 +62,16 @@ export class Watchers {
       this.#lookedAt = state.head.applied;
       return;
     }
-    this.#answerSoon(state);
+    this.#replySoon(state);
   }
 
-  #answerSoon(state: ReplicaState): void {
+  #replySoon(state: ReplicaState): void {
     if (this.#isDue) return;
     this.#isDue = true;
     setTimeout(() => {
       this.#isDue = false;
       this.#lookedAt = state.head.applied;
-      this.#answer(this.#open(), state);
+      this.#reply(this.#open(), state);
     }, tellsAfterMs(state));
   }
 
@@ -88,7 +89,7 @@ export class Watchers {
     return this.#waiting;
   }
 
-  #answer(asked: Iterable<[WebSocket, OpenQuestion]>, state: ReplicaState): void {
+  #reply(asked: Iterable<[WebSocket, OpenQuestion]>, state: ReplicaState): void {
     if (isRetired({ state, store: this.#store })) {
       // They connect again, and so find the new groups.
       for (const socket of this.#context.getWebSockets()) socket.close(1012, 'This shard has been replaced');
@@ -97,19 +98,19 @@ export class Watchers {
     }
     const look = new ChangeLook(state, this.#store);
     // Those that ask the same are told the same.
-    const answers = new Map<string, string>();
+    const replies = new Map<string, string>();
     for (const [socket, open] of asked) {
       const question = JSON.stringify(open.question);
-      const answer = answers.get(question) ?? textOf(look.answer(open));
-      if (answer === null) {
-        if (open.scan !== undefined) this.#answerSoon(state);
+      const reply = replies.get(question) ?? textOf(look.resolve(open));
+      if (reply === null) {
+        if (open.scan !== undefined) this.#replySoon(state);
         continue;
       }
-      answers.set(question, answer);
+      replies.set(question, reply);
       this.forget(socket);
       try {
         socket.serializeAttachment(null);
-        socket.send(answer);
+        socket.send(reply);
       } catch {
         // It is closed: its watcher connects again.
       }
@@ -119,11 +120,11 @@ export class Watchers {
 
 function textOf(changes: Changes | null): string | null {
   if (changes === null) return null;
-  const answer: WatchAnswer = {
+  const reply: WatchReply = {
     ...changes,
     pairs: changes.pairs.map((pair) => ({ changedAt: pair.changedAt, pair: told(pair) })),
   };
-  return JSON.stringify(answer);
+  return JSON.stringify(reply);
 }
 
 function told(pair: WatchedPair): ToldPair {

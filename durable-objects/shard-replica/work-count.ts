@@ -1,6 +1,6 @@
-// The group's work as a bill counts it: calls between objects and rows written. Each member counts its own, and
-// reports it with its next answer to any caller. The primary adds what backups report, and the edge passes the sums
-// on to the counters.
+// Counts the group's billed work: calls between objects and rows written. Each replica counts its own, and reports it
+// with its next reply to any caller. The primary adds what backups report, and the edge passes the sums on to the
+// counters.
 import type { Message } from '../../core/replication/state/messages.ts';
 import type { CountedMessage, MemberWork } from '../interfaces/shard-replica.ts';
 
@@ -24,11 +24,11 @@ export class WorkCount {
     return work;
   }
 
-  /** The answer to another member, with the rows written here. */
-  tellWith(answer: Message): CountedMessage {
+  /** Adds the number of rows written here to a reply to another replica, and resets it. */
+  tellWith(reply: Message): CountedMessage {
     const rowsWritten = this.#rowsWritten;
     this.#rowsWritten = 0;
-    return { ...answer, rowsWritten };
+    return { ...reply, rowsWritten };
   }
 }
 

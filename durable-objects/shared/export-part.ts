@@ -1,6 +1,6 @@
 // The parts of an export, for an object that writes one.
 
-import type { ExportCall, LinesAnswer } from '../../core/backup/export-calls.ts';
+import type { ExportCall, LinesReply } from '../../core/backup/export-calls.ts';
 import type { DraftPart, ExportFailure, ExportPart } from '../../core/backup/export-parts.ts';
 import { firstPart, nextPart } from '../../core/backup/make-export.ts';
 import { inExportOrder } from '../../core/backup/restore-marker.ts';
@@ -28,15 +28,15 @@ export async function nextExportPart(
   cursor: string,
   now: () => number = Date.now,
 ): Promise<ExportPart | ExportFailure> {
-  const perform = async (call: ExportCall<ShardGroup>): Promise<LinesAnswer | undefined> => {
+  const perform = async (call: ExportCall<ShardGroup>): Promise<LinesReply | undefined> => {
     if (call.type === 'sleep') return void (await sleep(call.ms));
     const deadlineAt = now() + DEADLINE_MS;
-    const answers = await Promise.all(
+    const replies = await Promise.all(
       call.wishes.map(({ group, from, pauseMs }) =>
         caller.exportLines(group, map.epoch, from, deadlineAt, pauseMs),
       ),
     );
-    return { answers, nowMs: now() };
+    return { replies, nowMs: now() };
   };
   const steps = nextPart(inExportOrder(map), cursor);
   let turn = steps.next();

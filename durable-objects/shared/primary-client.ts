@@ -12,7 +12,7 @@ import {
   RESHARDING_PROTOCOL,
 } from '../../core/replication/state/messages.ts';
 import type { Viewstamp } from '../../core/replication/state/viewstamp.ts';
-import type { PrimaryAnswer, PrimaryRequest } from '../../core/resharding/handover/calls.ts';
+import type { PrimaryReply, PrimaryRequest } from '../../core/resharding/handover/calls.ts';
 import {
   asksRelay,
   describeFailure,
@@ -70,7 +70,7 @@ export function memberAt<Rpc>(
   return { stub, to: { shard, member, name, newestPurge } };
 }
 
-/** Null for each member that does not answer. */
+/** Returns each replica's status, or null for one that does not reply. */
 export function statusOfMembers(
   namespace: DurableObjectNamespace,
   group: ShardGroup,
@@ -115,7 +115,7 @@ export class PrimaryClient {
     );
     if (called.type === 'failed') return called;
     // An earlier attempt may have purged the entries already, so the number is not known.
-    return called.maybeDone ? { ...called.answer, matched: null } : called.answer;
+    return called.maybeDone ? { ...called.reply, matched: null } : called.reply;
   }
 
   /** The next lines of an export, from the primary. */
@@ -129,7 +129,7 @@ export class PrimaryClient {
     const called = await this.#call(group, mapEpoch, deadlineAt, LINES_TRY_MS, (stub, to, header) =>
       stub.kvExport({ to, header, need: { level: 'linearizable' }, from, pauseMs }),
     );
-    return called.type === 'failed' ? called : called.answer;
+    return called.type === 'failed' ? called : called.reply;
   }
 
   /** For the driver of a handover. */
@@ -138,11 +138,11 @@ export class PrimaryClient {
     mapEpoch: number,
     request: PrimaryRequest,
     deadlineAt: number,
-  ): Promise<PrimaryAnswer | Failed> {
+  ): Promise<PrimaryReply | Failed> {
     const called = await this.#call(group, mapEpoch, deadlineAt, TRY_MS, (stub, to, header) =>
       stub.handOver({ to, header: { ...header, protocol: RESHARDING_PROTOCOL }, request }),
     );
-    return called.type === 'failed' ? called : called.answer;
+    return called.type === 'failed' ? called : called.reply;
   }
 
   /** The same at a member that is frozen, or about to be. */
@@ -151,12 +151,12 @@ export class PrimaryClient {
     member: number,
     request: PrimaryRequest,
     withinMs: number,
-  ): Promise<PrimaryAnswer | Failed> {
+  ): Promise<PrimaryReply | Failed> {
     const { stub, to } = memberAt<ShardReplicaRpc>(this.#namespace, group, member);
     const header = { protocol: RESHARDING_PROTOCOL, mapEpoch: 0, configVersion: 0, healthEpoch: 0 };
-    const answer = await within(stub.handOver({ to, header, request }), withinMs).catch(thrown);
-    if (answer !== null && !isFailure(answer)) return answer;
-    return { type: 'failed', detail: describeFailure(answer ?? { type: 'timed-out' }, member) };
+    const reply = await within(stub.handOver({ to, header, request }), withinMs).catch(thrown);
+    if (reply !== null && !isFailure(reply)) return reply;
+    return { type: 'failed', detail: describeFailure(reply ?? { type: 'timed-out' }, member) };
   }
 
   async #call<A extends Reply>(

@@ -1,10 +1,10 @@
-// Which of a member's HTTP rows should go when space runs out: the cache's eviction policy for what is stored. It
-// lives in memory, apart from the replicated state. Every member knows what is written and removed; a member that
-// answers lookups also knows what is used. The primary's choice goes through the log, so all members carry it out.
+// The eviction policy for a replica's stored HTTP responses: which rows are evicted when space runs out. It lives in
+// memory, apart from the replicated state. Every replica knows what is written and removed; a replica that serves
+// lookups also knows what is used. The primary's choice goes through the log, so all replicas apply it.
 //
 // After a start nothing is known. Rows that are used or written become known at once, the others a page at a time
-// whenever space is needed. The same is done for rows that were forgotten because there are more than this keeps
-// track of.
+// whenever space is needed. The same is done for rows that were forgotten because there are more than this keeps track
+// of.
 import { RoundelPolicy } from '../../core/cache/eviction/roundel-policy.ts';
 import { SizedCache } from '../../core/cache/eviction/sized-cache.ts';
 import type { RowAddress } from '../../core/replication/state/commands.ts';

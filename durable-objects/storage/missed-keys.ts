@@ -15,8 +15,8 @@ export class MissedKeys {
   readonly #askers = new LruMap<number, string>(KEYS_MAX);
 
   /**
-   * Whether no other request has missed this key, as far as remembered. An asker whose answer got lost asks again.
-   * O(key).
+   * Whether no other request has missed this key, as far as remembered. A requester whose reply was lost retries, and
+   * is still the first. O(key).
    */
   isFirst(key: string, asker: string): boolean {
     const hash = mixHash(0, key);

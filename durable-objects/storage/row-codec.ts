@@ -1,5 +1,5 @@
 // Converts rows of the view `rows` to those of the core, and back. Larger bodies are read only on request: a URL may
-// have many variants, and only one of them answers.
+// have many variants, and only one of them is served.
 import type { Body, RowAddress } from '../../core/replication/state/commands.ts';
 import type { Row, RowHead } from '../../core/replication/state/store.ts';
 

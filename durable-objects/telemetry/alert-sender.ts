@@ -15,13 +15,13 @@ import type { TestedReceiver } from '../../core/api/alerts.ts';
 import type { EventRecord, NewEvent, StoredEvent } from '../../core/events/event.ts';
 import { isDown, type PassiveHealth } from '../../core/metrics/passive-health.ts';
 import { labelOf } from '../../core/secret-reference.ts';
-import type { SnapshotAnswer } from '../interfaces/directory.ts';
+import type { SnapshotReply } from '../interfaces/directory.ts';
 import { postAlert } from './post-alert.ts';
 
 export interface AlertSenderParts {
   readonly storage: DurableObjectStorage;
   /** With the current configuration. */
-  readonly snapshot: () => Promise<SnapshotAnswer>;
+  readonly snapshot: () => Promise<SnapshotReply>;
   /** The Worker's bindings. Without this secret nothing is signed. */
   readonly env: { readonly ROUNDEL_ALERT_SECRET?: string };
   readonly record: (event: NewEvent) => void;

@@ -1,5 +1,6 @@
-// Lets the batches of a second share one transaction, so that the rows of all isolates together are written once. A
-// batch is answered only when it is stored, and its isolate sends it again otherwise: no restart loses one.
+// Group commit: the telemetry batches of a second share one transaction, so that the rows of all isolates are written
+// once. A batch is acknowledged only when it is stored, and its isolate sends it again otherwise, so no restart loses
+// one.
 import type { TelemetryBatch } from '../interfaces/telemetry.ts';
 
 const GATHER_MS = 1_000;

@@ -1,7 +1,7 @@
 // Decides how often isolates report: every second while a user watches the figures, otherwise every ten seconds,
 // which costs less. A program that collects them from time to time, such as Prometheus, does not count as watching.
 import { REPORT_DELAY_MS_MAX } from '../../core/metrics/crowd.ts';
-import type { AppendAnswer } from '../interfaces/telemetry.ts';
+import type { AppendReply } from '../interfaces/telemetry.ts';
 
 const LIVE_MS = 1_000;
 const AT_REST_MS = 10_000;
@@ -23,7 +23,7 @@ export class Onlookers {
   }
 
   /** `gapMs`: what the crowd of isolates allows; null if there is none. */
-  pace(nowMs: number, gapMs: number | null): AppendAnswer {
+  pace(nowMs: number, gapMs: number | null): AppendReply {
     const everyMs = this.everyMs(nowMs);
     if (gapMs === null) return { everyMs };
     const pace = { everyMs: Math.max(everyMs, gapMs), gapMs };

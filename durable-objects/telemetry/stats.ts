@@ -1,6 +1,6 @@
-// Creates the answer to `GET stats` from the counts: sums by route, pool and backend since counting began, quantiles
-// of the last five minutes, and one point for each second. Names come from configurations, so the results are built
-// as Maps first.
+// Creates the response to `GET stats` from the counts: sums by route, pool and backend since counting began, quantiles
+// of the last five minutes, and one point for each second. Names come from configurations, so the results are built as
+// Maps first.
 
 import type {
   BackendFigures,

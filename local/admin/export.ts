@@ -31,7 +31,7 @@ export async function exportTo(
     const checker = new PartChecker();
     const begin = () => api.exportPart({ consistency });
     let part = await begin().catch((error: unknown) => {
-      // A wrong address fails at once. An edge whose objects are restarting answers 503.
+      // A wrong address fails at once. An edge whose objects are restarting responds with 503.
       if (error instanceof ApiError && error.status === 503) return withRetries(begin, progress.retrying);
       throw error;
     });

@@ -2,7 +2,7 @@
 
 import type { Explained } from '../../core/api/explain.ts';
 import type { ApiEvent, Demand, Stats } from '../../core/api/telemetry.ts';
-import { isAnswer, passedOverRows, removedInWords } from '../../core/status/explained-words.ts';
+import { isEdgeResponse, passedOverRows, removedInWords } from '../../core/status/explained-words.ts';
 import { JOB_TITLES, jobProgress } from '../../core/status/job-sentences.ts';
 import { type Caller, statusText } from '../../core/status/status-text.ts';
 import { counted, plain } from '../../core/text/plain-text.ts';
@@ -158,13 +158,13 @@ export function explanationText(explained: Explained): string {
   const lines = [
     `route    ${route === null ? 'none: the request gets 404' : plain(route)}`,
     ...rules.map((line) => {
-      const verdict = isAnswer(line) ? '' : line.passes ? 'passes, ' : 'refused, ';
+      const verdict = isEdgeResponse(line) ? '' : line.passes ? 'passes, ' : 'refused, ';
       return `rule     ${plain(line.rule)}: ${verdict}${plain(line.reason)}`;
     }),
     location !== undefined && `location ${plain(location)}`,
     removed !== '' && `removed  ${plain(removed)}`,
     route !== null &&
-      !(last && isAnswer(last)) &&
+      !(last && isEdgeResponse(last)) &&
       `cache    ${[...new Set([cache.decision, cache.reason])].map(plain).join(': ')}`,
     pool !== null && `pool     ${plain(pool)}\nbackend  ${chosen === null ? 'none' : plain(chosen)}`,
     timeouts.length > 0 && `timeouts ${timeouts.join(', ')}`,

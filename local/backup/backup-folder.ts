@@ -23,7 +23,7 @@ export async function serveBackupFolder(folder: string, statePath: string): Prom
   // It is not created again: with its disk unmounted, backups would go to the wrong one.
   const missing = `the folder ${folder} is missing: create it, or mount its disk`;
   const server = createServer({ keepAliveTimeout: 0 }, (request, response) => {
-    answer(folder, request).then(
+    handleRequest(folder, request).then(
       (text) => response.end(text),
       (error: unknown) => response.writeHead(500).end(existsSync(folder) ? sentenceOf(error) : missing),
     );
@@ -48,7 +48,7 @@ export async function serveBackupFolder(folder: string, statePath: string): Prom
   };
 }
 
-async function answer(folder: string, request: IncomingMessage): Promise<string> {
+async function handleRequest(folder: string, request: IncomingMessage): Promise<string> {
   const body = await buffer(request);
   if (request.method === 'GET') return JSON.stringify(await readdir(folder));
   const { pathname, searchParams } = new URL(request.url ?? '', 'http://backups');

@@ -27,7 +27,7 @@ export function configFile(path: string, name: string): ConfigFile {
   const read = readDocument(bytes);
   if (read.type === 'unreadable') throw refuse(`it ${read.why}`);
   if (read.type === 'invalid') throw refuse(inWords(read.errors));
-  // The version that a saved answer of GET has was that of some deployment at some time: here it says nothing.
+  // The version in a saved GET response belongs to some deployment at some time, so it is ignored here.
   const document = asSavedVersion(read.value)?.config ?? read.value;
   const redacted = redactionErrors(document);
   if (redacted.length > 0) throw refuse(inWords(redacted));

@@ -32,7 +32,9 @@ export async function reloadConfig({ path, statePath, control, events, say }: Re
   }
 }
 
-/** Repeats a call until it is answered: the supervisor brings the process back, and the same file applies only once. */
+/**
+ * Retries a call until it gets a response: the supervisor restarts the process, and the same file applies only once.
+ */
 function patiently(control: Control, say: (line: string) => void): Control {
   return async (path, call) => {
     for (let isFirst = true; ; isFirst = false) {

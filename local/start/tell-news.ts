@@ -46,7 +46,10 @@ export class NewsTeller {
     }
   }
 
-  /** Whoever does not answer, since workerd starts anew, is asked again the next time. Never rejects. */
+  /**
+   * Prints new events. If the edge does not respond because workerd is restarting, the next poll tries again. Never
+   * rejects.
+   */
   async look(): Promise<void> {
     if (this.#isAsking) return;
     this.#isAsking = true;

@@ -22,7 +22,7 @@ export class EventPoster {
   /** By type and subject. Repeated while they last, because edges may hold them only in memory. */
   readonly #storageFaults = new Map<string, HostEvent>();
   #isDelivering = false;
-  /** The process that stores events and sends alerts. It remembers which it sent, so it is kept while it answers. */
+  /** The process that stores events and sends alerts. It remembers which it sent, so it is kept while it responds. */
   #recorder: number;
   #newestAt = 0;
 
@@ -65,14 +65,14 @@ export class EventPoster {
   /** Every process gets the events, since any may be asked for the status. */
   async #send(events: readonly HostEvent[]): Promise<boolean> {
     const { control, processes } = this.#target;
-    const answers = processes.map(({ ownSocket: socketPath }, index) => {
+    const responses = processes.map(({ ownSocket: socketPath }, index) => {
       const body = JSON.stringify({ events, memoryOnly: index !== this.#recorder });
       const call = { method: 'POST', body, timeoutMs: TIMEOUT_MS, ...(socketPath ? { socketPath } : {}) };
       return control('/v1/events', call).catch(() => null);
     });
-    const answer = await answers[this.#recorder];
-    if (!answer) this.#recorder = (this.#recorder + 1) % processes.length;
-    return answer?.status === 204;
+    const response = await responses[this.#recorder];
+    if (!response) this.#recorder = (this.#recorder + 1) % processes.length;
+    return response?.status === 204;
   }
 }
 

@@ -26,9 +26,10 @@ export class HangDetector {
   }
 
   /**
-   * Why the process must be replaced, or null.
+   * Returns why the process must be replaced, or null.
    *
-   * @param hasStandIn another process on the same port has answered, so neither the machine nor the supervisor is at fault
+   * @param hasResponsivePeer Another process on the same port has responded, so neither the machine nor the supervisor
+   * is at fault.
    */
   check(heartbeat: HeartbeatResult, hasStandIn = false): string | null {
     this.#refused = heartbeat === 'refused' ? this.#refused + 1 : 0;

@@ -1,5 +1,6 @@
-// The supervisor's connection to one workerd (worker/processes/heartbeat.ts). Each heartbeat stays open until the next is answered:
-// after a SIGTERM to the whole process group workerd accepts no connection, so an open request is the only way in.
+// The supervisor's connection to one workerd (worker/processes/heartbeat.ts). Each heartbeat stays open until the next
+// gets a response: after a SIGTERM to the whole process group workerd accepts no connection, so an open request is the
+// only way in.
 import { type ClientRequest, type RequestOptions, request } from 'node:http';
 
 export type HeartbeatResult = 'answered' | 'refused' | 'silent';
@@ -33,7 +34,7 @@ export class Heartbeat {
     return result;
   }
 
-  /** Resolves when it is answered or has failed. */
+  /** Resolves when the heartbeat gets a response or fails. */
   send(): Promise<void> {
     const sent = request({ ...this.#target, method: 'POST', agent: false });
     this.#pending = sent;

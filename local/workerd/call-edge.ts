@@ -18,12 +18,12 @@ export interface EdgeCall extends EdgeAddress {
   readonly timeoutMs?: number;
 }
 
-export interface EdgeAnswer {
+export interface EdgeResponse {
   readonly status: number;
   readonly body: string;
 }
 
-export function callEdge(call: EdgeCall): Promise<EdgeAnswer> {
+export function callEdge(call: EdgeCall): Promise<EdgeResponse> {
   const { host, port, socketPath, path, method = 'GET', headers = {}, body = '', timeoutMs = 10_000 } = call;
   const length: Record<string, string> =
     body === '' ? {} : { 'Content-Length': String(Buffer.byteLength(body)) };
@@ -52,15 +52,15 @@ export function callEdge(call: EdgeCall): Promise<EdgeAnswer> {
 }
 
 /** A control-plane call with the admin token; `path` is below the prefix: "/v1/config". */
-export type Control = (path: string, call?: Partial<EdgeCall>) => Promise<EdgeAnswer>;
+export type Control = (path: string, call?: Partial<EdgeCall>) => Promise<EdgeResponse>;
 
 /** Does without `fetch` and `Response`, which the supervisor would otherwise have to load. */
 export const clientOf = (control: Control): ApiClient<Reply> =>
   new ApiClient({
     baseUrl: '',
     async fetch(path, { method, headers, body = '' }) {
-      const answer = await control(path, { method, headers, body: Buffer.from(body).toString() });
-      return { status: answer.status, text: async () => answer.body };
+      const response = await control(path, { method, headers, body: Buffer.from(body).toString() });
+      return { status: response.status, text: async () => response.body };
     },
   });
 

@@ -7,7 +7,7 @@ import type { Bundle } from '../bundle/build-bundle.ts';
 import { findBundle } from '../bundle/find-bundle.ts';
 import { readWranglerConfig } from '../bundle/wrangler-config.ts';
 import { StartError, sentenceOf } from '../support/start-error.ts';
-import { bracketed, type Control, callEdge, type EdgeAnswer, reachable } from './call-edge.ts';
+import { bracketed, type Control, callEdge, type EdgeResponse, reachable } from './call-edge.ts';
 import { DamagedFiles } from './damaged-files.ts';
 import { EdgeProcesses, type ProcessRole } from './edge-processes.ts';
 import type { RunningWorkerd } from './run-workerd.ts';
@@ -233,7 +233,7 @@ async function untilReady(
   workerd: RunningWorkerd,
   state: StateFolder,
   files: DamagedFiles | null,
-  ask: () => Promise<EdgeAnswer>,
+  ask: () => Promise<EdgeResponse>,
 ): Promise<void> {
   const deadlineAt = Date.now() + READY_TIMEOUT_MS;
   const ended = workerd.exited.then((why) => {
@@ -244,9 +244,10 @@ async function untilReady(
   let last = 'no response';
   let suspectedAt = Number.POSITIVE_INFINITY;
   while (Date.now() < deadlineAt) {
-    const answer = await Promise.race([ask().catch(sentenceOf), ended]);
-    if (typeof answer !== 'string' && answer.status === 200) return;
-    last = typeof answer === 'string' ? answer : `${answer.status} ${answer.body}`.replaceAll(/\s+/g, ' ');
+    const response = await Promise.race([ask().catch(sentenceOf), ended]);
+    if (typeof response !== 'string' && response.status === 200) return;
+    last =
+      typeof response === 'string' ? response : `${response.status} ${response.body}`.replaceAll(/\s+/g, ' ');
     if (last.includes(NO_MAP)) {
       throw new StartError(
         `Cannot start: ${NO_MAP}, which a new shard map would hide. Restore ${state.objectsFolder} from a backup, ` +

@@ -25,10 +25,10 @@ it.each([
   { prefixes: ['shop.test/folder'] },
   { purge_everything: true },
 ])('purges %j', async (selection) => {
-  const answer = await client.cache.purge({ zone_id: 'any', ...selection } as Parameters<
+  const response = await client.cache.purge({ zone_id: 'any', ...selection } as Parameters<
     typeof client.cache.purge
   >[0]);
-  expect(answer?.id).toMatch(/\S/);
+  expect(response?.id).toMatch(/\S/);
 });
 
 it('makes stale, also what it takes for an environment of its own', async () => {

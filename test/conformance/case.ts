@@ -1,4 +1,5 @@
-// The form of a conformance case: the requests, the origin's answers, and whether the cache or the origin must answer.
+// The form of a conformance case: the requests, the origin's responses, and whether the cache or the origin must
+// respond.
 import type { KeyOptions } from '../../core/cache/cache-key.ts';
 import type { CachePolicy } from '../../core/cache/policy.ts';
 
@@ -10,12 +11,15 @@ export interface Step {
   readonly method?: string;
   readonly url?: string;
   readonly request?: readonly FieldSpec[];
-  /** The origin's response if it is asked; null = the origin does not answer. Default: 200 without fields. */
+  /** The origin's response if it is called; null if the origin does not respond. Default: 200 without fields. */
   readonly origin?: {
     readonly status?: number;
     readonly fields?: readonly FieldSpec[];
     readonly body?: string;
-    /** Answer 304 when the request's If-None-Match or If-Modified-Since equals ETag or Last-Modified. Default: true. */
+    /**
+     * Respond with 304 when the request's If-None-Match or If-Modified-Since equals ETag or Last-Modified. Default:
+     * true.
+     */
     readonly validates?: boolean;
     /** The fields of that 304, if they differ. */
     readonly fieldsOf304?: readonly FieldSpec[];

@@ -7,8 +7,8 @@ import { withOwnCookies } from '../../core/cache/own-cookies.ts';
 import { bytesNamed, fieldsForRest } from '../../core/cache/parts.ts';
 import type { CachePolicy } from '../../core/cache/policy.ts';
 import { urlsToInvalidate } from '../../core/cache/purging/invalidation.ts';
-import { answerOnFailure, type OriginFailure } from '../../core/cache/serving/origin-failure.ts';
-import { type AnswerBody, answerFromStored, canAnswer } from '../../core/cache/serving/respond.ts';
+import { decideOnOriginFailure, type OriginFailure } from '../../core/cache/serving/origin-failure.ts';
+import { canServe, respondFromStored, type ServedBody } from '../../core/cache/serving/respond.ts';
 import { decideReuse } from '../../core/cache/serving/reuse.ts';
 import {
   decodeStored,
@@ -25,7 +25,7 @@ import {
   offeredTag,
   storedWithTag,
 } from '../../core/cache/storing/offer-variants.ts';
-import { decidePostStorable } from '../../core/cache/storing/post-answer.ts';
+import { decidePostStorable } from '../../core/cache/storing/post-response.ts';
 import { fieldsToRevalidate, freshen } from '../../core/cache/storing/revalidation.ts';
 import { decideStorable, variantOf } from '../../core/cache/storing/storable.ts';
 import type { ByteRange } from '../../core/http/caching/ranges.ts';
@@ -45,10 +45,10 @@ export interface OriginResponse {
   readonly body: string;
 }
 
-/** null: the origin does not answer. `request` is what the origin gets. */
+/** Returns null if the origin does not respond. `request` is what the origin receives. */
 export type Origin = (request: ModelRequest) => OriginResponse | null;
 
-export interface Answer {
+export interface ModelResponse {
   /** `validated`: from the cache, after the origin confirmed it. */
   readonly from: 'cache' | 'origin' | 'validated' | 'edge';
   readonly status: number;
@@ -74,7 +74,7 @@ interface Selected {
 
 const WHOLE_URL: KeyOptions = { query: 'all', sortQuery: false, headers: [], cookies: [], device: false };
 const ROUTE = { setHeaders: {}, removeHeaders: [], deployment: null, isCached: true };
-/** Statuses that may answer our request for the rest of a response, and that no client may get. */
+/** Statuses that belong to the cache's own request for the remaining range, and must not reach a client. */
 const MADE_FOR_THE_REST = new Set([206, 304, 416]);
 
 export class ModelEdge {
@@ -91,7 +91,7 @@ export class ModelEdge {
     this.key = { ...WHOLE_URL, ...key };
   }
 
-  request(request: ModelRequest, origin: Origin): Answer {
+  request(request: ModelRequest, origin: Origin): ModelResponse {
     const target = targetOf(request.url);
     const arrival = { clientIp: '192.0.2.1', scheme: target.scheme, host: target.host, trustedProxies: [] };
     const forward = fieldsToOrigin({ fields: request.fields, ...arrival, ...ROUTE });
@@ -102,14 +102,14 @@ export class ModelEdge {
     });
     const { method } = request;
     const sent = { method, url: this.keyOf(target), fields: forward.fields, keyParts, hasBody };
-    return this.answer(sent, target, origin);
+    return this.respond(sent, target, origin);
   }
 
   private keyOf(target: Pick<Target, 'canonicalUrl' | 'query'>): string {
     return cacheKeyOf(target, this.key);
   }
 
-  private answer(request: SentRequest, target: Target, origin: Origin): Answer {
+  private respond(request: SentRequest, target: Target, origin: Origin): ModelResponse {
     const live = this.variantsOf(request.url);
     const stored = live.map((entry) => decodeStored(entry.meta));
     const { decision, index } = decideReuse(request, stored, this.nowMs, this.policy);
@@ -136,7 +136,12 @@ export class ModelEdge {
     }
   }
 
-  private offering(request: SentRequest, target: Target, origin: Origin, offered: readonly string[]): Answer {
+  private offering(
+    request: SentRequest,
+    target: Target,
+    origin: Origin,
+    offered: readonly string[],
+  ): ModelResponse {
     const requestedAt = this.nowMs;
     const response = this.ask({ ...request, fields: fieldsToOffer(request.fields, offered) }, origin);
     if (response?.status !== 304) return this.settle(request, target, response, requestedAt, null);
@@ -160,7 +165,7 @@ export class ModelEdge {
   }
 
   /** Joins the stored beginning with the rest. If they do not fit, requests the whole. */
-  private completed(request: SentRequest, target: Target, origin: Origin, part: Selected): Answer {
+  private completed(request: SentRequest, target: Target, origin: Origin, part: Selected): ModelResponse {
     const fields = fieldsForRest(request.fields, part.stored);
     if (fields === null) throw new Error('There is no rest to ask for');
     const requestedAt = this.nowMs;
@@ -195,13 +200,13 @@ export class ModelEdge {
     target: Target,
     origin: Origin,
     refresh: boolean,
-  ): Answer {
-    const answer = this.fromStored(selected, request, 'cache');
+  ): ModelResponse {
+    const served = this.fromStored(selected, request, 'cache');
     if (refresh) this.validated(request, target, origin, selected);
-    return answer;
+    return served;
   }
 
-  private validated(request: SentRequest, target: Target, origin: Origin, selected: Selected): Answer {
+  private validated(request: SentRequest, target: Target, origin: Origin, selected: Selected): ModelResponse {
     const fields = fieldsToRevalidate(request.fields, selected.stored);
     const requestedAt = this.nowMs;
     const response = this.ask({ ...request, fields }, origin);
@@ -209,7 +214,7 @@ export class ModelEdge {
     const times = { requestedAt, receivedAt: this.nowMs };
     const update = { fields: response.fields, request, ...times };
     const freshened = freshen(selected.stored, update, this.policy);
-    if (freshened.type === 'mismatch' || !canAnswer(freshened.stored, request, this.nowMs)) {
+    if (freshened.type === 'mismatch' || !canServe(freshened.stored, request, this.nowMs)) {
       const conditions = ['if-none-match', 'if-modified-since'];
       const unconditional = request.fields.filter(([name]) => !conditions.includes(name));
       return this.fromOrigin(request, unconditional, target, origin, null);
@@ -227,13 +232,13 @@ export class ModelEdge {
     origin: Origin,
     stale: Selected | null,
     part: Selected | null = null,
-  ): Answer {
+  ): ModelResponse {
     const requestedAt = this.nowMs;
     const response = this.ask({ ...request, fields }, origin);
     return this.settle(request, target, response, requestedAt, stale, part);
   }
 
-  /** The origin did not confirm the stored response, or did not answer. */
+  /** The origin did not confirm the stored response, or did not respond. */
   private settle(
     request: SentRequest,
     target: Target,
@@ -241,13 +246,13 @@ export class ModelEdge {
     requestedAt: number,
     stale: Selected | null,
     part: Selected | null = null,
-  ): Answer {
+  ): ModelResponse {
     if (stale !== null) {
       const failure: OriginFailure =
         response === null ? { type: 'unreachable' } : { type: 'status', status: response.status };
-      const answer = answerOnFailure(stale.stored, request, failure, this.nowMs, this.policy);
-      if (answer === 'serve-stale') return this.fromStored(stale, request, 'cache');
-      if (answer === 'cannot-revalidate') return edgeError(504);
+      const fallback = decideOnOriginFailure(stale.stored, request, failure, this.nowMs, this.policy);
+      if (fallback === 'serve-stale') return this.fromStored(stale, request, 'cache');
+      if (fallback === 'cannot-revalidate') return edgeError(504);
     }
     if (response === null) return edgeError(502);
     for (const url of urlsToInvalidate({ target, method: request.method, ...response }))
@@ -315,9 +320,9 @@ export class ModelEdge {
     request: CacheableRequest,
     from: 'cache' | 'validated',
     confirmation: Fields | null = null,
-  ): Answer {
+  ): ModelResponse {
     const { length } = entry.body;
-    const { status, fields: kept, body } = answerFromStored(stored, request, length, this.nowMs);
+    const { status, fields: kept, body } = respondFromStored(stored, request, length, this.nowMs);
     const fields = withOwnCookies(kept, confirmation, this.policy);
     const sent = fieldsToClient({ fields, receivedAt: stored.receivedAt });
     return { from, status, fields: sent, body: textOf(body, entry.body) };
@@ -341,14 +346,14 @@ function targetOf(url: string): Target {
 }
 
 /** Several ranges as a simple list: their multipart format is not the cache's concern. */
-function textOf(answer: AnswerBody, whole: string): string {
+function textOf(response: ServedBody, whole: string): string {
   const cut = ({ first, last }: ByteRange): string => whole.slice(first, last + 1);
-  if (answer.type === 'range') return cut(answer.range);
-  if (answer.type === 'ranges') return answer.ranges.map(({ range }) => cut(range)).join('|');
-  return answer.type === 'whole' ? whole : '';
+  if (response.type === 'range') return cut(response.range);
+  if (response.type === 'ranges') return response.ranges.map(({ range }) => cut(range)).join('|');
+  return response.type === 'whole' ? whole : '';
 }
 
 /** A response of the edge itself. */
-function edgeError(status: number): Answer {
+function edgeError(status: number): ModelResponse {
   return { from: 'edge', status, fields: [], body: '' };
 }

@@ -2,7 +2,7 @@
 import { type Fields, fieldLines } from '../../core/http/fields.ts';
 import { formatHttpDate } from '../../core/http/http-date.ts';
 import type { ConformanceCase, FieldSpec, Origins, Step } from './case.ts';
-import { type Answer, ModelEdge, type ModelRequest, type OriginResponse } from './model-edge.ts';
+import { ModelEdge, type ModelRequest, type ModelResponse, type OriginResponse } from './model-edge.ts';
 
 /** Empty if the case passes; otherwise one sentence for each difference. */
 export function runCase({ steps, policy, key }: ConformanceCase): string[] {
@@ -19,9 +19,9 @@ export function runCase({ steps, policy, key }: ConformanceCase): string[] {
         : originResponse(step.origin ?? {}, request, stepAt, bodies[i] ?? '');
     };
     const { method = 'GET', url = 'http://origin.example/' } = step;
-    const answer = edge.request({ method, url, fields: fieldsAt(step.request ?? [], stepAt) }, origin);
+    const response = edge.request({ method, url, fields: fieldsAt(step.request ?? [], stepAt) }, origin);
     edge.nowMs += (step.thenSeconds ?? 0) * 1000;
-    return differences(step, answer, received, stepAt, bodies).map(
+    return differences(step, response, received, stepAt, bodies).map(
       (difference) => `step ${i}: ${difference}`,
     );
   });
@@ -29,7 +29,7 @@ export function runCase({ steps, policy, key }: ConformanceCase): string[] {
 
 function differences(
   { expect = {} }: Step,
-  answer: Answer,
+  response: ModelResponse,
   received: readonly ModelRequest[],
   stepAt: number,
   bodies: readonly string[],
@@ -39,14 +39,14 @@ function differences(
     if (actual !== expected)
       found.push(`${what} is ${JSON.stringify(actual)}, not ${JSON.stringify(expected)}`);
   };
-  if (expect.from !== undefined) compare('the answer’s source', answer.from, expect.from);
-  if (expect.status !== undefined) compare('the status', answer.status, expect.status);
+  if (expect.from !== undefined) compare('the answer’s source', response.from, expect.from);
+  if (expect.status !== undefined) compare('the status', response.status, expect.status);
   for (const [name, value] of fieldsAt(expect.fields ?? [], stepAt)) {
-    compare(name, fieldLines(answer.fields, name).join(' | '), value);
+    compare(name, fieldLines(response.fields, name).join(' | '), value);
   }
-  for (const name of expect.absent ?? []) compare(name, fieldLines(answer.fields, name)[0], undefined);
-  if (expect.bodyOfStep !== undefined) compare('the body', answer.body, bodies[expect.bodyOfStep]);
-  if (expect.body !== undefined) compare('the body', answer.body, expect.body);
+  for (const name of expect.absent ?? []) compare(name, fieldLines(response.fields, name)[0], undefined);
+  if (expect.bodyOfStep !== undefined) compare('the body', response.body, bodies[expect.bodyOfStep]);
+  if (expect.body !== undefined) compare('the body', response.body, expect.body);
   if (expect.asked !== undefined) compare('how often the origin was asked', received.length, expect.asked);
   const sent = received[0]?.fields ?? [];
   for (const [name, value] of fieldsAt(expect.sent ?? [], stepAt)) {

@@ -147,8 +147,8 @@ it('shares pages, but no redirects, between URLs of one key', async () => {
   await untilHit('/page?click=1');
   expect((await atOrigin('/page?click=2')).url).toBe('/page?click=1');
   const locationsAreOwn = async (...queries: string[]) => {
-    const answers = await Promise.all(queries.map((query) => ask(`/old${query}`)));
-    expect(answers.map(({ headers }) => headers.location)).toEqual(queries.map((query) => `/new${query}`));
+    const responses = await Promise.all(queries.map((query) => ask(`/old${query}`)));
+    expect(responses.map(({ headers }) => headers.location)).toEqual(queries.map((query) => `/new${query}`));
   };
   await locationsAreOwn('?click=1');
   await locationsAreOwn('', '?click=2', '?click=3');

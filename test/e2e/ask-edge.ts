@@ -3,7 +3,7 @@ import { request as httpRequest, type IncomingHttpHeaders } from 'node:http';
 import { createServer } from 'node:net';
 import { expect } from 'vitest';
 
-export interface Answer {
+export interface EdgeResponse {
   readonly status: number;
   readonly headers: IncomingHttpHeaders;
   readonly body: Buffer;
@@ -22,7 +22,7 @@ export interface Ask {
 }
 
 /** Rejects when the response ends early. `url` names the edge's host and port, `host` is the Host field. */
-export function askEdge(url: string, host: string, ask: Ask = {}): Promise<Answer> {
+export function askEdge(url: string, host: string, ask: Ask = {}): Promise<EdgeResponse> {
   const { method = 'GET', path = '/', headers = {}, body, onBytes, from } = ask;
   const { hostname, port } = new URL(url);
   return new Promise((resolve, reject) => {
@@ -50,8 +50,8 @@ export function askEdge(url: string, host: string, ask: Ask = {}): Promise<Answe
 }
 
 /** Reads the edge's own error response, and checks its form. */
-export async function problemOf(answer: Promise<Answer>) {
-  const { status, headers, body } = await answer;
+export async function problemOf(pending: Promise<EdgeResponse>) {
+  const { status, headers, body } = await pending;
   expect(headers['content-type']).toBe('application/problem+json');
   const told = JSON.parse(body.toString());
   expect(told).toMatchObject({ status, title: expect.any(String), detail: expect.any(String) });

@@ -8,7 +8,7 @@ import type { RunningOrigin } from '../../origin-mock/start-origin.ts';
 import { type Product, startProduct } from '../support/product.ts';
 import { openRaw, rawExchange } from '../support/raw-http.ts';
 import { waitUntil } from '../support/wait-until.ts';
-import { type Answer, type Ask, askEdge } from './ask-edge.ts';
+import { type Ask, askEdge, type EdgeResponse } from './ask-edge.ts';
 
 let product: Product;
 
@@ -64,36 +64,42 @@ const newPath = (): string => `/reflect/3600/${++paths}`;
 const script = (path: string, ...scripts: readonly Omit<ScriptInput, 'on'>[]) =>
   origin().script(...scripts.map((one) => ({ on: `${path}*`, ...one })));
 
-const ask = (what: Ask, host = 'open.test'): Promise<Answer> => askEdge(product.url, host, what);
-const textOf = ({ body }: Answer): string => body.toString();
-const isHit = ({ headers }: Answer): boolean => /; hit/.test(String(headers['cache-status']));
+const ask = (what: Ask, host = 'open.test'): Promise<EdgeResponse> => askEdge(product.url, host, what);
+const textOf = ({ body }: EdgeResponse): string => body.toString();
+const isHit = ({ headers }: EdgeResponse): boolean => /; hit/.test(String(headers['cache-status']));
 const sentTargets = (on = '*'): string[] =>
   origin()
     .ledger.entries({ on })
     .map(({ target }) => target);
 
 /** The second response comes from memory in most cases. */
-async function twice(what: Ask, host?: string): Promise<readonly [Answer, Answer]> {
+async function twice(what: Ask, host?: string): Promise<readonly [EdgeResponse, EdgeResponse]> {
   return [await ask(what, host), await ask(what, host)];
 }
 
-/** The attacker's request, then a clean one to the same URL, which must get the origin's answer to it alone. */
-async function attack(what: Ask, path: string, clean: Ask = {}, host?: string): Promise<readonly Answer[]> {
+/** Sends the attacker's request, then a clean one to the same URL, whose response must not be affected by the first. */
+async function attack(
+  what: Ask,
+  path: string,
+  clean: Ask = {},
+  host?: string,
+): Promise<readonly EdgeResponse[]> {
   await twice({ path, ...what }, host).catch(() => {});
-  const answers = await twice({ path, ...clean }, host);
-  for (const answer of answers) {
-    expect(answer.status).toBe(200);
-    expect(textOf(answer)).not.toContain(EVIL);
-    expect(textOf(answer)).toContain('"method": "GET"');
-    expect(textOf(answer)).toContain(`"target": ${JSON.stringify(clean.path ?? path)}`);
+  const responses = await twice({ path, ...clean }, host);
+  for (const response of responses) {
+    expect(response.status).toBe(200);
+    expect(textOf(response)).not.toContain(EVIL);
+    expect(textOf(response)).toContain('"method": "GET"');
+    expect(textOf(response)).toContain(`"target": ${JSON.stringify(clean.path ?? path)}`);
   }
-  return answers;
+  return responses;
 }
 
 /** The victim's own page, then the same URL for other clients: they must never see `mine`. */
 async function deceive(path: string, victim: Ask, others: Ask = {}, host?: string): Promise<void> {
   expect((await twice({ path, ...victim }, host)).map(textOf)).toEqual(['mine', 'mine']);
-  for (const answer of await twice({ path, ...others }, host)) expect(textOf(answer)).not.toContain('mine');
+  for (const response of await twice({ path, ...others }, host))
+    expect(textOf(response)).not.toContain('mine');
 }
 
 const CLAIMS = [
@@ -150,11 +156,11 @@ describe('a header that is not part of the cache key', () => {
       );
       expect(odd).toMatch(/^HTTP\/1\.1 (200|4\d\d)/);
       const isSameHost = ['open.test.', 'open.test.:80', ' open.test'].includes(host);
-      const answers = await twice({ path });
-      for (const answer of answers) {
-        expect(answer.status).toBe(200);
-        expect(textOf(answer).includes(EVIL)).toBe(isSameHost);
-        expect(textOf(answer)).not.toMatch(/:1337|@|open\.test\.[^\w]/);
+      const responses = await twice({ path });
+      for (const response of responses) {
+        expect(response.status).toBe(200);
+        expect(textOf(response).includes(EVIL)).toBe(isSameHost);
+        expect(textOf(response)).not.toMatch(/:1337|@|open\.test\.[^\w]/);
       }
     },
   );
@@ -221,8 +227,8 @@ describe('the cache key', () => {
     ];
     for (const [i, [bad, good]] of pairs.entries()) {
       await twice({ path: `${path}/${i}`, headers: { ...bad, 'x-mark': EVIL } });
-      for (const answer of await twice({ path: `${path}/${i}`, headers: good })) {
-        expect(textOf(answer)).toBe('clean');
+      for (const response of await twice({ path: `${path}/${i}`, headers: good })) {
+        expect(textOf(response)).toBe('clean');
       }
     }
   });
@@ -254,7 +260,7 @@ describe('methods and bodies', () => {
     ],
     ['an OPTIONS', { method: 'OPTIONS', headers: { 'x-mark': EVIL } }],
     ['a DELETE', { method: 'DELETE', headers: { 'x-mark': EVIL } }],
-  ])('the response to %s does not answer a GET', async (_name, what) => {
+  ])('the response to %s is not served to a GET', async (_name, what) => {
     await attack(what, newPath());
   });
 
@@ -275,10 +281,10 @@ describe('methods and bodies', () => {
       '431',
     ],
     ['Upgrade', { upgrade: 'websocket', connection: 'upgrade' }, '426'],
-  ])('the response to a request with %s does not answer other clients', async (_name, headers, answer) => {
+  ])('the response to a request with %s is not served to other clients', async (_name, headers, response) => {
     const path = newPath();
     const [name = ''] = Object.keys(headers);
-    script(path, { when: [name], conditional: false, answer: `${answer}\n${HOUR}\n\n${EVIL}` });
+    script(path, { when: [name], conditional: false, answer: `${response}\n${HOUR}\n\n${EVIL}` });
     await attack({ headers }, path);
   });
 
@@ -335,8 +341,11 @@ describe('a path that can be read in two ways', () => {
     // The response that the attacker stored appears only under its own URL.
     const clean = await twice({ path: `${parent}/a` });
     expect(clean.map(textOf).join()).not.toContain(EVIL);
-    const answer = await ask({ path: parent + folded });
-    expect([isHit(answer), textOf(answer).includes(`"target": "${parent}${folded}"`)]).toEqual([true, true]);
+    const response = await ask({ path: parent + folded });
+    expect([isHit(response), textOf(response).includes(`"target": "${parent}${folded}"`)]).toEqual([
+      true,
+      true,
+    ]);
     const json = { urls: [`http://open.test${parent}/a${piece}`] };
     const purged = await product.admin('/v1/purge', { method: 'POST', json });
     expect(await purged.json()).toMatchObject({ matched: 1 });
@@ -466,7 +475,7 @@ describe("a victim's own page", () => {
     const own = ask({ path, ...OWN });
     await waitUntil(() => sentTargets(path).length === 1);
     const others = await Promise.all(Array.from({ length: 20 }, () => ask({ path })));
-    expect(others.every((answer) => textOf(answer) === 'others')).toBe(true);
+    expect(others.every((response) => textOf(response) === 'others')).toBe(true);
     expect(textOf(await own)).toBe('mine');
   });
 
@@ -485,7 +494,7 @@ describe("a victim's own page", () => {
         await ask({ path, headers });
         return sentTargets(path).length > 1;
       });
-      for (const answer of await twice({ path })) expect(textOf(answer)).toMatch(/^others/);
+      for (const response of await twice({ path })) expect(textOf(response)).toMatch(/^others/);
     },
   );
 });

@@ -65,7 +65,7 @@ it("a page from the Worker's cache does not outlive the purge of that cache, and
   await waitUntil(async () => (await reported()).includes('purged/shop'));
 });
 
-it("a health check that the Worker's cache answers does not pass", async () => {
+it("a health check that is served from the Worker's cache does not pass", async () => {
   worker.reset();
   worker.script({ on: '/up/checked', answer: '200\n\nup' });
   worker.script({ on: '/up/uncached', answer: '200\nCache-Control: no-store\n\nup' });

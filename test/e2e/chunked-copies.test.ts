@@ -88,7 +88,7 @@ async function operationsOf(work: () => Promise<unknown>): Promise<number> {
   return (await count()) - before;
 }
 
-/** A slow cache is not waited for, so a request may need the shard now and then. A wrong answer fails at once. */
+/** A slow cache is not waited for, so a request may need the shard occasionally. A wrong response fails at once. */
 async function untilNear(work: () => Promise<unknown>): Promise<void> {
   for (let tries = 1; (await operationsOf(work)) > 0; tries++) expect(tries).toBeLessThan(50);
 }

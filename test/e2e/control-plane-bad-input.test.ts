@@ -3,7 +3,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { ProblemDocument } from '../../core/api/common.ts';
 import type { ConfigDocument } from '../../core/config/schema/schema.ts';
-import { adminCalls, answerOf, badFields, expectProblem } from '../support/admin-calls.ts';
+import { adminCalls, badFields, expectProblem, parseResponse } from '../support/admin-calls.ts';
 import { type AdminInit, type Product, startProduct } from '../support/product.ts';
 
 const DOCUMENT: ConfigDocument = {
@@ -458,15 +458,15 @@ describe.each(GROUPS)('wrong %s change nothing, and what is wrong is named', (_g
   it.each(cases)('$title: $call', async ({ title, request: { call, init, expected, fields } }) => {
     const [method = '', path = ''] = call.split(' ');
     const before = await currentVersion();
-    const answer = await ask<ProblemDocument>(path, { ...init, method });
-    expect(`${answer.status} ${expectProblem(answer)}`, answer.body.detail).toBe(expected);
-    expect(badFields(answer).sort()).toEqual([...fields].sort());
+    const response = await ask<ProblemDocument>(path, { ...init, method });
+    expect(`${response.status} ${expectProblem(response)}`, response.body.detail).toBe(expected);
+    expect(badFields(response).sort()).toEqual([...fields].sort());
     // One dialect, whichever schema refuses; no codes of the program's own.
-    expect(answer.body.detail).not.toMatch(
+    expect(response.body.detail).not.toMatch(
       /Invalid|expected|received|Too (?:big|small)|\([a-z]+(?:-[a-z]+)+\)/,
     );
     if (title.endsWith('of later')) {
-      const messages = (answer.body.errors ?? []).map(({ message }) => message);
+      const messages = (response.body.errors ?? []).map(({ message }) => message);
       expect(new Set(messages)).toEqual(new Set(['not supported yet']));
     }
     expect(await currentVersion()).toBe(before);
@@ -490,7 +490,9 @@ describe('bodies', () => {
       body,
       duplex: 'half',
     };
-    const answer = await answerOf<ProblemDocument>(await fetch(`${product.url}/_roundel/v1/config`, init));
-    expect([answer.status, expectProblem(answer)]).toEqual([413, 'too-large']);
+    const response = await parseResponse<ProblemDocument>(
+      await fetch(`${product.url}/_roundel/v1/config`, init),
+    );
+    expect([response.status, expectProblem(response)]).toEqual([413, 'too-large']);
   });
 });

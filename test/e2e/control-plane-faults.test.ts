@@ -62,7 +62,7 @@ async function failBackups(shards: Shards['shards']): Promise<void> {
 }
 
 describe('without the Directory', () => {
-  it('calls about the configuration answer 503 and when to try again; the rest goes on', async () => {
+  it('configuration calls get 503 with a retry delay, and everything else keeps working', async () => {
     const before = await currentVersion();
     await ask('/v1/kv/ns/kept', { method: 'PUT', body: 'x' });
     await fail('DIRECTORY', 'directory');
@@ -74,9 +74,9 @@ describe('without the Directory', () => {
       ['POST', '/v1/pools/web/backends/a/drain'],
       ['GET', '/v1/health'],
     ] as const) {
-      const answer = await ask<ProblemDocument>(path, { method, ...(method === 'PUT' && { json: {} }) });
-      expect([answer.status, expectProblem(answer)], path).toEqual([503, 'directory-unavailable']);
-      expect(Number(answer.headers.get('retry-after'))).toBeGreaterThan(0);
+      const response = await ask<ProblemDocument>(path, { method, ...(method === 'PUT' && { json: {} }) });
+      expect([response.status, expectProblem(response)], path).toEqual([503, 'directory-unavailable']);
+      expect(Number(response.headers.get('retry-after'))).toBeGreaterThan(0);
     }
     expect(await problemsOf('directory')).toEqual([expect.stringMatching(/^No response from the directory/)]);
     expect((await fetch(`${product.url}/_roundel/ready`)).status).toBe(200);
@@ -89,11 +89,11 @@ describe('without the Directory', () => {
     expect(await currentVersion()).toBe(before);
   });
 
-  it('a change whose answer is lost is not called done', async () => {
+  it('a change whose reply is lost is not reported as successful', async () => {
     const before = await currentVersion();
     await fail('DIRECTORY', 'directory', { type: 'answer-lost', methods: ['change'], calls: 1 });
-    const answer = await ask<ProblemDocument>('/v1/pools/web/backends/a/disable', { method: 'POST' });
-    expect(answer.status).toBe(503);
+    const response = await ask<ProblemDocument>('/v1/pools/web/backends/a/disable', { method: 'POST' });
+    expect(response.status).toBe(503);
     expect(await currentVersion()).toBe(before + 1);
     await ask('/v1/pools/web/backends/a/enable', { method: 'POST' });
   });
@@ -118,7 +118,7 @@ describe('without a monitor', () => {
 });
 
 describe('without Telemetry', () => {
-  it('stats and events answer 503, requests go on, and nothing is lost or counted twice', async () => {
+  it('stats and events return 503, requests are still served, and nothing is lost or counted twice', async () => {
     const counted = async () => (await read<Stats>('/v1/stats')).totals.requests;
     const settled = async () => {
       let last = -1;
@@ -135,8 +135,8 @@ describe('without Telemetry', () => {
     const before = (await settled()).requests;
     await fail('TELEMETRY', 'telemetry');
     for (const path of ['/v1/stats', '/v1/events']) {
-      const answer = await ask<ProblemDocument>(path);
-      expect([answer.status, expectProblem(answer)]).toEqual([503, 'telemetry-unavailable']);
+      const response = await ask<ProblemDocument>(path);
+      expect([response.status, expectProblem(response)]).toEqual([503, 'telemetry-unavailable']);
     }
     expect(await problemsOf('telemetry')).toHaveLength(1);
     await heal();
@@ -180,8 +180,8 @@ describe('without the backups of a shard', () => {
     expect(open.headers.get('roundel-bookmark')).toMatch(/^b1/);
     await heal();
     const again = await waitUntil(async () => {
-      const answer = await put();
-      return answer.status === 504 || answer.status === 503 ? null : answer;
+      const response = await put();
+      return response.status === 504 || response.status === 503 ? null : response;
     });
     expect(again.status).toBe(201);
     expect((await put()).headers.get('etag')).toBe(again.headers.get('etag'));
@@ -204,14 +204,14 @@ describe('without the backups of a shard', () => {
     await waitUntil(async () => (await problemsOf('faults-1'))[0]?.endsWith(': shard 4 did not confirm it'));
     await heal();
     const done = await waitUntil(async () => {
-      const answer = await purge();
-      return answer.status === 200 ? answer : null;
+      const response = await purge();
+      return response.status === 200 ? response : null;
     });
     expect(done.body.shards).toEqual({ acked: 2, total: 2 });
     expect(await problemsOf('faults-1')).toEqual([]);
   });
 
-  it('shards show who does not answer, and nothing that nobody told', async () => {
+  it('the shard report shows unresponsive replicas, and no data that none of them reported', async () => {
     const { shards } = await read<Shards>('/v1/shards');
     const members = shards[0]?.members ?? [];
     for (const { id } of members) await fail('SHARD_REPLICA', id);
@@ -285,8 +285,8 @@ describe('a shard whose members lose their storage', () => {
       `Shard ${shard} rejects writes: 2 of 3 replicas lost their storage`,
     ]);
     const refused = await waitUntil(async () => {
-      const answer = await put(name, 'not now');
-      return answer.body.detail?.includes('majority-lost') ? answer : undefined;
+      const response = await put(name, 'not now');
+      return response.body.detail?.includes('majority-lost') ? response : undefined;
     });
     expect([refused.status, expectProblem(refused)]).toEqual([503, 'shard-unavailable']);
     // The other shards do not care.
@@ -298,8 +298,8 @@ describe('a shard whose members lose their storage', () => {
     );
     expect(reborn).toMatchObject({ status: 200, body: { shard, before: groupId, unreached: [] } });
     const after = await waitUntil(async () => {
-      const answer = await put(`${name}`, 'a new life');
-      return answer.status === 201 ? answer : undefined;
+      const response = await put(`${name}`, 'a new life');
+      return response.status === 201 ? response : undefined;
     });
     expect(after.headers.get('roundel-bookmark')).not.toBe(bookmark);
     expect(fenceOf(after)).toBeGreaterThan(fence);

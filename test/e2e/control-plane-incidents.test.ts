@@ -46,7 +46,7 @@ async function post(...events: object[]): Promise<number> {
 }
 const store = (...events: object[]) => waitUntil(async () => (await post(...events)) === 204);
 
-it('names a full disk everywhere while no object answers, and clears it', async () => {
+it('reports a full disk everywhere while no object responds, and then clears it', async () => {
   // In the past, so that the alert's quiet minute is already over.
   const full = { at: Date.now() - 200_000, type: 'disk-full', subject: 'state', detail: { path: '/data' } };
   const recovered = { ...full, at: full.at + 100_000, type: 'disk-recovered' };

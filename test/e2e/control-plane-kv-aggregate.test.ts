@@ -45,9 +45,12 @@ const BY_COUNTRY = { separator: '/', depth: 1 };
 
 describe('an aggregate', () => {
   it('counts the pairs of a namespace, also of an empty one', async () => {
-    const answer = await aggregate('numbers');
-    expect([answer.status, answer.body]).toEqual([200, { groups: [{ name: '', count: 6 }], cursor: null }]);
-    expect(answer.headers.get('roundel-bookmark')).toBeTruthy();
+    const response = await aggregate('numbers');
+    expect([response.status, response.body]).toEqual([
+      200,
+      { groups: [{ name: '', count: 6 }], cursor: null },
+    ]);
+    expect(response.headers.get('roundel-bookmark')).toBeTruthy();
     const { body } = await aggregate('nothing', { of: ['count', 'sum', 'min', 'reducer:revenue'] });
     const empty = { name: '', count: 0, sum: 0, min: null, 'reducer:revenue': null, notIntegers: 0 };
     expect(body.groups).toEqual([empty]);
@@ -81,8 +84,8 @@ describe('an aggregate', () => {
   });
 
   it('tells of a sum that no JSON number holds', async () => {
-    const answer = await aggregate<ProblemDocument>('numbers', { prefix: 'b/', of: ['sum'] });
-    expect([answer.status, expectProblem(answer)]).toEqual([409, 'out-of-range']);
+    const response = await aggregate<ProblemDocument>('numbers', { prefix: 'b/', of: ['sum'] });
+    expect([response.status, expectProblem(response)]).toEqual([409, 'out-of-range']);
   });
 
   it('means the pairs of one group, or those without any', async () => {
@@ -134,8 +137,8 @@ describe('an aggregate', () => {
     [{ cursor: 'none' }, 'cursor'],
     [{ snapshot: true }, 'snapshot'],
   ])('refuses %j', async (json, path) => {
-    const answer = await aggregate<ProblemDocument>('numbers', json);
-    expect([answer.status, badFields(answer)]).toEqual([422, [path]]);
+    const response = await aggregate<ProblemDocument>('numbers', json);
+    expect([response.status, badFields(response)]).toEqual([422, [path]]);
   });
 });
 
@@ -152,9 +155,9 @@ describe('functions of the user', () => {
   });
 
   it('are named if they fail', async () => {
-    const answer = await aggregate<ProblemDocument>('broken', { of: ['reducer:revenue'] });
-    expect([answer.status, expectProblem(answer)]).toEqual([500, 'reducer-failed']);
-    expect(answer.body.detail).toMatch(/^The reducer "revenue" failed: .*JSON/);
+    const response = await aggregate<ProblemDocument>('broken', { of: ['reducer:revenue'] });
+    expect([response.status, expectProblem(response)]).toEqual([500, 'reducer-failed']);
+    expect(response.body.detail).toMatch(/^The reducer "revenue" failed: .*JSON/);
   });
 });
 

@@ -1,4 +1,4 @@
-// Locks over HTTP: pairs that are held, fencing tokens, lifetimes, and answers that repeat an earlier one.
+// Locks over HTTP: held entries, fencing tokens, TTLs, and replayed responses to idempotent retries.
 import { execFile } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -131,14 +131,14 @@ describe('a lifetime', () => {
       [post('/v1/kv/locks', { ops: [{ op: 'put', key: 'bad', value: '', ...json }] }), ['ops[0].ttlMs']],
     ];
     for (const [asked, fields] of cases) {
-      const answer = await asked;
-      expect([answer.status, badFields(answer as never)]).toEqual([422, fields]);
+      const response = await asked;
+      expect([response.status, badFields(response as never)]).toEqual([422, fields]);
     }
     expect((await ask(at('bad'))).status).toBe(404);
   });
 });
 
-describe('a repeated answer', () => {
+describe('a replayed response', () => {
   it('says that it is one', async () => {
     const once = { 'Idempotency-Key': 'locks-1' };
     const isReplay = async (path: string, init: object) =>

@@ -158,8 +158,8 @@ describe('a watch', () => {
     ['consistency=any', ['consistency']],
     [`prefix=${'x'.repeat(513)}`, ['prefix']],
   ])('refuses %s', async (query, fields) => {
-    const answer = await ask<ProblemDocument>(`/v1/kv/watched?watch=1&${query}`);
-    expect([answer.status, badFields(answer)]).toEqual([422, fields]);
+    const response = await ask<ProblemDocument>(`/v1/kv/watched?watch=1&${query}`);
+    expect([response.status, badFields(response)]).toEqual([422, fields]);
   });
 
   it('refuses an id that no event had, and another value of the parameter', async () => {

@@ -136,7 +136,7 @@ describe('key-value data', () => {
     expect((await putValue('once-more', '3', once)).status).toBe(201);
   });
 
-  it('carries a bookmark with every answer and merges the one that was sent', async () => {
+  it('carries a bookmark with every response and merges the one that was sent', async () => {
     const bookmark = async (key: string, init: AdminInit) =>
       (await ask(path(key), init)).headers.get('roundel-bookmark') ?? '';
     let last = '';
@@ -159,10 +159,10 @@ describe('key-value data', () => {
       expect((await bookmark(key, { ...init, headers })).split('.').length - 1).toBe(4);
     }
     for (const consistency of ['linearizable', 'session', 'bounded', 'any']) {
-      const answer = await ask<string>(`${path('bookmark-1')}?consistency=${consistency}`, {
+      const response = await ask<string>(`${path('bookmark-1')}?consistency=${consistency}`, {
         headers: { 'Roundel-Bookmark': last },
       });
-      expect([answer.status, answer.body]).toEqual([200, 'x']);
+      expect([response.status, response.body]).toEqual([200, 'x']);
       const namespace = path('').replace(/\/$/, '');
       const query = `consistency=${consistency}`;
       const batch = await ask<{ results: unknown[] }>(`${namespace}?${query}`, {
@@ -178,12 +178,12 @@ describe('key-value data', () => {
     }
   });
 
-  it('reads of a session are answered whatever groups its bookmark names; those that are gone are dropped', async () => {
+  it('serves session reads whatever groups the bookmark names, and drops groups that no longer exist', async () => {
     await putValue('session', 'x');
     const headers = { 'Roundel-Bookmark': 'b1.gone~5~zz' };
-    const answer = await ask<string>(`${path('session')}?consistency=session`, { headers });
-    expect([answer.status, answer.body]).toEqual([200, 'x']);
-    const bookmark = answer.headers.get('roundel-bookmark') ?? '';
+    const response = await ask<string>(`${path('session')}?consistency=session`, { headers });
+    expect([response.status, response.body]).toEqual([200, 'x']);
+    const bookmark = response.headers.get('roundel-bookmark') ?? '';
     expect(bookmark).toMatch(/^b1\.[^.]+$/);
     expect(bookmark).not.toContain('gone');
   });
@@ -210,13 +210,13 @@ describe('increments', () => {
   });
 
   it('lose none of many at once', async () => {
-    const answers = await Promise.all(Array.from({ length: 40 }, () => increment('many')));
-    expect(answers.map(({ body }) => body.value).sort((a, b) => a - b)).toEqual(
+    const responses = await Promise.all(Array.from({ length: 40 }, () => increment('many')));
+    expect(responses.map(({ body }) => body.value).sort((a, b) => a - b)).toEqual(
       Array.from({ length: 40 }, (_, i) => i + 1),
     );
   });
 
-  it('are all answered, each once, while other clients leave whose requests carry theirs', {
+  it('each succeed once, even if the clients whose requests send their batch disconnect', {
     tags: 'slow',
   }, async () => {
     const before = await increment('left');
@@ -259,7 +259,7 @@ describe('increments', () => {
     expect(stayed.filter(({ tookMs }) => tookMs > 1_400 + slowestAloneMs).length).toBeLessThan(8);
   });
 
-  it('answer 409 for what is no integer, and change nothing', async () => {
+  it('return 409 for a value that is not an integer, and change nothing', async () => {
     await ask('/v1/kv/counters/text', { method: 'PUT', body: 'four' });
     const refused = await increment('text');
     expect([refused.status, expectProblem(refused)]).toEqual([409, 'not-an-integer']);
@@ -375,16 +375,16 @@ describe('batches', () => {
     problem?: string;
   }
   const batch = async (ops: unknown[], headers: Record<string, string> = {}) => {
-    const answer = await ask<{ results: Result[] }>('/v1/kv/batch', {
+    const response = await ask<{ results: Result[] }>('/v1/kv/batch', {
       method: 'POST',
       json: { ops },
       headers,
     });
-    expect(answer.status, JSON.stringify(answer.body)).toBe(200);
-    return answer.body.results;
+    expect(response.status, JSON.stringify(response.body)).toBe(200);
+    return response.body.results;
   };
 
-  it('do each op for itself, and answer in order', async () => {
+  it('run each op independently, and return the results in order', async () => {
     const results = await batch([
       { op: 'put', key: 'a', value: 'text ä', tags: ['t'], ttl: 60 },
       { op: 'put', key: 'b', valueBase64: '/wA=' },
@@ -437,11 +437,11 @@ describe('batches', () => {
     ]);
   });
 
-  it('of a hundred ops on all shards are answered whole, with a bookmark of each', async () => {
+  it('of a hundred ops on all shards return every result, with a bookmark for each shard', async () => {
     const ops = Array.from({ length: 100 }, (_, i) => ({ op: 'put', key: `k${i}`, value: String(i) }));
-    const answer = await ask<{ results: Result[] }>('/v1/kv/hundred', { method: 'POST', json: { ops } });
-    expect(answer.body.results.map(({ status }) => status)).toEqual(Array(100).fill(201));
-    expect((answer.headers.get('roundel-bookmark') ?? '').split('.').length - 1).toBe(4);
+    const response = await ask<{ results: Result[] }>('/v1/kv/hundred', { method: 'POST', json: { ops } });
+    expect(response.body.results.map(({ status }) => status)).toEqual(Array(100).fill(201));
+    expect((response.headers.get('roundel-bookmark') ?? '').split('.').length - 1).toBe(4);
     const gets = ops.map(({ key }) => ({ op: 'get', key }));
     const read = await ask<{ results: Result[] }>('/v1/kv/hundred?consistency=session', {
       method: 'POST',
@@ -473,7 +473,7 @@ describe('batches', () => {
   });
 
   it('tell small values, however large their neighbours are', { tags: 'slow' }, async () => {
-    // More than an answer holds, on each shard.
+    // More than fits in one reply, on each shard.
     const large = Array.from({ length: 32 }, (_, i) => `large-${i}`);
     const value = 'v'.repeat(1024 * 1024);
     for (const key of large) await ask(`/v1/kv/batch/${key}`, { method: 'PUT', body: value });

@@ -1,7 +1,7 @@
 // What a browser gets from the control plane: the dashboard's files, and a session cookie instead of the token.
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { ProblemDocument } from '../../core/api/common.ts';
-import { answerOf, expectProblem } from '../support/admin-calls.ts';
+import { expectProblem, parseResponse } from '../support/admin-calls.ts';
 import { type Product, startProduct } from '../support/product.ts';
 
 const READ_TOKEN = 'test-read-token';
@@ -22,9 +22,9 @@ const ask = (path: string, init: RequestInit = {}) => fetch(`${product.url}/_rou
 
 /** As a browser does: the cookie's name and value, without its attributes. */
 async function signIn(token: string): Promise<string> {
-  const answer = await ask('/session', { method: 'POST', headers: { authorization: `Bearer ${token}` } });
-  expect(answer.status).toBe(200);
-  return (answer.headers.get('set-cookie') ?? '').split(';')[0] ?? '';
+  const response = await ask('/session', { method: 'POST', headers: { authorization: `Bearer ${token}` } });
+  expect(response.status).toBe(200);
+  return (response.headers.get('set-cookie') ?? '').split(';')[0] ?? '';
 }
 
 describe('the dashboard', () => {
@@ -52,8 +52,8 @@ describe('the dashboard', () => {
 
   it('has no file but its own', async () => {
     for (const path of ['/page/', '/page/constructor', '/page/main.js/x']) {
-      const answer = await answerOf<ProblemDocument>(await ask(path));
-      expect([path, answer.status, expectProblem(answer)]).toEqual([path, 401, 'unauthorized']);
+      const response = await parseResponse<ProblemDocument>(await ask(path));
+      expect([path, response.status, expectProblem(response)]).toEqual([path, 401, 'unauthorized']);
     }
   });
 });
@@ -85,13 +85,13 @@ describe('a session', () => {
     const cookie = await signIn(product.adminToken);
     const change = async (origin: string | null) => {
       const headers = { cookie, ...(origin === null ? {} : { origin }) };
-      return answerOf<ProblemDocument>(
+      return parseResponse<ProblemDocument>(
         await ask('/v1/pools/web/backends/a/drain', { method: 'POST', headers }),
       );
     };
     for (const foreign of [null, 'null', 'https://evil.example', `${product.url}.evil.example`]) {
-      const answer = await change(foreign);
-      expect([foreign, answer.status, expectProblem(answer)]).toEqual([foreign, 403, 'forbidden']);
+      const response = await change(foreign);
+      expect([foreign, response.status, expectProblem(response)]).toEqual([foreign, 403, 'forbidden']);
     }
     expect((await change(product.url)).status).toBe(200);
   });
@@ -101,7 +101,7 @@ describe('a session', () => {
     expect((await ask('/v1/config', { headers })).status).toBe(200);
     const renewed = await ask('/session', { method: 'POST', headers });
     expect(await renewed.json()).toMatchObject({ roles: ['read'] });
-    const refused = await answerOf<ProblemDocument>(
+    const refused = await parseResponse<ProblemDocument>(
       await ask('/v1/purge', { method: 'POST', headers, body: '{"all":true}' }),
     );
     expect([refused.status, expectProblem(refused)]).toEqual([403, 'forbidden']);
@@ -112,10 +112,10 @@ describe('a session', () => {
     const [name = '', value = ''] = cookie.split('=');
     const longer = value.replace(/^\w/, 'z');
     for (const bad of [longer, value.slice(0, -1), `${value}a`, '', 'x.y.z']) {
-      const answer = await answerOf<ProblemDocument>(
+      const response = await parseResponse<ProblemDocument>(
         await ask('/v1/config', { headers: { cookie: `${name}=${bad}` } }),
       );
-      expect([bad, answer.status, expectProblem(answer)]).toEqual([bad, 401, 'unauthorized']);
+      expect([bad, response.status, expectProblem(response)]).toEqual([bad, 401, 'unauthorized']);
     }
     const ended = await ask('/session', { method: 'DELETE', headers: { cookie } });
     expect([ended.status, ended.headers.get('set-cookie')]).toEqual([

@@ -107,10 +107,10 @@ it('every write refuses a redacted document, and names the fields', async () => 
       ['/v1/config', saved.config],
       ['/v1/pools/web', saved.config.pools?.web],
     ] as const) {
-      const answer = await ask<ProblemDocument>(path, { method, json });
-      expect(answer.status).toBe(422);
-      expect(answer.body.detail).toContain('is redacted');
-      expect(badFields(answer)).toContain('pools.web.health.headers.X-Key');
+      const response = await ask<ProblemDocument>(path, { method, json });
+      expect(response.status).toBe(422);
+      expect(response.body.detail).toContain('is redacted');
+      expect(badFields(response)).toContain('pools.web.health.headers.X-Key');
       expect((await ask(`${path}?dryRun=1`, { method, json })).body).toMatchObject({ valid: false });
     }
   }

@@ -1,4 +1,4 @@
-// The admin API over HTTP on plain workerd: which tokens may call what, what each call answers, and that no invalid
+// The admin API over HTTP on plain workerd: which tokens may call what, what each call returns, and that no invalid
 // request changes anything.
 
 import { execFile } from 'node:child_process';
@@ -98,10 +98,10 @@ describe('access to the admin API', () => {
     ['two tokens', bearer('test-admin-token test-admin-token')],
   ])('is refused with 401 for %s, whatever the path', async (_title, headers) => {
     for (const path of ['/v1/config', '/v1/nothing', '/openapi.json', '/']) {
-      const answer = await ask<ProblemDocument>(path, { headers });
-      expect(answer.status).toBe(401);
-      expect(expectProblem(answer)).toBe('unauthorized');
-      expect(answer.headers.get('www-authenticate')).toMatch(/^Bearer/);
+      const response = await ask<ProblemDocument>(path, { headers });
+      expect(response.status).toBe(401);
+      expect(expectProblem(response)).toBe('unauthorized');
+      expect(response.headers.get('www-authenticate')).toMatch(/^Bearer/);
     }
   });
 
@@ -129,9 +129,9 @@ describe('access to the admin API', () => {
     ['admin', '/v1/kv/ns/absent', {}, 404],
     ['admin', '/v1/purge', PURGE, 200],
   ] as const)('with the %s token: %s %j gets %i', async (role, path, init, status) => {
-    const answer = await ask<ProblemDocument>(path, { ...init, headers: bearer(`test-${role}-token`) });
-    expect(answer.status, JSON.stringify(answer.body)).toBe(status);
-    if (status === 403) expect(expectProblem(answer)).toBe('forbidden');
+    const response = await ask<ProblemDocument>(path, { ...init, headers: bearer(`test-${role}-token`) });
+    expect(response.status, JSON.stringify(response.body)).toBe(status);
+    if (status === 403) expect(expectProblem(response)).toBe('forbidden');
   });
 
   it('needs no token to ask whether requests can be served', async () => {
@@ -168,8 +168,8 @@ describe('the paths of the admin API', () => {
     }
     const before = product.origins.length;
     expect(before).toBe(2);
-    const answer = await ask<ProblemDocument>('/nothing');
-    expect([answer.status, expectProblem(answer)]).toEqual([404, 'not-found']);
+    const response = await ask<ProblemDocument>('/nothing');
+    expect([response.status, expectProblem(response)]).toEqual([404, 'not-found']);
     const slash = await ask<ProblemDocument>('/v1/kv/ns/a/b', { method: 'PUT', body: 'x' });
     expect([slash.status, expectProblem(slash)]).toEqual([404, 'not-found']);
     expect(slash.body.detail).toContain('%2F');
@@ -183,14 +183,14 @@ describe('the paths of the admin API', () => {
     expect(await browser.text()).toContain('<title>Roundel</title>');
   });
 
-  it('answer with headers that keep the answer private', async () => {
-    const answers = [
+  it('set headers that keep the response private', async () => {
+    const responses = [
       await product.admin('/v1/config'),
       await product.admin('/v1/nothing'),
       await fetch(`${product.url}/_roundel/ready`),
       await fetch(`${product.url}/_roundel/v1/config`),
     ];
-    for (const { headers } of answers) {
+    for (const { headers } of responses) {
       expect(headers.get('cache-control')).toBe(headers.has('etag') ? 'no-store, no-transform' : 'no-store');
       expect(headers.get('x-content-type-options')).toBe('nosniff');
     }
@@ -198,20 +198,20 @@ describe('the paths of the admin API', () => {
 
   // The stand-in for Cloudflare's network is a Node server, which does not know the method BAN.
   it.each(['PURGE', 'OPTIONS', 'DELETE', 'POST', ...(defaultWorld === 'plain' ? ['BAN'] : [])])(
-    'answer %s on the configuration with 405',
+    'reject %s on the configuration with 405',
     async (method) => {
-      const answer = await ask<ProblemDocument>('/v1/config', { method });
-      expect(answer.status).toBe(405);
-      expect(expectProblem(answer)).toBe('method-not-allowed');
-      expect(answer.headers.get('allow')).toBe('GET, HEAD, PUT, PATCH');
+      const response = await ask<ProblemDocument>('/v1/config', { method });
+      expect(response.status).toBe(405);
+      expect(expectProblem(response)).toBe('method-not-allowed');
+      expect(response.headers.get('allow')).toBe('GET, HEAD, PUT, PATCH');
     },
   );
 
-  it('answer HEAD wherever they answer GET, without a body', async () => {
+  it('support HEAD wherever they support GET, without a body', async () => {
     for (const path of ['/v1/config', '/v1/pools', '/v1/health', '/v1/events', '/openapi.json']) {
-      const answer = await ask<string>(path, { method: 'HEAD' });
-      expect(answer.status, path).toBe(200);
-      expect(answer.body).toBe('');
+      const response = await ask<string>(path, { method: 'HEAD' });
+      expect(response.status, path).toBe(200);
+      expect(response.body).toBe('');
     }
     expect((await ask('/v1/purge', { method: 'HEAD' })).status).toBe(405);
     expect((await ask('/v1/pools/absent', { method: 'HEAD' })).status).toBe(404);
@@ -244,14 +244,14 @@ describe('the paths of the admin API', () => {
 
 describe('the configuration', () => {
   it('is returned as it was written, with an entity tag', async () => {
-    const answer = await ask<{ version: number; config: unknown; createdAt: number; createdBy: string }>(
+    const response = await ask<{ version: number; config: unknown; createdAt: number; createdBy: string }>(
       '/v1/config',
     );
-    expect(answer.body.config).toEqual(document);
-    expect(answer.headers.get('etag')).toBe(`"v${answer.body.version}"`);
-    expect(answer.body.createdAt).toBeGreaterThan(1_700_000_000_000);
+    expect(response.body.config).toEqual(document);
+    expect(response.headers.get('etag')).toBe(`"v${response.body.version}"`);
+    expect(response.body.createdAt).toBeGreaterThan(1_700_000_000_000);
     const again = await ask<string>('/v1/config', {
-      headers: { 'If-None-Match': `"v${answer.body.version}"` },
+      headers: { 'If-None-Match': `"v${response.body.version}"` },
     });
     expect([again.status, again.body]).toEqual([304, '']);
   });
@@ -300,12 +300,12 @@ describe('the configuration', () => {
     ['a malformed tag', (v: number) => `v${v}`, 400],
   ])('obeys If-Match with %s', async (_title, field, status) => {
     const before = await currentVersion();
-    const answer = await put(withWeight(before + 0.5), { 'If-Match': field(before) });
-    expect(answer.status).toBe(status);
+    const response = await put(withWeight(before + 0.5), { 'If-Match': field(before) });
+    expect(response.status).toBe(status);
     if (status === 412) {
-      expect(expectProblem(answer)).toBe('version-conflict');
-      expect(answer.body.version).toBe(before);
-      expect(answer.headers.get('etag')).toBe(`"v${before}"`);
+      expect(expectProblem(response)).toBe('version-conflict');
+      expect(response.body.version).toBe(before);
+      expect(response.headers.get('etag')).toBe(`"v${before}"`);
     }
     expect(await currentVersion()).toBe(status === 200 ? before + 1 : before);
     await put(document);
@@ -313,10 +313,10 @@ describe('the configuration', () => {
 
   it('accepts only one of many simultaneous changes to the same version', async () => {
     const before = await currentVersion();
-    const answers = await Promise.all(
+    const responses = await Promise.all(
       Array.from({ length: 12 }, (_, i) => put(withWeight(i + 3), { 'If-Match': `"v${before}"` })),
     );
-    const counts = answers.map(({ status }) => status).sort();
+    const counts = responses.map(({ status }) => status).sort();
     expect(counts).toEqual([200, ...Array.from({ length: 11 }, () => 412)]);
     expect(await currentVersion()).toBe(before + 1);
     await put(document);
@@ -427,10 +427,10 @@ describe('pools and backends', () => {
   it('can be created, read, changed and removed, and each change makes a version', async () => {
     const before = await currentVersion();
     const change = async (path: string, init: AdminInit) => {
-      const answer = await ask<ProblemDocument & { version: number }>(path, init);
-      expect(answer.status, JSON.stringify(answer.body)).toBe(200);
-      expect(answer.headers.get('etag')).toBe(`"v${answer.body.version}"`);
-      return answer.body.version - before;
+      const response = await ask<ProblemDocument & { version: number }>(path, init);
+      expect(response.status, JSON.stringify(response.body)).toBe(200);
+      expect(response.headers.get('etag')).toBe(`"v${response.body.version}"`);
+      return response.body.version - before;
     };
     expect(await change('/v1/pools/new', { method: 'PUT', json: A_POOL })).toBe(1);
     expect(await read('/v1/pools/new')).toEqual(A_POOL);
@@ -481,8 +481,8 @@ describe('pools and backends', () => {
   ])('get 404 if they do not exist: %s %s', async (method, path) => {
     const before = await currentVersion();
     const json = method === 'PUT' || method === 'PATCH' ? { url: 'http://x.example' } : undefined;
-    const answer = await ask<ProblemDocument>(path, { method, ...(json && { json }) });
-    expect([answer.status, expectProblem(answer)]).toEqual([404, 'not-found']);
+    const response = await ask<ProblemDocument>(path, { method, ...(json && { json }) });
+    expect([response.status, expectProblem(response)]).toEqual([404, 'not-found']);
     expect(await currentVersion()).toBe(before);
   });
 
@@ -637,8 +637,8 @@ describe('shards', () => {
   it('can be replaced by empty ones only if the operator accepts the loss of data, and only if they are beyond repair', async () => {
     const post = (path: string, json: unknown) => ask<ProblemDocument>(path, { method: 'POST', json });
     const code = async (path: string, json: unknown) => {
-      const answer = await post(path, json);
-      return [answer.status, expectProblem(answer)];
+      const response = await post(path, json);
+      return [response.status, expectProblem(response)];
     };
     expect(await code('/v1/shards/6/rebirth', { losesData: true })).toEqual([404, 'not-found']);
     expect(await code('/v1/shards/x/rebirth', { losesData: true })).toEqual([404, 'not-found']);
@@ -675,7 +675,7 @@ describe('a purge', () => {
   };
   const PATH = '/cache/600';
 
-  it('by URL removes the response before the purge is answered', async () => {
+  it('by URL removes the response before the purge returns', async () => {
     await fresh(PATH);
     const purged = await purge({ urls: [`${product.url.replace('http', 'HTTP')}${PATH}`] });
     expect(purged.status, JSON.stringify(purged.body)).toBe(200);
@@ -750,7 +750,7 @@ describe('a purge', () => {
     for (const path of tagged) await gives(path, 'fwd=stale');
   });
 
-  it('of cache groups follows if an origin asks for it in answer to a change (RFC 9875)', async () => {
+  it('of cache groups follows if an origin requests it in its response to an unsafe request (RFC 9875)', async () => {
     const grouped = '/respond?g=1&header=Cache-Control:max-age=600&header=Cache-Groups:%22list%22';
     await fresh(grouped);
     const change = '/respond?header=Cache-Group-Invalidation:%22list%22';

@@ -122,9 +122,9 @@ describe('the dashboard in a browser', needs('chromium'), () => {
   });
 
   it('shows what is asked for most, and purges it from there', async () => {
-    const answer = '200\nCache-Control: max-age=600\nRoundel-Cache-Tag: product-7,<b>sale</b>\n\nx';
+    const response = '200\nCache-Control: max-age=600\nRoundel-Cache-Tag: product-7,<b>sale</b>\n\nx';
     const path = `/cache/${'far/'.repeat(40)}down`;
-    for (const origin of product.origins) origin.script({ on: `GET ${path}`, answer });
+    for (const origin of product.origins) origin.script({ on: `GET ${path}`, answer: response });
     for (let i = 0; i < 3; i++) await (await fetch(product.url + path)).text();
     await page.getByRole('rowheader', { name: '<b>sale</b>' }).waitFor();
     await expectSound('cache');
@@ -347,7 +347,7 @@ describe('the dashboard in a browser', needs('chromium'), () => {
     expect(complaints).toEqual([]);
   });
 
-  it('says when the edge no longer answers, and keeps what it knew', async () => {
+  it('reports when the edge stops responding, and keeps the last data', async () => {
     await product.kill9();
     await see(/No response from the edge/);
     await page.getByRole('rowheader', { name: 'product-7' }).waitFor();

@@ -24,7 +24,7 @@ import { type Ask, askEdge, problemOf } from './ask-edge.ts';
 
 let product: Product;
 
-/** Enough time for an origin to answer, even on a busy machine. */
+/** Enough time for an origin to respond, even on a busy machine. */
 const AMPLE_MS = 2_000;
 
 /** `uploads`: how each ended for the origin. */
@@ -94,7 +94,7 @@ function configFor(origins: readonly RunningOrigin[]): ConfigDocument {
   const pools: Pools = {
     default: base,
     eager: { ...all, retry: { attemptsMax: 3, on: [...on] } },
-    // Time enough for whoever answers at all.
+    // Long enough for any backend that responds at all.
     impatient: {
       ...all,
       timeouts: { attemptMs: 2_000, idleMs: 2_000 },
@@ -345,8 +345,8 @@ describe('time', () => {
     );
     await Promise.all(quiet);
     const url = 'http://quiet.test/';
-    const answer = await product.admin('/v1/explain', { method: 'POST', json: { url } });
-    const { candidates } = (await answer.json()) as { candidates: { reason: string }[] };
+    const response = await product.admin('/v1/explain', { method: 'POST', json: { url } });
+    const { candidates } = (await response.json()) as { candidates: { reason: string }[] };
     expect(candidates.map(({ reason }) => reason)).toEqual(['healthy', 'healthy']);
   });
 
@@ -438,19 +438,19 @@ describe('a body that breaks off', () => {
 });
 
 describe('a hedge', () => {
-  it('is sent to the next backend when the first is late, and the first to answer wins', async () => {
+  it('is sent to the next backend when the first is late, and the first to respond wins', async () => {
     origin('a').hold();
-    const answerHedge = origin('b').hold();
-    const answer = ask('hedged');
+    const releaseHedge = origin('b').hold();
+    const response = ask('hedged');
     await waitUntil(() => entries('a').length === 1);
-    answerHedge();
-    expect((await answer).headers['roundel-backend']).toBe('hedged/b');
+    releaseHedge();
+    expect((await response).headers['roundel-backend']).toBe('hedged/b');
     expect(asked()).toEqual([1, 1, 0]);
     // Who lost is told so, and the connection is given up.
     await waitUntil(() => entries('a').every(({ outcome }) => outcome === 'client-left'));
   });
 
-  it('is not sent while answers are in time, nor where a request may not be repeated', async () => {
+  it('is not sent while responses arrive in time, nor for a request that may not be repeated', async () => {
     origin('a').script(slow(300, '/post'));
     for (let i = 0; i < 5; i++) expect((await ask('calm')).status).toBe(200);
     expect((await ask('hedged', { path: '/post', method: 'POST', body: 'x' })).status).toBe(200);
@@ -458,23 +458,23 @@ describe('a hedge', () => {
   });
 
   it('that fails does not end the wait for the first', async () => {
-    const answerFirst = origin('a').hold();
+    const releaseFirst = origin('a').hold();
     origin('b').script(failFast());
-    const answer = ask('hedged');
+    const response = ask('hedged');
     await waitUntil(() => entries('b')[0]?.outcome === 'answered');
-    answerFirst();
-    const { status, headers } = await answer;
+    releaseFirst();
+    const { status, headers } = await response;
     expect([status, headers['roundel-backend']]).toEqual([200, 'hedged/a']);
     expect(asked()).toEqual([1, 1, 0]);
   });
 
   it('counts as one of the attempts, and others follow when all fail', async () => {
-    const answerFirst = origin('a').hold();
+    const releaseFirst = origin('a').hold();
     for (const name of ['a', 'b'] as const) origin(name).script(failFast());
-    const answer = ask('hedged');
+    const response = ask('hedged');
     await waitUntil(() => entries('b').length === 1);
-    answerFirst();
-    expect((await answer).headers['roundel-backend']).toBe('hedged/c');
+    releaseFirst();
+    expect((await response).headers['roundel-backend']).toBe('hedged/c');
     expect(asked()).toEqual([1, 1, 1]);
   });
 
@@ -485,7 +485,7 @@ describe('a hedge', () => {
     expect(entries('b')[0]?.body).toBe(body);
   });
 
-  it('comes after what most answers take, once that is known', async () => {
+  it('is sent after the latency percentile, once that is known', async () => {
     for (const name of ['a', 'b'] as const) origin(name).script(slow(20, '/normal'));
     for (let i = 0; i < 40; i++) await ask('learning', { path: '/normal' });
     origin('a').hold({ on: '/late' });
@@ -494,9 +494,9 @@ describe('a hedge', () => {
   });
 
   it('is not sent once others have used up what all may cost together', async () => {
-    const answerFirst = origin('a').hold();
+    const releaseFirst = origin('a').hold();
     for (let i = 0; i < 2; i++) expect((await ask('thrifty')).headers['roundel-backend']).toBe('thrifty/b');
-    answerFirst();
+    releaseFirst();
     origin('a').script(slow(150));
     for (let i = 0; i < 4; i++) expect((await ask('thrifty')).headers['roundel-backend']).toBe('thrifty/a');
     expect(asked()).toEqual([6, 2, 0]);
@@ -531,7 +531,7 @@ describe('a full pool', () => {
   });
 
   it('refuses who finds the queue full, and who has waited too long', async () => {
-    const answerHolder = origin('a').hold();
+    const releaseHolder = origin('a').hold();
     const holder = ask('full');
     await waitUntil(() => entries('a').length === 1);
     const refusals = await Promise.all([problemOf(ask('full')), problemOf(ask('full'))]);
@@ -540,21 +540,21 @@ describe('a full pool', () => {
       { status: 503, code: 'overloaded', retryAfter: '1' },
     ]);
     expect(asked()[0]).toBe(1);
-    answerHolder();
+    releaseHolder();
     expect((await holder).status).toBe(200);
   });
 
   it('without a queue has no backend', async () => {
-    const answerFirst = origin('a').hold();
+    const releaseFirst = origin('a').hold();
     const first = ask('capped');
     await waitUntil(() => asked()[0] === 1);
     expect(await problemOf(ask('capped'))).toEqual({ status: 503, code: 'no-backend', retryAfter: '1' });
-    answerFirst();
+    releaseFirst();
     expect((await first).status).toBe(200);
   });
 
   it('is not kept full by clients that have left the queue', async () => {
-    const answerHolders = origin('a').hold({ on: '/slow' });
+    const releaseHolders = origin('a').hold({ on: '/slow' });
     const holders = [ask('queued', { path: '/slow' }), ask('queued', { path: '/slow' })];
     await waitUntil(() => asked()[0] === 2);
     for (let i = 0; i < 3; i++) {
@@ -563,7 +563,7 @@ describe('a full pool', () => {
       client.destroy();
     }
     const stays = ask('queued', { path: '/stays' });
-    answerHolders();
+    releaseHolders();
     expect((await stays).status).toBe(200);
     await Promise.all(holders);
   });
@@ -614,11 +614,11 @@ describe('under load', { tags: 'slow' }, () => {
   /** Waits until everybody is well, then lets the faults begin in the middle of the load. */
   async function weather(faults: readonly (readonly [backend: number, fault: ScriptInput])[]) {
     await waitUntil(async () => {
-      const answer = await product.admin('/v1/explain', {
+      const response = await product.admin('/v1/explain', {
         method: 'POST',
         json: { url: 'http://storm.test/' },
       });
-      const { candidates } = (await answer.json()) as { candidates: { reason: string }[] };
+      const { candidates } = (await response.json()) as { candidates: { reason: string }[] };
       return candidates.length === 5 && candidates.every(({ reason }) => reason === 'healthy');
     });
     const loop = startLoop({ url: product.url, perSecond: PER_SECOND, path: (n) => `/storm/${n}` });
@@ -650,8 +650,8 @@ describe('under load', { tags: 'slow' }, () => {
   ])('a backend that is %s is noticed by nobody, and costs no more than the budget', async (what, faults) => {
     const { requests, attempts } = await weather(faults);
     const failed = requests.filter(({ status }) => status !== 200);
-    // Who is asked for patience for longer than that may be waited for has the answer passed on: until it is ejected, and
-    // one of five goes there meanwhile, also of those that a busy machine keeps under way.
+    // A response whose Retry-After exceeds the maximum wait is passed to the client. Until the backend is ejected it
+    // gets one request in five, including those that a busy machine keeps in flight.
     const underWay = ((PER_SECOND / 5) * Math.max(...requests.map(({ tookMs }) => tookMs))) / 1_000;
     if (what !== 'asking to be left alone') expect(failed).toEqual([]);
     else expect(failed.length).toBeLessThan(requests.length / 10 + underWay);
@@ -666,8 +666,8 @@ describe('explain', () => {
   it('tells what may follow the first attempt', async () => {
     const plan = async (pool: string, json: object = {}) => {
       const url = `http://${pool}.test/`;
-      const answer = await product.admin('/v1/explain', { method: 'POST', json: { url, ...json } });
-      return ((await answer.json()) as { plan: unknown }).plan;
+      const response = await product.admin('/v1/explain', { method: 'POST', json: { url, ...json } });
+      return ((await response.json()) as { plan: unknown }).plan;
     };
     const planned = (await plan('eager')) as { backends: string[] };
     expect(planned).toEqual({
@@ -691,7 +691,7 @@ describe('explain', () => {
 });
 
 describe('what is stored', () => {
-  it('answers only once no backend does', async () => {
+  it('is served only after every backend has failed', async () => {
     const path = '/stale';
     for (const name of ['a', 'b'] as const) {
       origin(name).script({

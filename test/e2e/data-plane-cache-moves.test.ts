@@ -56,11 +56,11 @@ async function get(host: string, path: string, edge: number, bookmark = '') {
 async function purge(json: object, edge: number): Promise<string> {
   const purgeId = crypto.randomUUID();
   for (;;) {
-    const answer = await product.admin('/v1/purge', { method: 'POST', json: { ...json, purgeId }, edge });
-    const text = await answer.text();
-    if (answer.status === 504) continue;
-    expect(answer.status, text).toBe(200);
-    return answer.headers.get('roundel-bookmark') ?? '';
+    const response = await product.admin('/v1/purge', { method: 'POST', json: { ...json, purgeId }, edge });
+    const text = await response.text();
+    if (response.status === 504) continue;
+    expect(response.status, text).toBe(200);
+    return response.headers.get('roundel-bookmark') ?? '';
   }
 }
 
@@ -150,14 +150,14 @@ it('keeps sessions, cursors, purges and an idle watch going while the pairs move
     edge: number,
     init: { method?: string; body?: string; json?: object } = {},
   ) => {
-    const answer = await product.admin(`/v1/kv/${path}`, {
+    const response = await product.admin(`/v1/kv/${path}`, {
       ...init,
       edge,
       headers: { 'roundel-bookmark': bookmark },
     });
-    const text = await answer.text();
-    expect(answer.ok, text).toBe(true);
-    bookmark = answer.headers.get('roundel-bookmark') ?? '';
+    const text = await response.text();
+    expect(response.ok, text).toBe(true);
+    bookmark = response.headers.get('roundel-bookmark') ?? '';
     return text;
   };
   for (const key of ['a', 'b', 'c']) await call(`listed/${key}`, 0, { method: 'PUT', body: key });

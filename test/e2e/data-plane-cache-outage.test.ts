@@ -91,11 +91,11 @@ describe('without a shard, HEAD and range requests', () => {
   const HEAD = { method: 'HEAD' };
   const RANGE = { headers: { range: 'bytes=10-19' } };
 
-  it('share a HEAD, which answers no GET', async ({ expect }) => {
+  it('share a HEAD fetch, which is not used for a GET', async ({ expect }) => {
     const path = '/film/2999999';
     const startedAt = performance.now();
-    const answers = await Promise.all(Array.from({ length: 30 }, () => ask({ ...HEAD, path })));
-    const seen = answers.map(
+    const responses = await Promise.all(Array.from({ length: 30 }, () => ask({ ...HEAD, path })));
+    const seen = responses.map(
       ({ status, headers }) => `${status} ${headers['x-seen']} ${headers['content-length']}`,
     );
     expect(new Set(seen)).toEqual(new Set(['200 HEAD 2999999']));
@@ -112,10 +112,10 @@ describe('without a shard, HEAD and range requests', () => {
     const path = `/film/${bytes}`;
     const startedAt = performance.now();
     const firsts = Array.from({ length: 30 }, (_, i) => (i % ranges) * 30_000 + 1);
-    const answers = await Promise.all(
+    const responses = await Promise.all(
       firsts.map((first) => ask({ path, headers: { range: `bytes=${first}-${first + 99}` } })),
     );
-    expect(answers.map(({ status, headers, body }) => [status, headers['content-range'], body])).toEqual(
+    expect(responses.map(({ status, headers, body }) => [status, headers['content-range'], body])).toEqual(
       firsts.map((first) => [
         206,
         `bytes ${first}-${first + 99}/${bytes}`,
@@ -127,10 +127,10 @@ describe('without a shard, HEAD and range requests', () => {
 
   it.for([HEAD, RANGE])('share no personal response: %j', async (kind: Ask, { expect }) => {
     const cookies = ['user=a', 'user=b', 'user=c'];
-    const answers = await Promise.all(
+    const responses = await Promise.all(
       cookies.map((cookie) => ask({ ...kind, path: '/film/55', headers: { ...kind.headers, cookie } })),
     );
-    expect(answers.map(({ headers }) => `${headers['x-seen']}`.split(' ')[1])).toEqual(cookies);
+    expect(responses.map(({ headers }) => `${headers['x-seen']}`.split(' ')[1])).toEqual(cookies);
   });
 
   it.for([HEAD, RANGE])('reuse no earlier fetch on a linearizable route: %j', async (kind, { expect }) => {

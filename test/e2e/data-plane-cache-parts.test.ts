@@ -18,13 +18,15 @@ describe('a part of a stored response', () => {
     const { body: all } = await ask('keyed.test', { path });
     const headers = { range: `bytes=${first}-${last}`, 'if-range': '"r"' };
     const part = async () => {
-      const answer = await ask('keyed.test', { path, headers });
-      return answer.status === 206 && String(answer.headers['cache-status']).includes('hit') ? answer : null;
+      const response = await ask('keyed.test', { path, headers });
+      return response.status === 206 && String(response.headers['cache-status']).includes('hit')
+        ? response
+        : null;
     };
-    const answer = await waitUntil(part);
-    expect(answer?.headers['content-range']).toBe(`bytes ${first}-${last}/${bodyBytes}`);
-    expect(answer?.headers['content-length']).toBe(String((last ?? 0) - (first ?? 0) + 1));
-    expect(answer?.body.equals(all.subarray(first, (last ?? 0) + 1))).toBe(true);
+    const response = await waitUntil(part);
+    expect(response?.headers['content-range']).toBe(`bytes ${first}-${last}/${bodyBytes}`);
+    expect(response?.headers['content-length']).toBe(String((last ?? 0) - (first ?? 0) + 1));
+    expect(response?.body.equals(all.subarray(first, (last ?? 0) + 1))).toBe(true);
     expect(all.byteLength).toBe(bodyBytes);
   });
 
@@ -55,7 +57,7 @@ describe('a part of a stored response', () => {
 });
 
 describe('a part that an origin sent', () => {
-  /** The origin's answer to a request for these bytes of `whole`. */
+  /** The origin's response to a request for these bytes of `whole`. */
   const part = (path: string, whole: string, first: number, last: number | '') => ({
     on: path,
     when: [`Range: bytes=${first}-${last}`],
@@ -72,19 +74,19 @@ describe('a part that an origin sent', () => {
     );
   /** Fetches nothing while what was fetched is being stored. */
   const isHit = async (path: string, range?: string, edge = 0) => {
-    const answer = await get(path, range, edge, { 'cache-control': 'only-if-cached' });
-    return String(answer.headers['cache-status']).includes('; hit') ? answer : null;
+    const response = await get(path, range, edge, { 'cache-control': 'only-if-cached' });
+    return String(response.headers['cache-status']).includes('; hit') ? response : null;
   };
 
   /** The whole that is asked for beside the part is none to be stored. */
   const getAlone = async (path: string, range: string) => {
     origin().script({ on: path, times: 1, answer: '200\nCache-Control: private\n\nmine' });
-    const answer = await get(path, range);
+    const response = await get(path, range);
     await waitUntil(() => fetches(path) === 2);
-    return answer;
+    return response;
   };
 
-  it('answers for what it holds, at every edge, and for no more', async () => {
+  it('serves only the bytes that it contains, at every edge', async () => {
     const path = newPath('part');
     origin().script(part(path, '0123456789', 4, 9));
     const first = await getAlone(path, '4-9');
@@ -178,8 +180,8 @@ describe('a part that an origin sent', () => {
       ['once.test', ''],
     ] as const) {
       const path = newPath('part');
-      const { answer, ...beginning } = part(path, '0123456789', 0, 4);
-      origin().script({ ...beginning, answer: answer.replace('ETag: "p"\n', '') });
+      const { answer: response, ...beginning } = part(path, '0123456789', 0, 4);
+      origin().script({ ...beginning, answer: response.replace('ETag: "p"\n', '') });
       origin().script({ on: path, answer: '200\nCache-Control: max-age=600\n\n0123456789' });
       await ask(host, { path, headers: { range: 'bytes=0-4' } });
       await waitUntil(async () => {

@@ -11,7 +11,7 @@ const { ask, origin, fetches, newPath } = site;
 
 describe('a change', () => {
   it.each(['cached.test', 'split.test'])(
-    'at %s removes what is stored of its URL before it is answered',
+    'at %s invalidates its URL before its response is sent',
     async (host) => {
       const path = newPath('changed');
       origin().script({ on: `GET ${path}`, times: 1, answer: '200\nCache-Control: max-age=600\n\nold' });
@@ -19,7 +19,7 @@ describe('a change', () => {
       await ask(host, { path });
       expect((await ask(host, { path })).body.toString()).toBe('old');
       await ask(host, { path, method: 'POST', body: 'x' });
-      // A member that has not heard of it yet may answer the other edge within the bound.
+      // A lagging replica may still serve the other edge, within the staleness bound.
       await waitUntil(async () => (await ask(host, { path }, 1)).body.toString() === 'new');
     },
   );
@@ -38,17 +38,17 @@ describe('a change', () => {
     const path = newPath('changed');
     origin().script({ on: `GET ${path}`, times: 1, answer: '200\nCache-Control: max-age=600\n\nold' });
     origin().script({ on: `GET ${path}`, answer: '200\nCache-Control: max-age=600\n\nnew' });
-    const answerFirst = origin().hold({ times: 1 });
+    const releaseFirst = origin().hold({ times: 1 });
     const slow = ask('cached.test', { path });
     await waitUntil(() => fetches(`GET ${path}`) === 1);
     await ask('cached.test', { path, method: 'POST', body: 'x' });
-    answerFirst();
+    releaseFirst();
     expect((await slow).body.toString()).toBe('old');
     expect((await ask('cached.test', { path })).body.toString()).toBe('new');
     expect((await ask('cached.test', { path }, 1)).body.toString()).toBe('new');
   });
 
-  it('that is answered with what its URL shows now stores that', async () => {
+  it('whose response is the new representation of its URL stores that response', async () => {
     const path = newPath('posted');
     const shown = (text: string) => `200\nCache-Control: max-age=600\nContent-Location: ${path}\n\n${text}`;
     origin().script({ on: `GET ${path}`, answer: '200\nCache-Control: max-age=600\n\nold' });
@@ -69,11 +69,11 @@ describe('a change', () => {
     origin().script({ on: `GET ${path}`, answer: '200\nCache-Control: max-age=600\n\nlast' });
     origin().script({ on: `POST ${path}`, times: 1, answer: shown('first') });
     origin().script({ on: `POST ${path}`, answer: '204' });
-    const answerFirst = origin().hold({ times: 1 });
+    const releaseFirst = origin().hold({ times: 1 });
     const slow = ask('cached.test', { path, method: 'POST', body: 'x' });
     await waitUntil(() => fetches(`POST ${path}`) === 1);
     await ask('cached.test', { path, method: 'POST', body: 'y' });
-    answerFirst();
+    releaseFirst();
     const first = await slow;
     expect(first.headers['cache-status']).toBe('Roundel; fwd=method; fwd-status=200');
     expect((await ask('cached.test', { path })).body.toString()).toBe('last');
@@ -153,18 +153,18 @@ describe('a purge that was made elsewhere', () => {
     const path = newPath('session');
     await storeThrice('session.test', path);
     const bookmark = await purgeAt(1, 'session.test', path);
-    const answer = await ask('session.test', { path, headers: { 'roundel-bookmark': bookmark } });
-    expect(answer.body.toString()).toBe('new');
-    expect(String(answer.headers['roundel-bookmark'])).toMatch(/^b1\.\S+$/);
+    const response = await ask('session.test', { path, headers: { 'roundel-bookmark': bookmark } });
+    expect(response.body.toString()).toBe('new');
+    expect(String(response.headers['roundel-bookmark'])).toMatch(/^b1\.\S+$/);
     const sent = origin().ledger.wire({ on: path, fields: ['roundel-bookmark'] });
     expect(sent.at(-1)).toBe(`GET ${path}`);
   });
 
-  it('is seen by all others once a strict purge is answered, within what the bound is and was', async () => {
+  it('is seen by all others once a strict purge returns, which waits for the current and the previous staleness bound', async () => {
     const path = newPath('bounded');
     await storeThrice('cached.test', path);
-    const answer = await site.product.admin('/v1/config');
-    const { routes = [] } = ((await answer.json()) as { config: ConfigDocument }).config;
+    const response = await site.product.admin('/v1/config');
+    const { routes = [] } = ((await response.json()) as { config: ConfigDocument }).config;
     const marker = { id: 'marker', match: { hosts: ['marker.test'] }, pool: 'web' };
     const change = { staleness: { boundMs: 1_000 }, routes: [marker, ...routes] };
     expect((await site.product.admin('/v1/config', { method: 'PATCH', json: change })).status).toBe(200);
@@ -197,9 +197,9 @@ describe('a purge that is only tried', () => {
   it('counts what it would cover, by whatever selects it, and changes nothing', async () => {
     const path = newPath('tried');
     const tag = path.replaceAll('/', '-');
-    const answer = `200\nCache-Control: max-age=600\nRoundel-Cache-Tag: ${tag}\n\nx`;
+    const script = `200\nCache-Control: max-age=600\nRoundel-Cache-Tag: ${tag}\n\nx`;
     for (const name of ['a', 'b', 'c']) {
-      origin().script({ on: `${path}/${name}`, answer });
+      origin().script({ on: `${path}/${name}`, answer: script });
       await ask('cached.test', { path: `${path}/${name}` });
     }
     const purge = async (json: object, query = '?dryRun=1') => {
@@ -208,7 +208,7 @@ describe('a purge that is only tried', () => {
     };
     const url = `http://cached.test${path}`;
     const selections = [{ urls: [`${url}/a`, `${url}/b`] }, { tags: [tag] }, { prefixes: [`${url}/`] }];
-    // Responses are stored behind the answers.
+    // Responses are stored after they are sent.
     await waitUntil(async () => (await purge({ tags: [tag] })).matched === 3);
     for (const [i, selection] of selections.entries()) {
       expect(await purge(selection)).toEqual({ status: 200, matched: [2, 3, 3][i] });
@@ -254,7 +254,7 @@ describe('a hard purge', () => {
       }
     };
     await fill(0);
-    const answerRefresh = origin().hold({ times: 1 });
+    const releaseRefresh = origin().hold({ times: 1 });
     await fill(1);
     await waitUntil(
       () => fetches(inWindow) === 2 || ask('cached.test', { path: inWindow }).then(() => false),
@@ -271,7 +271,7 @@ describe('a hard purge', () => {
       }
     };
     await lookEverywhere();
-    answerRefresh();
+    releaseRefresh();
     await waitUntil(() => refresh() === 'answered');
     await lookEverywhere();
   });

@@ -94,9 +94,9 @@ describe('a write on a route without caching', () => {
     const page = site.page('plain');
     page.serve(response(200, 'old', FRESH, 'Cache-Groups: "posts"'));
     await page.store();
-    const save = async (answer: string) => {
+    const save = async (script: string) => {
       page.serve(response(200, 'new', FRESH));
-      site.origin().script({ on: 'POST /admin/save', answer });
+      site.origin().script({ on: 'POST /admin/save', answer: script });
       await askEdge(site.product.url, 'plain.test', { method: 'POST', path: '/admin/save' });
       return (await page.get()).body;
     };

@@ -38,8 +38,8 @@ describe('a route with a cache', () => {
     'forwards this path byte for byte, and stores the response under exactly this path: %s',
     async (tail) => {
       const path = newPath('outside') + tail;
-      const answer = '200\nCache-Control: max-age=600\n\nx';
-      origin().script({ on: '*', answer });
+      const script = '200\nCache-Control: max-age=600\n\nx';
+      origin().script({ on: '*', answer: script });
       for (let i = 0; i < 2; i++) expect(await raw(path, '')).toMatch(/^HTTP\/1\.1 200/);
       expect(await raw(path, '')).toContain('Roundel; hit');
       expect(
@@ -94,8 +94,8 @@ describe('a route with a cache', () => {
       ['X-Empty', ''],
       ['Warning', '199 - "x"'],
     ] as const;
-    const answer = ['200', ...fields.map(([name, value]) => `${name}: ${value}`), '', 'x'];
-    origin().script({ on: path, answer: answer.map((line) => line.replace('06 Nov 1994', '06 Nov 2094')) });
+    const script = ['200', ...fields.map(([name, value]) => `${name}: ${value}`), '', 'x'];
+    origin().script({ on: path, answer: script.map((line) => line.replace('06 Nov 1994', '06 Nov 2094')) });
     for (const from of ['fwd=uri-miss', 'hit']) {
       const response = await raw(path, '');
       expect(response).toContain(`Roundel; ${from}`);
@@ -131,7 +131,7 @@ describe('a route with a cache', () => {
     },
   );
 
-  it('answers 502 if the origin hangs up, after a single attempt if the pool allows only one', async () => {
+  it('returns 502 if the origin hangs up, after a single attempt if the pool allows only one', async () => {
     const path = newPath('outside');
     origin().script({ on: path, fault: 'reset' });
     const { status, code } = await problemOf(ask('once.test', { path }));

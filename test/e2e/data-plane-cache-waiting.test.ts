@@ -52,8 +52,8 @@ describe('requests for cached URLs', () => {
       bodyBytes,
     }));
     for (const { path, bodyBytes } of pages) {
-      const answer = `200\nCache-Control: max-age=600\nX-Own: ${path}`;
-      origin().script({ on: path, answer, bodyBytes });
+      const script = `200\nCache-Control: max-age=600\nX-Own: ${path}`;
+      origin().script({ on: path, answer: script, bodyBytes });
       await ask('linearizable.test', { path });
     }
     // More than may wait in the shards' memory, so that the bodies are read from SQL, and freed after each use.
@@ -108,11 +108,11 @@ describe('requests for cached URLs', () => {
 });
 
 describe('requests that wait for the fetch of another one', () => {
-  const hits = (answers: readonly { headers: Record<string, unknown> }[]): number =>
-    answers.filter(({ headers }) => String(headers['cache-status']).endsWith('; collapsed')).length;
-  /** If the machine is too busy for the shard to answer in time, a request goes directly to the origin. */
-  const direct = (answers: readonly { headers: Record<string, unknown> }[]): number =>
-    answers.filter(({ headers }) => String(headers['cache-status']).includes('shard-unavailable')).length;
+  const hits = (responses: readonly { headers: Record<string, unknown> }[]): number =>
+    responses.filter(({ headers }) => String(headers['cache-status']).endsWith('; collapsed')).length;
+  /** If the machine is too busy for the shard to reply in time, a request goes directly to the origin. */
+  const direct = (responses: readonly { headers: Record<string, unknown> }[]): number =>
+    responses.filter(({ headers }) => String(headers['cache-status']).includes('shard-unavailable')).length;
   const many = (count: number, path: string, headers = {}, host = 'cached.test') =>
     Promise.all(Array.from({ length: count }, (_, i) => ask(host, { path, headers }, i % 2)));
 
@@ -124,15 +124,15 @@ describe('requests that wait for the fetch of another one', () => {
     const path = newPath('herd');
     const latency = { type: 'fixed', ms: 300 } as const;
     origin().script({ on: path, latency, answer: '200\nCache-Control: max-age=600\n\nhello' });
-    const answers = await many(2_000, path);
-    expect([...new Set(answers.map(({ status, body }) => `${status} ${body}`))]).toEqual(['200 hello']);
-    expect(fetches()).toBe(1 + direct(answers));
-    expect(hits(answers)).toBeGreaterThan(100);
+    const responses = await many(2_000, path);
+    expect([...new Set(responses.map(({ status, body }) => `${status} ${body}`))]).toEqual(['200 hello']);
+    expect(fetches()).toBe(1 + direct(responses));
+    expect(hits(responses)).toBeGreaterThan(100);
   });
 
   describe('in one isolate', () => {
     const inChunks = { chunkBytes: 60_000, bodyBytes: 300_000 };
-    const answer = '200\nCache-Control: max-age=600';
+    const script = '200\nCache-Control: max-age=600';
     const begin = async (path: string, host = 'cached.test') => {
       const client = await openRaw(site.product.url);
       client.send(`GET ${path} HTTP/1.1\r\nHost: ${host}\r\nConnection: close\r\n\r\n`);
@@ -146,7 +146,7 @@ describe('requests that wait for the fetch of another one', () => {
       return { whole };
     };
     /** Before the origin sends the rest, one request fetches, five join it, and another joins and leaves. */
-    const sixAnswers = async (path: string) => {
+    const sixResponses = async (path: string) => {
       const sendRest = origin().hold({ part: 'rest-of-body' });
       const holder = await readAlong(path);
       const others = await Promise.all(Array.from({ length: 5 }, () => readAlong(path)));
@@ -161,10 +161,10 @@ describe('requests that wait for the fetch of another one', () => {
       'receive the response as it arrives, and completely (%s)',
       async (framing) => {
         const path = newPath('along');
-        origin().script({ on: path, answer, framing, ...inChunks });
-        const answers = await Promise.all(await sixAnswers(path));
-        for (const { body } of answers) expect(body.equals(patternBytes(0, inChunks.bodyBytes))).toBe(true);
-        for (const { headers } of answers.slice(1)) {
+        origin().script({ on: path, answer: script, framing, ...inChunks });
+        const responses = await Promise.all(await sixResponses(path));
+        for (const { body } of responses) expect(body.equals(patternBytes(0, inChunks.bodyBytes))).toBe(true);
+        for (const { headers } of responses.slice(1)) {
           expect(headers['cache-status']).toMatch(/^Roundel; hit; ttl=\d+; collapsed$/);
         }
         expect(fetches(path)).toBe(1);
@@ -175,8 +175,8 @@ describe('requests that wait for the fetch of another one', () => {
       'fail if the response breaks off (%s)',
       async (fault) => {
         const path = newPath('along');
-        origin().script({ on: path, answer, fault, faultAfterBytes: 200_000, ...inChunks });
-        const all = await Promise.allSettled(await sixAnswers(path));
+        origin().script({ on: path, answer: script, fault, faultAfterBytes: 200_000, ...inChunks });
+        const all = await Promise.allSettled(await sixResponses(path));
         expect(all.map(({ status }) => status)).toEqual(Array(6).fill('rejected'));
         expect(fetches(path)).toBe(1);
       },
@@ -184,21 +184,21 @@ describe('requests that wait for the fetch of another one', () => {
 
     it('do not take a pause of the process for the end of the fetch', async () => {
       const path = newPath('along');
-      origin().script({ on: path, answer, ...inChunks });
+      origin().script({ on: path, answer: script, ...inChunks });
       const sendRest = origin().hold({ part: 'rest-of-body' });
       const readers = [await readAlong(path), await readAlong(path), await readAlong(path)];
       process.kill(site.product.pid, 'SIGSTOP');
       await outlast(FETCH_LOST_MS).finally(() => process.kill(site.product.pid, 'SIGCONT'));
       await ask('plain.test');
       sendRest();
-      const answers = await Promise.all(readers.map(({ whole }) => whole));
-      expect(answers.map(({ body }) => body.length)).toEqual(Array(3).fill(inChunks.bodyBytes));
+      const responses = await Promise.all(readers.map(({ whole }) => whole));
+      expect(responses.map(({ body }) => body.length)).toEqual(Array(3).fill(inChunks.bodyBytes));
     });
 
     it('are not held up if the client that fetches does not read', async () => {
       const path = newPath('along');
       const bodyBytes = 3_900_000;
-      origin().script({ on: path, answer, bodyBytes, chunkBytes: 300_000, chunkIntervalMs: 20 });
+      origin().script({ on: path, answer: script, bodyBytes, chunkBytes: 300_000, chunkIntervalMs: 20 });
       const { hostname, port } = new URL(site.product.url);
       const holder = connect(Number(port), hostname);
       holder.write(`GET ${path} HTTP/1.1\r\nHost: keyed.test\r\n\r\n`);
@@ -211,8 +211,8 @@ describe('requests that wait for the fetch of another one', () => {
 
     it('do not join a fetch that a purge has overtaken, although that fetch goes on', async () => {
       const path = newPath('along');
-      origin().script({ on: path, times: 1, answer, ...inChunks });
-      origin().script({ on: path, answer: `${answer}\n\nnew` });
+      origin().script({ on: path, times: 1, answer: script, ...inChunks });
+      origin().script({ on: path, answer: `${script}\n\nnew` });
       const sendRest = origin().hold({ times: 1, part: 'rest-of-body' });
       const earlier = [await readAlong(path), await readAlong(path)];
       const json = { urls: [`http://cached.test${path}`] };
@@ -232,7 +232,7 @@ describe('requests that wait for the fetch of another one', () => {
         const framing = random.next() < 0.5 ? 'chunked' : 'length';
         const latency = { type: 'fixed', ms: below(60) } as const;
         const chunks = { bodyBytes, chunkBytes: 20_000, chunkIntervalMs: 15 };
-        origin().script({ on: path, answer, framing, latency, ...chunks });
+        origin().script({ on: path, answer: script, framing, latency, ...chunks });
         const leavesAfter = below(bodyBytes);
         const holder = await begin(path);
         await waitUntil(() => fetches(path) === 1);
@@ -244,7 +244,7 @@ describe('requests that wait for the fetch of another one', () => {
         }
       });
       await Promise.all(runs);
-      // If the machine is too busy for the shard to answer in time, a request goes directly to the origin.
+      // If the machine is too busy for the shard to reply in time, a request goes directly to the origin.
       expect(fetches('/leavers/*')).toBeLessThan(24 * 2);
     });
   });
@@ -264,20 +264,20 @@ describe('requests that wait for the fetch of another one', () => {
       leaver.send(`GET ${path} HTTP/1.1\r\nHost: cached.test\r\n\r\n`);
       await waitUntil(() => fetches(path) === 1);
       leaver.reset();
-      const answers = await many(12, path);
-      expect(answers.map(({ body }) => body.length)).toEqual(Array(12).fill(300_000));
-      expect(fetches(path)).toBe(1 + 12 - hits(answers));
-      return hits(answers);
+      const responses = await many(12, path);
+      expect(responses.map(({ body }) => body.length)).toEqual(Array(12).fill(300_000));
+      expect(fetches(path)).toBe(1 + 12 - hits(responses));
+      return hits(responses);
     };
-    // On a busy machine, the shard may answer too late, or hear too late that the fetch goes on.
+    // On a busy machine, the shard may reply too late, or learn too late that the fetch is still running.
     await waitUntil(async () => (await hitsOfRun()) === 12);
   });
 
   it('share a validation', async () => {
     const path = newPath('confirm');
-    const answer = '200\nCache-Control: max-age=600\nETag: "v1"\n\nhello';
-    origin().script({ on: path, times: 1, answer: answer.replace('600', '1') });
-    origin().script({ on: path, answer, latency: { type: 'fixed', ms: 300 } });
+    const script = '200\nCache-Control: max-age=600\nETag: "v1"\n\nhello';
+    origin().script({ on: path, times: 1, answer: script.replace('600', '1') });
+    origin().script({ on: path, answer: script, latency: { type: 'fixed', ms: 300 } });
     await ask('cached.test', { path });
     await waitUntil(
       async () => Number((await ask('cached.test', { path })).headers.age) >= 1 || fetches() > 1,

@@ -1,4 +1,5 @@
-// What is stored, for how long it answers, and what explanations and counters say of it, by the ledgers of the origins.
+// What is cached, how long it is served, and how explanations and counters report it, checked against the origins'
+// ledgers.
 import { describe, expect, it } from 'vitest';
 import { cachedSite } from '../support/cached-site.ts';
 import { waitUntil } from '../support/wait-until.ts';
@@ -8,7 +9,7 @@ const site = cachedSite();
 const { ask, atOnce, origin, fetches, newPath } = site;
 
 describe('a response that says how long it is fresh', () => {
-  it('is fetched once and then answered from the shard, with its age', async () => {
+  it('is fetched once and then served from the shard, with its age', async () => {
     const path = newPath('fresh');
     origin().script({ on: path, answer: '200\nCache-Control: max-age=600\nX-Own: 1\n\nhello' });
     const first = await ask('cached.test', { path });
@@ -33,7 +34,7 @@ describe('a response that says how long it is fresh', () => {
     expect(fetches()).toBe(1);
   });
 
-  it('answers HEAD, and conditions of clients', async () => {
+  it('is served for HEAD and conditional requests', async () => {
     const path = newPath('fresh');
     origin().script({
       on: path,
@@ -52,11 +53,11 @@ describe('a response that says how long it is fresh', () => {
 
   it('is renewed by a HEAD that agrees, and made stale by one that does not', async () => {
     const path = newPath('head');
-    const answer = (tag: string, more = '') =>
+    const script = (tag: string, more = '') =>
       `200\nCache-Control: max-age=600${more}\nETag: "${tag}"\n\nhello`;
     origin().script(
-      { on: `GET ${path}`, times: 1, answer: answer('v1').replace('600', '0') },
-      { on: `HEAD ${path}`, conditional: false, answer: answer('v1', '\nX-Own: renewed') },
+      { on: `GET ${path}`, times: 1, answer: script('v1').replace('600', '0') },
+      { on: `HEAD ${path}`, conditional: false, answer: script('v1', '\nX-Own: renewed') },
     );
     const no = { 'cache-control': 'no-cache' };
     await ask('cached.test', { path });
@@ -77,8 +78,8 @@ describe('a response that says how long it is fresh', () => {
     expect(fetches(`GET ${path}`)).toBe(1);
     origin().reset();
     origin().script(
-      { on: `HEAD ${path}`, conditional: false, answer: answer('v2') },
-      { on: `GET ${path}`, answer: answer('v2') },
+      { on: `HEAD ${path}`, conditional: false, answer: script('v2') },
+      { on: `GET ${path}`, answer: script('v2') },
     );
     await waitUntil(async () => {
       await head();
@@ -95,10 +96,10 @@ describe('a response that says how long it is fresh', () => {
       latency: { type: 'fixed', ms: 50 },
       answer: '200\nCache-Control: max-age=600\n\nhello',
     });
-    const answers = await Promise.all(
+    const responses = await Promise.all(
       Array.from({ length: 40 }, (_, i) => ask('cached.test', { path }, i % 2)),
     );
-    expect(answers.every(({ status, body }) => status === 200 && body.toString() === 'hello')).toBe(true);
+    expect(responses.every(({ status, body }) => status === 200 && body.toString() === 'hello')).toBe(true);
     expect(fetches()).toBe(1);
   });
 
@@ -159,7 +160,7 @@ describe('a response that says how long it is fresh', () => {
     expect(fetches()).toBe(2);
   });
 
-  it('is chosen by the origin among all variants, by its tag, where none answers by itself', async () => {
+  it('is selected by the origin among all variants, by ETag, if no variant matches the request', async () => {
     const path = newPath('vary');
     const variant = (name: string) => ({
       on: path,
@@ -211,10 +212,10 @@ describe('where a URL must be asked for twice', () => {
   it('many who ask at the same time make two fetches', async () => {
     const path = newPath('second');
     origin().script({ on: path, latency: { type: 'fixed', ms: 50 }, answer: fresh });
-    const answers = await Promise.all(
+    const responses = await Promise.all(
       Array.from({ length: 40 }, (_, i) => ask('second.test', { path }, i % 2)),
     );
-    expect(answers.every(({ status, body }) => status === 200 && body.toString() === 'hello')).toBe(true);
+    expect(responses.every(({ status, body }) => status === 200 && body.toString() === 'hello')).toBe(true);
     expect(fetches()).toBe(2);
   });
 });
@@ -226,9 +227,9 @@ describe('a response that may not be stored', () => {
     ['no-store', '200\nCache-Control: No-Store, max-age=600\n\nx'],
     ['Vary: *', '200\nCache-Control: max-age=600\nVary: *\n\nx'],
     ['206', '206\nCache-Control: max-age=600\nContent-Range: bytes 0-0/9\n\nx'],
-  ])('(%s) is fetched each time, and says why', async (_name, answer) => {
+  ])('(%s) is fetched each time, and says why', async (_name, script) => {
     const path = newPath('unstored');
-    origin().script({ on: path, answer });
+    origin().script({ on: path, answer: script });
     for (let i = 0; i < 2; i++) {
       const { headers } = await ask('cached.test', { path });
       expect(headers['cache-status']).toMatch(/^Roundel; fwd=\S+; .*detail=/);
@@ -237,7 +238,7 @@ describe('a response that may not be stored', () => {
     expect(fetches()).toBe(2);
   });
 
-  it('because it answered a request with credentials is not given to others', async () => {
+  it('because its request had credentials is not served to others', async () => {
     const path = newPath('secret');
     origin().script({ on: path, answer: '200\nCache-Control: max-age=600\n\nmine' });
     await ask('cached.test', { path, headers: { authorization: 'Basic x' } });
@@ -269,14 +270,14 @@ describe('a response that may not be stored', () => {
         (['length', 'chunked'] as const).map((framing) => ({ cut, fault, framing })),
       ),
     );
-    const answer = '200\nCache-Control: max-age=600';
+    const script = '200\nCache-Control: max-age=600';
     await Promise.all(
       kinds.map(async ({ cut, fault, framing }) => {
         const path = newPath('cut');
         const broken = { fault, framing, faultAfterBytes: cut, bodyBytes: cut + 1 };
         // A short one that breaks off is asked for again by itself.
-        origin().script({ on: path, times: 2, answer, ...broken });
-        origin().script({ on: path, answer: `${answer}\n\nwhole` });
+        origin().script({ on: path, times: 2, answer: script, ...broken });
+        origin().script({ on: path, answer: `${script}\n\nwhole` });
         for (let i = 0; i < 3; i++) {
           const got = await ask('keyed.test', { path }).catch(() => null);
           if (got?.status === 200) expect([path, got.body.toString()]).toEqual([path, 'whole']);
@@ -309,10 +310,10 @@ describe('a stored response that must be confirmed', () => {
 
   it('of many bytes is whole when it is confirmed, and afterwards', async () => {
     const path = newPath('stale');
-    const answer = '200\nCache-Control: max-age=600\nETag: "v1"';
+    const script = '200\nCache-Control: max-age=600\nETag: "v1"';
     origin().script(
-      { on: path, times: 1, answer: answer.replace('600', '30\nAge: 40'), bodyBytes: 600_000 },
-      { on: path, answer, bodyBytes: 600_000 },
+      { on: path, times: 1, answer: script.replace('600', '30\nAge: 40'), bodyBytes: 600_000 },
+      { on: path, answer: script, bodyBytes: 600_000 },
     );
     const first = await ask('cached.test', { path });
     const confirmed = await ask('cached.test', { path });
@@ -350,7 +351,7 @@ describe('a stored response that must be confirmed', () => {
     });
   });
 
-  it('gives way to an error that the origin answers', async () => {
+  it('is not served when the origin returns an error', async () => {
     const path = newPath('stale');
     origin().script({ on: path, times: 1, answer: '200\nCache-Control: no-cache\nETag: "v1"\n\nold' });
     origin().script({ on: path, answer: '500\n\nbroken' });
@@ -370,16 +371,16 @@ describe('a stale response inside its window', () => {
     origin().script({ on: path, times: 1, answer: stale('old') });
     await ask('cached.test', { path });
     origin().script({ on: path, answer: fresh('new') });
-    const answerRefresh = origin().hold();
-    const answers = await Promise.all(
+    const releaseRefresh = origin().hold();
+    const responses = await Promise.all(
       Array.from({ length: 20 }, (_, i) => ask('cached.test', { path }, i % 2)),
     );
-    for (const { headers, body } of answers) {
+    for (const { headers, body } of responses) {
       // Those that come together may share one lookup.
       expect(headers['cache-status']).toMatch(/^Roundel; hit; ttl=-\d+(; collapsed)?$/);
       expect(body.toString()).toBe('old');
     }
-    answerRefresh();
+    releaseRefresh();
     const renewed = async () => (await ask('cached.test', { path })).body.toString() === 'new';
     await waitUntil(renewed);
     expect(fetches(path)).toBe(2);

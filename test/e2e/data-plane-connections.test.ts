@@ -40,7 +40,7 @@ const serveBy = (url: string, passHost = true) =>
 /** A new backend of the running edge, which never closes a connection by itself. */
 async function addOrigin({ onTestFinished }: TestContext, { isTls = false, passHost = true } = {}) {
   const sockets: Socket[] = [];
-  const origin = { sockets, received: [] as Received[], answer: echo };
+  const origin = { sockets, received: [] as Received[], respond: echo };
   const serve = (socket: Socket): void => {
     sockets.push(socket);
     let [text, before] = ['', 0];
@@ -51,7 +51,7 @@ async function addOrigin({ onTestFinished }: TestContext, { isTls = false, passH
       const request = { head: text, path: text.split(' ')[1] ?? '', socket, before: before++ };
       text = '';
       origin.received.push(request);
-      origin.answer(request);
+      origin.respond(request);
     });
   };
   const [cert, key] = ['localhost', 'localhost-key'].map((name) => readFileSync(tlsFile(name)));
@@ -93,7 +93,7 @@ describe(
       async (scheme, test) => {
         const origin = await addOrigin(test, { isTls: scheme === 'https' });
         const bodyOf = (path: string) => path.repeat(1 + ((Number(path.slice(1)) * 7919) % 50_000));
-        origin.answer = ({ socket, path }) => {
+        origin.respond = ({ socket, path }) => {
           const body = bodyOf(path);
           const chunked = `Transfer-Encoding: chunked\r\n\r\n${body.length.toString(16)}\r\n${body}\r\n0\r\n\r\n`;
           socket.write(path.endsWith('1') ? `HTTP/1.1 200 OK\r\n${chunked}` : ok(body));
@@ -168,7 +168,7 @@ describe(
       ['has sent other bytes', (socket) => socket.write('more of the last body\r\n')],
     ])('are replaced unnoticed if the backend %s as the request arrives', async ([, fail], test) => {
       const origin = await addOrigin(test);
-      origin.answer = (request) => (request.before > 0 ? fail(request.socket) : echo(request));
+      origin.respond = (request) => (request.before > 0 ? fail(request.socket) : echo(request));
       await waitUntil(async () => {
         const { status, body } = await ask({ path: '/page' });
         return status !== 200 || String(body) !== '/page' || origin.received.some(({ before }) => before > 0);
@@ -189,9 +189,9 @@ describe(
     it('of fetch drop a second response that comes with the first', async (test) => {
       const origin = await addOrigin(test, { passHost: false });
       await untilReused(origin.received, '/usual');
-      origin.answer = ({ socket }) => void socket.write(ok('/long') + ok('for nobody'));
+      origin.respond = ({ socket }) => void socket.write(ok('/long') + ok('for nobody'));
       expect(await get('/long')).toBe('/long');
-      origin.answer = echo;
+      origin.respond = echo;
       expect([await get('/1'), await get('/2')]).toEqual(['/1', '/2']);
     });
 
@@ -201,14 +201,14 @@ describe(
     ])('are closed when the client leaves %s', async ([, sent = ''], test) => {
       const origin = await addOrigin(test);
       await untilReused(origin.received, '/usual');
-      origin.answer = ({ socket }) => void socket.write(sent);
+      origin.respond = ({ socket }) => void socket.write(sent);
       const client = await openRaw(product.url);
       client.send('GET /left HTTP/1.1\r\nHost: shop.test\r\n\r\n');
       const { socket } = await waitUntil(() => origin.received.find(({ path }) => path === '/left'));
       if (sent !== '') await client.until('begun');
       client.reset();
       await waitUntil(() => socket.closed);
-      origin.answer = echo;
+      origin.respond = echo;
       expect(await get('/next')).toBe('/next');
       expect(origin.received.filter(({ path }) => path === '/left')).toHaveLength(1);
     });
@@ -219,12 +219,12 @@ describe(
         const origin = await addOrigin(test);
         await untilReused(origin.received, '/usual');
         const surplus = ok('for nobody');
-        origin.answer = ({ socket }) => void socket.write(ok('/long') + (when === 'with it' ? surplus : ''));
+        origin.respond = ({ socket }) => void socket.write(ok('/long') + (when === 'with it' ? surplus : ''));
         expect(await get('/long')).toBe('/long');
         const { socket } = origin.received.at(-1) as Received;
         if (when === 'later') socket.write(surplus);
         await waitUntil(() => socket.closed);
-        origin.answer = echo;
+        origin.respond = echo;
         expect([await get('/1'), await get('/2')]).toEqual(['/1', '/2']);
         expect(origin.received.slice(-2).map(({ before }) => before)).toEqual([0, 0]);
       }
@@ -232,10 +232,10 @@ describe(
 
     it('are not reused after other bytes came instead of a response', async (test) => {
       const origin = await addOrigin(test);
-      origin.answer = (request) =>
+      origin.respond = (request) =>
         request.before > 0 ? void request.socket.write('more of the last body\r\n') : echo(request);
       await untilReused(origin.received, '/usual');
-      origin.answer = echo;
+      origin.respond = echo;
       expect([await get('/1'), await get('/2')]).toEqual(['/1', '/2']);
       expect(origin.received.slice(-2).map(({ before }) => before)).toEqual([0, 0]);
     });
@@ -245,7 +245,7 @@ describe(
       const filling = ok('/long'.padEnd(PIECE_BYTES_MIN - ok('.'.repeat(10_000)).length + 10_000));
       for (let round = 0; round < 8; round++) {
         const origin = await addOrigin(test);
-        origin.answer = (request) => (request.path === '/long' ? undefined : echo(request));
+        origin.respond = (request) => (request.path === '/long' ? undefined : echo(request));
         const clients = await Promise.all(Array.from({ length: 8 }, () => openRaw(product.url)));
         const long = get('/long');
         const { socket } = await waitUntil(() => origin.received.find(({ path }) => path === '/long'));
@@ -264,7 +264,7 @@ describe(
 
     it('that fail when new are told apart, and not tried again', async (test) => {
       const origin = await addOrigin(test);
-      origin.answer = ({ socket, path }) => void socket.end(path === '/garbage' ? 'hello\r\n' : '');
+      origin.respond = ({ socket, path }) => void socket.end(path === '/garbage' ? 'hello\r\n' : '');
       expect((await problemOf(ask({ path: '/garbage' }))).code).toBe('origin-protocol');
       expect((await problemOf(ask({ path: '/closed' }))).code).toBe('origin-unreachable');
       expect(origin.received.map(({ path }) => path)).toEqual(['/garbage', '/closed']);

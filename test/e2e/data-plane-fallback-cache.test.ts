@@ -50,19 +50,21 @@ async function switchTo(pool: 'web' | 'spare'): Promise<void> {
 
 const cached = (path: string, more: Ask = {}) =>
   waitUntil(async () => {
-    const answer = await get(path, more);
-    return answer.cache.includes('; hit') && answer;
-  }).then((answer) => answer as Exclude<typeof answer, false>);
+    const response = await get(path, more);
+    return response.cache.includes('; hit') && response;
+  }).then((response) => response as Exclude<typeof response, false>);
 
 async function makeStale(path: string): Promise<void> {
   const json = { urls: [`http://site.test${path}`], soft: true };
   expect((await product.admin('/v1/purge', { method: 'POST', json })).status).toBe(200);
 }
 
-/** Replaces all of the origin's scripts; each answer but the last is given once. */
-function serve(origin: RunningOrigin, on: string, ...answers: string[]): void {
+/** Replaces all of the origin's scripts; each response but the last is given once. */
+function serve(origin: RunningOrigin, on: string, ...scripts: string[]): void {
   origin.reset();
-  origin.script(...answers.map((answer, i) => ({ on, answer, ...(i < answers.length - 1 && { times: 1 }) })));
+  origin.script(
+    ...scripts.map((response, i) => ({ on, answer: response, ...(i < scripts.length - 1 && { times: 1 }) })),
+  );
 }
 
 const FRESH = 'Cache-Control: max-age=600';
@@ -73,12 +75,12 @@ const fetches = (origin: RunningOrigin, on: string) => origin.ledger.entries({ o
 async function fetchesOfCrowd(path: string): Promise<number> {
   const before = fetches(site, path);
   const release = site.hold({ on: path });
-  const answers = Array.from({ length: 8 }, () => get(path));
+  const responses = Array.from({ length: 8 }, () => get(path));
   await waitUntil(() => fetches(site, path) > before);
   // The others have looked the path up by the time that a later request has passed through the same shard.
   await get(`${path}-later`, { method: 'HEAD' });
   release();
-  expect((await Promise.all(answers)).map(({ body }) => body)).toEqual(Array(8).fill('site'));
+  expect((await Promise.all(responses)).map(({ body }) => body)).toEqual(Array(8).fill('site'));
   return fetches(site, path) - before;
 }
 
@@ -103,10 +105,10 @@ describe('during an outage', () => {
     serve(spare, '/crowd', page('spare', FRESH));
     await switchTo('spare');
     const release = spare.hold({ on: '/crowd' });
-    const answers = Array.from({ length: 8 }, () => get('/crowd'));
+    const responses = Array.from({ length: 8 }, () => get('/crowd'));
     await waitUntil(() => fetches(spare, '/crowd') > 0);
     release();
-    expect((await Promise.all(answers)).map(({ body }) => body)).toEqual(Array(8).fill('spare'));
+    expect((await Promise.all(responses)).map(({ body }) => body)).toEqual(Array(8).fill('spare'));
     expect(fetches(spare, '/crowd')).toBe(1);
   });
 
@@ -158,9 +160,9 @@ describe('after an outage', () => {
     ['/guessed', page('spare', MODIFIED), 'no-store'],
     ['/moved', '301\nLocation: /maintenance', 'no-store'],
     ['/stated', page('spare', MODIFIED, FRESH), 'max-age=600'],
-  ])('browsers have kept only what the fallback pool told them to: %s', async (path, answer, expected) => {
+  ])('browsers have kept only what the fallback pool told them to: %s', async (path, response, expected) => {
     serve(site, path, page('site', MODIFIED));
-    serve(spare, path, answer);
+    serve(spare, path, response);
     await switchTo('spare');
     const controls = [await get(path), await cached(path)].map(({ headers }) => headers['cache-control']);
     expect(controls).toEqual([expected, expected]);
@@ -169,7 +171,7 @@ describe('after an outage', () => {
     expect([body, headers['cache-control']]).toEqual(['site', undefined]);
   });
 
-  it("the fallback pool's answer to a POST does not stand in for the site's page", async () => {
+  it("the fallback pool's response to a POST does not stand in for the site's page", async () => {
     serve(site, '/posted', page('site', FRESH));
     serve(spare, '* /posted', page('spare', FRESH, 'Content-Location: /posted'));
     await switchTo('spare');
@@ -233,7 +235,7 @@ describe('after an outage', () => {
 describe('a retry that ends in the fallback pool', () => {
   beforeAll(() => switchTo('web'));
 
-  it('answers only its own request', async () => {
+  it('is served only to its own request', async () => {
     serve(site, '/retried', '503', page('site', FRESH));
     serve(spare, '/retried', page('spare', FRESH));
     const release = spare.hold({ on: '/retried' });

@@ -115,7 +115,7 @@ describe('a directory that cannot be reached', () => {
 });
 
 describe('a shard', () => {
-  it('that cannot be reached is passed by: the origin answers and nothing is stored', async () => {
+  it('that cannot be reached is bypassed: the origin responds and nothing is stored', async () => {
     const path = newPath();
     origin().script({ on: path, answer: FRESH });
     for (const name of await memberNames()) await breakObject('SHARD_REPLICA', name, { type: 'unreachable' });
@@ -138,8 +138,8 @@ describe('a shard', () => {
         await breakObject('SHARD_REPLICA', name, { type: 'delayed', delayMs: 600 }, ['lookup']);
       }
       const hit = await waitUntil(async () => {
-        const answer = await ask('cached.test', { path });
-        return /; hit; ttl=\d+$/.test(String(answer.headers['cache-status'])) ? answer : null;
+        const response = await ask('cached.test', { path });
+        return /; hit; ttl=\d+$/.test(String(response.headers['cache-status'])) ? response : null;
       });
       expect(hit.body.equals(patternBytes(0, bodyBytes))).toBe(true);
     },
@@ -153,16 +153,16 @@ describe('a shard', () => {
     }
     const first = ask('cached.test', { path });
     await waitUntil(() => origin().ledger.entries({ on: path }).length === 1);
-    const answers = await Promise.all([first, ...[1, 2, 3].map(() => ask('cached.test', { path }, 1))]);
-    expect(answers.map(({ body }) => body.toString())).toEqual(Array(4).fill('hello'));
-    // On a busy machine the shard may answer too late.
-    const direct = answers.filter(({ headers }) =>
+    const responses = await Promise.all([first, ...[1, 2, 3].map(() => ask('cached.test', { path }, 1))]);
+    expect(responses.map(({ body }) => body.toString())).toEqual(Array(4).fill('hello'));
+    // On a busy machine the shard may reply too late.
+    const direct = responses.filter(({ headers }) =>
       `${headers['cache-status']}`.includes('shard-unavailable'),
     );
     expect(origin().ledger.entries({ on: path }).length).toBeLessThanOrEqual(1 + direct.length);
   });
 
-  it('with one backup away goes on storing and answering', async () => {
+  it('with one backup down keeps storing and serving', async () => {
     const path = newPath();
     origin().script({ on: path, answer: FRESH });
     const [, , last = ''] = await memberNames();
@@ -183,7 +183,7 @@ describe('a shard', () => {
     expect(tookMs).toBeLessThan(4_500 + (await slackMs(() => ask('cached.test', { path: newPath() }))));
   });
 
-  it('that does not confirm an invalidation has it said in the answer to the change', async () => {
+  it('that does not confirm an invalidation is reported in the response to the unsafe request', async () => {
     const path = newPath();
     const [, ...backups] = await memberNames();
     for (const name of backups) await breakObject('SHARD_REPLICA', name, { type: 'unreachable' });
@@ -272,14 +272,14 @@ describe('clients that leave', () => {
     expect([...statuses]).toEqual([200]);
   });
 
-  it('while they hold a lease leave no other request without an answer', async () => {
+  it('while they hold a lease leave no other request without a response', async () => {
     const path = newPath();
     origin().script({ on: path, answer: FRESH, latency: { type: 'fixed', ms: 150 } });
     const leaver = await openRaw(product.url);
     leaver.send(`GET ${path} HTTP/1.1\r\nHost: cached.test\r\n\r\n`);
     await waitUntil(() => origin().ledger.entries({ on: path }).length === 1);
     leaver.destroy();
-    const answers = await Promise.all(Array.from({ length: 10 }, () => ask('cached.test', { path })));
-    expect(answers.map(({ status }) => status)).toEqual(Array(10).fill(200));
+    const responses = await Promise.all(Array.from({ length: 10 }, () => ask('cached.test', { path })));
+    expect(responses.map(({ status }) => status)).toEqual(Array(10).fill(200));
   });
 });

@@ -8,7 +8,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import type { ConfigDocument } from '../../core/config/schema/schema.ts';
 import type { LedgerEntry } from '../../origin-mock/ledger.ts';
 import type { RunningOrigin } from '../../origin-mock/start-origin.ts';
-import { anyAnswer } from '../support/any-answer.ts';
+import { anyResponse } from '../support/any-response.ts';
 import { closedUrl } from '../support/closed-url.ts';
 import { onlyIf } from '../support/only-if.ts';
 import {
@@ -150,8 +150,8 @@ function line(entry: LedgerEntry, name: string): string | undefined {
 
 describe('load balancing', () => {
   it('gives each of three backends exactly a third of the requests, in turn', async () => {
-    const answers = await Promise.all(Array.from({ length: 30 }, () => ask('web.test')));
-    expect(new Set(answers.map(({ headers }) => headers['roundel-backend']))).toEqual(
+    const responses = await Promise.all(Array.from({ length: 30 }, () => ask('web.test')));
+    expect(new Set(responses.map(({ headers }) => headers['roundel-backend']))).toEqual(
       new Set(['web/a', 'web/b', 'web/c']),
     );
     expect(product.origins.map(({ ledger }) => ledger.entries().length)).toEqual([10, 10, 10]);
@@ -347,13 +347,13 @@ describe('the headers of a request', () => {
   });
 
   it('contain the hostHeader of the backend', async () => {
-    const answer = await ask('named.test', { method: 'POST', path: '/echo', body: 'hello' });
-    expect(answer.status).toBe(200);
+    const response = await ask('named.test', { method: 'POST', path: '/echo', body: 'hello' });
+    expect(response.status).toBe(200);
     const entry = only(origin().ledger.entries());
     expect(line(entry, 'host')).toBe('virtual.example:8080');
     expect(line(entry, 'x-forwarded-host')).toBe('named.test');
     expect([entry.method, entry.body]).toEqual(['POST', 'hello']);
-    expect(answer.headers['roundel-backend']).toBe('named/a');
+    expect(response.headers['roundel-backend']).toBe('named/a');
   });
 });
 
@@ -450,10 +450,10 @@ describe('responses', () => {
       `Set-Cookie: a=1; Domain=${host.replace(/:.*/, '')}`,
       'Set-Cookie: b=2',
     ];
-    const answerFor = (host: string) => `301\nCache-Control: max-age=60\n${fields(host).join('\n')}\n\nmoved`;
+    const scriptFor = (host: string) => `301\nCache-Control: max-age=60\n${fields(host).join('\n')}\n\nmoved`;
     origin().script(
-      { on: '/own', answer: answerFor(own) },
-      { on: '/other', answer: answerFor('other.test') },
+      { on: '/own', answer: scriptFor(own) },
+      { on: '/other', answer: scriptFor('other.test') },
     );
     const got = async (host: string, path: string) => {
       const { status, headers, body } = await ask(host, { path });
@@ -560,30 +560,30 @@ describe(
   'a backend with a hostHeader',
   onlyIf(defaultWorld === 'plain', 'applies to plain workerd only, and runs there'),
   () => {
-    /** The origin's answer as a client gets it; null if the edge refuses it or breaks off. */
+    /** The origin's response as a client gets it; null if the edge rejects or aborts it. */
     const got = async (host: string, what?: Ask) => {
-      const answer = await ask(host, what).catch(() => null);
-      if (answer === null || answer.headers['content-type'] === 'application/problem+json') return null;
-      const { date, 'roundel-backend': _, ...headers } = answer.headers;
-      return { status: answer.status, headers, body: answer.body.toString('latin1') };
+      const response = await ask(host, what).catch(() => null);
+      if (response === null || response.headers['content-type'] === 'application/problem+json') return null;
+      const { date, 'roundel-backend': _, ...headers } = response.headers;
+      return { status: response.status, headers, body: response.body.toString('latin1') };
     };
 
     it('gives the same responses as any other backend', { tags: 'slow' }, async () => {
-      let answers = 0;
+      let responseCount = 0;
       await fc.assert(
-        fc.asyncProperty(anyAnswer, async (answer) => {
-          rawOrigin.answer = answer;
+        fc.asyncProperty(anyResponse, async (response) => {
+          rawOrigin.response = response;
           const [byFetch, bySocket] = [await got('fetch.test'), await got('socket.test')];
-          if (byFetch !== null) answers++;
+          if (byFetch !== null) responseCount++;
           expect(bySocket).toEqual(byFetch);
         }),
         { seed: 13, numRuns: 200 },
       );
-      expect(answers).toBeGreaterThan(60);
+      expect(responseCount).toBeGreaterThan(60);
     });
 
-    it('may answer before an upload is complete', async () => {
-      rawOrigin.answer = 'HTTP/1.1 413 Too Large\r\nConnection: close\r\nContent-Length: 3\r\n\r\nno!';
+    it('may respond before an upload is complete', async () => {
+      rawOrigin.response = 'HTTP/1.1 413 Too Large\r\nConnection: close\r\nContent-Length: 3\r\n\r\nno!';
       const upload = { method: 'PUT', body: Buffer.alloc(2_000_000) };
       const expected = { status: 413, body: 'no!' };
       expect(await got('fetch.test', upload)).toMatchObject(expected);
@@ -591,7 +591,7 @@ describe(
     });
 
     it('gets the same requests as any other backend', async () => {
-      rawOrigin.answer = 'HTTP/1.1 204 No Content\r\nConnection: close\r\n\r\n';
+      rawOrigin.response = 'HTTP/1.1 204 No Content\r\nConnection: close\r\n\r\n';
       const value = fc.array(fc.constantFrom(...'ab=;," \xe9\xc3\xa9\x80'), { maxLength: 9 });
       const name = fc.constantFrom('x-a', 'X-B', 'Cookie', 'Accept');
       const field = fc.tuple(name, value).map(([of, all]) => `${of}: ${all.join('')}`);
@@ -686,7 +686,7 @@ describe('failures', () => {
     expect(origin().ledger.entries()).toHaveLength(2);
   });
 
-  it.each(['reset', 'close', 'garbage'] as const)('by %s are answered with 502', async (fault) => {
+  it.each(['reset', 'close', 'garbage'] as const)('by %s result in 502', async (fault) => {
     origin().script({ on: '/f', fault });
     const { status, code } = await problemOf(ask('one.test', { path: '/f', method: 'POST' }));
     expect([status, code]).toEqual([502, 'origin-unreachable']);
@@ -694,7 +694,7 @@ describe('failures', () => {
   });
 
   it.each(['reset', 'close', 'garbage'] as const)(
-    'by %s are answered with 502 for a backend with a hostHeader too',
+    'by %s result in 502 for a backend with a hostHeader too',
     async (fault) => {
       origin().script({ on: '/f', fault });
       const { status } = await problemOf(ask('named.test', { path: '/f' }));
@@ -713,7 +713,7 @@ describe('failures', () => {
     });
   });
 
-  it('to answer in time are answered with 504', async () => {
+  it('to respond in time result in 504', async () => {
     origin().script({ on: '/hang', fault: 'hang' });
     const startedAt = performance.now();
     expect(await problemOf(ask('hurried.test', { path: '/hang' }))).toMatchObject({
@@ -738,7 +738,7 @@ describe('failures', () => {
   it('are not assumed for a body, short or long, that takes longer than attemptMs', async () => {
     const sizes = [2_000, 200_000];
     const sendRest = origin().hold({ part: 'rest-of-body' });
-    const answers = sizes.map(async (bodyBytes) => {
+    const responses = sizes.map(async (bodyBytes) => {
       const path = `/slow/${bodyBytes}`;
       origin().script({ on: path, bodyBytes, chunkBytes: bodyBytes / 4 });
       return (await ask('hurried.test', { path })).body.length;
@@ -746,7 +746,7 @@ describe('failures', () => {
     await waitUntil(() => origin().ledger.entries().length === sizes.length);
     await outlast(2_200);
     sendRest();
-    expect(await Promise.all(answers)).toEqual(sizes);
+    expect(await Promise.all(responses)).toEqual(sizes);
   });
 
   it('within a chunked body abort the response', async () => {

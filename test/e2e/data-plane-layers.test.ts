@@ -24,8 +24,8 @@ const HOSTS = ['tiered', 'slow', 'near', 'hot'] as const;
 
 function configFor(origins: readonly RunningOrigin[]): ConfigDocument {
   const backend = (name: Name) => ({ id: name, url: origins[NAMES.indexOf(name)]?.url ?? '' });
-  // Only two late answers in a row count. Otherwise backends on a busy machine would start slowly that no test took
-  // out.
+  // Only two late responses in a row count. Otherwise, on a busy machine, backends that no test took out would enter
+  // slow start.
   const health = {
     path: '/health',
     intervalMs: 2_000,
@@ -140,8 +140,8 @@ describe('bounded load', () => {
     const asking = Promise.all(Array.from({ length: 12 }, () => ask('hot.test', { path: '/hot' })));
     await waitUntil(() => asked().reduce((sum, count) => sum + count) === 12);
     for (const release of releases) release();
-    const answers = await asking;
-    expect(answers.every(({ status }) => status === 200)).toBe(true);
+    const responses = await asking;
+    expect(responses.every(({ status }) => status === 200)).toBe(true);
     // Each gets at most ⌈1.25 · 12/4⌉ requests, so at least three get some.
     expect(Math.max(...asked())).toBeLessThanOrEqual(4);
     expect(asked().filter((count) => count > 0).length).toBeGreaterThanOrEqual(3);

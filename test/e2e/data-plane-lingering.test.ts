@@ -100,7 +100,7 @@ it.concurrent.each([
   ['/limited', /^HTTP\/1.1 413 .*Content-Length: .*\}$/s],
   ['/moved', /^HTTP\/1.1 308 .*Content-Length: 0\r\n/s],
 ])(
-  'answers for %s before the body, and closes the connection of a silent client',
+  'responds for %s before the body, and closes the connection of a silent client',
   direct,
   async (path, response) => {
     const client = await openRaw(product.url);

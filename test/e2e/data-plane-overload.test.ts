@@ -88,7 +88,7 @@ it('more large hits than may stream at once all come whole from the shard', { ta
     async () => `${(await getLarge()).headers['cache-status']}`.match(/; hit; ttl=\d+$/) !== null,
   );
   fetches = 0;
-  const answers = await Promise.all(Array.from({ length: 80 }, getLarge));
-  expect(answers.filter(({ body }) => LARGE.equals(body))).toHaveLength(80);
+  const responses = await Promise.all(Array.from({ length: 80 }, getLarge));
+  expect(responses.filter(({ body }) => LARGE.equals(body))).toHaveLength(80);
   expect(fetches).toBe(0);
 });

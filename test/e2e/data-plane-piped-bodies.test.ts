@@ -73,25 +73,25 @@ async function begin(pool: string, path: string, body?: string | string[]) {
     hasBytes = true;
   };
   const sent = body === undefined ? {} : { method: 'POST', body };
-  const answer = askEdge(product.url, `${pool}.test`, { path, onBytes, ...sent });
-  answer.catch(() => {});
+  const received = askEdge(product.url, `${pool}.test`, { path, onBytes, ...sent });
+  received.catch(() => {});
   await waitUntil(() => hasBytes);
-  return { answer, response: await waitUntil(() => begun.get(`${pool}.test${path}`)) };
+  return { received, response: await waitUntil(() => begun.get(`${pool}.test${path}`)) };
 }
 
 describe.each(KINDS)('$bytes bytes by $pool, framed by $framing', ({ name, framing, bytes }) => {
   const pathOf = (what: string) => `/${framing}/${bytes}/${what}`;
   const complete = async (what: string) => {
-    const { answer, response } = await begin(name, pathOf(what));
+    const { received, response } = await begin(name, pathOf(what));
     response.end(BODY.subarray(BEGINNING, bytes));
-    return (await answer).headers.backend;
+    return (await received).headers.backend;
   };
 
   it('arrive whole, and are in flight until then', async () => {
-    const { answer, response } = await begin(name, pathOf('whole'));
+    const { received, response } = await begin(name, pathOf('whole'));
     await waitUntil(async () => (await inFlight(name)) === 1);
     response.end(BODY.subarray(BEGINNING, bytes));
-    const { body, headers } = await answer;
+    const { body, headers } = await received;
     expect(body.equals(BODY.subarray(0, bytes))).toBe(true);
     expect(headers['content-length']).toBe(framing === 'length' ? String(bytes) : undefined);
     await waitUntil(async () => (await inFlight(name)) === 0);
@@ -112,9 +112,9 @@ describe.each(KINDS)('$bytes bytes by $pool, framed by $framing', ({ name, frami
   );
 
   it('are aborted when the origin breaks off, which counts against it', async () => {
-    const { answer, response } = await begin(name, pathOf('cut'));
+    const { received, response } = await begin(name, pathOf('cut'));
     response.destroy();
-    await expect(answer).rejects.toThrow('aborted');
+    await expect(received).rejects.toThrow('aborted');
     expect(await complete('after-cut')).toBe('b');
     await waitUntil(async () => (await inFlight(name)) === 0);
   });
@@ -124,16 +124,16 @@ it.each([
   ['short', 'x'.repeat(5_000)],
   ['chunked', ['x', 'y']],
 ])('a %s upload has time', async (kind, body) => {
-  const { answer, response } = await begin('cached', `/chunked/0/${kind}`, body);
+  const { received, response } = await begin('cached', `/chunked/0/${kind}`, body);
   response.end();
-  expect((await answer).status).toBe(200);
+  expect((await received).status).toBe(200);
 });
 
 it('a body that may be stored has time, and is stored', async () => {
   const path = `/length/${BODY.length}/stored`;
-  const { answer, response } = await begin('cached', path);
+  const { received, response } = await begin('cached', path);
   response.end(BODY.subarray(BEGINNING));
-  expect((await answer).body.equals(BODY)).toBe(true);
+  expect((await received).body.equals(BODY)).toBe(true);
   const again = await askEdge(product.url, 'cached.test', { path });
   expect(again.headers['cache-status']).toMatch(/hit|collapsed/);
   expect(again.body.equals(BODY)).toBe(true);

@@ -214,7 +214,7 @@ describe('a fallback pool', () => {
 });
 
 describe('the fallback of a pool without health checks', () => {
-  it('answers from the first request on if no backend of that pool can be reached', async () => {
+  it('responds from the first request on if no backend of that pool can be reached', async () => {
     for (let i = 0; i < 8; i++) expect((await ask('unprobed.test')).status).toBe(200);
     expect(asked()).toEqual([0, 0, 8, 0]);
     await eventOf('pool-fell-back', 'unprobed', { to: 'spare', route: 'unprobed' });
@@ -234,7 +234,7 @@ describe('a mirror pool', () => {
     waitUntil(() => origin('d').ledger.entries().length >= count, { what: `${count} copies` });
   const mark = ['Roundel-Mirror', 'X-Mark'];
 
-  it('gets a marked copy of the request, and the client gets the answer of its own pool', async () => {
+  it('gets a marked copy of the request, and the client gets the response of its own pool', async () => {
     origin('d').script({ answer: '500\n\nnot for you' });
     const headers = { 'X-Mark': 'm', 'Roundel-Mirror': 'claimed' };
     const { status, body } = await ask('mirrored.test', { path: '/x?y=1', headers });
@@ -303,7 +303,7 @@ describe('a mirror pool', () => {
     expect(Math.abs(copies - 30)).toBeLessThan(20);
   });
 
-  it('gets no copies of requests that the cache answers', async () => {
+  it('gets no copies of requests that the cache serves', async () => {
     origin('c').script({ on: '/kept', answer: '200\nCache-Control: max-age=60\n\nkept' });
     await ask('all-mirrored.test', { path: '/kept' });
     await waitUntil(async () =>
@@ -314,16 +314,16 @@ describe('a mirror pool', () => {
     expect(origin('d').ledger.entries({ on: '/kept' })).toHaveLength(sent);
   });
 
-  it('has a copy cancelled that it does not answer within its time limit', async () => {
+  it('has a mirrored request canceled if it does not respond within its timeout', async () => {
     origin('d').hold();
     await ask('mirrored.test', { path: '/unanswered' });
     await waitUntil(() => origin('d').ledger.entries({ on: '/unanswered' })[0]?.outcome === 'client-left');
   });
 
-  it('gets no more copies while too many of them are unanswered', async () => {
+  it('gets no more mirrored requests while too many are pending', async () => {
     origin('d').hold();
-    const answers = await Promise.all(Array.from({ length: 130 }, () => ask('patient.test')));
-    expect(answers.every(({ status }) => status === 200)).toBe(true);
+    const responses = await Promise.all(Array.from({ length: 130 }, () => ask('patient.test')));
+    expect(responses.every(({ status }) => status === 200)).toBe(true);
     await eventOf('mirror-skipped', 'patient', { reason: 'too-many' });
     expect(asked()[3]).toBeLessThanOrEqual(100);
     origin('d').reset();
@@ -339,11 +339,11 @@ describe('affinity', () => {
 
   async function sendWithCookie(pool: Pinning, cookie = '', { path = '/', edge = 0 } = {}) {
     const headers = cookie === '' ? {} : { Cookie: cookie };
-    const answer = await ask(`${pool}.test`, { path, headers }, edge);
-    const given = answer.headers['set-cookie']?.find((line) => line.startsWith('sid='));
+    const response = await ask(`${pool}.test`, { path, headers }, edge);
+    const given = response.headers['set-cookie']?.find((line) => line.startsWith('sid='));
     return {
-      ...answer,
-      backend: String(answer.headers['roundel-backend'] ?? '').split('/')[1] ?? '',
+      ...response,
+      backend: String(response.headers['roundel-backend'] ?? '').split('/')[1] ?? '',
       /** As a client sends it back; '' if no cookie was set. */
       cookie: given?.split(';')[0] ?? '',
     };

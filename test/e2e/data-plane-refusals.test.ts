@@ -150,8 +150,8 @@ describe('a request that a backend refuses', () => {
     const { body } = await admin<{ token: string }>('/v1/explain/token', { method: 'POST' });
     const { headers } = await ask('ordered', { headers: { 'Roundel-Explain': body.token } });
     const explanation = await waitUntil(async () => {
-      const answer = await admin(`/v1/explain/${headers['roundel-explain-id']}`);
-      return answer.status === 200 ? answer.body : null;
+      const response = await admin(`/v1/explain/${headers['roundel-explain-id']}`);
+      return response.status === 200 ? response.body : null;
     });
     expect(explanation).toMatchObject({
       attempts: [

@@ -287,7 +287,7 @@ describe.each(['limited-fetch', 'limited-socket'])('the limit on bodies, by %s',
     expect(whole().map(({ bytes }) => bytes)).toEqual([2, 2]);
   });
 
-  it('does not complete the body for an origin that has answered in full', bySocket, async () => {
+  it('does not complete the body for an origin that has responded in full', bySocket, async () => {
     const client = await begin('accepted', CHUNKED);
     client.send(chunk(1));
     await client.until('taken');
@@ -319,9 +319,13 @@ describe.each(['limited-fetch', 'limited-socket'])('the limit on bodies, by %s',
 describe('the limit on bodies', () => {
   const body = 'x'.repeat(LIMIT + 1);
 
-  it.each([[body], [[body]]])("answers with the route's error page and headers (%#)", async (sent) => {
-    const answer = await ask('/paged/x', { method: 'POST', body: sent });
-    expect([answer.status, `${answer.body}`, answer.headers['x-site']]).toEqual([413, 'Too much', 'shop']);
+  it.each([[body], [[body]]])("responds with the route's error page and headers (%#)", async (sent) => {
+    const response = await ask('/paged/x', { method: 'POST', body: sent });
+    expect([response.status, `${response.body}`, response.headers['x-site']]).toEqual([
+      413,
+      'Too much',
+      'shop',
+    ]);
   });
 
   it('holds for other spellings of the path, and for no other path', async () => {

@@ -35,9 +35,9 @@ it("the minimum raises the TTL at the edge, and clients get the origin's Cache-C
 });
 
 it('a HEAD with cookies gives a response with a TTL of 0 neither the minimum nor its headers', async () => {
-  const answer = (renewed: number) =>
+  const script = (renewed: number) =>
     `200\nCache-Control: max-age=0, stale-if-error=600\nX-Renewed: ${renewed}\n\nx`;
-  product.origins[0]?.script({ on: 'GET /head', answer: answer(0) }, { on: 'HEAD /head', answer: answer(1) });
+  product.origins[0]?.script({ on: 'GET /head', answer: script(0) }, { on: 'HEAD /head', answer: script(1) });
   await hit('/head', /; hit/);
   const ask = (method: string, headers: Record<string, string>) =>
     askEdge(product.url, 'site.test', { method, path: '/head', headers });

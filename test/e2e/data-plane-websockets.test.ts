@@ -158,7 +158,7 @@ it('passes a refused handshake on unchanged', async () => {
   expect([response.statusCode, Buffer.concat(await response.toArray())]).toEqual([403, REFUSAL]);
 });
 
-it('answers 502 for a backend that is down', async () => {
+it('returns 502 for a backend that is down', async () => {
   const [response] = await once(handshake('down', '/'), 'response');
   expect(JSON.parse((await response.toArray()).join(''))).toMatchObject({
     status: 502,

@@ -51,11 +51,11 @@ const store = (api: ApiClient) =>
 
 async function expectWhole(api: ApiClient): Promise<void> {
   expect((await api.config()).config).toEqual(CONFIG);
-  const answer = await waitUntil(async () => {
+  const response = await waitUntil(async () => {
     const response = await api.send('/v1/kv/app/order');
     return response.status === 503 ? null : response;
   });
-  expect([answer.status, await answer.text()]).toEqual([200, '"paid"']);
+  expect([response.status, await response.text()]).toEqual([200, '"paid"']);
 }
 
 it('recovers a deleted Directory from a witness that a quiet start has refilled, and says so', async () => {

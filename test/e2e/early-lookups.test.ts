@@ -63,10 +63,10 @@ const afterPause = (path: string, headers = {}) => ask({ path, headers: { ...LAT
 const lookupsOf = (calls: readonly string[]) => [...new Set(calls)].filter((call) => call.endsWith('lookup'));
 const fetchesOf = (on: string) => product.origins[0]?.ledger.entries({ on }).length;
 
-/** The Directory's answer is held back until a lookup has left. */
+/** The Directory's reply is held back until a lookup has been sent. */
 const ONE_TRIP = { 'test-hold': 'snapshot' };
 
-it('a hit after a pause takes one lookup, which leaves before the Directory has answered', async () => {
+it('a hit after a pause takes one lookup, which is sent before the Directory replies', async () => {
   await change();
   const { isHit, body, calls } = await afterPause('/page', ONE_TRIP);
   expect({ isHit, body, lookups: lookupsOf(calls) }).toEqual({
@@ -96,7 +96,7 @@ it('a miss after a pause gets its lease from a second lookup, and is stored', as
 
 it('a stale hit after a pause is served by its early lookup, and refreshed in the background', async () => {
   await waitUntil(async () => (await afterPause('/stale')).isHit);
-  // The origin's answers are stale at once, so each hit that gets the lease causes a fetch.
+  // The origin's responses are stale at once, so each hit that gets the lease causes a fetch.
   const before = fetchesOf('/stale') ?? 0;
   await waitUntil(async () => {
     const { isHit, body, calls } = await afterPause('/stale', ONE_TRIP);
@@ -121,15 +121,15 @@ it.each<[string, Partial<Route>, number]>([
       await change();
       expect((await afterPause('/page')).isHit).toBe(true);
       await change(route);
-      const answer = await afterPause(path, ONE_TRIP);
-      expect([answer.status, ...lookupsOf(answer.calls)]).toEqual([status, 'early lookup']);
-      expect(answer.body).not.toContain('the page');
+      const response = await afterPause(path, ONE_TRIP);
+      expect([response.status, ...lookupsOf(response.calls)]).toEqual([status, 'early lookup']);
+      expect(response.body).not.toContain('the page');
     }
     expect([fetchesOf('/page'), fetchesOf('/never-stored')]).toEqual([fetches, 0]);
   },
 );
 
-it('an early answer is not used under another cache key, or where the cache is off', async () => {
+it('a speculative reply is not used under another cache key, or where the cache is off', async () => {
   for (const cache of [{ enabled: true, key: { headers: ['x-tenant'] } }, { enabled: false }]) {
     await change();
     expect((await afterPause('/page')).isHit).toBe(true);
@@ -139,7 +139,7 @@ it('an early answer is not used under another cache key, or where the cache is o
   }
 });
 
-it('an early answer is not used where the route has got a stricter level', async () => {
+it("a speculative reply is not used if the route's consistency level has become stricter", async () => {
   await change({ cache: { enabled: true, consistency: 'any' } });
   expect((await afterPause('/page')).isHit).toBe(true);
   await change({ cache: { enabled: true, consistency: 'bounded' } });

@@ -33,14 +33,14 @@ const newToken = async (ttlSeconds?: number) => {
 };
 const explanationOf = (id: unknown) =>
   waitUntil(async () => {
-    const answer = await ask<Explanation>(`/v1/explain/${id}`);
-    return answer.status === 200 ? answer.body : null;
+    const response = await ask<Explanation>(`/v1/explain/${id}`);
+    return response.status === 200 ? response.body : null;
   });
 /** Sends a request with a token, and returns its response and the id of its explanation. */
 async function traced(host: string, token: string, request: Ask = {}) {
   const headers = { 'Roundel-Explain': token, ...request.headers };
-  const answer = await askEdge(product.url, host, { ...request, headers });
-  return { ...answer, id: answer.headers['roundel-explain-id'] };
+  const response = await askEdge(product.url, host, { ...request, headers });
+  return { ...response, id: response.headers['roundel-explain-id'] };
 }
 const originOf = (name: string) => {
   const origin = product.origins.find((one) => one.name === name);
@@ -143,14 +143,14 @@ describe('explain for many random pools and requests', { tags: 'slow' }, () => {
         method: 'POST',
         json: { url: `http://${host}${path}`, headers, clientIp: '127.0.0.1' },
       });
-      const answer = await traced(host, token, { path, headers });
-      expect(answer.id, path).toBeDefined();
-      asked.push({ number, said, answer });
+      const response = await traced(host, token, { path, headers });
+      expect(response.id, path).toBeDefined();
+      asked.push({ number, said, answer: response });
     }
 
     const seen = { chosen: 0, nobody: 0, retried: 0, panicked: 0, fellBack: 0, spilledOver: 0 };
-    for (const { number, said, answer } of asked) {
-      const live = await explanationOf(answer.id);
+    for (const { number, said, answer: response } of asked) {
+      const live = await explanationOf(response.id);
       const what = `${live.request.url}: ${JSON.stringify({ said, live })}`;
       const { configVersion, healthEpoch, route, pool, poolPath, tiers, chosen, cache } = said;
       const same = { configVersion, healthEpoch, route, pool, poolPath, tiers, chosen, cache };
@@ -166,22 +166,22 @@ describe('explain for many random pools and requests', { tags: 'slow' }, () => {
         expect(upTo(live), what).toEqual(upTo(said));
       expect(byName(live), what).toEqual(byName(said));
 
-      // The ledgers contain one request for each attempt that was answered, at that backend's origin, and no others.
+      // The ledgers contain one request for each attempt that got a response, at that backend's origin, and no others.
       const ledger = product.origins
         .flatMap((origin) => origin.ledger.entries())
         .filter(({ target }) => new RegExp(`/${number}\\?`).test(target))
         .map(({ target }) => target.split('/')[1]);
-      const answered = live.attempts.filter(({ outcome }) => outcome === 'answered');
-      expect(ledger.sort(), what).toEqual(answered.map(({ backend }) => backend).sort());
+      const responded = live.attempts.filter(({ outcome }) => outcome === 'answered');
+      expect(ledger.sort(), what).toEqual(responded.map(({ backend }) => backend).sort());
       expect(live.attempts[0]?.backend ?? null, what).toBe(chosen);
       const tried = live.attempts.map(({ backend }) => backend);
-      expect(live.status, what).toBe(answer.status);
+      expect(live.status, what).toBe(response.status);
       expect(tried.length, what).toBeLessThanOrEqual(said.plan?.attemptsMax ?? 0);
       expect([chosen, ...live.laterChoices.map((choice) => choice.chosen)].filter(Boolean), what).toEqual(
         tried,
       );
-      if (answer.status === 200) {
-        expect(answer.headers['roundel-backend'], what).toBe(`${pool}/${tried.at(-1)}`);
+      if (response.status === 200) {
+        expect(response.headers['roundel-backend'], what).toBe(`${pool}/${tried.at(-1)}`);
       }
       if (chosen === null) {
         seen.nobody++;
@@ -349,7 +349,7 @@ describe('an explanation of a live request', () => {
     const hit = await waitUntil(async () => {
       const again = await traced('cached.test', (await newToken()).body.token, { path: '/kept' });
       const status = `${again.headers['cache-status']}`;
-      // On a busy machine, the shard may answer too late.
+      // On a busy machine, the shard may reply too late.
       if (status.includes('shard-unavailable')) fetches++;
       return status.includes('hit') ? again : null;
     });
@@ -393,13 +393,13 @@ describe('an explanation of a live request', () => {
   it('has a bounded size, whatever the pool and the request', async () => {
     const { token } = (await newToken()).body;
     const { id } = await traced('crowd.test', token, { path: `/${'x'.repeat(10_000)}` });
-    const answer = await waitUntil(async () => {
+    const response = await waitUntil(async () => {
       const got = await ask<Explanation & { candidatesOmitted: number }>(`/v1/explain/${id}`);
       return got.status === 200 ? got.body : null;
     });
-    expect([answer.candidates.length, answer.candidatesOmitted]).toEqual([64, 936]);
-    expect(answer.chosen).toBe(answer.candidates[0]?.backend);
-    expect(JSON.stringify(answer).length).toBeLessThan(32_768);
+    expect([response.candidates.length, response.candidatesOmitted]).toEqual([64, 936]);
+    expect(response.chosen).toBe(response.candidates[0]?.backend);
+    expect(JSON.stringify(response).length).toBeLessThan(32_768);
   });
 
   it('is sampled if the route asks for it, without the query, and invisibly to the client', async () => {
@@ -519,16 +519,16 @@ describe.concurrent('an explanation of a live request that met a problem', () =>
   });
 
   it('says for a failed hedge that the first attempt was better', async () => {
-    const answerFirst = originOf('a').hold({ on: '/better' });
-    const answer = explained('hedged', { path: '/better' });
-    // That the origin has answered is not enough: the edge must have read it. It reports counts with each explanation.
+    const releaseFirst = originOf('a').hold({ on: '/better' });
+    const response = explained('hedged', { path: '/better' });
+    // That the origin has responded is not enough: the edge must have read it. It reports counts with each explanation.
     await waitUntil(async () => {
       await explained('nowhere');
       const metrics = await (await product.admin('/metrics')).text();
       return metrics.includes('{pool="hedged",backend="b",kind="hedge",outcome="server-error"} 1');
     });
-    answerFirst();
-    const { explanation } = await answer;
+    releaseFirst();
+    const { explanation } = await response;
     expect(explanation.attempts).toMatchObject([
       { backend: 'b', kind: 'hedge', status: 503, next: { because: 'other-better' } },
       { backend: 'a', kind: 'first', status: 200, next: { because: 'good' } },
@@ -579,7 +579,7 @@ describe.concurrent('an explanation of a live request that met a problem', () =>
 
   it('says which backend a request has waited for in vain', async () => {
     const path = '/held/hasty';
-    const answerFirst = originOf('a').hold({ on: path });
+    const releaseFirst = originOf('a').hold({ on: path });
     const held = askEdge(product.url, 'hasty.test', { path });
     await waitUntil(() => originOf('a').ledger.entries({ on: path }).length === 1);
     const { explanation } = await explained('hasty');
@@ -591,7 +591,7 @@ describe.concurrent('an explanation of a live request that met a problem', () =>
       waited: { ahead: 0, end: 'waited-in-vain' },
     });
     expect(explanation.waited?.ms).toBeGreaterThanOrEqual(100);
-    answerFirst();
+    releaseFirst();
     await held;
   });
 

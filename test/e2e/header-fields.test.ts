@@ -164,10 +164,10 @@ describe.each<World>(['plain', 'cloudflare'])('in the world "%s"', (world) => {
     });
 
     it('separates cached responses that vary by it', async () => {
-      const answer = (ip: string) => `200\nCache-Control: max-age=600\nVary: ${clientField}\n\nfor ${ip}`;
+      const script = (ip: string) => `200\nCache-Control: max-age=600\nVary: ${clientField}\n\nfor ${ip}`;
       const path = '/by-address';
       for (const ip of [VISITOR, PROXY]) {
-        origin().script({ on: path, when: [`X-Forwarded-For: ${ip}`], answer: answer(ip) });
+        origin().script({ on: path, when: [`X-Forwarded-For: ${ip}`], answer: script(ip) });
       }
       for (const ip of [VISITOR, PROXY, VISITOR, PROXY]) {
         expect((await ask('site', { path, headers: from(ip) })).body).toBe(`for ${ip}`);

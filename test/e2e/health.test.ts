@@ -100,13 +100,13 @@ describe('a probe on demand', () => {
         monitors: [{ path: '/second', expect: {} }],
       },
     });
-    const answer = (status: number, text: string, ...lines: string[]) =>
+    const script = (status: number, text: string, ...lines: string[]) =>
       [`HTTP/1.1 ${status}`, 'X-Kind: api', ...lines, '', text].join('\n');
-    a?.script({ on: '* /up', answer: answer(307, '', 'Location: /up2') });
-    a?.script({ on: '* /up2', answer: answer(200, 'Hello') });
-    b?.script({ on: '* /up', answer: answer(200, 'Bye') });
-    c?.script({ on: '* /up', answer: answer(200, ''), bodyBytes: 2 ** 30 });
-    d?.script({ on: '* /up', answer: answer(302, '', `Location: ${a?.url}/up2`) });
+    a?.script({ on: '* /up', answer: script(307, '', 'Location: /up2') });
+    a?.script({ on: '* /up2', answer: script(200, 'Hello') });
+    b?.script({ on: '* /up', answer: script(200, 'Bye') });
+    c?.script({ on: '* /up', answer: script(200, ''), bodyBytes: 2 ** 30 });
+    d?.script({ on: '* /up', answer: script(302, '', `Location: ${a?.url}/up2`) });
     const version = await currentVersion();
     const before = await settled(5);
     const { status, body } = await probe();
@@ -158,8 +158,8 @@ describe('a probe on demand', () => {
 
   it('cannot be defined with a timeout longer than its interval, and the error names the field', async () => {
     const document = { pools: { web: { health: { path, intervalMs: 1_000, timeoutMs: 1_001 } } } };
-    const answer = await ask<ProblemDocument>('/v1/config', { method: 'PUT', json: document });
-    expect([answer.status, badFields(answer)]).toEqual([422, ['pools.web.health.timeoutMs']]);
+    const response = await ask<ProblemDocument>('/v1/config', { method: 'PUT', json: document });
+    expect([response.status, badFields(response)]).toEqual([422, ['pools.web.health.timeoutMs']]);
   });
 });
 
@@ -282,7 +282,7 @@ describe("failures of users' requests", () => {
   });
 });
 
-// On Cloudflare, statuses reveal the cause (platform-answers.test.ts), and sockets reveal nothing.
+// On Cloudflare, statuses reveal the cause (platform-responses.test.ts), and sockets reveal nothing.
 describe(
   'a backend that cannot be reached',
   onlyIf(defaultWorld === 'plain', 'applies to plain workerd only, and runs there'),
@@ -551,7 +551,7 @@ describe('the panic mode of a pool', () => {
       return shown?.sick?.state === 'unhealthy' && shown.dead?.state === 'unhealthy';
     });
     await waitUntil(async () => (await reasons()).sick === 'unhealthy');
-    // One of three is healthy, so the pool is in panic, but that has no effect while the healthy one answers.
+    // One of three is healthy, so the pool is in panic, but that has no effect while the healthy one responds.
     expect(new Set(await times(6))).toEqual(new Set([200]));
     expect(sick?.ledger.entries({ on: 'GET /' })).toEqual([]);
     // The healthy one breaks the connection, so the others are tried.
@@ -573,14 +573,14 @@ describe('the panic mode of a pool', () => {
     });
   });
 
-  it('is off with a threshold of 0, and then a pool without healthy backends answers 503', async () => {
+  it('is off with a threshold of 0, and then a pool without healthy backends returns 503', async () => {
     await serve({ backends: [{ id: 'dead', url: closed }], health, panic: { threshold: 0 } });
-    const answer = await waitUntil(async () => {
+    const response = await waitUntil(async () => {
       const response = await fetch(product.url);
       return response.status === 503 ? response : null;
     });
-    expect(answer.headers.get('retry-after')).toBe('1');
-    expect(await answer.json()).toMatchObject({
+    expect(response.headers.get('retry-after')).toBe('1');
+    expect(await response.json()).toMatchObject({
       type: 'urn:roundel:problem:no-backend',
       detail: `Cannot choose a backend in pool "${pool}": 0 of 1 backends are available (dead is unhealthy)`,
     });

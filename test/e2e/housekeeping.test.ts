@@ -33,7 +33,7 @@ async function startMetered(config: ConfigDocument) {
   let nowMs = 5_000;
   return {
     stand,
-    /** Sends the requests 100 ms apart, and lets the time pass. Returns how many got which answer. */
+    /** Sends the requests 100 ms apart, and lets the time pass. Returns how many got which response. */
     async pass(ms: number, ...asked: Asked[]) {
       const requests = asked.map((request, i) => ({ ...request, atMs: nowMs + 100 * i }));
       nowMs += ms;

@@ -68,7 +68,7 @@ describe('kill -9 of one of four backends under 200 requests/s', () => {
     const fromUsers = door.visitors.filter(({ head }) => !/^user-agent: roundel-health/im.test(head));
     expect(door.visitors.length - fromUsers.length, 'a confirming probe').toBeGreaterThan(0);
     const afterMs = fromUsers.map(({ at }) => at - killedAt);
-    // The limit grows by the delay with which this machine sends and answers.
+    // The limit grows by the delay with which this machine sends and responds.
     const lateMs = Math.max(...requests.map(({ tookMs }) => tookMs));
     expect(Math.max(0, ...afterMs)).toBeLessThan(1_000 + lateMs);
 

@@ -1,5 +1,5 @@
-// A namespace that another Worker binds, beside miniflare's stand-in for Workers KV: the same calls get the same answers. And
-// a package that was written for Workers KV.
+// Compares a namespace that another Worker binds with miniflare's stand-in for Workers KV: the same calls must get the
+// same results. Also runs a package that was written for Workers KV.
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { seededRandom } from '../../core/random.ts';
 import { type BoundWorker, startBoundWorker } from '../support/bound-worker.ts';
@@ -60,14 +60,14 @@ interface Listing {
 }
 
 /** Cursors are opaque, and an instant that counts from the call is rounded to the nearest 1,000 s from `START`. */
-function comparable(answer: unknown): unknown {
-  const { keys, cursor } = (answer ?? {}) as Partial<Listing>;
-  if (keys === undefined) return answer;
+function comparable(result: unknown): unknown {
+  const { keys, cursor } = (result ?? {}) as Partial<Listing>;
+  if (keys === undefined) return result;
   const rounded = keys.map(({ expiration, ...key }) => ({
     ...key,
     expiration: expiration && Math.round((expiration - START) / 1_000),
   }));
-  return { ...(answer as object), keys: rounded, cursor: typeof cursor };
+  return { ...(result as object), keys: rounded, cursor: typeof cursor };
 }
 
 async function compare(call: Call, theirCall = call, seed = 0): Promise<[unknown, unknown]> {
@@ -78,7 +78,7 @@ async function compare(call: Call, theirCall = call, seed = 0): Promise<[unknown
 
 const SEEDS = Array.from({ length: Number(process.env.ROUNDEL_TEST_KV_SEEDS ?? 2) }, (_, i) => i + 1);
 
-it.each(SEEDS)('answers random calls as Workers KV does: seed %i', { tags: 'slow' }, async (seed) => {
+it.each(SEEDS)('handles random calls as Workers KV does: seed %i', { tags: 'slow' }, async (seed) => {
   const random = seededRandom(seed);
   const pick = (...list: readonly unknown[]) => list[Math.floor(random.next() * list.length)];
   const rarely = (usual: unknown, ...odd: readonly unknown[]) => (random.next() < 0.2 ? pick(...odd) : usual);

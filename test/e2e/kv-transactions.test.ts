@@ -82,9 +82,9 @@ describe('an atomic batch across shards', () => {
     await atomic(accounts.map((key) => ({ op: 'put', key, value: '100' })));
     const account = (n: number) => accounts[n % 4] ?? '';
     const inTurn = async <T>(call: (n: number) => Promise<T>) => {
-      const answers: T[] = [];
-      for (const n of range(12)) answers.push(await call(n));
-      return answers;
+      const results: T[] = [];
+      for (const n of range(12)) results.push(await call(n));
+      return results;
     };
     const transfers = range(6).map((client) =>
       inTurn(async (n) => {

@@ -159,8 +159,8 @@ describe('the CPU time of a request', onlyIf(cpuMicros(process.pid) !== null, "n
   beforeAll(async () => {
     const [plain, varying] = await Promise.all([startRawOrigin(), startRawOrigin()]);
     origins = [plain, varying];
-    plain.answer = response();
-    varying.answer = response(`Vary: ${VARY}\r\n`);
+    plain.response = response();
+    varying.response = response(`Vary: ${VARY}\r\n`);
     product = await startProduct({
       config: configOf(plain.url, varying.url),
       env: { ROUNDEL_AFFINITY_SECRET: 'a secret for the sticky sessions of this test' },

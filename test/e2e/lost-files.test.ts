@@ -38,8 +38,8 @@ const PAIRS = {
 const LOCK = '/v1/kv/app/lock?ttl=3600&hold=1';
 const takeLock = (body: string) => ({ method: 'PUT', body, headers: { 'If-None-Match': '*' } });
 
-/** A 503 may last for a while. The first other answer counts. */
-const answered = (product: Product, path: string, init?: AdminInit) =>
+/** A 503 may last for a while. The first other response counts. */
+const untilAvailable = (product: Product, path: string, init?: AdminInit) =>
   waitUntil(async () => {
     const response = await product.admin(path, init);
     const body = await response.text();
@@ -48,7 +48,7 @@ const answered = (product: Product, path: string, init?: AdminInit) =>
 
 const put = async (product: Product, key: string, body: string) =>
   expect([200, 201, 204]).toContain(
-    (await answered(product, `/v1/kv/app/${key}`, { method: 'PUT', body })).status,
+    (await untilAvailable(product, `/v1/kv/app/${key}`, { method: 'PUT', body })).status,
   );
 
 const page = (product: Product, path: string) => askEdge(product.url, 'site.test', { path });
@@ -79,9 +79,9 @@ async function makeStates(): Promise<{ file: string; owner: string }[]> {
     serve('/kept', 'early');
     serve('/purged', 'late');
     await product.api.purge({ urls: ['http://site.test/purged'] });
-    expect((await answered(product, LOCK, takeLock('first'))).status).toBe(201);
+    expect((await untilAvailable(product, LOCK, takeLock('first'))).status).toBe(201);
     for (const [key, value] of Object.entries(PAIRS)) {
-      if (value === null) await answered(product, `/v1/kv/app/${key}`, { method: 'DELETE' });
+      if (value === null) await untilAvailable(product, `/v1/kv/app/${key}`, { method: 'DELETE' });
       else if (value !== 'early') await put(product, key, value);
       // A member that lacks most of these writes would be a second fault.
       if (key === 'large') await waitUntil(() => isInStep(product));
@@ -141,23 +141,25 @@ describe.concurrent.each(files)('nothing is lost if the file of $owner', ({ file
     });
 
     const [lock, ...reads] = await Promise.all([
-      answered(product, LOCK, takeLock('second')),
-      ...Object.keys(PAIRS).map((key) => answered(product, `/v1/kv/app/${key}`)),
+      untilAvailable(product, LOCK, takeLock('second')),
+      ...Object.keys(PAIRS).map((key) => untilAvailable(product, `/v1/kv/app/${key}`)),
     ]);
     expect(lock.status).toBe(412);
     expect(reads.map(({ status, body }) => (status === 404 ? null : body))).toEqual(Object.values(PAIRS));
     await put(product, 'changed', 'after');
-    expect((await answered(product, '/v1/kv/app/changed')).body).toBe('after');
+    expect((await untilAvailable(product, '/v1/kv/app/changed')).body).toBe('after');
 
     const pages = await Promise.all(['/version', '/kept', '/purged'].map((path) => page(product, path)));
     expect(pages.map(({ body }) => String(body))).toEqual(['late', 'early', 'late']);
-    expect((await answered(product, '/v1/purge', { method: 'POST', json: { all: true } })).status).toBe(200);
+    expect((await untilAvailable(product, '/v1/purge', { method: 'POST', json: { all: true } })).status).toBe(
+      200,
+    );
     await waitUntil(() => isInStep(product));
     await waitUntil(async () => {
       const { pools } = await product.api.health();
       return (pools.web?.backends.a?.vantages.default?.lastProbeAt ?? 0) > startedAt;
     });
-    expect((await answered(product, '/v1/events')).status).toBe(200);
+    expect((await untilAvailable(product, '/v1/events')).status).toBe(200);
 
     const aside = join(stateDir, 'damaged');
     const kept = existsSync(aside)

@@ -1,4 +1,4 @@
-// Which hits an isolate answers from its own copies, as the count of its shard operations shows.
+// The in-memory cache: which hits an isolate serves from its own copies, as shown by its count of shard operations.
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -92,7 +92,7 @@ describe('a large body', () => {
     expect(Math.min(operations, 10)).toBe(isKept ? 0 : 10);
   });
 
-  it('answers ranges and HEAD from memory', async () => {
+  it('serves ranges and HEAD from memory', async () => {
     const path = '/ranges/900';
     await untilKept(path);
     const whole = bodyOf(path);
@@ -175,7 +175,7 @@ describe('a large body that has left the isolate’s memory', () => {
       for (let i = 0; i < 3; i++) await get(popular);
       // Another size gives the isolate an empty memory.
       await product.configure(configWith(60_000, 32 * KIB * KIB + count));
-      // Only an answer of the shard makes copies usable.
+      // Only a reply from the shard makes copies usable.
       await ask({ path: '/absent/1', headers: { 'cache-control': 'only-if-cached' } });
       return (await operationsOf(() => get(popular))) === 0 ? popular : null;
     });

@@ -1,4 +1,4 @@
-// docs/examples/nextjs.json and json-api.json, unchanged but for the backend's URL, in front of an origin that answers
+// docs/examples/nextjs.json and json-api.json, unchanged but for the backend's URL, in front of an origin that responds
 // with the headers of the real application.
 // @module-tag slow
 import { readFileSync } from 'node:fs';
@@ -36,20 +36,20 @@ function example(name: string, scripts: readonly ScriptInput[]) {
       'x-forwarded-for': '192.0.2.1',
       'x-forwarded-proto': 'https',
     };
-    const answer = await askEdge(product.url, HOST, { path, headers: { ...proxied, ...headers }, ...more });
+    const response = await askEdge(product.url, HOST, { path, headers: { ...proxied, ...headers }, ...more });
     const entry = entries()[before];
     const forwarded = entry && {
       status: entry.status,
       target: entry.target,
       headers: Object.fromEntries(entry.fields.map(([field, value]) => [field.toLowerCase(), value])),
     };
-    return { ...answer, body: answer.body.toString(), forwarded };
+    return { ...response, body: response.body.toString(), forwarded };
   }
 
   const hit = (path: string, headers?: Ask['headers']) =>
     waitUntil(async () => {
-      const answer = await ask(path, headers);
-      return /; hit/.test(String(answer.headers['cache-status'])) ? answer : null;
+      const response = await ask(path, headers);
+      return /; hit/.test(String(response.headers['cache-status'])) ? response : null;
     });
 
   async function isPassed(path: string, headers?: Ask['headers']): Promise<boolean> {
@@ -149,7 +149,7 @@ describe('a JSON API', () => {
     });
   });
 
-  it('answers preflights, and lets only the listed origin read hits and errors', async () => {
+  it('handles preflights, and lets only the listed origin read hits and errors', async () => {
     const announced = {
       'access-control-request-method': 'DELETE',
       'access-control-request-headers': 'authorization',

@@ -1,5 +1,5 @@
 // The whole product on miniflare, which wrangler dev and the tests of many Workers use: the same bundle and the same
-// answers, over real sockets to scripted origins.
+// responses, over real sockets to scripted origins.
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import type { ConfigDocument } from '../../core/config/schema/schema.ts';
 import { type RunningOrigin, startOrigins } from '../../origin-mock/start-origin.ts';
@@ -31,7 +31,7 @@ describe('the product on miniflare', () => {
           health: { path: '/health', intervalMs: 1_000, timeoutMs: 1_000, rise: 1, fall: 1 },
         },
       },
-      // No other cache answers between the platform's cache and the shards.
+      // Turns off the memory cache, so that nothing lies between the platform's cache and the shards.
       l1: { bytesMax: 0 },
       routes: [{ id: 'all', pool: 'web', cache: { enabled: true }, response: { exposeBackend: true } }],
     };
@@ -82,7 +82,7 @@ describe('the product on miniflare', () => {
     expect(seen('/cache/600')).toHaveLength(before + 1);
   });
 
-  it("answers from the platform's cache within the staleness bound, and obeys its own purge at once", async () => {
+  it("serves from the platform's cache within the staleness bound, and obeys its own purge at once", async () => {
     for (const origin of origins)
       origin.script({ on: '/copied', answer: '200\nCache-Control: max-age=600\n\nold' });
     const read = async () => {

@@ -72,7 +72,7 @@ describe.each<World>(['plain', 'cloudflare'])('in the world "%s"', (world) => {
     const response = await product.admin('/v1/purge', { method: 'POST', json: selection });
     expect(response.status).toBe(200);
   };
-  /** The origin answers differently from the second request on, as after a release of a site. */
+  /** The origin responds differently from the second request on, as after a release of a site. */
   const release = (site: Site, path: string, fields: string) =>
     originOf(site).script(
       { on: path, times: 1, answer: `200\nCache-Control: max-age=600\n${fields}\nold` },
@@ -105,11 +105,11 @@ describe.each<World>(['plain', 'cloudflare'])('in the world "%s"', (world) => {
     originOf(site).script({ answer: '200\nCache-Control: max-age=1\n\nkept' });
     expect(await ask(site)).toMatchObject({ status: 200, body: 'kept' });
     await fail();
-    const answer = await waitUntil(async () => {
+    const response = await waitUntil(async () => {
       const later = await ask(site);
       return /; hit; ttl=\d/.test(later.cacheStatus) ? null : later;
     });
-    expect(answer).toMatchObject({ status: 200, body: 'kept' });
+    expect(response).toMatchObject({ status: 200, body: 'kept' });
   };
   it('a stored page is served while its origin refuses connections', () =>
     showsTheStoredPage('refused', () => originOf('refused').stop()));
@@ -139,10 +139,10 @@ describe.each<World>(['plain', 'cloudflare'])('in the world "%s"', (world) => {
   it('a backend behind Cloudflare gets its hostHeader', () => hearsItsOwnHost('renamed'));
 
   const path = "/search?q=O'Brien";
-  it('a backend outside Cloudflare answers a URL with an apostrophe', async () => {
+  it('a backend outside Cloudflare serves a URL with an apostrophe', async () => {
     expect(await ask('direct', { path })).toMatchObject({ status: 200 });
   });
-  it('a backend behind Cloudflare answers a URL with an apostrophe', async () => {
+  it('a backend behind Cloudflare serves a URL with an apostrophe', async () => {
     expect(await ask('search', { path })).toMatchObject({ status: 200 });
   });
 

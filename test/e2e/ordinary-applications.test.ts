@@ -158,9 +158,9 @@ describe.each<World>(['plain', 'cloudflare'])('in the world "%s"', (world) => {
   });
 
   it('each pool of a split has its own cached pages, and a purge reaches both', async () => {
-    const answer: Handler = ({ url }, response) =>
+    const handler: Handler = ({ url }, response) =>
       response.writeHead(200, { 'cache-control': 'max-age=600' }).end(url);
-    handlers.set('old', answer).set('new', answer);
+    handlers.set('old', handler).set('new', handler);
     const path = '/halves/page';
     const users = Array.from({ length: 12 }, (_, i) => `user-${i}`);
     const getPage = (user: string) => ask(path, { headers: { 'x-user': user } });
@@ -183,12 +183,12 @@ describe.each<World>(['plain', 'cloudflare'])('in the world "%s"', (world) => {
     const path = '/slow/page';
     let release = (): void => {};
     handlers.set('slow', (_request, response) => {
-      const answer = () =>
+      const respond = () =>
         response.writeHead(200, { 'cache-control': 's-maxage=1, stale-while-revalidate=600' }).end('page');
       // The first response takes longer than its lifetime. The next one, which renews it, does not end before the test
       // releases it.
-      if (requestsFor(path) === 1) setTimeout(answer, 1_100);
-      else release = answer;
+      if (requestsFor(path) === 1) setTimeout(respond, 1_100);
+      else release = respond;
     });
     expect((await ask(path)).text).toBe('page');
     await waitUntil(async () => (await ask(path)).cache.includes('; hit'));
@@ -207,10 +207,10 @@ describe.each<World>(['plain', 'cloudflare'])('in the world "%s"', (world) => {
     ],
   ])('%s sends the body once, and confirms it with a 304 later', async (who, of200, of304) => {
     const path = `/checked/${who.split(' ')[0]}`;
-    const answered: number[] = [];
+    const statuses: number[] = [];
     handlers.set('checked', ({ headers }, response) => {
       const isKnown = headers['if-none-match'] !== undefined;
-      answered.push(isKnown ? 304 : 200);
+      statuses.push(isKnown ? 304 : 200);
       response.writeHead(isKnown ? 304 : 200, {
         'cache-control': 'max-age=600',
         ...(isKnown ? of304 : of200),
@@ -221,7 +221,7 @@ describe.each<World>(['plain', 'cloudflare'])('in the world "%s"', (world) => {
     await waitUntil(async () => (await ask(path)).cache.includes('; hit'));
     expect((await ask(path, { headers: { 'cache-control': 'no-cache' } })).text).toBe('body');
     expect((await ask(path)).cache).toContain('; hit');
-    expect(answered).toEqual([200, 304]);
+    expect(statuses).toEqual([200, 304]);
   });
 
   describe('a film without caching headers', () => {
@@ -267,8 +267,8 @@ describe.each<World>(['plain', 'cloudflare'])('in the world "%s"', (world) => {
       ranges.filter((line) => line.startsWith(`${path} `)).map((line) => line.slice(path.length + 1));
     const play = async (path: string, range: string, more: Record<string, string> = {}) => {
       const headers = { range: `bytes=${range}`, ...more };
-      const answer = await askEdge(product.url, EDGE, { path, headers });
-      return { ...answer, cache: String(answer.headers['cache-status']) };
+      const response = await askEdge(product.url, EDGE, { path, headers });
+      return { ...response, cache: String(response.headers['cache-status']) };
     };
     /** Waits until the whole film is stored, without a request to the origin. */
     const wholeIsThere = (path: string) =>
@@ -280,9 +280,9 @@ describe.each<World>(['plain', 'cloudflare'])('in the world "%s"', (world) => {
 
     it('is fetched once for all clients that begin to play it, at the same time or later', async () => {
       const path = '/films/begun';
-      const answers = await Promise.all(Array.from({ length: 10 }, () => play(path, '0-')));
-      answers.push(await play(path, '0-'));
-      for (const { status, headers, body } of answers) {
+      const responses = await Promise.all(Array.from({ length: 10 }, () => play(path, '0-')));
+      responses.push(await play(path, '0-'));
+      for (const { status, headers, body } of responses) {
         expect([status, headers['content-range']]).toEqual([206, 'bytes 0-299999/300000']);
         expect(body.equals(film)).toBe(true);
       }
@@ -306,7 +306,7 @@ describe.each<World>(['plain', 'cloudflare'])('in the world "%s"', (world) => {
       expect(askedFor(path)).toEqual([`bytes=${range}`, rest]);
     });
 
-    it('answers range requests of other clients while it is still being fetched', async () => {
+    it('serves range requests of other clients while it is still being fetched', async () => {
       const path = '/films/slow';
       const first = await openRaw(product.url);
       first.send(`GET ${path} HTTP/1.1\r\nHost: ${EDGE}\r\nConnection: close\r\n\r\n`);

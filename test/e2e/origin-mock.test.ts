@@ -54,7 +54,7 @@ describe.each(runtimes)('a scripted origin %s', (_, start) => {
   const wire = async (query = '') =>
     (await (await fetch(`${origin.url}/__origin/ledger/wire${query}`)).text()).trimEnd().split('\n\n');
 
-  it('answers as scripted, then as the path says, and records the requests', async () => {
+  it('responds as scripted, then as the path says, and records the requests', async () => {
     await script({ on: 'GET /x', times: 1, answer: 'HTTP/1.1 503\nRetry-After: 7\n\nnot now' });
     const first = await fetch(`${origin.url}/x`, { headers: { 'X-Test': '1' } });
     expect([first.status, first.headers.get('retry-after'), await first.text()]).toEqual([
@@ -88,7 +88,7 @@ describe.each(runtimes)('a scripted origin %s', (_, start) => {
     expect(sha256(new Uint8Array(await response.arrayBuffer()))).toBe(sha256(patternBytes(0, 5_000_000)));
   });
 
-  it('answers HEAD without a body, and a matching validator with 304', async () => {
+  it('responds to HEAD without a body, and to a matching validator with 304', async () => {
     const head = await fetch(`${origin.url}/etag/v1`, { method: 'HEAD' });
     expect([head.status, head.headers.get('etag'), await head.text()]).toEqual([200, '"v1"', '']);
     const again = await fetch(`${origin.url}/etag/v1`, { headers: { 'If-None-Match': '"v1"' } });
@@ -283,8 +283,8 @@ describe('a scripted origin with direct access to sockets', () => {
     const origins = await startOrigins(3);
     try {
       expect(new Set(origins.map(({ port }) => port)).size).toBe(3);
-      const answers = origins.map(async ({ url }) => (await fetch(url)).text());
-      expect(await Promise.all(answers)).toEqual(
+      const responses = origins.map(async ({ url }) => (await fetch(url)).text());
+      expect(await Promise.all(responses)).toEqual(
         ['a', 'b', 'c'].map((n) => `Hello from origin ${n}: GET /\n`),
       );
     } finally {

@@ -19,7 +19,7 @@ describe('copies in the platform’s cache', () => {
         pools: { web: { backends: [{ id: 'only', url: origin?.url ?? '' }] } },
         routes: [{ id: 'all', pool: 'web', cache: { enabled: true } }],
         shards: { count: 1, replicas: 1, regions: ['weur'] },
-        // No other cache answers between the platform's cache and the shards.
+        // Turns off the memory cache, so that nothing lies between the platform's cache and the shards.
         l1: { bytesMax: 0 },
       }),
     });
@@ -100,8 +100,8 @@ describe('copies in the platform’s cache', () => {
     script(path, 'for all', 500);
     await ask({ path: '/page' });
     const before = (await callsOfCaches()).length;
-    const answers = await Promise.all(Array.from({ length: 400 }, () => ask({ path })));
-    expect(new Set(answers.map(({ body }) => body))).toEqual(new Set(['for all']));
+    const responses = await Promise.all(Array.from({ length: 400 }, () => ask({ path })));
+    expect(new Set(responses.map(({ body }) => body))).toEqual(new Set(['for all']));
     expect(product.origins[0]?.ledger.entries({ on: path })).toHaveLength(1);
     expect((await callsOfCaches()).length - before).toBeLessThan(40);
   });

@@ -95,7 +95,7 @@ describe("Cloudflare's purge API", () => {
     [422, /^Nothing is selected: give "files"/, {}, TOKEN],
     [422, /tag/, { tag: ['a'] }, TOKEN],
     [401, /token/, { tags: ['a'] }, 'wrong'],
-  ])("answers %i in Cloudflare's own form", async (status, message, selection, token) => {
+  ])("returns %i in Cloudflare's own error format", async (status, message, selection, token) => {
     expect(await purge(selection, token)).toEqual({
       status,
       body: {
@@ -154,8 +154,8 @@ describe('the method PURGE', () => {
 
   it('purges the page that it is sent to, or those with a tag', async () => {
     const [page, tagged] = [await storedPage(), await storedPage()];
-    const answer = await ask(page.path, 'PURGE', { authorization });
-    expect([answer.status, JSON.parse(answer.body.toString())]).toEqual([
+    const response = await ask(page.path, 'PURGE', { authorization });
+    expect([response.status, JSON.parse(response.body.toString())]).toEqual([
       200,
       {
         status: 'ok',

@@ -220,8 +220,8 @@ describe('a purge from an address in purgeAllow', () => {
 
   it('takes a response that a HEAD has renewed', async () => {
     const page = await stored('cms.test/renewed', 'xkey: renewed');
-    const answer = '200\nCache-Control: max-age=600\nxkey: renewed\nX-Renewed: 1\n\nx';
-    product.origins[0]?.script({ on: 'HEAD /renewed', answer });
+    const script = '200\nCache-Control: max-age=600\nxkey: renewed\nX-Renewed: 1\n\nx';
+    product.origins[0]?.script({ on: 'HEAD /renewed', answer: script });
     await ask('HEAD', 'cms.test/renewed', { 'cache-control': 'no-cache' });
     await waitUntil(async () => (await ask('GET', 'cms.test/renewed')).headers['x-renewed']);
     expect(await statusOf('PURGE', 'cms.test/', { ...from(CMS), xkey: 'renewed' })).toBe(200);

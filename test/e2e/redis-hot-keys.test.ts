@@ -148,7 +148,7 @@ it('counts each command once while the shards are resized', async () => {
 });
 
 // Last, since isolates avoid a combiner that has failed.
-it('repeats nothing whose answer from the combiner is lost', async () => {
+it('repeats nothing whose reply from the combiner is lost', async () => {
   for (const name of ['combiner-0-weur', 'combiner-1-weur']) {
     await product.faults('POST', { ...COMBINER, name, fault: { type: 'answer-lost' }, calls: 1 });
   }

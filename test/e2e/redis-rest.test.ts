@@ -55,7 +55,7 @@ it('takes the token from the query', async () => {
   expect([wrong.status, await wrong.json()]).toEqual([401, { error: expect.stringMatching(/^WRONGPASS /) }]);
 });
 
-it('answers each command of a pipeline, and a transaction that cannot run as a whole', async () => {
+it('replies to each command of a pipeline, and once to a transaction that cannot run', async () => {
   const commands = [['SET', 'x', 'a'], ['INCR', 'x'], ['NONE'], ['GET', 'x']];
   expect((await ask('/pipeline', post(commands))).body).toEqual([
     { result: 'OK' },
@@ -78,7 +78,7 @@ it('answers each command of a pipeline, and a transaction that cannot run as a w
   expect([done.status, done.body]).toEqual([200, [{ error: expect.any(String) }, { result: 'a' }]]);
 });
 
-it('answers in the wire format of Redis where that is asked for', async () => {
+it('replies in the Redis wire format on request', async () => {
   const headers = { 'Upstash-Response-Format': 'resp2' };
   const { headers: sent, body } = await ask('', post(['MGET', 'none', 'none'], headers));
   expect([sent.get('content-type'), body]).toEqual(['application/octet-stream', '*2\r\n$-1\r\n$-1\r\n']);
@@ -104,8 +104,8 @@ it.each<[string, string, Parameters<Product['admin']>[1], number, RegExp]>([
   ['a key that is no UTF-8', '/get/%FF', {}, 400, /parse/],
   ['a body that is too large', '/set/big', { method: 'POST', body: 'x'.repeat(10_485_761) }, 413, /limit/],
 ])('refuses %s', async (_, path, init, status, error) => {
-  const answer = await ask(path, init);
-  expect([answer.status, answer.body]).toEqual([status, { error: expect.stringMatching(error) }]);
+  const response = await ask(path, init);
+  expect([response.status, response.body]).toEqual([status, { error: expect.stringMatching(error) }]);
 });
 
 it('refuses replies that are too large together, and no single one', async () => {

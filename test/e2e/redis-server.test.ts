@@ -1,5 +1,5 @@
-// Our answers beside those of a Redis server, command by command: by the commands alone, and by the whole product. With
-// ROUNDEL_TEST_RECORD=1 the server's answers are written down for test/unit/core/redis/answers.test.ts.
+// Compares our replies with those of a Redis server, command by command: for the command layer alone, and for the whole
+// product. With ROUNDEL_TEST_RECORD=1 the server's replies are recorded for test/unit/core/redis/replies.test.ts.
 // @module-tag slow
 import { writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -73,7 +73,7 @@ describe('beside a Redis server', needs('redis-server'), () => {
   });
   afterAll(() => server?.stop());
 
-  /** Throws with the first command whose answers differ. */
+  /** Throws with the first command whose replies differ. */
   async function compare(
     seeds: readonly number[],
     length: number,
@@ -111,7 +111,7 @@ describe('beside a Redis server', needs('redis-server'), () => {
     return told;
   }
 
-  it.each([2, 3] as const)('answers the same, by version %i of the protocol', async (protocol) => {
+  it.each([2, 3] as const)('gives the same replies in protocol version %i', async (protocol) => {
     const seeds = Array.from({ length: 60 }, (_, i) => i + 1);
     const inMemory = async () => {
       const commands = new CommandsInMemory(protocol);
@@ -128,7 +128,7 @@ describe('beside a Redis server', needs('redis-server'), () => {
     [1, 3],
     [4, 2],
   ] as const)(
-    'answers the same as a whole, on %i shards by version %i',
+    'gives the same replies as a whole product, on %i shards in protocol version %i',
     async ([count, protocol], { onTestFinished }) => {
       const product = await startProduct({
         redis: true,

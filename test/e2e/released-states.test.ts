@@ -141,10 +141,10 @@ function testsOf(release: string, upgrade: (typeof UPGRADES)[number]): void {
 
   it('contains the cached responses, and none that was purged', async () => {
     for (const { path, headers, body, bytes } of held.cached) {
-      const answer = await askEdge(product.url, held.host, { path, headers });
-      expect([path, answer.status, answer.body.length]).toEqual([path, 200, bytes]);
-      expect(answer.headers['cache-status']).toMatch(/^Roundel; hit; ttl=\d+/);
-      if (body !== null) expect(answer.body.toString()).toBe(body);
+      const response = await askEdge(product.url, held.host, { path, headers });
+      expect([path, response.status, response.body.length]).toEqual([path, 200, bytes]);
+      expect(response.headers['cache-status']).toMatch(/^Roundel; hit; ttl=\d+/);
+      if (body !== null) expect(response.body.toString()).toBe(body);
     }
     expect(await cacheStatus('/removed')).not.toContain('hit');
   });

@@ -24,10 +24,10 @@ describe.each([1, 3] as const)('a copy of a state with %i replicas that is put b
   }
 
   async function put(key: string, headers: Record<string, string> = {}): Promise<Written> {
-    const answer = await ask(`/v1/kv/app/${key}`, { method: 'PUT', body: key, headers });
-    expect(answer.status).toBeLessThan(300);
-    const fence = Number(answer.headers.get('roundel-fence'));
-    return { bookmark: answer.headers.get('roundel-bookmark') ?? '', fence };
+    const response = await ask(`/v1/kv/app/${key}`, { method: 'PUT', body: key, headers });
+    expect(response.status).toBeLessThan(300);
+    const fence = Number(response.headers.get('roundel-fence'));
+    return { bookmark: response.headers.get('roundel-bookmark') ?? '', fence };
   }
 
   /** The first event of a watch from the bookmark. `then` runs once it is open. */
@@ -66,7 +66,7 @@ describe.each([1, 3] as const)('a copy of a state with %i replicas that is put b
     expect(await firstEvent(lost.bookmark)).toBe('reset');
   });
 
-  it('answers a session from before, and gives its listing a bookmark from which a watch continues', async () => {
+  it('serves an earlier session, and gives its listing a bookmark from which a watch continues', async () => {
     const headers = { 'Roundel-Bookmark': lost.bookmark };
     expect((await ask('/v1/kv/app/lock?consistency=session', { headers })).body).toBe('lock');
     const listing = await ask('/v1/kv/app?consistency=session', { headers });

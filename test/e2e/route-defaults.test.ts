@@ -35,8 +35,8 @@ beforeAll(async () => {
 afterAll(() => product?.stop());
 
 async function seen(path: string, headers = {}) {
-  const answer = await askEdge(product.url, 'site.test', { path, headers });
-  return [answer.status, answer.headers['x-site']];
+  const response = await askEdge(product.url, 'site.test', { path, headers });
+  return [response.status, response.headers['x-site']];
 }
 
 it('serves requests by the merged routes', async () => {

@@ -10,7 +10,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { ProblemDocument } from '../../core/api/common.ts';
 import type { Status } from '../../core/api/status.ts';
 import type { ConfigDocument } from '../../core/config/schema/schema.ts';
-import { adminCalls, answerOf, badFields, expectProblem } from '../support/admin-calls.ts';
+import { adminCalls, badFields, expectProblem, parseResponse } from '../support/admin-calls.ts';
 import { type Product, startProduct } from '../support/product.ts';
 import { basic, hashOf } from '../support/site-passwords.ts';
 import { endAllStarts, runStart } from '../support/start-command.ts';
@@ -89,7 +89,7 @@ function config(): ConfigDocument {
 }
 
 async function get(path: string, headers: Record<string, string> = {}) {
-  return answerOf<ProblemDocument>(await fetch(product.url + path, { headers }));
+  return parseResponse<ProblemDocument>(await fetch(product.url + path, { headers }));
 }
 
 const eventsOf = async (type: string) =>
@@ -199,10 +199,10 @@ describe('with its secrets', () => {
 
   it.each(['MISSING', 'TWO_LINES', 'SERVICE'])('a new reference to %s is refused', async (secret) => {
     const json = { alerts: [{ url: origin, headers: { A: { secret } } }] };
-    const answer = await ask<ProblemDocument>('/v1/config', { method: 'PATCH', json });
-    expect([answer.status, badFields(answer)]).toEqual([422, ['alerts[0].headers.A']]);
-    expect(answer.body.detail).toContain(secret);
-    expect(JSON.stringify(answer.body)).not.toContain(PLANTED);
+    const response = await ask<ProblemDocument>('/v1/config', { method: 'PATCH', json });
+    expect([response.status, badFields(response)]).toEqual([422, ['alerts[0].headers.A']]);
+    expect(response.body.detail).toContain(secret);
+    expect(JSON.stringify(response.body)).not.toContain(PLANTED);
   });
 });
 
@@ -214,9 +214,9 @@ describe('after its secrets are deleted', () => {
   });
 
   it('requests fail with the name of the secret and the field', async () => {
-    const answer = await get('/other');
-    expect([answer.status, expectProblem(answer)]).toEqual([500, 'secret-unavailable']);
-    expect(answer.body.detail).toMatch(/routes\[2\]\.request\.setHeaders\.X-Key.* KEY /);
+    const response = await get('/other');
+    expect([response.status, expectProblem(response)]).toEqual([500, 'secret-unavailable']);
+    expect(response.body.detail).toMatch(/routes\[2\]\.request\.setHeaders\.X-Key.* KEY /);
     expect((await get('/staff', basic('ann:password'))).body.detail).toMatch(
       /routes\[1\]\.basicAuth.* HASH /,
     );
@@ -255,10 +255,10 @@ it('`roundel start` takes secrets from the environment and .dev.vars, also for a
     const routes = [{ id: 'all', pool: 'web', request: { setHeaders } }];
     const body = JSON.stringify({ pools: { web: poolAt('/started') }, routes });
     const init = { method: 'PUT', headers: { Authorization: `Bearer ${token}` }, body };
-    return (await answerOf(await fetch(`${url}/_roundel/v1/config`, init))).status;
+    return (await parseResponse(await fetch(`${url}/_roundel/v1/config`, init))).status;
   };
   expect(await put('AWS_SECRET_ACCESS_KEY')).toBe(422);
   expect(await put('FROM_FILE', 'FROM_ENVIRONMENT')).toBe(200);
-  await waitUntil(async () => (await answerOf(await fetch(url))).status === 200);
+  await waitUntil(async () => (await parseResponse(await fetch(url))).status === 200);
   expect(sentTo('/started')[0]?.headers).toMatchObject({ 'x-0': 'a b', 'x-1': 'c' });
 });

@@ -156,7 +156,7 @@ describe('backends with a binding', () => {
     });
   });
 
-  it('answer with statuses that are otherwise taken for those of Cloudflare', async () => {
+  it('can respond with statuses that are otherwise taken for those of Cloudflare', async () => {
     const response = await ask('one', '/relayed');
     expect([response.status, await response.text()]).toEqual([521, 'of the service']);
   });

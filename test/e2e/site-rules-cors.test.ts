@@ -13,7 +13,7 @@ import { defaultWorld, type Product, startProduct } from '../support/product.ts'
 import { needs } from '../support/program-path.ts';
 import { basic, hashOf } from '../support/site-passwords.ts';
 import { waitUntil } from '../support/wait-until.ts';
-import { type Answer, type Ask, askEdge } from './ask-edge.ts';
+import { type Ask, askEdge, type EdgeResponse } from './ask-edge.ts';
 
 const [APP, SHOP, OTHER] = ['https://app.example', 'https://eu.shop.example', 'https://other.example'];
 const cors = { origins: [APP, 'https://*.shop.example', 'http://localhost:*'], credentials: true };
@@ -76,11 +76,11 @@ const preflight = (path: string, from: string, method: string, names?: string) =
   ask(path, from, { method: 'OPTIONS', headers: announcing(method, names) });
 const hit = (path: string, from?: string, what?: Ask) =>
   waitUntil(async () => {
-    const answer = await ask(path, from, what);
-    return String(answer.headers['cache-status']).includes('; hit') ? answer : null;
+    const response = await ask(path, from, what);
+    return String(response.headers['cache-status']).includes('; hit') ? response : null;
   });
 /** The status, and the Access-Control-* headers without their prefix. */
-const accessOf = ({ status, headers }: Answer): Record<string, unknown> => ({
+const accessOf = ({ status, headers }: EdgeResponse): Record<string, unknown> => ({
   status,
   ...Object.fromEntries(
     Object.entries(headers).flatMap(([name, value]) =>
@@ -97,7 +97,7 @@ const shared = (status: number, from: string, exposed: string) => ({
 const methodsAt = (on: string) => origin.ledger.entries({ on }).map(({ method }) => method);
 
 describe('a preflight', () => {
-  it('is answered with what it asks for, if all of that is allowed', async () => {
+  it('is granted what it requests, if all of that is allowed', async () => {
     const allowed = await preflight('/strict/x', SHOP, 'PUT', 'x-app-a,x-app-b');
     expect(accessOf(allowed)).toEqual({
       status: 204,
@@ -158,10 +158,10 @@ describe('responses', () => {
     const path = '/api/page';
     expect(accessOf(await ask(path, APP))).toEqual(shared(200, APP, 'x-total'));
     for (const from of [SHOP, OTHER, APP, undefined, 'null', SHOP]) {
-      const answer = await hit(path, from);
+      const response = await hit(path, from);
       const isAllowed = from === APP || from === SHOP;
-      expect(accessOf(answer)).toEqual(isAllowed ? shared(200, from, 'x-total') : { status: 200 });
-      expect(answer.headers.vary).toBe('Origin');
+      expect(accessOf(response)).toEqual(isAllowed ? shared(200, from, 'x-total') : { status: 200 });
+      expect(response.headers.vary).toBe('Origin');
     }
     const confirmed = await hit(path, APP, { headers: { 'if-none-match': '"1"' } });
     expect(accessOf(confirmed)).toEqual({ status: 304, 'allow-origin': APP, 'allow-credentials': 'true' });
@@ -169,9 +169,9 @@ describe('responses', () => {
 
   it('for all origins are the same for every request', async () => {
     for (const from of [APP, undefined]) {
-      const answer = await hit('/public/page', from);
-      expect(accessOf(answer)).toEqual({ status: 200, 'allow-origin': '*', 'expose-headers': '*' });
-      expect(answer.headers.vary).toBeUndefined();
+      const response = await hit('/public/page', from);
+      expect(accessOf(response)).toEqual({ status: 200, 'allow-origin': '*', 'expose-headers': '*' });
+      expect(response.headers.vary).toBeUndefined();
     }
   });
 
@@ -187,8 +187,8 @@ describe('responses', () => {
 
   it('allow credentials for another spelling only if the guard does too', async () => {
     expect(accessOf(await ask('/shop/x', APP))).toEqual(shared(200, APP, 'x-total'));
-    const answer = await ask('/shop/Staff/x', APP);
-    expect(accessOf(answer)).toEqual({ status: 200, 'allow-origin': APP, 'expose-headers': '*' });
+    const response = await ask('/shop/Staff/x', APP);
+    expect(accessOf(response)).toEqual({ status: 200, 'allow-origin': APP, 'expose-headers': '*' });
   });
 
   it('are shared after a skipped redirect with rules and without `cors`', async () => {
@@ -207,9 +207,9 @@ it.each([
   const { body: dry } = await admin<Explanation>('/v1/explain', { method: 'POST', json });
   expect(dry.rules).toEqual([{ rule: 'cors', passes, reason }]);
   const { body } = await admin<{ token: string }>('/v1/explain/token', { method: 'POST' });
-  const answer = await ask(path, from, { method, headers: { ...headers, 'roundel-explain': body.token } });
+  const response = await ask(path, from, { method, headers: { ...headers, 'roundel-explain': body.token } });
   const recorded = await waitUntil(async () => {
-    const found = await admin<Explanation>(`/v1/explain/${answer.headers['roundel-explain-id']}`);
+    const found = await admin<Explanation>(`/v1/explain/${response.headers['roundel-explain-id']}`);
     return found.status === 200 ? found.body : null;
   });
   expect(recorded).toMatchObject({ route: dry.route, rules: dry.rules, passedOver: dry.passedOver });

@@ -9,7 +9,7 @@ import { closedUrl } from '../support/closed-url.ts';
 import { fromClient, type Product, startProduct } from '../support/product.ts';
 import { hashOf } from '../support/site-passwords.ts';
 import { waitUntil } from '../support/wait-until.ts';
-import { type Answer, type Ask, askEdge } from './ask-edge.ts';
+import { type Ask, askEdge, type EdgeResponse } from './ask-edge.ts';
 
 const YEAR = 'public, max-age=31536000, immutable';
 const PRIVATE_YEAR = 'max-age=31536000, immutable, private';
@@ -102,11 +102,11 @@ afterAll(() => product?.stop());
 
 const ask = (site: string, what?: Ask) => askEdge(product.url, `${site}.test`, what);
 const { ask: admin } = adminCalls(() => product);
-const isHit = ({ headers }: Answer) => String(headers['cache-status']).includes('; hit');
+const isHit = ({ headers }: EdgeResponse) => String(headers['cache-status']).includes('; hit');
 const hit = (site: string, what: Ask) =>
   waitUntil(async () => {
-    const answer = await ask(site, what);
-    return isHit(answer) ? answer : null;
+    const response = await ask(site, what);
+    return isHit(response) ? response : null;
   });
 const script = (on: string, status: number, ...fields: string[]) =>
   origin.script({
@@ -119,19 +119,19 @@ const sent = (path: string, name: string) =>
     .map(({ fields }) => fields.find(([of]) => of.toLowerCase() === name)?.[1]);
 
 function expectRouteHeaders(
-  answer: Pick<Answer, 'status' | 'headers'>,
+  response: Pick<EdgeResponse, 'status' | 'headers'>,
   status: number,
   control?: string,
 ): void {
-  const { headers } = answer;
-  expect([answer.status, headers['x-site'], headers['cache-control']]).toEqual([status, 'shop', control]);
+  const { headers } = response;
+  expect([response.status, headers['x-site'], headers['cache-control']]).toEqual([status, 'shop', control]);
   expect(Object.keys(headers).filter((name) => /^x-(?:internal|content-type)/.test(name))).toEqual([]);
   expect(headers.server ?? '').not.toMatch(/app|fixed/);
   expect(headers.date).toMatch(/ GMT$/);
 }
 
 describe("the route's headers", () => {
-  it('are on misses, hits, and answers to HEAD, conditions and ranges', async () => {
+  it('are on misses, hits, and responses to HEAD, conditional and range requests', async () => {
     const path = '/asset';
     script(path, 200, 'Cache-Control: max-age=600', 'ETag: "1"');
     expect((await ask('filled', { path })).headers['x-internal-a']).toBe('1');
@@ -145,9 +145,9 @@ describe("the route's headers", () => {
       [304, { headers: { 'if-none-match': '"1"' } }],
       [206, { headers: { range: 'bytes=0-1' } }],
     ] as const) {
-      const answer = await hit('site', { path, ...what });
-      expectRouteHeaders(answer, status, YEAR);
-      expect(answer.headers['x-cache']).toBe('hit');
+      const response = await hit('site', { path, ...what });
+      expectRouteHeaders(response, status, YEAR);
+      expect(response.headers['x-cache']).toBe('hit');
     }
     expectRouteHeaders(await hit('site', { path, headers: { range: 'bytes=20-' } }), 416);
   });
@@ -160,8 +160,8 @@ describe("the route's headers", () => {
     );
     await ask('site', { path });
     const stale = await waitUntil(async () => {
-      const answer = await ask('site', { path });
-      return answer.status === 200 ? answer : null;
+      const response = await ask('site', { path });
+      return response.status === 200 ? response : null;
     });
     expectRouteHeaders(stale, 200, YEAR);
   });
@@ -175,9 +175,9 @@ describe("the route's headers", () => {
       'sec-websocket-key': 'AAAAAAAAAAAAAAAAAAAAAA==',
     };
     const handshake = request(`${product.url}/socket`, { agent: false, headers }).end();
-    const [answer, socket] = (await once(handshake, 'upgrade')) as [IncomingMessage, Duplex];
+    const [response, socket] = (await once(handshake, 'upgrade')) as [IncomingMessage, Duplex];
     socket.destroy();
-    expect([answer.statusCode, answer.headers['x-site']]).toEqual([101, 'shop']);
+    expect([response.statusCode, response.headers['x-site']]).toEqual([101, 'shop']);
   });
 
   it("are on the edge's errors and refusals, which stay uncacheable", async () => {
@@ -191,7 +191,7 @@ describe("the route's headers", () => {
     expect(unrouted.headers).toMatchObject({ 'x-content-type-options': 'nosniff', date: expect.any(String) });
   });
 
-  it('are on fixed answers', async () => {
+  it('are on fixed responses', async () => {
     expectRouteHeaders(await ask('fixed'), 200, YEAR);
   });
 
@@ -233,10 +233,13 @@ describe("the route's headers", () => {
       'CDN-Cache-Control: max-age=60',
       'Surrogate-Control: max-age=60',
     );
-    const answer = await ask('sticky', { path: '/sticky' });
-    expectRouteHeaders(answer, 200, PRIVATE_YEAR);
-    expect(answer.headers['set-cookie']).toEqual([expect.stringMatching(/^roundel-affinity=/)]);
-    expect(answer.headers).toMatchObject({ 'cdn-cache-control': 'private', 'surrogate-control': 'no-store' });
+    const response = await ask('sticky', { path: '/sticky' });
+    expectRouteHeaders(response, 200, PRIVATE_YEAR);
+    expect(response.headers['set-cookie']).toEqual([expect.stringMatching(/^roundel-affinity=/)]);
+    expect(response.headers).toMatchObject({
+      'cdn-cache-control': 'private',
+      'surrogate-control': 'no-store',
+    });
   });
 
   it("give no TTL to an origin's temporary redirect", async () => {

@@ -1,4 +1,4 @@
-// What a route does by itself: conditions, fixed answers, error pages, address lists, rate limits and passwords.
+// What a route does by itself: conditions, fixed responses, error pages, address lists, rate limits and passwords.
 
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { adminCalls } from '../support/admin-calls.ts';
@@ -113,7 +113,7 @@ describe('the conditions of a route', () => {
   });
 });
 
-describe('fixed answers', () => {
+describe('fixed responses', () => {
   it('redirect with parts of the URL, without a request to an origin', async () => {
     const { status, headers } = await ask('old.test', { path: '/blog/2024/a%20b?x=1' });
     expect([status, headers.location]).toEqual([301, 'https://new.test/news/2024/a%20b?x=1']);
@@ -165,12 +165,12 @@ describe('address lists', () => {
 
 describe('rate limits', () => {
   it('of a single edge count by key, and tell clients what is left', async () => {
-    const answers = [];
-    for (let i = 0; i < 4; i++) answers.push(await ask('edge-limit.test', { headers: { 'x-key': 'a' } }));
-    expect(answers.map(({ status }) => status)).toEqual([200, 200, 200, 429]);
-    expect(answers[1]?.headers['ratelimit-policy']).toBe('"default";q=3;w=3600');
-    expect(answers[1]?.headers.ratelimit).toMatch(/^"default";r=1;t=3\d\d\d$/);
-    expect(Number(answers[3]?.headers['retry-after'])).toBeGreaterThan(3_000);
+    const responses = [];
+    for (let i = 0; i < 4; i++) responses.push(await ask('edge-limit.test', { headers: { 'x-key': 'a' } }));
+    expect(responses.map(({ status }) => status)).toEqual([200, 200, 200, 429]);
+    expect(responses[1]?.headers['ratelimit-policy']).toBe('"default";q=3;w=3600');
+    expect(responses[1]?.headers.ratelimit).toMatch(/^"default";r=1;t=3\d\d\d$/);
+    expect(Number(responses[3]?.headers['retry-after'])).toBeGreaterThan(3_000);
     expect((await ask('edge-limit.test', { headers: { 'x-key': 'b' } })).status).toBe(200);
   });
 

@@ -22,7 +22,7 @@ afterAll(async () => {
 
 const args = ['--processes', '2', '--port', '0', '--no-mocks', '--state', join(folder, 'state')];
 
-/** The isolate that answers a new connection; null if none does. */
+/** The isolate that serves a new connection; null if none does. */
 const isolateAt = (url: string): Promise<string | null> =>
   new Promise((resolve) => {
     const asked = get(`${url}/isolate`, { agent: false }, async (response) => {
@@ -33,7 +33,7 @@ const isolateAt = (url: string): Promise<string | null> =>
     asked.on('error', () => resolve(null));
   });
 
-/** The backend that answers a request over the connections of `agent`, or over a new one. */
+/** The backend that serves a request over the connections of `agent`, or over a new one. */
 const backendAt = (url: string, agent: Agent | false): Promise<unknown> =>
   new Promise((resolve, reject) => {
     const asked = get(`${url}/`, { agent }, (response) => {
@@ -42,7 +42,7 @@ const backendAt = (url: string, agent: Agent | false): Promise<unknown> =>
     asked.on('error', reject);
   });
 
-/** Of all that answer several connections. */
+/** The isolates that serve several new connections. */
 async function isolatesAt(url: string): Promise<Set<string | null>> {
   return new Set(await Promise.all(Array.from({ length: 40 }, () => isolateAt(url))));
 }
@@ -52,12 +52,12 @@ async function pairAt(
   at: { readonly url: string; readonly token: string },
   written?: string,
 ): Promise<string> {
-  const answer = await fetch(`${at.url}/_roundel/v1/kv/test/pair`, {
+  const response = await fetch(`${at.url}/_roundel/v1/kv/test/pair`, {
     headers: { Authorization: `Bearer ${at.token}`, Connection: 'close' },
     ...(written === undefined ? {} : { method: 'PUT', body: written }),
   });
-  const text = await answer.text();
-  return written === undefined ? text : String(answer.status);
+  const text = await response.text();
+  return written === undefined ? text : String(response.status);
 }
 
 const workerds = (command: StartCommand): number[] =>
@@ -121,7 +121,7 @@ describe(
       origin.close();
     });
 
-    it('are one edge to a client that purges: none answers with what it still has in memory', async () => {
+    it('are one edge to a client that purges: none serves what it still has in memory', async () => {
       let text = 'old';
       const origin = createServer((_, response) => {
         response.setHeader('Cache-Control', 'max-age=600').end(text);
@@ -143,8 +143,8 @@ describe(
       expect((await admin('config', 'PUT', config)).status).toBe(200);
       const pages = async () => {
         const read = async () => {
-          const answer = await fetch(`${at.url}/page`, { headers: { Connection: 'close' } });
-          return answer.status === 200 ? await answer.text() : `${answer.status}`;
+          const response = await fetch(`${at.url}/page`, { headers: { Connection: 'close' } });
+          return response.status === 200 ? await response.text() : `${response.status}`;
         };
         return [...new Set(await Promise.all(Array.from({ length: 40 }, read)))];
       };

@@ -117,14 +117,14 @@ describe('a stop', () => {
       .write('data: 1\n\n');
     await waitUntil(() => left.received().includes('data: 1'));
     left.socket.destroy();
-    const answer = call('/held/stays');
+    const response = call('/held/stays');
     const stays = await waitUntil(() => held.shift());
     stays.writeHead(200, { 'Cache-Control': 'no-store' }).write('do');
 
     command.child.kill('SIGTERM');
     await waitUntil(() => events.closed);
     stays.end('ne');
-    expect(await answer).toEqual({ status: 200, body: 'done' });
+    expect(await response).toEqual({ status: 200, body: 'done' });
     expect(await command.ended).toBe(0);
   });
 

@@ -177,7 +177,7 @@ describe('a large body', () => {
         ...(framing === 'length' ? { 'content-length': String(BODY_BYTES) } : {}),
       };
       const request = httpRequest({ hostname, port, method: 'PUT', path: '/', headers, agent: false });
-      const answered = new Promise<string>((resolve, reject) => {
+      const responded = new Promise<string>((resolve, reject) => {
         request.on('error', reject).on('response', async (response: IncomingMessage) => {
           let text = '';
           for await (const data of response) text += data;
@@ -196,7 +196,7 @@ describe('a large body', () => {
       expect(await untilStill(() => written)).toBeLessThan(HELD_BYTES_MAX);
       flood.read();
       await sending;
-      expect(Number(await answered) - before).toBe(BODY_BYTES);
+      expect(Number(await responded) - before).toBe(BODY_BYTES);
     },
   );
 });
@@ -287,7 +287,7 @@ describe('a change of the configuration', () => {
 });
 
 describe('a WebSocket', () => {
-  it('counts as in flight only until its handshake is answered, because the runtime does not report its end', async () => {
+  it('counts as in flight only until its handshake completes, because the runtime does not report its end', async () => {
     const socket = new WebSocket(`${product.url.replace('http', 'ws')}/capped-socket`);
     await new Promise((resolve, reject) => {
       socket.addEventListener('open', resolve);

@@ -114,8 +114,8 @@ describe('a request', () => {
       port: originOf('address').port,
       proxiedBy: 'own-zone',
     });
-    const answer = await ask('foreign');
-    expect([answer.status, detailOf(answer.body)]).toEqual([502, expect.stringContaining('"DNS only"')]);
+    const response = await ask('foreign');
+    expect([response.status, detailOf(response.body)]).toEqual([502, expect.stringContaining('"DNS only"')]);
     expect(originOf('address').ledger.entries({ on: 'GET /' })).toEqual([]);
   });
 
@@ -123,7 +123,7 @@ describe('a request', () => {
     expect((await ask('closed')).status).toBe(502);
   });
 
-  it("that another zone's cache answers is not stored, and an event says so", async () => {
+  it("that is served by another zone's cache is not stored, and an event reports it", async () => {
     originOf('caching').script({ answer: '200\nCache-Control: max-age=600\n\nold' });
     await ask('caching', { path: '/app.js' });
     const purge = { method: 'POST', json: { urls: ['http://caching.test/app.js'] } };
@@ -168,7 +168,7 @@ describe('a health check', () => {
     expect((await probe('foreign')).error).toContain('"DNS only"');
   });
 
-  it("does not accept an answer from another zone's cache", async () => {
+  it("does not accept a response from another zone's cache", async () => {
     originOf('caching').script({ answer: '200\nCache-Control: max-age=600\n\nup' });
     const error = await waitUntil(async () => (await probe('caching')).error);
     expect(error).toContain('CF-Cache-Status: HIT');

@@ -2,7 +2,7 @@
 // bodies are replaced by a word.
 import type { ScriptInput } from '../../origin-mock/script.ts';
 
-const answer = (status: number, headers: readonly string[], body = '') => [
+const script = (status: number, headers: readonly string[], body = '') => [
   String(status),
   ...headers,
   '',
@@ -18,7 +18,7 @@ const DYNAMIC = 'Cache-Control: private, no-cache, no-store, max-age=0, must-rev
 export const DRAFT_COOKIE = '__prerender_bypass=6c33ac9f8eea0f1c499612aa5bf9c468';
 
 const image = (type: string) =>
-  answer(
+  script(
     200,
     [
       'Vary: Accept',
@@ -33,28 +33,28 @@ const image = (type: string) =>
 export const NEXT_JS: readonly ScriptInput[] = [
   {
     on: 'POST /isr',
-    answer: answer(200, [...HTML, 'Cache-Control: no-cache, no-store, max-age=0, must-revalidate'], 'saved'),
+    answer: script(200, [...HTML, 'Cache-Control: no-cache, no-store, max-age=0, must-revalidate'], 'saved'),
   },
-  { on: '/isr', when: [`Cookie: ${DRAFT_COOKIE}`], answer: answer(200, [...HTML, DYNAMIC], 'draft') },
+  { on: '/isr', when: [`Cookie: ${DRAFT_COOKIE}`], answer: script(200, [...HTML, DYNAMIC], 'draft') },
   {
     on: '/isr?_rsc',
     when: ['RSC: 1'],
-    answer: answer(200, [VARY, ISR, 'Content-Type: text/x-component'], 'rsc'),
+    answer: script(200, [VARY, ISR, 'Content-Type: text/x-component'], 'rsc'),
   },
-  { on: '/isr', when: ['RSC: 1'], answer: answer(307, ['location: /isr?_rsc']) },
-  { on: '/isr', answer: answer(200, [...HTML, ISR, 'ETag: "cgzz92q6nt4ab"'], 'published') },
-  { on: '/', answer: answer(200, [...HTML, STATIC, 'ETag: "15kz98fq1ri4c8"'], 'home') },
-  { on: '/account', answer: answer(200, [...HTML, DYNAMIC], 'account') },
+  { on: '/isr', when: ['RSC: 1'], answer: script(307, ['location: /isr?_rsc']) },
+  { on: '/isr', answer: script(200, [...HTML, ISR, 'ETag: "cgzz92q6nt4ab"'], 'published') },
+  { on: '/', answer: script(200, [...HTML, STATIC, 'ETag: "15kz98fq1ri4c8"'], 'home') },
+  { on: '/account', answer: script(200, [...HTML, DYNAMIC], 'account') },
   {
     on: '/members',
     when: ['Cookie'],
-    answer: answer(200, [...HTML, STATIC, 'ETag: "ynqgx1eebj3w3"'], 'members'),
+    answer: script(200, [...HTML, STATIC, 'ETag: "ynqgx1eebj3w3"'], 'members'),
   },
-  { on: '/members', answer: answer(307, ['location: /account']) },
-  { on: '/api/time', answer: answer(200, [VARY, 'content-type: application/json'], '{}') },
+  { on: '/members', answer: script(307, ['location: /account']) },
+  { on: '/api/time', answer: script(200, [VARY, 'content-type: application/json'], '{}') },
   {
     on: '/api/draft',
-    answer: answer(307, [
+    answer: script(307, [
       'location: /isr',
       `set-cookie: ${DRAFT_COOKIE}; Path=/; Secure; HttpOnly; SameSite=none`,
     ]),
@@ -63,7 +63,7 @@ export const NEXT_JS: readonly ScriptInput[] = [
   { on: '/_next/image', answer: image('png') },
   {
     on: '/_next/static/chunks/app.js',
-    answer: answer(
+    answer: script(
       200,
       [
         'Cache-Control: public, max-age=31536000, immutable',
@@ -74,7 +74,7 @@ export const NEXT_JS: readonly ScriptInput[] = [
       'script',
     ),
   },
-  { on: '/_next/static/*', answer: answer(404, [DYNAMIC, 'Vary: Accept-Encoding']) },
+  { on: '/_next/static/*', answer: script(404, [DYNAMIC, 'Vary: Accept-Encoding']) },
 ];
 
 /** It allows every origin that asks, with credentials. */
@@ -89,7 +89,7 @@ const JSON_HEADERS = [
   'Content-Type: application/json; charset=utf-8',
 ];
 const json = (status: number, body: string, ...more: string[]) =>
-  answer(status, [...JSON_HEADERS, `ETag: W/"${body}"`, ...more], `"${body}"`);
+  script(status, [...JSON_HEADERS, `ETag: W/"${body}"`, ...more], `"${body}"`);
 
 /** json-server 0.17.4 with json-server-auth 2.1.0. For /posts, a middleware adds the headers of docs/migration.md. */
 export const JSON_SERVER: readonly ScriptInput[] = [

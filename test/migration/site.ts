@@ -73,10 +73,10 @@ export class Site {
   }
 
   /** Sets the response of all origins for this path, replacing earlier scripts. */
-  answer(path: string, answer: string): void {
+  script(path: string, response: string): void {
     for (const origin of Object.values(this.origins)) {
       origin.scripts.clear();
-      origin.script({ on: path, answer });
+      origin.script({ on: path, answer: response });
     }
   }
 
@@ -118,7 +118,7 @@ export class Site {
     return reached[0];
   }
 
-  /** Asks until the cache answers. */
+  /** Repeats the request until it is a hit. */
   hit(ask?: Ask): Promise<Reply> {
     return waitUntil(async () => {
       const reply = await this.ask(ask);

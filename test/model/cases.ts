@@ -5,7 +5,7 @@ import type { Delivery, Exchange, History, Route, Site } from './types.ts';
 export interface Case extends Exchange {
   readonly site: Site;
   readonly history: History;
-  /** A purge or a CORS preflight that the edge has answered itself follows rules of its own. */
+  /** A purge or a CORS preflight that the edge has handled itself follows rules of its own. */
   readonly kind: 'request' | 'purge' | 'preflight';
   readonly route: Route;
   /** The serving route, and the route of the resource that the request reached. Empty if it reached no origin or cache. */
@@ -21,7 +21,7 @@ export interface Case extends Exchange {
 export type Faults = Generator<string>;
 
 /** Every route sets `X-Route` on all of its responses. */
-export const isAnswerToPurge = ({ request, headers }: Exchange): boolean =>
+export const isPurgeResponse = ({ request, headers }: Exchange): boolean =>
   request.method === 'PURGE' && !headers['x-route'];
 
 export function senderOf({ requestId }: Delivery, all: readonly Case[]): Case {
@@ -31,7 +31,7 @@ export function senderOf({ requestId }: Delivery, all: readonly Case[]): Case {
 }
 
 function kindOf(exchange: Exchange): Case['kind'] {
-  if (isAnswerToPurge(exchange)) return 'purge';
+  if (isPurgeResponse(exchange)) return 'purge';
   const { request, period, headers } = exchange;
   const hasCors = period.routes.some(({ id, cors }) => cors && id === headers['x-route']);
   return request.method === 'OPTIONS' && hasCors ? 'preflight' : 'request';
@@ -43,7 +43,7 @@ export function casesOf(history: History): Case[] {
     const { request, period, source, headers } = exchange;
     const route = routeOf(period, request);
     const deliveries = all.filter(({ requestId }) => requestId === request.id);
-    // Origins answer HEAD with their handler for GET.
+    // Origins serve HEAD with their handler for GET.
     const asGet = request.method === 'HEAD' ? { ...request, method: 'GET' } : request;
     const reached = source ? [source, ...deliveries] : deliveries;
     const guards = [

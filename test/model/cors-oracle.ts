@@ -1,4 +1,4 @@
-// What `cors` promises: which origins may read a response, and how preflights are answered.
+// What `cors` promises: which origins may read a response, and how preflights are handled.
 import type { Case, Faults } from './cases.ts';
 import { isAddressRefused, matches, named, takes } from './route-meaning.ts';
 import type { ClientRequest, Cors, Period, Route } from './types.ts';

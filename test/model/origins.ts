@@ -64,13 +64,13 @@ export async function startOrigins(histories: ReadonlyMap<number, History>, now:
   };
 }
 
-interface Answer extends Reply, Omit<PageState, 'headers'> {
+interface PlannedResponse extends Reply, Omit<PageState, 'headers'> {
   readonly after?: Promise<unknown> | undefined;
 }
 
-function serve(answerTo: (request: IncomingMessage) => Answer, now: () => Date): Server {
+function serve(responseFor: (request: IncomingMessage) => PlannedResponse, now: () => Date): Server {
   return createServer({ keepAliveTimeout: 0 }, (request, response) => {
-    const { status, headers, padding = 0, isChunked, after } = answerTo(request);
+    const { status, headers, padding = 0, isChunked, after } = responseFor(request);
     const body = (headers['x-mark'] ?? '') + ' '.repeat(padding);
     const length = body && !isChunked ? { 'content-length': body.length } : {};
     request.resume().on('end', async () => {
@@ -84,7 +84,7 @@ function serve(answerTo: (request: IncomingMessage) => Answer, now: () => Date):
       'Connection: Upgrade',
       'Upgrade: websocket',
       `Sec-WebSocket-Accept: ${sha1(request.headers['sec-websocket-key'] + WEBSOCKET_GUID)}`,
-      `X-Mark: ${answerTo(request).headers['x-mark']}`,
+      `X-Mark: ${responseFor(request).headers['x-mark']}`,
     ];
     // Clients leave right after the handshake.
     for (const event of ['data', 'end', 'error']) socket.on(event, () => socket.destroy());
@@ -92,7 +92,11 @@ function serve(answerTo: (request: IncomingMessage) => Answer, now: () => Date):
   });
 }
 
-function respond(histories: ReadonlyMap<number, History>, pool: string, request: IncomingMessage): Answer {
+function respond(
+  histories: ReadonlyMap<number, History>,
+  pool: string,
+  request: IncomingMessage,
+): PlannedResponse {
   const headers = headersOf(request);
   const requestId = headers['x-trace'] ?? '';
   const history = histories.get(Number.parseInt(requestId, 10));

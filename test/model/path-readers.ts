@@ -1,4 +1,4 @@
-// Which resource a web server serves for a path. test/unit/model/path-readers.test.ts has answers of the real ones.
+// Which resource a web server serves for a path. test/unit/model/path-readers.test.ts has responses of the real ones.
 import { posix } from 'node:path';
 import { RESOURCES, type Resource } from './resources.ts';
 

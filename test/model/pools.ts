@@ -4,7 +4,7 @@ export interface ModelPool {
   /** Makes the edge use a socket instead of fetch, unless the backend has a binding. */
   readonly passHost?: boolean;
   readonly backend?: { readonly state?: 'disabled'; readonly binding?: string };
-  /** What `health.port` answers to probes. The backend's own port answers the opposite. */
+  /** How `health.port` responds to probes. The backend's own port responds the opposite way. */
   readonly probed?: 'healthy' | 'unhealthy';
   readonly fallbackPool?: string;
   readonly strategy?: { readonly key: string[] };

@@ -20,7 +20,7 @@ export function* purging(one: Case): Faults {
     yield `purged version: ${one.source.version} instead of ${oldest}`;
 }
 
-/** For the edge's answers to `PURGE`, which never has a token here. */
+/** Checks the edge's responses to `PURGE`, which never has a token here. */
 export function* purgeByAddress(
   { period, step, request, status, deliveries }: Case,
   all: readonly Case[],

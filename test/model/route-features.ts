@@ -128,7 +128,7 @@ export const ACCESS_RULES: readonly Feature[] = [
 ];
 
 /** For all routes. */
-export const ANSWERING: readonly Feature[] = [
+export const RESPONSE_FEATURES: readonly Feature[] = [
   of(
     'cors',
     oneOf(

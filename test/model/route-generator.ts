@@ -1,7 +1,7 @@
 // Makes the routes of a site, and the changes that its operator makes to them between requests.
 import type { Plan } from './plan.ts';
 import { defaultsOf, inheritSome } from './route-defaults.ts';
-import { ACCESS_RULES, ANSWERING, CONDITIONS, type Feature, FORWARDING } from './route-features.ts';
+import { ACCESS_RULES, CONDITIONS, type Feature, FORWARDING, RESPONSE_FEATURES } from './route-features.ts';
 import { PAUSES, RECONFIGURED } from './timeline.ts';
 import type { Route } from './types.ts';
 
@@ -66,7 +66,7 @@ function generateRoute(plan: Plan, id: string, isCatchAll: boolean): Route {
   if (chance(isFocused ? 0.1 : isCatchAll ? 0.25 : 0.8)) add(ACCESS_RULES);
   if (!route.respond) add(FORWARDING);
   if ((isFocused || theme === 'ttls') && !route.respond) route.cache.enabled = true;
-  add(ANSWERING);
+  add(RESPONSE_FEATURES);
   inheritSome(route, defaultsOf(seed), plan);
   if (proxy && needsAddress(route)) route.request.trustedProxies = [proxy];
   return route;

@@ -85,7 +85,7 @@ export const isAddressRefused = ({ allow, deny }: Route, { user }: ClientRequest
 export const isTooLarge = (route: Route, { body }: ClientRequest): boolean =>
   body.length > (route.request.bodyBytesMax ?? body.length);
 
-/** The status with which a route refuses the request or answers it itself, rate and body limits aside. */
+/** The status with which a route refuses the request or responds itself, rate and body limits aside. */
 export function refusalOf(route: Route, request: ClientRequest): number | undefined {
   const { basicAuth, respond } = route;
   const { user, hasPassword } = request;

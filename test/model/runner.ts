@@ -7,7 +7,7 @@ import type { ConfigDocument } from '../../core/config/schema/schema.ts';
 import { askEdge } from '../e2e/ask-edge.ts';
 import { defaultWorld, fromClient, type Product, startProduct } from '../support/product.ts';
 import { outlast, waitUntil } from '../support/wait-until.ts';
-import { isAnswerToPurge } from './cases.ts';
+import { isPurgeResponse } from './cases.ts';
 import { Clock, settle, unfinishedAt } from './clock.ts';
 import { headersOf, startOrigins } from './origins.ts';
 import { EDGES } from './plan.ts';
@@ -133,9 +133,9 @@ function playerOf(product: Product, history: History, turns: Turns): (period: nu
     const { by, value, isStrict, sender } = purge;
     history.version++;
     if (sender) {
-      const answer = await turns.take('purge', () => exchange(sender, period, step));
-      exchanges.push(answer);
-      const isRefused = !isAnswerToPurge(answer) || answer.status !== 200;
+      const response = await turns.take('purge', () => exchange(sender, period, step));
+      exchanges.push(response);
+      const isRefused = !isPurgeResponse(response) || response.status !== 200;
       if (!isRefused) await outlast(BOUND_MS);
       return { ...purge, isRefused };
     }
@@ -150,14 +150,17 @@ function playerOf(product: Product, history: History, turns: Turns): (period: nu
   };
 
   /** Resolves when each request of a crowd has its response, or waits at the edge while the origin holds a fetch. */
-  const gather = async (requests: readonly ClientRequest[], answered: ReadonlySet<string>): Promise<void> => {
+  const gather = async (
+    requests: readonly ClientRequest[],
+    completed: ReadonlySet<string>,
+  ): Promise<void> => {
     const [first] = requests;
     if (!first) return;
     const ids = requests.map(({ id }) => id);
     const hasGathered = async () => {
       const isFetching = deliveries.some(({ requestId }) => ids.includes(requestId));
       const waiting = isFetching ? await unfinishedAt(product, first.edge) : [];
-      return ids.every((id) => answered.has(id) || waiting.includes(id));
+      return ids.every((id) => completed.has(id) || waiting.includes(id));
     };
     await waitUntil(hasGathered, { what: 'a crowd' });
     // A request waits only once its lookup has found the fetch. The lookups of `explain` queue behind those.
@@ -165,9 +168,9 @@ function playerOf(product: Product, history: History, turns: Turns): (period: nu
   };
   const playStep = async (period: Period, step: Step): Promise<void> => {
     const { requests, purge, isCrowd } = step;
-    const answered = new Set<string>();
-    const sending = requests.map((one) => exchange(one, period, step).finally(() => answered.add(one.id)));
-    if (isCrowd) history.crowdArrived = gather(requests, answered);
+    const completed = new Set<string>();
+    const sending = requests.map((one) => exchange(one, period, step).finally(() => completed.add(one.id)));
+    if (isCrowd) history.crowdArrived = gather(requests, completed);
     const [done, published] = await Promise.all([
       Promise.all(sending),
       purge && publish(purge, period, step),

@@ -194,7 +194,10 @@ export interface Exchange {
   /** Where the response was made. Undefined: by the edge. */
   readonly source: Delivery | undefined;
   readonly explanation: Explanation | undefined;
-  /** Answered, and past the staleness bound, before the request was sent. The nth made way for version n. */
+  /**
+   * The purges that had completed, and were past the staleness bound, before the request was sent. The nth purge
+   * precedes version n.
+   */
   readonly purges: readonly Purge[];
 }
 

@@ -2,7 +2,7 @@
 // of their own (test/simulation/profiles).
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../core/random.ts';
-import type { ClientAnswer } from '../../core/replication/state/client-requests.ts';
+import type { ClientReply } from '../../core/replication/state/client-requests.ts';
 import { kvEntryKey } from '../../core/sharding/entry-key.ts';
 import { runSeed } from '../../tools/simulate/campaign/run-seed.ts';
 import { Edge } from '../../tools/simulate/clients/edge.ts';
@@ -79,15 +79,15 @@ describe('a group without random faults', () => {
     return Math.max(...views) % cluster.members.length;
   }
 
-  /** Asks the primary and lets `ms` pass; what it answered by then. */
-  function write(cluster: Cluster, meta: string, ms = 500): ClientAnswer | null {
-    let answered: ClientAnswer | null = null;
+  /** Sends a write to the primary, advances the clock by `ms`, and returns the reply so far. */
+  function write(cluster: Cluster, meta: string, ms = 500): ClientReply | null {
+    let reply: ClientReply | null = null;
     const request = { type: 'command', reqId: meta, command: put(KEY, meta) } as const;
     cluster.ask(0, primaryOf(cluster), [request], (outcome) => {
-      if (outcome.type === 'answered') answered = outcome.answer;
+      if (outcome.type === 'answered') reply = outcome.reply;
     });
     pass(cluster, ms);
-    return answered;
+    return reply;
   }
 
   function pass(cluster: Cluster, ms: number): void {

@@ -4,14 +4,14 @@ import { expect } from 'vitest';
 import type { ProblemDocument } from '../../core/api/common.ts';
 import type { AdminInit, Product } from './product.ts';
 
-export interface Answer<T> {
+export interface AdminResponse<T> {
   readonly status: number;
   readonly headers: Headers;
   /** Parsed when it is JSON, else text. */
   readonly body: T;
 }
 
-export async function answerOf<T>(response: Response): Promise<Answer<T>> {
+export async function parseResponse<T>(response: Response): Promise<AdminResponse<T>> {
   const text = await response.text();
   const isJson = text !== '' && (response.headers.get('content-type')?.includes('json') ?? false);
   return {
@@ -22,8 +22,8 @@ export async function answerOf<T>(response: Response): Promise<Answer<T>> {
 }
 
 export function adminCalls(product: () => Product) {
-  const ask = async <T>(path: string, init?: AdminInit): Promise<Answer<T>> =>
-    answerOf(await product().admin(path, init));
+  const ask = async <T>(path: string, init?: AdminInit): Promise<AdminResponse<T>> =>
+    parseResponse(await product().admin(path, init));
   return {
     ask,
     read: async <T>(path: string): Promise<T> => (await ask<T>(path)).body,
@@ -32,15 +32,15 @@ export function adminCalls(product: () => Product) {
 }
 
 /** The code of a problem document that is one, through and through. */
-export function expectProblem(answer: Answer<ProblemDocument>): string {
-  expect(answer.headers.get('content-type')).toBe('application/problem+json');
-  expect(answer.body.type).toMatch(/^urn:roundel:problem:[a-z-]+$/);
-  expect(answer.body.status).toBe(answer.status);
-  for (const text of [answer.body.title, answer.body.detail, answer.body.requestId])
+export function expectProblem(response: AdminResponse<ProblemDocument>): string {
+  expect(response.headers.get('content-type')).toBe('application/problem+json');
+  expect(response.body.type).toMatch(/^urn:roundel:problem:[a-z-]+$/);
+  expect(response.body.status).toBe(response.status);
+  for (const text of [response.body.title, response.body.detail, response.body.requestId])
     expect(text).not.toBe('');
-  return answer.body.type.slice('urn:roundel:problem:'.length);
+  return response.body.type.slice('urn:roundel:problem:'.length);
 }
 
-export function badFields(answer: Answer<ProblemDocument>): string[] {
-  return (answer.body.errors ?? []).map(({ path }) => path);
+export function badFields(response: AdminResponse<ProblemDocument>): string[] {
+  return (response.body.errors ?? []).map(({ path }) => path);
 }

@@ -117,8 +117,8 @@ export async function startAlertServices() {
       if (service === 'discord' && searchParams.get('wait') !== 'true')
         throw new Error('errors would be hidden');
       shown[service].push(shownBy(service, body, incidents));
-      const [status, answer] = SUCCESS[service];
-      return response.writeHead(status).end(answer);
+      const [status, responseBody] = SUCCESS[service];
+      return response.writeHead(status).end(responseBody);
     } catch (error) {
       violations.push(`${service}: ${error}`);
       return response.writeHead(400).end('invalid_payload');

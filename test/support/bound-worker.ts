@@ -10,7 +10,7 @@ import { repository } from '../../local/support/repository.ts';
 import { waitUntil } from './wait-until.ts';
 
 export interface BoundWorker {
-  /** Asks the Worker itself; it answers in JSON. */
+  /** Sends a message to the Worker and returns its JSON response. */
   ask(message: unknown): Promise<unknown>;
   /** Of Roundel itself. */
   readonly edge: { readonly url: string; readonly adminToken: string };
@@ -18,7 +18,7 @@ export interface BoundWorker {
 }
 
 export interface BoundWorkerOptions {
-  /** A module whose handler answers `ask`. It may import packages. */
+  /** The source of a module whose handler serves `call`. It may import packages. */
   readonly code: string;
   /** Where its packages are installed, relative to the repository. */
   readonly packages?: string;
@@ -81,11 +81,11 @@ export async function startBoundWorker(options: BoundWorkerOptions): Promise<Bou
   return {
     edge: { url: (await runtime.unsafeGetDirectURL('roundel')).origin, adminToken: TOKEN },
     async ask(message) {
-      const answer = await runtime.dispatchFetch('http://application/', {
+      const response = await runtime.dispatchFetch('http://application/', {
         method: 'POST',
         body: JSON.stringify(message),
       });
-      return answer.json();
+      return response.json();
     },
     stop: () => runtime.dispose(),
   };

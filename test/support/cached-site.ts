@@ -19,7 +19,7 @@ export function cachedSite() {
       config: configFor,
       network: { normalizesUrls: false },
     });
-    // On a busy machine, the first answers of the shard may come too late.
+    // Warm up the shard: on a busy machine, its first replies may time out.
     const path = '/first';
     product.origins[0]?.script({ on: path, answer: '200\nCache-Control: max-age=600\n\nfirst' });
     for (const url of product.urls) {
@@ -47,21 +47,24 @@ export function cachedSite() {
     ask: (host: string, what?: Ask, edge = 0) => askEdge(product.urls[edge] ?? '', host, what),
     origin,
     fetches: (on = '*') => origin().ledger.requestLines({ on }).length,
-    /** How many of the requests for a path reach the origin while it answers none: those that wait for no other one. */
+    /**
+     * Counts the requests for a path that reach the origin while it holds all responses, that is, those that are not
+     * coalesced.
+     */
     async atOnce(path: string, send: () => readonly Promise<unknown>[]): Promise<number> {
-      const answerAll = origin().hold({ on: path });
-      const answers = send();
+      const release = origin().hold({ on: path });
+      const responses = send();
       const held = () =>
         origin()
           .ledger.entries({ on: path })
           .filter(({ outcome }) => outcome === 'pending').length;
       // A request that waits for another one goes to the origin as well, once its wait is over.
-      await waitUntil(() => held() === answers.length, { timeoutMs: WAIT_LIMITS.waitMs - 1_000 }).catch(
+      await waitUntil(() => held() === responses.length, { timeoutMs: WAIT_LIMITS.waitMs - 1_000 }).catch(
         () => {},
       );
       const together = held();
-      answerAll();
-      await Promise.all(answers);
+      release();
+      await Promise.all(responses);
       return together;
     },
     /** A path that no other test uses. */

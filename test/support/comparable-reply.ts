@@ -10,7 +10,7 @@ export function comparableReply([name = '']: readonly string[], reply: WireReply
   return JSON.stringify(ordered(reply, WITHOUT_ORDER.has(name.toUpperCase())));
 }
 
-/** Lifetimes go on between two answers: by at most so many seconds. */
+/** TTLs count down between two replies, so they may differ by up to `seconds`. */
 export function isAlike([name = '']: readonly string[], a: string, b: string, seconds: number): boolean {
   return a === b || (/^(TTL|EXPIRETIME)$/.test(name) && Math.abs(Number(a) - Number(b)) <= seconds);
 }

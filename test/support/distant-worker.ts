@@ -50,9 +50,9 @@ function distantStub(near: Stub, oneWayMs: number): Stub {
       if (typeof name !== 'string' || name === 'then') return undefined;
       return async (...given: unknown[]) => {
         await scheduler.wait(oneWayMs);
-        const answer = await near[name]?.(...given);
+        const reply = await near[name]?.(...given);
         await scheduler.wait(oneWayMs);
-        return answer;
+        return reply;
       };
     },
   });

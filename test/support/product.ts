@@ -71,7 +71,7 @@ export interface AdminInit {
   /** Sent as JSON. */
   readonly json?: unknown;
   readonly body?: string | Uint8Array | ReadableStream<Uint8Array>;
-  /** Which edge answers. Default 0. */
+  /** The edge to call. Default 0. */
   readonly edge?: number;
 }
 

@@ -1,4 +1,4 @@
-// Speaks to a server byte by byte, for requests that no HTTP client would send and answers that none would show.
+// A raw TCP client, for requests that no HTTP client would send and responses that none would expose.
 import { connect, type Socket } from 'node:net';
 
 export interface RawConnection {

@@ -1,10 +1,10 @@
-// An origin that answers whatever bytes it is told to, and keeps the bytes of every request.
+// A mock origin that responds with arbitrary bytes, and records the bytes of every request.
 import { createServer, type Socket } from 'node:net';
 
 export interface RawOrigin {
   readonly url: string;
   /** Latin-1: every character is one byte. The connection ends after it. */
-  answer: string;
+  response: string;
   /** Heads and what came with them, the oldest first. */
   readonly requests: string[];
   stop(): Promise<void>;
@@ -20,11 +20,11 @@ export async function startRawOrigin(): Promise<RawOrigin> {
     // Whoever is refused may leave early.
     socket.on('error', () => {});
     socket.setEncoding('latin1').on('data', (data) => {
-      const isAnswered = request.includes('\r\n\r\n');
+      const hasResponded = request.includes('\r\n\r\n');
       request += data;
-      if (isAnswered || !request.includes('\r\n\r\n')) return;
+      if (hasResponded || !request.includes('\r\n\r\n')) return;
       requests.push(request);
-      socket.end(origin.answer, 'latin1');
+      socket.end(origin.response, 'latin1');
     });
   });
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
@@ -32,7 +32,7 @@ export async function startRawOrigin(): Promise<RawOrigin> {
   if (address === null || typeof address === 'string') throw new Error('The origin has no port');
   const origin: RawOrigin = {
     url: `http://127.0.0.1:${address.port}`,
-    answer: 'HTTP/1.1 204 No Content\r\nConnection: close\r\n\r\n',
+    response: 'HTTP/1.1 204 No Content\r\nConnection: close\r\n\r\n',
     requests,
     async stop() {
       for (const socket of open) socket.destroy();

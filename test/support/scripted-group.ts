@@ -1,6 +1,6 @@
 // A group of real replicas whose network follows a script. A server that a step does not name is down or cut off: it
 // gets no messages, and its clock stands still.
-import type { ClientAnswer, ClientRequest, ReadLevel } from '../../core/replication/state/client-requests.ts';
+import type { ClientReply, ClientRequest, ReadLevel } from '../../core/replication/state/client-requests.ts';
 import type { Message, ReplicaEvent, TimerName } from '../../core/replication/state/messages.ts';
 import { put, Solo } from './solo.ts';
 
@@ -11,7 +11,7 @@ const PATIENCE_MS = 10_000;
 interface Server {
   readonly solo: Solo;
   readonly timers: Map<TimerName, number>;
-  readonly answers: Map<number, ClientAnswer>;
+  readonly replies: Map<number, ClientReply>;
 }
 
 /** What the client has been told so far: `waiting`, `stored`, the value that was read, `absent`, or a refusal. */
@@ -156,10 +156,10 @@ export class ScriptedGroup<Name extends string> {
     const id = ++this.#requests;
     this.#step(server, { type: 'client', id, request });
     return () => {
-      const answer = server.answers.get(id);
-      if (answer?.type === 'rows') return answer.rows[0]?.value.meta ?? 'absent';
-      if (answer?.type === 'page') return answer.entries.map((entry) => entry.name).join();
-      return answer?.type === 'result' ? answer.result.type : (answer?.type ?? 'waiting');
+      const reply = server.replies.get(id);
+      if (reply?.type === 'rows') return reply.rows[0]?.value.meta ?? 'absent';
+      if (reply?.type === 'page') return reply.entries.map((entry) => entry.name).join();
+      return reply?.type === 'result' ? reply.result.type : (reply?.type ?? 'waiting');
     };
   }
 
@@ -167,7 +167,7 @@ export class ScriptedGroup<Name extends string> {
     const member = this.#names.indexOf(name);
     const solo = new Solo({ members: this.#names.length, member, incarnation });
     solo.mayBeLate = true;
-    const server = { solo, timers: new Map(), answers: new Map() };
+    const server = { solo, timers: new Map(), replies: new Map() };
     this.#servers[member] = server;
     this.#collect(server);
   }
@@ -177,10 +177,10 @@ export class ScriptedGroup<Name extends string> {
     this.#collect(server);
   }
 
-  #collect({ solo, timers, answers }: Server): void {
+  #collect({ solo, timers, replies }: Server): void {
     for (const effect of solo.effects) {
       if (effect.type === 'send') this.#inFlight.push(effect.message);
-      if (effect.type === 'reply') answers.set(effect.id, effect.answer);
+      if (effect.type === 'reply') replies.set(effect.id, effect.reply);
       if (effect.type !== 'setTimer') continue;
       if (effect.afterMs === null) timers.delete(effect.name);
       else timers.set(effect.name, solo.now + effect.afterMs);

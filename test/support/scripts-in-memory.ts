@@ -19,14 +19,14 @@ export class ScriptsInMemory {
 
   ask(args: readonly string[]): WireReply {
     const request = args.map((arg) => Buffer.from(arg).toString('latin1'));
-    return readReply(encodeReply(this.#answer(request), 2))?.reply ?? null;
+    return readReply(encodeReply(this.#replyTo(request), 2))?.reply ?? null;
   }
 
   eval(script: string, keys: readonly string[] = [], ...args: string[]): WireReply {
     return this.ask(['EVAL', script, String(keys.length), ...keys, ...args]);
   }
 
-  #answer(request: Request): Reply {
+  #replyTo(request: Request): Reply {
     const found: string[] = [];
     const listings: [string, string[]][] = [];
     for (this.runs = 1; ; this.runs++) {

@@ -1,5 +1,5 @@
-// A Worker that stands behind a service binding as a backend. It remembers its requests, and the path decides how it
-// answers. `/ledger` returns the requests.
+// A mock backend behind a service binding. The path selects its response. It records its requests, and `/ledger`
+// returns them.
 
 export interface ServiceRequest {
   readonly method: string;

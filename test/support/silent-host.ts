@@ -1,5 +1,4 @@
-// The URL of a host that is off, as far as anybody can tell: packets to it get no answer. A listener whose line of waiting
-// connections is full drops them likewise.
+// Simulates a host that is switched off and drops all packets, using a listener whose accept queue is full.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';

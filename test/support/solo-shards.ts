@@ -2,7 +2,7 @@
 // the test delivers them, so it can lose, repeat and reorder them.
 import { seededRandom } from '../../core/random.ts';
 import { readPairs } from '../../core/replication/reads/read-pairs.ts';
-import type { ClientAnswer, ClientRequest } from '../../core/replication/state/client-requests.ts';
+import type { ClientReply, ClientRequest } from '../../core/replication/state/client-requests.ts';
 import type { Body, Command, PairWrite } from '../../core/replication/state/commands.ts';
 import type { ReplicaLimits } from '../../core/replication/state/limits.ts';
 import type { ReplicaEvent } from '../../core/replication/state/messages.ts';
@@ -39,7 +39,7 @@ export const add = (name: string, by = 1, more: object = {}): PairWrite => ({
   ...more,
 });
 
-export type Sent = (CommandCall | ReadCall) & { answer(reply: unknown): void };
+export type Sent = (CommandCall | ReadCall) & { respond(reply: unknown): void };
 
 /** `value` is there once it has ended. */
 export interface Later<T> {
@@ -59,7 +59,7 @@ export class SoloShards {
   readonly around: Surroundings;
   /** Where the Directory's map differs from the edge's. */
   toldLayout: Partial<Layout> = {};
-  readonly #waiting = new Map<number, (answer: ClientAnswer) => void>();
+  readonly #waiting = new Map<number, (reply: ClientReply) => void>();
   readonly #alarms = new Map<Solo, number | null>();
   #ids = 0;
 
@@ -89,12 +89,12 @@ export class SoloShards {
         const replies: unknown[] = [];
         let open = next.value.calls.length;
         for (const [i, call] of next.value.calls.entries()) {
-          const answer = (reply: unknown) => {
+          const respond = (reply: unknown) => {
             if (i in replies) return;
             replies[i] = reply;
             if (--open === 0) resume(replies);
           };
-          this.sent.push({ ...call, answer });
+          this.sent.push({ ...call, respond });
         }
       } else {
         if (next.value.type === 'background') this.start(next.value.work);
@@ -127,34 +127,34 @@ export class SoloShards {
 
   deliver(call: Sent): void {
     const solo = this.group(call.groupId);
-    const failed = (answer: ClientAnswer) => {
-      const isMoved = answer.type === 'not-ready' && answer.reason === 'moved';
-      return { type: 'failed', maybeDone: false, isMoved, detail: JSON.stringify(answer) };
+    const failed = (reply: ClientReply) => {
+      const isMoved = reply.type === 'not-ready' && reply.reason === 'moved';
+      return { type: 'failed', maybeDone: false, isMoved, detail: JSON.stringify(reply) };
     };
     if ('command' in call) {
       this.delivered.push(call.command.type);
-      this.#ask(solo, { type: 'command', reqId: '', command: call.command }, (answer) =>
-        call.answer(answer.type === 'result' ? answer : failed(answer)),
+      this.#ask(solo, { type: 'command', reqId: '', command: call.command }, (reply) =>
+        call.respond(reply.type === 'result' ? reply : failed(reply)),
       );
       return;
     }
     const span = { type: 'keys', ...call.wish } as const;
-    this.#ask(solo, { type: 'read', key: '', lease: 'none', span }, (answer) => {
+    this.#ask(solo, { type: 'read', key: '', lease: 'none', span }, (reply) => {
       const step = beginStep(solo.state, solo.store, solo.now);
-      call.answer(answer.type === 'rows' ? readPairs(step, call.wish, bytesOf) : failed(answer));
+      call.respond(reply.type === 'rows' ? readPairs(step, call.wish, bytesOf) : failed(reply));
     });
   }
 
   /** As a client that is no transaction. */
-  ask(name: string, request: ClientRequest): Later<ClientAnswer> {
-    const later: Later<ClientAnswer> = {};
-    this.#ask(this.group(name), request, (answer) => {
-      later.value = answer;
+  ask(name: string, request: ClientRequest): Later<ClientReply> {
+    const later: Later<ClientReply> = {};
+    this.#ask(this.group(name), request, (reply) => {
+      later.value = reply;
     });
     return later;
   }
 
-  command(name: string, command: Command, reqId = this.around.newId()): Later<ClientAnswer> {
+  command(name: string, command: Command, reqId = this.around.newId()): Later<ClientReply> {
     return this.ask(name, { type: 'command', reqId, command });
   }
 
@@ -203,7 +203,7 @@ export class SoloShards {
     this.doubtful.push(...(yield* settleOverdue(overdue, { ...this.around, has, ...this.toldLayout })));
   }
 
-  #ask(solo: Solo, request: ClientRequest, then: (answer: ClientAnswer) => void): void {
+  #ask(solo: Solo, request: ClientRequest, then: (reply: ClientReply) => void): void {
     const id = ++this.#ids;
     this.#waiting.set(id, then);
     this.#step(solo, { type: 'client', id, request });
@@ -212,7 +212,7 @@ export class SoloShards {
   #step(solo: Solo, event: ReplicaEvent): void {
     for (const effect of solo.run(event)) {
       if (effect.type === 'setAlarm') this.#alarms.set(solo, effect.atMs);
-      if (effect.type === 'reply') this.#waiting.get(effect.id)?.(effect.answer);
+      if (effect.type === 'reply') this.#waiting.get(effect.id)?.(effect.reply);
     }
     if (solo.state.primary?.batchArmed) this.#step(solo, { type: 'timer', name: 'batch' });
   }

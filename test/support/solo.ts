@@ -1,8 +1,8 @@
-// One real replica on its own disk, stepped by hand: for tests that say exactly what happens to it and look at every
-// effect. With `members: 1` it is a whole group, and commands are answered in the step that asks.
+// A harness for one real replica with its own storage, which the test steps by hand, controlling every event and
+// checking every effect. With `replicas: 1` it is a complete group, and replies to a command in the same step.
 
 import { createReplica, type ReplicaState, step } from '../../core/replication/replica.ts';
-import type { ClientAnswer, ClientRequest, LeaseWish } from '../../core/replication/state/client-requests.ts';
+import type { ClientReply, ClientRequest, LeaseWish } from '../../core/replication/state/client-requests.ts';
 import type { Command, CommandResult, FillToken, Value } from '../../core/replication/state/commands.ts';
 import type { Effect } from '../../core/replication/state/effects.ts';
 import type { ReplicaLimits } from '../../core/replication/state/limits.ts';
@@ -66,15 +66,15 @@ export class Solo {
     return this.effects;
   }
 
-  /** Asks as a client; the answer of this very step, if there is one. */
-  ask(request: ClientRequest): ClientAnswer | undefined {
+  /** Sends a client request, and returns the reply if it comes in the same step. */
+  ask(request: ClientRequest): ClientReply | undefined {
     const id = this.nextId++;
     this.run({ type: 'client', id, request });
-    return this.answerTo(id);
+    return this.replyTo(id);
   }
 
-  answerTo(id: number): ClientAnswer | undefined {
-    for (const effect of this.effects) if (effect.type === 'reply' && effect.id === id) return effect.answer;
+  replyTo(id: number): ClientReply | undefined {
+    for (const effect of this.effects) if (effect.type === 'reply' && effect.id === id) return effect.reply;
     return undefined;
   }
 
@@ -85,16 +85,16 @@ export class Solo {
 
   /** The result in a group of one. */
   command(command: Command, reqId = `r${this.nextId}`): CommandResult {
-    const answer = this.ask({ type: 'command', reqId, command });
-    if (answer?.type !== 'result') throw new Error(`No result, but ${answer?.type}`);
-    return answer.result;
+    const reply = this.ask({ type: 'command', reqId, command });
+    if (reply?.type !== 'result') throw new Error(`No result, but ${reply?.type}`);
+    return reply.result;
   }
 
-  read(key: string, lease: LeaseWish = 'none'): Extract<ClientAnswer, { type: 'rows' }> {
+  read(key: string, lease: LeaseWish = 'none'): Extract<ClientReply, { type: 'rows' }> {
     // At any level: what is applied, in this very step.
-    const answer = this.ask({ type: 'read', key, lease, level: 'any' });
-    if (answer?.type !== 'rows') throw new Error(`No rows, but ${answer?.type}`);
-    return answer;
+    const reply = this.ask({ type: 'read', key, lease, level: 'any' });
+    if (reply?.type !== 'rows') throw new Error(`No rows, but ${reply?.type}`);
+    return reply;
   }
 
   /** What is stored live under the key, as the metas of its rows. */
@@ -109,10 +109,10 @@ export class Solo {
   }
 
   takeToken(key: string): FillToken {
-    const answer = this.ask({ type: 'token', key });
-    if (answer?.type !== 'lease' || answer.lease.type !== 'granted')
-      throw new Error(`No token of ${key}, but ${answer?.type}`);
-    return answer.lease.token;
+    const reply = this.ask({ type: 'token', key });
+    if (reply?.type !== 'lease' || reply.lease.type !== 'granted')
+      throw new Error(`No token of ${key}, but ${reply?.type}`);
+    return reply.lease.token;
   }
 
   /** Hears a message from another member. */
@@ -132,7 +132,7 @@ export class Solo {
     return this.sent();
   }
 
-  /** The member answers the primary's newest confirm round. */
+  /** Makes `replica` acknowledge the primary's latest confirm round. */
   confirmFrom(member: number): void {
     const id = `${this.state.nonce}.${this.state.primary?.lastRound}`;
     this.hear(member, { type: 'confirmOk', id, clock: { s: this.now, nonce: `of-${member}` } });

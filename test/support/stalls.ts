@@ -18,7 +18,7 @@ export function startStalls(seed: number, workerdPid: number): () => void {
   return () => clearTimeout(timer);
 }
 
-/** A shell lets it go on, because a test may block this process until workerd has answered. */
+/** A shell resumes the process, because a test may block this process until workerd has responded. */
 function stallProcess(pid: number, ms: number): void {
   spawn('sh', ['-c', `kill -STOP ${pid} && sleep ${ms / 1_000}; kill -CONT ${pid}`], { stdio: 'ignore' });
 }

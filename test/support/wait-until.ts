@@ -7,7 +7,10 @@ export interface WaitOptions {
   readonly what?: string;
 }
 
-/** Asks again and again until the answer is truthy, and returns it; a throw counts as "not yet". Default two minutes: a busy machine is no failure. */
+/**
+ * Polls until the result is truthy, and returns it. An exception counts as "not yet". The default timeout is two
+ * minutes, so that a busy machine causes no failure.
+ */
 export async function waitUntil<T>(
   condition: () => T | Promise<T>,
   { timeoutMs = 120_000, pollMs = 20, what = String(condition) }: WaitOptions = {},

@@ -1,7 +1,9 @@
-// The product's Worker for tests, which tells in `Test-Calls` what a request has asked of objects. Request headers:
-// `Test-Later-Ms` sets the edge's clock forward. `Test-New-Isolate` has a new isolate of the data center answer, with
-// `Test-Admin-Token` as its secret. `Test-Fail` names a method that fails, and `Test-Hold` one whose answer waits until a
-// lookup has left.
+// A test Worker that lists a request's Durable Object calls in the response header `Test-Calls`. Request headers
+// control it:
+// `Test-Later-Ms` advances the edge's clock.
+// `Test-New-Isolate` serves the request from a new isolate of the same data center, with `Test-Admin-Token` as its
+// secret.
+// `Test-Fail` names a method that fails, and `Test-Hold` one whose reply is held until a lookup has been sent.
 import { separateEdge } from '../../worker/isolate/compose.ts';
 import type { Edge } from '../../worker/isolate/edge.ts';
 import { serve } from '../../worker/serve.ts';
@@ -23,7 +25,7 @@ interface Isolate {
 
 type Stub = Readonly<Record<string, (...given: unknown[]) => unknown>>;
 
-/** An edge that asks in series gets its answer after this long. */
+/** An edge that makes its calls sequentially gets the held reply after this long. */
 const HOLD_MS_MAX = 1_000;
 
 let lasting: Isolate | null = null;
@@ -64,12 +66,12 @@ function watchedStub(stub: Stub, { calls, headers }: Isolate): Stub {
       return async (...given: unknown[]) => {
         calls.push((given[0] as { isEarly?: boolean } | undefined)?.isEarly ? `early ${name}` : name);
         if (headers.get('test-fail') === name) throw new Error('Network connection lost.');
-        const answer = await stub[name]?.(...given);
+        const reply = await stub[name]?.(...given);
         const isHeld = () =>
           headers.get('test-hold') === name && !calls.some((call) => call.endsWith('lookup'));
         for (let ms = 0; ms < HOLD_MS_MAX && isHeld(); ms += 5) await scheduler.wait(5);
         calls.push(`${name} answered`);
-        return answer;
+        return reply;
       };
     },
   });

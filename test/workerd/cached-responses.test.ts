@@ -7,7 +7,7 @@ import type { Fields } from '../../core/http/fields.ts';
 import type { FillToken } from '../../core/replication/state/commands.ts';
 import type { Lease } from '../../durable-objects/interfaces/shard-replica.ts';
 import { RunningReplica } from '../../durable-objects/shard-replica/run-effects.ts';
-import type { CacheHit } from '../../worker/data-plane/cache/cache-answer.ts';
+import type { CacheHit } from '../../worker/data-plane/cache/cache-result.ts';
 import { freeCopiedBody } from '../../worker/data-plane/cache/stored-body.ts';
 import type { Lookup } from '../../worker/shards/cache-client.ts';
 import { INLINE_BODY_BYTES, type UnstagedCommand } from '../../worker/shards/staging.ts';
@@ -110,7 +110,7 @@ describe('cached responses', () => {
     expect(decodeStored(meta ?? '').freshUntilAt).toBeLessThan(hourAheadAt);
   });
 
-  it('a lookup whose answer got lost gets the same lease again', async () => {
+  it('a lookup whose reply got lost gets the same lease again', async () => {
     const key = urlKeyIn(0, 3, 'asked-again');
     setFault(
       memberId(0, await primaryOf(0)),
@@ -187,7 +187,7 @@ describe('cached responses', () => {
     expect(Buffer.from(await bytesOf(hit.body)).equals(Buffer.from(body))).toBe(true);
   });
 
-  it('lookups that share a call are answered one by one, large responses still as a stream', async () => {
+  it('lookups that share a call each get their own reply, large responses still as a stream', async () => {
     const [small, large, none] = [urlKeyIn(1, 3), urlKeyIn(1, 4), urlKeyIn(1, 5)];
     const body = pattern(300_000);
     await write(small, fill(small, tokenOf(await lookUp(small)), 'hello'));

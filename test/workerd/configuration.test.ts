@@ -55,12 +55,12 @@ describe('configuration versions', () => {
 
   it('accept only one of two simultaneous changes to the same version', async () => {
     const { directory } = freshDirectory();
-    const answers = await Promise.all([
+    const results = await Promise.all([
       replace(directory, web({ retry: { attemptsMax: 1 } }), [1]),
       replace(directory, web({ retry: { attemptsMax: 3 } }), [1]),
     ]);
-    expect(answers.map(({ type }) => type).sort()).toEqual(['changed', 'version-conflict']);
-    expect(answers.find(({ type }) => type === 'version-conflict')).toMatchObject({ current: 2 });
+    expect(results.map(({ type }) => type).sort()).toEqual(['changed', 'version-conflict']);
+    expect(results.find(({ type }) => type === 'version-conflict')).toMatchObject({ current: 2 });
     expect((await directory.versions()).length).toBe(2);
   });
 
@@ -102,7 +102,7 @@ describe('configuration versions', () => {
   it('are not created by a dry run, which reports the differences and how many keys would move', async () => {
     const { directory } = freshDirectory();
     await replace(directory, web({ strategy: { type: 'consistent-hash' } }));
-    const answer = await directory.change({
+    const result = await directory.change({
       edit: {
         type: 'putBackend',
         pool: 'web',
@@ -113,14 +113,14 @@ describe('configuration versions', () => {
       ifMatch: [2],
       dryRun: true,
     });
-    if (answer.type !== 'dry-run') throw new Error(JSON.stringify(answer));
-    expect(answer.diff).toEqual([
+    if (result.type !== 'dry-run') throw new Error(JSON.stringify(result));
+    expect(result.diff).toEqual([
       { path: 'pools.web.backends[b]', after: { id: 'b', url: 'http://b.example' } },
     ]);
     // The second of two equal backends takes half of the keys, within the ring's largest share of 1.10.
-    const ratio = answer.preview.pools.web?.keysMovedRatio ?? 0;
+    const ratio = result.preview.pools.web?.keysMovedRatio ?? 0;
     expect(Math.abs(ratio - 0.5)).toBeLessThan(0.055);
-    expect(answer.preview.pools.web?.maxShareBefore).toBeCloseTo(1);
+    expect(result.preview.pools.web?.maxShareBefore).toBeCloseTo(1);
     expect((await directory.current()).version).toBe(2);
   });
 

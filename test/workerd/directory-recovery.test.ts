@@ -4,7 +4,7 @@ import { afterEach, describe, expect, it, vi } from 'vitest';
 import { DOCUMENT_BYTES_MAX } from '../../core/config/validate/document-size.ts';
 import { RECOVERY_LEAP } from '../../core/directory/witnesses.ts';
 import { LOOK_EVERY_MS } from '../../durable-objects/directory/witness-link.ts';
-import type { DirectoryRpc, SnapshotAnswer } from '../../durable-objects/interfaces/directory.ts';
+import type { DirectoryRpc, SnapshotReply } from '../../durable-objects/interfaces/directory.ts';
 import type { WitnessRpc } from '../../durable-objects/interfaces/witness.ts';
 import { eventually } from '../support/eventually.ts';
 import { clearFaults, setFault } from '../support/faults/fault-table.ts';
@@ -246,9 +246,9 @@ describe('a Directory that is set back', () => {
       const { version, healthEpoch, shardMap } = await directory.snapshot(KNOWS_NOTHING);
       const known = { version, healthEpoch, mapEpoch: shardMap?.epoch ?? 0 };
       expect(await directory.snapshot(known)).toMatchObject({ version, config: null, shardMap: null });
-      const answer = await directory.snapshot({ ...known, [name]: 9e12 });
-      expect({ ...answer, mapEpoch: answer.shardMap?.epoch }[name]).toBeGreaterThan(9e12);
-      expect(answer).toMatchObject({
+      const reply = await directory.snapshot({ ...known, [name]: 9e12 });
+      expect({ ...reply, mapEpoch: reply.shardMap?.epoch }[name]).toBeGreaterThan(9e12);
+      expect(reply).toMatchObject({
         config: { pools: { web: {} } },
         shardMap: { groups: shardMap?.groups },
       });
@@ -272,7 +272,7 @@ describe('a Directory that has not yet heard from its witnesses', () => {
     return { stub, result: await runInDurableObject(stub, (own) => call(own as unknown as DirectoryRpc)) };
   }
 
-  const poolsIn = ({ config, isProvisional }: SnapshotAnswer) => [
+  const poolsIn = ({ config, isProvisional }: SnapshotReply) => [
     Object.keys(config?.pools ?? {}),
     isProvisional,
   ];

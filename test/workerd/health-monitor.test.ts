@@ -119,11 +119,11 @@ describe('a health monitor', () => {
     await eventually(async () => expect((await monitorOf('upgraded').status()).a?.state).toBe('healthy'));
   });
 
-  it('does not call a backend unhealthy because Cloudflare limits requests or answers from its cache', async () => {
+  it('does not call a backend unhealthy because Cloudflare limits requests or responds from its cache', async () => {
     const ids = Array.from({ length: 20 }, (_, index) => `b${index}`);
     let left = 7;
-    const within = (answer: () => Response) => () => {
-      if (left-- > 0) return answer();
+    const within = (respond: () => Response) => () => {
+      if (left-- > 0) return respond();
       // The next alarm is another invocation, with a new limit.
       if (left < -6) left = Number.POSITIVE_INFINITY;
       throw new Error('Too many subrequests by single Worker invocation.');
@@ -308,13 +308,13 @@ describe('from a configuration to health verdicts', () => {
 
     script['a.example'] = down;
     const { healthEpoch } = await snapshot();
-    const answers = await eventually(async () => {
+    const replies = await eventually(async () => {
       const asked = Array.from({ length: 20 }, () => monitor.suspect('suspected', 'a', 'status 503'));
       const given = new Set(await Promise.all(asked));
       expect(given).toEqual(new Set(['confirmed']));
       return given;
     });
-    expect(answers.size).toBe(1);
+    expect(replies.size).toBe(1);
     const after = await snapshot();
     expect(after.healthEpoch).toBeGreaterThan(healthEpoch);
     expect(after.health?.suspected?.a).toMatchObject({
@@ -423,7 +423,7 @@ describe('from a configuration to health verdicts', () => {
     expect(spared?.lastProofAt).toBeGreaterThan(first?.lastProbeAt ?? Infinity);
     expect(b?.lastProofAt).toBeNull();
 
-    // Without an answer from the Directory, probes are made.
+    // Without a reply from the Directory, probes are made.
     const { failing, restore } = await breakMethod(directoryStub('directory'), 'proofsOf');
     expect(await probedWhenDue()).toBe('ab');
     expect(failing).toHaveBeenCalledOnce();

@@ -41,16 +41,16 @@ async function held() {
   const token = await waitUntil(async () => tokenOf(await lookUp(key)));
   const hold = vi.spyOn(HeldLookups.prototype, 'hold');
   onTestFinished(() => hold.mockRestore());
-  const answer = untilEnded(key, token);
+  const reply = untilEnded(key, token);
   await waitUntil(() => hold.mock.calls.length > 0);
-  return { key, token, answer };
+  return { key, token, reply };
 }
 
 describe('a held lookup', () => {
   it.each([5, 400_000])('gets the %i bytes that the fill stores', async (bytes) => {
-    const { key, token, answer } = await held();
+    const { key, token, reply } = await held();
     expect(await write(key, fill(key, token, pattern(bytes)))).toEqual({ type: 'filled' });
-    const hit = await answer;
+    const hit = await reply;
     expect(hit).toMatchObject({ decision: { type: 'hit' }, lease: null, bodyBytes: bytes });
     const body = hit.type === 'decision' ? await bytesOf(hit.body) : null;
     expect(body?.join()).toBe(pattern(bytes).join());
@@ -72,16 +72,16 @@ describe('a held lookup', () => {
     ],
     ['the silence of the fetcher', async () => {}],
   ])('ends with %s, and leaves the lease to the next lookup', async (_, happen) => {
-    const { key, token, answer } = await held();
+    const { key, token, reply } = await held();
     await happen(key, token);
-    expect(await answer).toMatchObject({ type: 'ended' });
+    expect(await reply).toMatchObject({ type: 'ended' });
     expect((await lookUp(key)).lease).not.toBeNull();
   });
 
   it('ends when its object is replaced', async () => {
-    const { key, token, answer } = await held();
+    const { key, token, reply } = await held();
     await abortAllDurableObjects();
-    expect(['not-held', 'ended']).toContain((await answer).type);
+    expect(['not-held', 'ended']).toContain((await reply).type);
     expect(await waitUntil(async () => (await untilEnded(key, token)).type === 'ended')).toBe(true);
   });
 });

@@ -61,15 +61,15 @@ const lookUp = () =>
     wantLease: true,
   });
 const shown = async () => {
-  const answer = await lookUp();
-  return answer.type === 'decision' ? answer.decision.type : answer.type;
+  const reply = await lookUp();
+  return reply.type === 'decision' ? reply.decision.type : reply.type;
 };
 
 /** Waits for a lease, and then stores a response that stays fresh. */
 async function store(): Promise<void> {
   const { lease } = await waitUntil(async () => {
-    const answer = await lookUp();
-    return answer.type === 'decision' && answer.lease !== null ? (answer as Lookup) : null;
+    const reply = await lookUp();
+    return reply.type === 'decision' && reply.lease !== null ? (reply as Lookup) : null;
   });
   const nowMs = Date.now();
   const storable = decideStorable(

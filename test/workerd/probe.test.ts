@@ -1,9 +1,9 @@
-// A single health check: what it sends, and which answers count as healthy.
+// A single health check: what it sends, and which responses count as healthy.
 // @module-tag slow
 import { describe, expect, it, vi } from 'vitest';
 import { probe } from '../../durable-objects/health-monitor/probe.ts';
 import type { SocketProbe } from '../../durable-objects/health-monitor/socket-probe.ts';
-import { socketAnswer } from '../../durable-objects/health-monitor/socket-probe.ts';
+import { probeOverSocket } from '../../durable-objects/health-monitor/socket-probe.ts';
 
 import { down, poolOf, scriptOrigins, untilAborted, up } from './scripted-origins.ts';
 
@@ -31,7 +31,7 @@ describe('a probe', () => {
     expect(request?.headers.get('x-probe')).toBe('1');
   });
 
-  it('reports what was wrong with the answer', async () => {
+  it('reports what was wrong with the response', async () => {
     scriptOrigins({ 'a.example': down });
     expect(await probe({ url: 'http://a.example' }, check())).toMatchObject({
       ok: false,
@@ -45,7 +45,7 @@ describe('a probe', () => {
     });
   });
 
-  it('accepts a refusal as a good answer, because the backend works and is busy', async () => {
+  it('accepts a refusal as a good response, because the backend works and is busy', async () => {
     scriptOrigins({ 'a.example': down });
     const probeWith = (field: string | null) =>
       probe({ url: 'http://a.example' }, check(), undefined, undefined, undefined, {
@@ -60,13 +60,13 @@ describe('a probe', () => {
 
   it('ends after its timeout, whether the headers or the body are late', async () => {
     vi.stubGlobal('fetch', (_: string, init: { signal: AbortSignal }) => untilAborted(init.signal));
-    const noAnswer = { ok: false, status: null, error: 'no response within 20 ms' };
-    expect(await probe({ url: 'http://a.example' }, check({ timeoutMs: 20 }))).toMatchObject(noAnswer);
+    const noResponse = { ok: false, status: null, error: 'no response within 20 ms' };
+    expect(await probe({ url: 'http://a.example' }, check({ timeoutMs: 20 }))).toMatchObject(noResponse);
     vi.stubGlobal('fetch', async (_: string, init: { signal: AbortSignal }) => {
       const body = new ReadableStream({ pull: () => untilAborted(init.signal) });
       return new Response(body);
     });
-    expect(await probe({ url: 'http://a.example' }, check({ timeoutMs: 20 }))).toMatchObject(noAnswer);
+    expect(await probe({ url: 'http://a.example' }, check({ timeoutMs: 20 }))).toMatchObject(noResponse);
   });
 
   it('ends after a minute at most, whatever is configured', async () => {
@@ -85,7 +85,7 @@ describe('a probe', () => {
   const ofCloudflare = (status: number, text: string) =>
     new Response(text, { status, headers: { server: 'cloudflare', 'content-type': 'text/plain' } });
 
-  it("treats Cloudflare's errors as failures of the backend, and answers from Cloudflare's cache as no result", async () => {
+  it("treats Cloudflare's errors as failures of the backend, and responses from Cloudflare's cache as no result", async () => {
     const requests = scriptOrigins({
       'down.example': () => ofCloudflare(521, 'error code: 521'),
       'worker.example': () => ofCloudflare(404, 'error code: 1042'),
@@ -106,13 +106,13 @@ describe('a probe', () => {
     expect(requests.map(({ cache }) => cache)).toEqual(Array(4).fill('no-store'));
   });
 
-  const viaSocket = async (answer: string[], more: Partial<SocketProbe> = {}) => {
+  const viaSocket = async (pieces: string[], more: Partial<SocketProbe> = {}) => {
     const sent = new TransformStream<Uint8Array, Uint8Array>();
     const request = sent.readable.getReader();
     let closed = false;
     let address: unknown;
     const text = new TextEncoder();
-    const outcome = await socketAnswer(
+    const outcome = await probeOverSocket(
       {
         origin: { scheme: 'https', host: 'a.example', port: null, basePath: '' },
         method: 'GET',
@@ -129,7 +129,7 @@ describe('a probe', () => {
           writable: sent.writable,
           readable: new ReadableStream({
             start: (controller) => {
-              for (const piece of answer) controller.enqueue(text.encode(piece));
+              for (const piece of pieces) controller.enqueue(text.encode(piece));
               controller.close();
             },
           }),
@@ -182,8 +182,8 @@ describe('a probe', () => {
       'The connection ended before the response was complete',
     ],
     [['HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\nnone\r\n'], 'A chunk of the body has no size'],
-  ])('fails over a socket if the answer is not valid HTTP (%#)', async (answer, message) => {
-    expect(await viaSocket(answer)).toMatchObject({ outcome: message, closed: true });
+  ])('fails over a socket if the response is not valid HTTP (%#)', async (pieces, message) => {
+    expect(await viaSocket(pieces)).toMatchObject({ outcome: message, closed: true });
   });
 
   it.each([
@@ -193,9 +193,9 @@ describe('a probe', () => {
       'in chunks',
       ['HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n3\r\nrea\r', '\n3;x=y\r\ndy!\r\n0\r\n\r\n'],
     ],
-  ])('reads over a socket a body %s', async (_, answer) => {
-    expect((await viaSocket(answer)).outcome).toMatchObject({ status: 200, body: 'ready!' });
-    expect((await viaSocket(answer, { wantsBody: false })).outcome).toMatchObject({ body: '' });
+  ])('reads over a socket a body %s', async (_, pieces) => {
+    expect((await viaSocket(pieces)).outcome).toMatchObject({ status: 200, body: 'ready!' });
+    expect((await viaSocket(pieces, { wantsBody: false })).outcome).toMatchObject({ body: '' });
   });
 
   it.each([
@@ -204,8 +204,8 @@ describe('a probe', () => {
     ['X: y\r\n\r\n', ''],
   ])('reads only 64 KiB of a body of 1 GiB over a socket (%#)', async (head, before) => {
     const mebibyte = 'x'.repeat(1_048_576);
-    const answer = [`HTTP/1.1 200 OK\r\n${head}${before}`, mebibyte, mebibyte];
-    expect((await viaSocket(answer)).outcome).toMatchObject({ body: 'x'.repeat(65_536) });
+    const pieces = [`HTTP/1.1 200 OK\r\n${head}${before}`, mebibyte, mebibyte];
+    expect((await viaSocket(pieces)).outcome).toMatchObject({ body: 'x'.repeat(65_536) });
   });
 
   it('checks the headers and the text that its definition names', async () => {

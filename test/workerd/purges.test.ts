@@ -130,11 +130,11 @@ describe('a purge of more than one URL', () => {
     for (const key of keys) await write(key, put(key, 'x'));
     for (const key of urls) await write(key, fill(key, tokenOf(await lookUp(key)), 'x'));
     const prefixes = ['http://www.example/below/'];
-    const answer = await purgeOf('both', { prefixes, namespaces: ['emptied'] });
-    expect(answer).toMatchObject({ type: 'done', shards: { acked: 4, total: 4 } });
-    expect(Object.keys(answer.bookmarks).length).toBe(4);
+    const reply = await purgeOf('both', { prefixes, namespaces: ['emptied'] });
+    expect(reply).toMatchObject({ type: 'done', shards: { acked: 4, total: 4 } });
+    expect(Object.keys(reply.bookmarks).length).toBe(4);
     for (const key of keys) expect(await read(key)).toBeNull();
-    // For a moment, a backup may still answer a bounded lookup from before.
+    // For a moment, a backup may still serve a bounded lookup from before the purge.
     for (const key of urls) await waitUntil(async () => (await lookUp(key)).decision.type === 'miss');
     for (const key of keys) {
       await write(key, put(key, 'y'));
@@ -142,7 +142,7 @@ describe('a purge of more than one URL', () => {
     }
   });
 
-  it('a softly purged response must be revalidated, and may answer if the origin fails', async () => {
+  it('a softly purged response must be revalidated, and may be served if the origin fails', async () => {
     const key = urlKeyIn(2, 4, 'soft');
     const fresh = await lookUp(key);
     const tagged = fill(key, tokenOf(fresh), 'x', [['etag', '"a"']]);
@@ -208,8 +208,8 @@ describe('the purge coordinator', () => {
 
   it('equal calls at the same time share one purge', async () => {
     const before = await purgesOf();
-    const answers = await Promise.all([1, 2, 3].map(() => purge('together', [urlKeyIn(1, 5)])));
-    expect(answers.map(({ type }) => type)).toEqual(['done', 'done', 'done']);
+    const replies = await Promise.all([1, 2, 3].map(() => purge('together', [urlKeyIn(1, 5)])));
+    expect(replies.map(({ type }) => type)).toEqual(['done', 'done', 'done']);
     expect((await purgesOf())[1]).toBe((before[1] ?? 0) + 1);
   });
 

@@ -21,8 +21,8 @@ async function limitAfterRebirth(shard: number): Promise<number> {
     { reqId: newRequestId(), command: { type: 'purge', selector: { type: 'all' } } } as const,
   ];
   return waitUntil(async () => {
-    const answer = await primary.submit({ to, header: HEADER, requests });
-    return answer.type === 'results' ? answer.limitMs : undefined;
+    const reply = await primary.submit({ to, header: HEADER, requests });
+    return reply.type === 'results' ? reply.limitMs : undefined;
   });
 }
 

@@ -9,9 +9,9 @@ export function scriptOrigins(script: Record<string, (request: Request) => Respo
   vi.stubGlobal('fetch', async (input: RequestInfo, init?: RequestInit) => {
     const request = new Request(input, init);
     requests.push(request);
-    const answer = script[new URL(request.url).host];
-    if (answer === undefined) throw new Error('Network connection lost.');
-    return answer(request);
+    const respond = script[new URL(request.url).host];
+    if (respond === undefined) throw new Error('Network connection lost.');
+    return respond(request);
   });
   return requests;
 }

@@ -81,7 +81,7 @@ describe('a shard with one backup unreachable', () => {
     expect(chunks).toEqual({ bytes: 1_200_000 });
   });
 
-  it('no vote is lost for good when answers get lost', async () => {
+  it('no vote is lost for good when replies get lost', async () => {
     setFault(memberId(2, 1), { type: 'answer-lost' }, { methods: ['deliver'], calls: 3 });
     setFault(memberId(2, 2), { type: 'answer-lost' }, { methods: ['deliver'], calls: 3 });
     const key = keyIn(2, 3);
@@ -192,12 +192,12 @@ describe('an edge that cannot reach the primary', () => {
     ] as const;
     const outcomes = async (relay: boolean) => {
       const [backup = 0] = await backupsOf(3);
-      const answer = await member(3, backup).gathered({
+      const reply = await member(3, backup).gathered({
         to: address(3, backup),
         header: { ...HEADER, relay },
         ops,
       });
-      return answer.type === 'gathered' ? answer.outcomes.map(({ type }) => type) : [];
+      return reply.type === 'gathered' ? reply.outcomes.map(({ type }) => type) : [];
     };
     await write(key, put(key, 'here'));
     expect(await outcomes(false)).toEqual(['absent', 'not-primary', 'not-primary']);
@@ -210,7 +210,7 @@ describe('an edge that cannot reach the primary', () => {
     expect(relayed).toEqual(['absent', 'found', 'absent']);
   });
 
-  it('if the primary does not answer the backup either, the outcome is unknown', async () => {
+  it('if the primary does not reply to the backup either, the outcome is unknown', async () => {
     const primary = await primaryOf(3);
     setFault(memberId(3, primary), { type: 'unreachable' });
     const key = keyIn(3, 62);
@@ -224,7 +224,7 @@ describe('an edge that cannot reach the primary', () => {
 });
 
 describe('a caller', () => {
-  it('the caller tries again after a lost answer, and the write is done once', async () => {
+  it('the caller tries again after a lost reply, and the write is done once', async () => {
     const key = keyIn(0, 20);
     setFault(memberId(0, 0), { type: 'answer-lost' }, { methods: ['submit'], calls: 2 });
     expect(await write(key, put(key, 'x', { condition: { type: 'absent' } }))).toMatchObject({

@@ -1,5 +1,5 @@
 // The shards as real Durable Objects: the replication core over SQLite and RPC, called through the client that the
-// edges use. Faults are those of faulty-worker: an object that cannot be called, or whose answers get lost.
+// edges use. Faults are those of faulty-worker: an object that cannot be called, or whose replies get lost.
 
 import { runDurableObjectAlarm, runInDurableObject } from 'cloudflare:test';
 import { waitUntil as goOn } from 'cloudflare:workers';
@@ -86,7 +86,7 @@ describe('a shard', () => {
     expect(first?.members.map(({ status }) => status === null)).toEqual([false, false, true]);
   });
 
-  it('an answer states the work behind it: calls between objects, and rows that all members wrote', async () => {
+  it('a reply states the work behind it: calls between objects, and rows that all replicas wrote', async () => {
     const sum = { operations: 0, objectCalls: 0, rowsWritten: 0 };
     const counting = createShardClients({
       random: { next: () => 0 },
@@ -185,7 +185,7 @@ describe('a shard', () => {
   it('the newest staleness bound applies, whichever member learns of it', async () => {
     const key = urlKeyIn(2, 0, 'bound');
     const ask = async (index: number, boundMs: number, since: number) => {
-      const answer = await member(2, index).lookup({
+      const reply = await member(2, index).lookup({
         to: address(2, index),
         header: { ...HEADER, staleness: { boundMs, since } },
         key,
@@ -196,13 +196,13 @@ describe('a shard', () => {
         level: 'any',
         wantLease: false,
       });
-      return answer.type === 'decision' ? answer.boundMs : answer.type;
+      return reply.type === 'decision' ? reply.boundMs : reply.type;
     };
     expect(await ask(0, 5_000, 0)).toBe(5_000);
     await waitUntil(async () => (await ask(1, 2_000, 7)) === 2_000);
     await waitUntil(async () => (await ask(0, 60_000, 6)) === 2_000);
     await waitUntil(async () => (await ask(0, 5_000, 8)) === 5_000);
-    // Answers read before under a bound of 5 s may still be used that long, and strict purges wait for them.
+    // Replies read before under a bound of 5 s may still be used that long, and strict purges wait for them.
     const command = { type: 'purge', selector: { type: 'url', key } } as const;
     const requests = [{ reqId: newRequestId(), command }];
     const purged = await member(2, 0).submit({ to: address(2, 0), header: HEADER, requests });
@@ -210,24 +210,24 @@ describe('a shard', () => {
   });
 
   it('a request with another protocol version is refused', async () => {
-    const answer = await member(0, 0).kvRead({
+    const reply = await member(0, 0).kvRead({
       to: address(0, 0),
       header: { ...HEADER, protocol: 99 },
       key: keyIn(0),
       need: { level: 'linearizable' },
       withBody: true,
     });
-    expect(answer).toMatchObject({ type: 'unknown-protocol' });
+    expect(reply).toMatchObject({ type: 'unknown-protocol' });
   });
 
   it('backups name the primary', async () => {
     const command = { type: 'purge', selector: { type: 'all' } } as const;
-    const answer = await member(0, 2).submit({
+    const reply = await member(0, 2).submit({
       to: address(0, 2),
       header: HEADER,
       requests: [{ reqId: 'to-backup', command }],
     });
-    expect(answer).toMatchObject({ type: 'not-primary', view: 0, primary: 0, groupId: groupOf(0).groupId });
+    expect(reply).toMatchObject({ type: 'not-primary', view: 0, primary: 0, groupId: groupOf(0).groupId });
   });
 
   it('a batch keeps the order of a key when the primary lacks the chunks of a write', async () => {
@@ -256,7 +256,7 @@ describe('a shard', () => {
     expect((await read(key))?.slice(0, 20)).toBe('later');
   });
 
-  it('backups answer batches and pages that may be a little old, and no others', async () => {
+  it('backups serve batches and pages that may be a little old, and no others', async () => {
     const key = keyIn(0, 40);
     await write(key, put(key, 'listed'));
     const to = address(0, 1);
@@ -280,12 +280,12 @@ describe('a shard', () => {
       });
     }
     const remove = { type: 'delete', key, condition: null } as const;
-    for (const answer of [
+    for (const reply of [
       await batchAt({ level: 'linearizable' }),
       await batchAt({ level: 'any' }, { type: 'write', reqId: newRequestId(), command: remove }),
       await pageAt({ level: 'linearizable' }),
     ])
-      expect(answer).toMatchObject({ type: 'not-primary', primary: 0 });
+      expect(reply).toMatchObject({ type: 'not-primary', primary: 0 });
   });
 
   it('bodies of every size are kept, inline or in chunks', async () => {
@@ -318,8 +318,8 @@ describe('a shard', () => {
 
   it('a read of an unreachable shard fails instead of saying "absent"', async () => {
     cutOff(0, 0, 1, 2);
-    const answer = await client.kv.read(map, keyIn(0), LINEARIZABLE, true);
-    expect(answer).toMatchObject({ type: 'unavailable' });
+    const reply = await client.kv.read(map, keyIn(0), LINEARIZABLE, true);
+    expect(reply).toMatchObject({ type: 'unavailable' });
     clearFaults();
     expect((await client.kv.read(map, keyIn(0), LINEARIZABLE, true)).type).toBe('absent');
   });

@@ -69,10 +69,10 @@ const alone = (name: string, body: (storage: DurableObjectStorage) => Promise<vo
     return body(storage);
   });
 
-async function answerOf(replica: RunningReplica, command: Command, reqId = crypto.randomUUID()) {
+async function replyOf(replica: RunningReplica, command: Command, reqId = crypto.randomUUID()) {
   const ask = await replica.ask({ type: 'command', reqId, command });
   if (ask.type !== 'answered') return ask.type;
-  return ask.answer.type === 'result' ? ask.answer.result.type : ask.answer.type;
+  return ask.reply.type === 'result' ? ask.reply.result.type : ask.reply.type;
 }
 
 describe("the stores of tests keep Cloudflare's limits", () => {
@@ -147,12 +147,12 @@ describe('the largest commands', () => {
   it.each(Object.entries(GROWING))('are stored, sent, or refused: %s', (name, commandOf) =>
     alone(`largest-${name}`, async (storage) => {
       const replica = boot(storage);
-      expect(await answerOf(replica, commandOf(itemBytesMax))).toBe('too-large');
+      expect(await replyOf(replica, commandOf(itemBytesMax))).toBe('too-large');
       const command = commandOf(itemBytesMax - 300);
-      expect(await answerOf(replica, command)).not.toMatch(/too-large|refused|timed-out/);
+      expect(await replyOf(replica, command)).not.toMatch(/too-large|refused|timed-out/);
       // A removal has the next write store all that was applied.
-      await answerOf(replica, { type: 'delete', key, condition: null });
-      expect(await answerOf(replica, putOf('after'))).toBe('stored');
+      await replyOf(replica, { type: 'delete', key, condition: null });
+      expect(await replyOf(replica, putOf('after'))).toBe('stored');
       expect(new SqliteStore(storage.sql).head()?.applied).toBeGreaterThanOrEqual(2);
       const item = { reqId: 'r', digest: 'd', command };
       expect((encodeItems([item]).byteLength / itemBytes(item)) * entryBytesMax).toBeLessThan(
@@ -180,7 +180,7 @@ describe('the largest commands', () => {
       const writes = list(Math.floor((itemBytesMax - 300) / commandBytes(incrementOf(9_999))), incrementOf);
       const replica = boot(storage);
       for (let n = 0; n < 4; n++)
-        expect(await answerOf(replica, { type: 'atomic', writes }, `${n}-a-b-c-d`)).toBe('all-done');
+        expect(await replyOf(replica, { type: 'atomic', writes }, `${n}-a-b-c-d`)).toBe('all-done');
       expect(new SqliteStore(storage.sql).dedupe('2-a-b-c-d')?.result).toMatchObject({
         results: { length: writes.length },
       });
@@ -204,10 +204,10 @@ describe('the largest commands', () => {
         startedAt: 0,
       };
       const replica = boot(storage, { overlayOpsMax: 0 });
-      expect(await answerOf(replica, { type: 'prepare', ...part, ...terms, writes })).toBe('prepared');
+      expect(await replyOf(replica, { type: 'prepare', ...part, ...terms, writes })).toBe('prepared');
       expect(new SqliteStore(storage.sql).records('intent').size).toBe(1);
       const booted = boot(storage);
-      expect(await answerOf(booted, { type: 'finish', ...part, committedOp: 1, keys: [] })).toBe('finished');
+      expect(await replyOf(booted, { type: 'finish', ...part, committedOp: 1, keys: [] })).toBe('finished');
       expect(booted.state.head.entries).toBe(writes.length);
     }),
   );
@@ -223,7 +223,7 @@ describe('the largest commands', () => {
       const home = { groupId: IDENTITY.groupId, key, mapEpoch: 1, deadline: Date.now() + 3_600_000 };
       const votes = { type: 'all-done', results } as const;
       const commit = { attempt: 'a', home, reqId: 'r', digest: 'd', parts, votes, writes: [], places: [] };
-      expect(await answerOf(boot(storage, { overlayOpsMax: 0 }), { type: 'commit', ...commit })).toBe(
+      expect(await replyOf(boot(storage, { overlayOpsMax: 0 }), { type: 'commit', ...commit })).toBe(
         'decided',
       );
       expect(new SqliteStore(storage.sql).dedupe('r')?.result).toEqual(votes);
@@ -274,7 +274,7 @@ it('a shard that committed transactions had stopped serves again', () =>
     }
     const replica = boot(storage);
     await waitUntil(
-      async () => (await answerOf(replica, putOf('7', { condition: { type: 'exists' } }))) === 'stored',
+      async () => (await replyOf(replica, putOf('7', { condition: { type: 'exists' } }))) === 'stored',
     );
     const results = storage.sql.exec('SELECT sum(length(content)) AS bytes FROM dedupeRuns').one().bytes;
     expect(results).toBeGreaterThan(8_000_000);
@@ -284,18 +284,18 @@ it('tags cannot fill a storage: pairs with tags are refused until others are del
   alone('filled by tags', async (storage) => {
     const replica = boot(storage, { storageBytesMax: 1_000_000, overlayOpsMax: 0, logOps: 1, logBytes: 0 });
     const tags = Array.from({ length: 64 }, (_, n) => `${n}`.padEnd(256, 't'));
-    const answers: string[] = [];
-    for (let n = 0; n < 80; n++) answers.push(await answerOf(replica, putOf(`${n}`, { tags })));
-    expect([...new Set(answers)]).toEqual(['stored', 'not-ready']);
+    const results: string[] = [];
+    for (let n = 0; n < 80; n++) results.push(await replyOf(replica, putOf(`${n}`, { tags })));
+    expect([...new Set(results)]).toEqual(['stored', 'not-ready']);
     expect(storage.sql.databaseSize).toBeLessThan(1_100_000);
     const atomic: Command = { type: 'atomic', writes: [putOf('a'), putOf('b', { tags })] };
-    expect([await answerOf(replica, atomic), await answerOf(replica, putOf('a'))]).toEqual([
+    expect([await replyOf(replica, atomic), await replyOf(replica, putOf('a'))]).toEqual([
       'not-ready',
       'stored',
     ]);
     for (let n = 0; n < 20; n++)
-      await answerOf(replica, { type: 'delete', key: kvEntryKey('n', `${n}`), condition: null });
-    expect(await answerOf(replica, atomic)).toBe('all-done');
+      await replyOf(replica, { type: 'delete', key: kvEntryKey('n', `${n}`), condition: null });
+    expect(await replyOf(replica, atomic)).toBe('all-done');
   }));
 
 it('a purge is stored whole wherever its parts end', () =>

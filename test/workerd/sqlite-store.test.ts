@@ -370,11 +370,11 @@ describe('rows that a fill writes on each member, as the runtime counts them', {
       const asPrimary = async (n: number) => {
         passedMs = n * apartMs;
         const asked = await replica.ask({ type: 'token', key: urlOf(n % urls) });
-        const lease = asked.type === 'answered' && asked.answer.type === 'lease' ? asked.answer.lease : null;
+        const lease = asked.type === 'answered' && asked.reply.type === 'lease' ? asked.reply.lease : null;
         if (lease === null) throw new Error(`No token: ${JSON.stringify(asked)}`);
         const command = fillOf(urlOf(n % urls), lease.token, bodyBytes);
         const filled = await replica.ask({ type: 'command', reqId: `f${n}`, command });
-        expect(filled).toMatchObject({ answer: { result: { type: 'filled' } } });
+        expect(filled).toMatchObject({ reply: { result: { type: 'filled' } } });
       };
       const asBackup = (n: number) => {
         const command = fillOf(urlOf(n % urls), { groupId: GROUP, view: 0, op: n, t }, bodyBytes);
@@ -482,7 +482,7 @@ describe('a store whose space runs out', () => {
       const inline = { type: 'inline' as const, bytes: body.slice() };
       const command = { ...rest, value: { meta, body: inline } } as Command;
       const ask = await this.replica.ask({ type: 'command', reqId: newRequestId(), command });
-      expect(ask).toMatchObject({ answer: { result: { type: 'filled' } } });
+      expect(ask).toMatchObject({ reply: { result: { type: 'filled' } } });
       return false;
     }
 

@@ -4,7 +4,7 @@ import { env as untypedEnv } from 'cloudflare:workers';
 import { vi } from 'vitest';
 import type { ConfigDocument } from '../../core/config/schema/schema.ts';
 import type { StoredEvent } from '../../core/events/event.ts';
-import type { ChangeAnswer, DirectoryRpc } from '../../durable-objects/interfaces/directory.ts';
+import type { ChangeReply, DirectoryRpc } from '../../durable-objects/interfaces/directory.ts';
 import type { HealthMonitorRpc } from '../../durable-objects/interfaces/health-monitor.ts';
 import type { TelemetryRpc } from '../../durable-objects/interfaces/telemetry.ts';
 
@@ -41,14 +41,14 @@ export const web = (more: object = {}): ConfigDocument => ({
 export const replace = (directory: DirectoryRpc, document: unknown, ifMatch: number[] | null = null) =>
   directory.change({ edit: { type: 'replace', document }, by: 'admin', ifMatch, dryRun: false });
 
-export async function versionAfter(answer: Promise<ChangeAnswer>): Promise<number> {
-  const given = await answer;
+export async function versionAfter(result: Promise<ChangeReply>): Promise<number> {
+  const given = await result;
   if (given.type !== 'changed') throw new Error(`Expected a new version, got ${JSON.stringify(given)}`);
   return given.version.version;
 }
 
-export const invalidPaths = (answer: ChangeAnswer) =>
-  answer.type === 'invalid' ? answer.errors.map(({ path }) => path) : answer;
+export const invalidPaths = (result: ChangeReply) =>
+  result.type === 'invalid' ? result.errors.map(({ path }) => path) : result;
 
 /** Makes one method fail in every object of a class, until restored. */
 export async function breakMethod(stub: DurableObjectStub, method: string) {

@@ -33,12 +33,12 @@ describe('Telemetry', () => {
 
   it('sets the pace once many isolates report', async () => {
     const { telemetry } = freshTelemetry();
-    const answers = [];
-    for (let i = 0; i < 10; i++) answers.push(await telemetry.append(batch(1, { isolate: `isolate-${i}` })));
-    expect(answers.slice(8)).toEqual([{ everyMs: 10_000 }, { everyMs: 10_000, gapMs: 50, quietMs: 20_000 }]);
+    const replies = [];
+    for (let i = 0; i < 10; i++) replies.push(await telemetry.append(batch(1, { isolate: `isolate-${i}` })));
+    expect(replies.slice(8)).toEqual([{ everyMs: 10_000 }, { everyMs: 10_000, gapMs: 50, quietMs: 20_000 }]);
   });
 
-  it('stores the batches of a large crowd together, before it answers, and fails only a broken one', async () => {
+  it('stores the batches of many isolates together, before it replies, and fails only a broken one', async () => {
     const { telemetry, stub } = freshTelemetry();
     const of = (i: number, sequence: number, events = [event('told')]) =>
       batch(sequence, { isolate: `isolate-${i}`, events });

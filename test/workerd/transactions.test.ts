@@ -35,9 +35,9 @@ function submit({ groupId, command }: CommandCall): Promise<Reply> {
     // However slow the machine is, the test's commit comes before the question to the home.
     const patient = command.type === 'prepare' ? { ...command, patienceMs: 8_000 } : command;
     const requests = [{ reqId: '', command: patient }];
-    const answer = await member(shard, primary).submit({ to: address(shard, primary), header, requests });
-    if (answer.type !== 'results') return null;
-    return { type: 'result', result: answer.results[0] as CommandResult, bookmark: answer.bookmark } as const;
+    const reply = await member(shard, primary).submit({ to: address(shard, primary), header, requests });
+    if (reply.type !== 'results') return null;
+    return { type: 'result', result: reply.results[0] as CommandResult, bookmark: reply.bookmark } as const;
   });
 }
 

@@ -16,7 +16,7 @@ import { shardOfKey } from '../../core/sharding/key-owners.ts';
 // The Directory imports this while it blocks its calls, which ends after 30 s: too soon to compile it on a busy machine.
 import '../../durable-objects/directory/config-rules.ts';
 import type { DirectoryRpc, ShardGroup, ShardMap } from '../../durable-objects/interfaces/directory.ts';
-import type { PurgeAnswer, PurgeCoordinatorRpc } from '../../durable-objects/interfaces/purge-coordinator.ts';
+import type { PurgeCoordinatorRpc, PurgeReply } from '../../durable-objects/interfaces/purge-coordinator.ts';
 import type { MemberStatus, ShardReplicaRpc } from '../../durable-objects/interfaces/shard-replica.ts';
 import { sleep } from '../../runtime/waiting.ts';
 import type { Lookup } from '../../worker/shards/cache-client.ts';
@@ -41,17 +41,17 @@ const directory = () => stubOf(env.DIRECTORY, 'directory') as unknown as Directo
 
 export const purges = () => stubOf(env.PURGE_COORDINATOR, 'purge-coordinator');
 
-export const purge = (purgeId: string, keys: readonly string[], all = false): Promise<PurgeAnswer> =>
+export const purge = (purgeId: string, keys: readonly string[], all = false): Promise<PurgeReply> =>
   purgeOf(purgeId, { keys, all });
 
 /** Asks again while the purge is pending, as its callers do. */
-export const purgeOf = (purgeId: string, selection: Partial<PurgeSelection>): Promise<PurgeAnswer> =>
+export const purgeOf = (purgeId: string, selection: Partial<PurgeSelection>): Promise<PurgeReply> =>
   waitUntil(async () => {
-    const answer = await askPurge(purgeId, selection);
-    return answer.type === 'pending' ? null : answer;
+    const reply = await askPurge(purgeId, selection);
+    return reply.type === 'pending' ? null : reply;
   });
 
-export const askPurge = (purgeId: string, selection: Partial<PurgeSelection>): Promise<PurgeAnswer> =>
+export const askPurge = (purgeId: string, selection: Partial<PurgeSelection>): Promise<PurgeReply> =>
   (purges() as unknown as PurgeCoordinatorRpc).purge({
     purgeId,
     by: 'test',
@@ -184,24 +184,22 @@ export function write(key: string, command: UnstagedCommand, reqId = newRequestI
   });
 }
 
-/** Repeated while no member can answer. */
+/** Retries while no replica can serve the read. */
 export async function read(key: string) {
-  const answer = await waitUntil(async () => {
-    const answer = await client.kv.read(map, key, LINEARIZABLE, true);
-    if (answer.type === 'unavailable' || answer.type === 'outcome-unknown') throw new Error(answer.detail);
-    return answer;
+  const reply = await waitUntil(async () => {
+    const reply = await client.kv.read(map, key, LINEARIZABLE, true);
+    if (reply.type === 'unavailable' || reply.type === 'outcome-unknown') throw new Error(reply.detail);
+    return reply;
   });
-  return answer.type === 'found' ? new Response(answer.body).text() : null;
+  return reply.type === 'found' ? new Response(reply.body).text() : null;
 }
 
-/**
- * Linearizable by default, so it shows all earlier writes. A bounded read may not if the primary is slow to answer.
- */
+/** Linearizable by default, so it shows all earlier writes. A bounded read may not if the primary is slow to reply. */
 export async function lookUp(
   key: string,
   { method = 'GET', fields = [] as Fields, wantLease = true, level = 'linearizable' as ReadLevel } = {},
 ): Promise<Lookup> {
-  const answer = await client.cache.lookup(map, {
+  const reply = await client.cache.lookup(map, {
     key,
     method,
     fields,
@@ -210,8 +208,8 @@ export async function lookUp(
     wish: { level, bookmark: {} },
     wantLease,
   });
-  if (answer.type !== 'decision') throw new Error(answer.detail);
-  return answer;
+  if (reply.type !== 'decision') throw new Error(reply.detail);
+  return reply;
 }
 
 export function fill(

@@ -4,7 +4,7 @@ import { createExecutionContext, evictDurableObject, runInDurableObject } from '
 import { expect, it } from 'vitest';
 import type { ReplicaStore } from '../../core/replication/state/store.ts';
 import type { Viewstamp } from '../../core/replication/state/viewstamp.ts';
-import type { WatchAnswer, WatchQuestion } from '../../durable-objects/interfaces/watch.ts';
+import type { WatchQuestion, WatchReply } from '../../durable-objects/interfaces/watch.ts';
 import { Watchers } from '../../durable-objects/shard-replica/watchers.ts';
 import { edgeOf } from '../../worker/isolate/compose.ts';
 import { watchPairs } from '../../worker/kv/http/kv-list.ts';
@@ -17,19 +17,19 @@ import { client, env, groupOf, keyIn, memberStub, put, statusOf, useShards, writ
 useShards();
 
 interface Watcher {
-  readonly answers: readonly WatchAnswer[];
+  readonly replies: readonly WatchReply[];
   ask(since: Viewstamp | null): void;
   close(): void;
 }
 
 async function watcherOf(shard: number, member: number): Promise<Watcher> {
   const socket = await watchSocket(client.caller, groupOf(shard), member);
-  const answers: WatchAnswer[] = [];
+  const replies: WatchReply[] = [];
   socket.addEventListener('message', ({ data }) => {
-    answers.push(JSON.parse(String(data)));
+    replies.push(JSON.parse(String(data)));
   });
   return {
-    answers,
+    replies,
     ask(since) {
       const question: WatchQuestion = { room: 'test', prefix: '', since, atLeast: 0 };
       socket.send(JSON.stringify(question));
@@ -41,25 +41,25 @@ async function watcherOf(shard: number, member: number): Promise<Watcher> {
 const socketsOf = (shard: number, member: number) =>
   runInDurableObject(memberStub(shard, member), (_, context) => context.getWebSockets().length);
 
-it('a member that was not in memory answers the question that was open before', async () => {
+it('a replica that was evicted from memory replies to the query that was open before', async () => {
   const key = keyIn(0);
   await write(key, put(key, 'first'));
   const watchers = await Promise.all([0, 1, 2].map((member) => watcherOf(0, member)));
   for (const watcher of watchers) watcher.ask(null);
-  await waitUntil(() => watchers.every(({ answers }) => answers.length === 1));
-  // A backup may be behind. It answers when it has more than this.
+  await waitUntil(() => watchers.every(({ replies }) => replies.length === 1));
+  // A backup may be behind. It replies when it has more than this.
   const newest = watchers
-    .map(({ answers }) => answers[0]?.at)
+    .map(({ replies }) => replies[0]?.at)
     .reduce((a, b) => ((a?.op ?? 0) > (b?.op ?? 0) ? a : b));
   for (const watcher of watchers) watcher.ask(newest ?? null);
-  // The questions have arrived when a later call is answered.
+  // The queries have arrived once a later call returns.
   for (const member of [0, 1, 2]) await statusOf(0, member);
   for (const member of [0, 1, 2]) await evictDurableObject(memberStub(0, member));
   await write(key, put(key, 'second'));
-  await waitUntil(() => watchers.every(({ answers }) => answers.length === 2));
-  for (const { answers } of watchers) {
-    expect(answers[0]).toMatchObject({ isReset: true, since: null });
-    expect(answers[1]).toMatchObject({ isReset: false, pairs: [{ pair: { bytes: 6, value: 'second' } }] });
+  await waitUntil(() => watchers.every(({ replies }) => replies.length === 2));
+  for (const { replies } of watchers) {
+    expect(replies[0]).toMatchObject({ isReset: true, since: null });
+    expect(replies[1]).toMatchObject({ isReset: false, pairs: [{ pair: { bytes: 6, value: 'second' } }] });
   }
   for (const watcher of watchers) watcher.close();
   await waitUntil(async () => (await socketsOf(0, 0)) === 0);

@@ -147,7 +147,7 @@ function unwrittenShare({ urls, cacheGroups }: Traffic, rates: Rates, restSecond
   return Math.max(0, 1 - urls / cacheGroups / waiting);
 }
 
-/** What groups take besides their answers if questions come at random times: being awake, and waking up. */
+/** The cost of groups besides serving lookups, if those arrive at random times: staying awake, and waking up. */
 function upkeepOf(
   takes: GroupTakes,
   question: Work,

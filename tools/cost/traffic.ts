@@ -15,7 +15,7 @@ export interface Traffic {
   readonly rps: number;
   /** The share of requests on routes with caching. */
   readonly cachedShare: number;
-  /** The share of those that the cache answers. */
+  /** The share of those that the cache serves. */
   readonly hitRatio: number;
   /** URLs that the hits go to. */
   readonly urls: number;
@@ -75,7 +75,7 @@ export interface Rates {
 const PAUSE_S = 2;
 /** In a crowd, an isolate with fewer requests a second reports as late as it may. */
 const QUIET_RPS = 2;
-/** For about this long, a shard's answer spares an isolate its next poll. Fitted to `npm run bench -- world`. */
+/** For about this long, a shard's reply spares an isolate its next poll. Fitted to `npm run bench -- world`. */
 const TOLD_S = 0.25;
 
 /** Isolates that each get this share of the requests. */
@@ -108,7 +108,7 @@ export function ratesOf(traffic: Traffic, takes: Takes, renewSeconds: number): R
     const own = hits * share;
     // A copy ends when another isolate stores a new response, and is read again with the next request for its URL.
     const again = atMostEvery(traffic.urls / (fillsAgain * (1 - share)), own, traffic.urls);
-    // One answer renews all copies that an isolate has from a group.
+    // One reply revalidates all copies that an isolate has from a group.
     const renewals = atMostEvery(renewSeconds, own, cacheGroups);
     return misses * share + Math.min(own, again + renewals);
   };

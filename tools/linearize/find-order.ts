@@ -1,7 +1,8 @@
-// Searches for an order of one key's operations that fits real time and every answer. This is the search of Wing &
-// Gong ("Testing and verifying concurrent objects", 1993) with the memo and the linked list of Lowe ("Testing for
-// linearizability", 2017), as in Porcupine (Go). It also skips orders that cannot succeed because of operations
-// without an end or values that can no longer be found. We found no maintained npm package that does this.
+// The linearizability search: looks for an order of one key's operations that fits real time and every result. This is
+// the search of Wing & Gong ("Testing and verifying concurrent objects", 1993) with the memo and the linked list of
+// Lowe ("Testing for linearizability", 2017), as in Porcupine (Go). It also skips orders that cannot succeed because of
+// operations that never returned or values that can no longer be read. We found no maintained npm package that does
+// this.
 import { NeededValues } from './needed-values.ts';
 import { alwaysChanges, effectOf, isBlind, type Operation, onlyObserves, type Value } from './operation.ts';
 import { type MemoryBudget, SearchMemo } from './search-memo.ts';

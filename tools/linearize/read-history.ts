@@ -9,12 +9,10 @@ import type { Action, Operation, Value } from './operation.ts';
 export type HistoryByKey = ReadonlyMap<string, readonly Operation[]>;
 
 /**
- * Reads a history in either notation.
- * An operation without an end, or with the end `:info`, has an unknown outcome. A failed operation did not happen,
- * except that a failed `:cas` shows that it did not match. An answer of `""` from a key-value store means that the
- * key does not exist.
- * Throws an Error that names the line if a line is not an event or the events of a process do not alternate.
- * O(length).
+ * Reads a history in either notation. An operation without an end, or with the end `:info`, has an unknown outcome. A
+ * failed operation did not happen, except that a failed `:cas` shows that it did not match. A result of `""` from a
+ * key-value store means that the key does not exist. Throws an Error that names the line if a line is not an event or
+ * the events of a process do not alternate. O(length).
  */
 export function readHistory(text: string): HistoryByKey {
   const byKey = new Map<string, Operation[]>();

@@ -122,7 +122,7 @@ export class ApiClient<R extends Reply = Response> {
 
   /** A response with a 2xx status or 304. */
   async request(path: string, options?: CallOptions): Promise<R> {
-    const response = await this.send(path, options).catch(unanswered);
+    const response = await this.send(path, options).catch(throwNoResponse);
     const { status } = response;
     if ((status >= 200 && status < 300) || status === 304) return response;
     const problem = problemIn(await response.text().catch(() => ''));
@@ -130,13 +130,13 @@ export class ApiClient<R extends Reply = Response> {
   }
 
   async text(path: string, options?: CallOptions): Promise<string> {
-    return (await this.request(path, options)).text().catch(unanswered);
+    return (await this.request(path, options)).text().catch(throwNoResponse);
   }
 
   /** For calls without a method of their own. */
   async json<T>(path: string, options?: CallOptions): Promise<T> {
     const response = await this.request(path, options);
-    const text = await response.text().catch(unanswered);
+    const text = await response.text().catch(throwNoResponse);
     try {
       return JSON.parse(text);
     } catch {
@@ -249,7 +249,7 @@ export class ApiClient<R extends Reply = Response> {
     const { status, headers } = response;
     const pairs = headers.get(EXPORT_HEADERS.pairs);
     if (pairs === null) throw new ApiError(status, `Status ${status}, but no export: not from the admin API`);
-    const bytes = new Uint8Array(await response.arrayBuffer().catch(unanswered));
+    const bytes = new Uint8Array(await response.arrayBuffer().catch(throwNoResponse));
     return { bytes, cursor: headers.get(EXPORT_HEADERS.cursor), pairs: Number(pairs) };
   }
   readonly restoreTarget = (options: Pick<CallOptions, 'signal'> = {}) =>
@@ -260,7 +260,7 @@ export class ApiClient<R extends Reply = Response> {
     fence: number,
     { source, ...options }: Pick<CallOptions, 'signal'> & { readonly source?: string | undefined } = {},
   ) => this.json<RestoreBegun>(`/v1/restores/${id}`, { method: 'PUT', json: { fence, source }, ...options });
-  /** The file is to replace all pairs. Further calls take the `id` of the answer. */
+  /** Begins a restore that replaces all entries. Further calls take the `id` in the response. */
   readonly beginReplacing = (id: string, fence: number, source?: string) =>
     this.json<RestoreBegun>(`/v1/restores/${id}`, {
       method: 'PUT',
@@ -314,7 +314,7 @@ export class ApiClient<R extends Reply = Response> {
   }
 }
 
-function unanswered(cause: unknown): never {
+function throwNoResponse(cause: unknown): never {
   throw new ApiError(0, `No response: ${cause instanceof Error ? cause.message : cause}`, null, cause);
 }
 

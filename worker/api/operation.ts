@@ -1,4 +1,4 @@
-// One call of the control plane as data: its route, who may call it, its input and answers. The router, the 405s and
+// One call of the control plane as data: its route, who may call it, its input and responses. The router, the 405s and
 // the OpenAPI document are made from these.
 
 import type { z } from 'zod';
@@ -38,7 +38,7 @@ export type BodyDefinition<Body> =
 /** The document's name in the OpenAPI document. */
 export type DocumentName = 'Config' | 'Pool' | 'Backend';
 
-export interface AnswerDefinition {
+export interface ResponseDefinition {
   readonly description: string;
   readonly schema?: z.ZodType;
 }
@@ -55,7 +55,7 @@ export interface OperationDefinition<Query, Body> {
   /** Only describes the headers: the call reads them itself. */
   readonly headers?: z.ZodObject;
   readonly body?: BodyDefinition<Body>;
-  readonly answers: Readonly<Record<number, AnswerDefinition>>;
+  readonly responses: Readonly<Record<number, ResponseDefinition>>;
   /** For clients of other products, which expect errors in their own form. */
   refusal?(problem: Problem): Response;
   handle(call: Call<Query, Body>): Promise<Response>;

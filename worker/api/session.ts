@@ -1,5 +1,5 @@
-// Keeps a client's session: reads the bookmark that it sent, adds what this request saw, and puts the result into the
-// answer, even if that is an error. The answer also says if it is an earlier one.
+// Session consistency: reads the bookmark that the client sent, adds the log positions that this request saw, and
+// returns the result in the response, even with an error. The response also shows whether it is an idempotent replay.
 import {
   type Bookmark,
   decodeBookmark,
@@ -15,7 +15,7 @@ const FIELD = 'roundel-bookmark';
 export interface Session {
   /** The client's bookmark. It may name groups that no longer exist. */
   readonly sent: Bookmark;
-  /** Gives the answer's bookmark the map's epoch, and drops the groups that are gone. */
+  /** Gives the response's bookmark the map's epoch, and drops the groups that are gone. */
   knows(map: MapOfGroups): void;
   /** The request was served by the groups of a map with this `ownersSince`. */
   wentBy(ownersSince: number | undefined): void;
@@ -26,7 +26,7 @@ export interface Session {
    * positions in the bookmark date from before the storage was rolled back.
    */
   forget(groupIds: readonly string[]): void;
-  /** The answer is the first outcome of an Idempotency-Key that was used before. */
+  /** Marks the response as the replayed first outcome of an Idempotency-Key. */
   isReplay(): void;
 }
 

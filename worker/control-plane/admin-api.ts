@@ -109,14 +109,14 @@ async function perform(
   context: ExecutionContext,
 ): Promise<Response> {
   try {
-    return await answer(operation, request, bindings, context);
+    return await authorizeAndHandle(operation, request, bindings, context);
   } catch (error) {
     if (error instanceof Problem && operation.refusal !== undefined) return operation.refusal(error);
     throw error;
   }
 }
 
-async function answer(
+async function authorizeAndHandle(
   operation: Operation,
   request: Request,
   { edge, rawPath, requestId }: ControlBindings,
@@ -187,7 +187,7 @@ function honoPath(path: string): string {
 
 function methodsByPath(operations: readonly Operation[]): Map<string, string[]> {
   const methods = new Map<string, string[]>();
-  // Paths with fewer placeholders come first, since the first one that matches answers.
+  // Paths with fewer placeholders come first, since the first match wins.
   const paths = [...new Set(operations.map(({ path }) => path))].sort(
     (a, b) => a.split('{').length - b.split('{').length,
   );

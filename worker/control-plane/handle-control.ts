@@ -1,9 +1,9 @@
-// Answers all requests below the control plane's prefix.
+// The entry point of the control plane: handles all requests below its prefix.
 import { prefixOf, splitUrl } from '../isolate/control-prefix.ts';
 import type { Edge } from '../isolate/edge.ts';
 import { createAdminApi } from './admin-api.ts';
 import { OPERATIONS } from './operations.ts';
-import { pageAnswer } from './serve-page.ts';
+import { serveDashboardFile } from './serve-page.ts';
 
 /**
  * Responses may hold state and secrets, so they must not be cached, sniffed or framed. The dashboard's files have
@@ -31,17 +31,18 @@ export async function handleControl(
   // Paths are not resolved here: "/x/../_roundel/v1/config" finds nothing.
   const rawPath = path.startsWith(`${prefix}/`) ? path.slice(prefix.length) : '';
   if (rawPath.startsWith(REDIS)) {
-    const { answerRedis } = await import('../kv/redis/rest.ts');
-    return answerRedis(request, rawPath.slice(REDIS.length), edge, context);
+    const { serveRedisRest } = await import('../kv/redis/rest.ts');
+    return serveRedisRest(request, rawPath.slice(REDIS.length), edge, context);
   }
   const bindings = { edge, prefix, rawPath, requestId: edge.newRequestId() };
-  const answer = (await pageAnswer(request, rawPath)) ?? (await api.fetch(request, bindings, context));
+  const response =
+    (await serveDashboardFile(request, rawPath)) ?? (await api.fetch(request, bindings, context));
   edge.telemetry.deliver(context);
   // Cloudflare weakens the ETag of a response that it compresses (cache/reference/etag-headers).
-  if (answer.headers.has('etag') && !answer.headers.has('cache-control'))
-    answer.headers.set('cache-control', 'no-store, no-transform');
+  if (response.headers.has('etag') && !response.headers.has('cache-control'))
+    response.headers.set('cache-control', 'no-store, no-transform');
   for (const [name, value] of SECURITY_FIELDS) {
-    if (!answer.headers.has(name)) answer.headers.set(name, value);
+    if (!response.headers.has(name)) response.headers.set(name, value);
   }
-  return answer;
+  return response;
 }

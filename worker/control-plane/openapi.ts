@@ -29,7 +29,7 @@ export function openApiDocument(operations: readonly Operation[], prefix: string
 }
 
 function routeConfig(operation: Operation): RouteConfig {
-  const { method, path, allowed, summary, query, headers, body, answers } = operation;
+  const { method, path, allowed, summary, query, headers, body, responses } = operation;
   const names = [...path.matchAll(/\{(\w+)\}/g)].map(([, name = '']) => name);
   const params = z.object(Object.fromEntries(names.map((name) => [name, z.string()])));
   return {
@@ -46,7 +46,7 @@ function routeConfig(operation: Operation): RouteConfig {
     },
     responses: {
       ...Object.fromEntries(
-        Object.entries(answers).map(([status, { description, schema }]) => [
+        Object.entries(responses).map(([status, { description, schema }]) => [
           status,
           { description, ...(schema && { content: { 'application/json': { schema } } }) },
         ]),

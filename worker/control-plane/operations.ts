@@ -34,7 +34,7 @@ const READY_CALL = operation({
   path: '/ready',
   allowed: 'anyone',
   summary: 'Readiness probe: whether the edge can serve requests.',
-  answers: {
+  responses: {
     200: { description: 'Ready.', schema: z.object({ ready: z.literal(true) }) },
     503: { description: 'Not ready.' },
   },
@@ -52,7 +52,7 @@ const OPENAPI_CALL: Operation = operation({
   path: '/openapi.json',
   allowed: 'any-token',
   summary: 'This OpenAPI document.',
-  answers: { 200: { description: 'OpenAPI 3.1.', schema: z.unknown() } },
+  responses: { 200: { description: 'OpenAPI 3.1.', schema: z.unknown() } },
   async handle(call) {
     // Loaded only here, since it needs the schema of the whole configuration.
     const { openApiDocument } = await import('./openapi.ts');

@@ -13,7 +13,7 @@ const PAGE_FIELDS = {
 } as const;
 
 /** `path`: below the control plane's prefix, "/page/main.js". null where there is no such file. */
-export async function pageAnswer(request: Request, path: string): Promise<Response | null> {
+export async function serveDashboardFile(request: Request, path: string): Promise<Response | null> {
   const isRead = request.method === 'GET' || request.method === 'HEAD';
   const isPage = path === '/';
   if (!isRead || !(isPage ? prefersHtml(request.headers.get('accept')) : path.startsWith('/page/')))

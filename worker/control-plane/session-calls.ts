@@ -14,7 +14,7 @@ export const SESSION_CALLS: readonly Operation[] = [
     path: '/session',
     allowed: 'any-token',
     summary: 'Creates a browser session, replacing any previous one.',
-    answers: {
+    responses: {
       200: {
         description: 'Sets the session cookie, which replaces the token in later requests.',
         schema: sessionSchema,
@@ -23,9 +23,9 @@ export const SESSION_CALLS: readonly Operation[] = [
     async handle({ request, edge, role }) {
       // The router has found one, or it would not have come here.
       const { cookie, ...opened } = await openSession(request, edge, role ?? 'read', prefixOf(edge.env));
-      const answer = json<Session>(opened);
-      answer.headers.set('set-cookie', cookie);
-      return answer;
+      const response = json<Session>(opened);
+      response.headers.set('set-cookie', cookie);
+      return response;
     },
   }),
 
@@ -34,7 +34,7 @@ export const SESSION_CALLS: readonly Operation[] = [
     path: '/session',
     allowed: 'anyone',
     summary: 'Ends the session of this browser.',
-    answers: {
+    responses: {
       204: {
         description: "The cookie is cleared and revoked. The session's open watches end.",
       },

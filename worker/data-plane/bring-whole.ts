@@ -6,8 +6,8 @@ import { wishForWhole } from '../../core/cache/storing/whole-of-part.ts';
 import type { Reservation } from '../../core/memory-budget.ts';
 import { discard } from '../../runtime/discard.ts';
 import { holdMemory } from '../../runtime/hold-memory.ts';
-import type { Answered } from './attempts/make-attempt.ts';
-import { discardBodies, type Miss } from './cache/cache-answer.ts';
+import type { OriginResult } from './attempts/make-attempt.ts';
+import { discardBodies, type Miss } from './cache/cache-result.ts';
 import { giveBackLease, holdLease } from './cache/lease.ts';
 import { interpret } from './cache/read-lookup.ts';
 import { reusePolicyOf } from './cache/reuse-policy.ts';
@@ -23,7 +23,7 @@ import type { WholeBeside } from './store.ts';
 const STORED_FIRST_BYTES_MAX = 1_048_576;
 
 /** Starts to fetch the whole, at once or after the part is stored. null if there is nothing to fetch or to tell. */
-export function bringWhole(ctx: RequestContext, cached: Miss, origin: Answered): WholeBeside | null {
+export function bringWhole(ctx: RequestContext, cached: Miss, origin: OriginResult): WholeBeside | null {
   const isBypass = cached.type === 'bypass' && cached.leads !== undefined;
   if ((cached.type !== 'forward' && !isBypass) || origin.response.status !== 206) return null;
   const { key } = ctx.keyedUrl;

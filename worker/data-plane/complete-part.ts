@@ -10,12 +10,12 @@ import { discard } from '../../runtime/discard.ts';
 import type { RuntimePool } from '../isolate/runtime-pool.ts';
 import type { OriginOutcome } from './attempts/fetch-origin.ts';
 import { joinStreams } from './bodies/join-bodies.ts';
-import type { CacheForward, PartEntry } from './cache/cache-answer.ts';
+import type { CacheForward, PartEntry } from './cache/cache-result.ts';
 import { fetchUnderLease } from './cache/lease.ts';
 import { cancelBody } from './origin/first-bytes.ts';
 import type { RequestContext } from './request/request-context.ts';
 
-/** Statuses that answer the question for the rest, and would not answer the client's. */
+/** Statuses that are valid for the request for the remainder, but not for the client's request. */
 const ONLY_FOR_THE_REST = new Set([206, 304, 416]);
 
 export async function completePart(

@@ -1,14 +1,14 @@
-// Asks the origin whether a stale response still holds (RFC 9111 §4.3.3). If the origin fails, the stale response may
-// answer all the same (RFC 9111 §4.2.4, RFC 5861 §4).
+// Revalidates a stale response with a conditional request to the origin (RFC 9111 §4.3.3). If the origin fails, the
+// stale response may be served anyway (stale-if-error; RFC 9111 §4.2.4, RFC 5861 §4).
 import { fallbackOf } from '../../core/cache/fallback.ts';
-import { answerOnFailure, type OriginFailure } from '../../core/cache/serving/origin-failure.ts';
-import { canAnswer } from '../../core/cache/serving/respond.ts';
+import { decideOnOriginFailure, type OriginFailure } from '../../core/cache/serving/origin-failure.ts';
+import { canServe } from '../../core/cache/serving/respond.ts';
 import { fieldsToRevalidate, freshen, isOfIdentity } from '../../core/cache/storing/revalidation.ts';
 import { discard } from '../../runtime/discard.ts';
 import type { RuntimePool } from '../isolate/runtime-pool.ts';
 import { fetchOrigin, type OriginOutcome } from './attempts/fetch-origin.ts';
-import type { Answered } from './attempts/make-attempt.ts';
-import type { CacheForward, StaleEntry } from './cache/cache-answer.ts';
+import type { OriginResult } from './attempts/make-attempt.ts';
+import type { CacheForward, StaleEntry } from './cache/cache-result.ts';
 import { type FromStale, openStale } from './cache/from-stale.ts';
 import { fetchUnderLease, giveBackLease } from './cache/lease.ts';
 import { cancelBody } from './origin/first-bytes.ts';
@@ -46,13 +46,13 @@ async function confirmedBy(
   ctx: RequestContext,
   cached: CacheForward,
   stale: StaleEntry,
-  origin: Answered,
+  origin: OriginResult,
 ): Promise<FromStale | null> {
   const { requestedAt, receivedAt, response } = origin;
   const update = { fields: response.fields, request: ctx, requestedAt, receivedAt };
   const freshened = freshen(stale.stored, update, ctx.route.cache);
   const request = { method: ctx.request.method, fields: ctx.fields };
-  if (freshened.type !== 'freshened' || !canAnswer(freshened.stored, request, ctx.edge.now())) return null;
+  if (freshened.type !== 'freshened' || !canServe(freshened.stored, request, ctx.edge.now())) return null;
   const { stored, keepMs, notStoredReason } = freshened;
   const body = await openStale(ctx, stale, { keepMs, reason: notStoredReason ?? cached.reason });
   const isWithdrawn = notStoredReason !== null && !isOfIdentity(notStoredReason);
@@ -70,8 +70,8 @@ async function staleInstead(
   const failure: OriginFailure =
     outcome.type === 'failed' ? { type: 'unreachable' } : { type: 'status', status: outcome.response.status };
   const request = { method: ctx.request.method, fields: ctx.fields };
-  const answer = answerOnFailure(stale.stored, request, failure, ctx.edge.now(), ctx.route.cache);
-  const body = answer === 'serve-stale' ? await openStale(ctx, stale, ON_ERROR) : null;
+  const decision = decideOnOriginFailure(stale.stored, request, failure, ctx.edge.now(), ctx.route.cache);
+  const body = decision === 'serve-stale' ? await openStale(ctx, stale, ON_ERROR) : null;
   if (body !== null) {
     giveBackLease(ctx, cached, pool.name);
     if (outcome.type === 'answered') {
@@ -87,7 +87,7 @@ async function staleInstead(
   if (outcome.type === 'answered') return outcome;
   giveBackLease(ctx, cached, pool.name);
   const isOfOrigin = outcome.error.code !== 'secret-unavailable';
-  return answer === 'cannot-revalidate' && isOfOrigin ? cannotRevalidate(outcome.error) : outcome;
+  return decision === 'cannot-revalidate' && isOfOrigin ? cannotRevalidate(outcome.error) : outcome;
 }
 
 function cannotRevalidate(cause: EdgeError): OriginOutcome {

@@ -22,8 +22,8 @@ import type { ClientLocation } from '../isolate/client-region.ts';
 import type { Edge, EdgeSnapshot } from '../isolate/edge.ts';
 import { plannedBackends, planOf } from './attempts/plan-attempts.ts';
 import { notRepeatableAs } from './attempts/repetition.ts';
-import { cacheDecisionOf, discardBodies } from './cache/cache-answer.ts';
 import { cannotAsk } from './cache/cache-lookup.ts';
+import { cacheDecisionOf, discardBodies } from './cache/cache-result.ts';
 import { interpret } from './cache/read-lookup.ts';
 import { reusePolicyOf } from './cache/reuse-policy.ts';
 import {
@@ -180,8 +180,8 @@ async function explainCache(
   key: string | null,
 ): Promise<Explained['cache']> {
   if (key === null) return cacheDecisionOf(method, { type: 'off' });
-  let answer = cannotAsk(method, target, fields, { hasBody: false, isUpgrade });
-  if (answer === null) {
+  let result = cannotAsk(method, target, fields, { hasBody: false, isUpgrade });
+  if (result === null) {
     const lookup = await edge.shards.cache.lookup(snapshot.shardMap, {
       key,
       method,
@@ -193,9 +193,9 @@ async function explainCache(
       wish: { level: route.cache.consistency, bookmark: {} },
       wantLease: false,
     });
-    answer = interpret(lookup, key);
+    result = interpret(lookup, key);
   }
-  if (answer.type === 'hit') discard(answer.body);
-  if (answer.type === 'forward') discardBodies(answer);
-  return cacheDecisionOf(method, answer);
+  if (result.type === 'hit') discard(result.body);
+  if (result.type === 'forward') discardBodies(result);
+  return cacheDecisionOf(method, result);
 }

@@ -1,12 +1,12 @@
-// Asks the origins for what the cache cannot answer. What is stored decides the question: a stale response may be
-// confirmed, a part completed, or stored variants offered.
+// Forwards a request that the cache cannot serve to the origins. What is stored decides what is sent: a stale response
+// is revalidated, a partial one completed, or the entity tags of stored variants offered.
 
 import { fallbackOf } from '../../core/cache/fallback.ts';
 import { discard } from '../../runtime/discard.ts';
 import type { RuntimePool } from '../isolate/runtime-pool.ts';
 import { fetchOrigin, type OriginOutcome } from './attempts/fetch-origin.ts';
 import { mirror } from './attempts/mirror.ts';
-import type { Miss } from './cache/cache-answer.ts';
+import type { Miss } from './cache/cache-result.ts';
 import type { FromStale } from './cache/from-stale.ts';
 import { fetchUnderLease } from './cache/lease.ts';
 import { completePart } from './complete-part.ts';
@@ -20,7 +20,7 @@ export async function forward(
   pool: RuntimePool,
 ): Promise<OriginOutcome | FromStale> {
   mirror(ctx);
-  // A 304 would answer only this client.
+  // A 304 would be of use only to this client, not to the requests that share the fetch.
   if (cached.type === 'bypass' && cached.leads) return fetchOrigin(ctx, pool, withoutConditions(ctx.fields));
   if (cached.type !== 'forward') return fetchOrigin(ctx, pool, ctx.fields);
   const { part, offered, stale } = cached;

@@ -14,8 +14,8 @@ import { lingering } from '../../runtime/linger.ts';
 import { whenKnown } from '../../runtime/waiting.ts';
 import type { Edge, EdgeSnapshot } from '../isolate/edge.ts';
 import { bringWhole } from './bring-whole.ts';
-import { cacheDecisionOf, type Miss } from './cache/cache-answer.ts';
 import { lookUp } from './cache/cache-lookup.ts';
+import { cacheDecisionOf, type Miss } from './cache/cache-result.ts';
 import { invalidate } from './cache/invalidate.ts';
 import { holdLease } from './cache/lease.ts';
 import { freeCopiedBody } from './cache/stored-body.ts';
@@ -25,7 +25,7 @@ import { forward } from './forward.ts';
 import { logRequest } from './log-request.ts';
 import { lookEarly } from './look-early.ts';
 import { bodyOf } from './origin/origin-message.ts';
-import { answerRange, isRangeOnCloudflare, withRangeCodings } from './range-codings.ts';
+import { isRangeOnCloudflare, serveRange, withRangeCodings } from './range-codings.ts';
 import { refreshInBackground } from './refresh.ts';
 import { acceptTarget, TOO_AMBIGUOUS } from './request/accept-target.ts';
 import { askerOf } from './request/client-address.ts';
@@ -53,11 +53,11 @@ interface Arrival {
   readonly state: RequestState;
 }
 
-type Answer = Response | EdgeError;
+type HandlerResult = Response | EdgeError;
 
 /**
- * Returns a response instead of a promise if the isolate's memory has the answer. An `await` would be the largest
- * cost of such a hit, so everything up to the cache's answer uses `whenKnown`.
+ * Returns a response instead of a promise on a hit in the isolate's memory. An `await` would be the largest cost of
+ * such a hit, so everything up to the cache lookup uses `whenKnown`.
  */
 export function handleRequest(
   request: Request,
@@ -87,21 +87,21 @@ export function handleRequest(
   const { url } = request;
   const received = fieldsOf(request.headers);
   const arrival: Arrival = { request, url, edge, context, startedAt, received, state };
-  let answer: Answer | Promise<Answer>;
+  let result: HandlerResult | Promise<HandlerResult>;
   try {
-    answer = accept(arrival);
+    result = accept(arrival);
   } catch (cause) {
-    answer = internalError(cause);
+    result = internalError(cause);
   }
-  if (answer instanceof Promise) {
-    return answer.catch(internalError).then((later) => finish(arrival, later, edge.now()));
+  if (result instanceof Promise) {
+    return result.catch(internalError).then((later) => finish(arrival, later, edge.now()));
   }
   // The clock stands still until the next `await`.
-  return finish(arrival, answer, startedAt);
+  return finish(arrival, result, startedAt);
 }
 
 /** Checks the target, and waits for a configuration if this isolate has none that is recent enough. */
-function accept(arrival: Arrival): Answer | Promise<Answer> {
+function accept(arrival: Arrival): HandlerResult | Promise<HandlerResult> {
   const { request, url, edge, context, startedAt, received, state } = arrival;
   const token = explainToken(received);
   const recording = token === undefined ? null : recordByToken(edge, request, token, startedAt);
@@ -122,7 +122,11 @@ const noConfig = (refusal: string | null): EdgeError => ({
   detail: `Cannot route: ${refusal ?? 'the Directory has not responded yet'}`,
 });
 
-function takeRoute(arrival: Arrival, asked: Target, snapshot: EdgeSnapshot): Answer | Promise<Answer> {
+function takeRoute(
+  arrival: Arrival,
+  asked: Target,
+  snapshot: EdgeSnapshot,
+): HandlerResult | Promise<HandlerResult> {
   const { request, edge, startedAt, received, state } = arrival;
   const { method } = request;
   const asker = askerOf(request, withRangeCodings(request, received), edge.env);
@@ -170,28 +174,30 @@ function takeRoute(arrival: Arrival, asked: Target, snapshot: EdgeSnapshot): Ans
   const isRuled = hasRules(route) || guards.length > 0 || isCorsRuled;
   if (isRuled || route.errorPages) state.ruled = new RuledRoute(ctx);
   if (!isRuled) return applyAffinity(ctx);
-  return applyRules(ctx, guards, received).then((answer) => answer ?? applyAffinity(ctx));
+  return applyRules(ctx, guards, received).then((result) => result ?? applyAffinity(ctx));
 }
 
 /** The cache keeps the pools of a split apart, so the client's pool must be known first. */
-function applyAffinity(ctx: RequestContext): Answer | Promise<Answer> {
+function applyAffinity(ctx: RequestContext): HandlerResult | Promise<HandlerResult> {
   const refusal = checkBodySize(ctx);
   if (refusal !== null) return refusal;
   const following = ctx.followAffinity();
-  return following === null ? answerInCoding(ctx) : answerAfter(following, ctx);
+  return following === null ? serveWithRangeCheck(ctx) : serveAfter(following, ctx);
 }
 
-async function answerAfter(step: Promise<void>, ctx: RequestContext): Promise<Answer> {
+async function serveAfter(step: Promise<void>, ctx: RequestContext): Promise<HandlerResult> {
   await step;
-  return answerInCoding(ctx);
+  return serveWithRangeCheck(ctx);
 }
 
-function answerInCoding(ctx: RequestContext): Answer | Promise<Answer> {
-  return isRangeOnCloudflare(ctx.request, ctx.received) ? answerRange(ctx, answerInPool) : answerInPool(ctx);
+function serveWithRangeCheck(ctx: RequestContext): HandlerResult | Promise<HandlerResult> {
+  return isRangeOnCloudflare(ctx.request, ctx.received)
+    ? serveRange(ctx, serveFromCacheOrOrigin)
+    : serveFromCacheOrOrigin(ctx);
 }
 
-/** Answers from the cache if possible, else from an origin. */
-function answerInPool(ctx: RequestContext): Answer | Promise<Answer> {
+/** Serves the request from the cache if possible, otherwise from an origin. */
+function serveFromCacheOrOrigin(ctx: RequestContext): HandlerResult | Promise<HandlerResult> {
   const { edge, snapshot, target, route, method, state } = ctx;
   const looked = lookUp(ctx);
   return whenKnown(looked, (cached) => {
@@ -203,7 +209,7 @@ function answerInPool(ctx: RequestContext): Answer | Promise<Answer> {
       return response;
     }
     if (cached.type === 'not-cached') return { code: 'not-cached', detail: cached.detail };
-    return cached.type === 'shed' ? shedError(edge) : answerFromOrigin(ctx, cached);
+    return cached.type === 'shed' ? shedError(edge) : serveFromOrigin(ctx, cached);
   });
 }
 
@@ -214,7 +220,7 @@ function shedError({ random }: Edge): EdgeError {
   return { code: 'cache-overloaded', detail, retryAfterSeconds };
 }
 
-async function answerFromOrigin(ctx: RequestContext, cached: Miss): Promise<Answer> {
+async function serveFromOrigin(ctx: RequestContext, cached: Miss): Promise<HandlerResult> {
   reportIgnoredAddress(ctx);
   const letGo = holdLease(ctx, cached);
   try {
@@ -239,13 +245,13 @@ function internalError(cause: unknown): EdgeError {
 }
 
 /** Turns an error into a response, puts the route's headers on it, and counts the request. */
-function finish(arrival: Arrival, answer: Answer, endedAt: number): Response | Promise<Response> {
+function finish(arrival: Arrival, result: HandlerResult, endedAt: number): Response | Promise<Response> {
   const { edge, context, startedAt, state } = arrival;
   const { route, pool, backend, cache, record, ctx, ruled } = state;
   state.early?.drop();
-  const made = answer instanceof Response ? answer : respondWithError(arrival, answer, endedAt);
-  const response = ruled === null ? made : ruled.finish(made, made !== answer);
-  if (ctx !== null) applyRouteHeaders(ctx, response, response !== answer, endedAt);
+  const made = result instanceof Response ? result : respondWithError(arrival, result, endedAt);
+  const response = ruled === null ? made : ruled.finish(made, made !== result);
+  if (ctx !== null) applyRouteHeaders(ctx, response, response !== result, endedAt);
   if (state.cookie !== null) addAffinityCookie(response.headers, state.cookie);
   if (state.cors !== null) applyCors(response.headers, response.status, state.cors);
   const { status } = response;
@@ -256,11 +262,11 @@ function finish(arrival: Arrival, answer: Answer, endedAt: number): Response | P
   }
   logRequest(arrival, response, endedAt);
   if (record) {
-    if (!(answer instanceof Response)) record.failed(answer.code);
+    if (!(result instanceof Response)) record.failed(result.code);
     edge.telemetry.explanation(record.explanation(response, endedAt), context);
     tellExplainId(record, response);
   }
-  const isOwn = response !== answer || ruled?.isFixed === true;
+  const isOwn = response !== result || ruled?.isFixed === true;
   // After a 408 the client has already been waited for.
   const upload = isOwn && made.status !== 408 ? bodyOf(arrival.request) : null;
   return upload === null ? response : lingering(response, upload, state.releaseBody);

@@ -1,11 +1,11 @@
-// Offers the origin the tags of stored variants, none of which answers the request by itself (RFC 9111 §4.3.3). The
-// variant that the origin chooses is the answer, and is stored for similar requests.
+// Sends the origin the entity tags of stored variants, none of which satisfies the request by itself (RFC 9111 §4.3.3).
+// The variant that the origin selects is served, and is stored for similar requests.
 import { adopt, fieldsToOffer, isOfClient, offeredTag } from '../../core/cache/storing/offer-variants.ts';
 import { discard } from '../../runtime/discard.ts';
 import type { RuntimePool } from '../isolate/runtime-pool.ts';
 import type { OriginOutcome } from './attempts/fetch-origin.ts';
-import type { Answered } from './attempts/make-attempt.ts';
-import type { CacheForward } from './cache/cache-answer.ts';
+import type { OriginResult } from './attempts/make-attempt.ts';
+import type { CacheForward } from './cache/cache-result.ts';
 import { type FromStale, openStale } from './cache/from-stale.ts';
 import { fetchUnderLease } from './cache/lease.ts';
 import { interpret } from './cache/read-lookup.ts';
@@ -33,7 +33,7 @@ export async function offerVariants(
 async function adoptVariant(
   ctx: RequestContext,
   cached: CacheForward,
-  origin: Answered,
+  origin: OriginResult,
   tag: string,
 ): Promise<FromStale | null> {
   const { edge, snapshot, request, fields, route } = ctx;

@@ -12,7 +12,7 @@ import { bodyOf } from './origin/origin-message.ts';
 import type { EdgeError } from './request/edge-error.ts';
 import type { RequestContext } from './request/request-context.ts';
 
-type Answer = Response | EdgeError;
+type HandlerResult = Response | EdgeError;
 
 export function isRangeOnCloudflare(request: Request, received: Fields): boolean {
   return fieldValue(received, 'range') !== undefined && isOnCloudflare(request);
@@ -26,15 +26,15 @@ export function withRangeCodings(request: Request, received: Fields): Fields {
 }
 
 /**
- * Some origins have a compressed file only, or compress without Vary. Then the range is ignored (RFC 9110 §14.2), and
- * `answer` is called a second time for the full response.
+ * Some origins have only a compressed file, or compress without Vary. The range is then ignored (RFC 9110 §14.2), and
+ * `serve` is called a second time for the full response.
  */
-export async function answerRange(
+export async function serveRange(
   ctx: RequestContext,
-  answer: (ctx: RequestContext) => Answer | Promise<Answer>,
-): Promise<Answer> {
+  serve: (ctx: RequestContext) => HandlerResult | Promise<HandlerResult>,
+): Promise<HandlerResult> {
   const { request, method, state } = ctx;
-  const part = await answer(ctx);
+  const part = await serve(ctx);
   const mayRepeat = (method === 'GET' || method === 'HEAD') && bodyOf(request) === null;
   if (!(part instanceof Response) || !mayRepeat) return part;
   const accepted = clientAcceptEncoding(request);
@@ -49,7 +49,7 @@ export async function answerRange(
 
   if (isUnusable) discard(part.body);
   const second = ctx.forFullResponse();
-  const full = await answer(second);
+  const full = await serve(second);
   if (isUncertain) {
     if (!(full instanceof Response)) return part;
     const isPartRight = full.status !== 200 || !isDecoded(full);

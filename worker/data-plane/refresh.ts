@@ -8,7 +8,7 @@ import type { Reservation } from '../../core/memory-budget.ts';
 import { discard } from '../../runtime/discard.ts';
 import { keyInPool } from '../isolate/uncacheable-keys.ts';
 import type { LookupWish } from '../shards/cache-client.ts';
-import { type CacheForward, type CacheHit, discardBodies, type Miss } from './cache/cache-answer.ts';
+import { type CacheForward, type CacheHit, discardBodies, type Miss } from './cache/cache-result.ts';
 import { giveBackLease, holdLeaseAside } from './cache/lease.ts';
 import { interpret } from './cache/read-lookup.ts';
 import { forward } from './forward.ts';
@@ -28,14 +28,14 @@ export function refreshInBackground(ctx: RequestContext, hit: CacheHit): void {
 
 async function leaseAndRefresh(ctx: RequestContext, wish: LookupWish): Promise<void> {
   const lookup = await ctx.edge.shards.cache.lookup(ctx.snapshot.shardMap, { ...wish, wantLease: true });
-  const answer = interpret(lookup, wish.key);
-  if (answer.type === 'hit') {
-    refreshUnderLease(ctx, answer);
-    discard(answer.body instanceof ReadableStream ? answer.body : null);
-  } else if (answer.type === 'forward') {
+  const result = interpret(lookup, wish.key);
+  if (result.type === 'hit') {
+    refreshUnderLease(ctx, result);
+    discard(result.body instanceof ReadableStream ? result.body : null);
+  } else if (result.type === 'forward') {
     // The response has just been purged, or has expired. The next request fetches it.
-    giveBackLease(ctx, answer);
-    discardBodies(answer);
+    giveBackLease(ctx, result);
+    discardBodies(result);
   }
 }
 

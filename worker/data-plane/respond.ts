@@ -1,8 +1,9 @@
-// Builds the responses for clients: from the cache, from a stale response that answers after all, from an origin.
+// Builds the responses for clients: from a cache hit, from a stale response that may be served after all, or from an
+// origin.
 
 import { fallbackFieldsToClient, fallbackOf } from '../../core/cache/fallback.ts';
 import { withOwnCookies } from '../../core/cache/own-cookies.ts';
-import { answerFromStored, isWholeAsked } from '../../core/cache/serving/respond.ts';
+import { isWholeAsked, respondFromStored } from '../../core/cache/serving/respond.ts';
 import type { StoredResponse } from '../../core/cache/stored-response.ts';
 import { withoutRange } from '../../core/cache/storing/whole-of-part.ts';
 import { appendCacheStatus, type CacheStatus } from '../../core/http/caching/cache-status.ts';
@@ -11,10 +12,10 @@ import type { ByteRange } from '../../core/http/caching/ranges.ts';
 import type { Fields } from '../../core/http/fields.ts';
 import { fieldsToClient } from '../../core/http/forwarding/forward-fields.ts';
 import { encodeBookmark } from '../../core/replication/client/bookmark.ts';
-import type { Answered } from './attempts/make-attempt.ts';
+import type { OriginResult } from './attempts/make-attempt.ts';
 import type { StoredBody } from './bodies/body-source.ts';
 import { ReadAlong } from './bodies/send-shared.ts';
-import type { CacheHit, Miss } from './cache/cache-answer.ts';
+import type { CacheHit, Miss } from './cache/cache-result.ts';
 import type { FromStale } from './cache/from-stale.ts';
 import { hitHeaders } from './cache/hit-headers.ts';
 import type { Invalidation } from './cache/purge-keys.ts';
@@ -38,8 +39,8 @@ export function respondFromCache(ctx: RequestContext, hit: CacheHit, nowMs: numb
     return fromStored(ctx, hit, status, null);
   }
   const headers = hitHeaders(stored, route, nowMs, status, () => {
-    const answer = answerFromStored(stored, { method, fields: ownFields }, bodyBytes, nowMs);
-    const fields = withOwnCookies(answer.fields, null, route.cache);
+    const reply = respondFromStored(stored, { method, fields: ownFields }, bodyBytes, nowMs);
+    const fields = withOwnCookies(reply.fields, null, route.cache);
     const made = headersOf(clientFields(ctx, fields, stored.receivedAt, status, null));
     prepareRouteHeaders(ctx, made, stored.status, nowMs);
     return made;
@@ -56,8 +57,8 @@ export function respondFromCache(ctx: RequestContext, hit: CacheHit, nowMs: numb
   return new Response(whole, { status: stored.status, headers, encodeBody: 'manual' });
 }
 
-export function respondFromStale(ctx: RequestContext, answer: FromStale, isStored: boolean): Response {
-  const { cached, origin, stored, body, bodyBytes, reason } = answer;
+export function respondFromStale(ctx: RequestContext, fromStale: FromStale, isStored: boolean): Response {
+  const { cached, origin, stored, body, bodyBytes, reason } = fromStale;
   ctx.state.stored = stored;
   ctx.state.isFallback = fallbackOf(stored) !== null;
   const cacheStatus: CacheStatus = {
@@ -74,16 +75,16 @@ export function respondFromStale(ctx: RequestContext, answer: FromStale, isStore
 export async function respondFromOrigin(
   ctx: RequestContext,
   cached: Miss,
-  origin: Answered,
+  origin: OriginResult,
   stored: Stored & { readonly invalidation: Invalidation },
 ): Promise<Response> {
   const { response, receivedAt } = origin;
   ctx.state.isFallback = ctx.asFallback(origin.pool) !== null;
   const cacheStatus = forwardStatus(cached, origin, stored);
   const fields = clientFields(ctx, response.fields, receivedAt, cacheStatus, origin);
-  const answer = withFields(response, fields, stored.body);
+  const clientResponse = withFields(response, fields, stored.body);
   ctx.state.cookie = await cookieFor(ctx, origin);
-  return answer;
+  return clientResponse;
 }
 
 /** The origin's response with these fields and this body. */
@@ -97,15 +98,15 @@ function withFields(
     return new Response(body, { status, statusText: reason, headers, encodeBody: 'manual' });
   }
   // As an init, the runtime's own response keeps its WebSocket, and its body is not encoded again.
-  const answer = new Response(body, platform);
-  editHeaders(answer.headers, before, fields);
-  return answer;
+  const response = new Response(body, platform);
+  editHeaders(response.headers, before, fields);
+  return response;
 }
 
 /** null if the client keeps the cookie that it has. A failure pins no client to its backend. */
 async function cookieFor(
   { affinity, edge, target }: RequestContext,
-  { response, backend }: Answered,
+  { response, backend }: OriginResult,
 ): Promise<string | null> {
   if (affinity === null || response.status >= 500) return null;
   return affinityCookie(affinity, backend, target, edge.now());
@@ -117,7 +118,7 @@ export function addAffinityCookie(headers: Headers, cookie: string): void {
   keepPrivate(headers);
 }
 
-interface StoredAnswer {
+interface StoredContent {
   readonly stored: StoredResponse;
   readonly body: StoredBody | ReadAlong;
   readonly bodyBytes: number;
@@ -126,29 +127,29 @@ interface StoredAnswer {
 
 function fromStored(
   ctx: RequestContext,
-  { stored, body, bodyBytes, span = null }: StoredAnswer,
+  { stored, body, bodyBytes, span = null }: StoredContent,
   cacheStatus: CacheStatus,
-  origin: Answered | null,
+  origin: OriginResult | null,
 ): Response {
   const { request, ownFields, edge, route } = ctx;
   // A body whose length is not known yet has no ranges.
   const isEndless = body instanceof ReadAlong && bodyBytes === 0;
-  const answerTo = (fields: Fields) =>
-    answerFromStored(stored, { method: request.method, fields }, bodyBytes, edge.now());
-  let answer = answerTo(isEndless ? withoutRange(ownFields) : ownFields);
-  const isBuffered = answer.body.type === 'ranges' && !isShort(body);
+  const replyFor = (fields: Fields) =>
+    respondFromStored(stored, { method: request.method, fields }, bodyBytes, edge.now());
+  let reply = replyFor(isEndless ? withoutRange(ownFields) : ownFields);
+  const isBuffered = reply.body.type === 'ranges' && !isShort(body);
   const memory = isBuffered ? edge.budget.reserve(bodyBytes) : null;
   // RFC 9110 §14.2: "A server MAY ignore the Range header field."
-  if (isBuffered && memory === null && stored.part === null) answer = answerTo(withoutRange(ownFields));
+  if (isBuffered && memory === null && stored.part === null) reply = replyFor(withoutRange(ownFields));
   const confirmation = origin?.response.status === 304 ? origin.response.fields : null;
-  const fields = withOwnCookies(answer.fields, confirmation, route.cache);
+  const fields = withOwnCookies(reply.fields, confirmation, route.cache);
   const headers = headersOf(clientFields(ctx, fields, stored.receivedAt, cacheStatus, origin));
-  const init = { status: answer.status, headers, encodeBody: 'manual' } as const;
+  const init = { status: reply.status, headers, encodeBody: 'manual' } as const;
   const client = recipientOf(ctx, stored);
   const content =
-    answer.body.type === 'ranges'
-      ? multipartBody(answer.body, body, headers, client, memory)
-      : storedBody(answer.body, { body, bodyBytes, span }, client, edge.loans);
+    reply.body.type === 'ranges'
+      ? multipartBody(reply.body, body, headers, client, memory)
+      : storedBody(reply.body, { body, bodyBytes, span }, client, edge.loans);
   return new Response(content, init);
 }
 
@@ -160,7 +161,7 @@ function clientFields(
   fields: Fields,
   receivedAt: number,
   cacheStatus: CacheStatus | null,
-  origin: Answered | null,
+  origin: OriginResult | null,
 ): Fields {
   const { route, session } = ctx;
   let made = fieldsToClient({ fields, receivedAt });
@@ -183,7 +184,7 @@ function clientFields(
 /** null on a route without a cache. */
 function forwardStatus(
   cached: Miss,
-  { response, ownStatus = response.status }: Answered,
+  { response, ownStatus = response.status }: OriginResult,
   { plan, whole, invalidation }: Stored & { readonly invalidation: Invalidation },
 ): CacheStatus | null {
   if (cached.type === 'off') return null;

@@ -12,7 +12,7 @@ import { type Fields, fieldValue } from '../../core/http/fields.ts';
 import { IDLE_MS_DEFAULT, idleLimitMs } from '../../core/idle-limit.ts';
 import { discard } from '../../runtime/discard.ts';
 import { fetchOrigin } from './attempts/fetch-origin.ts';
-import type { Answered } from './attempts/make-attempt.ts';
+import type { OriginResult } from './attempts/make-attempt.ts';
 import { BodySource } from './bodies/body-source.ts';
 import { stallMsOf } from './bodies/download.ts';
 import type { Recipient, Rest } from './bodies/recipient.ts';
@@ -25,7 +25,7 @@ import { selectPool } from './select-pool.ts';
 const IDENTIFYING = ['etag', 'content-type', 'content-encoding'];
 
 /** The response whose body the client gets. */
-type Sent = StoredResponse | Answered;
+type Sent = StoredResponse | OriginResult;
 
 export function recipientOf(ctx: RequestContext, sent: Sent, idleMs = idleMsOf(ctx)): Recipient {
   return new RequestRecipient(ctx, sent, idleMs);
@@ -70,7 +70,7 @@ class RequestRecipient implements Recipient {
 }
 
 /** Other clients get the bytes that this one's request has fetched, so the cache's rules for sharing apply. */
-function isForAll(sent: Head, aside: RequestContext, fields: Fields, origin: Answered): boolean {
+function isForAll(sent: Head, aside: RequestContext, fields: Fields, origin: OriginResult): boolean {
   const { response, pool, requestedAt, receivedAt } = origin;
   const request = { method: 'GET', fields, credentials: aside.credentials, isAlias: aside.keyedUrl.isAlias };
   const exchange = { request, response, keyParts: aside.keyPartsIn(pool), requestedAt, receivedAt };
@@ -80,7 +80,7 @@ function isForAll(sent: Head, aside: RequestContext, fields: Fields, origin: Ans
 /** Who a copy is fetched for decides which request headers are sent, and which responses will do. */
 interface Audience {
   edit(fields: Fields): Fields;
-  accepts(aside: RequestContext, fields: Fields, origin: Answered): boolean;
+  accepts(aside: RequestContext, fields: Fields, origin: OriginResult): boolean;
 }
 
 const OWN_CLIENT: Audience = { edit: (fields) => fields, accepts: () => true };

@@ -5,12 +5,12 @@ import { variantOf } from '../../core/cache/storing/storable.ts';
 import { overwrites } from '../../core/cache/storing/supersede.ts';
 import { idleLimitMs } from '../../core/idle-limit.ts';
 import { keyInPool } from '../isolate/uncacheable-keys.ts';
-import type { Answered } from './attempts/make-attempt.ts';
+import type { OriginResult } from './attempts/make-attempt.ts';
 import type { BodyFault } from './attempts/watch-outcome.ts';
 import type { BodyEnd } from './bodies/body-source.ts';
 import { pipeBody } from './bodies/pipe-body.ts';
 import { handOverWhole, relayBody } from './bodies/relay-body.ts';
-import type { Miss } from './cache/cache-answer.ts';
+import type { Miss } from './cache/cache-result.ts';
 import { type FillPlan, finishFill, planFill, planToStore, shareFill } from './cache/fill.ts';
 import type { FromStale } from './cache/from-stale.ts';
 import { updateByHead } from './cache/head-update.ts';
@@ -39,7 +39,7 @@ export interface Stored {
 export function store(
   ctx: RequestContext,
   cached: Miss,
-  origin: Answered,
+  origin: OriginResult,
   whole: WholeBeside | null = null,
 ): Stored {
   const { request, context, edge, state } = ctx;
@@ -95,10 +95,10 @@ function bodyFault(end: BodyEnd, lengthBytes: number | null): BodyFault | undefi
 const RENEWED = { cameBytes: null, join: null, isStored: true } as const;
 
 /** Stores a response again after a 304 has renewed it. True if it will be stored. */
-export async function storeRenewed(ctx: RequestContext, answer: FromStale): Promise<boolean> {
-  const { cached, stored, keepMs, buffered, isWithdrawn = false } = answer;
+export async function storeRenewed(ctx: RequestContext, fromStale: FromStale): Promise<boolean> {
+  const { cached, stored, keepMs, buffered, isWithdrawn = false } = fromStale;
   if (buffered === null) {
-    if (answer.reason === 'no-memory') {
+    if (fromStale.reason === 'no-memory') {
       ctx.edge.telemetry.noMemory(ctx.context);
       // Otherwise the waiting requests would revalidate one after the other.
       ctx.edge.uncacheable.remember(keyInPool(cached.key, fallbackOf(stored)));

@@ -22,8 +22,8 @@ export interface BackendState {
   readonly meter: LoadMeter;
   /** null if the pool has no circuit breaker. */
   circuit: CircuitBreaker | null;
-  /** When the backend last answered a request; epoch ms. */
-  answeredAt: number;
+  /** When the backend last responded to a request; epoch ms. */
+  lastResponseAt: number;
   /** When the last look at the backend began (epoch ms), and what the last one found. */
   lookBeganAt: number;
   found: FoundAt | null;
@@ -36,7 +36,7 @@ export function newBackendState(): BackendState {
     brief: new ExpiringPermits(),
     meter: new LoadMeter(),
     circuit: null,
-    answeredAt: 0,
+    lastResponseAt: 0,
     lookBeganAt: 0,
     found: null,
     events: new EventPacer(),

@@ -1,8 +1,8 @@
-// The isolate's copy of configuration, health and shard map. It is kept younger than `staleness.configMs`: by asking the
-// Directory, by what answers of shards tell, or by the checks of other isolates in the data center. The older the copy
-// is, the longer a request waits for the Directory, which may be on another continent. One request at a time asks, and
-// leaves the answer in plain variables. Other requests look at these by timers of their own: a promise that another
-// request resolves may continue in the wrong context, or hang if that request is cancelled.
+// The isolate's copy of configuration, health and shard map. It is kept younger than `staleness.configMs` by polling
+// the Directory, by the version numbers in shards' replies, or by the checks of other isolates in the data center. The
+// older the copy is, the longer a request waits for the Directory, which may be on another continent. One request at a
+// time queries it, and leaves the reply in plain variables. Other requests poll these with their own timers: a promise
+// that another request resolves may continue in the wrong context, or hang if that request is cancelled.
 
 import { refusalIn } from '../../core/directory/refusals.ts';
 import { areSame, checkedAtBy, mustAsk, SharingSwitch } from '../../core/directory/shared-checks.ts';
@@ -35,7 +35,10 @@ const CHECK_SPACING_MS = 50;
 /** What sharing may put before the question: the pause after a look at the cache, and reading both entries. */
 const SHARING_MS = CHECK_SPACING_MS + 2 * SEALED_READ_MS;
 const RETRY_BACKOFF: BackoffRange = { minMs: CHECK_SPACING_MS, maxMs: 500 };
-/** Polls slow down with the crowd, or thousands of them would keep the isolate from reading the answer. */
+/**
+ * Polling slows down as the number of waiters grows, or thousands of them would keep the isolate from reading the
+ * reply.
+ */
 const POLL_MS_MIN = 4;
 const POLL_MS_PER_WAITER = 0.1;
 /** Proofs are sent with the questions. They must arrive before the next probe, which may come each second. */
@@ -74,15 +77,18 @@ export class SnapshotSource {
   readonly #switch = new SharingSwitch();
   #snapshot: EdgeSnapshot | null = null;
   #formerMap: ShardMap | null = null;
-  /** The snapshot is from the data center's cache, and the Directory has never answered this isolate. */
+  /** The snapshot is from the data center's cache, and the Directory has never replied to this isolate. */
   #isStandIn = false;
   /** For routing. */
   #limits = DEFAULT_AGE_LIMITS;
-  /** When the last answered check was sent. */
+  /** When the last successful check was sent. */
   #checkedAt = Number.NEGATIVE_INFINITY;
   /** When a request last waited in vain. */
   #gaveUpAt = Number.NEGATIVE_INFINITY;
-  /** When a Directory that was starting last gave a provisional answer. That is no check, but routing goes by it. */
+  /**
+   * When a Directory that was starting last gave a provisional reply. That does not count as a check, but is used for
+   * routing.
+   */
   #provisionalAt = Number.NEGATIVE_INFINITY;
   /** Until then no request gives up, unless the check fails. */
   #patientUntil = Number.NEGATIVE_INFINITY;
@@ -127,8 +133,8 @@ export class SnapshotSource {
   }
 
   /**
-   * Less than two seconds old if the Directory answers; null if this isolate has none after 2 s. Returns at once if no
-   * wait is needed, as for nearly all requests.
+   * Returns a snapshot less than two seconds old if the Directory replies; null if this isolate has none after 2 s.
+   * Returns synchronously if no wait is needed, as for nearly all requests.
    */
   current(background: Background): Current {
     return this.#current(background, null, this.#parts.now());
@@ -140,8 +146,8 @@ export class SnapshotSource {
   }
 
   /**
-   * Another object's answer mentioned these numbers. If they are newer, the Directory is asked soon. If they are the
-   * same, and were the `newest` at that time, this counts as a check.
+   * Records the version numbers in another object's reply. If they are newer, the Directory is queried soon. If they
+   * are the same, and were the `newest` at that time, this counts as a check.
    */
   heardOf(version: number, healthEpoch: number, newest?: NewestNews): void {
     if (this.#snapshot === null) return;
@@ -203,7 +209,7 @@ export class SnapshotSource {
     const leastMs = Math.max(ageMs * WAIT_SHARE_OF_AGE, CHECK_WAIT_MS_MIN);
     const limitMs =
       this.#roundTrip.timeoutMs(leastMs, CHECK_WAIT_MS_MAX) + (this.#switch.isOn ? SHARING_MS : 0);
-    // After a pause the copy may lack any change, so one slow answer must not count as an outage.
+    // After a pause the copy may lack any change, so one slow reply must not count as an outage.
     const isInTrouble = this.#gaveUpAt > this.#checkedAt || this.#backoff.leftMs(now()) > 0;
     const hasHeadStart = this.#isChecking && now() - this.#checkStartedAt < CHECK_EXPIRES_MS;
     if (!hasHeadStart && !isInTrouble) this.#patientUntil = now() + CHECK_WAIT_MS_MAX;
@@ -230,7 +236,7 @@ export class SnapshotSource {
     while (!isDone() && now() < deadlineAt) {
       const mine = this.#startCheck(caller);
       const pollMs = Math.max(POLL_MS_MIN, Math.min(this.#waiters * POLL_MS_PER_WAITER, deadlineAt - now()));
-      // A shard's answer, or another isolate's check, may end the wait before the Directory does.
+      // A shard's reply, or another isolate's check, may end the wait before the Directory does.
       await (mine ? Promise.race([mine, sleep(pollMs)]) : sleep(pollMs));
     }
   }
@@ -290,7 +296,7 @@ export class SnapshotSource {
     const known = this.#isStandIn ? null : this.#snapshot;
     const proofs = known && proofLog?.take(known.version, askedAt);
     try {
-      const answer = await directory().snapshot({
+      const reply = await directory().snapshot({
         ...numbersOf(known),
         ...(proofs ? { proofs } : {}),
         // A stand-in may be newer than storage that was rolled back, and the Directory could not tell.
@@ -298,14 +304,14 @@ export class SnapshotSource {
       });
       this.#backoff.succeeded();
       this.#roundTrip.measured(now() - askedAt);
-      this.#take(merge(this.#isStandIn ? null : this.#snapshot, answer));
+      this.#take(merge(this.#isStandIn ? null : this.#snapshot, reply));
       this.#isStandIn = false;
-      if (answer.isProvisional) {
+      if (reply.isProvisional) {
         this.#provisionalAt = now();
         return;
       }
       this.#checkedAt = Math.max(this.#checkedAt, askedAt);
-      this.#switch.asked(answer.isBusy === true && this.#maySwitchOn(caller));
+      this.#switch.asked(reply.isBusy === true && this.#maySwitchOn(caller));
       caller.background.waitUntil(this.#tellOthers(caller));
     } catch (error) {
       // The edge goes on with the copy that it has.

@@ -1,7 +1,7 @@
-// What an edge knows of configuration, health and shards, and how the Directory's answers change it.
+// What an edge knows of configuration, health and shards, and how the Directory's replies change it.
 import type { Config } from '../../core/config/schema/schema.ts';
 import type { RunningNumbers } from '../../core/directory/witnesses.ts';
-import type { HealthVerdicts, ShardMap, SnapshotAnswer } from '../../durable-objects/interfaces/directory.ts';
+import type { HealthVerdicts, ShardMap, SnapshotReply } from '../../durable-objects/interfaces/directory.ts';
 
 export interface EdgeSnapshot {
   readonly version: number;
@@ -28,7 +28,7 @@ export function numbersOf(snapshot: EdgeSnapshot | null): RunningNumbers {
   };
 }
 
-export type SnapshotNews = Omit<SnapshotAnswer, 'deployment'> & Pick<EdgeSnapshot, 'deployment'>;
+export type SnapshotNews = Omit<SnapshotReply, 'deployment'> & Pick<EdgeSnapshot, 'deployment'>;
 
 /** Another isolate's snapshot as the Directory would send it: without the parts that `known` has. */
 export function newsIn(other: EdgeSnapshot, known: EdgeSnapshot): SnapshotNews {
@@ -41,23 +41,23 @@ export function newsIn(other: EdgeSnapshot, known: EdgeSnapshot): SnapshotNews {
 }
 
 /** Unchanged parts stay the same objects, and so does everything that was built from them. */
-export function merge(known: EdgeSnapshot | null, answer: SnapshotNews): EdgeSnapshot | null {
-  // Answers may overtake each other, but versions and epochs only grow.
-  const isNewerConfig = answer.config !== null && answer.version >= (known?.version ?? 0);
-  const isNewerHealth = answer.health !== null && answer.healthEpoch >= (known?.healthEpoch ?? 0);
-  const config = isNewerConfig ? answer.config : known?.config;
-  const health = isNewerHealth ? answer.health : known?.health;
-  const shardMap = answer.shardMap ?? known?.shardMap;
+export function merge(known: EdgeSnapshot | null, update: SnapshotNews): EdgeSnapshot | null {
+  // Replies may arrive out of order, but versions and epochs only grow.
+  const isNewerConfig = update.config !== null && update.version >= (known?.version ?? 0);
+  const isNewerHealth = update.health !== null && update.healthEpoch >= (known?.healthEpoch ?? 0);
+  const config = isNewerConfig ? update.config : known?.config;
+  const health = isNewerHealth ? update.health : known?.health;
+  const shardMap = update.shardMap ?? known?.shardMap;
   if (!config || !health || !shardMap) return known;
   return {
-    version: isNewerConfig ? answer.version : (known?.version ?? answer.version),
-    boundSince: (isNewerConfig ? answer.boundSince : known?.boundSince) ?? 0,
-    healthEpoch: isNewerHealth ? answer.healthEpoch : (known?.healthEpoch ?? answer.healthEpoch),
+    version: isNewerConfig ? update.version : (known?.version ?? update.version),
+    boundSince: (isNewerConfig ? update.boundSince : known?.boundSince) ?? 0,
+    healthEpoch: isNewerHealth ? update.healthEpoch : (known?.healthEpoch ?? update.healthEpoch),
     config,
-    routedSince: isNewerConfig ? answer.routedSince : known?.routedSince,
+    routedSince: isNewerConfig ? update.routedSince : known?.routedSince,
     health,
     shardMap:
-      known && answer.shardMap && answer.shardMap.epoch < known.shardMap.epoch ? known.shardMap : shardMap,
-    deployment: answer.deployment ?? known?.deployment,
+      known && update.shardMap && update.shardMap.epoch < known.shardMap.epoch ? known.shardMap : shardMap,
+    deployment: update.deployment ?? known?.deployment,
   };
 }

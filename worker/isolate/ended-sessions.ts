@@ -5,7 +5,7 @@ import { within } from '../../runtime/waiting.ts';
 
 /** So long may a copied cookie still work in other isolates. */
 const ASK_AGAIN_MS = 30_000;
-const ANSWER_WAIT_MS = 1_000;
+const REPLY_TIMEOUT_MS = 1_000;
 const CONFIRM_WAIT_MS = 5_000;
 const KNOWN_MAX = 1_000;
 
@@ -22,20 +22,25 @@ export class EndedSessions {
     this.#parts = parts;
   }
 
-  /** If the Directory does not answer, the session goes on: then its user needs the page most. */
+  /**
+   * Fails open: if the Directory does not reply, the session stays valid, because that is when its user needs the page
+   * most.
+   */
   async has(id: string): Promise<boolean> {
     const askedAt = this.#parts.now();
     const known = this.#known.get(id);
     if (known !== undefined && (known.isEnded || askedAt - known.askedAt < ASK_AGAIN_MS))
       return known.isEnded;
-    const answer = await within(this.#parts.directory().isSessionEnded(id), ANSWER_WAIT_MS).catch(() => null);
-    this.#note(id, answer ?? false, askedAt);
-    return answer ?? false;
+    const reply = await within(this.#parts.directory().isSessionEnded(id), REPLY_TIMEOUT_MS).catch(
+      () => null,
+    );
+    this.#note(id, reply ?? false, askedAt);
+    return reply ?? false;
   }
 
   /**
-   * For open streams: asks the Directory every time, and is false without an answer. A long request can use up its
-   * subrequests, and would otherwise never learn of a sign-out.
+   * For open streams: queries the Directory every time, and returns false without a reply. A long request can use up
+   * its subrequests, and would otherwise never learn of a sign-out.
    */
   async confirmActive(id: string): Promise<boolean> {
     try {
@@ -47,14 +52,14 @@ export class EndedSessions {
     }
   }
 
-  /** `until`: when it would have ended by itself. Rejects if the Directory does not answer. */
+  /** `until`: when the session would have expired. Rejects if the Directory does not reply. */
   async add(id: string, until: number): Promise<void> {
     this.#note(id, true, this.#parts.now());
     await this.#parts.directory().endSession(id, until);
   }
 
   #note(id: string, isEnded: boolean, askedAt: number): void {
-    // An answer that was in flight during the sign-out must not revive the session.
+    // A reply that was in flight during the sign-out must not revive the session.
     if (this.#known.get(id)?.isEnded) return;
     if (this.#known.size >= KNOWN_MAX) this.#known.clear();
     this.#known.set(id, { isEnded, askedAt });

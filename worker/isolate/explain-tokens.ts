@@ -9,7 +9,7 @@ import { RecentTexts } from '../../runtime/recent-texts.ts';
 
 export interface ExplainTokenParts {
   now(): number;
-  /** Asks the Telemetry object. Rejects if that does not answer in time. */
+  /** Fetches the key from the Telemetry object. Rejects if that does not reply in time. */
   fetchKey(): Promise<string>;
 }
 

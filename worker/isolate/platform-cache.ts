@@ -61,8 +61,8 @@ type NoticeTopic = 'awaited' | 'stale';
 
 export interface PlatformCacheParts {
   /**
-   * Gets a named cache of the runtime, since visitors' requests and origins' answers go through the default one.
-   * Rejects if there is none; then or when it is first used.
+   * Opens a named cache of the runtime, since visitors' requests and origins' responses go through the default one. If
+   * there is none, either this call or the cache's first use rejects.
    */
   open(): Promise<CacheOfRuntime>;
   now(): number;
@@ -92,7 +92,7 @@ export class PlatformCache {
     return this.#isThere;
   }
 
-  /** null if there is no copy, or the cache does not answer at once. Never rejects. */
+  /** null if there is no copy, or the cache does not respond promptly. Never rejects. */
   find(key: string): Promise<PlatformCopy | null> {
     return this.#looks.result(key, async () => {
       const name = await nameOf(key, this.#parts.prefix);

@@ -2,8 +2,8 @@
 //
 // http://echo/ converts headers to bytes and back. JavaScript can only read and write them as UTF-8 ("Received header
 // values are UTF-8 decoded", workerd #6927), while a copy of Headers keeps all bytes. So this Worker has the runtime
-// itself write a message, over a connection that ends in `connect` below. A GET is answered with its own head as the
-// body; a POST with its body as the whole response, head included.
+// itself write a message, over a connection that ends in `connect` below. A GET gets its own head back as the body; a
+// POST gets its body back as the entire response, head included.
 //
 // http://upgrade/ opens a WebSocket to a backend (data-plane/origin/native-websocket.ts).
 import * as sockets from 'cloudflare:sockets';
@@ -47,9 +47,9 @@ export default {
     let text = '';
     for await (const piece of socket.readable as ReadableStream<Uint8Array>) {
       for (const byte of piece) text += String.fromCharCode(byte);
-      const answer = answerTo(text);
-      if (answer === null) continue;
-      await writer.write(Uint8Array.from(answer, (character) => character.charCodeAt(0)));
+      const response = responseTo(text);
+      if (response === null) continue;
+      await writer.write(Uint8Array.from(response, (character) => character.charCodeAt(0)));
       break;
     }
     await writer.close();
@@ -85,7 +85,7 @@ async function upgrade(
 }
 
 /** The request has one character for each byte. null while it is incomplete. */
-function answerTo(request: string): string | null {
+function responseTo(request: string): string | null {
   const end = request.indexOf(HEAD_END);
   if (end === -1) return null;
   const head = request.slice(0, end);

@@ -13,15 +13,18 @@ export type CallOutcome =
   | { readonly value: unknown }
   | { readonly error: { readonly message: string; readonly overloaded: boolean } };
 
-export interface CallAnswers {
-  /** By the number of the call. Each call is answered once. */
+export interface CallReplies {
+  /** Outcomes by the index of the call. Each call appears once. */
   readonly answered: readonly (readonly [call: number, outcome: CallOutcome])[];
-  /** Gives answers of the other calls; absent if there are none. It arrives as a stub, which holds the call open. */
-  readonly more?: (() => Promise<CallAnswers>) & Partial<Disposable>;
+  /**
+   * Returns the replies to the remaining calls; absent if there are none. It arrives as a stub, which holds the call
+   * open.
+   */
+  readonly more?: (() => Promise<CallReplies>) & Partial<Disposable>;
 }
 
 export interface ObjectsDoor {
-  call(calls: readonly ObjectCall[]): Promise<CallAnswers>;
+  call(calls: readonly ObjectCall[]): Promise<CallReplies>;
   /** For an object's own `fetch`, by which WebSockets are opened. `OBJECT_FIELD` names the object. */
   fetch(request: Request): Promise<Response>;
 }

@@ -1,5 +1,5 @@
-// Answers the supervisor's heartbeat (local/supervision/heartbeat.ts). It calls no object, so it shows only that this process runs.
-// The request stays open, and a byte in its body announces the drain.
+// Responds to the supervisor's heartbeat (local/supervision/heartbeat.ts). It calls no object, so it shows only that
+// this process runs. The request stays open, and a byte in its body announces the drain.
 
 import { beginDrain } from '../../runtime/drain.ts';
 import { sleep, within } from '../../runtime/waiting.ts';
@@ -18,7 +18,7 @@ export function isHeartbeat({ headers }: Request, { env }: Edge): boolean {
   return given.length === expected.length && crypto.subtle.timingSafeEqual(given, expected);
 }
 
-export function answerHeartbeat(request: Request, edge: Edge, context: ExecutionContext): Response {
+export function handleHeartbeat(request: Request, edge: Edge, context: ExecutionContext): Response {
   const { readable, writable } = new IdentityTransformStream();
   const listen = async () => {
     if ((await request.arrayBuffer()).byteLength > 0) {

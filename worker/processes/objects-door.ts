@@ -1,7 +1,7 @@
 // A Worker beside the edge in the process that has the Durable Objects. It calls them for the other processes of this
 // machine, without a token: only the folder of its socket keeps other users out.
 import { WorkerEntrypoint } from 'cloudflare:workers';
-import { type CallAnswers, OBJECT_FIELD, type ObjectCall, type ObjectsDoor } from './door-protocol.ts';
+import { type CallReplies, OBJECT_FIELD, type ObjectCall, type ObjectsDoor } from './door-protocol.ts';
 import { RunningCalls } from './running-calls.ts';
 
 type Methods = Readonly<Record<string, (...given: readonly unknown[]) => Promise<unknown>>>;
@@ -10,8 +10,8 @@ export default class Door
   extends WorkerEntrypoint<Readonly<Record<string, DurableObjectNamespace>>>
   implements ObjectsDoor
 {
-  call(calls: readonly ObjectCall[]): Promise<CallAnswers> {
-    return new RunningCalls(calls.map((call) => this.#callOne(call))).answers();
+  call(calls: readonly ObjectCall[]): Promise<CallReplies> {
+    return new RunningCalls(calls.map((call) => this.#callOne(call))).nextReplies();
   }
 
   override fetch(request: Request): Promise<Response> {
@@ -36,12 +36,12 @@ export default class Door
 }
 
 /**
- * The runtime gives each answer a method that ends the call. Handed on with it, the call would stay open until the
- * collector finds it.
+ * The runtime gives each reply a dispose method that ends the call. If the reply were passed on with it, the call would
+ * stay open until garbage collection.
  */
-function withoutDispose(answer: unknown): unknown {
-  if (Array.isArray(answer)) return [...answer];
+function withoutDispose(reply: unknown): unknown {
+  if (Array.isArray(reply)) return [...reply];
   const isPlain =
-    typeof answer === 'object' && answer !== null && Object.getPrototypeOf(answer) === Object.prototype;
-  return isPlain ? { ...answer } : answer;
+    typeof reply === 'object' && reply !== null && Object.getPrototypeOf(reply) === Object.prototype;
+  return isPlain ? { ...reply } : reply;
 }

@@ -2,7 +2,7 @@
 // look like any other: objects in another process are called through its door, and the configuration that the Directory
 // gives an edge is that for its process. workerd makes these bindings by the functions below ("wrapped" in its schema).
 import { type Part, partOfConfig } from '../../core/config/part-of-config.ts';
-import type { SnapshotAnswer } from '../../durable-objects/interfaces/directory.ts';
+import type { SnapshotReply } from '../../durable-objects/interfaces/directory.ts';
 import { type CallOutcome, OBJECT_FIELD, type ObjectCall, type ObjectsDoor } from './door-protocol.ts';
 
 /** What the product uses of a namespace. */
@@ -72,8 +72,8 @@ function stubOf(methodOf: (name: string) => Method): object {
 function withPart(part: Part, method: string, call: Method): Method {
   if (method !== 'snapshot') return call;
   return async (...given) => {
-    const answer = (await call(...given)) as SnapshotAnswer;
-    return answer.config === null ? answer : { ...answer, config: partOfConfig(answer.config, part) };
+    const reply = (await call(...given)) as SnapshotReply;
+    return reply.config === null ? reply : { ...reply, config: partOfConfig(reply.config, part) };
   };
 }
 
@@ -107,16 +107,16 @@ async function callTogether(door: ObjectsDoor, call: ObjectCall): Promise<unknow
 
 async function carry(door: ObjectsDoor, all: readonly Waiting[]): Promise<void> {
   try {
-    let answers = await door.call(all.map(({ call }) => call));
+    let replies = await door.call(all.map(({ call }) => call));
     for (;;) {
-      for (const [number, outcome] of answers.answered) all[number]?.settle(outcome);
-      const { more } = answers;
+      for (const [number, outcome] of replies.answered) all[number]?.settle(outcome);
+      const { more } = replies;
       if (more === undefined) return;
-      answers = await more().finally(() => more[Symbol.dispose]?.());
+      replies = await more().finally(() => more[Symbol.dispose]?.());
     }
   } catch (error) {
     const message = `The Durable Object process is unreachable: ${String(error)}`;
-    // Those that have their answer keep it.
+    // Calls that are already settled keep their outcome.
     for (const { settle } of all) settle({ error: { message, overloaded: false } });
   }
 }

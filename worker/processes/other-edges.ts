@@ -1,5 +1,5 @@
-// Where several processes of one machine serve the same port, a client may come to another one with its next request. So
-// what one of them has had purged, all forget before the client has its answer.
+// Propagates purges between the processes of one machine that serve the same port. A client's next request may reach
+// another process, so all of them drop their purged copies before the client gets its response.
 import type { Viewstamp } from '../../core/replication/state/viewstamp.ts';
 import { within } from '../../runtime/waiting.ts';
 import type { Edge } from '../isolate/edge.ts';
@@ -30,7 +30,7 @@ export async function forgetCopies(edge: Edge, purged: PurgedHere): Promise<void
     headers: { Authorization: `Bearer ${token?.trimEnd()}`, [FIELD]: 'yes' },
     body: JSON.stringify(purged),
   };
-  // One that does not answer has ended, and begins with an empty memory.
+  // A process that does not respond has exited, and restarts with empty memory.
   const told = others.map((other) => other.fetch('http://edge/', message).catch(() => {}));
   await within(Promise.all(told), PATIENCE_MS);
 }

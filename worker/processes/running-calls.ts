@@ -1,13 +1,13 @@
-// Calls that came together and are answered as they end: a slow one delays the answers of others by a moment only.
+// Collects the replies to a batch of calls as they finish, so that a slow call delays the others only briefly.
 import { isOverloaded } from '../../core/overload/backoff.ts';
 import { within } from '../../runtime/waiting.ts';
-import type { CallAnswers, CallOutcome } from './door-protocol.ts';
+import type { CallOutcome, CallReplies } from './door-protocol.ts';
 
 const PATIENCE_MS = 10;
 
 export class RunningCalls {
   #open: number;
-  #answered: [number, CallOutcome][] = [];
+  #settled: [number, CallOutcome][] = [];
   #tell = (): void => {};
 
   constructor(calls: readonly Promise<unknown>[]) {
@@ -15,22 +15,22 @@ export class RunningCalls {
     for (const [number, call] of calls.entries()) void this.#follow(number, call);
   }
 
-  /** Waits for the first answer, and then a moment for the others. */
-  async answers(): Promise<CallAnswers> {
-    await this.#until(() => this.#answered.length > 0);
+  /** Waits for the first reply, and then briefly for the others. */
+  async nextReplies(): Promise<CallReplies> {
+    await this.#until(() => this.#settled.length > 0);
     if (this.#open > 0)
       await within(
         this.#until(() => this.#open === 0),
         PATIENCE_MS,
       );
-    const answered = this.#answered;
-    this.#answered = [];
-    return this.#open === 0 ? { answered } : { answered, more: () => this.answers() };
+    const settled = this.#settled;
+    this.#settled = [];
+    return this.#open === 0 ? { answered: settled } : { answered: settled, more: () => this.nextReplies() };
   }
 
   async #follow(number: number, call: Promise<unknown>): Promise<void> {
     const outcome = await call.then((value): CallOutcome => ({ value }), failed);
-    this.#answered.push([number, outcome]);
+    this.#settled.push([number, outcome]);
     this.#open -= 1;
     this.#tell();
   }

@@ -39,9 +39,9 @@ const call = (method: 'POST' | 'DELETE', basePath: string, name: Name): Operatio
     allowed: ['purge', 'cache-purge'],
     summary: `Cloudflare's ${name}, for its clients. Any zone stands for the whole cache.`,
     body: { type: 'json', schema: cloudflarePurgeSchema },
-    answers: { 200: { description: 'Purged in every shard.', schema: z.unknown() } },
+    responses: { 200: { description: 'Purged in every shard.', schema: z.unknown() } },
     refusal,
-    handle: (asked) => answer(asked, name === 'invalidate_cache'),
+    handle: (asked) => handlePurge(asked, name === 'invalidate_cache'),
   });
 
 export const CLOUDFLARE_PURGE_CALLS: readonly Operation[] = [
@@ -53,7 +53,7 @@ export const CLOUDFLARE_PURGE_CALLS: readonly Operation[] = [
   call('DELETE', ZONE, 'purge_cache'),
 ];
 
-async function answer(asked: Call<unknown, CloudflarePurge>, soft: boolean): Promise<Response> {
+async function handlePurge(asked: Call<unknown, CloudflarePurge>, soft: boolean): Promise<Response> {
   const selected = Object.values(asked.body).filter(
     (list) => list === true || (Array.isArray(list) && list.length > 0),
   );

@@ -8,7 +8,7 @@ import { askerNamed, type ExplainInput } from '../data-plane/explain.ts';
 import type { Edge, EdgeSnapshot } from '../isolate/edge.ts';
 import { explainedPurge, tokensIn } from './purge-sender.ts';
 
-/** Null if the request is not one that the edge answers as a purge. */
+/** Returns null if the edge would not handle the request as a purge. */
 export async function explainPurge(
   edge: Edge,
   snapshot: EdgeSnapshot,

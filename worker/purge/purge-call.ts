@@ -1,5 +1,5 @@
-// The call that purges cached responses and empties key-value namespaces. It answers 200 only when no later read can
-// find what was there.
+// The call that purges cached responses and empties key-value namespaces. It responds with 200 only when no later read
+// can find what was there.
 import * as z from 'zod';
 import { previewSchema, purgedSchema } from '../../core/api/purge.ts';
 import { json, type Operation, operation } from '../api/operation.ts';
@@ -17,7 +17,7 @@ export const PURGE_CALL: Operation = operation({
     dryRun: flag.optional().meta({ description: '1: only count what would be purged.' }),
   }),
   body: { type: 'json', schema: purgeSchema },
-  answers: {
+  responses: {
     200: {
       description: 'The purge is complete; with dryRun, what would be purged.',
       schema: z.union([purgedSchema, previewSchema]),

@@ -1,5 +1,5 @@
 // Handles the methods PURGE and BAN, which plugins for Varnish, nginx and Fastly send to the site itself. The edge
-// answers them for routes that accept purges. Elsewhere they go to the origin, but never with a token of the edge.
+// executes them for routes that accept purges. Elsewhere they go to the origin, but never with a token of the edge.
 import { type JudgedPurge, judgePurge } from '../../core/purge-method/judge-purge.ts';
 import { discard } from '../../runtime/discard.ts';
 import type { Role } from '../api/auth.ts';
@@ -15,7 +15,7 @@ import type { Edge } from '../isolate/edge.ts';
 import type { PurgeReport } from './purge-selected.ts';
 import { authorize, explainedPurge, tokensIn, withoutTokens } from './purge-sender.ts';
 
-export async function answerPurge(
+export async function handlePurgeMethod(
   request: Request,
   edge: Edge,
   context: ExecutionContext,
@@ -46,7 +46,7 @@ export async function answerPurge(
   if (judged.acceptedBy === null) {
     const forwarded = await forward();
     if (!forwarded.ok || tokens.roles.size === 0 || !judged.mayBeCached) return forwarded;
-    // A sender with a token of the edge means this cache too, and many origins answer 200 to any method.
+    // A sender with a token of the edge means this cache too, and many origins respond with 200 to any method.
     const own = await purge(edge.newRequestId());
     discard((own.ok ? own : forwarded).body);
     return own.ok ? forwarded : own;

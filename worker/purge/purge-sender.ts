@@ -54,7 +54,7 @@ export function authorize(judged: JudgedPurge, { roles, refusal }: Tokens): Role
   return roleFor(roles, ['purge', 'cache-purge'], 'purge');
 }
 
-/** What `explain` says of a purge that the edge answers. */
+/** What `explain` reports for a purge that the edge handles. */
 export function explainedPurge(
   judged: JudgedPurge,
   tokens: Tokens,

@@ -41,30 +41,30 @@ export async function purgeSelection(
   }: Partial<Pick<PurgeWish, 'purgeId' | 'guarantee'>> = {},
   session?: Saw,
 ): Promise<Purged> {
-  const answer = await callObject('purge-unavailable', `confirm purge "${purgeId}"`, PURGE_TIMEOUT_MS, () =>
+  const reply = await callObject('purge-unavailable', `confirm purge "${purgeId}"`, PURGE_TIMEOUT_MS, () =>
     edge.purgeCoordinator().purge({ purgeId, by, guarantee, counts: true, ...selection }),
   );
-  if (answer.type === 'mismatch') {
+  if (reply.type === 'mismatch') {
     throw invalid([{ path: 'purgeId', message: 'was used for another selection' }]);
   }
-  const seen = Object.entries(answer.bookmarks);
+  const seen = Object.entries(reply.bookmarks);
   for (const [groupId, viewstamp] of seen) {
     session?.saw(groupId, viewstamp);
     edge.shards.cache.sawPurge(groupId, viewstamp);
   }
-  const { ownersSince } = answer;
+  const { ownersSince } = reply;
   session?.wentBy(ownersSince);
   // The caller may read here next.
   const marks = marksOfScopes({ ...selection, namespaces: [] });
   await forgetCopies(edge, { keys: selection.keys, marks, seen, ownersSince });
-  const { shards, missing, strictInMs, tookMs, matched = null } = answer;
-  if (answer.type !== 'pending') edge.telemetry.measure('purges', kindOf(selection), tookMs);
+  const { shards, missing, strictInMs, tookMs, matched = null } = reply;
+  if (reply.type !== 'pending') edge.telemetry.measure('purges', kindOf(selection), tookMs);
   const members = { purgeId, guarantee, shards, missing, tookMs };
-  if (answer.type === 'pending' && strictInMs !== undefined) {
+  if (reply.type === 'pending' && strictInMs !== undefined) {
     const detail = `Every shard has confirmed, but older copies may be used for another ${strictInMs} ms: repeat the request`;
     throw new Problem('purge-pending', detail, { members: { ...members, strictInMs } });
   }
-  if (answer.type === 'pending') {
+  if (reply.type === 'pending') {
     const detail = `${shards.acked} of ${shards.total} shards have confirmed; missing: ${missing.join(', ')}`;
     throw new Problem('purge-pending', detail, { members });
   }

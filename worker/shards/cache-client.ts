@@ -22,8 +22,8 @@ import type {
   FillAwaited,
   Lease,
   LookedUp,
-  LookupAnswer,
   LookupQuery,
+  LookupReply,
   NamedChunks,
 } from '../../durable-objects/interfaces/shard-replica.ts';
 import { RecentTexts } from '../../runtime/recent-texts.ts';
@@ -154,7 +154,7 @@ export class CacheClient {
       group,
       LOOKUP_DEADLINE_MS,
       { type: 'lookup', query },
-      (member, to, header): Promise<LookupAnswer> => member.lookup({ to, header, ...query }),
+      (member, to, header): Promise<LookupReply> => member.lookup({ to, header, ...query }),
       {
         lane: `lookup ${need.level}`,
         probe: (member, to, header) =>
@@ -162,7 +162,7 @@ export class CacheClient {
         discard: discardBody,
         // A second call would only queue behind the first.
         tryMs: group.members.length === 1 ? LOOKUP_DEADLINE_MS : LOOKUP_TRY_MS,
-        takesLateAnswers: true,
+        acceptsLateReplies: true,
         anyMember,
         prefersPrimary,
         turn,
@@ -170,9 +170,9 @@ export class CacheClient {
       { lane: `large ${need.level}`, discard: discardBody, anyMember, prefersPrimary },
     );
     if (outcome.type === 'failed') return outcome;
-    const { answer } = outcome;
-    if (answer.type === 'decision') return answer;
-    throw new Error(`Unexpected answer "${answer.type}" to a lookup`);
+    const { reply } = outcome;
+    if (reply.type === 'decision') return reply;
+    throw new Error(`Unexpected answer "${reply.type}" to a lookup`);
   }
 
   /**
@@ -195,12 +195,12 @@ export class CacheClient {
         (member, to, header) => member.lookup({ to, header, ...query }),
         { lane: 'large any', discard: discardBody, anyMember: true },
       );
-      if (outcome.type === 'answered' && outcome.answer.body instanceof ReadableStream) return outcome.answer;
+      if (outcome.type === 'answered' && outcome.reply.body instanceof ReadableStream) return outcome.reply;
     }
     return null;
   }
 
-  /** Has the primary that gave `token` answer the lookup once that fetch has ended. Never rejects. */
+  /** Sends a lookup that the primary that issued `token` holds open until that fetch has ended. Never rejects. */
   async awaitFill(map: ShardMap, { wish, ...asked }: LookupWish, token: FillToken): Promise<HeldLookup> {
     const deadlineMs = HOLD_MS + LOOKUP_DEADLINE_MS;
     const own = { askedAt: this.#now() };
@@ -211,15 +211,15 @@ export class CacheClient {
     const group = groupOfKey(newest, asked.key);
     const need = this.#lookupNeed(newest, group, wish);
     const query = { ...asked, seenT: seenIn(group, map, asked), ...promiseOf(need), token };
-    const answer = await this.#caller.callHeld(
+    const reply = await this.#caller.callHeld(
       group,
       primaryOf(token.view, group.members.length),
       deadlineMs,
       (member, to, header) => member.awaitFill({ to, header, ...query }),
     );
     this.#held.delete(own);
-    const isHeld = answer?.type === 'decision' || answer?.type === 'ended' || answer?.type === 'fetching';
-    return isHeld ? answer : { type: 'not-held' };
+    const isHeld = reply?.type === 'decision' || reply?.type === 'ended' || reply?.type === 'fetching';
+    return isHeld ? reply : { type: 'not-held' };
   }
 
   /**

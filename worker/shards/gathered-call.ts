@@ -2,16 +2,16 @@
 import { PROTOCOL_VERSION, protocolOfCommands } from '../../core/replication/state/messages.ts';
 import type {
   EdgeHeader,
-  GatheredAnswer,
   GatheredOp,
   GatheredOutcome,
   KvOpened,
-  LookupAnswer,
   LookupOutcome,
   LookupQuery,
-  LookupsAnswer,
+  LookupReply,
+  LookupsReply,
   MemberAddress,
   ShardReplicaRpc,
+  SharedCallReply,
 } from '../../durable-objects/interfaces/shard-replica.ts';
 import { discard } from '../../runtime/discard.ts';
 
@@ -21,9 +21,9 @@ export type CommonOp = GatheredOp | { readonly type: 'lookup'; readonly query: L
 /** The body of a lookup or read that travelled alone may be a stream. */
 export type CommonOutcome = GatheredOutcome | LookupOutcome | KvOpened;
 
-export interface CommonAnswer {
-  /** What the member answered, with its header. */
-  readonly answer: GatheredAnswer | LookupsAnswer | LookupAnswer;
+export interface BatchedReply {
+  /** The replica's reply, with its header. */
+  readonly reply: SharedCallReply | LookupsReply | LookupReply;
   /** One for each operation, in order. */
   readonly outcomes: readonly CommonOutcome[];
 }
@@ -34,7 +34,7 @@ export async function callGathered(
   to: MemberAddress,
   header: EdgeHeader,
   ops: readonly CommonOp[],
-): Promise<CommonAnswer> {
+): Promise<BatchedReply> {
   const queries = ops.flatMap((op) => (op.type === 'lookup' ? [op.query] : []));
   const [only] = queries;
   if (only === undefined) {
@@ -47,11 +47,11 @@ export async function callGathered(
   }
   if (queries.length === 1) {
     // A large body comes as a stream, which belongs to the request that makes the call.
-    const answer = await member.lookup({ to, header, ...only });
-    return { answer, outcomes: [answer] };
+    const reply = await member.lookup({ to, header, ...only });
+    return { reply, outcomes: [reply] };
   }
-  const answer = await member.lookups({ to, header, queries });
-  return { answer, outcomes: answer.type === 'looked-up' ? answer.outcomes : ops.map(() => answer) };
+  const reply = await member.lookups({ to, header, queries });
+  return { reply, outcomes: reply.type === 'looked-up' ? reply.outcomes : ops.map(() => reply) };
 }
 
 /** During an upgrade a member may refuse a call for one of its commands. It gets the others again. */
@@ -60,17 +60,17 @@ async function callWithOps(
   to: MemberAddress,
   header: EdgeHeader,
   ops: readonly GatheredOp[],
-): Promise<CommonAnswer> {
+): Promise<BatchedReply> {
   const protocols = ops.map((op) =>
     op.type === 'command' ? protocolOfCommands([op.command]) : PROTOCOL_VERSION,
   );
   const protocol = Math.max(...protocols);
-  const answer = await member.gathered({ to, header: { ...header, protocol }, ops });
-  if (answer.type === 'gathered') return { answer, outcomes: answer.outcomes };
-  const older = answer.type === 'unknown-protocol' ? ops.filter((_, i) => protocols[i] !== protocol) : [];
-  if (older.length === 0) return { answer, outcomes: ops.map(() => answer) };
+  const reply = await member.gathered({ to, header: { ...header, protocol }, ops });
+  if (reply.type === 'gathered') return { reply, outcomes: reply.outcomes };
+  const older = reply.type === 'unknown-protocol' ? ops.filter((_, i) => protocols[i] !== protocol) : [];
+  if (older.length === 0) return { reply, outcomes: ops.map(() => reply) };
   const again = await callWithOps(member, to, header, older);
-  return { ...again, outcomes: ops.map((op) => again.outcomes[older.indexOf(op)] ?? answer) };
+  return { ...again, outcomes: ops.map((op) => again.outcomes[older.indexOf(op)] ?? reply) };
 }
 
 /**
@@ -83,6 +83,6 @@ export function kindOf(op: CommonOp, batchKey: string): string {
 }
 
 /** Cancels the body of a reply that nobody will read. */
-export function discardBody(answer: CommonOutcome): void {
-  if (answer.type === 'decision' || answer.type === 'found') discard(answer.body);
+export function discardBody(reply: CommonOutcome): void {
+  if (reply.type === 'decision' || reply.type === 'found') discard(reply.body);
 }

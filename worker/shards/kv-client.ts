@@ -16,12 +16,12 @@ import { mayHold, shardOfKey } from '../../core/sharding/key-owners.ts';
 import { mergePages } from '../../core/sharding/merge-pages.ts';
 import type { ShardGroup, ShardMap } from '../../durable-objects/interfaces/directory.ts';
 import type {
-  BatchAnswer,
   BatchOp,
   BatchOutcome,
+  BatchReply,
   KvOpened,
-  KvPageAnswer,
-  KvReadAnswer,
+  KvPageReply,
+  KvReadReply,
   Reservation,
 } from '../../durable-objects/interfaces/shard-replica.ts';
 import type { CallFailed } from '../../runtime/retry-loop.ts';
@@ -103,15 +103,15 @@ export class KvClient {
         group,
         deadlineMs,
         { type: 'read', key, need, withBody },
-        (member, to, header): Promise<KvReadAnswer> =>
+        (member, to, header): Promise<KvReadReply> =>
           member.kvRead({ to, header, key, need, withBody, acceptsStream: true }),
         { discard: discardBody, anyMember: need.level !== 'linearizable', turn },
       );
     });
     if (outcome.type === 'failed') return unavailable(outcome.detail);
-    const { answer } = outcome;
-    if (answer.type === 'found' || answer.type === 'absent') return answer;
-    throw new Error(`Unexpected answer "${answer.type}" to a read`);
+    const { reply } = outcome;
+    if (reply.type === 'found' || reply.type === 'absent') return reply;
+    throw new Error(`Unexpected answer "${reply.type}" to a read`);
   }
 
   /** A value over 256 KiB is sent in chunks before the command. */
@@ -153,17 +153,17 @@ export class KvClient {
     await this.#router.routed(map, deadlineMs, async (leg) => {
       const moved = await Promise.all(
         [...byGroup(leg.map, pending)].map(async ([group, own]) => {
-          const answered = await batchOfShard(this.#caller, leg, group, own, wish);
-          if (answered.type === 'answered') bookmarks[answered.answer.groupId] = answered.answer.bookmark;
+          const result = await batchOfShard(this.#caller, leg, group, own, wish);
+          if (result.type === 'answered') bookmarks[result.reply.groupId] = result.reply.bookmark;
           for (const [i, one] of own.entries()) {
-            one.maybeDone ||= answered.maybeDone && one.op.type === 'write';
-            outcomes[one.index] = outcomeOf(answered, one, i);
+            one.maybeDone ||= result.maybeDone && one.op.type === 'write';
+            outcomes[one.index] = outcomeOf(result, one, i);
           }
-          return answered.type === 'failed' && answered.isMoved ? [{ answered, own }] : [];
+          return result.type === 'failed' && result.isMoved ? [{ result, own }] : [];
         }),
       );
       pending = moved.flat().flatMap(({ own }) => own);
-      return moved.flat()[0]?.answered ?? { type: 'done' };
+      return moved.flat()[0]?.result ?? { type: 'done' };
     });
     return { outcomes, bookmarks };
   }
@@ -180,7 +180,7 @@ export class KvClient {
           this.#caller.call(
             group,
             deadlineMs,
-            (member, to, header): Promise<KvReadAnswer> => member.kvRead({ to, header, ...read }),
+            (member, to, header): Promise<KvReadReply> => member.kvRead({ to, header, ...read }),
             { anyMember: false, isTypical: false },
           ),
         ),
@@ -188,10 +188,10 @@ export class KvClient {
     );
     const failed = reads.find((outcome) => outcome.type !== 'answered');
     if (failed !== undefined) return unavailable(failed.detail);
-    const answers = reads.flatMap((outcome) => (outcome.type === 'answered' ? [outcome.answer] : []));
+    const replies = reads.flatMap((outcome) => (outcome.type === 'answered' ? [outcome.reply] : []));
     return {
       type: 'places',
-      bookmarks: Object.fromEntries(answers.map(({ groupId, bookmark }) => [groupId, bookmark])),
+      bookmarks: Object.fromEntries(replies.map(({ groupId, bookmark }) => [groupId, bookmark])),
     };
   }
 
@@ -211,14 +211,14 @@ export class KvClient {
             return this.#caller.call(
               group,
               deadlineMs,
-              (member, to, header): Promise<KvPageAnswer> => member.kvPage({ to, header, need, ...page }),
+              (member, to, header): Promise<KvPageReply> => member.kvPage({ to, header, need, ...page }),
               { anyMember: need.level !== 'linearizable', isTypical: false, turn },
             );
           }),
         );
-        const answers = pages.flatMap((one) => (one.type === 'answered' ? [one.answer] : []));
-        const bookmarks = Object.fromEntries(answers.map(({ groupId, bookmark }) => [groupId, bookmark]));
-        return failureAmong(pages) ?? { type: 'page', ...mergePages(answers, page.limit), bookmarks };
+        const replies = pages.flatMap((one) => (one.type === 'answered' ? [one.reply] : []));
+        const bookmarks = Object.fromEntries(replies.map(({ groupId, bookmark }) => [groupId, bookmark]));
+        return failureAmong(pages) ?? { type: 'page', ...mergePages(replies, page.limit), bookmarks };
       },
     );
     return outcome.type === 'failed' ? unavailable(outcome.detail) : outcome;
@@ -237,7 +237,7 @@ export class KvClient {
       (member, to, header) => member.kvExport({ to, header, need: { level }, from, pauseMs }),
       { anyMember: level === 'any', isTypical: false, tryMs: LINES_TRY_MS },
     );
-    return outcome.type === 'failed' ? unavailable(outcome.detail) : outcome.answer;
+    return outcome.type === 'failed' ? unavailable(outcome.detail) : outcome.reply;
   }
 
   /** Sends the reservation to the last known primary. Never rejects. */
@@ -274,7 +274,7 @@ function byGroup(map: ShardMap, ops: readonly PendingOp[]): Map<ShardGroup, Pend
   return groups;
 }
 
-type ShardBatch = CallOutcome<BatchAnswer>;
+type ShardBatch = CallOutcome<BatchReply>;
 
 function batchOfShard(
   caller: ShardCaller,
@@ -288,12 +288,12 @@ function batchOfShard(
   const asked = { need, ops: staged.map(({ op }) => op) };
   const commands = asked.ops.flatMap((op) => (op.type === 'write' ? [op.command] : []));
   const protocol = protocolOfCommands(commands);
-  return sendStaged<BatchAnswer>({ caller, group, chunks, leftMs }, () =>
+  return sendStaged<BatchReply>({ caller, group, chunks, leftMs }, () =>
     caller.call(
       group,
       leftMs(),
       async (member, to, header) =>
-        orChunksMissing<BatchAnswer>(await member.kvBatch({ to, header: { ...header, protocol }, ...asked })),
+        orChunksMissing<BatchReply>(await member.kvBatch({ to, header: { ...header, protocol }, ...asked })),
       // Writes go to the primary, and the reads of the same batch go with them.
       { anyMember: commands.length === 0 && need.level !== 'linearizable', isTypical: false, turn },
     ),
@@ -307,9 +307,9 @@ async function stagedOp(op: KvOp, index: number): Promise<PendingOp> {
   return { op: { ...op, command }, chunks, index, maybeDone: false };
 }
 
-function outcomeOf(answered: ShardBatch, { maybeDone }: PendingOp, index: number): KvOutcome {
-  if (answered.type === 'failed') return writeFailure({ maybeDone, detail: answered.detail });
-  const { outcomes, groupId } = answered.answer;
+function outcomeOf(result: ShardBatch, { maybeDone }: PendingOp, index: number): KvOutcome {
+  if (result.type === 'failed') return writeFailure({ maybeDone, detail: result.detail });
+  const { outcomes, groupId } = result.reply;
   const outcome = outcomes[index];
   if (outcome === undefined) throw new Error('A shard answered a batch with fewer results than operations');
   return { ...outcome, groupId };

@@ -1,4 +1,5 @@
-// Routes an operation by the isolate's newest map, and again while its group answers `moved` (core/sharding/rerouting).
+// Routes an operation by the isolate's newest shard map, and reroutes it while its group replies `moved`
+// (core/sharding/rerouting).
 import type { Random } from '../../core/random.ts';
 import { afterLeg, beginRoute, MapPace, type Route } from '../../core/sharding/rerouting.ts';
 import type { ShardGroup, ShardMap } from '../../durable-objects/interfaces/directory.ts';

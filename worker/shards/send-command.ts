@@ -6,7 +6,7 @@ import type { CallFailed } from '../../runtime/retry-loop.ts';
 import type { CommonOutcome } from './gathered-call.ts';
 import { groupOfKey } from './group-of-key.ts';
 import type { Leg, Router } from './router.ts';
-import type { Answered, ShardCaller, ShardFailure } from './shard-call.ts';
+import type { FromGroup, ShardCaller, ShardFailure } from './shard-call.ts';
 import { orChunksMissing, type Staged, sendStaged } from './staging.ts';
 
 /** What the cache client and the key-value client share. */
@@ -40,13 +40,14 @@ export async function sendCommand(
   const group = groupOfKey(map, key);
   const op = { type: 'command', reqId, command } as const;
   const lane = command.type === 'fill' ? 'fill' : 'other';
-  const outcome = await sendStaged<Answered<CommonOutcome>>({ caller, group, chunks, leftMs, isStored }, () =>
-    caller.ask(group, leftMs(), op, { lane, read: orChunksMissing }),
+  const outcome = await sendStaged<FromGroup<CommonOutcome>>(
+    { caller, group, chunks, leftMs, isStored },
+    () => caller.ask(group, leftMs(), op, { lane, read: orChunksMissing }),
   );
   if (outcome.type === 'failed') return outcome;
-  const { answer } = outcome;
-  if (answer.type !== 'result') throw new Error(`Unexpected answer "${answer.type}" to a write`);
-  return answer;
+  const { reply } = outcome;
+  if (reply.type !== 'result') throw new Error(`Unexpected answer "${reply.type}" to a write`);
+  return reply;
 }
 
 export function writeFailure({ maybeDone, detail }: Pick<CallFailed, 'maybeDone' | 'detail'>): ShardFailure {

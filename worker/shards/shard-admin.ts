@@ -10,7 +10,7 @@ export interface ShardStatus extends Holder {
   readonly members: readonly {
     readonly name: string;
     readonly region: string;
-    /** null if it did not answer. */
+    /** Null if the replica did not reply. */
     readonly status: MemberStatus | null;
   }[];
 }

@@ -6,7 +6,7 @@ import type { Viewstamp } from '../../core/replication/state/viewstamp.ts';
 import type { Folded, FoldWish } from '../../core/sharding/fold-pairs.ts';
 import { REDUCERS } from '../../core/sharding/reducers.ts';
 import type { ShardGroup, ShardMap } from '../../durable-objects/interfaces/directory.ts';
-import type { KvFoldAnswer } from '../../durable-objects/interfaces/shard-replica.ts';
+import type { KvFoldReply } from '../../durable-objects/interfaces/shard-replica.ts';
 import { holdersOf } from './kv-client.ts';
 import type { Replaced, Router } from './router.ts';
 import type { ShardCaller, ShardFailure } from './shard-call.ts';
@@ -17,7 +17,7 @@ export interface KvTotals {
   readonly bookmarks: Readonly<Record<string, Viewstamp>>;
 }
 
-export type ReducerFailed = Extract<KvFoldAnswer, { type: 'reducer-failed' }>;
+export type ReducerFailed = Extract<KvFoldReply, { type: 'reducer-failed' }>;
 
 export interface FoldedPairs {
   /** With its group, if it means the pairs of one (`kvRoom`). */
@@ -31,7 +31,7 @@ const CALL_DEADLINE_MS = 9_000;
 /** A member with much to do takes its time between the turns of a call. */
 const CALL_TRY_MS = 3_000;
 
-/** Complete, or none: a shard that does not answer is a failure of the whole. If groups are replaced, it starts over. */
+/** All or nothing: if one shard does not reply, the whole aggregation fails. If groups are replaced, it starts over. */
 export async function kvTotals(
   parts: { readonly caller: Pick<ShardCaller, 'call'>; readonly router: Router },
   given: ShardMap,
@@ -51,18 +51,18 @@ export async function kvTotals(
         caller.call(
           group,
           deadlineMs,
-          (member, to, header): Promise<KvFoldAnswer> =>
+          (member, to, header): Promise<KvFoldReply> =>
             member.kvFold({ to, header, need, namespace, prefix, after: from, fold }),
           { anyMember: need.level !== 'linearizable', isTypical: false, tryMs: CALL_TRY_MS, turn },
         ),
       );
       if (outcome.type === 'replaced') return outcome;
       if (outcome.type === 'failed') return { type: 'unavailable', detail: outcome.detail };
-      const { answer } = outcome;
-      if (answer.type === 'reducer-failed') return answer;
-      totals.merge(answer.folded);
-      bookmarks[answer.groupId] = answer.bookmark;
-      after = answer.upTo;
+      const { reply } = outcome;
+      if (reply.type === 'reducer-failed') return reply;
+      totals.merge(reply.folded);
+      bookmarks[reply.groupId] = reply.bookmark;
+      after = reply.upTo;
       if (after === null) return null;
     }
   };

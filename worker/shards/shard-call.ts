@@ -45,11 +45,11 @@ export interface ReplicaNamespace {
 export interface ShardCallParts extends GatherParts, GateParts {
   readonly namespace: ReplicaNamespace;
   header(): EdgeHeader;
-  /** Gets the header of each answer. */
+  /** Receives the header of each reply. */
   heard(header: EdgeHeader, askedAt: number): void;
   /** Called once for each operation, however many calls it takes. */
   operation?(): void;
-  /** Called for each call to an object, and for the work that an answer reports. */
+  /** Called for each call to an object, and for the work that a reply reports. */
   worked?(work: MemberWork): void;
 }
 
@@ -58,7 +58,7 @@ export type Attempt<A> = (member: ShardReplicaRpc, to: MemberAddress, header: Ed
 
 export type CallOutcome<A> = Replied<A> | CallFailed;
 
-interface AnyAnswer {
+interface AnyReply {
   readonly type: string;
   readonly header?: EdgeHeader;
   readonly work?: MemberWork;
@@ -69,7 +69,7 @@ interface AnyAnswer {
 export interface CallOptions<A> extends RetryOptions<A> {
   readonly lane?: Lane;
   /** Finds out, without effects, whether a shard that was silent serves this lane again. */
-  readonly probe?: Attempt<AnyAnswer>;
+  readonly probe?: Attempt<AnyReply>;
   /** True if the call is part of an operation that has been counted. */
   readonly isAside?: boolean;
 }
@@ -83,11 +83,11 @@ interface Reached {
   readonly told: EdgeHeader;
 }
 
-export type Answered<O> = O & { readonly groupId: string; readonly view: number };
+export type FromGroup<O> = O & { readonly groupId: string; readonly view: number };
 
 export interface AskOptions<A> extends Omit<CallOptions<A>, 'isTypical' | 'isAside'> {
-  /** Turns an outcome that would count as a failure into an answer. */
-  readonly read?: (outcome: Answered<CommonOutcome>) => A;
+  /** Converts an outcome that would count as a failure into a reply. */
+  readonly read?: (outcome: FromGroup<CommonOutcome>) => A;
 }
 
 /** It leaves time for a failover: key-value data has no other source, and the shard of a large body has just replied. */
@@ -100,7 +100,7 @@ const ONE_CALL: MemberWork = { objectCalls: 1, rowsWritten: 0 };
 
 export class ShardCaller {
   readonly #parts: ShardCallParts;
-  readonly #gatherer: Gatherer<Answered<CommonOutcome>>;
+  readonly #gatherer: Gatherer<FromGroup<CommonOutcome>>;
   /** Object ids by name: the runtime hashes the name for each. */
   readonly #ids = new RecentTexts<object>(IDS_MAX);
   readonly #gates: ShardGates;
@@ -126,7 +126,7 @@ export class ShardCaller {
   }
 
   /** Calls the group by itself. */
-  call<A extends AnyAnswer>(
+  call<A extends AnyReply>(
     group: ShardGroup,
     deadlineMs: number,
     attempt: Attempt<A>,
@@ -139,31 +139,31 @@ export class ShardCaller {
   }
 
   /** Asks in a call that operations of concurrent requests may share. */
-  ask<A extends AnyAnswer = Answered<CommonOutcome>>(
+  ask<A extends AnyReply = FromGroup<CommonOutcome>>(
     group: ShardGroup,
     deadlineMs: number,
     op: CommonOp,
     { read, ...options }: AskOptions<A> = {},
   ): Promise<CallOutcome<A>> {
     this.#parts.operation?.();
-    const answerOf = (outcome: Answered<CommonOutcome> | FailedTry): A | FailedTry =>
+    const replyOf = (outcome: FromGroup<CommonOutcome> | FailedTry): A | FailedTry =>
       read !== undefined && 'groupId' in outcome ? read(outcome) : (outcome as never);
     return this.#admitted(group, deadlineMs, options, async (call, patience, onLate) =>
-      answerOf(await this.#tryTogether(group, call, patience, op, (late) => onLate(answerOf(late)))),
+      replyOf(await this.#tryTogether(group, call, patience, op, (late) => onLate(replyOf(late)))),
     );
   }
 
   /** Sends `op` in a batch. A reply that is too large for the batch is requested again by a call of its own. */
-  async askOrCall<A extends Answered<CommonOutcome>>(
+  async askOrCall<A extends FromGroup<CommonOutcome>>(
     group: ShardGroup,
     deadlineMs: number,
     op: CommonOp,
     alone: Attempt<A>,
-    options: Omit<AskOptions<Answered<CommonOutcome>>, 'read'>,
+    options: Omit<AskOptions<FromGroup<CommonOutcome>>, 'read'>,
     aloneOptions = options,
-  ): Promise<CallOutcome<Answered<CommonOutcome> | A>> {
+  ): Promise<CallOutcome<FromGroup<CommonOutcome> | A>> {
     const outcome = await this.ask(group, deadlineMs, op, options);
-    if (outcome.type !== 'answered' || outcome.answer.type !== 'too-much') return outcome;
+    if (outcome.type !== 'answered' || outcome.reply.type !== 'too-much') return outcome;
     return this.call(group, READ_DEADLINE_MS, alone, { ...aloneOptions, isAside: true });
   }
 
@@ -175,9 +175,9 @@ export class ShardCaller {
     attempt: Attempt<A>,
   ): Promise<A> {
     const { stub, to, told } = this.#reach(group, member);
-    const answer = await within(attempt(stub, to, told), deadlineMs);
-    if (answer === null) throw new Error(`replica ${member} did not respond within ${deadlineMs} ms`);
-    return answer;
+    const reply = await within(attempt(stub, to, told), deadlineMs);
+    if (reply === null) throw new Error(`replica ${member} did not respond within ${deadlineMs} ms`);
+    return reply;
   }
 
   /**
@@ -185,7 +185,7 @@ export class ShardCaller {
    * permit of a quick call, and make the shard look slow. Returns null if it fails, or if this isolate reaches the
    * primary only through another replica.
    */
-  async callHeld<A extends AnyAnswer>(
+  async callHeld<A extends AnyReply>(
     group: ShardGroup,
     member: number,
     deadlineMs: number,
@@ -193,12 +193,12 @@ export class ShardCaller {
   ): Promise<A | null> {
     if (this.retries.usesRelay(group)) return null;
     const askedAt = this.#parts.now();
-    const answer = await this.callMember(group, member, deadlineMs, attempt).catch(() => null);
-    if (answer !== null) this.#take(answer, askedAt);
-    return answer;
+    const reply = await this.callMember(group, member, deadlineMs, attempt).catch(() => null);
+    if (reply !== null) this.#take(reply, askedAt);
+    return reply;
   }
 
-  #admitted<A extends AnyAnswer>(
+  #admitted<A extends AnyReply>(
     group: ShardGroup,
     deadlineMs: number,
     options: CallOptions<A>,
@@ -211,7 +211,7 @@ export class ShardCaller {
       lane,
       deadlineMs,
       run: (admission) => this.retries.run(admission, group, deadlineMs, options, tryCall, seeksSurvivor),
-      streamOf: ({ answer: { body } }) => (body instanceof ReadableStream ? body : null),
+      streamOf: ({ reply: { body } }) => (body instanceof ReadableStream ? body : null),
       probe: probe && ((admission) => this.#probe(admission, group, probe, anyMember)),
     });
   }
@@ -220,10 +220,10 @@ export class ShardCaller {
   #probe(
     admission: Admission,
     group: ShardGroup,
-    attempt: Attempt<AnyAnswer>,
+    attempt: Attempt<AnyReply>,
     anyMember: boolean,
   ): Promise<unknown> {
-    const options = { anyMember, tryMs: SILENCE_MAX_MS / group.members.length, takesLateAnswers: true };
+    const options = { anyMember, tryMs: SILENCE_MAX_MS / group.members.length, acceptsLateReplies: true };
     return this.retries.run(
       admission,
       group,
@@ -234,19 +234,19 @@ export class ShardCaller {
     );
   }
 
-  async #tryAlone<A extends AnyAnswer>(
+  async #tryAlone<A extends AnyReply>(
     group: ShardGroup,
     call: GroupCall,
     patience: Patience,
     attempt: Attempt<A>,
-    onLate: (answer: A) => void,
+    onLate: (reply: A) => void,
   ): Promise<A | FailedTry> {
     const askedAt = this.#parts.now();
     try {
       const { stub, to, told } = this.#reach(group, call.target, toldBy(call));
       const running = attempt(stub, to, told);
-      const answer = await waitPatiently(running, patience, this.#parts.now);
-      if (answer === null) {
+      const reply = await waitPatiently(running, patience, this.#parts.now);
+      if (reply === null) {
         running.then(
           (late) => {
             this.#take(late, askedAt);
@@ -256,8 +256,8 @@ export class ShardCaller {
         );
         return { type: 'timed-out' };
       }
-      this.#take(answer, askedAt);
-      return answer;
+      this.#take(reply, askedAt);
+      return reply;
     } catch (error) {
       return thrown(error);
     }
@@ -268,17 +268,17 @@ export class ShardCaller {
     call: GroupCall,
     patience: Patience,
     op: CommonOp,
-    onLate: (outcome: Answered<CommonOutcome>) => void,
-  ): Promise<Answered<CommonOutcome> | FailedTry> {
+    onLate: (outcome: FromGroup<CommonOutcome>) => void,
+  ): Promise<FromGroup<CommonOutcome> | FailedTry> {
     const toTell = toldBy(call);
     const batchKey = `${group.groupId} ${call.target} ${toTell.suspects ?? ''} ${toTell.relay}`;
     const destination = { kind: kindOf(op, batchKey), batchKey };
-    const callTogether = async (ops: readonly CommonOp[]): Promise<Answered<CommonOutcome>[]> => {
+    const callTogether = async (ops: readonly CommonOp[]): Promise<FromGroup<CommonOutcome>[]> => {
       const { stub, to, told } = this.#reach(group, call.target, toTell);
       const askedAt = this.#parts.now();
-      const { answer, outcomes } = await callGathered(stub, to, told, ops);
-      this.#take(answer, askedAt);
-      const { groupId = group.groupId, view = 0 } = answer;
+      const { reply, outcomes } = await callGathered(stub, to, told, ops);
+      this.#take(reply, askedAt);
+      const { groupId = group.groupId, view = 0 } = reply;
       return outcomes.map((outcome) => ({ ...outcome, groupId, view }));
     };
     try {
@@ -313,7 +313,7 @@ export class ShardCaller {
     return id;
   }
 
-  #take({ header, work }: AnyAnswer, askedAt: number): void {
+  #take({ header, work }: AnyReply, askedAt: number): void {
     if (header !== undefined) this.#parts.heard(header, askedAt);
     if (work !== undefined) this.#parts.worked?.(work);
   }

@@ -23,7 +23,7 @@ export interface ShardClientParts extends GatherParts, GateParts, RouterParts {
   newRequestId(): string;
   /** The shards run in one self-hosted process, whose thread also serves pages. */
   readonly sharesThread?: boolean;
-  /** An answer mentioned these numbers. `newest`: nothing newer existed at that time. */
+  /** Receives the version numbers in a reply. `newest`: nothing newer existed at that time. */
   heardOf(version: number, healthEpoch: number, newest?: NewestNews): void;
   /** What this isolate knows, for the objects to pass on. */
   header(): Omit<EdgeHeader, 'protocol'>;

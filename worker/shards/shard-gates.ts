@@ -35,7 +35,7 @@ interface Operation<O> {
   readonly lane: Lane;
   readonly deadlineMs: number;
   run(admission: Admission): Promise<O | CallFailed>;
-  /** The body of the answer, if it is still to be read. */
+  /** The body of the reply, if it is still to be read. */
   streamOf(outcome: O): ReadableStream | null;
   /** A call without effects, for an open circuit breaker. */
   readonly probe: ((admission: Admission) => Promise<unknown>) | undefined;

@@ -3,7 +3,7 @@ import type { NamesWish } from '../../core/replication/reads/names.ts';
 import { mayHold } from '../../core/sharding/key-owners.ts';
 import { mergePages, type Page } from '../../core/sharding/merge-pages.ts';
 import type { ShardGroup, ShardMap } from '../../durable-objects/interfaces/directory.ts';
-import type { KvNamesAnswer } from '../../durable-objects/interfaces/shard-replica.ts';
+import type { KvNamesReply } from '../../durable-objects/interfaces/shard-replica.ts';
 import type { CallFailed } from '../../runtime/retry-loop.ts';
 import { failureAmong, type Leg } from './router.ts';
 import type { ClientParts } from './send-command.ts';
@@ -51,13 +51,13 @@ async function namesOfShard(
     const outcome = await caller.call(
       group,
       READ_DEADLINE_MS,
-      (member, to, header): Promise<KvNamesAnswer> =>
+      (member, to, header): Promise<KvNamesReply> =>
         member.kvNames({ to, header, need: { level: 'linearizable' }, ...wish }),
       { isTypical: false },
     );
     if (outcome.type === 'failed') return outcome;
-    const { names, upTo } = outcome.answer;
-    ({ resumeAt } = outcome.answer);
+    const { names, upTo } = outcome.reply;
+    ({ resumeAt } = outcome.reply);
     if (resumeAt === null) return { type: 'names', entries: names.map((name) => ({ name })), upTo };
   }
 }

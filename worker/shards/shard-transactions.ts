@@ -1,6 +1,6 @@
-// Runs transactions and reads of one moment at the edge: makes the calls that core/transactions asks for, by one shard map
-// in each leg. Their commands do not share calls with other requests: one that waits for an intent would hold back the
-// answers that lead to its end.
+// Runs transactions and snapshot reads at the edge: makes the calls that core/transactions requests, using one shard
+// map per routing attempt. Their commands are not batched with those of other requests: one that waits for an intent
+// would hold back the replies that resolve that intent.
 import type { Random } from '../../core/random.ts';
 import type { SeenPair, SeenPairs } from '../../core/replication/reads/read-pairs.ts';
 import { chunksOf } from '../../core/replication/state/body-chunks.ts';
@@ -19,10 +19,10 @@ import { type Transacted, transact } from '../../core/transactions/transact.ts';
 import type { ShardGroup, ShardMap } from '../../durable-objects/interfaces/directory.ts';
 import type {
   BatchOutcome,
-  KvPairsAnswer,
+  KvEntriesReply,
   KvPairsRequest,
   ShardReplicaRpc,
-  SubmitAnswer,
+  SubmitReply,
 } from '../../durable-objects/interfaces/shard-replica.ts';
 import { TRY_MS } from '../../runtime/retry-loop.ts';
 import { type Background, sleep, yieldToRequests } from '../../runtime/waiting.ts';
@@ -120,17 +120,17 @@ class TransactionLeg {
   }
 
   async run<T>(work: Work<T>, hold?: (bytes: number) => Promise<void>): Promise<T> {
-    for (let answer: unknown; ; ) {
-      const next = work.next(answer);
+    for (let reply: unknown; ; ) {
+      const next = work.next(reply);
       if (next.done) return next.value;
       const action = next.value;
       if (this.#yieldsBetweenWaves) await yieldToRequests();
       switch (action.type) {
         case 'commands':
-          answer = await Promise.all(action.calls.map((call) => this.#send(call)));
+          reply = await Promise.all(action.calls.map((call) => this.#send(call)));
           break;
         case 'reads':
-          answer = await Promise.all(action.calls.map((call) => this.#read(call)));
+          reply = await Promise.all(action.calls.map((call) => this.#read(call)));
           break;
         case 'pause':
           await sleep(action.ms);
@@ -155,19 +155,19 @@ class TransactionLeg {
     const leftMs = this.#countdown(writeDeadlineMs(chunks) + this.#extraMs);
     const requests = [{ reqId: '', command }];
     const lane = command.type === 'prepare' ? 'other' : 'outcome';
-    const outcome = await sendStaged<SubmitAnswer>({ caller, group, chunks, leftMs, isStored: true }, () =>
+    const outcome = await sendStaged<SubmitReply>({ caller, group, chunks, leftMs, isStored: true }, () =>
       caller.call(
         group,
         leftMs(),
         async (member, to, header) =>
-          orChunksMissing<SubmitAnswer>(
+          orChunksMissing<SubmitReply>(
             await member.submit({ to, header: { ...header, protocol: RESHARDING_PROTOCOL }, requests }),
           ),
         { lane, tryMs: TRY_MS + this.#extraMs, isTypical: false, isAside: command.type !== 'commit' },
       ),
     );
     if (outcome.type === 'failed') return outcome;
-    const { results, bookmark } = outcome.answer;
+    const { results, bookmark } = outcome.reply;
     return { type: 'result', result: results[0] as CommandResult, bookmark };
   }
 
@@ -178,7 +178,7 @@ class TransactionLeg {
       (member, to, header) => pairsOf(member, { to, header, ...wish }),
       { tryMs: TRY_MS + this.#extraMs, isTypical: false },
     );
-    return outcome.type === 'failed' ? outcome : outcome.answer;
+    return outcome.type === 'failed' ? outcome : outcome.reply;
   }
 
   #countdown(ms: number): () => number {
@@ -194,7 +194,7 @@ class TransactionLeg {
 }
 
 /** While a deployment rolls out, a member may lack the call. Its batch shows one moment too, but not what came and went. */
-async function pairsOf(member: ShardReplicaRpc, request: KvPairsRequest): Promise<KvPairsAnswer> {
+async function pairsOf(member: ShardReplicaRpc, request: KvPairsRequest): Promise<KvEntriesReply> {
   try {
     return await member.kvPairs(request);
   } catch (error) {
@@ -202,13 +202,13 @@ async function pairsOf(member: ShardReplicaRpc, request: KvPairsRequest): Promis
   }
   const { to, header, keys } = request;
   const ops = keys.map((key) => ({ type: 'read', key }) as const);
-  const answer = await member.kvBatch({ to, header, need: { level: 'linearizable' }, ops });
-  if (answer.type !== 'outcomes') return answer;
+  const reply = await member.kvBatch({ to, header, need: { level: 'linearizable' }, ops });
+  if (reply.type !== 'outcomes') return reply;
   const seenOf = (outcome: BatchOutcome): SeenPair => {
     if (outcome.type === 'absent') return { type: 'absent', absentFrom: outcome.bookmark.op };
     if (outcome.type === 'found') return { isHeld: true, ...outcome };
     throw new Error('it runs an older release, which cannot send these values together');
   };
-  const t = answer.outcomes.find((outcome) => outcome.type === 'found')?.t ?? 0;
-  return { ...answer, type: 'seen', pairs: answer.outcomes.map(seenOf), t };
+  const t = reply.outcomes.find((outcome) => outcome.type === 'found')?.t ?? 0;
+  return { ...reply, type: 'seen', pairs: reply.outcomes.map(seenOf), t };
 }

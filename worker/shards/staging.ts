@@ -94,10 +94,10 @@ interface ChunksMissing {
   readonly isPartlyDone: boolean;
 }
 
-export function orChunksMissing<A extends { readonly type: string }>(answer: A): A | ChunksMissing {
-  const refusal = answer as MemberRefusal;
+export function orChunksMissing<A extends { readonly type: string }>(reply: A): A | ChunksMissing {
+  const refusal = reply as MemberRefusal;
   const isMissing = refusal.type === 'not-ready' && refusal.reason === 'chunks-missing';
-  return isMissing ? { type: 'chunks-missing', isPartlyDone: refusal.isPartlyDone === true } : answer;
+  return isMissing ? { type: 'chunks-missing', isPartlyDone: refusal.isPartlyDone === true } : reply;
 }
 
 interface Staging {
@@ -121,8 +121,8 @@ export async function sendStaged<A extends { readonly type: string }>(
     const outcome = await send();
     maybeDone ||= outcome.maybeDone;
     if (outcome.type === 'failed') return { ...outcome, maybeDone };
-    if (outcome.answer.type !== 'chunks-missing') return outcome as CallOutcome<A>;
-    maybeDone ||= (outcome.answer as ChunksMissing).isPartlyDone;
+    if (outcome.reply.type !== 'chunks-missing') return outcome as CallOutcome<A>;
+    maybeDone ||= (outcome.reply as ChunksMissing).isPartlyDone;
   }
   return { type: 'failed', maybeDone, detail: `shard ${group.shard} does not keep the chunks of the body` };
 }

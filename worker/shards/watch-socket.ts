@@ -12,7 +12,7 @@ interface Fetcher {
   ): Promise<{ readonly webSocket: (WebSocket & { accept(): void }) | null; text(): Promise<string> }>;
 }
 
-/** Rejects if the member refuses, or does not answer in time. */
+/** Rejects if the replica refuses, or does not respond in time. */
 export async function watchSocket(
   caller: Pick<ShardCaller, 'callMember'>,
   group: ShardGroup,

@@ -42,7 +42,7 @@ export class CacheUse {
   #urls = new HeavyHitters(NAMES_MAX);
   #tags = new HeavyHitters(NAMES_MAX);
 
-  /** `stored`: what answered the request, or is stored because of it; null if nothing is. */
+  /** `stored`: the response that was served, or is stored because of it; null if nothing is. */
   count(user: CacheUser, stored: StoredResponse | null, isHit: boolean): void {
     const told = user.snapshot.config.accessLog?.query ?? NOTHING_TOLD;
     if (stored === null) {

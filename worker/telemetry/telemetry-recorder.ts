@@ -7,7 +7,7 @@ import type { NewEvent } from '../../core/events/event.ts';
 import { OTHER } from '../../core/metrics/configured-names.ts';
 import { Backoff, type BackoffRange, isOverloaded, OVERLOAD_BACKOFF } from '../../core/overload/backoff.ts';
 import type {
-  AppendAnswer,
+  AppendReply,
   AttemptCount,
   InFlight,
   KeptExplanation,
@@ -39,7 +39,7 @@ export interface AttemptSeen extends Pick<AttemptCount, 'pool' | 'backend' | 'ki
   readonly durationMs: number;
 }
 
-/** A request that the edge answered with an error of its own, since no backend answered. */
+/** A request that got an error from the edge itself, because no backend responded. */
 export interface FailedRequest {
   /** Epoch ms. */
   readonly at: number;
@@ -129,7 +129,7 @@ export class TelemetryRecorder {
   #sequence = 0;
   /** Sent, and not confirmed yet. No newer batch is sent before it, so that its number identifies repeats. */
   #unconfirmed: TelemetryBatch | null = null;
-  #pace: AppendAnswer = { everyMs: EVERY_MS };
+  #pace: AppendReply = { everyMs: EVERY_MS };
   #handedOverAt = Number.NEGATIVE_INFINITY;
   readonly #backoff: Backoff;
   /** A batch is in flight, at most until then. */
@@ -393,9 +393,9 @@ export class TelemetryRecorder {
       .telemetryObject()
       .append(batch, isAwaited)
       .then(
-        (answer) => {
-          // The first release's Telemetry object, which may still run during a deployment, answers nothing.
-          this.#pace = answer ?? { everyMs: EVERY_MS };
+        (reply) => {
+          // The first release's Telemetry object, which may still run during a deployment, returns nothing.
+          this.#pace = reply ?? { everyMs: EVERY_MS };
           return null;
         },
         (error) => (isOverloaded(error) ? OVERLOAD_BACKOFF : RETRY_BACKOFF),

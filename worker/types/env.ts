@@ -40,6 +40,6 @@ export interface Env {
   ROUNDEL_ONE_MACHINE?: string;
   /** Other processes that serve the same port. `npm start` sets it where there are several (worker/processes). */
   ROUNDEL_OTHERS?: readonly Fetcher[];
-  /** If set, the control plane answers only on this host name. */
+  /** If set, the control plane responds only on this host name. */
   ROUNDEL_ADMIN_HOST?: string;
 }

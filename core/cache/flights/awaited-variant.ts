@@ -1,5 +1,5 @@
-// Which requests the shard would tell the same as one that it has told to wait. They may wait without asking it. Others
-// must ask, since a stored variant may answer them at once.
+// Identifies the variant that a coalesced request waits for. Requests that would get the same reply from the shard may
+// wait without calling it. Others must call it, since a stored variant may serve them at once.
 
 import { type SelectingFields, selectingFields } from '../../http/caching/vary.ts';
 import type { Fields } from '../../http/fields.ts';

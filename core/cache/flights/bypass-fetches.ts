@@ -1,11 +1,11 @@
 // Request coalescing while a shard is unreachable: an isolate makes one fetch at a time for a URL and variant.
 //
-// Only the shard knows of purges, but a fetch reflects every purge that was confirmed before it began. So it may answer
+// Only the shard knows of purges, but a fetch reflects every purge that was confirmed before it began. So it may serve
 // the requests that had arrived by then, at any consistency level, and bounded reads that arrive within the bound.
 
 import { matchesSelecting, selectingFields } from '../../http/caching/vary.ts';
 import type { Fields } from '../../http/fields.ts';
-import { LocalFetch, type SharedAnswer } from './local-fetch.ts';
+import { LocalFetch, type SharedResponse } from './local-fetch.ts';
 
 /** Past these, requests fetch for themselves. */
 const URLS_MAX = 4_096;
@@ -27,7 +27,7 @@ export class BypassFetch extends LocalFetch {
   /** Requests up to this number had arrived when it began. */
   readonly #arrivals: number;
   /** Stays after the end, for waiters that have yet to poll. */
-  completed: SharedAnswer | null = null;
+  completed: SharedResponse | null = null;
 
   constructor(leader: Waiter, arrivals: number, nowMs: number) {
     super(leader.id, nowMs);
@@ -37,9 +37,9 @@ export class BypassFetch extends LocalFetch {
   }
 
   /** Null if there is no response yet, or a purge that the waiter must see may have come after the fetch began. */
-  answerFor({ number, acceptsAfter }: Waiter, nowMs: number): SharedAnswer | null {
+  responseFor({ number, acceptsAfter }: Waiter, nowMs: number): SharedResponse | null {
     if (number > this.#arrivals && this.beganAt <= acceptsAfter) return null;
-    return this.completed ?? (this.isAlive(nowMs) ? this.answer : null);
+    return this.completed ?? (this.isAlive(nowMs) ? this.response : null);
   }
 }
 
@@ -76,15 +76,15 @@ export class BypassFetches {
     return begun;
   }
 
-  share(running: BypassFetch, answer: SharedAnswer, nowMs: number): void {
-    running.share(answer, nowMs);
+  share(running: BypassFetch, response: SharedResponse, nowMs: number): void {
+    running.share(response, nowMs);
     const url = this.#urls.get(running.leader.id);
-    if (url !== undefined) url.vary = answer.stored.vary.map(([name]) => name);
+    if (url !== undefined) url.vary = response.stored.vary.map(([name]) => name);
   }
 
   /** From here on only its waiters refer to the fetch, so its body is freed with them. */
   end(running: BypassFetch, body: Uint8Array | null): void {
-    if (body !== null && running.answer !== null) running.completed = { ...running.answer, body };
+    if (body !== null && running.response !== null) running.completed = { ...running.response, body };
     running.end();
     const url = this.#urls.get(running.leader.id);
     if (url === undefined) return;

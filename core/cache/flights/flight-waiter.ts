@@ -12,7 +12,7 @@ import type { StoredResponse } from '../stored-response.ts';
 import { entityTagOf } from '../validators.ts';
 import type { AwaitedVariant } from './awaited-variant.ts';
 import type { Confirmation, Flight, Flights } from './flights.ts';
-import type { LocalFetch, SharedAnswer } from './local-fetch.ts';
+import type { LocalFetch, SharedResponse } from './local-fetch.ts';
 import type { SharedBody } from './shared-body.ts';
 
 export interface WaitLimits {
@@ -103,9 +103,9 @@ export class FlightWaiter {
   }
 
   /** Returns the local fetch's response once this request may use it, and null until then. */
-  sharedResponse(nowMs: number): (SharedAnswer & Confirmation) | null {
+  sharedResponse(nowMs: number): (SharedResponse & Confirmation) | null {
     const flight = this.#flight;
-    return flight === null || flight.isOver ? null : flight.answerFor(this.#ticket, nowMs);
+    return flight === null || flight.isOver ? null : flight.responseFor(this.#ticket, nowMs);
   }
 
   /** Returns null unless this request is the leader and the fetch runs in this isolate. */

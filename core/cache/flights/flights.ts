@@ -2,7 +2,7 @@
 // role (flight-waiter.ts). Every request polls plain data with its own timers, because awaiting another request's
 // promise would hang if the runtime canceled that request.
 import type { AwaitedVariant } from './awaited-variant.ts';
-import type { LocalFetch, SharedAnswer } from './local-fetch.ts';
+import type { LocalFetch, SharedResponse } from './local-fetch.ts';
 
 /** A leader that has not polled for this long was canceled, because its client left, and a follower takes over. */
 const LEADER_TIMEOUT_MS = 300;
@@ -15,7 +15,9 @@ const KEYS_MAX = 1_000;
 /** Longer than any request waits. */
 const FORGET_MS = 30_000;
 
-/** The state that the shard's group had committed when it was asked. The shared answer is as new as that. */
+/**
+ * The shard's committed log position at the time of the confirming read. The shared response is at least that recent.
+ */
 export interface Confirmation {
   readonly groupId: string;
   readonly bookmark: { readonly view: number; readonly op: number };
@@ -94,11 +96,13 @@ export class Flight {
     return true;
   }
 
-  /** The answer that the request with this ticket may use. Null if it is not confirmed or not there yet. */
-  answerFor(ticket: number, nowMs: number): (SharedAnswer & Confirmation) | null {
-    const answer = this.heldHere(nowMs)?.answer ?? null;
-    if (answer === null || this.#confirmation === null || ticket > this.#confirmedUpTo) return null;
-    return { ...answer, ...this.#confirmation };
+  /**
+   * Returns the response that the request with this ticket may use, or null if it is unconfirmed or has not arrived.
+   */
+  responseFor(ticket: number, nowMs: number): (SharedResponse & Confirmation) | null {
+    const response = this.heldHere(nowMs)?.response ?? null;
+    if (response === null || this.#confirmation === null || ticket > this.#confirmedUpTo) return null;
+    return { ...response, ...this.#confirmation };
   }
 
   /** True if the request should call the shard for all waiters: some are unconfirmed, and no other request leads. */

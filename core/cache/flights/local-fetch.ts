@@ -10,7 +10,7 @@ const HOLDER_LOST_MS = 4_000;
 const FILL_MS = 10_000;
 
 /** The response as it will be stored. */
-export interface SharedAnswer {
+export interface SharedResponse {
   readonly stored: StoredResponse;
   readonly body: SharedBody | Uint8Array;
 }
@@ -19,7 +19,7 @@ export class LocalFetch {
   /** Id of the lease for this fetch. */
   readonly fetchId: string;
   #isOver = false;
-  #answer: SharedAnswer | null = null;
+  #response: SharedResponse | null = null;
   #heardAt: number;
 
   constructor(fetchId: string, nowMs: number) {
@@ -28,29 +28,29 @@ export class LocalFetch {
   }
 
   /** Null until it arrives. */
-  get answer(): SharedAnswer | null {
-    return this.#answer;
+  get response(): SharedResponse | null {
+    return this.#response;
   }
 
   /** The fetch has failed, or its response is stored. No request joins it any more, and its body is released. */
   end(): void {
     this.#isOver = true;
-    this.#answer = null;
+    this.#response = null;
   }
 
   heartbeat(nowMs: number): void {
     this.#heardAt = nowMs;
   }
 
-  share(answer: SharedAnswer, nowMs: number): void {
-    this.#answer = answer;
+  share(response: SharedResponse, nowMs: number): void {
+    this.#response = response;
     this.#heardAt = nowMs;
   }
 
   /** True if it is worth waiting for and may be joined. */
   isAlive(nowMs: number): boolean {
     if (this.#isOver) return false;
-    const body = this.#answer?.body;
+    const body = this.#response?.body;
     if (body === undefined) return nowMs - this.#heardAt < HOLDER_LOST_MS;
     if (!(body instanceof Uint8Array)) {
       if (!body.isKept || body.end === 'cut') return false;

@@ -240,8 +240,9 @@ export class SharedBody {
   }
 
   /**
-   * Call at intervals, so that a reader that is only between two polls stays. Each answer is given once. The origin is
-   * asked only if the reader holds up others, or holds more than a window for itself.
+   * Returns the source that a slow reader should switch to, if any. Call it at intervals, so that a reader that is
+   * merely between two polls stays. Each source is returned once. The origin is used only if the reader holds up
+   * others, or pins more than a window for itself.
    */
   moveOf(reader: Reader): Move | null {
     const move = this.#wantedMove(reader);

@@ -1,5 +1,5 @@
-// The responses that an isolate keeps from the shards, so that a popular one is not fetched from its shard for every
-// request. They are kept as long as held-answers.ts allows, and reused by the same rules as in a shard.
+// The memory tier: an isolate's cache of responses from the shards, so that a popular one is not fetched from its shard
+// for every request. Entries live as long as reply-cache.ts allows, and are reused by the same rules as in a shard.
 
 import type { SelectingFields } from '../../http/caching/vary.ts';
 import type { Fields } from '../../http/fields.ts';
@@ -9,9 +9,9 @@ import type { ReusePolicy } from '../policy.ts';
 import { decideReuse } from '../serving/reuse.ts';
 import type { StoredResponse } from '../stored-response.ts';
 import type { ChunkedBody } from './chunked-body.ts';
-import { type HeldAnswer, HeldAnswers } from './held-answers.ts';
+import { type CachedReply, ReplyCache } from './reply-cache.ts';
 
-export interface HeldResponse extends HeldAnswer {
+export interface HeldResponse extends CachedReply {
   readonly stored: StoredResponse;
   /** The complete body, or the names of its chunks. */
   readonly body: Uint8Array | ChunkedBody;
@@ -45,7 +45,7 @@ const ASK_AGAIN_MS = 1_000;
 /** Beyond this all are forgotten, which costs a lookup each. */
 const ASKED_KEYS_MAX = 1_024;
 
-export class MemoryTier extends HeldAnswers<HeldResponse> {
+export class MemoryTier extends ReplyCache<HeldResponse> {
   /** When a request last went to the shard for a stale response. */
   readonly #askedAt = new Map<string, number>();
 

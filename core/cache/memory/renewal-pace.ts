@@ -1,20 +1,21 @@
-// Decides when a hit from memory also asks its shard in the background, so that later hits need not wait. Any answer of a
-// group renews all copies from it. The more hits an isolate has, the later it can afford to ask; a quiet one never does.
+// Decides when a memory hit also calls its shard in the background, so that later hits need not wait. Any reply from a
+// replica group renews all cached copies from it. The more hits an isolate has, the later it can afford to call; a
+// quiet one never does.
 
-/** An isolate with fewer hits since the group's last answer is quiet. */
+/** An isolate with fewer hits since the group's last reply is quiet. */
 const HITS_MIN = 6;
 /** The question is due this many mean gaps between hits before it must leave. With random arrivals, 1 in 150 is late. */
 const GAPS = 5;
-/** In case the next answer is slower than the last. */
+/** A safety margin, in case the next reply is slower than the last. */
 const ROUND_TRIPS = 1.5;
-/** A shard that answers this fast is on the same machine: a wait for it is not worth an extra call. */
+/** A shard that replies this fast is on the same machine, so avoiding the wait is not worth an extra call. */
 const NEAR_MS = 5;
 /** More than any map has. Beyond this all are forgotten, which costs a wait. */
 const GROUPS_MAX = 1_024;
 
 export interface Contact {
   readonly askedAt: number;
-  /** Copies last until then, by this answer. */
+  /** The time until which this reply keeps cached copies usable. */
   readonly until: number;
   readonly boundMs: number;
 }
@@ -28,7 +29,7 @@ interface Group extends Omit<Contact, 'askedAt'> {
   renewedAt: number;
 }
 
-/** False if the answer is so old that the next renewal would be due too soon. A heartbeat explains up to 1.5 s. */
+/** False if the reply is so old that the next renewal would be due too soon. A heartbeat explains up to 1.5 s. */
 export function isWorthARenewal({
   ageMs,
   boundMs,
@@ -51,7 +52,7 @@ export class RenewalPace {
     this.#groups.set(groupId, { hitAt, renewedAt, until, boundMs, roundTripMs, countedFrom: nowMs, hits: 0 });
   }
 
-  /** Whether memory has answered with a copy from the group within the last bound. */
+  /** True if a copy from the group was served from memory within the last staleness bound. */
   isInUse(groupId: string, nowMs: number): boolean {
     const group = this.#groups.get(groupId);
     return group !== undefined && nowMs - group.hitAt < group.boundMs;

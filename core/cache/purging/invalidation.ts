@@ -18,7 +18,7 @@ const CACHE_COMMANDS = new Set(['PURGE', 'BAN', 'REFRESH']);
 /** Location and Content-Location have one line each. An honest response does not have many more. */
 const REFERENCES_MAX = 8;
 
-/** True if the answer may invalidate something: a method not known to be safe may have changed anything. */
+/** True if the response may invalidate something: a method not known to be safe may have changed anything. */
 export function mayInvalidate(method: string): boolean {
   return !isSafe(method) && !CACHE_COMMANDS.has(method);
 }

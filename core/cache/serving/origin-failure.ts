@@ -1,5 +1,6 @@
-// What to answer if a stored response needed validation and the origin failed (RFC 9111 §4.2.4, RFC 5861 §4): the
-// stale response, the origin's own error, or an error of the edge that reveals nothing of what is stored.
+// Implements stale-if-error. Decides what to serve if a stored response needed validation and the origin failed (RFC
+// 9111 §4.2.4, RFC 5861 §4): the stale response, the origin's own error, or an error of the edge that reveals nothing
+// of what is stored.
 
 import { directiveSeconds, namesDirective } from '../../http/caching/cache-control.ts';
 import type { CacheableRequest } from '../bypass.ts';
@@ -12,30 +13,30 @@ export type OriginFailure =
   /** No response, or none in valid HTTP. */
   { readonly type: 'unreachable' } | { readonly type: 'status'; readonly status: number };
 
-export type FailureAnswer =
+export type OriginFailureAction =
   /** Use the stored response although it is stale. */
   | 'serve-stale'
   /** The stored response may not be used, and there is no other: 504 `cannot-revalidate`. */
   | 'cannot-revalidate'
-  /** Pass on the origin's answer, or the edge's own error if there is none. */
+  /** Pass on the origin's response, or the edge's own error if there is none. */
   | 'forward';
 
 /** RFC 5861 §4: "An error is any situation that would result in a 500, 502, 503, or 504 HTTP response status code". */
 const FAILING_STATUSES = new Set([500, 502, 503, 504]);
 
 /** `staleIfErrorSeconds` applies if the response has no `stale-if-error`; 0 = never use it stale. O(fields). */
-export function answerOnFailure(
+export function decideOnOriginFailure(
   stored: StoredResponse,
   request: CacheableRequest,
   failure: OriginFailure,
   nowMs: number,
   policy: Pick<CachePolicy, 'staleIfErrorSeconds' | 'requestDirectives' | 'maxTtlSeconds'>,
-): FailureAnswer {
+): OriginFailureAction {
   const { staleIfErrorSeconds, requestDirectives } = policy;
   if (failure.type === 'status' && !FAILING_STATUSES.has(failure.status)) return 'forward';
 
   // RFC 9111 §5.2.2.2: "if a cache is disconnected, the cache MUST generate an error response rather than reuse the
-  // stale response", which is 504. If the origin did answer, its answer is passed on (RFC 9111 §4.3.3: a cache "can
+  // stale response", which is 504. If the origin did respond, its response is passed on (RFC 9111 §4.3.3: a cache "can
   // either forward this response to the requesting client or act as if the server failed to respond"). The client's
   // no-cache forbids a stale response too (RFC 9111 §5.2.1.4).
   const requestControl = requestControlOf(request, requestDirectives);

@@ -1,5 +1,5 @@
-// Creates the answer from a stored response: all of it, a part, no body, or "not modified" if the client has it
-// already (RFC 9111 §4, §4.3.2; RFC 9110 §13.2.2 for the order of conditions).
+// Builds the client's response from a stored one: the full body, ranges, no body, or 304 if the client already has it
+// (RFC 9111 §4, §4.3.2; RFC 9110 §13.2.2 for the order of conditions).
 import { parseEntityTag, parseEntityTagList, strongMatch, weakMatch } from '../../http/caching/etag.ts';
 import {
   type ByteRange,
@@ -14,7 +14,7 @@ import { heldPart } from '../parts.ts';
 import { ageSecondsOf, type StoredResponse } from '../stored-response.ts';
 import { entityTagOf, lastModifiedAt } from '../validators.ts';
 
-export type AnswerBody =
+export type ServedBody =
   /** For HEAD, 304 and 416. */
   | { readonly type: 'none' }
   | { readonly type: 'whole' }
@@ -33,11 +33,11 @@ export interface RangeOfBody {
   readonly contentRange: string;
 }
 
-export interface StoredAnswer {
+export interface ServedResponse {
   readonly status: number;
   /** Without Content-Length if the body is not complete, and without Content-Type if there are several ranges. */
   readonly fields: Fields;
-  readonly body: AnswerBody;
+  readonly body: ServedBody;
 }
 
 /** RFC 9110 §15.4.5: headers that a 304 must repeat, and those about its age and route. */
@@ -59,15 +59,15 @@ const NOT_MODIFIED_FIELDS = new Set([
 const MULTIPART_BYTES_MAX = 4_194_304;
 
 /**
- * `bodyBytes`: length of the stored body. O(fields). Throws if the stored body is a part that does not answer the
- * request (`canAnswer`), so that an incomplete body is never sent as complete.
+ * `bodyBytes` is the length of the stored body. O(fields). Throws if a stored range does not cover the request
+ * (`canServe`), so that an incomplete body is never sent as complete.
  */
-export function answerFromStored(
+export function respondFromStored(
   stored: StoredResponse,
   request: CacheableRequest,
   bodyBytes: number,
   nowMs: number,
-): StoredAnswer {
+): ServedResponse {
   // RFC 9111 §4: "When a stored response is used to satisfy a request without validation, a cache MUST generate an Age
   // header field"; with validation it does no harm.
   const age = ['age', String(ageSecondsOf(stored, nowMs))] as const;
@@ -91,8 +91,8 @@ export function answerFromStored(
 }
 
 /**
- * True if the answer is always the complete response with its stored status and headers plus Age, so that it can be
- * kept ready. O(fields).
+ * True if the request always gets the full response with its stored status and headers plus Age, so that it can be
+ * prebuilt. O(fields).
  */
 export function isWholeAsked({ part }: StoredResponse, { method, fields }: CacheableRequest): boolean {
   return method === 'GET' && part === null && !fields.some(([name]) => ASK_OTHERWISE.has(name));
@@ -101,10 +101,10 @@ export function isWholeAsked({ part }: StoredResponse, { method, fields }: Cache
 const ASK_OTHERWISE = new Set(['range', 'if-none-match', 'if-modified-since']);
 
 /**
- * RFC 9111 §3.3: a stored part answers requests for bytes within it, and clients that already have this
+ * RFC 9111 §3.3: a partial response can serve requests for bytes within its range, and clients that already have this
  * representation.
  */
-export function canAnswer(stored: StoredResponse, request: CacheableRequest, nowMs: number): boolean {
+export function canServe(stored: StoredResponse, request: CacheableRequest, nowMs: number): boolean {
   if (stored.part === null || isNotModified(stored, request, nowMs)) return true;
   if (request.method !== 'GET') return false;
   const asked = rangesAsked(stored, request, stored.part.completeBytes, nowMs);
@@ -123,7 +123,7 @@ function partOf(
   fields: Fields,
   bodyBytes: number,
   nowMs: number,
-): StoredAnswer | null {
+): ServedResponse | null {
   const { first: heldFirst, completeBytes } = heldPart(stored, bodyBytes);
   const asked = rangesAsked(stored, request, completeBytes, nowMs);
   if (asked === null) return null;
@@ -189,7 +189,7 @@ function ifRangeHolds(stored: StoredResponse, { fields }: CacheableRequest, nowM
   return sinceAt !== null && sinceAt === modifiedAt && stored.dateAt - modifiedAt >= 1_000;
 }
 
-/** RFC 9110 §13.2.2 steps 3 and 4 for GET and HEAD; §13.2.1: only if the answer would otherwise be 2xx. */
+/** RFC 9110 §13.2.2 steps 3 and 4 for GET and HEAD; §13.2.1: only if the response would otherwise be 2xx. */
 function isNotModified(stored: StoredResponse, request: CacheableRequest, nowMs: number): boolean {
   if (stored.status < 200 || stored.status > 299) return false;
 

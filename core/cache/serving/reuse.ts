@@ -1,4 +1,4 @@
-// Decides whether a stored response can answer a request, must be validated first, or does not fit (RFC 9111 §4).
+// Decides whether a stored response can serve a request, must be validated first, or does not match (RFC 9111 §4).
 // Shards use it for the variants they hold, edges for those in memory.
 
 import {
@@ -20,7 +20,7 @@ import { ageSecondsOf, isRedirect, type StoredResponse } from '../stored-respons
 import { tagsToOffer } from '../storing/offer-variants.ts';
 import { withinMaxTtl } from '../ttl-bounds.ts';
 import { hasValidator } from '../validators.ts';
-import { canAnswer } from './respond.ts';
+import { canServe } from './respond.ts';
 import { selectStored } from './select-stored.ts';
 
 export interface Reuse {
@@ -45,7 +45,7 @@ export function decideReuse(
     const asked = { ...request, keyParts: withFallback(request.keyParts, fallback) };
     reuse = duringOutage(reuse, reuseOf(asked, requestControl, stored, nowMs, policy));
   }
-  // RFC 9111 §5.2.1.7: "the client only wishes to obtain a stored response"; else the answer is 504.
+  // RFC 9111 §5.2.1.7: "the client only wishes to obtain a stored response"; otherwise the response is 504.
   if (reuse.decision.type !== 'hit' && namesDirective(requestControl, 'only-if-cached')) {
     return { decision: { type: 'not-cached', reason: reuse.decision.reason }, index: null };
   }
@@ -53,8 +53,9 @@ export function decideReuse(
 }
 
 /**
- * The own pool's response answers while it is fresh. After that the fallback pool's comes first, since only that one can
- * be renewed now. Without one, the stale response is still of use if the fallback pool fails too.
+ * The response of the route's own pool is served while it is fresh. After that the fallback pool's is preferred, since
+ * only that one can be revalidated during the outage. Without one, the stale response is still useful if the fallback
+ * pool fails too.
  */
 function duringOutage(own: Reuse, ofFallback: Reuse): Reuse {
   if (own.decision.type === 'hit') {
@@ -95,11 +96,11 @@ function reuseOf(
     return miss('request', 'authorization');
   }
   const bounded = withinMaxTtl(selected, policy);
-  if (!canAnswer(bounded, request, nowMs)) return extensionOf(bounded, index, request, nowMs);
+  if (!canServe(bounded, request, nowMs)) return extensionOf(bounded, index, request, nowMs);
   return useOf(bounded, index, request, requestControl, nowMs, policy);
 }
 
-/** RFC 9111 §3.3: an incomplete response answers only for the bytes it has. The rest must come from the origin. */
+/** RFC 9111 §3.3: an incomplete response can serve only the bytes it has. The rest must come from the origin. */
 function extensionOf(
   selected: StoredResponse,
   index: number,

@@ -7,7 +7,7 @@ import type { StoredResponse } from '../stored-response.ts';
 /**
  * Index of the most recent response whose selecting headers match, or null. A response without Vary matches every
  * request. But if others of the URL do vary, it counts only if it is newer than all of them, because an origin that
- * once forgets Vary must not have that answer shown to everyone. `keyParts` of request and response must be equal.
+ * once forgets Vary must not have that response shown to everyone. `keyParts` of request and response must be equal.
  * O(variants × fields).
  */
 export function selectStored(
@@ -26,7 +26,7 @@ export function selectStored(
     const candidate = stored[i] as StoredResponse;
     const isOutdated =
       candidate.vary.length === 0 && newestVarying !== null && !isNewer(candidate, newestVarying);
-    if (isOutdated || !isKeyedAlike(candidate) || !answers(candidate, fields)) continue;
+    if (isOutdated || !isKeyedAlike(candidate) || !matchesRequest(candidate, fields)) continue;
     if (best !== null && !isNewer(candidate, best)) continue;
     selected = i;
     best = candidate;
@@ -36,9 +36,9 @@ export function selectStored(
 
 /**
  * RFC 9111 §4.1: a cache may normalize selecting headers "in a way that is known to have identical semantics". So a
- * response that states its language answers every client that prefers that language.
+ * response that states its language matches every client that prefers that language.
  */
-function answers({ vary, fields: of }: StoredResponse, fields: Fields): boolean {
+function matchesRequest({ vary, fields: of }: StoredResponse, fields: Fields): boolean {
   if (matchesSelecting(vary, fields)) return true;
   const language = fieldLines(of, 'content-language');
   if (language.length !== 1 || !vary.some(([name]) => name === 'accept-language')) return false;

@@ -1,4 +1,4 @@
-// What the answer to a HEAD request means for the stored response to a GET (RFC 9111 §4.3.5).
+// Applies the response to a HEAD request to the stored response to a GET (RFC 9111 §4.3.5).
 
 import { varyNames } from '../../http/caching/vary.ts';
 import { type Fields, fieldLines } from '../../http/fields.ts';
@@ -9,7 +9,7 @@ import { entityTagOf } from '../validators.ts';
 import { isSameButForCoding, updatedFields } from './revalidation.ts';
 import { judge } from './storable.ts';
 
-export interface HeadAnswer {
+export interface HeadResponse {
   readonly status: number;
   readonly fields: Fields;
   readonly requestedAt: number;
@@ -34,7 +34,7 @@ export type HeadUpdate =
 export function judgeHead(
   stored: StoredResponse,
   lengthBytes: number,
-  head: HeadAnswer,
+  head: HeadResponse,
   policy: CachePolicy,
 ): HeadUpdate {
   // "receives a 200 (OK) response"; and if the resource is gone, the stored response is outdated too.
@@ -54,8 +54,8 @@ export function judgeHead(
 /**
  * "matching values for any received validator fields (ETag and Last-Modified) and, if the HEAD response has a
  * Content-Length header field, the value of Content-Length matches that of the stored response". At least one of them
- * must be present, otherwise the answer says nothing about the stored bytes. Many origins do not compress when they
- * answer a HEAD: then the length differs, and the tag is that of the uncompressed form.
+ * must be present, otherwise the response proves nothing about the stored bytes. Many origins do not compress when they
+ * respond to a HEAD: then the length differs, and the tag is that of the uncompressed form.
  */
 function agrees(stored: StoredResponse, lengthBytes: number, head: Fields): boolean {
   const same: boolean[] = [];

@@ -1,6 +1,6 @@
-// Handles a request that no stored variant of its URL matches. The origin gets the tags of all variants and may
-// answer that one of them is what it would send (RFC 9111 §4.3.1, §4.3.2; RFC 9110 §13.1.2). Then no body travels,
-// and that response is stored for requests like this one too.
+// Handles a request that no stored variant of its URL matches. The origin gets the ETags of all variants and may select
+// one of them with a 304 (RFC 9111 §4.3.1, §4.3.2; RFC 9110 §13.1.2). No body is then transferred, and that response is
+// stored for requests like this one too.
 
 import { acceptsCoding } from '../../http/accept-encoding.ts';
 import { parseEntityTagList, strongMatch, weakMatch } from '../../http/caching/etag.ts';
@@ -45,10 +45,10 @@ export function tagsToOffer(request: KeyedRequest, stored: readonly StoredRespon
 }
 
 /**
- * Only responses that could be the answer: complete ("If a stored response contains only partial content, the cache
- * MUST NOT include its entity tag"), with the same key parts and a strong tag. Some origins use one tag for what they
- * send to different people or in different codings. So a response that varies by user is not offered, nor a coding
- * that the client did not ask for.
+ * Only responses that could be served: complete ("If a stored response contains only partial content, the cache MUST
+ * NOT include its entity tag"), with the same key parts and a strong tag. Some origins use one tag for what they send
+ * to different people or in different codings. So a response that varies by user is not offered, nor a coding that the
+ * client did not accept.
  */
 function mayBeOffered(stored: StoredResponse, { fields, keyParts }: KeyedRequest): boolean {
   const tag = entityTagOf(stored.fields);
@@ -75,7 +75,7 @@ export function offeredTag(notModified: Fields, offered: readonly string[]): str
 }
 
 /**
- * True if the 304 names a tag that the client sent itself, so that the 304 is its answer. A 304 without a tag may be
+ * True if the 304 names a tag that the client sent itself, so that the 304 is meant for it. A 304 without a tag may be
  * about an offered response.
  */
 export function isOfClient(notModified: Fields, requestFields: Fields): boolean {

@@ -1,4 +1,5 @@
-// Asks the origin whether a stored response is still valid, and applies its answer (RFC 9111 §4.3).
+// Revalidation: builds the conditional request for a stored response, and applies the origin's 304 to it (RFC 9111
+// §4.3).
 
 import { type EntityTag, weakMatch } from '../../http/caching/etag.ts';
 import { isUndecodable, type SelectingFields, selectingFields, varyNames } from '../../http/caching/vary.ts';
@@ -31,7 +32,7 @@ export type Freshened =
       readonly stored: StoredResponse;
       /** The variant under which it was stored. */
       readonly variant: string;
-      /** 0 = it answers this request, but the 304 forbids storing it (`notStoredReason`). */
+      /** 0 means that it may serve this request, but the 304 forbids storing it (`notStoredReason`). */
       readonly keepMs: number;
       readonly notStoredReason: NotStoredReason | null;
     }
@@ -107,7 +108,7 @@ function wouldBecomePersonal(stored: StoredResponse, renewed: StoredResponse): b
  * its weak version or has the coding at its end (docs/http.md). If one side has no tag, the dates must agree.
  */
 function confirms(stored: StoredResponse, { fields, receivedAt }: NotModified): boolean {
-  // Without a validator of ours, the client's own conditions were sent, so the answer is for the client.
+  // Without a validator of ours, the client's own conditions were sent, so the 304 is for the client.
   if (!hasValidator(stored.fields, receivedAt)) return false;
   if (varyNames(fields) === '*') return false;
   const [theirs, ours] = [entityTagOf(fields), entityTagOf(stored.fields)];

@@ -39,7 +39,7 @@ export interface ReceivedResponse {
 export type NotStoredReason =
   | BypassReason
   | 'head'
-  /** The answer was made for one range, or is an error about it (`Range: bytes=cow`). */
+  /** The response is specific to one range, or is an error about it (`Range: bytes=cow`). */
   | 'range'
   /** A 206 that contradicts itself, has several ranges, or does not state the complete length. */
   | 'content-range'

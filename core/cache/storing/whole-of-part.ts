@@ -30,12 +30,12 @@ export type WholeWish =
 
 const LEAVE: WholeWish = { type: 'leave', reason: null };
 
-/** `exchange`: the request for a part, and its answer. O(fields). */
+/** `exchange` is the range request and its response. O(fields). */
 export function wishForWhole(exchange: Exchange, policy: CachePolicy, objectBytesMax: number): WholeWish {
   const { request, response } = exchange;
   if (response.status !== 206 || !asksForPart(request)) return LEAVE;
   const part = partOf(response.fields);
-  // An answer with several ranges does not state the complete length, but the complete response will.
+  // A response with several ranges does not state the complete length, but the full response will.
   if (part === null) {
     return isOfSeveral(response.fields) ? { type: 'bring', bytesMax: objectBytesMax } : LEAVE;
   }

@@ -45,7 +45,7 @@ function routeAnnounced(
 /** Browsers send these without announcing them: the CORS-safelisted request headers, and cookies. */
 const UNANNOUNCED = ['accept', 'accept-language', 'content-language', 'content-type', 'range', 'cookie'];
 
-/** A route that may or may not take the announced request answers the preflight only if it allows that request. */
+/** A route that may or may not take the announced request handles the preflight only if it allows that request. */
 function unmetCondition(route: Route, asked: Target, announced: Announced, asker: Asker): string | null {
   const { headers = {}, cookies = {} } = route.match;
   let isUncertain = Object.keys(cookies).length > 0;
@@ -77,7 +77,7 @@ export function corsVerdictOf(
   if (guards === null || (announced !== null && preflight === null)) {
     return judgeCors([route.cors, undefined], received, announced);
   }
-  // The origin may answer with the content of a guard.
+  // The origin may respond with the content of a guard route.
   const ofGuards = guards.filter(({ isSkipped }) => !isSkipped).map(({ cors }) => cors);
   return judgeCors([route.cors, ...ofGuards], received, announced);
 }

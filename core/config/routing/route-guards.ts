@@ -11,7 +11,7 @@ import {
 } from '../../http/url/path-readings.ts';
 import type { Target } from '../../http/url/target.ts';
 import { usualSpelling } from '../../http/url/url-spelling.ts';
-import { locationOf } from '../../site-rules/fixed-answer.ts';
+import { locationOf } from '../../site-rules/fixed-response.ts';
 import type { Route } from '../schema/schema.ts';
 import { compileSiteChoice } from './forwarded-host.ts';
 import { hostPatternsOf, type RouteMatcher, splitHost } from './route-matcher.ts';
@@ -97,7 +97,7 @@ export function compileGuards(matchers: readonly RouteMatcher[], isGuard = hasRu
 
     for (const reading of readings) {
       search(reading, method);
-      // Origins answer HEAD with their handler for GET.
+      // Origins serve HEAD with their handler for GET.
       if (method === 'HEAD') search(reading, 'GET');
     }
     return found;

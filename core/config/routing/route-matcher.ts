@@ -4,7 +4,7 @@ import { anyGlob, compileGlob, type Glob, starsOf } from '../../glob.ts';
 import { upperEscapes } from '../../http/url/path-readings.ts';
 import { canonicalHost, type Target } from '../../http/url/target.ts';
 import { usualSpelling } from '../../http/url/url-spelling.ts';
-import { locationOf } from '../../site-rules/fixed-answer.ts';
+import { locationOf } from '../../site-rules/fixed-response.ts';
 import type { Filling } from '../../site-rules/placeholders.ts';
 import type { Route } from '../schema/schema.ts';
 import { type Conditions, compileConditions } from './conditions.ts';

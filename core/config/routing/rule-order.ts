@@ -40,7 +40,7 @@ export function skippedGuardOf({ respond: _, ...rest }: Route): Guard | null {
   return hasRules(rest) ? { ...rest, isSkipped: true } : null;
 }
 
-/** Skipped routes come first, or a fixed answer of `taken` would get past their rules. */
+/** Skipped routes come first, or a fixed response of `taken` would bypass their rules. */
 export function inRuleOrder(taken: Route, guards: readonly Guard[]): readonly Guard[] {
   if (guards.length === 0) return [taken];
   return [

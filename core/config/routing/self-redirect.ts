@@ -3,7 +3,7 @@
 import { type Asker, targetOfVisitor } from '../../http/forwarding/visitor.ts';
 import { refersTo } from '../../http/url/resolve-reference.ts';
 import type { Target } from '../../http/url/target.ts';
-import { defaultStatus, locationOf, REDIRECTS } from '../../site-rules/fixed-answer.ts';
+import { defaultStatus, locationOf, REDIRECTS } from '../../site-rules/fixed-response.ts';
 import { fillLocation } from '../../site-rules/placeholders.ts';
 import type { Route } from '../schema/schema.ts';
 import type { ChooseSite } from './forwarded-host.ts';

@@ -76,7 +76,10 @@ export class SecretResolver {
     );
   }
 
-  /** For what the other side answered, which may quote any part of the request. O(length × length of the values). */
+  /**
+   * Masks secrets in a response of the other side, which may quote any part of the request. O(length × length of the
+   * values).
+   */
   mask(text: string): string {
     if (this.#values.length === 0) return text;
     const isQuoted = new Array<boolean>(text.length).fill(false);

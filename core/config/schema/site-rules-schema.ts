@@ -1,6 +1,6 @@
 // What a route does by itself, before it asks the cache or a pool: core/config/routing/rule-order.ts has the order.
 import * as z from 'zod';
-import { defaultStatus } from '../../site-rules/fixed-answer.ts';
+import { defaultStatus } from '../../site-rules/fixed-response.ts';
 import { locationProblem } from '../../site-rules/placeholders.ts';
 import { checkedString } from './checked-string.ts';
 import * as rules from './field-rules.ts';
@@ -143,7 +143,7 @@ export function checkSiteRules(route: unknown, path: Path, refuse: Refuse): void
     for (const field of ['pool', 'split', 'mirror']) {
       if (member(route, field) !== undefined) refuse([...path, field], 'cannot be combined with `respond`');
     }
-    checkAnswer(respond, [...path, 'respond'], refuse);
+    checkResponse(respond, [...path, 'respond'], refuse);
   }
   const pages = member(route, 'errorPages');
   if (!isJsonObject(pages)) return;
@@ -154,12 +154,12 @@ export function checkSiteRules(route: unknown, path: Path, refuse: Refuse): void
         pagePath,
         key === 'origin' ? 'must be true or false' : 'must be a page: an object with `headers` and `body`',
       );
-    } else if (isJsonObject(page)) checkAnswer(page, pagePath, refuse);
+    } else if (isJsonObject(page)) checkResponse(page, pagePath, refuse);
   }
 }
 
-function checkAnswer(answer: object, path: Path, refuse: Refuse): void {
-  const headers = member(answer, 'headers');
+function checkResponse(response: object, path: Path, refuse: Refuse): void {
+  const headers = member(response, 'headers');
   refuseRepeatedHeaders(headers, [...path, 'headers'], refuse);
   const named: Record<string, string> = {};
   if (isJsonObject(headers)) {
@@ -170,8 +170,8 @@ function checkAnswer(answer: object, path: Path, refuse: Refuse): void {
       if (problem !== null) refuse([...path, 'headers', name], problem);
     }
   }
-  const status = member(answer, 'status') ?? defaultStatus(named);
-  const text = member(answer, 'body');
+  const status = member(response, 'status') ?? defaultStatus(named);
+  const text = member(response, 'body');
   if ((status === 204 || status === 304) && typeof text === 'string' && text !== '') {
     refuse([...path, 'body'], `must be empty: a response with status ${status} has no body`);
   }

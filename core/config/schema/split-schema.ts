@@ -36,8 +36,8 @@ export function checkSplit(route: unknown, path: Path, refuse: Refuse): void {
   if (!isJsonObject(route)) return;
   const split = member(route, 'split');
   const hasPool = member(route, 'pool') !== undefined;
-  const answersItself = member(route, 'respond') !== undefined;
-  if (split === undefined && !hasPool && !answersItself) refuse([...path, 'pool'], 'required');
+  const hasStaticResponse = member(route, 'respond') !== undefined;
+  if (split === undefined && !hasPool && !hasStaticResponse) refuse([...path, 'pool'], 'required');
   if (!Array.isArray(split)) return;
   const ofSplit = [...path, 'split'];
   const weights = split.map((part: unknown) => member(part, 'weight'));

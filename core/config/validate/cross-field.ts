@@ -1,5 +1,5 @@
-// Rules that involve several fields. They read the raw document, so that one answer names every mistake, even if the
-// schema refuses some field too.
+// Validation rules that involve several fields. They read the raw document, so that one response names every mistake,
+// even if the schema refuses some field too.
 
 import { checkCors } from '../schema/cors-schema.ts';
 import type { FieldError } from '../schema/field-error.ts';
@@ -104,7 +104,7 @@ function refuseRepeatedIds(items: readonly unknown[], path: Path, refuse: Refuse
  */
 const OWN_NAME_ONLY = /\.(?:workers|pages|r2)\.dev$/;
 
-/** Refuses `passHost` for backends that answer only to their own name. O(backends). */
+/** Refuses `passHost` for backends that accept only their own host name. O(backends). */
 function checkHost(pool: unknown, path: Path, refuse: Refuse): void {
   const backends = member(pool, 'backends');
   if (member(pool, 'passHost') !== true || !Array.isArray(backends)) return;

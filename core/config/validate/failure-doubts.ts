@@ -1,5 +1,5 @@
 // Warns about retries, hedges, queues, ejections and health checks that cannot work as configured.
-import { REDIRECTS } from '../../site-rules/fixed-answer.ts';
+import { REDIRECTS } from '../../site-rules/fixed-response.ts';
 import { checksOf } from '../schema/health-checks.ts';
 import { member } from '../schema/json.ts';
 import type { Path, Refuse } from '../schema/refuse.ts';

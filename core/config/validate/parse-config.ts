@@ -104,7 +104,8 @@ function issueErrors(issue: Issue, prefix: Path, root: unknown): FieldError[] {
 }
 
 /**
- * The schema does not look at a record's value if its key is bad. This does, so that one answer names all mistakes.
+ * The schema does not validate a record's value if its key is invalid. This does, so that one response names all
+ * mistakes.
  */
 function errorsInsideMisnamed(path: Path, root: unknown): FieldError[] {
   if (path.length !== 2 || path[0] !== 'pools') return [];

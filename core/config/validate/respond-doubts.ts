@@ -1,13 +1,13 @@
 // Warns about fixed responses and error pages that are never sent, or not as their author expects.
 import { errorPageFor } from '../../site-rules/error-pages.ts';
-import { type AnswerTemplate, defaultStatus, REDIRECTS } from '../../site-rules/fixed-answer.ts';
+import { defaultStatus, REDIRECTS, type ResponseTemplate } from '../../site-rules/fixed-response.ts';
 import { fillsBodyOf, HOSTNAME, isPlaceholder } from '../../site-rules/placeholders.ts';
 import { grantsTtl } from '../../site-rules/response-headers.ts';
 import type { Path, Refuse } from '../schema/refuse.ts';
 import type { Route } from '../schema/schema.ts';
 import { doubtWildcard } from './name-doubts.ts';
 
-/** What the edge itself may answer once a request has a route. */
+/** The statuses that the edge itself may respond with once a request has a route. */
 const EDGE_STATUSES = [401, 403, 429, 500, 502, 503, 504];
 /** Without `${name}` and `{{name}}`, which belong to scripts and client-side templates. */
 const IN_BRACES = /(?<![${])\{[a-z][\w.-]{0,64}\}/gi;
@@ -78,7 +78,7 @@ function doubtBesideRespond(route: Route, path: Path, doubt: Refuse): void {
   }
 }
 
-function doubtStatus(template: AnswerTemplate, status: number, path: Path, doubt: Refuse): void {
+function doubtStatus(template: ResponseTemplate, status: number, path: Path, doubt: Refuse): void {
   const hasLocation = headerOf(template, 'location') !== undefined;
   if (!hasLocation && REDIRECTS.includes(status)) {
     doubt([...path, 'headers'], `has no Location: status ${status} redirects nowhere`);
@@ -89,7 +89,7 @@ function doubtStatus(template: AnswerTemplate, status: number, path: Path, doubt
     doubt([...path, 'body'], 'cannot be sent: status 205 has no body');
 }
 
-function doubtTemplate(template: AnswerTemplate, wildcards: Wildcards, path: Path, doubt: Refuse): void {
+function doubtTemplate(template: ResponseTemplate, wildcards: Wildcards, path: Path, doubt: Refuse): void {
   const check = (text: string, ofText: Path): void => {
     const [, kind = '', wildcardNumber = 0] = /^\{(host|path)\.(\d)\}$/.exec(text) ?? [];
     if (!isPlaceholder(text)) doubt(ofText, `sends "${text}" literally: it is not a placeholder`);
@@ -115,6 +115,6 @@ function doubtTemplate(template: AnswerTemplate, wildcards: Wildcards, path: Pat
   }
 }
 
-function headerOf({ headers }: AnswerTemplate, wanted: string): string | undefined {
+function headerOf({ headers }: ResponseTemplate, wanted: string): string | undefined {
   return Object.entries(headers).find(([name]) => name.toLowerCase() === wanted)?.[1];
 }

@@ -26,7 +26,7 @@ export type CacheStatus =
   | {
       readonly type: 'forward';
       readonly forward: ForwardReason;
-      /** RFC 9211 §2.3: status of the next hop's answer, if there was one. */
+      /** RFC 9211 §2.3: status of the next hop's response, if there was one. */
       readonly forwardStatus?: number;
       readonly ttlSeconds?: number;
       /** RFC 9211 §2.5. */

@@ -58,7 +58,7 @@ export const CLAIMS = new Set([
 
 /**
  * Used by clients that can send only GET and POST. Many applications obey them, so a response to such a request must
- * not be cached as the answer to the request's real method.
+ * not be cached as the response to the request's real method.
  */
 export const METHOD_OVERRIDES = new Set(['x-http-method', 'x-http-method-override', 'x-method-override']);
 

@@ -32,8 +32,8 @@ export class Http1ProtocolError extends Error {
   override readonly name = 'Http1ProtocolError';
 }
 
-/** The connection ended in the middle of the answer. The server may have crashed, but it broke no rule. */
-export class AnswerCutShort extends Http1ProtocolError {}
+/** The connection ended in the middle of the response. The server may have crashed, but it broke no rule. */
+export class TruncatedResponseError extends Http1ProtocolError {}
 
 const STATUS_LINE = /^HTTP\/1\.([01]) ([1-9]\d\d)(?: ([\t\x20-\x7e\x80-\xff]*))?$/;
 const FIELD_LINE = new RegExp(`^([${TOKEN_CHARACTERS}]+):[ \\t]*([^\\x00\\r]*)$`);

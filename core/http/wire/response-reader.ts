@@ -4,7 +4,6 @@ import type { Fields } from '../fields.ts';
 import { keepsAlive } from './keep-alive.ts';
 import { wireText } from './message-bytes.ts';
 import {
-  AnswerCutShort,
   framingOf,
   Http1ProtocolError,
   parseFieldLine,
@@ -12,6 +11,7 @@ import {
   type ResponseHead,
   responseHead,
   type StatusLine,
+  TruncatedResponseError,
 } from './response-head.ts';
 
 export type ResponsePart =
@@ -96,7 +96,7 @@ export class ResponseReader {
   finish(): ResponsePart[] {
     if (this.#state === 'end') return [];
     if (this.#state !== 'until-close') {
-      throw new AnswerCutShort('The connection ended before the response was complete');
+      throw new TruncatedResponseError('The connection ended before the response was complete');
     }
     this.#state = 'end';
     return [{ type: 'end' }];

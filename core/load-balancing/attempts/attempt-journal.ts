@@ -9,10 +9,10 @@ export type RetryReason = 'connect-failure' | 'gateway-error' | 'timeout' | 'sta
 export type RefusedReason = 'refused';
 
 /**
- * Why no attempt follows. `good`: the answer gives no reason for another. `not-configured`: no condition of `retry`
+ * Why no attempt follows. `good`: the response gives no reason for another. `not-configured`: no condition of `retry`
  * covers the failure. `deadline`: the time for the request would run out. `no-backend`: none may be tried.
- * `other-quicker`, `other-better`: the answer comes from a parallel attempt. `refused-by-all`: no backend that was
- * asked had room, also after the pauses.
+ * `other-quicker`, `other-better`: the response comes from a parallel attempt. `refused-by-all`: no backend that was
+ * tried had capacity, even after the pauses.
  */
 export type LastReason =
   | 'good'
@@ -39,8 +39,8 @@ export interface AttemptRecord {
   readonly startedAt: number;
   readonly endedAt: number;
   /**
-   * `given-up`: cancelled because another attempt had answered, or the upload was too large. `refused`: the backend had
-   * enough to do.
+   * `given-up`: cancelled because another attempt got a response, or the upload was too large. `refused`: the backend
+   * was busy.
    */
   readonly outcome:
     | 'answered'
@@ -49,7 +49,7 @@ export interface AttemptRecord {
     | 'origin-protocol'
     | 'origin-timeout'
     | 'given-up';
-  /** Status of the answer, or null. */
+  /** Status of the response, or null. */
   readonly status: number | null;
   readonly next: NextStep;
 }

@@ -1,10 +1,10 @@
-// What one attempt says about its backend. Errors of the edge, of the connection and of the answer are counted
-// separately.
+// Classifies the outcome of one attempt for its backend's health. Errors of the edge, of the connection and of the
+// response are counted separately.
 import { compileGlob } from '../../glob.ts';
 
 /**
- * `gateway-error` = 502, 503, 504 or no answer in time; `server-error` = another 5xx; `local-error` = no HTTP answer;
- * `edge-error` = says nothing about the backend.
+ * `gateway-error` = 502, 503, 504 or a response timeout; `server-error` = another 5xx; `local-error` = no HTTP
+ * response; `edge-error` = not the backend's fault.
  */
 export type AttemptOutcome = 'success' | 'server-error' | 'gateway-error' | 'local-error' | 'edge-error';
 
@@ -21,10 +21,10 @@ export function outcomeOfStatus(status: number, isOwn = false): AttemptOutcome {
  * the client's own body may have caused the failure.
  */
 export function hadConnection(status: number): boolean {
-  return status === NO_PROPER_ANSWER || status === SILENT;
+  return status === INVALID_RESPONSE_STATUS || status === SILENT;
 }
 
-/** True if the answer is a refusal. `headers` have lower-case names. O(statuses + headers). */
+/** True if the response is a refusal. `headers` have lower-case names. O(statuses + headers). */
 export function isRefusal(
   { statuses, field }: { readonly statuses: readonly number[]; readonly field: string | null },
   status: number,
@@ -34,7 +34,7 @@ export function isRefusal(
   return field === null || Array.from(headers, ([name]) => name).some(compileGlob(field.toLowerCase()));
 }
 
-const NO_PROPER_ANSWER = 520;
-/** The connection was made, but no answer came. */
+const INVALID_RESPONSE_STATUS = 520;
+/** The connection was made, but no response came. */
 const SILENT = 524;
-const OF_PLATFORM = new Set([NO_PROPER_ANSWER, 521, 522, 523, SILENT, 525, 526, 530]);
+const OF_PLATFORM = new Set([INVALID_RESPONSE_STATUS, 521, 522, 523, SILENT, 525, 526, 530]);

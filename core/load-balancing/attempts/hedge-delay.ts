@@ -1,6 +1,6 @@
-// When an attempt is so late that a second one pays: after the time in which 95 % of answers arrive (Dean and
-// Barroso, "The Tail at Scale", 2013), which costs about 5 % more requests. The pool's p95 is the median of its
-// backends' p95: otherwise one slow backend would make slowness normal, and its requests would get no hedges.
+// Computes the delay before a hedged request: the time in which 95 % of responses arrive (Dean and Barroso, "The Tail
+// at Scale", 2013), which costs about 5 % more requests. The pool's p95 is the median of its backends' p95: otherwise
+// one slow backend would make slowness normal, and its requests would get no hedges.
 import { keepOnly } from '../keep-only.ts';
 
 const QUANTILE = 0.95;

@@ -1,4 +1,4 @@
-// Measures the load of a backend from this isolate's requests: how long its answers take, and how many of the latest
+// Measures the load of a backend from this isolate's requests: how long its responses take, and how many of the latest
 // failed. Strategies use it together with the number of requests in flight.
 
 /** The time constant of Finagle's Peak EWMA. Older samples are ignored. */
@@ -20,7 +20,7 @@ export class LoadMeter {
 
   /**
    * Records an attempt that ended now, `elapsedMs` before its response headers. The latency rises at once and falls
-   * slowly, by e in 10 s: a peak is news, one quick answer is not. A failure never lowers it. O(1).
+   * slowly, by e in 10 s: a peak is significant, one fast response is not. A failure never lowers it. O(1).
    */
   record(elapsedMs: number, isFailure: boolean, nowMs: number): void {
     const sampleMs = Math.max(elapsedMs, LATENCY_MS_MIN);
@@ -50,7 +50,7 @@ export class LoadMeter {
     this.fail(nowMs);
   }
 
-  /** ms; null if there was no answer within the last 10 s. O(1). */
+  /** In ms; null if there was no response within the last 10 s. O(1). */
   latencyMs(nowMs: number): number | null {
     return nowMs - this.#sampledAt < LATENCY_MEMORY_MS ? this.#latencyMs : null;
   }

@@ -13,7 +13,7 @@ export class RefusalShares {
   readonly #all = new RollingPair(WINDOW_MS);
   readonly #byBackend = new Map<string, RollingPair>();
 
-  /** Counts an answer of the backend. True if it seems to have no limit. O(1). */
+  /** Counts a response of the backend. Returns true if the backend seems to have no limit. O(1). */
   takesEverything(backend: string, isRefused: boolean, nowMs: number): boolean {
     const own = this.#byBackend.get(backend) ?? new RollingPair(WINDOW_MS);
     this.#byBackend.set(backend, own);

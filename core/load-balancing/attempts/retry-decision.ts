@@ -83,8 +83,8 @@ export type Retry = Extract<NextStep, { type: 'retry' }> & {
 
 export type Decision = Retry | Extract<NextStep, { type: 'last' }>;
 
-/** True if an answer is final whatever `on` says, as most are. O(1). */
-export function isPlainAnswer({ statuses }: RetryPolicy, status: number): boolean {
+/** True if a response with this status is final regardless of `on`, as most are. O(1). */
+export function isFinalStatus({ statuses }: RetryPolicy, status: number): boolean {
   return status < 500 && (statuses.length === 0 || !statuses.includes(status));
 }
 
@@ -159,7 +159,7 @@ function conditionsOf(result: Completed): readonly Condition[] {
   return outcome === 'gateway-error' ? ['gateway-error'] : [];
 }
 
-/** 522: no connection in time. 524: connected and sent, but no answer in time. */
+/** 522: no connection in time. 524: connected and sent, but no response in time. */
 const TIMEOUTS_OF_PLATFORM: Readonly<Record<number, readonly Condition[]>> = {
   522: ['connect-failure', 'timeout'],
   524: ['timeout'],

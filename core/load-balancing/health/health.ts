@@ -1,5 +1,6 @@
-// Turns probe results into verdicts. A backend becomes unhealthy after `fall` failures in a row and healthy after
-// `rise` successes in a row, so that one lost packet or one lucky answer does not move traffic.
+// Active health checks: turns probe results into a health status. A backend becomes unhealthy after `fall` failures in
+// a row and healthy after `rise` successes in a row, so that one lost packet or one lucky response does not move
+// traffic.
 import type { Random } from '../../random.ts';
 
 /** `unknown` until the first verdict. Until then the pool's `health.initial` applies. */

@@ -1,5 +1,5 @@
 // Ejects a backend for a while if this isolate's requests to it fail: passive health checking. The rules are those of
-// Envoy's outlier detection. Errors of the connection and of the answer are counted separately, so that an occasional
+// Envoy's outlier detection. Errors of the connection and of the response are counted separately, so that an occasional
 // 503 does not save a backend that refuses connections, or the other way round.
 import type { Random } from '../../random.ts';
 import type { AttemptOutcome } from '../attempts/attempt-outcome.ts';
@@ -134,7 +134,7 @@ export class OutlierDetector {
   }
 
   /**
-   * Ejects the backend whatever share of the pool is ejected already, because it certainly cannot answer. Returns
+   * Ejects the backend whatever share of the pool is ejected already, because it certainly cannot respond. Returns
    * until when. O(1).
    */
   eject(backend: string, nowMs: number): number {

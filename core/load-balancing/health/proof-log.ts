@@ -1,8 +1,8 @@
-// Backends that have recently answered clients well, as seen by one edge. The edge reports them to the Directory with
-// its next poll, so that unnecessary probes can be skipped. A failure between two reports removes the proof, because
-// then a probe has to decide.
+// Records the backends that have recently served clients successfully, as seen by one edge. The edge reports these
+// proofs of health to the Directory with its next poll, so that unnecessary probes can be skipped. A failure between
+// two reports removes the proof, because then a probe has to decide.
 
-/** `ageMs`: time between the backend's last good answer and the report. */
+/** `ageMs`: time between the backend's last successful response and the report. */
 export type Proof = readonly [pool: string, backend: string, ageMs: number];
 
 interface Noted {

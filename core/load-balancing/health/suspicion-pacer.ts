@@ -6,19 +6,20 @@ import { keepOnly } from '../keep-only.ts';
 const PAUSE_MS_MIN = 500;
 const PAUSE_MS_MAX = 60_000;
 /** Longer than nearly every probe takes. */
-const ANSWER_MS_MAX = 4_000;
+const REPLY_MS_MAX = 4_000;
 /** After this long without a question, the backend starts afresh. */
 const FORGET_MS = 120_000;
 
 /**
- * `pending`: no probe was made for this question, since one was under way or had just ended; or no monitor answered.
+ * `pending` means that no probe was made for this report, since one was running or had just ended, or that no monitor
+ * replied.
  */
-export type SuspicionAnswer = 'confirmed' | 'refuted' | 'pending' | 'not-probed';
+export type SuspicionReply = 'confirmed' | 'refuted' | 'pending' | 'not-probed';
 
 interface Pace {
   askedAt: number;
   pauseMs: number;
-  isAnswered: boolean;
+  hasReply: boolean;
 }
 
 /** The pacing for one pool, by backend id. All calls are O(1). */
@@ -32,26 +33,26 @@ export class SuspicionPacer {
   mayAsk(backend: string, isOutlier: boolean, nowMs: number): boolean {
     const pace = this.#paces.get(backend);
     if (!pace || nowMs - pace.askedAt >= FORGET_MS) {
-      this.#paces.set(backend, { askedAt: nowMs, pauseMs: PAUSE_MS_MIN, isAnswered: false });
+      this.#paces.set(backend, { askedAt: nowMs, pauseMs: PAUSE_MS_MIN, hasReply: false });
       return true;
     }
     if (nowMs - pace.askedAt < (isOutlier ? PAUSE_MS_MIN : pace.pauseMs)) return false;
     pace.askedAt = nowMs;
-    pace.isAnswered = false;
+    pace.hasReply = false;
     return true;
   }
 
   /** True if the result of a probe is expected soon. */
   isAwaited(backend: string, nowMs: number): boolean {
     const pace = this.#paces.get(backend);
-    return pace !== undefined && !pace.isAnswered && nowMs - pace.askedAt < ANSWER_MS_MAX;
+    return pace !== undefined && !pace.hasReply && nowMs - pace.askedAt < REPLY_MS_MAX;
   }
 
-  heard(backend: string, answer: SuspicionAnswer): void {
+  heard(backend: string, reply: SuspicionReply): void {
     const pace = this.#paces.get(backend);
     if (!pace) return;
-    pace.isAnswered = true;
-    switch (answer) {
+    pace.hasReply = true;
+    switch (reply) {
       case 'confirmed':
         pace.pauseMs = PAUSE_MS_MIN;
         return;
@@ -62,8 +63,8 @@ export class SuspicionPacer {
         pace.pauseMs = Math.min(2 * pace.pauseMs, PAUSE_MS_MAX);
         return;
       default:
-        answer satisfies never;
-        throw new Error(`Cannot pace suspicions by the answer ${String(answer)}`);
+        reply satisfies never;
+        throw new Error(`Cannot pace suspicions by the answer ${String(reply)}`);
     }
   }
 

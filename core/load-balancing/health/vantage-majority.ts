@@ -1,7 +1,7 @@
 // Combines the verdicts of several vantages. Each one sees a backend from its own region, and the majority of those
 // with a verdict decides, so that one broken network path does not take the backend away from all regions.
 import type { HealthState } from './health.ts';
-import type { SuspicionAnswer } from './suspicion-pacer.ts';
+import type { SuspicionReply } from './suspicion-pacer.ts';
 
 /** The verdict of one vantage. */
 export interface Witness {
@@ -56,16 +56,16 @@ export function downFrom(witnesses: readonly Witness[]): string[] {
 }
 
 /**
- * Decides whether a suspicion is confirmed, given the answers so far of `of` vantages. Returns null until no further
- * answer can change the result. A tie means refuted, since the backend then keeps its verdict. The result is
- * `pending` if vantages without a result could have changed it. O(answers).
+ * Decides whether a suspicion is confirmed, given the replies so far of `of` vantages. Returns null until no further
+ * reply can change the result. A tie means refuted, since the backend then keeps its health status. The result is
+ * `pending` if vantages without a result could have changed it. O(replies).
  */
-export function majorityAnswer(answers: readonly SuspicionAnswer[], of: number): SuspicionAnswer | null {
-  const count = (answer: SuspicionAnswer): number => answers.filter((given) => given === answer).length;
+export function majorityReply(replies: readonly SuspicionReply[], of: number): SuspicionReply | null {
+  const count = (reply: SuspicionReply): number => replies.filter((given) => given === reply).length;
   const [confirmed, refuted, pending] = [count('confirmed'), count('refuted'), count('pending')];
   if (2 * confirmed > of) return 'confirmed';
   if (2 * refuted >= of) return 'refuted';
-  if (answers.length < of) return null;
+  if (replies.length < of) return null;
   if (pending > 0 && Math.abs(confirmed - refuted) <= pending) return 'pending';
   if (confirmed + refuted === 0) return 'not-probed';
   return confirmed > refuted ? 'confirmed' : 'refuted';

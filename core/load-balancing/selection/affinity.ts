@@ -94,9 +94,9 @@ export interface HeldAffinity {
 }
 
 /**
- * Whether the response from backend `served` sets a new cookie. A valid cookie is renewed in the second half of its
- * life, unless its backend is draining and is meant to lose clients. If another backend answered, the client moves
- * there for good only if its own one takes no clients any more, or with `sticky`. O(1).
+ * Returns whether the response from backend `served` sets a new cookie. A valid cookie is renewed in the second half of
+ * its TTL, unless its backend is draining and is meant to lose clients. If another backend responded, the client moves
+ * there permanently only if its own backend has stopped taking clients, or with `sticky`. O(1).
  */
 export function isCookieDue(
   held: HeldAffinity | null,

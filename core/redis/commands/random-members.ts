@@ -3,7 +3,7 @@
 import { RedisError } from './reply.ts';
 import type { Sliced, WorkMeter } from './work.ts';
 
-/** Members in one answer, where a client asks for more than there are. */
+/** The most members in one reply when a negative count allows repeats. */
 const REPEATED_MAX = 1_000_000;
 
 const CHOICE_STEPS = 4;

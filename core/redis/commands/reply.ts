@@ -1,4 +1,5 @@
-// What Redis commands answer. Texts are binary strings: one character for each byte, as Redis keys and values are bytes.
+// The replies and errors of Redis commands. Texts are binary strings: one character for each byte, as Redis keys and
+// values are bytes.
 import { floatText } from './numbers.ts';
 
 /** Wire text of an error: clients look at its first word. */

@@ -10,7 +10,7 @@ export function boundMsOf({ head, limits }: ReplicaState): number {
   return head.boundMs === 0 ? limits.boundMs : head.boundMs;
 }
 
-/** The largest bound that applies to any answer from before the op applied last. */
+/** The largest bound that applies to any reply from before the op applied last. */
 export function boundMaxMsOf(state: ReplicaState): number {
   return Math.max(state.head.boundMaxMs, boundMsOf(state));
 }
@@ -30,8 +30,8 @@ export function applyBound(
 }
 
 /**
- * Answers read under the older, larger bound have expired. A newer bound may have been logged meanwhile: then this is
- * void.
+ * Records that replies read under the older, larger bound have expired. Has no effect if a newer bound was logged
+ * meanwhile.
  */
 export function applyBoundSettled(
   { state }: Step,

@@ -11,7 +11,8 @@ import type { Step } from '../state/step.ts';
 export function applyCede(step: Step, point: ApplyPoint, upTo: number): CommandResult {
   if (upTo <= cededUpTo(step)) return { type: 'done' };
   coverRecord(step, CEDED, '', { upTo });
-  // Answers about the other slots would go on renewing the edges' copies, and no mark names a slot.
+  // Replies about other slots would keep revalidating the edges' copies, and no change mark names a slot, so all copies
+  // are invalidated.
   noteChange(step, point, marksOfPurge({ type: 'all' }));
   step.flush = true;
   return { type: 'done' };

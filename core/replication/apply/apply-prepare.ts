@@ -60,7 +60,7 @@ export function applyPrepare(step: Step, point: ApplyPoint, command: Prepare): C
   coverRecord(step, INTENT, intentId(intent), intent);
   state.overlay.bytes += bytes;
   reserve(step, intent.reservedBytes);
-  // From here on the transaction may be confirmed, so no answer may renew a copy.
+  // From here on the transaction may be confirmed, so no reply may revalidate a cached copy of these keys.
   noteChange(step, point, changedKeys(intent).flatMap(marksOfKey));
   expectOverdue(step, intent.dueT);
   return vote;

@@ -1,6 +1,7 @@
-// Keeps a session from going back when slots change their group. A backup of the old group may not have heard of that, and
-// an edge with an old map would take its answer. So a bookmark names the epoch in which slots last moved, as the op of a
-// pseudo group. Earlier releases take that for a group that is gone. Before the first move there is none.
+// Keeps session reads monotonic when slots move to another group. A backup of the old group may not know of the move,
+// and an edge with an old shard map would accept its reply. So a bookmark records the epoch in which slots last moved,
+// as the op of a pseudo group. Earlier releases treat that as a group that no longer exists. Before the first move
+// there is none.
 import { type Bookmark, mergeBookmarks } from './bookmark.ts';
 import { LINEARIZABLE, type ReadWish } from './read-level.ts';
 

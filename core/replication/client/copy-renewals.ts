@@ -1,6 +1,6 @@
-// Decides how long an edge may use copies, its own and those that other edges have left. A copy that no known change
-// concerns (known-changes) counts as read at the end of what is known, and is as fresh as the answers from there
-// (group-freshness).
+// Decides how long an edge may serve cached copies within the staleness bound, both its own and those that other edges
+// stored. A copy that no known change affects (known-changes.ts) counts as read at the newest known position, and is as
+// fresh as the replies from there (group-freshness.ts).
 import type { CopyTerms } from '../state/client-requests.ts';
 import { isNewer, type Viewstamp } from '../state/viewstamp.ts';
 import { GroupFreshness } from './group-freshness.ts';
@@ -70,7 +70,7 @@ export class CopyRenewals {
     if (appliedT > group.appliedT) Object.assign(group, { appliedT, place: position });
   }
 
-  /** Takes the answer to a fill, which lists no changes. */
+  /** Records the reply to a fill, which lists no changes. */
   filled(groupId: string, { changedT, boundMs }: CopyTerms, until: number): void {
     this.#byChange.heard(groupId, changedT, until, boundMs);
   }

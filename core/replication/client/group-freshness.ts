@@ -9,7 +9,7 @@
 interface Contact {
   /** The position of the last op that may have invalidated a copy, according to the reply. */
   readonly position: number;
-  /** The answer counts until then: epoch ms, this isolate's clock. */
+  /** When the reply expires, in epoch ms by this isolate's clock. */
   readonly until: number;
   /** The staleness bound that `until` was computed with. */
   readonly boundMs: number;
@@ -17,9 +17,9 @@ interface Contact {
 
 /** More groups than any map has. Beyond this all are forgotten, which only costs more questions. */
 const GROUPS_MAX = 1_024;
-/** Most answers remembered for one group; the oldest are forgotten. */
+/** Most replies remembered for one group; the oldest are forgotten. */
 const CONTACTS_MAX = 64;
-/** Of two answers that end this close together only the later is kept, so that the memory covers the whole bound. */
+/** Of two replies that expire this close together only the later is kept, so that the memory covers the whole bound. */
 const APART_MS = 200;
 
 export class GroupFreshness {
@@ -34,7 +34,7 @@ export class GroupFreshness {
       this.#byGroup.set(groupId, [{ position, until, boundMs }]);
       return;
     }
-    // Another answer lasts as long and covers even older copies.
+    // Another reply lasts as long and covers even older copies.
     if (contacts.some((one) => one.until >= until && one.position <= position)) return;
     const kept = contacts.filter((one) => one.until > until || one.position < position);
     const later = kept.findIndex((one) => one.until > until);

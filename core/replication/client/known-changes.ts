@@ -1,5 +1,5 @@
-// What an edge knows of one group's changes: all of them over a stretch of the log without a gap, by their marks
-// (state/change-marks.ts). An answer that does not connect to the stretch begins a new one.
+// What an edge knows of one group's changes: all of them over a contiguous range of the log, by their marks
+// (state/change-marks.ts). A reply that does not connect to the range starts a new one.
 import type { Change } from '../state/client-requests.ts';
 
 export class KnownChanges {

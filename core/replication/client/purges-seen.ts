@@ -1,5 +1,5 @@
 // The newest purge in each group that was made through this isolate. After a purge, the next read through the same
-// isolate must show it, although members that answer bounded reads may learn of it later.
+// isolate must show it, although replicas that serve bounded reads may learn of it later.
 import { isNewer, type Viewstamp } from '../state/viewstamp.ts';
 
 export interface PurgesSeen {

@@ -41,7 +41,7 @@ export function needOf({ level, bookmark }: ReadWish, groupId: string): ReadNeed
   return seen === undefined ? { level: 'linearizable' } : { level, seen };
 }
 
-/** Whether a copy that an isolate holds may answer. O(1). */
+/** Whether the read may be served from an isolate's cached copy. O(1). */
 export function allowsCopies(level: Consistency): boolean {
   return level === 'bounded' || level === 'any';
 }

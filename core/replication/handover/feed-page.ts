@@ -3,7 +3,7 @@
 import { isKvEntryKey } from '../../sharding/entry-key.ts';
 import { stillRemembers } from '../apply/forget.ts';
 import { type FeedCursor, feedPage } from '../reads/feed.ts';
-import type { FeedAnswer } from '../state/client-requests.ts';
+import type { FeedReply } from '../state/client-requests.ts';
 import type { CarriedPair, CarriedRequest, CommandResult, HandoverPage } from '../state/commands.ts';
 import { etagOf } from '../state/etag.ts';
 import { fenceCeiling, generationOf } from '../state/fence.ts';
@@ -36,7 +36,7 @@ interface Cursor {
 }
 
 /** `paceMs`: how far apart the group's entries should be, so that the feed keeps up. */
-export type FedPage = FeedAnswer & { readonly paceMs: number };
+export type FedPage = FeedReply & { readonly paceMs: number };
 
 /** From the applied state. null: this member cannot continue yet. O(page + rows in memory). */
 export function handoverPage(step: Step, cursorText: string | null): FedPage | null {

@@ -6,7 +6,7 @@ import { applyCommitted } from '../apply/apply.ts';
 import { handlePage } from '../reads/pages.ts';
 import { handleRead } from '../reads/reads.ts';
 import { handleWalk } from '../reads/walk.ts';
-import type { ClientAnswer, ClientRequest } from '../state/client-requests.ts';
+import type { ClientReply, ClientRequest } from '../state/client-requests.ts';
 import { ownItem } from '../state/command-queue.ts';
 import type { Command, CommandResult } from '../state/commands.ts';
 import { groupTime, resumeTime } from '../state/group-time.ts';
@@ -18,7 +18,7 @@ import { changeUpkeep } from '../state/upkeep-record.ts';
 import { intentsOf, withKeys } from '../transactions/intents.ts';
 import { handoverPage } from './feed-page.ts';
 
-const MAJORITY_LOST: ClientAnswer = { type: 'not-ready', reason: 'majority-lost' };
+const MAJORITY_LOST: ClientReply = { type: 'not-ready', reason: 'majority-lost' };
 
 export function isFrozenAt({ upkeep }: ReplicaState, event: ReplicaEvent): boolean {
   if (upkeep.isFrozen) return true;
@@ -49,10 +49,10 @@ function handleRequest(step: Step, id: number, request: ClientRequest): void {
   if (request.type === 'page') handlePage(step, id, request);
   else if (request.type === 'walk') handleWalk(step, id, request);
   else if (request.type === 'read' && request.level === 'any') handleRead(step, id, request);
-  else reply(step, id, answerTo(step, request));
+  else reply(step, id, replyFor(step, request));
 }
 
-function answerTo(step: Step, request: ClientRequest): ClientAnswer {
+function replyFor(step: Step, request: ClientRequest): ClientReply {
   const { state, store } = step;
   switch (request.type) {
     case 'freeze': {

@@ -3,18 +3,18 @@
 import { INTAKE } from '../apply/apply-handover.ts';
 import { setPace } from '../primary/pace.ts';
 import { useChunks } from '../state/body-chunks.ts';
-import type { ClientAnswer, HandoverRequest } from '../state/client-requests.ts';
+import type { ClientReply, HandoverRequest } from '../state/client-requests.ts';
 import { isDeaf, isMajorityLost, isNormal } from '../state/member-condition.ts';
 import type { PrimaryState } from '../state/primary-state.ts';
 import { readRecords } from '../state/records.ts';
 import type { Step } from '../state/step.ts';
 import { handoverPage } from './feed-page.ts';
 
-export function answerHandover(
+export function handleHandoverRequest(
   step: Step,
   primary: PrimaryState,
   request: Exclude<HandoverRequest, { type: 'freeze' | 'conclude' }>,
-): ClientAnswer {
+): ClientReply {
   const { state, store, nowMs } = step;
   if (isMajorityLost(state)) return { type: 'not-ready', reason: 'majority-lost' };
   if (!isNormal(state) || isDeaf(state, primary, nowMs)) return { type: 'not-ready', reason: 'recovering' };
@@ -26,11 +26,11 @@ export function answerHandover(
     case 'feed': {
       const fed = handoverPage(step, request.cursor);
       if (fed === null) return { type: 'not-ready', reason: 'behind' };
-      const { paceMs, ...answer } = fed;
+      const { paceMs, ...reply } = fed;
       setPace(step, primary, Math.max(paceMs, request.paceMs));
       for (const { value } of fed.page.pairs)
         if (value.body.type === 'chunks') useChunks(step, value.body.hashes);
-      return answer;
+      return reply;
     }
   }
 }

@@ -1,7 +1,6 @@
-// The primary's side of the normal case: queued commands become one entry; once a majority holds the entry, it is
-// committed, applied and answered. This group commit keeps replication cheap: all commands that arrived meanwhile
-// share one entry, one transaction and one message to each backup. Source: Liskov & Cowling 2012, §4.1 (with
-// batching, §6.2).
+// Log replication at the primary: queued commands become one entry; once a majority holds the entry, it is committed,
+// applied and acknowledged. This group commit keeps replication cheap: all commands that arrived meanwhile share one
+// entry, one transaction and one message to each backup. Source: Liskov & Cowling 2012, §4.1 (with batching, §6.2).
 
 import { applyCommitted } from '../apply/apply.ts';
 import { boundMaxMsOf, boundMsOf } from '../apply/apply-bound.ts';
@@ -67,7 +66,7 @@ export function appendQueued(step: Step, primary: PrimaryState): void {
     primary.pendingByOp.set(op, batch);
     primary.appendedAt.push({ op, at: nowMs });
     primary.gathering.loggedAt = nowMs;
-    // A group of one is its own majority: it commits here, and answers once this transaction is durable.
+    // A group of one is its own majority: it commits here, and replies once this transaction is durable.
     if (primary.peers.length === 0) advanceCommit(step, primary);
   }
   if (primary.queue.length === 0) {
@@ -148,8 +147,8 @@ function takeBatch(state: ReplicaState, primary: PrimaryState, countMax = Infini
 }
 
 /**
- * Commits what a majority durably holds (the primary's own log counts), if the last of it is of this view; then
- * applies and answers it. After a boot, the primary becomes normal in the same way: once the log's end at boot is
+ * Commits what a majority durably holds (the primary's own log counts), if the last of it is of this view; then applies
+ * and acknowledges it. After a boot, the primary becomes normal in the same way: once the log's end at boot is
  * committed.
  */
 export function advanceCommit(step: Step, primary: PrimaryState): void {
@@ -164,7 +163,7 @@ export function advanceCommit(step: Step, primary: PrimaryState): void {
   let isFillsOnly = true;
   applyCommitted(step, (entry, results) => {
     isFillsOnly &&= bringsFillsOnly(entry);
-    answerApplied(step, primary, entry, results);
+    replyToApplied(step, primary, entry, results);
   });
   primary.lastCommitAt = nowMs;
   noteFresh(state, primary, held);
@@ -195,12 +194,12 @@ function noteFresh(state: ReplicaState, primary: PrimaryState, commit: number): 
   const { appendedAt } = primary;
   const older = appendedAt.findIndex(({ op }) => op > commit);
   for (const { at } of appendedAt.splice(0, older < 0 ? appendedAt.length : older)) {
-    primary.answeredAt = Math.max(primary.answeredAt, at);
+    primary.quorumSeenAt = Math.max(primary.quorumSeenAt, at);
     if (isNormal(state)) noteFreshAsOf(state, at);
   }
 }
 
-function answerApplied(
+function replyToApplied(
   step: Step,
   primary: PrimaryState,
   entry: LogEntry,

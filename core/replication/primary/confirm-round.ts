@@ -1,12 +1,12 @@
-// In a confirm round the primary asks a majority whether it still is the primary. If a majority says yes, that was
-// true when the round began, since a later view would have needed one of these members first. Reads wait for such a
-// round; without reads it is the heartbeat. A round's id is never used again, in this life (number) or another
-// (nonce), and question and answers leave only after a durable write (R0). Source: Ongaro & Ousterhout 2014 §8
-// (ReadIndex in Ongaro's thesis, §6.4).
+// Confirm rounds: heartbeats, and the leadership check for linearizable reads. The primary queries a majority on
+// whether it is still the primary. If they confirm, that was true when the round began, since a later view would have
+// needed one of these replicas first. Reads wait for such a round; without reads it is the heartbeat. A round's id is
+// never reused, in this instance (number) or another (nonce), and the request and its replies are sent only after a
+// durable write (R0). Source: Ongaro & Ousterhout 2014 §8 (ReadIndex in Ongaro's thesis, §6.4).
 
 import { newestMark } from '../apply/state-hash.ts';
 import { echoClocks, hearEcho, noteFreshAsOf, ownClock } from '../reads/freshness.ts';
-import { answerConfirmedReads } from '../reads/reads.ts';
+import { serveConfirmedReads } from '../reads/reads.ts';
 import { armBatch } from '../state/command-queue.ts';
 import { isDeaf, isNormal, isRoundDue } from '../state/member-condition.ts';
 import type { Clock, MessageBody } from '../state/messages.ts';
@@ -20,7 +20,7 @@ type Confirm = Extract<MessageBody, { type: 'confirm' }>;
 
 type ConfirmOk = Extract<MessageBody, { type: 'confirmOk' }>;
 
-/** Several rounds stay open, since an answer may take longer than the pause between heartbeats. */
+/** Several rounds stay open, since a reply may take longer than the pause between heartbeats. */
 const OPEN_MAX = 8;
 
 export function roundId(state: ReplicaState, n: number): string {
@@ -46,7 +46,7 @@ function startRound(step: Step, primary: PrimaryState): void {
     n: primary.lastRound,
     startedAt: nowMs,
     isNormal: isNormal(state),
-    answered: new Set(),
+    confirmedBy: new Set(),
     clocks: knownClocks(primary),
   };
   primary.rounds.push(round);
@@ -84,20 +84,20 @@ export function handleConfirmOk(
   const from = peer.member;
   const round = primary.rounds.find(({ n }) => roundId(step.state, n) === id);
   if (round === undefined) return;
-  round.answered.add(from);
+  round.confirmedBy.add(from);
   settleRound(step, primary, round);
   armBatch(step, primary);
 }
 
 function settleRound(step: Step, primary: PrimaryState, round: ConfirmRound): void {
   const { state } = step;
-  if (round.answered.size + 1 < quorumOf(state.identity.memberCount)) return;
+  if (round.confirmedBy.size + 1 < quorumOf(state.identity.memberCount)) return;
   primary.rounds = primary.rounds.filter(({ n }) => n > round.n);
-  primary.answeredAt = Math.max(primary.answeredAt, round.startedAt);
+  primary.quorumSeenAt = Math.max(primary.quorumSeenAt, round.startedAt);
   if (!round.isNormal) return;
   noteFreshAsOf(state, round.startedAt);
   echoClocks(state, primary, round, step.nowMs);
-  answerConfirmedReads(step, primary, round.n);
+  serveConfirmedReads(step, primary, round.n);
 }
 
 /** While the group is active, there is a round at least every `heartbeatMs`. */

@@ -32,11 +32,11 @@ export function wake(step: Step, isByAlarm = false): void {
   watch.staleSince = null;
   watch.probedAt = null;
   if (state.joining !== null) {
-    state.joining = { since: nowMs, sentAt: null, isAnswered: false };
+    state.joining = { since: nowMs, sentAt: null, isAcknowledged: false };
   } else if (primary === null) {
     step.wantsProbe = true;
   } else {
-    primary.answeredAt = nowMs;
+    primary.quorumSeenAt = nowMs;
     // Woken by alarm, the primary only looks for members that were missing. The others sleep on.
     primary.activeAt = isByAlarm ? nowMs - state.limits.idleMs : nowMs;
     step.wantsRound = !isByAlarm && primary.peers.length > 0;
@@ -58,7 +58,7 @@ export function stayAwake(step: Step, primary: PrimaryState): void {
   stayActive(primary);
   // Backups that already rest must hear from their primary before they suspect it.
   if (!wasResting) return;
-  primary.answeredAt = step.nowMs;
+  primary.quorumSeenAt = step.nowMs;
   step.wantsRound = true;
 }
 
@@ -75,10 +75,10 @@ export function restIfIdle(step: Step, primary: PrimaryState): boolean {
   const waitedMs = nowMs - primary.restingSince;
   const agreed = 1 + primary.peers.filter(({ isAtRest }) => isAtRest).length;
   if (agreed < quorumOf(state.identity.memberCount) && waitedMs >= state.limits.suspectAfterMs) {
-    // No majority answers. The heartbeats must find out whether this primary is deaf.
+    // No majority replies. Heartbeats must resume to find out whether this primary has lost its quorum.
     stayActive(primary);
     primary.activeAt = nowMs;
-    primary.answeredAt = nowMs;
+    primary.quorumSeenAt = nowMs;
     return false;
   }
   if (waitedMs >= state.limits.patienceMs) {

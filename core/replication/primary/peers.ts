@@ -1,6 +1,7 @@
-// What the primary sends to its backups. To a backup that answers, it streams entries, up to the window. After
-// silence, a refusal or a gap it probes: one prepare at a time, with backoff, until the backup takes one
-// (like etcd's progress states). A backup that needs more than the log holds waits for a snapshot.
+// Tracks each backup's replication progress and decides what the primary sends to it. To a backup that replies, it
+// streams entries, up to the window. After silence, a refusal or a gap it probes: one prepare at a time, with backoff,
+// until the backup accepts one (like etcd's progress states). A backup that needs more than the log holds waits for a
+// snapshot.
 
 import { CHUNKS_AT_ONCE } from '../state/body-chunks.ts';
 import { groupTime } from '../state/group-time.ts';
@@ -13,7 +14,7 @@ import { type Step, send } from '../state/step.ts';
 
 const INSTALL_EVERY_MS = 1_000;
 
-/** Sends what the backup may get now. Sends nothing if it has everything or still owes an answer. */
+/** Sends what the backup may get now. Sends nothing if it has everything or still owes a reply. */
 export function pumpPeer(step: Step, primary: PrimaryState, peer: Peer): void {
   const { state, nowMs } = step;
   if (peer.mode === 'behind') {
@@ -160,7 +161,7 @@ function sendChunk(step: Step, peer: Peer, hash: string): void {
   send(step, peer.member, { type: 'chunk', hash, bytes });
 }
 
-/** A message could not be delivered, or its answer was lost. Late news of an older attempt changes nothing. */
+/** A message could not be delivered, or its reply was lost. A late failure of an older attempt changes nothing. */
 export function onSendFailed(step: Step, primary: PrimaryState, message: Message): void {
   const peer = primary.peers.find(({ member }) => member === message.to);
   if (peer === undefined || message.view !== step.state.view) return;
@@ -190,23 +191,23 @@ export function hearFromPeer(state: ReplicaState, peer: Peer, nowMs: number): vo
   peer.retryAt = Math.min(peer.retryAt, nowMs + state.limits.heartbeatMs);
 }
 
-/** Gives up on an answer that is overdue. */
+/** Gives up on a reply that is overdue. */
 export function failOverdue(state: ReplicaState, peer: Peer, nowMs: number): void {
-  const due = answerDueAt(state, peer);
+  const due = replyDueAt(state, peer);
   if (due !== null && due <= nowMs) failPeer(state, peer, nowMs);
 }
 
 /** When the primary must look after this backup; null = not before something else happens. */
 export function attentionAt(state: ReplicaState, primary: PrimaryState, peer: Peer): number | null {
-  const due = answerDueAt(state, peer);
+  const due = replyDueAt(state, peer);
   if (due !== null) return due;
   if (peer.mode === 'behind') return Math.max(peer.installAskedAt + INSTALL_EVERY_MS, peer.retryAt);
   return isSettled(state, primary, peer) ? null : peer.retryAt;
 }
 
-function answerDueAt(state: ReplicaState, peer: Peer): number | null {
-  const { answerTimeoutMs } = state.limits;
+function replyDueAt(state: ReplicaState, peer: Peer): number | null {
+  const { replyTimeoutMs } = state.limits;
   const first = peer.outstanding[0];
-  if (first !== undefined) return first.sentAt + answerTimeoutMs;
-  return peer.chunksWanted.size > 0 ? peer.chunksSentAt + answerTimeoutMs : null;
+  if (first !== undefined) return first.sentAt + replyTimeoutMs;
+  return peer.chunksWanted.size > 0 ? peer.chunksSentAt + replyTimeoutMs : null;
 }

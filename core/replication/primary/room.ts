@@ -1,6 +1,7 @@
-// Purged and expired pairs count against a shard's limit until they are removed, and `full` is a final answer. So a
-// write that may not fit is not logged while such pairs may be stored: it waits a moment, and their removal goes first.
-// Commands behind it wait too, so that none overtakes another. Only the primary's timing is decided here, never a result.
+// Delays writes while capacity can still be reclaimed. Purged and expired entries count against a shard's limit until
+// they are removed, and `full` is a final result. So a write that may not fit is not logged while such entries may be
+// stored: it waits a moment, and their removal goes first. Commands behind it wait too, so that none overtakes another.
+// Only the primary's timing is decided here, never a result.
 import { isKvEntryKey } from '../../sharding/entry-key.ts';
 import type { Command } from '../state/commands.ts';
 import { groupTime } from '../state/group-time.ts';

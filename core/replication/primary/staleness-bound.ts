@@ -1,14 +1,13 @@
 // The group's staleness bound: how old the result of a bounded read may be. It is part of the applied state, so each
-// answer carries the bound that held at the op it shows, and an edge keeps it with the copy.
+// reply carries the bound that held at the op it shows, and an edge keeps it with the copy.
 //
-// The bound follows the configuration. Callers say which bound they know, and since which version. A backup passes
+// The bound follows the configuration. Callers report which bound they know, and since which version. A backup passes
 // this on, and the primary logs the newest. `since` decides, so a caller with an older configuration changes nothing
 // back.
 //
-// After the bound is lowered, older answers keep the larger one until it has run out. `boundMaxMs` is the largest
-// bound that any answer may still carry, and strict purges wait for it. Only time ends it. One life of one object
-// measures that time, from when it knew the lower bound to be committed; then the primary logs that the bound is
-// settled.
+// After the bound is lowered, older replies keep the larger one until it has run out. `boundMaxMs` is the largest bound
+// that any reply may still carry, and strict purges wait for it. Only time ends it. One instance of one object measures
+// that time, from when it knew the lower bound to be committed; then the primary logs that the bound is settled.
 
 import { boundMsOf } from '../apply/apply-bound.ts';
 import type { BoundNews } from '../state/client-requests.ts';

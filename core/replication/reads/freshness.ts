@@ -1,10 +1,10 @@
-// How old the state of this member can be, by its own clock alone: no two clocks are ever compared. `freshAsOf = x`
-// means that everything committed before x is applied here.
+// Bounded staleness: how old the state of this replica can be, by its own clock alone: no two clocks are ever compared.
+// `freshAsOf = x` means that everything committed before x is applied here.
 //
-// At the primary, x is the start of a confirmed round, or the time when a committed op was appended. A backup sends
-// its own time along with an answer that it wrote a row for. The primary returns that time with the commit index of a
-// round that began after it arrived. Once the backup has applied that much, x is the returned time. This is only in
-// memory, so a member that boots knows nothing until it has heard again.
+// At the primary, x is the start of a confirmed round, or the time when a committed op was appended. A backup sends its
+// own time along with a reply that it wrote a row for. The primary returns that time with the commit index of a round
+// that began after it arrived. Once the backup has applied that much, x is the returned time. This is only in memory,
+// so a replica that boots knows nothing until the next such exchange.
 import { boundMsOf } from '../apply/apply-bound.ts';
 import { groupTime } from '../state/group-time.ts';
 import type { Clock, Echo } from '../state/messages.ts';
@@ -16,7 +16,7 @@ export function ownClock(state: ReplicaState, nowMs: number): Clock {
 }
 
 /**
- * Call it once a majority has answered a round. Each backup whose time was known when the round began gets it back.
+ * Call it once a majority has confirmed a round. Each backup whose time was known when the round began gets it back.
  */
 export function echoClocks(
   state: ReplicaState,

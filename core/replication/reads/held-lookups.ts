@@ -6,7 +6,10 @@ import { type FillToken, fetchIdOf } from '../state/commands.ts';
 import type { ReplicaState } from '../state/replica-state.ts';
 import { leaseEndsAt } from './leases.ts';
 
-/** Short, since the caller counts the age of the answer from its question, and cannot tell a hold from a dead member. */
+/**
+ * Short, because the caller counts the reply's age from when it sent the call, and cannot distinguish a hold from a
+ * dead replica.
+ */
 export const HOLD_MS = 2_000;
 /** Every step looks at each fetch. */
 const FETCHES_MAX = 512;

@@ -13,9 +13,9 @@ import { isNewer, sameViewstamp, type Viewstamp } from '../state/viewstamp.ts';
 export const FAILURE_MEMORY_MS = 5_000;
 
 /**
- * Gives a token as new as everything logged so far, and at most one unexpired lease for each key. `t` is not below
- * any logged time, so the age of a fill is never negative while clocks behave. If an answer is lost or late, the same
- * `asker` asks again and gets the same lease again, since no other request has it. Amortized O(1).
+ * Gives a token as new as everything logged so far, and at most one unexpired lease for each key. `t` is not below any
+ * logged time, so the age of a fill is never negative while clocks behave. If a reply is lost or late, the same
+ * requester retries and gets the same lease again, since no other request has it. Amortized O(1).
  */
 export function grantLease(
   state: ReplicaState,

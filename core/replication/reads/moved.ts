@@ -1,14 +1,14 @@
 // Reads are refused by the state that they would show. A member that has not applied the seal shows a state from before
 // the handover, which is as old as the read's level allows.
 import { hasCeded } from '../state/ceded.ts';
-import type { ClientAnswer } from '../state/client-requests.ts';
+import type { ClientReply } from '../state/client-requests.ts';
 import { isClosed, isSealed } from '../state/gate.ts';
 import { isMajorityLost } from '../state/member-condition.ts';
 import type { Step } from '../state/step.ts';
 
-type Refusal = Extract<ClientAnswer, { type: 'not-ready' }>;
+type Refusal = Extract<ClientReply, { type: 'not-ready' }>;
 
-/** Call it in the turn of the answer. null: the group serves. O(1). */
+/** Must be called in the same turn as the reply. Returns null if the group serves the read. O(1). */
 export function movedRefusal(step: Pick<Step, 'state' | 'store'>): Refusal | null {
   // Without a majority no seal can be lifted, and the pairs must still be rescued.
   if (isSealed(step) && !isMajorityLost(step.state)) return { type: 'not-ready', reason: 'moved' };

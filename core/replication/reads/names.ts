@@ -14,7 +14,7 @@ export interface NamesWish {
   readonly groupsOf: string | null;
   /** The page begins after this name; null = at the start. */
   readonly after: string | null;
-  /** From an answer with the same `after`. */
+  /** Taken from a reply to a query with the same `after`. */
   readonly resumeAt: string | null;
   readonly limit: number;
 }

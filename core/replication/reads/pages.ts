@@ -19,7 +19,7 @@ const LOOKED_AT_MAX = 4_096;
 const GROWTH = 8;
 const STEP_ROWS_MAX = 1_024;
 
-/** Any member answers from what it has applied. The read before it made sure that this is fresh enough. */
+/** Any replica replies from what it has applied. The read before it made sure that this is fresh enough. */
 export function handlePage(step: Step, id: number, wish: PageWish): void {
   const { state, nowMs } = step;
   if (state.isInstalling) {

@@ -1,12 +1,12 @@
-// Reads at four levels. A linearizable read waits at the primary for a confirm round that begins after the read
-// arrived. Any member answers a bounded read if its state is fresh enough (freshness), and a session read if that
-// state also holds what the session has seen. A member that cannot answer sends the caller to the primary, which then
-// asks a majority. The number of waiting reads and their time are limited. All levels but `any` wait for an intent on
-// their key, at the primary.
+// Serves reads at four consistency levels. A linearizable read waits at the primary for a confirm round that begins
+// after the read arrived. Any replica serves a bounded read if its state is fresh enough (freshness), and a session
+// read if that state also holds what the session has seen. A replica that cannot serve it redirects the caller to the
+// primary, which then confirms with a majority. The number of waiting reads and their time are limited. All levels but
+// `any` wait for an intent on their key, at the primary.
 
 import { boundMsOf } from '../apply/apply-bound.ts';
 import { useChunks } from '../state/body-chunks.ts';
-import type { ClientAnswer, ClientRequest, LeaseWish, LiveRow, ReadSpan } from '../state/client-requests.ts';
+import type { ClientReply, ClientRequest, LeaseWish, LiveRow, ReadSpan } from '../state/client-requests.ts';
 import { hurries } from '../state/command-queue.ts';
 import { changesAfter } from '../state/copies.ts';
 import { readTime } from '../state/group-time.ts';
@@ -41,11 +41,11 @@ export function handleRead(step: Step, id: number, request: Read, mayWait = true
   const span = request.level === 'any' ? NO_SPAN : request.span;
   const mustWait =
     (primary !== null && isNormal(state) && hurries(state, primary, key)) || readMeetsIntent(step, key, span);
-  const rows = !mustWait && mayAnswerAtOnce(step, request) ? liveRows(step, key) : null;
+  const rows = !mustWait && mayServeAtOnce(step, request) ? liveRows(step, key) : null;
   const mayLease = primary !== null && isNormal(state);
   const isUnsure = rows?.length === 0 && mayLackPair(step, key);
   if (rows !== null && !isUnsure && (mayLease || !wantsLease(lease, rows))) {
-    answerRows(step, { id, key, lease, asker, seenT }, rows);
+    replyWithRows(step, { id, key, lease, asker, seenT }, rows);
   } else if (isUnsure && primary === null) {
     reply(step, id, { type: 'not-ready', reason: 'behind' });
   } else if (primary === null || isMajorityLost(state)) {
@@ -60,12 +60,12 @@ export function handleRead(step: Step, id: number, request: Read, mayWait = true
 }
 
 /** Called at the end of every step. */
-export function answerSessions(step: Step): void {
+export function serveSessionReads(step: Step): void {
   for (const { id, request } of takeReadySessions(step)) handleRead(step, id, request, false);
 }
 
 /** Whether the applied state keeps the promise of the read's level. */
-function mayAnswerAtOnce(step: Step, { level = 'linearizable', bookmark = null }: Read): boolean {
+function mayServeAtOnce(step: Step, { level = 'linearizable', bookmark = null }: Read): boolean {
   const { state, nowMs } = step;
   switch (level) {
     case 'linearizable':
@@ -83,24 +83,26 @@ function mayAnswerAtOnce(step: Step, { level = 'linearizable', bookmark = null }
  * After these reads arrived, a majority said that this member is the primary. So its applied state is current for
  * them.
  */
-export function answerConfirmedReads(step: Step, primary: PrimaryState, round: number): void {
+export function serveConfirmedReads(step: Step, primary: PrimaryState, round: number): void {
   const { waitingReads } = primary;
   const later = waitingReads.findIndex((read) => read.round > round);
   const confirmed = waitingReads.splice(0, later < 0 ? waitingReads.length : later);
   for (const read of confirmed) {
     if (!readMeetsIntent(step, read.key, read.span, read.arrivedOp))
-      answerRows(step, read, liveRows(step, read.key));
+      replyWithRows(step, read, liveRows(step, read.key));
     else if (primary.heldReads.length < step.state.limits.queueMax) primary.heldReads.push(read);
     else reply(step, read.id, LOCKED);
   }
 }
 
-/** Answers the confirmed reads whose intents have ended. A later state of this member is as good as that of the round. */
-export function answerHeldReads(step: Step, { heldReads }: PrimaryState): void {
+/**
+ * Serves the confirmed reads whose intents have ended. A later state of this replica is as good as that of the round.
+ */
+export function serveHeldReads(step: Step, { heldReads }: PrimaryState): void {
   if (heldReads.length === 0) return;
   for (const read of heldReads.splice(0)) {
     if (readMeetsIntent(step, read.key, read.span, read.arrivedOp)) heldReads.push(read);
-    else answerRows(step, read, liveRows(step, read.key));
+    else replyWithRows(step, read, liveRows(step, read.key));
   }
 }
 
@@ -129,7 +131,7 @@ function wantsLease(wish: LeaseWish, rows: readonly LiveRow[]): boolean {
   return wish === 'always' || (wish === 'when-absent' && rows.length === 0);
 }
 
-function answerRows(
+function replyWithRows(
   step: Step,
   { id, key, lease: wish, asker, seenT }: Pick<WaitingRead, 'id' | 'key' | 'lease' | 'asker' | 'seenT'>,
   rows: readonly LiveRow[],
@@ -159,7 +161,7 @@ function answerRows(
  * Names the primary, unless it is in doubt or not yet at work: then the caller asks this member again, and soon
  * learns more.
  */
-export function notPrimary({ state, nowMs }: Step): ClientAnswer {
+export function notPrimary({ state, nowMs }: Step): ClientReply {
   const { identity, view, joining } = state;
   if (isMajorityLost(state)) return { type: 'not-ready', reason: 'majority-lost' };
   if (joining !== null || isInDoubt(state, nowMs)) return { type: 'not-ready', reason: 'recovering' };

@@ -12,7 +12,7 @@ import type { WalkedRow } from '../state/store.ts';
 import { isLiveOrLocked } from '../transactions/intents.ts';
 import { movedRefusal } from './moved.ts';
 
-/** Any member answers from what it has applied. The read before the first step made sure that this is fresh enough. */
+/** Any replica replies from what it has applied. The read before the first step made sure that this is fresh enough. */
 export function handleWalk(step: Step, id: number, wish: WalkWish): void {
   const { state, nowMs } = step;
   if (state.isInstalling) {

@@ -30,8 +30,8 @@ const FAILURES_MAX = 3;
 const SLOW_MS = 1_000;
 
 /**
- * The primary's log begins after what this member has, so it needs a snapshot. It answers how far it is, or, if it
- * has applied enough meanwhile, where its log goes on.
+ * The primary's log begins after what this replica has, so it needs a snapshot. It replies with its progress, or, if it
+ * has applied enough meanwhile, where its log continues.
  */
 export function handleInstallFrom(step: Step, from: number, { source, firstOp }: InstallFrom): void {
   const { state } = step;
@@ -87,7 +87,7 @@ export function askInNextView(state: ReplicaState, primary: number): void {
   if (state.install !== null) state.install.sentAt = null;
 }
 
-/** Called at the end of every step: asks for the next part, unless an answer is on its way. */
+/** Called at the end of every step: requests the next part, unless a reply is pending. */
 export function driveInstall(step: Step): void {
   const { state, nowMs } = step;
   const { install, limits } = state;
@@ -96,7 +96,7 @@ export function driveInstall(step: Step): void {
     giveUpSource(state, install.source);
     return;
   }
-  if (install.sentAt !== null && nowMs - install.sentAt < limits.answerTimeoutMs) return;
+  if (install.sentAt !== null && nowMs - install.sentAt < limits.replyTimeoutMs) return;
   install.sentAt = nowMs;
   if (install.chunksWanted.size === 0) {
     const { id, after, source } = install;
@@ -112,12 +112,12 @@ export function onAskFailed({ state, nowMs }: Step, { to, body }: Message): void
   if (install === null || to !== install.source) return;
   if (body.type !== 'snapshotAsk' && body.type !== 'fetchChunk') return;
   install.failures += 1;
-  install.sentAt = nowMs - limits.answerTimeoutMs + limits.changeResendMs;
+  install.sentAt = nowMs - limits.replyTimeoutMs + limits.changeResendMs;
 }
 
 export function installDueAt({ install, limits }: ReplicaState): number {
   if (install === null) return Infinity;
-  return Math.min((install.sentAt ?? -Infinity) + limits.answerTimeoutMs, install.movedAt + STUCK_MS);
+  return Math.min((install.sentAt ?? -Infinity) + limits.replyTimeoutMs, install.movedAt + STUCK_MS);
 }
 
 export function handleSnapshotPart(step: Step, from: number, part: SnapshotPart): void {
@@ -169,7 +169,7 @@ export function handleSnapshotNone(step: Step, from: number, id: string | null):
   }
   Object.assign(install, { id: null, after: null, at: null });
   install.chunksWanted.clear();
-  install.sentAt = step.nowMs - limits.answerTimeoutMs + limits.changeResendMs;
+  install.sentAt = step.nowMs - limits.replyTimeoutMs + limits.changeResendMs;
 }
 
 /**

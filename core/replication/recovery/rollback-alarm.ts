@@ -50,12 +50,12 @@ export function greet(step: Step): void {
   }
 }
 
-/** Any member answers in any state, without waking. */
+/** Any replica replies in any state, without waking. */
 export function handleHello(step: Step, from: number): void {
   send(step, from, { type: 'helloOk', seen: step.state.loss.seen.get(from) ?? null });
 }
 
-/** The answer may be old, so it is compared with what is on this disk now. */
+/** The reply may be old, so it is compared with what is on this disk now. */
 export function handleHelloOk(step: Step, { seen }: Extract<MessageBody, { type: 'helloOk' }>): void {
   const { identity, view, log } = step.state;
   if (seen?.incarnation !== identity.incarnation) return;
@@ -76,16 +76,19 @@ export function forkOf(
   );
 }
 
-/** The primary calls it before it counts an answer. True if that shows an entry which it wrote and does not have. */
-export function noticeRollback(step: Step, answer: MessageBody): boolean {
+/**
+ * Called by the primary before it counts a reply. Returns true if the reply shows an entry that the primary wrote and
+ * does not have.
+ */
+export function noticeRollback(step: Step, reply: MessageBody): boolean {
   const { state, store } = step;
   const { view, log } = state;
-  const end = 'end' in answer && answer.type !== 'snapshotPart' ? answer.end : undefined;
-  const commit = answer.type === 'prepareOk' || answer.type === 'learnt' ? answer.commit : 0;
+  const end = 'end' in reply && reply.type !== 'snapshotPart' ? reply.end : undefined;
+  const commit = reply.type === 'prepareOk' || reply.type === 'learnt' ? reply.commit : 0;
   const op = Math.max(log.last.op, commit, end?.op ?? 0);
   const isForked =
     end === undefined
-      ? answer.type === 'refuse' && answer.reason === 'rolled-back'
+      ? reply.type === 'refuse' && reply.reason === 'rolled-back'
       : (timeAt(state, store, end.op) ?? end.t) !== end.t;
   const isRolledBack = isForked || op > log.last.op;
   if (isRolledBack) forsake(step, { view, op });

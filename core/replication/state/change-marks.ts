@@ -8,7 +8,7 @@ import type { PurgeSelector } from './commands.ts';
 import { scopeOf, scopesOver } from './purge-scope.ts';
 import type { RowHead } from './store.ts';
 
-/** A row with more tags carries one mark for all tags, so that answers stay small. */
+/** A row with more tags carries one mark for all tags, so that replies stay small. */
 const TAGS_MAX = 128;
 const ANY_TAG = hashKey('tag');
 

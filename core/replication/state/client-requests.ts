@@ -1,4 +1,4 @@
-// What clients can ask of one member, and what it answers.
+// The requests that clients send to one replica, and its replies.
 
 import type {
   Command,
@@ -31,8 +31,7 @@ export type ClientRequest =
       /** What the session has seen of this group; null or absent = unknown, and then the read is linearizable. */
       readonly bookmark?: Viewstamp | null;
       /**
-       * The same each time that this request is tried again. If an answer with a lease was lost, the next one grants
-       * the same lease.
+       * Identifies the requester across retries. If a reply with a lease was lost, the next one grants the same lease.
        */
       readonly asker?: string;
       /** For a caller that keeps copies: the logged time of the newest change that it knows. */
@@ -44,7 +43,7 @@ export type ClientRequest =
   | { readonly type: 'lease'; readonly key: string; readonly asker?: string | undefined }
   /** Like `lease`, for a caller that neither shares its fetch nor waits for others: it gets a token and no lease. */
   | { readonly type: 'token'; readonly key: string }
-  /** One page of a namespace, for a caller whose read was answered in the same turn. */
+  /** One page of a namespace, for a caller whose read was served in the same turn. */
   | ({ readonly type: 'page' } & PageWish)
   /** The next pairs of a namespace with their values, in the order of keys. The first step follows a read, as a page. */
   | ({ readonly type: 'walk' } & WalkWish)
@@ -64,7 +63,7 @@ export type ClientRequest =
   | { readonly type: 'pause'; readonly ms: number }
   /** The staleness bound in the caller's configuration. */
   | ({ readonly type: 'bound' } & BoundNews)
-  /** The caller got no answer from the primary of this view. */
+  /** The caller got no reply from the primary of this view. */
   | { readonly type: 'suspect'; readonly view: number };
 
 /** From the driver of a handover (handover/requests). */
@@ -85,7 +84,7 @@ export interface Frozen {
   readonly intents: readonly (PartName & { readonly home: TransactionHome })[];
 }
 
-export interface FeedAnswer {
+export interface FeedReply {
   readonly type: 'feed';
   readonly page: HandoverPage;
   /** The pages up to this one are the group's present state. */
@@ -96,8 +95,8 @@ export interface FeedAnswer {
   readonly totalBytes: number;
 }
 
-export type HandoverAnswer =
-  | FeedAnswer
+export type HandoverReply =
+  | FeedReply
   | Frozen
   | { readonly type: 'conclude'; readonly result: CommandResult }
   /** null: it has been swept. */
@@ -111,7 +110,7 @@ export type HandoverAnswer =
  */
 export type ReadLevel = 'linearizable' | 'session' | 'bounded' | 'any';
 
-/** The pairs that the caller looks at in the turn of a read's answer. The read waits for their intents. */
+/** The entries that the caller reads in the turn of a read's reply. The read waits for their intents. */
 export type ReadSpan =
   /** `lockedBy`: the caller's own attempt, whose intents do not count. */
   | { readonly type: 'keys'; readonly keys: readonly string[]; readonly lockedBy?: string | undefined }
@@ -158,9 +157,9 @@ export interface LiveRow extends Row {
   readonly staleFrom: number | null;
 }
 
-/** How long copies of a group's answers may be used (copies). */
+/** What an edge needs to decide how long it may use cached copies from a group (copies.ts). */
 export interface CopyTerms {
-  /** Logged time of the last op that the answer shows. */
+  /** Logged time of the last op that the reply reflects. */
   readonly appliedT: number;
   /** Logged time of the last op that may have made a copy wrong. */
   readonly changedT: number;
@@ -196,12 +195,12 @@ export interface BatchPosition {
   readonly equalBefore: number;
 }
 
-export type ClientAnswer =
+export type ClientReply =
   | {
       readonly type: 'result';
       readonly result: CommandResult;
       readonly bookmark: LogPosition;
-      /** The largest staleness bound of any answer that may not show this result yet. */
+      /** The largest staleness bound of any reply that may not show this result yet. */
       readonly limitMs: number;
       /** The request id was known, and this is its first result. */
       readonly isRepeat?: boolean | undefined;
@@ -220,7 +219,7 @@ export type ClientAnswer =
       /** The group's time is at most this; null = unknown. */
       readonly latestT: number | null;
     } & CopyTerms)
-  /** Answers `lease` and `token` requests. A `token` is always granted. */
+  /** The reply to `lease` and `token` requests. A `token` is always granted. */
   | { readonly type: 'lease'; readonly lease: Lease; readonly bookmark: LogPosition; readonly t: number }
   | {
       readonly type: 'page';
@@ -231,7 +230,7 @@ export type ClientAnswer =
     }
   | {
       readonly type: 'pairs';
-      /** Their bodies must be read in the turn of the answer. */
+      /** Their bodies must be read in the turn of the reply. */
       readonly rows: readonly WalkedRow[];
       /** These are all pairs up to this key of an entry; null = there are no more. */
       readonly upTo: string | null;
@@ -242,14 +241,14 @@ export type ClientAnswer =
   | { readonly type: 'renewed'; readonly renewed: boolean }
   | { readonly type: 'released'; readonly released: boolean }
   | { readonly type: 'staged' }
-  | HandoverAnswer
+  | HandoverReply
   | { readonly type: 'not-primary'; readonly view: number; readonly primary: number }
   /** This member is no longer the primary. The command may or may not take effect. */
   | { readonly type: 'deposed'; readonly view: number; readonly primary: number }
   | { readonly type: 'heard' }
-  /** Answers `suspect`: the primary that this member knows. */
+  /** The reply to `suspect`: the primary that this replica knows. */
   | { readonly type: 'suspected'; readonly view: number; readonly primary: number }
-  /** This member cannot answer now. Try again later with the same request id. */
+  /** This replica cannot serve the request yet. Try again later with the same request id. */
   | { readonly type: 'not-ready'; readonly reason: NotReady }
   | { readonly type: 'overloaded' }
   /** The command or chunk is larger than a log item may be. It was not logged and never will be. */
@@ -275,14 +274,14 @@ export type NotReady =
   /** The group has given the key up, or is about to. Nothing was done: the caller needs a newer shard map. */
   | 'moved';
 
-export type RefusedAnswer = Extract<
-  ClientAnswer,
+export type RefusedReply = Extract<
+  ClientReply,
   { readonly type: 'not-primary' | 'deposed' | 'not-ready' | 'overloaded' | 'too-large' }
 >;
 
-/** Whether the member refused the request instead of answering it. O(1). */
-export function isRefusal(answer: ClientAnswer): answer is RefusedAnswer {
-  switch (answer.type) {
+/** Whether the replica refused the request instead of serving it. O(1). */
+export function isRefusal(reply: ClientReply): reply is RefusedReply {
+  switch (reply.type) {
     case 'not-primary':
     case 'deposed':
     case 'not-ready':

@@ -40,7 +40,7 @@ export function enqueue(primary: PrimaryState, pending: PendingItem): void {
   if (reqId !== '' && !primary.pendingByReqId.has(reqId)) primary.pendingByReqId.set(reqId, pending);
 }
 
-/** After answers have left, the next batch waits for the next turn: its transaction would hold the answers back. */
+/** After replies were sent, the next batch waits for the next turn, because its transaction would hold them back. */
 export function armBatch(step: Step, primary: PrimaryState): void {
   const isDue = primary.queue.length > 0 || isRoundDue(step.state, primary);
   if (!isDue || primary.batchArmed || !isNormal(step.state)) return;
@@ -68,7 +68,7 @@ export function waitsForMore(step: Step, primary: PrimaryState): boolean {
 }
 
 /**
- * Reading a queued response ends the wait. Returns true if the read must be answered after the response is logged.
+ * Reading a queued response ends the wait. Returns true if the read must be served after the response is logged.
  * O(items of an entry).
  */
 export function hurries({ limits }: ReplicaState, primary: PrimaryState, key: string): boolean {

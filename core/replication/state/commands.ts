@@ -194,7 +194,7 @@ export type Command =
    * (core/replication/primary/staleness-bound).
    */
   | { readonly type: 'bound'; readonly boundMs: number; readonly since: number }
-  /** From the primary: answers read before that version's bound held may not be used any longer. */
+  /** From the primary: replies read before that version's bound held have expired. */
   | { readonly type: 'boundSettled'; readonly since: number }
   /** From the primary: the member has a new storage, and counts again from here on (readmission). */
   | { readonly type: 'readmit'; readonly member: number; readonly incarnation: number }
@@ -229,11 +229,11 @@ export type FillRefusal =
   | 'foreign-group';
 
 interface Written {
-  /** With the etag it makes the fencing token (fence). Absent: that of the group which answers. */
+  /** With the etag it makes the fencing token (fence.ts). If absent, it is the generation of the group that replies. */
   readonly generation?: number;
 }
 
-/** The result of applying a command. It is stored, and answers every repetition of the request id. */
+/** The result of applying a command. It is stored, and is returned for every repetition of the request id. */
 export type CommandResult =
   | ({ readonly type: 'stored'; readonly created: boolean; readonly etag: string } & Written)
   | { readonly type: 'deleted'; readonly existed: boolean }

@@ -1,13 +1,13 @@
 // What a step asks the runtime to do, in order: at most one `persist`, which comes first and is one transaction, then
 // the rest. The runtime's output gate holds sends and replies back until the transaction is durable (rules R0, R0b).
-import type { ClientAnswer } from './client-requests.ts';
+import type { ClientReply } from './client-requests.ts';
 import type { Message, TimerName } from './messages.ts';
 import type { Write } from './store.ts';
 
 export type Effect =
   | { readonly type: 'persist'; readonly writes: readonly Write[] }
   | { readonly type: 'send'; readonly message: Message }
-  | { readonly type: 'reply'; readonly id: number; readonly answer: ClientAnswer }
+  | { readonly type: 'reply'; readonly id: number; readonly reply: ClientReply }
   /** An event for operators. */
   | {
       readonly type: 'event';

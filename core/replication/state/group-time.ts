@@ -64,10 +64,10 @@ export function keepTime({ state, writes }: Step): void {
 }
 
 /**
- * The time by which a read decides what has expired: now, but at most the time of the oldest unapplied entry and at least
- * that of the last applied one. An unapplied entry will be judged by its own logged time. If a read that is answered before
- * used a later time, it could find a row expired that the entry then finds alive, and no order of the two would explain
- * both. O(1).
+ * The time by which a read decides what has expired: now, but at most the time of the oldest unapplied entry and at
+ * least that of the last applied one. An unapplied entry will be evaluated at its own logged time. If a read that is
+ * served earlier used a later time, it could find a row expired that the entry then finds alive, and no order of the
+ * two would explain both. O(1).
  */
 export function readTime(state: ReplicaState, nowMs: number): number {
   const { applied, appliedT } = state.head;

@@ -62,8 +62,8 @@ export interface ReplicaLimits {
   /** After this long without evidence of the primary, a backup probes it... */
   readonly probeAfterMs: number;
   /**
-   * ...and after this long it believes that the primary is gone. A primary without answers from a majority for this
-   * long is deaf.
+   * ...and after this long it considers the primary failed, and starts a failover. A primary without replies from a
+   * majority for this long has lost its quorum.
    */
   readonly suspectAfterMs: number;
   /** If a promised view has not started by then, its members leave it. */
@@ -71,7 +71,7 @@ export interface ReplicaLimits {
   /** How long an `exitView` counts, and how often it is repeated. */
   readonly exitLifeMs: number;
   readonly exitEveryMs: number;
-  /** Unanswered questions of a view change are repeated after this time. */
+  /** Requests of a view change that got no reply are sent again after this time. */
   readonly changeResendMs: number;
   /**
    * A group without requests for this long goes to rest, since an awake object costs money. Must be longer than
@@ -80,8 +80,8 @@ export interface ReplicaLimits {
   readonly idleMs: number;
   /** How long a member waits for silent members before it rests without them and looks again by alarm. */
   readonly patienceMs: number;
-  /** If a backup has not answered for this long, the message is sent again. */
-  readonly answerTimeoutMs: number;
+  /** If a backup has not replied for this long, the message is sent again. */
+  readonly replyTimeoutMs: number;
   readonly backoffMinMs: number;
   readonly backoffMaxMs: number;
   /** Most pairs that watchers are told at a time, but for those of the last op. */
@@ -155,7 +155,7 @@ export const DEFAULT_LIMITS: ReplicaLimits = {
   changeResendMs: 200,
   idleMs: 5_000,
   patienceMs: 30_000,
-  answerTimeoutMs: 1_500,
+  replyTimeoutMs: 1_500,
   backoffMinMs: 100,
   backoffMaxMs: 5_000,
   watchedPairsMax: 1_000,

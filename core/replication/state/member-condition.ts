@@ -1,12 +1,12 @@
-// Questions about a member's condition: whether it may answer or lead, and whether it still trusts its primary. They
-// change nothing.
+// Predicates on a replica's state: whether it may serve or lead, and whether it still trusts its primary. They decide
+// when a view change (failover) is due, and have no side effects.
 
 import { incarnationOf, isAdmitted } from './incarnations.ts';
 import type { PrimaryState } from './primary-state.ts';
 import { quorumOf } from './quorum.ts';
 import type { ReplicaState } from './replica-state.ts';
 
-/** Whether this is a primary that has committed its log's end at boot. Only then may it answer. */
+/** Whether this is a primary that has committed its log's end at boot. Only then may it serve clients. */
 export function isNormal(state: ReplicaState): boolean {
   return state.primary !== null && state.head.commit >= state.primary.recoverTo;
 }
@@ -30,10 +30,10 @@ export function isFit(state: ReplicaState): boolean {
   return !state.isInstalling && isAdmitted(state);
 }
 
-/** Whether no majority has answered this primary for too long. It can send, but perhaps not hear. */
+/** Whether no majority has replied to this primary for too long. It may still be able to send, but not to receive. */
 export function isDeaf(state: ReplicaState, primary: PrimaryState, nowMs: number): boolean {
   if (quorumOf(state.identity.memberCount) === 1 || primary.restingSince !== null) return false;
-  return nowMs - primary.answeredAt >= state.limits.suspectAfterMs;
+  return nowMs - primary.quorumSeenAt >= state.limits.suspectAfterMs;
 }
 
 /** Whether this member's evidence that the view's primary works is stale. */

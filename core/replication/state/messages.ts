@@ -144,7 +144,8 @@ export type MessageBody =
       readonly entries: readonly LogEntry[];
       readonly commit: number;
       /**
-       * Whether a majority has answered the primary lately. Only then does this message show that the primary works.
+       * Whether a majority has recently replied to the primary. Only then does this message show that the primary
+       * works.
        */
       readonly isHeard?: boolean;
       /** The group's time as this was sent. Version 0.1.0 does not send it. */
@@ -257,8 +258,8 @@ export type MessageBody =
   /** The receiver did nothing with the message, for the given reason. */
   | { readonly type: 'refuse'; readonly reason: Refusal };
 
-/** Bodies that answer a message. Over RPC they are the result of a call; every other message is a call. */
-export const ANSWERS: ReadonlySet<MessageBody['type']> = new Set([
+/** The message types that are replies. Over RPC they are the result of a call; every other message is a call. */
+export const REPLY_TYPES: ReadonlySet<MessageBody['type']> = new Set([
   'prepareOk',
   'prepareNack',
   'learnt',
@@ -312,10 +313,10 @@ export interface Message {
 }
 
 /**
- * `batch` appends what was queued while the last answers left (0 ms: in the next turn). `resend` looks after backups
- * that owe an answer. `follow` tells the backups of the last commit. `heartbeat` shows the backups of an active group
- * that the primary works. With `watch`, every member checks its evidence of that. `discard` ends the pause between two
- * turns of removing purged rows.
+ * `batch` appends what was queued while the last replies were sent (0 ms: in the next turn). `resend` retries backups
+ * that owe a reply. `follow` notifies the backups of the last commit. `heartbeat` shows the backups of an active group
+ * that the primary works. The timer 'watch' runs the failure detector of every replica. `discard` ends the pause
+ * between two turns of removing purged rows.
  */
 export type TimerName = 'batch' | 'resend' | 'follow' | 'heartbeat' | 'watch' | 'discard';
 

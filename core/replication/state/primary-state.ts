@@ -32,7 +32,7 @@ export interface WaitingRead {
   readonly asker: string | null;
   readonly seenT: number | undefined;
   readonly since: number;
-  /** The first confirm round that may answer it: the first to start after the read arrived. */
+  /** The first confirm round that may serve it: the first to start after the read arrived. */
   readonly round: number;
   readonly span: ReadSpan | undefined;
   /** The log's end when it arrived. */
@@ -89,14 +89,14 @@ export function newGatherState(): GatherState {
 export interface ConfirmRound {
   readonly n: number;
   readonly startedAt: number;
-  /** The primary was normal when the round began. Only such a round answers reads. */
+  /** The primary was normal when the round began. Only such a round serves reads. */
   readonly isNormal: boolean;
-  readonly answered: Set<number>;
+  readonly confirmedBy: Set<number>;
   /** The backups' own times that were known when the round began. */
   readonly clocks: ReadonlyMap<number, Clock>;
 }
 
-/** A prepare that a backup has not answered yet: its ops, and when it was sent. */
+/** A prepare that a backup has not acknowledged yet: its ops, and when it was sent. */
 export interface Outstanding {
   readonly startOp: number;
   readonly endOp: number;
@@ -151,13 +151,13 @@ export interface PrimaryState {
   /** Number of the last confirm round. Numbers are never used again, since ids also have the nonce of this life. */
   lastRound: number;
   lastRoundAt: number;
-  /** Rounds that no majority has answered yet, oldest first. */
+  /** Rounds that no majority has confirmed yet, oldest first. */
   rounds: ConfirmRound[];
   /**
-   * When the last question that a majority answered was asked, or when the group woke. If that is long ago, the
-   * primary is deaf.
+   * When the last message that a majority acknowledged was sent, or when the group woke. If that is long ago, the
+   * primary has lost its quorum.
    */
-  answeredAt: number;
+  quorumSeenAt: number;
   /** When the uncommitted entries of this view were appended, oldest first. */
   readonly appendedAt: { readonly op: number; readonly at: number }[];
   /** The last client request or commit. */
@@ -251,7 +251,7 @@ export function primaryState(memberId: number, memberCount: number, lastOp: numb
     lastRound: 0,
     lastRoundAt: 0,
     rounds: [],
-    answeredAt: 0,
+    quorumSeenAt: 0,
     appendedAt: [],
     activeAt: 0,
     restingSince: null,

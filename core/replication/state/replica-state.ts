@@ -92,9 +92,7 @@ type Mutable<T> = { -readonly [K in keyof T]: T[K] };
 export interface Watch {
   /** The last evidence that the primary works. It starts again at a wake, a boot and a promise. */
   evidenceAt: number;
-  /**
-   * Another member or a caller could not reach the primary, or it was silent. It has not answered a probe well since.
-   */
+  /** When another replica or a caller failed to reach the primary, or it fell silent. A successful probe clears it. */
   suspectedAt: number | null;
   /** The primary itself said that it does not, or cannot, lead. */
   isRefuted: boolean;
@@ -102,7 +100,7 @@ export interface Watch {
   probedAt: number | null;
   /** Members that want to leave a view: which view, and when they last said so. */
   readonly exits: Map<number, { readonly view: number; readonly at: number }>;
-  /** Members that answered lately, and whether they could be primary. */
+  /** Replicas that replied recently, and whether they could be primary. */
   readonly heard: Map<number, { readonly isFit: boolean; readonly at: number }>;
   exitSentAt: number | null;
   /** Since when this member's own evidence is stale. */
@@ -115,7 +113,7 @@ export interface Watch {
 export interface Joining {
   since: number;
   sentAt: number | null;
-  isAnswered: boolean;
+  isAcknowledged: boolean;
 }
 
 export interface Join {

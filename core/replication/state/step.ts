@@ -1,6 +1,6 @@
 // One step while it runs: what it wants to write and send. `finishStep` turns that into effects.
 
-import type { ClientAnswer } from './client-requests.ts';
+import type { ClientReply } from './client-requests.ts';
 import type { Effect } from './effects.ts';
 import { type Message, type MessageBody, NEWEST_PROTOCOL, protocolOf, type TimerName } from './messages.ts';
 import type { ReplicaState } from './replica-state.ts';
@@ -67,8 +67,8 @@ export function sendVote(step: Step, to: number, body: MessageBody): void {
   send(step, to, body);
 }
 
-export function reply(step: Step, id: number, answer: ClientAnswer): void {
-  step.outputs.push({ type: 'reply', id, answer });
+export function reply(step: Step, id: number, body: ClientReply): void {
+  step.outputs.push({ type: 'reply', id, reply: body });
 }
 
 export function setTimer(step: Step, name: TimerName, afterMs: number | null): void {

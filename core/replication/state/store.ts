@@ -149,7 +149,7 @@ export interface AppliedHead {
   readonly boundMs: number;
   /** The version of the configuration that set the bound. */
   readonly boundSince: number;
-  /** The largest bound that any answer may still carry, if that is more. */
+  /** The largest bound that any reply may still carry, if that is more. */
   readonly boundMaxMs: number;
   /**
    * Logged times: of the newest op that may have made an edge's copy wrong, and since when time runs evenly (copies).

@@ -4,7 +4,7 @@
 // Nobody starves. Plain writes and reads go before prepares, so they wait only for intents that exist when they come.
 // Prepares go by the age of their transaction. A prepare may wait only if the transaction's other intents come earlier in
 // an order that all edges share (core/transactions/transact), so no two wait for each other.
-import type { ClientAnswer } from '../state/client-requests.ts';
+import type { ClientReply } from '../state/client-requests.ts';
 import { type Command, type Prepare, writesOf } from '../state/commands.ts';
 import { appliedPosition } from '../state/log-position.ts';
 import type { HeldCommand, PendingItem, PrimaryState } from '../state/primary-state.ts';
@@ -12,7 +12,7 @@ import { reply, type Step } from '../state/step.ts';
 import { conflicts, hasIntents, intentId, intentsOf, type Lock, lockOf } from './intents.ts';
 import { lookForOverdue } from './overdue.ts';
 
-export const LOCKED: ClientAnswer = { type: 'not-ready', reason: 'locked' };
+export const LOCKED: ClientReply = { type: 'not-ready', reason: 'locked' };
 
 /** Then the caller is told to ask again. It is less than a caller waits before it suspects the primary. */
 const HOLD_MS = 1_000;
@@ -151,10 +151,10 @@ export function refuseHeld(step: Step, primary: PrimaryState): void {
   lookForOverdue(step, primary, false);
 }
 
-function drop(step: Step, primary: PrimaryState, pending: PendingItem, answer: ClientAnswer): void {
+function drop(step: Step, primary: PrimaryState, pending: PendingItem, refusal: ClientReply): void {
   const { reqId } = pending.item;
   primary.pendingCount -= 1;
   primary.queueBytes -= pending.bytes;
   if (primary.pendingByReqId.get(reqId) === pending) primary.pendingByReqId.delete(reqId);
-  for (const id of pending.clients) reply(step, id, answer);
+  for (const id of pending.clients) reply(step, id, refusal);
 }

@@ -1,6 +1,7 @@
-// Whether the primary of this view works. The evidence is a message in which it says that a majority answers it. A
-// primary that can send but not hear gives none, and knows that it is deaf. Without evidence, or without a good
-// answer to a probe, this member says `exitView`. The view changes only if a majority says so (exit-view).
+// The failure detector, which triggers failover (a view change). Evidence that the primary works is a message in which
+// it reports that a majority replies to it. A primary that can send but not receive provides none, and knows that it
+// has lost its quorum. Without evidence, or without a successful probe, this replica sends `exitView`. The view changes
+// only if a majority does so (exit-view.ts).
 
 import { applyHeld } from '../backup/backup.ts';
 import { isLonely, restAlone } from '../primary/idle-group.ts';
@@ -17,7 +18,7 @@ import { type Step, send, setTimer } from '../state/step.ts';
 import { exitView } from './exit-view.ts';
 import { changeDueAt, driveViewChange } from './view-change.ts';
 
-/** The primary sent a message, and a majority answers it. */
+/** Records that the primary sent a message, and that it has a quorum. */
 export function noteEvidence(step: Step): void {
   const { state, nowMs } = step;
   const { watch } = state;
@@ -46,7 +47,7 @@ function probe(step: Step): void {
   send(step, primaryOf(state.view, identity.memberCount), { type: 'probe' });
 }
 
-/** Only a primary that may answer clients says "normal". A recovering one gets as much time as a silent one. */
+/** Only a primary that may serve clients replies "normal". A recovering one gets as much time as a silent one. */
 export function handleProbe(step: Step, from: number): void {
   const { state } = step;
   const isUsable = state.primary !== null && isNormal(state) && !isDeaf(state, state.primary, step.nowMs);
@@ -92,7 +93,7 @@ export function watchOver(step: Step): void {
     restAlone(step);
     return;
   } else {
-    // Only a good answer ends a suspicion, so it is asked for as long as the suspicion lasts.
+    // Only a successful probe ends a suspicion, so probing continues for as long as the suspicion lasts.
     if (asks && watch.suspectedAt !== null) probe(step);
     exitView(step);
   }
@@ -121,7 +122,7 @@ function watchDueAt(state: ReplicaState): number {
   if (joining !== null) return Math.min(joining.since + limits.viewStartMs, changeDueAt(state));
   if (primary !== null) {
     // While the primary brings the group to rest, the heartbeat's timer takes care of that.
-    return primary.restingSince === null ? primary.answeredAt + limits.suspectAfterMs : Infinity;
+    return primary.restingSince === null ? primary.quorumSeenAt + limits.suspectAfterMs : Infinity;
   }
   const mayProbeAt = watch.probedAt === null ? -Infinity : watch.probedAt + limits.heartbeatMs;
   const silentAt = watch.evidenceAt + limits.suspectAfterMs;

@@ -33,7 +33,7 @@ export function pullFrom(
   resendPull(step, election.pull);
 }
 
-/** Asks, unless an answer is on its way. */
+/** Sends the request, unless a reply is pending. */
 export function resendPull(step: Step, pull: LogPull | null): void {
   const { nowMs, state } = step;
   if (pull === null) return;
@@ -71,7 +71,7 @@ export function handlePulled(
   if (state.election?.joins.get(from)?.incarnation !== incarnation) return;
   if (pull === null || pull.from !== from || pull.chunksWanted.size > 0) return;
   if (prev === null) {
-    // A late answer says nothing about the present question.
+    // A late reply to an earlier request is ignored.
     if (after !== undefined && after !== pull.after) return;
     // The source's log begins after this member's log ends. So this member needs a snapshot, and another one must
     // lead.

@@ -43,7 +43,7 @@ export function beginJoining(step: Step): void {
   exits.delete(memberId);
   state.isAtRest = false;
   state.hasWoken = true;
-  state.joining = { since: nowMs, sentAt: null, isAnswered: false };
+  state.joining = { since: nowMs, sentAt: null, isAcknowledged: false };
   const isMine = primaryOf(state.view, memberCount) === memberId;
   state.election = isMine ? { joins: new Map(), pull: null } : null;
 }
@@ -65,7 +65,7 @@ export function driveViewChange(step: Step): void {
     return;
   }
   const isDue = joining.sentAt === null || nowMs - joining.sentAt >= limits.changeResendMs;
-  if (joining.isAnswered || !isDue) return;
+  if (joining.isAcknowledged || !isDue) return;
   joining.sentAt = nowMs;
   const time = state.clock.isKnown ? { t: groupTime(state, nowMs) } : {};
   sendVote(step, primaryOf(view, identity.memberCount), { type: 'joinView', last: state.log.last, ...time });
@@ -84,7 +84,7 @@ export function forgetOlderJoin(state: ReplicaState, from: number, incarnation: 
 }
 
 export function handleJoinViewOk(step: Step): void {
-  if (step.state.joining !== null) step.state.joining.isAnswered = true;
+  if (step.state.joining !== null) step.state.joining.isAcknowledged = true;
 }
 
 /**
@@ -132,7 +132,7 @@ function beginView(step: Step, { joins }: Election): void {
   state.election = null;
   // The first prepare to each backup has the op that begins the view.
   const primary = primaryState(memberId, memberCount, state.log.last.op);
-  primary.answeredAt = nowMs;
+  primary.quorumSeenAt = nowMs;
   primary.activeAt = nowMs;
   state.primary = primary;
   state.nextExpiryAt = readNextExpiry(state.overlay, store, 0);
@@ -146,7 +146,7 @@ export function changeDueAt(state: ReplicaState): number {
   const { joining, election, limits } = state;
   if (joining === null) return Number.POSITIVE_INFINITY;
   if (election !== null) return pullDueAt(state, election);
-  if (joining.isAnswered) return Number.POSITIVE_INFINITY;
+  if (joining.isAcknowledged) return Number.POSITIVE_INFINITY;
   return (joining.sentAt ?? joining.since) + limits.changeResendMs;
 }
 

@@ -18,7 +18,7 @@ import type { ReplicaStore } from '../state/store.ts';
 import { isLiveOrLocked } from '../transactions/intents.ts';
 import { mayCover, type ScannedPart, scanPart } from './purged-pairs.ts';
 
-/** Most bytes of the log to read for one answer, but for its last part. */
+/** Most bytes of the log to read for one reply, except for its last part. */
 const LOG_BYTES_MAX = 4 * 1024 * 1024;
 const LOG_PART_BYTES = 512 * 1024;
 /** If purges have removed more of the watched pairs, the watcher reads the rest again instead. */
@@ -35,7 +35,7 @@ export interface WatchQuestion {
   readonly prefix: string;
   /** The watcher knows the state up to here; null = it knows no position in this log. */
   readonly since: LogPosition | null;
-  /** The watcher has seen pairs as they were after this op, so an older state would be no answer. */
+  /** The watcher has seen entries as of this op, so a reply must not show an older state. */
   readonly atLeast: number;
 }
 
@@ -83,8 +83,8 @@ export interface Changes {
 const BACKUP_PAUSE_MS = 1_000;
 
 /**
- * When to answer open questions after a step that applied something. The primary has the news first. Backups tell it too, in
- * case it does not get through, but not each change by itself.
+ * How long to wait before resolving open queries after a step that applied something. The primary knows of changes
+ * first. Backups report them too, in case its reply does not get through, but in batches.
  */
 export function tellsAfterMs({ primary }: Pick<ReplicaState, 'primary'>): number {
   return primary === null ? BACKUP_PAUSE_MS : 0;
@@ -98,9 +98,7 @@ interface Named {
   readonly upTo: LogPosition;
 }
 
-/**
- * Answers the open questions of all watchers after the same step. What several of them ask for is looked up once.
- */
+/** Resolves the open queries of all watchers after the same step. What several of them need is looked up once. */
 export class ChangeLook {
   readonly #state: ReplicaState;
   readonly #store: ReplicaStore;
@@ -114,7 +112,7 @@ export class ChangeLook {
   }
 
   /** null: the question stays open. O(ops since, and pairs told). */
-  answer(open: OpenQuestion): Changes | null {
+  resolve(open: OpenQuestion): Changes | null {
     const { room, prefix, since, atLeast } = open.question;
     const { lookedUpTo: from, scan: begun } = open;
     open.scan = undefined;

@@ -6,7 +6,7 @@ import type { Bookmark } from '../client/bookmark.ts';
 import { type LogPosition, samePosition } from '../state/log-position.ts';
 import type { Changes, WatchedPair, WatchQuestion } from './changes.ts';
 
-type Answer<Pair> = Omit<Changes, 'pairs'> & { readonly pairs: readonly Pair[] };
+type Reply<Pair> = Omit<Changes, 'pairs'> & { readonly pairs: readonly Pair[] };
 
 interface Progress {
   /** Everything that the log mentions up to here was reported; null if no position is known. */
@@ -34,10 +34,12 @@ export class WatchProgress {
     return { since: reached, atLeast: shown };
   }
 
-  /** The pairs that are news; null: another member was faster, so the answer brings none. */
+  /**
+   * Returns the entries that are new to the watcher, or null if another replica was faster and the reply adds nothing.
+   */
   take<Pair extends Pick<WatchedPair, 'changedAt'>>(
     groupId: string,
-    { since, at, shows, isReset, pairs }: Answer<Pair>,
+    { since, at, shows, isReset, pairs }: Reply<Pair>,
   ): readonly Pair[] | null {
     const progress = this.#progressOf(groupId);
     const { reached, shown } = progress;

@@ -18,17 +18,17 @@ import { nextStep } from './pace.ts';
 /** A changed `warmSeconds` is noticed after this time. */
 const PAUSE_MS_MAX = 10_000;
 const RETRY_MS = 500;
-/** Short, since the slots of the groups that have answered are not served meanwhile. */
+/** Short, since the slots of the groups that have replied are not served meanwhile. */
 const CEDE_MS = 1_600;
 
 export function* moveCache(view: JobView, { id: jobId }: Job, cache: CachePart): Steps<Pause> {
   const step = cache.begun > cache.step ? cache.begun : yield* beginStep(view, jobId, cache);
   if (typeof step !== 'number') return step;
   const sources = cacheSources(view.map, cache);
-  const answers = yield* all(sources.map((group) => cede(group, step)));
-  const ceded = answers.filter((one) => one !== null);
+  const replies = yield* all(sources.map((group) => cede(group, step)));
+  const ceded = replies.filter((one) => one !== null);
   const published = yield* askDirectory({ type: 'cache-step', jobId, step, ceded });
-  const silent = sources.find((_, index) => answers[index] === null);
+  const silent = sources.find((_, index) => replies[index] === null);
   if (silent === undefined) return { pauseMs: published === null ? RETRY_MS : 0 };
   const waitsFor = `shard ${silent.shard}, which is not responding; if it is lost, reset it (\`rebirth\`)`;
   return { pauseMs: RETRY_MS, waitsFor };
@@ -67,8 +67,8 @@ function* cede(group: ShardGroup, step: number): Steps<Ceded | null> {
   if (step === CACHE_STEPS && holds === undefined)
     commands.push({ type: 'purge', selector: { type: 'all' } });
   const requests = commands.map((command) => ({ reqId: '', command }));
-  const answer = yield* submit(group, requests, CEDE_MS);
-  if (answer.type === 'failed') return null;
-  const { bookmark, t = null, limitMs } = answer;
+  const reply = yield* submit(group, requests, CEDE_MS);
+  if (reply.type === 'failed') return null;
+  const { bookmark, t = null, limitMs } = reply;
   return { groupId, place: { view: bookmark.view, op: bookmark.op, t }, limitMs };
 }

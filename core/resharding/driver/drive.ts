@@ -26,7 +26,7 @@ const GO_ON: Pause = { pauseMs: 0 };
 export function* drive(): Steps<number | null, OwnCall> {
   const view = yield* askDirectory({ type: 'read' });
   if (view === null) return RETRY_MS;
-  // A member that does not answer must not hold up a job, least of all one whose groups are sealed.
+  // An unresponsive replica must not delay a job, least of all one whose groups are sealed.
   if (view.job === null) return yield* emptyRetired(view);
   const { pauseMs, waitsFor = null } = yield* work(view, view.job);
   if (pauseMs > 0) yield* askDirectory({ type: 'read' }, { waitsFor });

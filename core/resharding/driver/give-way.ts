@@ -10,7 +10,7 @@ const ON_TIME_MS = PROBE_MS + 2;
 /** So the job ends under any load. */
 const WAIT_MS_MAX = 250;
 
-/** False for the calls that clients wait for. `view`: the Directory's last answer. */
+/** Returns false for the calls that clients wait for. `view` is the Directory's last reply. */
 export function mayWait(call: FrameCall<HandoverCall> | HandoverCall, view: JobView | null): boolean {
   if (view?.job?.pairs?.phase === 'sealing') return false;
   switch (call.type) {

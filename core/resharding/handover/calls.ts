@@ -1,18 +1,18 @@
 // The calls that a handover adds to those of every job.
 import type {
-  ClientAnswer,
+  ClientReply,
   ClientRequest,
-  HandoverAnswer,
+  HandoverReply,
   HandoverRequest,
 } from '../../replication/state/client-requests.ts';
 import type { Failed, Steps } from '../job/calls.ts';
 import type { ShardGroup } from '../job/shard-map.ts';
 
 export type PrimaryRequest = HandoverRequest | Extract<ClientRequest, { type: 'stage' }>;
-export type PrimaryAnswer = HandoverAnswer | Extract<ClientAnswer, { type: 'staged' }>;
+export type PrimaryReply = HandoverReply | Extract<ClientReply, { type: 'staged' }>;
 
-type AnswerTo<Request extends PrimaryRequest> = Extract<
-  PrimaryAnswer,
+type ReplyTo<Request extends PrimaryRequest> = Extract<
+  PrimaryReply,
   {
     type: Request['type'] extends 'stage'
       ? 'staged'
@@ -42,8 +42,8 @@ export function* ask<Request extends PrimaryRequest>(
   request: Request,
   withinMs: number,
   member?: number,
-): HandoverSteps<AnswerTo<Request> | Failed> {
-  return (yield { type: 'ask', group, request, withinMs, member }) as AnswerTo<Request> | Failed;
+): HandoverSteps<ReplyTo<Request> | Failed> {
+  return (yield { type: 'ask', group, request, withinMs, member }) as ReplyTo<Request> | Failed;
 }
 
 /** Makes new purges of pairs wait for some seconds. True if none is under way. */

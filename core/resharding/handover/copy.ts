@@ -3,7 +3,7 @@
 // between their `take` commands.
 import { NO_INTAKE } from '../../replication/apply/apply-handover.ts';
 import { chunksOf } from '../../replication/state/body-chunks.ts';
-import type { FeedAnswer } from '../../replication/state/client-requests.ts';
+import type { FeedReply } from '../../replication/state/client-requests.ts';
 import type { Command, HandoverPage, Intake } from '../../replication/state/commands.ts';
 import { commandBytes } from '../../replication/state/sizes.ts';
 import { all, type Failed, now, type Progress, sleep, submit } from '../job/calls.ts';
@@ -30,7 +30,7 @@ interface Heir {
 interface Feed {
   readonly source: ShardGroup;
   readonly heirs: readonly Heir[];
-  last: FeedAnswer | null;
+  last: FeedReply | null;
 }
 
 export interface Goal {
@@ -83,12 +83,12 @@ export class Copy {
   /** Call it first. */
   *resume(): HandoverSteps<Failed | null> {
     const { targets } = this.#pairs;
-    const answers = yield* all(targets.map((group) => ask(group, { type: 'intakes' }, CALL_MS)));
-    for (const [i, answer] of answers.entries()) {
-      if (answer.type === 'failed') return blame(`the new shard ${targets[i]?.shard}`, answer);
+    const replies = yield* all(targets.map((group) => ask(group, { type: 'intakes' }, CALL_MS)));
+    for (const [i, reply] of replies.entries()) {
+      if (reply.type === 'failed') return blame(`the new shard ${targets[i]?.shard}`, reply);
       for (const { source, heirs } of this.#feeds) {
         const heir = heirs.find(({ group }) => group === targets[i]);
-        if (heir !== undefined) heir.intake = answer.intakes[source.shard] ?? NO_INTAKE;
+        if (heir !== undefined) heir.intake = reply.intakes[source.shard] ?? NO_INTAKE;
       }
     }
     return null;

@@ -23,18 +23,18 @@ export function* chooseSurvivor(
   { sources: [group], survivors = [] }: PairsPart,
 ): HandoverSteps<{ readonly type: 'chosen'; readonly member: number } | Failed> {
   if (group === undefined) throw new Error('Cannot keep the data of a shard: the job names no group');
-  const answers = yield* all(
+  const replies = yield* all(
     group.members.map((_, member) => ask(group, { type: 'freeze' }, FREEZE_MS, member)),
   );
-  const silent = survivors.find((member) => answers[member]?.type !== 'frozen');
+  const silent = survivors.find((member) => replies[member]?.type !== 'frozen');
   if (silent !== undefined) {
     return {
       type: 'failed',
       detail: `replica ${silent} of shard ${group.shard}, which has stopped responding`,
     };
   }
-  const logs = answers.map((answer, member) =>
-    answer.type === 'frozen' && survivors.includes(member) ? answer.last : null,
+  const logs = replies.map((reply, member) =>
+    reply.type === 'frozen' && survivors.includes(member) ? reply.last : null,
   );
   const member = bestSurvivor(logs);
   if (member === null)
@@ -42,7 +42,7 @@ export function* chooseSurvivor(
       type: 'failed',
       detail: `a shard reset (\`rebirth\`) without "keep": no replica of shard ${group.shard} has data left`,
     };
-  const chosen = answers[member];
+  const chosen = replies[member];
   for (const intent of chosen?.type === 'frozen' ? chosen.intents : []) {
     const stuck = yield* endIntent(map, group, member, intent);
     if (stuck !== null) return stuck;

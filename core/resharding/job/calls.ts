@@ -1,5 +1,6 @@
-// The calls that a driver yields. Whoever runs it (an object, or the simulator) performs each and passes the answer back.
-// A driver may be dropped at any yield, or run beside its successor, so it keeps nothing that it cannot find again.
+// The I/O calls that the resize driver yields. Its host (a Durable Object, or the simulator) performs each and passes
+// the result back. A driver may be dropped at any yield, or run concurrently with its successor, so it keeps no state
+// that it cannot recover.
 import type { Command, CommandResult } from '../../replication/state/commands.ts';
 import type { Viewstamp } from '../../replication/state/viewstamp.ts';
 import type { JobRequest, JobView } from './job.ts';
@@ -30,7 +31,7 @@ export type Submitted =
       readonly bookmark: Viewstamp;
       /** The logged time there, if known. */
       readonly t?: number | null;
-      /** The largest staleness bound of any answer that may not show these results yet. */
+      /** The largest staleness bound of any reply that may not show these results yet. */
       readonly limitMs: number;
     }
   | Failed;
@@ -66,11 +67,11 @@ export interface Steps<Result, Own = never> extends Generator<FrameCall<Own> | O
 /** How a part ends its turn: the frame reads the job again after the pause. */
 export interface Pause {
   readonly pauseMs: number;
-  /** For the operator, to follow "waits for": "shard 2, which does not answer". */
+  /** Shown to the operator after "waits for", such as "shard 2, which is not responding". */
   readonly waitsFor?: string;
 }
 
-/** Null if the Directory or its witnesses did not answer. The request may have been accepted all the same. */
+/** Returns null if the Directory or its witnesses did not reply. The request may have been accepted all the same. */
 export function* askDirectory(request: JobRequest, progress?: Progress): Steps<JobView | null> {
   return (yield { type: 'directory', request, ...(progress && { progress }) }) as JobView | null;
 }
@@ -84,7 +85,7 @@ export function* submit(
   return (yield { type: 'submit', group, requests, withinMs }) as Submitted;
 }
 
-/** Null for each member that does not answer. */
+/** Returns each replica's status, or null for one that does not reply. */
 export function* membersOf(group: ShardGroup): Steps<readonly (MemberSeen | null)[]> {
   return (yield { type: 'members', group }) as readonly (MemberSeen | null)[];
 }

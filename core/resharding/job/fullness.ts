@@ -13,7 +13,7 @@ export interface GroupSize extends Holder {
   readonly isCrowded: boolean;
 }
 
-/** Null where no member of a group answered. */
+/** Null where no replica of a group replied. */
 export type Sizes = readonly (GroupSize | null)[];
 
 /** Pairs and responses are counted together in a group that holds both. Null: unknown. */

@@ -25,7 +25,7 @@ export interface PairsPart {
   readonly failedAttempts: number;
   /** Of a restore: the targets have all pairs of the file. */
   readonly isLoaded?: true;
-  /** Of a rebirth: the members that answered the operator. The best of their logs is kept. */
+  /** For a shard reset: the replicas that responded when the operator requested it. The best of their logs is kept. */
   readonly survivors?: readonly number[];
 }
 
@@ -48,7 +48,7 @@ export interface CachePart {
 export interface Ceded {
   readonly groupId: string;
   readonly place: LoggedPurge;
-  /** The largest staleness bound of the answers that it gave before. */
+  /** The largest staleness bound of the replies that it sent before. */
   readonly limitMs: number;
 }
 
@@ -124,7 +124,7 @@ export type JobRequest =
   | { readonly type: 'emptied'; readonly groupIds: readonly string[] }
   | (JobStep & { readonly jobId: string });
 
-/** The Directory's answer to every request. It is given only once a witness has this state. */
+/** The Directory's reply to every request. It is sent only once a witness has this state. */
 export interface JobView extends JobState {
   /** False: the request did not fit the state, which is unchanged. A repeat of an accepted one may be refused. */
   readonly isAccepted: boolean;

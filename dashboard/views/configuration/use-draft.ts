@@ -51,7 +51,7 @@ export function useDraft(current: ConfigVersion): Draft {
     setTried(null);
     if (!isChanged) return;
     const timer = setTimeout(() => {
-      const say = (answer: DryRun | ApiError) => round === newest.current && setTried(answer);
+      const say = (result: DryRun | ApiError) => round === newest.current && setTried(result);
       api.putConfig(text, { dryRun: true }).then(say, (error) => {
         say(error instanceof ApiError ? error : new ApiError(0, String(error)));
       });

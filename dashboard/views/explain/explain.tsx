@@ -32,8 +32,8 @@ export function Explain() {
     if (headers.problem !== '') return;
     const clientIp = text('clientIp');
     const asked = { url: text('url'), method: text('method'), headers: headers.fields };
-    const answer = await action.run(() => api.explain(clientIp === '' ? asked : { ...asked, clientIp }));
-    setExplained(answer);
+    const result = await action.run(() => api.explain(clientIp === '' ? asked : { ...asked, clientIp }));
+    setExplained(result);
   };
   return (
     <>
@@ -80,13 +80,13 @@ export function Explain() {
         )}
       </form>
       {action.error !== null && <Failure error={action.error} />}
-      {explained !== null && action.error === null && <Answer explained={explained} />}
+      {explained !== null && action.error === null && <ExplainResult explained={explained} />}
       <LiveRequests chosen={explained && 'id' in explained ? explained.id : null} onChoose={choose} />
     </>
   );
 }
 
-function Answer({ explained }: { readonly explained: Explained | Explanation }) {
+function ExplainResult({ explained }: { readonly explained: Explained | Explanation }) {
   const { candidates, cacheKey } = explained;
   return (
     <div class="answer" role="status">

@@ -108,11 +108,11 @@ export function Attempts({
           </tr>
         </thead>
         <tbody>
-          {attempts.map(({ backend, kind, outcome, status: answered, startedAt, endedAt, next }) => (
+          {attempts.map(({ backend, kind, outcome, status: responseStatus, startedAt, endedAt, next }) => (
             <tr key={`${startedAt} ${backend} ${kind}`}>
               <th scope="row">{backend}</th>
               <td>{kind}</td>
-              <td>{answered === null ? outcome : `${outcome}, ${answered}`}</td>
+              <td>{responseStatus === null ? outcome : `${outcome}, ${responseStatus}`}</td>
               <td class="num">{endedAt - startedAt}</td>
               <td>
                 {next.type}, {next.because}

@@ -1,6 +1,6 @@
 // The decision about a request as a line with stops: what was decided, and why.
 import type { Explained, ExplainedCandidate, Explanation } from '../../../core/api/explain.ts';
-import { isAnswer, removedInWords } from '../../../core/status/explained-words.ts';
+import { isEdgeResponse, removedInWords } from '../../../core/status/explained-words.ts';
 
 export interface Stop {
   readonly name: string;
@@ -15,7 +15,7 @@ const POOL_REASONS = {
   fallback: 'fallback: the previous pool has no available backend',
 } as const;
 
-/** A request that the cache answers goes no further, but the page also shows where it would have gone. */
+/** A request that is served from the cache goes no further, but the page also shows where it would have gone. */
 export function stopsOf(explained: Explained | Explanation): Stop[] {
   const { route, cache, poolPath, candidates, chosen, shard } = explained;
   if (route === null)
@@ -49,7 +49,7 @@ export function stopsOf(explained: Explained | Explanation): Stop[] {
 function stopOfRule(line: Explained['rules'][number], location: string | undefined): Stop {
   const { rule, reason } = line;
   if (location !== undefined) return { name: 'Location', what: location, why: reason };
-  if (isAnswer(line)) return { name: 'Served by', what: rule, why: reason };
+  if (isEdgeResponse(line)) return { name: 'Served by', what: rule, why: reason };
   return { name: 'Ends at', what: rule, why: reason, isTrouble: true };
 }
 

@@ -78,9 +78,9 @@ function ProbeNow({ pool, id }: { readonly pool: string; readonly id: string }) 
   const action = useAction();
   const [seen, setSeen] = useState<{ readonly of: string; readonly text: string } | null>(null);
   const probe = async () => {
-    const answer = await action.run(() => api.probe(pool));
-    if (answer === null) return;
-    const one = Object.hasOwn(answer.backends, id) ? answer.backends[id] : undefined;
+    const result = await action.run(() => api.probe(pool));
+    if (result === null) return;
+    const one = Object.hasOwn(result.backends, id) ? result.backends[id] : undefined;
     const text = one
       ? `${one.error ?? `status ${one.status}`}, after ${few(one.tookMs)}${NARROW}ms`
       : 'not checked in time';

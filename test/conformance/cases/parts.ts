@@ -31,7 +31,7 @@ const whole = (...fields: FieldSpec[]): NonNullable<Step['origin']> => ({
   body: WHOLE,
 });
 
-/** Requests a range that the stored part must answer. */
+/** Requests a range that must be served from the stored partial response. */
 const cut = (range: string, first: number, last: number): Step => ({
   request: [['range', range]],
   expect: {
@@ -68,7 +68,7 @@ const reuse = (id: string, title: string, range: string, first: number, last: nu
   steps: [gets(4, 9, TAG), cut(range, first, last)],
 });
 
-/** The first response must not answer the same request again. */
+/** The first response must not be reused for the same request. */
 const refused = (
   id: string,
   section: string,
@@ -91,7 +91,7 @@ const contradicts = (id: string, title: string, ...fields: FieldSpec[]): Conform
     validates: false,
   });
 
-/** The beginning is stored; then a client requests the whole, and the origin answers the request for the rest. */
+/** The first bytes are stored; then a client requests the full body, and the origin serves the remaining range. */
 const completing = (
   id: string,
   kind: Kind,

@@ -7,7 +7,7 @@ const HOUR: FieldSpec = ['cache-control', 'max-age=3600'];
 const TAG: FieldSpec = ['etag', '"abc"'];
 const COOKIE: FieldSpec = ['cookie', 'session=1'];
 
-/** A response is stored for a minute. Two minutes later a HEAD gets this answer, and then a GET follows. */
+/** A response is stored for a minute. Two minutes later a HEAD gets this response, and then a GET follows. */
 const byHead = (
   id: string,
   kind: ConformanceCase['kind'],

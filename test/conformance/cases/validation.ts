@@ -1,4 +1,4 @@
-// Validation of stored responses with the origin, and answers to the client's own conditions (RFC 9111 §4.3).
+// Revalidation of stored responses with the origin, and responses to the client's conditional requests (RFC 9111 §4.3).
 import { after, asking, type ConformanceCase, FETCHED, type FieldSpec, stored } from '../case.ts';
 
 const MINUTE: FieldSpec = ['cache-control', 'max-age=60'];

@@ -224,13 +224,13 @@ export const CACHE_MUTANTS: readonly Mutant[] = [
   ),
   mutant(
     'a response to a POST answers a GET with any Content-Location',
-    `${C}storing/post-answer.ts`,
+    `${C}storing/post-response.ts`,
     "return named?.type === 'target' && named.canonicalUrl === target.canonicalUrl;",
     "return named?.type === 'target';",
   ),
   mutant(
     'a response to a POST answers a GET with a heuristic lifetime',
-    `${C}storing/post-answer.ts`,
+    `${C}storing/post-response.ts`,
     'const explicit = { ...policy, heuristics: false, defaultTtlSeconds: 0, statusTtlSeconds: {} };',
     'const explicit = policy;',
   ),

@@ -8,14 +8,14 @@ const CACHEABLE = '200\nCache-Control: max-age=3600';
 const WITH_COOKIE = { headers: { cookie: 'session=1' } };
 const OFFICE = { from: '10.1.2.3' };
 
-/** Has the origins answer a path so, and asks until the cache does. */
-function store(site: Site, path: string, answer: string, ask: Ask = {}): Promise<Reply> {
-  site.answer(path, answer);
+/** Scripts the origins' response for a path, and requests it until it is a hit. */
+function store(site: Site, path: string, script: string, ask: Ask = {}): Promise<Reply> {
+  site.script(path, script);
   return site.hit({ path, ...ask });
 }
 
-async function expectPassed(site: Site, path: string, answer: string, ask: Ask = {}): Promise<void> {
-  site.answer(path, answer);
+async function expectPassed(site: Site, path: string, script: string, ask: Ask = {}): Promise<void> {
+  site.script(path, script);
   expect(await site.isPassed({ path, ...ask }), path).toBe(true);
 }
 
@@ -112,7 +112,7 @@ export const CACHING: readonly Scenario[] = [
     beside: [],
     async run(site) {
       await storeStale(site, 'max-age');
-      site.answer('/page', `${CACHEABLE}\n\nnew`);
+      site.script('/page', `${CACHEABLE}\n\nnew`);
       const release = site.origins.b.hold();
       expect((await site.ask()).body).toBe('old');
       release();
@@ -124,16 +124,16 @@ export const CACHING: readonly Scenario[] = [
     beside: [],
     async run(site) {
       await storeStale(site, 's-maxage');
-      site.answer('/page', '503');
+      site.script('/page', '503');
       expect(await site.ask()).toMatchObject({ status: 200, body: 'old', reached: [{ status: 503 }] });
-      site.answer('/page', '500');
+      site.script('/page', '500');
       expect(await site.statuses({})).toEqual([site.edge ? 200 : 500]);
     },
   },
   {
     rows: ['$upstream_cache_status'],
     async run(site) {
-      site.answer('/page', CACHEABLE);
+      site.script('/page', CACHEABLE);
       const results = [await site.ask(), await site.hit()].map(({ headers }) => headers['x-cache']);
       expect(results).toEqual(site.edge ? ['uri-miss', 'hit'] : ['MISS', 'HIT']);
     },
@@ -150,7 +150,7 @@ export const CACHING: readonly Scenario[] = [
   {
     rows: ['std.querysort'],
     async run(site) {
-      site.answer('/page', CACHEABLE);
+      site.script('/page', CACHEABLE);
       const path = '/page?b=2&a=1';
       expect((await site.forwarded({ path })).target).toBe(site.edge ? path : '/page?a=1&b=2');
       await site.hit({ path });
@@ -160,7 +160,7 @@ export const CACHING: readonly Scenario[] = [
   {
     rows: ['unset beresp.http.Set-Cookie'],
     async run(site) {
-      site.answer('/page', `${CACHEABLE}\nSet-Cookie: a=1\nX-Other: 1`);
+      site.script('/page', `${CACHEABLE}\nSet-Cookie: a=1\nX-Other: 1`);
       for (const { headers } of [await site.ask(), await site.hit()]) {
         expect([headers['set-cookie'], headers['x-other']]).toEqual([undefined, '1']);
       }

@@ -129,7 +129,7 @@ export const FORWARDING: readonly Scenario[] = [
         return `${status} ${headers['x-frame-options']}`;
       };
       expect(await sent()).toBe('200 DENY');
-      site.answer('/page', '404\nX-Frame-Options: SAMEORIGIN');
+      site.script('/page', '404\nX-Frame-Options: SAMEORIGIN');
       expect(await sent()).toBe(site.edge ? '404 DENY' : '404 SAMEORIGIN, DENY');
       site.fail();
       expect(await sent()).toBe('502 DENY');
@@ -139,24 +139,24 @@ export const FORWARDING: readonly Scenario[] = [
     rows: ['X-Robots-Tag'],
     async run(site) {
       expect((await site.ask()).headers['x-robots-tag']).toBe('noindex');
-      site.answer('/page', '404');
+      site.script('/page', '404');
       expect((await site.ask()).headers['x-robots-tag']).toBe(site.edge ? 'noindex' : undefined);
     },
   },
   {
     rows: ['expires 1y'],
     async run(site) {
-      site.answer('/page', '200\nCache-Control: max-age=1');
+      site.script('/page', '200\nCache-Control: max-age=1');
       const { headers } = await site.ask();
       expect([headers['cache-control'], 'expires' in headers]).toEqual(['max-age=31536000', !site.edge]);
-      site.answer('/page', '404\nCache-Control: no-cache');
+      site.script('/page', '404\nCache-Control: no-cache');
       expect((await site.ask()).headers['cache-control']).toBe('no-cache');
     },
   },
   {
     rows: ['proxy_hide_header'],
     async run(site) {
-      site.answer('/page', '200\nX-Powered-By: PHP\nX-Other: 1');
+      site.script('/page', '200\nX-Powered-By: PHP\nX-Other: 1');
       const { headers } = await site.ask();
       expect([headers['x-powered-by'], headers['x-other']]).toEqual([undefined, '1']);
     },

@@ -1,4 +1,4 @@
-// Scenarios for the rows in which the proxy answers by itself: redirects, error pages, access rules, CORS.
+// Scenarios for the rows in which the proxy responds by itself: redirects, error pages, access rules, CORS.
 import { expect } from 'vitest';
 import { basic } from '../../support/site-passwords.ts';
 import type { Scenario } from '../scenario.ts';
@@ -80,7 +80,7 @@ export const SITE_RULES: readonly Scenario[] = [
   {
     rows: ['error_page 502', 'handle_errors'],
     async run(site) {
-      site.answer('/page', '500\n\nits own');
+      site.script('/page', '500\n\nits own');
       expect(await page(site)).toBe('500 its own');
       site.fail();
       expect(await page(site)).toBe(`502 ${SORRY}`);
@@ -89,9 +89,9 @@ export const SITE_RULES: readonly Scenario[] = [
   {
     rows: ['proxy_intercept_errors'],
     async run(site) {
-      site.answer('/page', '404\n\nits own');
+      site.script('/page', '404\n\nits own');
       expect(await page(site)).toBe(`404 ${SORRY}`);
-      site.answer('/page', '410\n\nits own');
+      site.script('/page', '410\n\nits own');
       expect(await page(site)).toBe('410 its own');
     },
   },

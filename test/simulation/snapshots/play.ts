@@ -4,7 +4,7 @@ import type { Config } from '../../../core/config/schema/schema.ts';
 import { QuestionRate } from '../../../core/directory/shared-checks.ts';
 import { CLOCK_SLACK_MS } from '../../../core/directory/snapshot-age.ts';
 import { seededRandom } from '../../../core/random.ts';
-import type { SnapshotAnswer, SnapshotQuestion } from '../../../durable-objects/interfaces/directory.ts';
+import type { SnapshotQuestion, SnapshotReply } from '../../../durable-objects/interfaces/directory.ts';
 import { SnapshotSource } from '../../../worker/isolate/config-snapshot.ts';
 import { SEALED_READ_MS } from '../../../worker/isolate/sealed-cache.ts';
 import { SharedSnapshots } from '../../../worker/isolate/shared-snapshots.ts';
@@ -59,7 +59,7 @@ export async function playSnapshots(setting: WorldSetting): Promise<WorldOutcome
   const outdatedAt = { version: [] as number[], healthEpoch: [] as number[] };
   const configs = [pick()];
   const rate = new QuestionRate();
-  const answerTo = (question: SnapshotQuestion): SnapshotAnswer => {
+  const replyTo = (question: SnapshotQuestion): SnapshotReply => {
     const [version, healthEpoch] = [outdatedAt.version.length, outdatedAt.healthEpoch.length];
     if (nowMs >= (BEGINS_AT + endsAt) / 2 && nowMs < endsAt) counts.questions++;
     const config = { staleness: { configMs: configs[version] }, routes: [{ id: `${version}` }] } as Config;
@@ -120,9 +120,9 @@ export async function playSnapshots(setting: WorldSetting): Promise<WorldOutcome
     const now = () => nowMs + aheadMs;
     const snapshot = async (question: SnapshotQuestion) => {
       await sleep(oneWayMs);
-      const answer = answerTo(question);
+      const reply = replyTo(question);
       await sleep(oneWayMs);
-      return answer;
+      return reply;
     };
     const shared = new SharedSnapshots({ now, random, cache: cacheOf(entries) });
     const source = new SnapshotSource({ now, random, sleep, shared, directory: () => ({ snapshot }) });

@@ -1,5 +1,5 @@
 // One seeded run of the Directory's real link to its witnesses. The record is a list of numbered changes. Calls fail,
-// lose their answers or arrive late at any time; a storage is lost or set back once the previous one is repaired.
+// lose their replies or arrive late at any time; a storage is lost or rolled back once the previous one is repaired.
 import {
   accepts,
   type Copy,
@@ -127,9 +127,9 @@ class Run {
     const network = this.#networks[witness];
     await ticks(this.#random() * 8);
     if (network === 'late') return new Promise((resolve) => this.#lateCalls.push(() => resolve(testify())));
-    const answer = network === 'down' ? null : testify();
-    if (answer === null || network === 'answer-lost') throw new Error('Network connection lost');
-    return answer;
+    const reply = network === 'down' ? null : testify();
+    if (reply === null || network === 'answer-lost') throw new Error('Network connection lost');
+    return reply;
   }
 
   #restart(isNewIsolate: boolean): void {
@@ -194,7 +194,7 @@ class Run {
     return this.#copies.some((copy, witness) => this.#networks[witness] === 'up' && hasAll(copy));
   }
 
-  /** The one excuse: only a lagging witness answers a Directory that was set back, and confirms a new change. */
+  /** The only permitted loss: a rolled-back Directory reaches only a lagging witness, which confirms a new change. */
   #noteFork(): void {
     const { changes, standing } = this.#disk;
     if (this.#fault !== 'rolled-back' || this.#promised.every((change) => changes.includes(change))) return;

@@ -7,7 +7,7 @@ export type Fault =
   | { readonly type: 'overloaded' }
   /** Every call is carried out so much later. */
   | { readonly type: 'delayed'; readonly delayMs: number }
-  /** Every call is carried out, and its answer lost. */
+  /** Every call executes, but its reply is lost. */
   | { readonly type: 'answer-lost' };
 
 export interface FaultRule {

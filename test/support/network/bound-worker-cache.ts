@@ -1,12 +1,12 @@
 // Workers Cache in front of a Worker that is called through a service binding (workers/cache/configuration and
 // cache-keys). A server of the test plays the Worker. The caller's `cf` settings do not apply (workers/cache/limitations).
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { store } from './answer-fetch.ts';
 import { lifetimeSeconds } from './cache-rules.ts';
 import { deliver, headText, joinTo } from './deliver.ts';
 import { edited, fieldValue, linesOf, without } from './field-lines.ts';
 import { listen } from './listen.ts';
-import { answerFrom, type Cache, freshIn } from './stored-response.ts';
+import { type Cache, freshIn, serveStored } from './stored-response.ts';
+import { store } from './subrequests.ts';
 
 export interface BoundWorker {
   /** Of 127.0.0.1. */
@@ -40,28 +40,30 @@ async function callWorker(
   const { method, url: key = '/', headers } = request;
   const isRead = method === 'GET' || method === 'HEAD';
   const fresh = isRead ? freshIn(cache, key) : null;
-  if (fresh) return answerFrom(fresh, request, response, 'HIT');
+  if (fresh) return serveStored(fresh, request, response, 'HIT');
   const stale = isRead ? cache.get(key) : undefined;
   const mayServeStale = stale && !NEVER_STALE.test(fieldValue(stale.fields, 'cache-control') ?? '');
-  const answer = await deliver(request, response, { port, target: key, fields: linesOf(request) }).catch(
-    () => null,
-  );
-  const { statusCode: status = 500, statusMessage: reason = '' } = answer ?? {};
+  const workerResponse = await deliver(request, response, {
+    port,
+    target: key,
+    fields: linesOf(request),
+  }).catch(() => null);
+  const { statusCode: status = 500, statusMessage: reason = '' } = workerResponse ?? {};
   if (status >= 500 && mayServeStale) {
-    answer?.destroy();
-    return answerFrom(stale, request, response, 'STALE');
+    workerResponse?.destroy();
+    return serveStored(stale, request, response, 'STALE');
   }
-  if (answer === null) throw new Error('The Worker threw');
-  answer.on('error', () => response.destroy());
-  const fields = without(linesOf(answer), ['cache-tag']);
+  if (workerResponse === null) throw new Error('The Worker threw');
+  workerResponse.on('error', () => response.destroy());
+  const fields = without(linesOf(workerResponse), ['cache-tag']);
   const judged = { status, fields, hasAuthorization: headers.authorization !== undefined, now: Date.now() };
   const seconds = method === 'GET' && status !== 206 ? lifetimeSeconds(judged, {}) : 0;
-  if (seconds > 0) store({ cache, key, seconds }, { status, reason, fields }, answer).catch(() => {});
+  if (seconds > 0) store({ cache, key, seconds }, { status, reason, fields }, workerResponse).catch(() => {});
   // Static assets come with a status of their own (workers/static-assets/headers).
   const own = fieldValue(fields, 'cf-cache-status');
   const cacheStatus = own ?? (seconds === 0 ? 'BYPASS' : stale ? 'EXPIRED' : 'MISS');
   response.writeHead(status, reason, edited(fields, { 'CF-Cache-Status': cacheStatus }).flat());
   // Not by flushHeaders, which writes them in UTF-8.
   response.write('', 'latin1');
-  answer.pipe(response);
+  workerResponse.pipe(response);
 }

@@ -1,10 +1,10 @@
 // One data center of the Cloudflare emulator, which hosts one edge. It has three servers: one for clients (`door`), one
 // for the Worker's fetches and sockets (`outbound`), and one for the Cache API (`caches`).
-import { answerCaches } from './answer-caches.ts';
-import { answerFetch, joinSocket, joinWebSocket, type Surroundings } from './answer-fetch.ts';
-import { answerClient, type GeoLocation, joinClient } from './front-door.ts';
+import { serveCacheApi } from './cache-api.ts';
+import { type GeoLocation, joinClient, serveClient } from './front-door.ts';
 import { listen } from './listen.ts';
 import type { Cache } from './stored-response.ts';
+import { joinSocket, joinWebSocket, type Surroundings, serveSubrequest } from './subrequests.ts';
 
 export interface DataCenter {
   /** Ports of 127.0.0.1. */
@@ -34,12 +34,12 @@ export async function openDataCenter(
   let workerPort = 0;
 
   const door = await listen((request, response) =>
-    answerClient({ ...shared.behaviour, location, workerPort }, request, response),
+    serveClient({ ...shared.behaviour, location, workerPort }, request, response),
   );
   door.server.on('upgrade', (request, socket, first) => {
     void joinClient({ ...shared.behaviour, location, workerPort }, request, socket, first);
   });
-  const outbound = await listen((request, response) => answerFetch(surroundings, request, response));
+  const outbound = await listen((request, response) => serveSubrequest(surroundings, request, response));
   outbound.server.on('upgrade', (request, socket, first) => {
     void joinWebSocket(surroundings, request, socket, first);
   });
@@ -49,7 +49,7 @@ export async function openDataCenter(
   const caches = await listen((request, response) => {
     const { method, url, headers } = request;
     shared.tell(`caches ${headers['cf-cache-namespace'] ?? 'default'} ${method} ${headers.host}${url}`);
-    return answerCaches(workersCaches, request, response);
+    return serveCacheApi(workersCaches, request, response);
   });
   return {
     door: door.port,

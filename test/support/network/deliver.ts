@@ -47,9 +47,9 @@ export function deliver(
     });
     sent.on('close', () => clearTimeout(timer));
     sent.on('error', (error) => reject(platformErrorOf(error)));
-    sent.on('response', (answer) => {
+    sent.on('response', (upstreamResponse) => {
       clearTimeout(timer);
-      resolve(answer);
+      resolve(upstreamResponse);
     });
     const hasBody =
       request.headers['content-length'] !== undefined || request.headers['transfer-encoding'] !== undefined;

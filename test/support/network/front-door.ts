@@ -2,7 +2,6 @@
 // compresses or decompresses responses for the client.
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Duplex, Readable } from 'node:stream';
-import { loopWithCloudflare } from './answer-fetch.ts';
 import { recodedFields, recoders, recodingOf } from './content-coding.ts';
 import { deliver, headText, joinTo } from './deliver.ts';
 import { edited, type FieldLine, fieldValue, linesOf, without } from './field-lines.ts';
@@ -10,6 +9,7 @@ import { normalizedTarget } from './normalized-target.ts';
 import type { Behaviour } from './orders.ts';
 import { PlatformError } from './platform-error.ts';
 import { CF_FIELD, CLIENT_FIELD, SCHEME_FIELD, withoutSideFields } from './side-fields.ts';
+import { loopWithCloudflare } from './subrequests.ts';
 
 export interface GeoLocation {
   readonly colo: string;
@@ -30,7 +30,7 @@ const URL_BYTES_MAX = 16_384;
 const FIELD_BYTES_MAX = 131_072;
 const BODY_BYTES_MAX = 100 * 1_048_576;
 
-export async function answerClient(
+export async function serveClient(
   door: Door,
   request: IncomingMessage,
   response: ServerResponse,
@@ -39,28 +39,28 @@ export async function answerClient(
   if (url.length > URL_BYTES_MAX) throw new PlatformError(414);
   if (rawHeaders.join('').length > FIELD_BYTES_MAX) throw new PlatformError(400);
   if (Number(headers['content-length'] ?? 0) > BODY_BYTES_MAX) throw new PlatformError(413);
-  let answer: IncomingMessage;
+  let workerResponse: IncomingMessage;
   try {
-    answer = await deliver(request, response, {
+    workerResponse = await deliver(request, response, {
       port: door.workerPort,
       target: targetFor(door, request),
       fields: fieldsForWorker(door, request),
     });
   } catch {
-    // workerd is not there, which Cloudflare has no answer for.
+    // workerd is down, which has no equivalent on Cloudflare.
     response.destroy();
     return;
   }
-  answer.on('error', () => response.destroy());
-  const { statusCode: status = 0, statusMessage: reason = '' } = answer;
-  const fields = edited(without(linesOf(answer), ['cache-tag', 'alt-svc']), { Server: 'cloudflare' });
+  workerResponse.on('error', () => response.destroy());
+  const { statusCode: status = 0, statusMessage: reason = '' } = workerResponse;
+  const fields = edited(without(linesOf(workerResponse), ['cache-tag', 'alt-svc']), { Server: 'cloudflare' });
   const recoding = isBodiless(request, status)
     ? null
     : recodingOf(status, fields, headers['accept-encoding']);
   response.writeHead(status, reason, (recoding ? recodedFields(fields, recoding) : fields).flat());
   // Not by flushHeaders, which writes them in UTF-8.
   response.write('', 'latin1');
-  let body: Readable = answer;
+  let body: Readable = workerResponse;
   for (const recoder of recoding ? recoders(recoding) : [])
     body = body.pipe(recoder.on('error', () => response.destroy()));
   body.pipe(response);

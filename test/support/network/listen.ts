@@ -2,7 +2,7 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { HEAD_BYTES_MAX } from './deliver.ts';
-import { answerError, platformErrorOf } from './platform-error.ts';
+import { platformErrorOf, sendError } from './platform-error.ts';
 
 export interface Listener {
   readonly server: Server;
@@ -12,9 +12,9 @@ export interface Listener {
 /** More than Node's 511: who does not get in at once tries again after a second. */
 const CLIENTS_AT_ONCE = 4_096;
 
-/** What `answer` throws becomes an answer too. */
+/** An error that `handle` throws becomes a Cloudflare error response. */
 export async function listen(
-  answer: (request: IncomingMessage, response: ServerResponse) => Promise<void>,
+  handle: (request: IncomingMessage, response: ServerResponse) => Promise<void>,
 ): Promise<Listener> {
   const server = createServer({
     keepAliveTimeout: 600_000,
@@ -24,9 +24,9 @@ export async function listen(
   server.on('connection', (socket) => socket.on('error', () => socket.destroy()));
   server.on('request', (request, response) => {
     response.on('error', () => {});
-    // Dates come from whoever answers.
+    // The Date header must come from the upstream server.
     response.sendDate = false;
-    answer(request, response).catch((error: unknown) => answerError(response, platformErrorOf(error)));
+    handle(request, response).catch((error: unknown) => sendError(response, platformErrorOf(error)));
   });
   await new Promise<void>((resolve) =>
     server.listen({ port: 0, host: '127.0.0.1', backlog: CLIENTS_AT_ONCE }, resolve),

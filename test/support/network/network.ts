@@ -14,7 +14,7 @@ export type NetworkOptions = Partial<Behaviour>;
 export interface Network {
   /** Where clients find each edge, without a slash at the end. */
   readonly urls: readonly string[];
-  /** The service behind each edge's `caches` (answer-caches.ts), for tests that evict or damage entries. */
+  /** The service behind each edge's `caches` (cache-api.ts), for tests that evict or corrupt entries. */
   readonly cacheUrls: readonly string[];
   /** A DNS record, in force when the promise is kept; null takes it away. No other names exist. */
   name(name: string, record: NameRecord | null): Promise<void>;

@@ -1,5 +1,5 @@
-// What stands in for an origin's answer when there is none: Cloudflare gives the Worker a response and throws nothing
-// (support/troubleshooting/http-status-codes/cloudflare-5xx-errors; workers/runtime-apis/fetch).
+// Emulates Cloudflare's errors for an origin that does not respond: the Worker's fetch gets an error response and does
+// not throw (support/troubleshooting/http-status-codes/cloudflare-5xx-errors; workers/runtime-apis/fetch).
 import type { ServerResponse } from 'node:http';
 import { errorPage } from './error-page.ts';
 
@@ -19,7 +19,7 @@ export const REFUSED = 521;
 export const NO_CONNECTION_IN_TIME = 522;
 export const NO_ROUTE = 523;
 export const NO_HEAD_IN_TIME = 524;
-/** Closed or reset without an answer, or an answer that is not HTTP. */
+/** The origin closed or reset the connection without a response, or its response is not HTTP. */
 export const UNKNOWN_ERROR = 520;
 
 export const noSuchName = () => new PlatformError(530, 1016);
@@ -48,14 +48,14 @@ function responseTo({ status, code }: PlatformError, accept: string | undefined)
   return { fields, body };
 }
 
-/** Breaks the connection where an answer has already begun. */
-export function answerError(response: ServerResponse, error: PlatformError): void {
+/** Destroys the connection instead if the response has already begun. */
+export function sendError(response: ServerResponse, error: PlatformError): void {
   const { fields, body } = responseTo(error, response.req.headers.accept);
   if (response.headersSent) response.destroy();
   else response.writeHead(error.status, fields.flat()).end(body);
 }
 
-/** The same answer as bytes, for a connection that Node has handed over. */
+/** Serializes the error response, for a raw socket. */
 export function errorText(error: PlatformError, accept: string | undefined): string {
   const { fields, body } = responseTo(error, accept);
   const lines = fields.map(([name, value]) => `${name}: ${value}\r\n`);

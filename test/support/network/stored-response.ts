@@ -1,4 +1,4 @@
-// The caches of one data center, and answers out of them: whole, in part, or "not modified".
+// The caches of an emulated data center, and the responses served from them: full, range or 304.
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { edited, type FieldLine, fieldValue, without } from './field-lines.ts';
 
@@ -18,7 +18,7 @@ export function freshIn(cache: Cache, key: string): StoredResponse | null {
   return stored && Date.now() < stored.freshUntil ? stored : null;
 }
 
-export function answerFrom(
+export function serveStored(
   stored: StoredResponse,
   request: IncomingMessage,
   response: ServerResponse,
@@ -55,7 +55,7 @@ function isNotModified({ headers }: IncomingMessage, fields: readonly FieldLine[
   return modifiedAt <= Date.parse(headers['if-modified-since'] ?? '');
 }
 
-/** First and last byte; null where the whole is the answer. */
+/** Returns the first and last byte, or null if the full response must be sent. */
 function rangeOf(range: string | undefined, size: number): readonly [from: number, to: number] | null {
   const [, first = '', last = ''] = /^bytes=(\d*)-(\d*)$/.exec(range ?? '') ?? [];
   if (first === '' && last === '') return null;

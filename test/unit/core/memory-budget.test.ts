@@ -1,6 +1,6 @@
 // The memory budget: admission, expiry, borrowing, and its effect on the memory tier.
 import { describe, expect, it } from 'vitest';
-import { HeldAnswers } from '../../../core/cache/memory/held-answers.ts';
+import { ReplyCache } from '../../../core/cache/memory/reply-cache.ts';
 import {
   BUDGET_BYTES,
   BUFFER_BYTES_MAX,
@@ -11,7 +11,7 @@ import {
 const MIB = 1_048_576;
 
 function fillTier(budget: MemoryBudget, bytesMax: number) {
-  const tier = new HeldAnswers(bytesMax, { isSame: () => true, bytesOf: () => MIB - 3 });
+  const tier = new ReplyCache(bytesMax, { isSame: () => true, bytesOf: () => MIB - 3 });
   budget.attach(tier);
   const fill = () => {
     for (let key = 100; key < 300; key++) tier.keep(String(key), { askedAt: 0, usableUntil: 1 }, 0);

@@ -6,18 +6,18 @@ import { ApiError } from '../../../worker/api/client.ts';
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
 
-/** Counts its readings; each answers when the test lets it. */
+/** Counts its reads; each one settles when the test lets it. */
 function heldReading() {
-  const waiting: ((answer: number | Error) => void)[] = [];
+  const waiting: ((result: number | Error) => void)[] = [];
   const read = () =>
     new Promise<number>((resolve, reject) => {
-      waiting.push((answer) => (answer instanceof Error ? reject(answer) : resolve(answer)));
+      waiting.push((result) => (result instanceof Error ? reject(result) : resolve(result)));
     });
-  const answer = async (value: number | Error) => {
+  const settle = async (value: number | Error) => {
     waiting.shift()?.(value);
     await vi.advanceTimersByTimeAsync(0);
   };
-  return { read, answer, waiting };
+  return { read, settle, waiting };
 }
 
 it('reads while it is watched, and stops after that', async () => {
@@ -34,28 +34,28 @@ it('reads while it is watched, and stops after that', async () => {
 });
 
 it('reads once more after a change that came while it was reading', async () => {
-  const { read, answer, waiting } = heldReading();
+  const { read, settle, waiting } = heldReading();
   const feed = new Feed(60_000, read);
   feed.subscribe(() => {});
   feed.refresh();
   expect(waiting).toHaveLength(1);
-  await answer(1);
+  await settle(1);
   expect([feed.loaded.value, waiting.length]).toEqual([1, 1]);
-  await answer(2);
+  await settle(2);
   expect([feed.loaded.value, waiting.length]).toEqual([2, 0]);
 });
 
 it('keeps what it knew when a reading fails, unless the session has ended', async () => {
-  const { read, answer } = heldReading();
+  const { read, settle } = heldReading();
   const feed = new Feed(1_000, read);
   feed.subscribe(() => {});
-  await answer(1);
+  await settle(1);
   await vi.advanceTimersByTimeAsync(1_000);
   const error = new ApiError(503, 'no');
-  await answer(error);
+  await settle(error);
   expect(feed.loaded).toEqual({ value: 1, error });
   await vi.advanceTimersByTimeAsync(1_000);
-  await answer(new ApiError(401, 'no'));
+  await settle(new ApiError(401, 'no'));
   expect(feed.loaded).toEqual({ value: null, error: null });
 });
 

@@ -1,4 +1,5 @@
-// What the page knows of the edge: whether it answers, what time it is there, what a session may see, where links lead.
+// What the page knows of the edge: whether it responds, what time it is there, what a session may see, where links
+// lead.
 import { describe, expect, it } from 'vitest';
 import { Connection, SILENCE_MS } from '../../../dashboard/api/connection.ts';
 import { EdgeClock } from '../../../dashboard/api/edge-clock.ts';
@@ -7,20 +8,20 @@ import { Store } from '../../../dashboard/api/store.ts';
 import { linkOfSubject, linkTo, parseRoute, viewsFor } from '../../../dashboard/browser/route.ts';
 
 describe('the connection', () => {
-  it('counts as lost after some seconds without any answer, not at the first missed one', () => {
+  it('counts as lost after some seconds without any response, not at the first missed one', () => {
     const connection = new Connection();
     connection.asked(1_000);
     connection.asked(3_000);
     expect(connection.silentFor(1_000 + SILENCE_MS)).toBeNull();
     expect(connection.silentFor(1_001 + SILENCE_MS)).toBe(SILENCE_MS + 1);
-    connection.answered();
+    connection.recordResponse();
     expect(connection.silentFor(60_000)).toBeNull();
   });
 
   it('is not lost while nothing is asked, as in a tab that slept', () => {
     const connection = new Connection();
     connection.asked(0);
-    connection.answered();
+    connection.recordResponse();
     expect(connection.silentFor(3_600_000)).toBeNull();
   });
 });

@@ -122,7 +122,7 @@ describe('an explanation', () => {
     expect(line({ ...explained, chosen: null }).at(-1)).toBe('Goes to none');
   });
 
-  it('names what is removed, and the rule that answers or refuses', () => {
+  it('names what is removed, and the rule that responds or refuses', () => {
     const removed = { cookies: ['_ga'], query: ['utm_a'] };
     expect(line({ ...explained, removed })[1]).toBe('Removed cookie _ga, parameter utm_a');
     const rules = [{ rule: 'respond', passes: false, reason: 'the edge answers 301' }];

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { commandNamed } from '../../../core/redis/command-table.ts';
 
-/** The edge answers these itself: they are about a whole namespace. */
+/** The edge handles these itself: they are about a whole namespace. */
 const OF_NAMESPACE = ['SCAN', 'KEYS', 'DBSIZE', 'FLUSHDB', 'FLUSHALL'];
 
 it('names only commands that there are', () => {

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { askDirectory } from '../../../core/resharding/job/calls.ts';
 import { type DriverEnv, Performer } from '../../../durable-objects/resharding/perform.ts';
 
-it('lets the event loop turn between calls, also if they are answered without I/O', async () => {
+it('lets the event loop turn between calls, also if they complete without I/O', async () => {
   const order: string[] = [];
   const job = async () => {
     order.push('call');

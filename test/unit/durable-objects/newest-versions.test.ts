@@ -24,7 +24,7 @@ function setUp() {
   return { directory, heard, callEvery };
 }
 
-describe("the version header in a shard member's answers", () => {
+describe("the version header in a replica's replies", () => {
   it('states how recently the versions were checked, while the member is called often', async () => {
     const { directory, heard, callEvery } = setUp();
     await callEvery(100, 0, 6_000);
@@ -43,7 +43,7 @@ describe("the version header in a shard member's answers", () => {
     expect(directory.questions).toBe(0);
   });
 
-  it('states no time of a check while the Directory does not answer', async () => {
+  it('states no time of a check while the Directory does not reply', async () => {
     const { directory, heard, callEvery } = setUp();
     directory.fails = true;
     await callEvery(100, 0, 2_000);

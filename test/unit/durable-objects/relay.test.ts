@@ -1,4 +1,4 @@
-// What a backup answers when the request that it passed on to the primary fails.
+// What a backup replies when a request that it relayed to the primary fails.
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { askPrimary, type Ready } from '../../../durable-objects/shard-replica/relay.ts';
 
@@ -18,13 +18,13 @@ function backup(call: () => Promise<object>): Ready {
   return { type: 'ready', replica: { state }, peers: { call } } as unknown as Ready;
 }
 
-// With null, the backup would answer `not-primary`, which promises that a write was not carried out.
+// With null, the backup would reply `not-primary`, which promises that a write was not executed.
 it.each([
   ['loses its connection', () => Promise.reject(new Error('Network connection lost.')), 'timed-out'],
   ['gets no answer', () => new Promise<object>(() => {}), 'timed-out'],
   ['is shed', () => Promise.reject(Object.assign(new Error('Busy'), { overloaded: true })), 'overloaded'],
-])('a relayed call that %s is not answered with the refusal of the backup', async (_, call, type) => {
-  const answer = askPrimary(backup(call), call);
+])("a relayed call that %s does not get the backup's own refusal", async (_, call, type) => {
+  const reply = askPrimary(backup(call), call);
   await vi.runAllTimersAsync();
-  expect(await answer).toEqual({ type });
+  expect(await reply).toEqual({ type });
 });

@@ -1,5 +1,5 @@
-// How a shard member carries out the effects of a protocol step: their order, what is written together, which caller
-// gets which answer, and when the member must give up. The replica is the real one, with a store in memory.
+// How a replica executes the effects of a protocol step: their order, what is written together, which caller gets which
+// reply, and when the replica must give up. The replica is the real one, with a store in memory.
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import type { ClientRequest } from '../../../core/replication/state/client-requests.ts';
 import type { Message, MessageBody } from '../../../core/replication/state/messages.ts';
@@ -31,7 +31,7 @@ const put = (reqId: string, key = KEY): ClientRequest => ({
 /** One member of three; the test plays the other two. `trace` lists what the member did, in order. */
 function member(memberId = 0) {
   const trace: string[] = [];
-  const sent: { message: Message; answer(body: MessageBody | null): void; fail(): void }[] = [];
+  const sent: { message: Message; reply(body: MessageBody | null): void; fail(): void }[] = [];
   const failures: unknown[] = [];
   const store = new MemoryStore({
     groupId: 'g',
@@ -71,7 +71,7 @@ function member(memberId = 0) {
       return new Promise((resolve, reject) => {
         sent.push({
           message,
-          answer: (body) =>
+          reply: (body) =>
             resolve(body && { ...message, from: message.to, to: message.from, incarnation: 1, body }),
           fail: () => reject(new Error('Network connection lost.')),
         });
@@ -97,13 +97,13 @@ describe('the effects of a protocol step', () => {
     expect(trace.slice(0, 3)).toEqual(['write append', 'send prepare to 1', 'send prepare to 2']);
   });
 
-  it('include the answer to the client once a backup has voted', async () => {
+  it('include the reply to the client once a backup has voted', async () => {
     const { replica, sent } = member();
     const asked = replica.ask(put('r'));
-    sent[0]?.answer({ type: 'prepareOk', op: 1, commit: 0 });
+    sent[0]?.reply({ type: 'prepareOk', op: 1, commit: 0 });
     expect(await asked).toMatchObject({
       type: 'answered',
-      answer: { type: 'result', result: { type: 'stored', created: true } },
+      reply: { type: 'result', result: { type: 'stored', created: true } },
     });
   });
 
@@ -125,15 +125,15 @@ describe('the effects of a protocol step', () => {
     const { replica, sent, trace } = member();
     const asked = replica.askAll([put('a'), put('b', kvEntryKey('n', 'other')), put('c')]);
     expect(trace.slice(0, 3)).toEqual(['write append', 'send prepare to 1', 'send prepare to 2']);
-    sent[1]?.answer({ type: 'prepareOk', op: 1, commit: 0 });
-    expect((await asked).map((ask) => ask.type === 'answered' && ask.answer)).toMatchObject([
+    sent[1]?.reply({ type: 'prepareOk', op: 1, commit: 0 });
+    expect((await asked).map((ask) => ask.type === 'answered' && ask.reply)).toMatchObject([
       { result: { created: true } },
       { result: { created: true } },
       { result: { created: false } },
     ]);
   });
 
-  it('are all carried out before anything that an answer causes', async () => {
+  it('are all executed before anything that a reply causes', async () => {
     const { replica, sent, trace } = member();
     // Otherwise the first entry has two items, and the next one waits for as many.
     replica.state.head.timedFrom = 1;
@@ -143,8 +143,8 @@ describe('the effects of a protocol step', () => {
     });
     replica.askThen(put('b'), () => trace.push('b hears'));
     trace.length = 0;
-    // One vote for both entries: one step, two answers.
-    sent[0]?.answer({ type: 'prepareOk', op: 2, commit: 0 });
+    // One vote for both entries: one step, two replies.
+    sent[0]?.reply({ type: 'prepareOk', op: 2, commit: 0 });
     await settle();
     expect(trace.slice(0, 2)).toEqual(['a hears', 'b hears']);
     expect(trace[2]).toContain('write append');
@@ -157,7 +157,7 @@ describe('the effects of a protocol step', () => {
     sent[1]?.fail();
     await vi.advanceTimersByTimeAsync(1_000);
     expect(trace.filter((line) => line.startsWith('send prepare')).length).toBeGreaterThan(2);
-    sent.at(-1)?.answer({ type: 'prepareOk', op: 1, commit: 0 });
+    sent.at(-1)?.reply({ type: 'prepareOk', op: 1, commit: 0 });
     expect((await asked).type).toBe('answered');
   });
 });
@@ -170,7 +170,7 @@ describe('a request to a shard member', () => {
       replica.askThen({ type: 'read', key: 'h1:x', lease: 'none', level: 'any' }, () => {
         order.push(`${name} looked`);
         replica.askThen({ type: 'lease', key: 'h1:x' }, (ask) => {
-          const lease = ask.type === 'answered' && ask.answer.type === 'lease' && ask.answer.lease.type;
+          const lease = ask.type === 'answered' && ask.reply.type === 'lease' && ask.reply.lease.type;
           order.push(`${name} ${lease}`);
         });
       });
@@ -179,7 +179,7 @@ describe('a request to a shard member', () => {
     expect(order).toEqual(['a looked', 'a granted', 'b looked', 'b taken']);
   });
 
-  it('ends after a bounded time with the answer that the command may or may not take effect', async () => {
+  it('ends after a bounded time with the reply that the command may or may not take effect', async () => {
     const { replica } = member();
     const heard: Ask[] = [];
     void replica.ask(put('first')).then((ask) => heard.push(ask));
@@ -193,17 +193,17 @@ describe('a request to a shard member', () => {
     expect(heard).toEqual([{ type: 'timed-out' }, { type: 'timed-out' }]);
   });
 
-  it('leaves no timer behind once it is answered and the other members know the result', async () => {
+  it('leaves no timer behind once it completes and the other replicas know the result', async () => {
     const { replica, sent } = member();
     const asked = replica.ask(put('r'));
     const vote = async () => {
-      for (const { message, answer } of sent.splice(0)) {
+      for (const { message, reply } of sent.splice(0)) {
         const { body } = message;
-        if (body.type === 'confirm') answer({ type: 'confirmOk', id: body.id, clock: CLOCK });
-        if (body.type === 'quiesce') answer({ type: 'quiesceOk', commit: body.commit });
+        if (body.type === 'confirm') reply({ type: 'confirmOk', id: body.id, clock: CLOCK });
+        if (body.type === 'quiesce') reply({ type: 'quiesceOk', commit: body.commit });
         if (body.type === 'prepare') {
           const op = body.prev.op + body.entries.length;
-          answer({ type: 'prepareOk', op, commit: Math.min(body.commit, op) });
+          reply({ type: 'prepareOk', op, commit: Math.min(body.commit, op) });
         }
         await settle();
       }

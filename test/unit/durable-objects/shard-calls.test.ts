@@ -38,7 +38,7 @@ describe('a call to a group of shard members', () => {
     expect(move).toMatchObject({ type: 'try', afterMs: 0, call: { hint: { view: 4, primary: 1 } } });
   });
 
-  it('tries another member at once if the primary does not answer, and reports the primary as suspect', () => {
+  it('tries another replica at once if the primary does not reply, and reports the primary as suspect', () => {
     for (const failure of [threw, { type: 'timed-out' } as const]) {
       const move = afterFailure(call, failure, LONG_MS, 3);
       expect(move).toMatchObject({ type: 'try', afterMs: 0, call: { target: 1, suspects: 3 } });
@@ -64,7 +64,7 @@ describe('a call to a group of shard members', () => {
     expect(news).toMatchObject({ call: { target: 1, isCutOff: false } });
   });
 
-  it('asks for a relay also if the primary of an older view does not answer', () => {
+  it('requests a relay also if the primary of an older view does not reply', () => {
     const told = afterFailure(call, { type: 'not-primary', view: 2, primary: 2 }, LONG_MS, 3);
     if (told.type !== 'try') throw new Error(told.detail);
     const silent = afterFailure(told.call, threw, LONG_MS, 3);
@@ -105,14 +105,14 @@ describe('a call to a group of shard members', () => {
   it('may have taken effect if a part of it was carried out, although the whole was refused', async () => {
     const result: Ask = {
       type: 'answered',
-      answer: { ...DONE, bookmark: { view: 1, op: 2 }, limitMs: 5_000 },
+      reply: { ...DONE, bookmark: { view: 1, op: 2 }, limitMs: 5_000 },
     };
-    const overloaded: Ask = { type: 'answered', answer: { type: 'overloaded' } };
-    const deposed: Ask = { type: 'answered', answer: { type: 'deposed', view: 4, primary: 1 } };
+    const overloaded: Ask = { type: 'answered', reply: { type: 'overloaded' } };
+    const deposed: Ask = { type: 'answered', reply: { type: 'deposed', view: 4, primary: 1 } };
     const refused = async (...asks: Ask[]): Promise<FailedTry> => {
-      const answer = await submitAll({ askAll: async () => asks }, []);
-      if (answer.type === 'results') throw new Error('it was done');
-      return answer;
+      const reply = await submitAll({ askAll: async () => asks }, []);
+      if (reply.type === 'results') throw new Error('it was done');
+      return reply;
     };
     for (const other of [result, deposed, { type: 'timed-out' } as const]) {
       const partly = await refused(overloaded, other);
@@ -120,8 +120,8 @@ describe('a call to a group of shard members', () => {
     }
     const notPrimary = { type: 'not-primary', view: 4, primary: 1 } as const;
     const handsOn = async (...asks: Ask[]) => isForPrimary(await refused(...asks));
-    expect(await handsOn({ type: 'answered', answer: notPrimary }, deposed)).toBe(false);
-    expect(await handsOn({ type: 'answered', answer: notPrimary })).toBe(true);
+    expect(await handsOn({ type: 'answered', reply: notPrimary }, deposed)).toBe(false);
+    expect(await handsOn({ type: 'answered', reply: notPrimary })).toBe(true);
     const notAtAll = await refused(overloaded, overloaded);
     expect(afterFailure(call, notAtAll, LONG_MS, 3)).toMatchObject({ type: 'give-up', maybeDone: false });
   });
@@ -507,7 +507,7 @@ describe('the chunks of a large body', () => {
   });
 });
 
-describe('a read that a survivor can answer', () => {
+describe('a read that a survivor can serve', () => {
   const asked = (members: number, seeksSurvivor: boolean) => {
     const targets: number[] = [];
     for (let call = beginCall({ view: 0, primary: 0 }); ; ) {

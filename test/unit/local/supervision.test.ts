@@ -24,10 +24,10 @@ it.each([
   ['starved of CPU', () => ({ isActive: true, cpuTime: '1' }), 101, null],
   ['in an endless loop', working, Infinity, 120],
   ['silent and cannot be inspected', () => null, Infinity, 120],
-])('judges a process that is %s', (_, activity, answersEvery, hungAt) => {
+])('judges a process that is %s', (_, activity, respondsEvery, hungAt) => {
   let second = 1;
   const detector = new HangDetector(() => activity(second));
-  while (second < 500 && detector.check(second % answersEvery === 0 ? 'answered' : 'silent') === null)
+  while (second < 500 && detector.check(second % respondsEvery === 0 ? 'answered' : 'silent') === null)
     second++;
   expect(second).toBe(hungAt ?? 500);
 });

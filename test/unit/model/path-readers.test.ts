@@ -1,4 +1,4 @@
-// The model's origins read paths as real servers do. The answers were recorded from nginx 1.22.1, Apache 2.4.72 and
+// The model's origins read paths as real servers do. The responses were recorded from nginx 1.22.1, Apache 2.4.72 and
 // Express 5.3.0 (routes, then `express.static`) with default settings. Tomcat and IIS were not recorded.
 import { describe, expect, it } from 'vitest';
 import { readPath } from '../../model/path-readers.ts';

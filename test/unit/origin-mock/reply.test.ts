@@ -5,7 +5,7 @@ import { drawLatencyMs, type Latency } from '../../../origin-mock/latency.ts';
 import { createOrigin } from '../../../origin-mock/origin.ts';
 import * as recipes from '../../../origin-mock/recipes.ts';
 import { type FieldLine, fieldValue, patternBytes, type Reply } from '../../../origin-mock/reply.ts';
-import { parseAnswer, parseScript, type ScriptInput } from '../../../origin-mock/script.ts';
+import { parseResponse, parseScript, type ScriptInput } from '../../../origin-mock/script.ts';
 import { covers } from '../../../origin-mock/script-book.ts';
 import { seededRandom } from '../../../origin-mock/seeded-random.ts';
 
@@ -30,8 +30,8 @@ function text(reply: Reply): string {
 }
 
 describe('a script', () => {
-  it('states its answer as HTTP text', () => {
-    expect(parseAnswer('HTTP/1.1 404 Not Found\r\nX-A: 1\r\nX-A: b: c\r\n\r\nbody\r\n\r\nmore')).toEqual({
+  it('states its response as HTTP text', () => {
+    expect(parseResponse('HTTP/1.1 404 Not Found\r\nX-A: 1\r\nX-A: b: c\r\n\r\nbody\r\n\r\nmore')).toEqual({
       status: 404,
       fields: [
         ['X-A', '1'],
@@ -39,8 +39,8 @@ describe('a script', () => {
       ],
       body: 'body\r\n\r\nmore',
     });
-    expect(parseAnswer('503')).toEqual({ status: 503, fields: [], body: '' });
-    expect(parseAnswer(['200', 'ETag: "x"', '', 'hi'])).toEqual({
+    expect(parseResponse('503')).toEqual({ status: 503, fields: [], body: '' });
+    expect(parseResponse(['200', 'ETag: "x"', '', 'hi'])).toEqual({
       status: 200,
       fields: [['ETag', '"x"']],
       body: 'hi',
@@ -59,7 +59,7 @@ describe('a script', () => {
     expect(() => parseScript(script)).toThrow(message);
   });
 
-  it('answers as often as it may, and then the next matching script answers', async () => {
+  it('applies as often as it may, and then the next matching script applies', async () => {
     const ask = originWith(
       { on: 'GET /x', times: 2, answer: '500' },
       { on: '/x', times: 1, answer: '501' },
@@ -93,7 +93,7 @@ describe('a script', () => {
     ).toBe(200);
   });
 
-  it('without an answer changes only the latency or the fault that it names', async () => {
+  it('without `answer` changes only the latency or the fault that it names', async () => {
     const ask = originWith({ on: '/bytes/*', latency: { type: 'fixed', ms: 7 }, fault: 'reset-mid-body' });
     expect(await ask('GET /bytes/4')).toMatchObject({ status: 200, delayMs: 7, fault: 'reset-mid-body' });
     expect(text(await ask('GET /bytes/4'))).toBe('!"#$');
@@ -164,7 +164,7 @@ describe('a recipe', () => {
     expect(await originWith(script)('GET /')).toMatchObject(reply);
   });
 
-  it('flapping answers at first, and then resets connections, in turns', async () => {
+  it('flapping responds at first, and then resets connections, in turns', async () => {
     const clock = { ms: 0 };
     const ask = originAt(clock, recipes.flapping(300, 200));
     const faults: unknown[] = [];
@@ -279,7 +279,7 @@ describe('a conditional request', () => {
 });
 
 describe('a path without a script', () => {
-  it('answers with the name of the origin and the request', async () => {
+  it('responds with the name of the origin and the request', async () => {
     const reply = await originWith()('GET /a%2fb//c?d');
     expect(text(reply)).toBe('Hello from origin a: GET /a%2fb//c?d\n');
     expect(fieldValue(reply.fields, 'x-origin')).toBe('a');
@@ -293,7 +293,7 @@ describe('a path without a script', () => {
     ['GET /sse?events=1', 200, 'Content-Type: text/event-stream'],
     ['OPTIONS *', 200, ''],
     ['GET http://x/', 200, ''],
-  ])('answers %s with the status %i and the fields "%s"', async (line, status, fields) => {
+  ])('responds to %s with the status %i and the fields "%s"', async (line, status, fields) => {
     const reply = await originWith()(line);
     expect(reply.status).toBe(status);
     const lines = reply.fields.map(([name, value]) => `${name}: ${value}`);

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import type { Config } from '../../../core/config/schema/schema.ts';
 import { waitsFor } from '../../../core/directory/refusals.ts';
 import { ProofLog } from '../../../core/load-balancing/health/proof-log.ts';
-import type { SnapshotAnswer, SnapshotQuestion } from '../../../durable-objects/interfaces/directory.ts';
+import type { SnapshotQuestion, SnapshotReply } from '../../../durable-objects/interfaces/directory.ts';
 import { SnapshotSource } from '../../../worker/isolate/config-snapshot.ts';
 
 /** Time passes only when the test says so. */
@@ -14,7 +14,7 @@ function setUp(configMs = 2_000) {
   const directory = {
     version: 1,
     healthEpoch: 0,
-    /** How many ms an answer takes; null = it never comes. */
+    /** How many ms a reply takes; null if it never comes. */
     latencyMs: 1 as number | null,
     fails: false,
     failure: 'unreachable',
@@ -38,15 +38,15 @@ function setUp(configMs = 2_000) {
         questions.push(question);
         if (nowMs < directory.startsUntil && question.acceptsProvisional) {
           await sleep(1);
-          return { ...answerTo(question, directory.storedVersion, 0, configMs), isProvisional: true };
+          return { ...replyTo(question, directory.storedVersion, 0, configMs), isProvisional: true };
         }
         if (nowMs < directory.startsUntil) await sleep(directory.startsUntil - nowMs);
-        const answer = answerTo(question, directory.version, directory.healthEpoch, configMs);
+        const reply = replyTo(question, directory.version, directory.healthEpoch, configMs);
         if (directory.latencyMs === null) return new Promise<never>(() => {});
         await sleep(directory.latencyMs);
         if (directory.fails)
           throw Object.assign(new Error(directory.failure), { overloaded: directory.overloaded });
-        return answer;
+        return reply;
       },
     }),
   });
@@ -86,12 +86,12 @@ function setUp(configMs = 2_000) {
   return { source, directory, questions, ask, advance, proofs };
 }
 
-function answerTo(
+function replyTo(
   question: SnapshotQuestion,
   version: number,
   healthEpoch: number,
   configMs: number,
-): SnapshotAnswer {
+): SnapshotReply {
   const shards: Config['shards'] = { count: 1, replicas: 1, regions: ['weur'] };
   const config: Config = {
     pools: {},
@@ -212,13 +212,13 @@ describe('SnapshotSource', () => {
     expect((await ask()).version).toBe(2);
   });
 
-  it('waits out one slow answer after a pause, with all requests that come meanwhile', async () => {
+  it('waits out one slow reply after a pause, with all requests that come meanwhile', async () => {
     const { directory, ask, advance } = setUp();
     await ask();
     await advance(2_100);
     Object.assign(directory, { latencyMs: 1_200, version: 2 });
-    const answers = await Promise.all([ask(), ask()]);
-    expect(answers.map(({ version }) => version)).toEqual([2, 2]);
+    const results = await Promise.all([ask(), ask()]);
+    expect(results.map(({ version }) => version)).toEqual([2, 2]);
   });
 
   it('does not wait that long for a directory that fails', async () => {
@@ -301,7 +301,7 @@ describe('SnapshotSource', () => {
     expect((await ask()).tookMs).toBeGreaterThanOrEqual(1_500);
   });
 
-  it('recovers when a silent directory answers again', async () => {
+  it('recovers when a silent directory replies again', async () => {
     const { directory, ask, advance } = setUp();
     await ask();
     directory.latencyMs = null;
@@ -313,7 +313,7 @@ describe('SnapshotSource', () => {
     expect((await ask()).version).toBe(7);
   });
 
-  it('asks at the next request after an answer mentioned a newer version', async () => {
+  it('polls at the next request after a reply mentioned a newer version', async () => {
     const { source, directory, questions, ask, advance } = setUp();
     await ask();
     await advance(100);

@@ -52,14 +52,14 @@ it('commits once for all that arrive during the read, and forgets the key', asyn
   expect([commits, isContended()]).toEqual([['3'], false]);
 });
 
-it('does not answer a job from a read that began before it arrived', async () => {
+it('does not serve a job from a read that began before it arrived', async () => {
   const { run } = counter();
-  const answered: string[] = [];
-  for (const name of ['early', 'late']) void run('GETDEL n').then(() => answered.push(name));
+  const completed: string[] = [];
+  for (const name of ['early', 'late']) void run('GETDEL n').then(() => completed.push(name));
   await vi.advanceTimersByTimeAsync(10);
-  expect(answered).toEqual(['early']);
+  expect(completed).toEqual(['early']);
   await vi.advanceTimersByTimeAsync(10);
-  expect(answered).toEqual(['early', 'late']);
+  expect(completed).toEqual(['early', 'late']);
 });
 
 it('goes on when its leader has died', async () => {

@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import type { NewEvent } from '../../../core/events/event.ts';
 import type {
-  AppendAnswer,
+  AppendReply,
   KeptExplanation,
   TelemetryBatch,
   TelemetryRpc,
@@ -18,7 +18,7 @@ function recorderBench() {
   const arrived: TelemetryBatch[] = [];
   const waits: { readonly until: number; readonly resolve: () => void }[] = [];
   let nowMs = NOW_MS;
-  let pace: AppendAnswer = { everyMs: 10_000 };
+  let pace: AppendReply = { everyMs: 10_000 };
   let mode: 'up' | 'slow' | 'down' | 'lost-answer' | 'silent' | 'overloaded' = 'up';
   const wait = (afterMs: number) =>
     new Promise<void>((resolve) => waits.push({ until: nowMs + afterMs, resolve }));
@@ -68,7 +68,7 @@ function recorderBench() {
     become: (next: typeof mode) => {
       mode = next;
     },
-    /** Of every answer from here on. */
+    /** Sets the pace that every later reply requests. */
     wantEvery: (everyMs: number, gapMs?: number, more = {}) => {
       pace = gapMs === undefined ? { everyMs } : { everyMs, gapMs, ...more };
     },
@@ -267,7 +267,7 @@ describe('the recorder', () => {
     expect(bench.counted()).toBe(3);
   });
 
-  it('does not wait for ever for an object that does not answer', async () => {
+  it('does not wait forever for an object that does not reply', async () => {
     const bench = recorderBench();
     bench.become('silent');
     bench.request();
@@ -319,7 +319,7 @@ describe('the recorder', () => {
   });
 });
 
-describe('requests that the edge answered by itself', () => {
+describe('requests that the edge responded to by itself', () => {
   it('are told with the id of each, a hundred to an event, and no more events than causes need', async () => {
     const bench = recorderBench();
     const fail = (id: number, detail: string) =>

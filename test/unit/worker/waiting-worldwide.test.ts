@@ -50,10 +50,10 @@ describe('requests of five isolates in one data center that wait three seconds f
 
   it('all get the response soon after it is stored', () => {
     const waiters = requests.flatMap(([atMs], i) =>
-      atMs > FETCH_AT ? [{ atMs, answer: result.answers[i] }] : [],
+      atMs > FETCH_AT ? [{ atMs, response: result.answers[i] }] : [],
     );
     expect(waiters).toHaveLength(20);
-    for (const { atMs, answer: [outcome, waitMs] = ['failed', 0] } of waiters) {
+    for (const { atMs, response: [outcome, waitMs] = ['failed', 0] } of waiters) {
       expect(outcome).toBe('hit');
       expect(atMs + waitMs).toBeLessThan(FETCH_AT + 1.4 * FETCH_MS);
     }
@@ -112,9 +112,9 @@ describe('busy isolates whose copies go stale within stale-while-revalidate', ()
     );
     const run = { centers, visits: requests, fromMs: 4_000, untilMs: 12_000 };
     const result = await play([`${page('/cached/a', 7)}&takesMs=1000`], run, config);
-    const answers = result.answers.filter((_, i) => (requests[i]?.[0] ?? 0) >= run.fromMs);
-    expect(answers.filter(([outcome]) => outcome !== 'hit')).toEqual([]);
-    expect(answers.filter(([, waitMs]) => waitMs > 0).length).toBeLessThanOrEqual(3);
+    const responses = result.answers.filter((_, i) => (requests[i]?.[0] ?? 0) >= run.fromMs);
+    expect(responses.filter(([outcome]) => outcome !== 'hit')).toEqual([]);
+    expect(responses.filter(([, waitMs]) => waitMs > 0).length).toBeLessThanOrEqual(3);
     // The fill.
     expect(callsOf(result, 'gathered')).toBe(1);
   });

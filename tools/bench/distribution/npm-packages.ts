@@ -9,7 +9,7 @@ import type { Contender } from './contender.ts';
 export const NPM_PACKAGES = ['hashring', 'consistent-hash'] as const;
 
 /**
- * `hashring` 3: 160 MD5 points per member on average, and an LRU of 5,000 answers (too few for 64 Ki distinct keys).
+ * `hashring` 3: 160 MD5 points per backend on average, and an LRU of 5,000 results (too few for 64 Ki distinct keys).
  */
 export const hashringPackage: Contender = {
   name: 'npm hashring',

@@ -2,17 +2,16 @@
 import { type MessagePort, Worker } from 'node:worker_threads';
 
 /**
- * Returns the answers in the order of the tasks, whichever thread did them. `module` must answer every message with
- * one (see `answerTasks`). `onBegin` is called for each task, with the number of finished ones. Rejects with the
- * error that a thread throws.
+ * Returns the results in the order of the tasks. `module` must reply to every message with one message (see
+ * `serveTasks`). `onBegin` is called for each task, with the number of finished ones. Rejects if a thread throws.
  */
-export function inThreads<Task, Answer>(
+export function inThreads<Task, TaskResult>(
   module: URL,
   tasks: readonly Task[],
   threads: number,
   onBegin: (task: Task, done: number) => void,
-): Promise<Answer[]> {
-  const answers: Answer[] = new Array(tasks.length);
+): Promise<TaskResult[]> {
+  const results: TaskResult[] = new Array(tasks.length);
   let next = 0;
   let done = 0;
   const workOff = (worker: Worker) =>
@@ -28,8 +27,8 @@ export function inThreads<Task, Answer>(
         onBegin(task, done);
         worker.postMessage(task);
       };
-      worker.on('message', (answer: Answer) => {
-        answers[current] = answer;
+      worker.on('message', (result: TaskResult) => {
+        results[current] = result;
         done++;
         begin();
       });
@@ -38,11 +37,14 @@ export function inThreads<Task, Answer>(
     });
   const workers = Array.from({ length: Math.min(threads, tasks.length) }, () => new Worker(module));
   return Promise.all(workers.map(workOff))
-    .then(() => answers)
+    .then(() => results)
     .finally(() => Promise.all(workers.map((worker) => worker.terminate())));
 }
 
 /** What such a module does with its thread's port. */
-export function answerTasks<Task, Answer>(port: MessagePort | null, answer: (task: Task) => Answer): void {
-  port?.on('message', (task: Task) => port.postMessage(answer(task)));
+export function serveTasks<Task, TaskResult>(
+  port: MessagePort | null,
+  handle: (task: Task) => TaskResult,
+): void {
+  port?.on('message', (task: Task) => port.postMessage(handle(task)));
 }

@@ -1,6 +1,6 @@
-// The cheapest possible origin: it answers every request head with the same bytes, so that it
-// never limits a round. It is a process of its own. Over IPC it sends its port, and on request the number of
-// requests it has received. Its arguments are the Cache-Control header ("no-store") and the body's size (1 KiB).
+// The cheapest possible origin: it responds to every request head with the same bytes, so that it never limits a round.
+// It is a process of its own. Over IPC it sends its port, and on request the number of requests it has received. Its
+// arguments are the Cache-Control header ("no-store") and the body's size (1 KiB).
 import { createServer } from 'node:net';
 import { BODY_BYTES } from './sample-site.ts';
 
@@ -11,7 +11,7 @@ const HEAD = [
   `Cache-Control: ${cacheControl}`,
   `Content-Length: ${bodyBytes}`,
 ];
-const ANSWER = Buffer.from(`${HEAD.join('\r\n')}\r\n\r\n${'x'.repeat(Number(bodyBytes))}`, 'latin1');
+const RESPONSE = Buffer.from(`${HEAD.join('\r\n')}\r\n\r\n${'x'.repeat(Number(bodyBytes))}`, 'latin1');
 const HEAD_END = '\r\n\r\n';
 
 let requests = 0;
@@ -22,7 +22,7 @@ const server = createServer({ noDelay: true }, (socket) => {
     for (let end = unread.indexOf(HEAD_END); end !== -1; end = unread.indexOf(HEAD_END)) {
       unread = unread.slice(end + HEAD_END.length);
       requests++;
-      socket.write(ANSWER);
+      socket.write(RESPONSE);
     }
   });
   socket.on('error', () => {});

@@ -116,15 +116,15 @@ function restClient(bed: Testbed, edge: EdgeProcess): Client {
   const options = { agent, method: 'POST', headers: { authorization: `Bearer ${edge.token}` } };
   return async (commands) => {
     const [path, body] = commands.length === 1 ? ['', commands[0]] : ['/multi-exec', commands];
-    const answer = await new Promise((resolve, reject) => {
+    const replies = await new Promise((resolve, reject) => {
       request(`${edge.url}/_roundel/redis/${NAMESPACE}${path}`, options, (response) =>
         resolve(json(response)),
       )
         .on('error', reject)
         .end(JSON.stringify(body));
     });
-    if ([answer].flat().every((reply) => 'result' in (reply as object))) return answer;
-    throw new Error(`A command failed: ${JSON.stringify(answer)}`);
+    if ([replies].flat().every((reply) => 'result' in (reply as object))) return replies;
+    throw new Error(`A command failed: ${JSON.stringify(replies)}`);
   };
 }
 

@@ -71,8 +71,8 @@ export function throughputOf(turns: readonly ClosedTurn[], base: readonly Closed
 }
 
 /**
- * The q-quantile of the times of all requests. The `failures` without a good answer count as longer than any other.
- * Null if the quantile falls among them, or if less than one request lies beyond it.
+ * The q-quantile of the times of all requests. The `failures` without a successful response count as longer than any
+ * other. Null if the quantile falls among them, or if less than one request lies beyond it.
  */
 export function waitedQuantile(tookMs: readonly number[], failures: number, q: number): number | null {
   const all = tookMs.length + failures;

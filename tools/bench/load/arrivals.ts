@@ -1,4 +1,4 @@
-// When requests are due, independent of the answers.
+// The arrival times of an open-loop load, which do not depend on the responses.
 import { seededRandom } from '../../../core/random.ts';
 
 /**

@@ -1,5 +1,5 @@
-// Load in a closed loop: every connection sends its next request as soon as it has an answer. This shows how much a
-// server can do. It does not show how long users wait, because a slow server gets fewer requests.
+// Closed-loop load: every connection sends its next request as soon as it has a response. This measures throughput. It
+// does not show how long users wait, because a slow server gets fewer requests.
 import { type Asked, wireRequestByNumber } from './asked.ts';
 import { ConnectionPool } from './connection-pool.ts';
 
@@ -12,7 +12,7 @@ export interface ClosedOrder extends Asked {
 
 export interface ClosedResult {
   readonly requests: number;
-  /** Requests without a complete 2xx answer. */
+  /** Requests without a complete 2xx response. */
   readonly failures: number;
   readonly bodyBytes: number;
   readonly elapsedMs: number;

@@ -9,8 +9,8 @@ export interface WireRequest {
   readonly isHead: boolean;
 }
 
-/** `status` is null without a complete answer. */
-export type OnAnswer = (status: number | null, bodyBytes: number) => void;
+/** `status` is null if no complete response arrived. */
+export type OnResponse = (status: number | null, bodyBytes: number) => void;
 
 export interface RequestParts {
   readonly method?: string;
@@ -39,7 +39,7 @@ class Connection {
   readonly #reader = new ResponseReader();
   readonly #onFree: (connection: Connection) => void;
   readonly #onGone: (connection: Connection) => void;
-  #onAnswer: OnAnswer | null = null;
+  #onResponse: OnResponse | null = null;
 
   constructor(
     { hostname, port }: URL,
@@ -55,19 +55,19 @@ class Connection {
     this.#socket.on('close', () => this.#end(false));
   }
 
-  send({ bytes, isHead }: WireRequest, onAnswer: OnAnswer): void {
-    this.#onAnswer = onAnswer;
+  send({ bytes, isHead }: WireRequest, onResponse: OnResponse): void {
+    this.#onResponse = onResponse;
     this.#reader.begin(isHead);
     this.#socket.write(bytes);
   }
 
-  /** Requests that wait for an answer end at once without one. */
+  /** A pending request fails immediately. */
   close(): void {
     this.#end(false);
   }
 
   #read(data: Buffer): void {
-    const onAnswer = this.#onAnswer;
+    const onResponse = this.#onResponse;
     let isWhole = false;
     try {
       isWhole = this.#reader.push(data);
@@ -82,19 +82,19 @@ class Connection {
       return;
     }
     const { status, bodyBytes } = this.#reader;
-    this.#onAnswer = null;
+    this.#onResponse = null;
     // The connection is free before the callback runs, because the callback may send the next request at once. A
     // waiting request gets the connection first.
     this.#onFree(this);
-    onAnswer?.(status, bodyBytes);
+    onResponse?.(status, bodyBytes);
   }
 
   #end(isWhole: boolean): void {
-    const onAnswer = this.#onAnswer;
-    this.#onAnswer = null;
+    const onResponse = this.#onResponse;
+    this.#onResponse = null;
     this.#socket.destroy();
     this.#onGone(this);
-    onAnswer?.(isWhole ? this.#reader.status : null, this.#reader.bodyBytes);
+    onResponse?.(isWhole ? this.#reader.status : null, this.#reader.bodyBytes);
   }
 }
 
@@ -104,7 +104,7 @@ export class ConnectionPool {
   readonly #min: number;
   readonly #all = new Set<Connection>();
   readonly #free: Connection[] = [];
-  #waiting: { readonly request: WireRequest; readonly onAnswer: OnAnswer }[] = [];
+  #waiting: { readonly request: WireRequest; readonly onResponse: OnResponse }[] = [];
   #isClosed = false;
 
   /**
@@ -118,21 +118,21 @@ export class ConnectionPool {
   }
 
   /** Uses a free connection, a new one, or the first that becomes free. */
-  send(request: WireRequest, onAnswer: OnAnswer): void {
+  send(request: WireRequest, onResponse: OnResponse): void {
     const kept =
       this.#all.size < this.#min ? undefined : this.#min > 0 ? this.#free.shift() : this.#free.pop();
     const free = kept ?? (this.#all.size < this.#max ? this.#open() : undefined);
-    if (free) free.send(request, onAnswer);
-    else this.#waiting.push({ request, onAnswer });
+    if (free) free.send(request, onResponse);
+    else this.#waiting.push({ request, onResponse });
   }
 
-  /** Requests in flight and in line end without an answer. */
+  /** Fails all pending and queued requests. */
   close(): void {
     this.#isClosed = true;
     const waiting = this.#waiting;
     this.#waiting = [];
     for (const connection of [...this.#all]) connection.close();
-    for (const { onAnswer } of waiting) onAnswer(null, 0);
+    for (const { onResponse } of waiting) onResponse(null, 0);
   }
 
   #open(): Connection {
@@ -140,7 +140,7 @@ export class ConnectionPool {
       this.#url,
       (one) => {
         const next = this.#waiting.shift();
-        if (next) one.send(next.request, next.onAnswer);
+        if (next) one.send(next.request, next.onResponse);
         else this.#free.push(one);
       },
       (one) => this.#gone(one),
@@ -154,6 +154,6 @@ export class ConnectionPool {
     const index = this.#free.indexOf(connection);
     if (index !== -1) this.#free.splice(index, 1);
     const next = this.#isClosed ? undefined : this.#waiting.shift();
-    if (next) this.#open().send(next.request, next.onAnswer);
+    if (next) this.#open().send(next.request, next.onResponse);
   }
 }

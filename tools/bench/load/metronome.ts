@@ -1,5 +1,5 @@
 // Wakes this thread when requests are due. A second thread waits for the due times, because the event loop's timers
-// count whole milliseconds. The servers that are measured answer faster than that.
+// count whole milliseconds. The servers that are measured respond faster than that.
 import { Worker } from 'node:worker_threads';
 import type { Arrivals } from './arrivals.ts';
 
@@ -54,7 +54,7 @@ export function startMetronome(
   };
   const listen = async (): Promise<void> => {
     while (!isOver) {
-      // This lets the event loop read answers before the next arrivals.
+      // This lets the event loop read responses before the next arrivals.
       if (look()) await new Promise(setImmediate);
       else await Atomics.waitAsync(counts, 0, seen).value;
     }

@@ -1,7 +1,6 @@
-// Load at a fixed rate that does not depend on the answers: no request waits for the one before.
-// The time of a request counts from when it was due, not from when it was sent. Otherwise a server that stalls would
-// keep the requests that wait for it out of the figures: coordinated omission (Tene, "How NOT to measure latency",
-// 2013).
+// Open-loop load, at a fixed rate that does not depend on the responses: no request waits for the one before. The time
+// of a request counts from when it was due, not from when it was sent. Otherwise a server that stalls would keep the
+// requests that wait for it out of the figures: coordinated omission (Tene, "How NOT to measure latency", 2013).
 import { type Arrivals, dueTimes } from './arrivals.ts';
 import { ConnectionPool, wireRequest } from './connection-pool.ts';
 import { monotonicMs, startMetronome } from './metronome.ts';
@@ -45,8 +44,8 @@ export interface RunningLoop {
   /** Resolves with the first request. */
   readonly started: Promise<void>;
   /**
-   * Ends the load and waits for the open answers for at most `patienceMs` (default: 30 s). Requests still open after
-   * that have failed.
+   * Stops the load and waits up to `drainTimeoutMs` (default: 30 s) for pending responses. Requests still pending after
+   * that count as failed.
    */
   stop(patienceMs?: number): Promise<LoopResult>;
 }

@@ -13,16 +13,16 @@ export interface OpenOrder extends Asked {
   readonly ms: number;
   /** The same load for so long before, over the same connections. Only its failures are reported. Default: 0. */
   readonly leadInMs?: number;
-  /** How long answers are awaited after the end. Default: two seconds. */
+  /** How long to wait for pending responses after the end. Default: two seconds. */
   readonly patienceMs?: number;
   /** More load at the same time. Only its failures are reported. */
   readonly beside?: OpenOrder;
 }
 
 export interface OpenResult {
-  /** For requests with a complete 2xx answer, the time from when each was due. */
+  /** The latency of each request with a complete 2xx response, from when it was due. */
   readonly tookMs: readonly number[];
-  /** All other requests, including those whose answer came too late. */
+  /** All other requests, including those whose response came too late. */
   readonly failures: number;
   /** The time from when each request was due until it was sent. This delay is not the server's. */
   readonly lateMs: readonly number[];

@@ -20,7 +20,7 @@ export class ResponseReader {
   /** The part of the head or line that has arrived. */
   #text = '';
 
-  /** Call this before each response. `isHead` means that it answers a HEAD request, so no body follows. */
+  /** Call this before each response. `isHead` means that it responds to a HEAD request, so no body follows. */
   begin(isHead: boolean): void {
     this.status = 0;
     this.bodyBytes = 0;

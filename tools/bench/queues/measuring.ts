@@ -1,11 +1,11 @@
-// The figures of a run: how long answers took and how exactly that is known, how many requests failed, how much work
-// the busiest backend received, and which part of its fair share a troubled backend received.
+// Records the figures of a simulated run: latency and its confidence interval, failed requests, the load of the busiest
+// backend, and the share of traffic that degraded backends received.
 import { SERVICE_MS } from './workloads.ts';
 
 export interface Measures {
   /** How many requests counted. */
   readonly requests: number;
-  /** In mean service times, over the requests with a good answer; NaN if there are none. */
+  /** In mean service times, over the successful requests; NaN if there are none. */
   readonly p50: number;
   readonly p99: number;
   readonly p999: number;

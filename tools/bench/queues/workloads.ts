@@ -32,7 +32,7 @@ export interface Workload {
   readonly troubledRatio: number;
   /** How many times as long the services of troubled backends take. */
   readonly slowFactor: number;
-  /** Troubled backends answer 503 after FAIL_MS, which the health check does not notice. */
+  /** Degraded backends respond with 503 after FAIL_MS, which the health check does not notice. */
   readonly failsFast: boolean;
   readonly outage: Outage | null;
   readonly slowStart: SlowStartParameters;

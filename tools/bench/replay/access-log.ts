@@ -41,10 +41,12 @@ export interface Skipped {
 const UNREADABLE_MAX = 0.1;
 
 /**
- * Yields the requests of a log. It skips a few unreadable lines. If there are too many, it throws InputError at the
- * end, which names the first. A request that the server answered well but that no edge would accept counts as
- * unreadable, because it was probably read wrongly. @param name for errors @param host the host of requests whose
- * line names none @param scheme the same for the scheme
+ * Yields the requests of a log, skipping a few unreadable lines. If there are too many, it throws an InputError at the
+ * end that names the first. A request that the server served successfully but that no edge would accept counts as
+ * unreadable, because it was probably misparsed.
+ * @param name for errors
+ * @param host the host of requests whose line names none
+ * @param scheme the same for the scheme
  */
 export function* readLog(
   text: string,

@@ -1,5 +1,5 @@
-// Applies a configuration to an access log: how much each backend gets, which keys are hot, how much a cache of a
-// given size would answer, and what a second configuration would move.
+// Replays an access log against a configuration: the load on each backend, the hot keys, the hit ratio for each cache
+// size, and what a second configuration would move.
 
 import type { Config } from '../../../core/config/schema/schema.ts';
 import { createBalancer } from '../../../core/load-balancing/strategies/create-balancer.ts';

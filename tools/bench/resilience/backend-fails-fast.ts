@@ -1,4 +1,4 @@
-// (b) One backend answers 503 in 1 ms, and the others take 20 ms. Without ejections, strategies that use the load
+// (b) One backend responds with 503 in 1 ms, and the others take 20 ms. Without ejections, strategies that use the load
 // must not prefer it. With ejections, every strategy must soon avoid it.
 import { failFast, slow } from '../../../origin-mock/recipes.ts';
 import { row } from '../report/number-row.ts';

@@ -2,7 +2,7 @@
 import type { LoopRequest } from '../load/open-loop.ts';
 import { median, quantile } from '../support/statistics.ts';
 
-/** How many requests showed their client an error: no complete answer, or a status of 500 or more. */
+/** How many requests showed their client an error: no complete response, or a status of 500 or more. */
 export function failures(requests: readonly Pick<LoopRequest, 'status'>[]): number {
   return requests.filter(({ status }) => status === null || status >= 500).length;
 }

@@ -23,7 +23,7 @@ export interface LoadParts {
 
 const TIMEOUT_MS = 30_000;
 
-/** Runs until `end` settles and the last request is answered. Rejects if `end` does. */
+/** Runs until `end` settles and the last request has finished. Rejects if `end` does. */
 export async function steadyLoad(
   { api, pairs, random, perSecond }: LoadParts,
   end: Promise<unknown>,

@@ -22,7 +22,7 @@ export async function readPerHit(bed: Testbed): Promise<NumberRow[]> {
   const origin = await bed.plainOrigin('cacheable', PAGE_BYTES);
   const edge = await bed.edge({ config: { ...sampleSite(origin.url), ...NO_MEMORY_TIER } });
   await fillCache(edge, PAGES);
-  // The last responses are stored after they were answered.
+  // Responses are stored after they have been sent, so the last ones need a second pass.
   await fillCache(edge, PAGES);
   const fetched = await origin.requests();
   const before = bytesRead(edge.workerdPid);

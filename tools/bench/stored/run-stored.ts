@@ -1,5 +1,5 @@
 // The lab of stored keys: whether the product stays as fast when it holds a hundred times as much, and what an
-// aggregate over all of it and the disk cost. Requests go to all keys in turn, and the shards answer every one.
+// aggregate over all of it and the disk cost. Requests go to all keys in turn, and the shards serve every one.
 import { compare } from '../harness/compare.ts';
 import type { EdgeProcess } from '../harness/edge-process.ts';
 import type { LabOptions, LabReport } from '../harness/lab.ts';

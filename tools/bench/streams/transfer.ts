@@ -23,11 +23,11 @@ export async function download(url: string): Promise<number> {
 async function upload(url: string, bytes: number): Promise<number> {
   const headers = { 'content-length': bytes };
   const request = httpRequest(`${url}/`, { method: 'PUT', agent: false, headers });
-  const answered = new Promise<IncomingMessage>((resolve, reject) => {
+  const responded = new Promise<IncomingMessage>((resolve, reject) => {
     request.on('response', resolve).on('error', reject);
   });
   await pipeline(chunks(bytes), request);
   let text = '';
-  for await (const data of await answered) text += data;
+  for await (const data of await responded) text += data;
   return Number(text);
 }

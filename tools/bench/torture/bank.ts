@@ -61,7 +61,7 @@ export class Bank {
   async check(): Promise<void> {
     await this.#audit('check');
     for (const [key, told] of this.#told) {
-      const { status, text } = await this.#clients.answer(kvPath(BANK, key), {});
+      const { status, text } = await this.#clients.request(kvPath(BANK, key), {});
       const stored = status === 404 ? 0 : Number(text);
       if (isEachCountedOnce(told, stored)) continue;
       const distinct = new Set(told).size;
@@ -164,7 +164,7 @@ export class Bank {
     const clients = this.#clients;
     return clients.persist(id, async () => {
       const call = { method: 'POST', json, headers: { 'Idempotency-Key': id } };
-      const { status, text } = await clients.answer(kvPath(BANK), call);
+      const { status, text } = await clients.request(kvPath(BANK), call);
       if (status !== 200) clients.violated('responses', `${JSON.stringify(json)}: ${status} ${text}`);
       const { results = [] } = JSON.parse(text) as { results?: BatchResult[] };
       if (results.some((result) => result.status >= 500)) throw new Error(text);

@@ -46,7 +46,7 @@ export class Killer {
   async resize(killsMax: number, afterKill: () => Promise<void>): Promise<void> {
     const clients = this.#clients;
     const count = COUNTS[this.resizes % COUNTS.length];
-    const { status, text } = await clients.answer('/v1/config', {
+    const { status, text } = await clients.request('/v1/config', {
       method: 'PATCH',
       json: { shards: { count } },
     });

@@ -34,12 +34,12 @@ export async function runLockClient(name: string, parts: LockParts): Promise<voi
       continue;
     }
     const fence = Number(taken.headers.get('roundel-fence') ?? Number.NaN);
-    const answeredAt = performance.now();
+    const grantedAt = performance.now();
     record.use(lock, fence);
     await pause(random() < OVERSLEEPS ? 2 * LOCK_TTL_MS : 5 * random());
     record.use(lock, fence);
     const heldUntil = Math.min(performance.now(), askedAt + SURE_RATIO * LOCK_TTL_MS);
-    record.granted({ lock, fence, askedAt, answeredAt, heldUntil });
+    record.granted({ lock, fence, askedAt, grantedAt, heldUntil });
     await ask(lock, { method: 'DELETE', headers: { 'If-Match': taken.headers.get('etag') ?? '' } });
   }
 }

@@ -14,7 +14,7 @@ export function runLockHolder(name: string, clients: Clients, record: LockRecord
   return clients.loop(100, async () => {
     const lock = `long-${clients.below(LOCKS)}`;
     const ask = (suffix: string, { headers, ...call }: CallOptions) =>
-      clients.answer(`${kvPath('locks', lock)}${suffix}`, {
+      clients.request(`${kvPath('locks', lock)}${suffix}`, {
         ...call,
         headers: { ...headers, 'Idempotency-Key': `${name}-${requests++}` },
       });
@@ -24,13 +24,13 @@ export function runLockHolder(name: string, clients: Clients, record: LockRecord
     if (taken.status === 412) return;
     if (taken.status !== 201)
       return clients.violated('responses', `PUT ${lock}: ${taken.status} ${taken.text}`);
-    const answeredAt = performance.now();
+    const grantedAt = performance.now();
     const fence = Number(taken.headers.get('roundel-fence') ?? Number.NaN);
     const headers = { 'If-Match': taken.headers.get('etag') ?? '' };
     await pause(HOLD_MS_MAX * clients.random());
     const renewed = await ask('/touch', { method: 'POST', headers, json: { ttlMs: TTL_MS } });
     const sureUntil = askedAt + SURE_RATIO * TTL_MS;
-    record.granted({ lock, fence, askedAt, answeredAt, heldUntil: Math.min(performance.now(), sureUntil) });
+    record.granted({ lock, fence, askedAt, grantedAt, heldUntil: Math.min(performance.now(), sureUntil) });
     const released = await ask('', { method: 'DELETE', headers });
     const fenceAfter = Number(renewed.headers.get('roundel-fence'));
     const isKept = renewed.status === 204 && fenceAfter === fence && released.status === 204;

@@ -6,7 +6,7 @@ export interface Grant {
   readonly fence: number;
   /** All by one clock. */
   readonly askedAt: number;
-  readonly answeredAt: number;
+  readonly grantedAt: number;
   /** Until then the client had not asked to release it, and its TTL cannot have ended. */
   readonly heldUntil: number;
 }
@@ -39,7 +39,7 @@ export class LockRecord {
     for (const grant of [...this.grants].sort((a, b) => a.fence - b.fence)) {
       const before = latest.get(grant.lock);
       const isRight =
-        before === undefined || (grant.fence > before.fence && grant.answeredAt > before.askedAt);
+        before === undefined || (grant.fence > before.fence && grant.grantedAt > before.askedAt);
       if (!Number.isSafeInteger(grant.fence) || !isRight) count += 1;
       if (before === undefined || grant.askedAt > before.askedAt) latest.set(grant.lock, grant);
     }
@@ -50,11 +50,11 @@ export class LockRecord {
   overlaps(): number {
     const heldUntil = new Map<string, number>();
     let count = 0;
-    for (const grant of [...this.grants].sort((a, b) => a.answeredAt - b.answeredAt)) {
-      // It may have expired before its answer arrived.
-      if (grant.heldUntil < grant.answeredAt) continue;
+    for (const grant of [...this.grants].sort((a, b) => a.grantedAt - b.grantedAt)) {
+      // The lock may have expired before its response arrived.
+      if (grant.heldUntil < grant.grantedAt) continue;
       const until = heldUntil.get(grant.lock) ?? -Infinity;
-      if (grant.answeredAt < until) count += 1;
+      if (grant.grantedAt < until) count += 1;
       heldUntil.set(grant.lock, Math.max(until, grant.heldUntil));
     }
     return count;

@@ -4,7 +4,7 @@ import type { CallOptions } from '../../../worker/api/client.ts';
 import type { EdgeProcess } from '../harness/edge-process.ts';
 import { pause } from '../support/until.ts';
 
-export interface Answer {
+export interface BufferedResponse {
   readonly status: number;
   readonly headers: Headers;
   readonly text: string;
@@ -92,7 +92,7 @@ export class Clients {
   }
 
   /** The first response below 500. A write needs an `Idempotency-Key`. */
-  answer(path: string, options: CallOptions): Promise<Answer> {
+  request(path: string, options: CallOptions): Promise<BufferedResponse> {
     const what = `${options.method ?? 'GET'} ${path}`;
     return this.persist(what, async ({ api }) => {
       let status = 0;

@@ -123,7 +123,7 @@ const idsFrom = (next: number) => () => `r${next++}`;
 const FIRST_MAP = firstMap(layoutWith(1), 1, idsFrom(0));
 const FIRST_CACHE = FIRST_MAP.groups[1]?.groupId;
 
-/** The Directory and the driver, with shards that answer at once. */
+/** The Directory and the resize driver, with shards that reply at once. */
 class Change {
   state: JobState = { ...EMPTY_BOOK, layout: layoutWith(1), map: FIRST_MAP };
   readonly #warmSeconds: number | null;

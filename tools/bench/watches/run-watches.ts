@@ -27,10 +27,10 @@ export function runWatches(options: LabOptions): Promise<WatchesReport> {
     const numbers: NumberRow[] = [];
     for (const watches of WATCHES) {
       bed.progress(`${writes} writes, ${watches === 1 ? 'one watch' : `${watches} watches`}`);
-      const { answered, heard } = await measure(edge, watches, writes);
+      const { writeMs, heard } = await measure(edge, watches, writes);
       const who = watches === 1 ? 'a watch' : `the last of ${watches} watches`;
       numbers.push(
-        row(`a write is answered, ${watches} watching, p50`, quantile(answered, 0.5), 'ms'),
+        row(`a write is answered, ${watches} watching, p50`, quantile(writeMs, 0.5), 'ms'),
         row(`${who} hears of it, p50`, quantile(heard, 0.5), 'ms'),
         watches === 1
           ? row(`${who} hears of it, p99`, quantile(heard, 0.99), 'ms', '≤', GOAL_MS)
@@ -46,7 +46,7 @@ async function measure(
   edge: EdgeProcess,
   watches: number,
   writes: number,
-): Promise<{ readonly answered: readonly number[]; readonly heard: readonly number[] }> {
+): Promise<{ readonly writeMs: readonly number[]; readonly heard: readonly number[] }> {
   let open = 0;
   let allHeard = () => {};
   const mirrors = Array.from(
@@ -65,7 +65,7 @@ async function measure(
   await Promise.all(
     mirrors.map((mirror) => new Promise<void>((ready) => following.push(mirror.follow(ready)))),
   );
-  const [answered, heard]: [number[], number[]] = [[], []];
+  const [writeMs, heard]: [number[], number[]] = [[], []];
   for (let i = 0; i < writes; i++) {
     const startedAt = performance.now();
     open = watches;
@@ -73,14 +73,14 @@ async function measure(
       allHeard = resolve;
     });
     await edge.api.text(kvPath(NAMESPACE, `k${watches}-${i}`), { method: 'PUT', body: 'x' });
-    answered.push(performance.now() - startedAt);
+    writeMs.push(performance.now() - startedAt);
     await isHeard;
     heard.push(performance.now() - startedAt);
     await pause(PAUSE_MS);
   }
   for (const mirror of mirrors) mirror.stop();
   await Promise.all(following);
-  return { answered, heard };
+  return { writeMs, heard };
 }
 
 export function watchesTable({ environment, writes, numbers }: WatchesReport): string {

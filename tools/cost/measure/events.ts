@@ -49,7 +49,7 @@ const EVENTS = {
   tenMisses: Array.from({ length: 10 }, (_, i) => ({ url: page(`/cached/ten-${i}`, 10) })),
   /** The same again, once the responses are stale. */
   tenRenewals: Array.from({ length: 10 }, (_, i) => ({ url: page(`/cached/ten-${i}`, 10) })),
-  /** Ten pages in turn, fetched before, for four times as long as an answer may be old. */
+  /** Ten pages in turn, fetched before, for four times the staleness bound. */
   hitsInMemory: Array.from({ length: 200 }, (_, i) => ({ url: page(`/cached/known-${i % 10}`, 3_600) })),
   pairWrite: [pair('PUT')],
   pairRead: [pair('GET')],
@@ -78,8 +78,8 @@ export async function measureEvents(stand: Stand): Promise<Record<EventName, Tak
   for (const [name, requests] of Object.entries(EVENTS)) {
     const timed = requests.map((request, i) => ({ atMs: atMs + i * APART_MS, ...request }));
     atMs += requests.length === 0 ? MINUTE_MS : REST_MS;
-    const { answers } = await stand.run({ untilMs: atMs, requests: timed });
-    const failed = Object.keys(answers).find((answer) => !answer.startsWith('20'));
+    const { answers: replies } = await stand.run({ untilMs: atMs, requests: timed });
+    const failed = Object.keys(replies).find((status) => !status.startsWith('20'));
     if (failed) throw new Error(`Cannot measure "${name}": a request was answered by ${failed}`);
     taken.push([name, takenBy(await stand.take(), name === 'idleMinute')]);
   }

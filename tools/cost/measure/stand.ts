@@ -8,12 +8,12 @@ import type { ConfigDocument } from '../../../core/config/schema/schema.ts';
 import { adoptConfig } from '../../../local/start/adopt-config.ts';
 import { serveEdge } from '../../../local/workerd/serve-edge.ts';
 import { openStateFolder } from '../../../local/workerd/state-folder.ts';
-import type { Account, Answers, Run } from '../meter/protocol.ts';
+import type { Account, Run, RunResult } from '../meter/protocol.ts';
 
 export interface Stand {
   readonly stateDir: string;
   /** Lets time pass at an edge, with these requests. */
-  run(run: Run, edge?: number): Promise<Answers>;
+  run(run: Run, edge?: number): Promise<RunResult>;
   /** What was counted since the last call. */
   take(): Promise<Account>;
   stop(): Promise<void>;

@@ -15,8 +15,8 @@ export class Replay {
   }
 
   /**
-   * Lets this much time pass, with requests at even distances, and returns what it took. Throws if a request is not
-   * answered. The last second has no request, since its work would not finish within this run.
+   * Advances time while sending evenly spaced requests, and returns the usage. Throws if a request fails. The last
+   * second has no request, since its work would not finish within this run.
    */
   async pass(
     seconds: number,
@@ -30,8 +30,8 @@ export class Replay {
       ...request(i),
     }));
     this.#atMs += 1_000 * seconds;
-    const { answers } = await this.#stand.run({ untilMs: this.#atMs, requests });
-    const failed = Object.keys(answers).find((answer) => !answer.startsWith('20'));
+    const { answers: replies } = await this.#stand.run({ untilMs: this.#atMs, requests });
+    const failed = Object.keys(replies).find((status) => !status.startsWith('20'));
     if (failed) throw new Error(`Cannot measure: a request was answered by ${failed}`);
     return this.#stand.take();
   }

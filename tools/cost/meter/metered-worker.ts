@@ -1,19 +1,19 @@
-// The product's Worker with a meter, for `npm run cost -- --measure` and its test. It is never deployed. Time stands
-// still until `POST /__meter/run` with { "untilMs", "requests": [{ "atMs", "url", "method"?, "headers"?, "body"? }] }
-// lets it pass and sends those requests meanwhile. `POST /__meter/take` returns what was counted since the last time.
-// The origins are part of it: "http://origin.test/…" answers by its query ("?maxAge=60&bytes=8000").
+// The product's Worker with a usage meter, for `npm run cost -- --measure` and its test. It is never deployed. Time
+// stands still until `POST /__meter/run` with { "untilMs", "requests": [{ "atMs", "url", "method"?, "headers"?, "body"?
+// }] } advances it and sends those requests meanwhile. `POST /__meter/take` returns what was counted since the last
+// time. The origins are built in: "http://origin.test/…" responds according to its query ("?maxAge=60&bytes=8000").
 
 import product, * as objects from '../../../worker/index.ts';
 import type { Env } from '../../../worker/types/env.ts';
 import { hold, takeAccount } from './account.ts';
 import { meteredEnv } from './metered-env.ts';
 import { metered, objectsDue } from './metered-object.ts';
-import { answerOfOrigin } from './origin.ts';
-import type { Answers, Run, TimedRequest } from './protocol.ts';
+import { mockOriginResponse } from './origin.ts';
+import type { Run, RunResult, TimedRequest } from './protocol.ts';
 import { BEGINNING_MS, noteActivity, now, passTo, settle, takeOverTime } from './virtual-time.ts';
 
 takeOverTime(hold);
-globalThis.fetch = answerOfOrigin as typeof fetch;
+globalThis.fetch = mockOriginResponse as typeof fetch;
 
 export const Directory = metered('Directory', 'DIRECTORY', objects.Directory);
 export const HealthMonitor = metered('HealthMonitor', 'HEALTH_MONITOR', objects.HealthMonitor);
@@ -38,10 +38,10 @@ export default {
   },
 } satisfies ExportedHandler<Env>;
 
-/** How many answers there were, by status and `Cache-Status`. */
-async function run({ untilMs, requests }: Run, env: Env, context: ExecutionContext): Promise<Answers> {
+/** Returns the number of responses by status and `Cache-Status`. */
+async function run({ untilMs, requests }: Run, env: Env, context: ExecutionContext): Promise<RunResult> {
   const due = objectsDue(env);
-  const answers: Record<string, number> = {};
+  const responseCounts: Record<string, number> = {};
   const ask = async ({ url, atMs: _, ...init }: TimedRequest): Promise<void> => {
     const response = await product.fetch(new Request(url, init), meteredEnv(env), context);
     await response.arrayBuffer();
@@ -49,7 +49,7 @@ async function run({ untilMs, requests }: Run, env: Env, context: ExecutionConte
       .replace(/^\w+; */, '')
       .replace(/;? *ttl=\d+/, '');
     const name = `${response.status} ${cache}`.trim();
-    answers[name] = (answers[name] ?? 0) + 1;
+    responseCounts[name] = (responseCounts[name] ?? 0) + 1;
     noteActivity();
   };
   for (const request of requests) {
@@ -58,5 +58,5 @@ async function run({ untilMs, requests }: Run, env: Env, context: ExecutionConte
   }
   await settle();
   await passTo(BEGINNING_MS + untilMs, due);
-  return { answers, nowMs: now() - BEGINNING_MS };
+  return { answers: responseCounts, nowMs: now() - BEGINNING_MS };
 }

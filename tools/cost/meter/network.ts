@@ -3,7 +3,7 @@
 import { doing } from './doing.ts';
 import { HOME, hostOf, regionOf, roundTripMs, type SimulatedRegion } from './geography.ts';
 import type { ObjectCall } from './metered-env.ts';
-import { answerOfOrigin } from './origin.ts';
+import { mockOriginResponse } from './origin.ts';
 import { currentCenter } from './platform.ts';
 import { now } from './virtual-time.ts';
 import type { ObjectCalls } from './world-protocol.ts';
@@ -75,7 +75,7 @@ export function fetchFromOrigin(input: RequestInfo | URL): Promise<Response> {
   return travel(HOME, async () => {
     const takesMs = Number(url.searchParams.get('takesMs'));
     if (takesMs > 0) await pause(takesMs);
-    return answerOfOrigin(url);
+    return mockOriginResponse(url);
   });
 }
 

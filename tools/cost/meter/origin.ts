@@ -1,7 +1,7 @@
-// Origins without a network: every fetch is answered here, at once.
+// A mock origin: every fetch gets its response here, at once and without a network.
 
 /** The query decides: `maxAge` is the freshness in seconds, `bytes` the length of the body. */
-export async function answerOfOrigin(input: RequestInfo | URL): Promise<Response> {
+export async function mockOriginResponse(input: RequestInfo | URL): Promise<Response> {
   const { searchParams } = new URL(input instanceof Request ? input.url : input);
   const maxAge = searchParams.get('maxAge');
   const bytes = Number(searchParams.get('bytes') ?? 0);

@@ -19,7 +19,7 @@ interface Entry {
 
 const entries = new Map<string, Entry>();
 
-/** It answers at once, keeps a response for its `max-age`, and evicts nothing. */
+/** A fake cache that replies at once, keeps a response for its `max-age`, and evicts nothing. */
 function cacheNamed(name: string) {
   const keyOf = (request: RequestInfo | URL): string =>
     `${currentCenter()} ${name} ${request instanceof Request ? request.url : request}`;

@@ -1,4 +1,4 @@
-// Requests and answers of the meter, as JSON.
+// The JSON requests and responses of the meter.
 
 export interface Work {
   /** Class of the objects. */
@@ -40,8 +40,8 @@ export interface Run {
   readonly requests: readonly TimedRequest[];
 }
 
-export interface Answers {
-  /** Number of answers by status and `Cache-Status`. */
+export interface RunResult {
+  /** Number of responses by status and `Cache-Status`. */
   readonly answers: Readonly<Record<string, number>>;
   /** Since the start. */
   readonly nowMs: number;

@@ -46,7 +46,7 @@ async function play(run: WorldRun, env: Env, context: ExecutionContext): Promise
   const edges: Edge[] = [];
   /** An isolate begins with its first request. */
   const edgeAt = (isolate: number) => (edges[isolate] ??= separateEdge(meteredEnv({ ...worldwide })));
-  const answers = visits.map((): [Outcome, number] => ['failed', PATIENCE_MS]);
+  const results = visits.map((): [Outcome, number] => ['failed', PATIENCE_MS]);
   let [sent, ended] = [0, 0];
 
   const ask = async ([atMs, isolate, target, client]: WorldRequest, number: number): Promise<void> => {
@@ -55,7 +55,7 @@ async function play(run: WorldRun, env: Env, context: ExecutionContext): Promise
     try {
       const response = await inCenter(center, () => serve(request, edgeAt(isolate), context));
       await response.arrayBuffer();
-      answers[number] = [outcomeOf(response), now() - BEGINNING_MS - atMs];
+      results[number] = [outcomeOf(response), now() - BEGINNING_MS - atMs];
     } finally {
       ended++;
       noteActivity();
@@ -80,7 +80,7 @@ async function play(run: WorldRun, env: Env, context: ExecutionContext): Promise
   for (let ms = untilMs; ended < visits.length && ms <= untilMs + PATIENCE_MS; ms += 1_000) {
     await passTo(BEGINNING_MS + ms, [...due, visitors]);
   }
-  return { answers, ...counted };
+  return { answers: results, ...counted };
 }
 
 function requestOf({ method, url }: WorldRun['targets'][number], center: number, client: number) {

@@ -253,10 +253,10 @@ function run(seed: number, options: RunOptions, clusters: Cluster[], groupId = '
   const stopped = stoppedIn(clusters);
   if (stopped !== null) throw stopped;
   for (const { reqId, result } of history.writes) trace.mixText(`${reqId} ${result?.type}`);
-  for (const { purgeId, answeredAt } of history.purges) trace.mixText(`${purgeId} ${answeredAt}`);
+  for (const { purgeId, repliedAt } of history.purges) trace.mixText(`${purgeId} ${repliedAt}`);
   for (const { key, text } of history.joins) trace.mixText(`${key} ${text}`);
   const acknowledgedWrites = history.writes.filter(({ result }) => result !== null).length;
-  const purgesDone = history.purges.filter(({ answeredAt }) => answeredAt !== null).length;
+  const purgesDone = history.purges.filter(({ repliedAt }) => repliedAt !== null).length;
   const sum = (count: (cluster: Cluster) => number): number =>
     world.clusters.reduce((total, cluster) => total + count(cluster), 0);
   const result: Run = {

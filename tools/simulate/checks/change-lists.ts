@@ -17,8 +17,8 @@ export class ChangeLists {
   step({ id }: Member, effects: readonly Effect[]): void {
     const { times } = this;
     for (const effect of effects) {
-      if (effect.type !== 'reply' || effect.answer.type !== 'rows') continue;
-      const { changes, changedT } = effect.answer;
+      if (effect.type !== 'reply' || effect.reply.type !== 'rows') continue;
+      const { changes, changedT } = effect.reply;
       if (changes === undefined) continue;
       const listed = new Set(changes.list.map(([t]) => t));
       const after = times.slice(times.findLastIndex((t) => t <= changes.afterT) + 1);

@@ -7,7 +7,7 @@ import { commandDigest } from '../../../core/replication/state/digest.ts';
 import type { Effect } from '../../../core/replication/state/effects.ts';
 import type { LogEntry } from '../../../core/replication/state/log-entry.ts';
 import { isNormal } from '../../../core/replication/state/member-condition.ts';
-import { ANSWERS, type ReplicaEvent } from '../../../core/replication/state/messages.ts';
+import { REPLY_TYPES, type ReplicaEvent } from '../../../core/replication/state/messages.ts';
 import type { ReplicaState } from '../../../core/replication/state/replica-state.ts';
 import { isAdmitted } from '../engine/admitted.ts';
 import type { Cluster } from '../engine/cluster.ts';
@@ -104,7 +104,7 @@ export class GroupChecker implements Observer {
     if (effect.type !== 'send') return;
     const { message } = effect;
     const { body } = message;
-    if (!ANSWERS.has(body.type)) this.bounds.countSent(body.type);
+    if (!REPLY_TYPES.has(body.type)) this.bounds.countSent(body.type);
     if (isVote(body)) {
       must(
         !instance.isSuperseded,

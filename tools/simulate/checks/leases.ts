@@ -4,7 +4,7 @@
 //
 // I10: no request is told to wait for a fetch that is over, or older than a purge; and no such lease is renewed.
 
-import type { ClientAnswer, ClientRequest } from '../../../core/replication/state/client-requests.ts';
+import type { ClientReply, ClientRequest } from '../../../core/replication/state/client-requests.ts';
 import type { FillToken, PurgeSelector } from '../../../core/replication/state/commands.ts';
 import type { Effect } from '../../../core/replication/state/effects.ts';
 import { ownTime } from '../../../core/replication/state/group-time.ts';
@@ -40,7 +40,7 @@ export class Leases {
   /** By object and view, then by key. */
   private readonly granted = new WeakMap<Instance, Map<string, Granted>>();
   private readonly asked = new WeakMap<Instance, Map<number, Asked>>();
-  /** The condition of each object before its step: its answers may be older than what else the step does. */
+  /** The state of each object before its step, because its replies may predate the step's other effects. */
   private readonly before = new WeakMap<Instance, { readonly commit: number; readonly view: number }>();
 
   constructor(cluster: Cluster, committed: readonly { readonly entry: LogEntry }[]) {
@@ -54,7 +54,7 @@ export class Leases {
     if (event.type === 'clients')
       for (const { id, request } of event.clients) this.note(instance, id, request);
     for (const effect of effects) {
-      if (effect.type === 'reply') this.hear(instance, effect.id, effect.answer);
+      if (effect.type === 'reply') this.hear(instance, effect.id, effect.reply);
     }
     const { view, head } = instance.state;
     this.before.set(instance, { view, commit: head.commit });
@@ -76,17 +76,17 @@ export class Leases {
     }
   }
 
-  private hear(instance: Instance, id: number, answer: ClientAnswer): void {
+  private hear(instance: Instance, id: number, reply: ClientReply): void {
     const asked = this.asked.get(instance)?.get(id);
     if (asked === undefined) return;
     this.asked.get(instance)?.delete(id);
     const { key, token, asker } = asked;
     const granted = mapOf(this.granted, instance);
-    if (answer.type === 'released' && answer.released) granted.delete(key);
+    if (reply.type === 'released' && reply.released) granted.delete(key);
     const now = instance.clock(this.cluster.scheduler.now);
     const held = granted.get(key);
     const { memberId } = instance;
-    if (answer.type === 'renewed' && answer.renewed && token !== null) {
+    if (reply.type === 'renewed' && reply.renewed && token !== null) {
       must(
         held !== undefined && isSame(held.token, token) && this.isOfUse(key, held, instance, now),
         'I10',
@@ -95,7 +95,7 @@ export class Leases {
       const endsAt = ownTime(instance.state, token.t + TOMBSTONE_LIFE_MS);
       granted.set(key, { ...held, until: Math.min(now + this.leaseMs, endsAt) });
     }
-    const lease = answer.type === 'rows' || answer.type === 'lease' ? answer.lease : null;
+    const lease = reply.type === 'rows' || reply.type === 'lease' ? reply.lease : null;
     if (lease?.type === 'taken') {
       must(
         held !== undefined && this.isOfUse(key, held, instance, now),
@@ -105,7 +105,7 @@ export class Leases {
       );
     }
     if (lease?.type !== 'granted') return;
-    // If the answer with the lease was lost, the same asker gets it again.
+    // If the reply with the lease was lost, the same requester gets it again.
     const isHis = held !== undefined && held.until > now && asker !== null && asker === held.asker;
     if (isHis && isSame(held.token, lease.token)) return;
     const isOver =

@@ -46,7 +46,7 @@ export function checkLinearizable(history: History, skew: Skew): void {
   // Counters have no unique values that a search could tell apart. `replay` adds them up.
   const isCounter = (name: string): boolean => COUNTERS.includes(name);
   for (const { key } of history.reads) if (!isCounter(key)) keyOf(key);
-  for (const { command, result, invokedAt, answeredAt } of history.writes) {
+  for (const { command, result, invokedAt, repliedAt } of history.writes) {
     if (command.type === 'put' || command.type === 'fill') keyOf(command.key);
     if (command.type === 'atomic') {
       const results = result?.type === 'all-done' ? result.results : [];
@@ -64,19 +64,19 @@ export function checkLinearizable(history: History, skew: Skew): void {
     const slack = skew.ms;
     keyOf(command.key).fading.push({
       from: invokedAt + 1_000 * Math.max(0, command.ttlMs - slack),
-      until: (answeredAt ?? Number.POSITIVE_INFINITY) + 1_000 * (command.ttlMs + slack),
+      until: (repliedAt ?? Number.POSITIVE_INFINITY) + 1_000 * (command.ttlMs + slack),
     });
   }
   for (const write of history.writes) {
     if (!write.isRefused) addWrite(write, keys, metaOfEtag, skew);
   }
   for (const purge of history.purges) addPurge(purge, keys);
-  for (const { key: name, level, invokedAt, answeredAt, rows } of history.reads) {
+  for (const { key: name, level, invokedAt, repliedAt, rows } of history.reads) {
     if (level !== 'linearizable' || isCounter(name)) continue;
     const key = keyOf(name);
     const value = rows.find(({ variant }) => variant === '')?.value.meta ?? null;
-    if (value === null && !tellsAbsence(key, invokedAt, answeredAt)) continue;
-    key.operations.push({ action: { type: 'read', value }, invokedAt, returnedAt: answeredAt });
+    if (value === null && !tellsAbsence(key, invokedAt, repliedAt)) continue;
+    key.operations.push({ action: { type: 'read', value }, invokedAt, returnedAt: repliedAt });
   }
   for (const [name, { operations }] of keys) {
     const verdict = findOrder(operations, { bytesLeft: MEMORY_BYTES });
@@ -85,8 +85,8 @@ export function checkLinearizable(history: History, skew: Skew): void {
 }
 
 /** Whether not finding a value means anything: not if it may have been evicted or may just have expired. */
-function tellsAbsence({ isKv, fading }: Key, invokedAt: number, answeredAt: number): boolean {
-  return isKv && !fading.some(({ from, until }) => from <= answeredAt && invokedAt <= until);
+function tellsAbsence({ isKv, fading }: Key, invokedAt: number, repliedAt: number): boolean {
+  return isKv && !fading.some(({ from, until }) => from <= repliedAt && invokedAt <= until);
 }
 
 function addWrite(
@@ -95,7 +95,7 @@ function addWrite(
   metaOfEtag: ReadonlyMap<string, string>,
   skew: Skew,
 ): void {
-  const { command, result, invokedAt, answeredAt: returnedAt } = write;
+  const { command, result, invokedAt, repliedAt: returnedAt } = write;
   const add = (name: string, action: Action | null): void => {
     if (action !== null) keys.get(name)?.operations.push({ action, invokedAt, returnedAt });
   };
@@ -159,25 +159,25 @@ function ending(from: string, ttlMs: number, invokedAt: number, skew: Skew): Ope
 }
 
 /**
- * What the purge covers disappears from all groups between its call and its answer, in each group at its own instant.
+ * What the purge covers disappears from all groups between its call and its reply, in each group at its own instant.
  */
-function addPurge({ selection, invokedAt, answeredAt }: ObservedPurge, keys: ReadonlyMap<string, Key>): void {
+function addPurge({ selection, invokedAt, repliedAt }: ObservedPurge, keys: ReadonlyMap<string, Key>): void {
   if (selection.soft) return;
   for (const [name, { operations }] of keys) {
     if (!selects(selection, name, tagsOf(name))) continue;
-    operations.push({ action: { type: 'write', value: null }, invokedAt, returnedAt: answeredAt });
+    operations.push({ action: { type: 'write', value: null }, invokedAt, returnedAt: repliedAt });
   }
 }
 
 /** What a put or delete did to the register; null if that is unknown. */
 function conditional(
   key: Key,
-  { result, invokedAt, answeredAt }: ObservedWrite,
+  { result, invokedAt, repliedAt }: ObservedWrite,
   { condition, key: name }: Extract<Command, { type: 'put' | 'delete' }>,
   to: Value,
   metaOfEtag: ReadonlyMap<string, string>,
 ): Action | null {
-  const absenceTells = tellsAbsence(key, invokedAt, answeredAt ?? Number.POSITIVE_INFINITY);
+  const absenceTells = tellsAbsence(key, invokedAt, repliedAt ?? Number.POSITIVE_INFINITY);
   const write: Action = { type: 'write', value: to };
   const matched = hasMatched(result);
   switch (condition?.type) {

@@ -21,7 +21,7 @@ interface Grant {
   readonly write: Seen<'put'>;
   readonly etag: string;
   readonly fence: number;
-  readonly answeredAt: number;
+  readonly repliedAt: number;
 }
 
 /** How exact lifetimes are that go on between two ticks. */
@@ -62,20 +62,23 @@ function isA<Type extends PairWrite['type']>(type: Type) {
 }
 
 function grantOf(write: Seen<'put'>, groupId: string): Grant[] {
-  const { result, answeredAt } = write;
-  if (result?.type !== 'stored' || answeredAt === null) return [];
+  const { result, repliedAt } = write;
+  if (result?.type !== 'stored' || repliedAt === null) return [];
   const { etag } = result;
-  return [{ write, etag, fence: fenceOf(etag, groupId) ?? 0, answeredAt }];
+  return [{ write, etag, fence: fenceOf(etag, groupId) ?? 0, repliedAt }];
 }
 
-/** `grants`: in the order of their fences. If one was answered before another was asked for, it has the lower one. */
+/**
+ * `grants` is sorted by fencing token. A grant that was acknowledged before another was requested must have the lower
+ * token.
+ */
 function checkOrder(key: string, grants: readonly Grant[]): void {
   let invokedLast = Number.NEGATIVE_INFINITY;
-  for (const [i, { write, fence, answeredAt }] of grants.entries()) {
+  for (const [i, { write, fence, repliedAt }] of grants.entries()) {
     must(fence !== grants[i - 1]?.fence, 'I14', () => `two locks of ${key} have the fence ${fence}`);
     invokedLast = Math.max(invokedLast, write.invokedAt);
     must(
-      answeredAt > invokedLast,
+      repliedAt > invokedLast,
       'I14',
       () => `${write.reqId} got ${key} before another client asked for it, but has a higher fence (${fence})`,
     );
@@ -94,7 +97,7 @@ function checkChange(change: Seen<'touch'> | Seen<'delete'>, grants: readonly Gr
   const own = grants.findIndex((grant) => grant.etag === etag);
   const next = own < 0 ? undefined : grants[own + 1];
   must(
-    next === undefined || next.answeredAt > change.invokedAt,
+    next === undefined || next.repliedAt > change.invokedAt,
     'I14',
     () => `${reqId} changed ${command.key} with the ETag ${etag}, but ${next?.write.reqId} had it by then`,
   );
@@ -117,16 +120,16 @@ function checkLife(
   const isRefused = ({ result }: ObservedWrite): boolean => result?.type === 'condition-failed';
   const done = changes.filter((change) => !isRefused(change));
   const lost = [...changes.filter(isRefused), ...(next === undefined ? [] : [next.write])];
-  for (const { reqId, answeredAt } of lost) {
-    if (answeredAt === null) continue;
-    const before = done.filter(({ invokedAt }) => invokedAt < answeredAt);
-    const endsAt = earliestEnd([write, ...before], skewMs(write.invokedAt, answeredAt));
+  for (const { reqId, repliedAt } of lost) {
+    if (repliedAt === null) continue;
+    const before = done.filter(({ invokedAt }) => invokedAt < repliedAt);
+    const endsAt = earliestEnd([write, ...before], skewMs(write.invokedAt, repliedAt));
     must(
-      answeredAt >= endsAt,
+      repliedAt >= endsAt,
       'I14',
       () =>
         `the lock of ${write.reqId} was lost when ${reqId} was answered, at least ` +
-        `${((endsAt - answeredAt) / TICKS_PER_MS).toFixed(0)} ms before its lifetime was over`,
+        `${((endsAt - repliedAt) / TICKS_PER_MS).toFixed(0)} ms before its lifetime was over`,
     );
   }
 }
@@ -134,10 +137,10 @@ function checkLife(
 /** When the lock may be free, in ticks, if no more than this was done with it. */
 function earliestEnd(done: readonly Seen<'put' | 'touch' | 'delete'>[], skewMs: number): number {
   if (done.some(({ command }) => command.type === 'delete')) return Number.NEGATIVE_INFINITY;
-  // The write that took effect last decides. One that was answered before another was asked for is not it.
+  // The write that took effect last decides. A write that was acknowledged before another was sent cannot be the last.
   const last = done.filter(
-    ({ answeredAt }) =>
-      answeredAt === null || !done.some((later) => later.answeredAt !== null && later.invokedAt > answeredAt),
+    ({ repliedAt }) =>
+      repliedAt === null || !done.some((later) => later.repliedAt !== null && later.invokedAt > repliedAt),
   );
   return Math.min(
     ...last.map(({ command, invokedAt }) => {

@@ -43,7 +43,7 @@ interface Purge {
   readonly t: number;
 }
 
-/** The answer that the command must have had; null = the model cannot say. */
+/** The result that the command must have had; null if the model cannot predict it. */
 export type Expected =
   | { readonly type: 'exactly'; readonly result: CommandResult }
   /** A fill that must be refused, for whatever reason, or one that must be accepted unless its token is very old. */
@@ -199,7 +199,7 @@ export class Model {
   ): Expected {
     const accepted = this.acceptsFill(entry.t, command);
     if (command.purges) this.removeAll(command.key, position);
-    // A fill that the model would accept may be refused because of its age, so the client's answer decides.
+    // A fill that the model would accept may be refused because of its age, so the reply that the client got decides.
     if (accepted && told?.type !== 'fill-refused') {
       const { key, variant, value, token, ttlMs, tags } = command;
       const born = { view: token.view, op: token.op };

@@ -7,7 +7,7 @@ import { type Origin, versionOf } from '../clients/origin.ts';
 import { START_AT } from '../engine/instance.ts';
 import { must } from '../engine/violation.ts';
 
-/** Allows for clocks that run at different rates, and for answers on their way (I8). */
+/** Allows for clocks that run at different rates, and for replies in transit (I8). */
 const RATES = 1.021;
 const TRAVEL_MS = 250;
 
@@ -60,8 +60,8 @@ export function checkJoins(joins: readonly ObservedJoin[], origin: Origin): void
 }
 
 /**
- * I8: a bounded or session read shows everything committed longer ago than the limit that held at the op it shows.
- * Each answer tells that limit. `boundMs`: the limit before any op.
+ * I8: a bounded or session read shows everything committed longer ago than the limit that held at the op it shows. Each
+ * reply reports that limit. `boundMs`: the limit before any op.
  */
 export function checkBounds(
   { reads }: Seen,

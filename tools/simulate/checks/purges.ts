@@ -19,8 +19,8 @@ export function checkPurges(
   shardOf: (key: string, purge: ObservedPurge) => number | null,
 ): void {
   for (const purge of purges) {
-    const { purgeId, selection, answeredAt, bookmarks } = purge;
-    if (answeredAt === null) continue;
+    const { purgeId, selection, repliedAt, bookmarks } = purge;
+    if (repliedAt === null) continue;
     for (const { shard, entries } of groups) {
       const own = URLS.filter((key) => shardOf(key, purge) === shard && selects(selection, key, tagsOf(key)));
       if (own.length === 0) continue;

@@ -74,7 +74,7 @@ export function checkReplay(
   return model;
 }
 
-/** The rows for such a read, at the time that its answer told. */
+/** The rows that this read should return, at the time given in its reply. */
 function expectedBy({ key, t, variant }: ObservedRead, model: Model): LiveModelRow[] {
   const live = model.live(key, t);
   return variant === null ? live : live.filter((row) => row.variant === variant);
@@ -147,25 +147,25 @@ function sameResult(a: CommandResult, b: CommandResult): boolean {
   return a === b || JSON.stringify(a, Object.keys(a).sort()) === JSON.stringify(b, Object.keys(b).sort());
 }
 
-/** I5: if one write was answered before another was sent, it comes first in the log. */
+/** I5: if one write was acknowledged before another was sent, it comes first in the log. */
 function checkRealTime(history: Seen, happened: ReadonlyMap<string, Happened>, shard: number): void {
   const points: { at: number; invoked: boolean; op: number; what: string }[] = [];
-  for (const { reqId, invokedAt, answeredAt } of history.writes) {
+  for (const { reqId, invokedAt, repliedAt } of history.writes) {
     const op = happened.get(reqId)?.op;
     if (op === undefined) continue;
     points.push({ at: invokedAt, invoked: true, op, what: reqId });
-    if (answeredAt !== null) points.push({ at: answeredAt, invoked: false, op, what: reqId });
+    if (repliedAt !== null) points.push({ at: repliedAt, invoked: false, op, what: reqId });
   }
-  for (const { purgeId, invokedAt, answeredAt, bookmarks } of history.purges) {
+  for (const { purgeId, invokedAt, repliedAt, bookmarks } of history.purges) {
     const bookmark = bookmarks.get(shard);
-    if (answeredAt === null || bookmark === undefined) continue;
+    if (repliedAt === null || bookmark === undefined) continue;
     points.push({ at: invokedAt, invoked: true, op: bookmark.op, what: purgeId });
-    points.push({ at: answeredAt, invoked: false, op: bookmark.op, what: purgeId });
+    points.push({ at: repliedAt, invoked: false, op: bookmark.op, what: purgeId });
   }
-  for (const { level, invokedAt, answeredAt, bookmark, key } of history.reads) {
+  for (const { level, invokedAt, repliedAt, bookmark, key } of history.reads) {
     if (level === 'linearizable') points.push({ at: invokedAt, invoked: true, op: bookmark.op, what: key });
     // Whatever a client saw, at any level, was committed, so all later reads must find it.
-    points.push({ at: answeredAt, invoked: false, op: bookmark.op, what: key });
+    points.push({ at: repliedAt, invoked: false, op: bookmark.op, what: key });
   }
   points.sort((a, b) => a.at - b.at);
   let newest = { op: 0, what: 'the beginning' };

@@ -53,15 +53,15 @@ export class WatchCheck {
       );
     }
     const healed = history.ticksAt(healedAt);
-    for (const { reqId, command, result, answeredAt } of history.writes) {
-      if (result?.type !== 'stored' || answeredAt === null || answeredAt < healed) continue;
+    for (const { reqId, command, result, repliedAt } of history.writes) {
+      if (result?.type !== 'stored' || repliedAt === null || repliedAt < healed) continue;
       if (!('key' in command) || !this.names.includes(nameOf(command.key))) continue;
       // The bookmark may be that of a repetition.
       const loggedAt = Number.parseInt(result.etag.split('-')[1] ?? '', 36);
       const writtenAt = this.committed.findIndex(({ t }) => t === loggedAt) + 1;
       const heardAt = observed.find(({ op }) => op >= writtenAt)?.at ?? Number.POSITIVE_INFINITY;
       must(
-        history.ticksAt(heardAt - HEARS_WITHIN_MS) <= answeredAt,
+        history.ticksAt(heardAt - HEARS_WITHIN_MS) <= repliedAt,
         'I15',
         () => `a watcher of "${prefix}" heard of ${reqId} too late, though all was well`,
       );

@@ -1,5 +1,6 @@
-// Moves the responses of a run to new groups while clients work, by the product's driver and the Directory's transitions.
-// A driver may end at any call, or stall and go on beside its successor. The Directory's answers may get lost.
+// Simulates a cache resize: moves the responses of a run to new groups while clients work, with the product's resize
+// driver and the Directory's transitions. A driver may crash at any call, or stall and continue beside its successor.
+// The Directory's replies may get lost.
 import { NEWEST_PROTOCOL } from '../../../core/replication/state/messages.ts';
 import { drive, type OwnCall } from '../../../core/resharding/driver/drive.ts';
 import type { FrameCall, Steps, Submitted } from '../../../core/resharding/job/calls.ts';
@@ -93,10 +94,10 @@ export class CacheMove {
   }
 
   /** The shard that had the URL all through the purge; null if it moved meanwhile. */
-  ownerDuring(key: string, { invokedAt, answeredAt }: ObservedPurge): number | null {
+  ownerDuring(key: string, { invokedAt, repliedAt }: ObservedPurge): number | null {
     const moved = this.moved.get(key);
     if (moved === undefined || moved.at < invokedAt) return this.world.shardOf(key);
-    return answeredAt !== null && moved.at > answeredAt ? moved.from : null;
+    return repliedAt !== null && moved.at > repliedAt ? moved.from : null;
   }
 
   private decide(request: JobRequest): JobView {
@@ -151,10 +152,10 @@ export class CacheMove {
     driver: number,
     links: readonly GroupLink[],
     done: (result: Result) => void,
-    answer?: unknown,
+    reply?: unknown,
   ): void {
     const { chance, scheduler } = this.world;
-    const turn = steps.next(answer);
+    const turn = steps.next(reply);
     if (turn.done) {
       done(turn.value);
       return;
@@ -178,7 +179,7 @@ export class CacheMove {
     call: Call,
     driver: number,
     links: readonly GroupLink[],
-    hear: (answer: unknown) => void,
+    hear: (reply: unknown) => void,
   ): void {
     const { world } = this;
     switch (call.type) {
@@ -194,10 +195,10 @@ export class CacheMove {
         const requests = call.requests.map((named) => ({ type: 'command', ...named }) as const);
         const options = { deadlineMs: call.withinMs, tryMs: TRY_MS, anyMember: false };
         links[world.clusterOf(call.group.groupId).shard]?.call(requests, options, (outcome) => {
-          const answers =
-            outcome.type === 'answered' ? outcome.answers.filter((one) => one.type === 'result') : [];
-          const [first] = answers;
-          const results = answers.map(({ result }) => result);
+          const replies =
+            outcome.type === 'answered' ? outcome.replies.filter((one) => one.type === 'result') : [];
+          const [first] = replies;
+          const results = replies.map(({ result }) => result);
           const submitted: Submitted = first
             ? { ...first, type: 'results', results }
             : { type: 'failed', detail: '' };

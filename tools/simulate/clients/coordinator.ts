@@ -1,6 +1,6 @@
 // The object that purges go through, around the product's own decisions (core/purging). There is one for all groups,
 // with its own disk, alarm and clock, and its lives may end at any moment.
-import { mismatch, mustBePurged, type PurgeAnswer, PurgeBook } from '../../../core/purging/purge-book.ts';
+import { mismatch, mustBePurged, PurgeBook, type PurgeReply } from '../../../core/purging/purge-book.ts';
 import { inOrder, type PurgeSelection, selectionText } from '../../../core/purging/purge-selection.ts';
 import { isNewer, type Viewstamp } from '../../../core/replication/state/viewstamp.ts';
 import { START_AT } from '../engine/instance.ts';
@@ -22,7 +22,7 @@ const TRY_MS = 1_500;
 const RETRY_MS_MIN = 1_000;
 const RETRY_MS_MAX = 60_000;
 const ROUNDS_AT_ONCE = 16;
-/** How long an edge waits for its answer. */
+/** How long an edge waits for its reply. */
 const CALL_MS = 12_000;
 /** If the object ended before it was done, the platform repeats the alarm. */
 const ALARM_AGAIN_MS = 2_000;
@@ -90,20 +90,20 @@ export class Coordinator {
     this.world.network.mendAll();
   }
 
-  /** An edge's call. `hear` gets null if it failed, or was not answered in time. */
-  purge(edge: number, asked: PurgeAsked, hear: (answer: PurgeAnswer | null) => void): void {
+  /** An edge's call. `onReply` gets null if it failed or timed out. */
+  purge(edge: number, asked: PurgeAsked, hear: (reply: PurgeReply | null) => void): void {
     const { network, scheduler } = this.world;
     const from = EDGES_FROM + edge;
     let isOpen = true;
-    const settle = (answer: PurgeAnswer | null): void => {
+    const settle = (reply: PurgeReply | null): void => {
       if (!isOpen) return;
       isOpen = false;
       timer.run = null;
-      hear(answer);
+      hear(reply);
     };
     const timer = scheduler.after(CALL_MS, () => settle(null));
-    const back = (answer: PurgeAnswer | null): void => {
-      if (!network.loses(HERE, from)) this.world.later(HERE, from, () => settle(answer));
+    const back = (reply: PurgeReply | null): void => {
+      if (!network.loses(HERE, from)) this.world.later(HERE, from, () => settle(reply));
     };
     if (network.loses(from, HERE)) return;
     this.world.later(from, HERE, () => {
@@ -114,8 +114,8 @@ export class Coordinator {
       }
       const fail = (): void => back(null);
       life.callers.add(fail);
-      this.take(life, asked, (answer) => {
-        if (life.callers.delete(fail)) back(answer);
+      this.take(life, asked, (reply) => {
+        if (life.callers.delete(fail)) back(reply);
       });
     });
   }
@@ -123,7 +123,7 @@ export class Coordinator {
   private take(
     life: Life,
     { purgeId, selection, isStrict }: PurgeAsked,
-    answer: (answer: PurgeAnswer | null) => void,
+    respond: (respond: PurgeReply | null) => void,
   ): void {
     const { book } = life;
     const ordered = inOrder(selection);
@@ -132,7 +132,7 @@ export class Coordinator {
     this.turn(life, (after) => {
       const taken = book.take({ purgeId, by: 'client', digest }, ordered, this.clock(life));
       if (taken === 'mismatch' || taken === 'full') {
-        after(() => answer(taken === 'mismatch' ? mismatch(purgeId) : null));
+        after(() => respond(taken === 'mismatch' ? mismatch(purgeId) : null));
         return;
       }
       let isTold = false;
@@ -142,13 +142,13 @@ export class Coordinator {
         this.turn(life, (then) => {
           const told = book.report(purgeId, this.clock(life));
           if (told === null || !isStrict || told.type !== 'done') {
-            then(() => answer(told));
+            then(() => respond(told));
             return;
           }
           const strict = book.strictly(told, this.clock(life));
           then(() => {
             this.mayEndWaiting(life, strict.waitMs);
-            this.later(life, strict.waitMs, () => answer(strict.answer));
+            this.later(life, strict.waitMs, () => respond(strict.reply));
           });
         });
       };
@@ -176,7 +176,7 @@ export class Coordinator {
     };
     const { chance, faults, map } = this.world;
     const deadlineMs = ROUND_MS;
-    // The directory is asked first, and may not answer.
+    // The Directory is called first, and may not reply.
     this.later(life, chance.between(2, 50), () => {
       if (chance.hits(faults.drop)) end();
       else this.ask(life, purgeId, deadlineMs, map, end);
@@ -208,7 +208,7 @@ export class Coordinator {
           life.links[this.world.clusterOf(group.groupId).shard]?.call(requests, options, (outcome) =>
             this.turn(life, (then) => {
               if (outcome.type === 'answered') {
-                const results = outcome.answers.flatMap((one) => (one.type === 'result' ? [one] : []));
+                const results = outcome.replies.flatMap((one) => (one.type === 'result' ? [one] : []));
                 mustBePurged(
                   shard,
                   results.map(({ result }) => result),

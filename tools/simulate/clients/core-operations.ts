@@ -36,8 +36,8 @@ export function coreOperations(chance: Chance): Operate {
       done();
       return;
     }
-    session.read(key, { level, lease: 'none', copies }, (answer) => {
-      const row = answer?.rows[0];
+    session.read(key, { level, lease: 'none', copies }, (reply) => {
+      const row = reply?.rows[0];
       if (row !== undefined) etags.set(key, tagOf(row));
       done();
     });
@@ -62,8 +62,8 @@ export function coreOperations(chance: Chance): Operate {
       return;
     }
     const hash = `chunk-${number}`;
-    session.ask({ type: 'stage', hash, bytes: BYTES }, (answer) => {
-      if (answer?.type === 'staged')
+    session.ask({ type: 'stage', hash, bytes: BYTES }, (reply) => {
+      if (reply?.type === 'staged')
         store({ meta, body: { type: 'chunks', hashes: [hash], bytes: LARGE_BYTES } });
       else done();
     });

@@ -2,7 +2,7 @@
 // purges made through it.
 import { Flights } from '../../../core/cache/flights/flights.ts';
 import { createPurgesSeen } from '../../../core/replication/client/purges-seen.ts';
-import type { ClientAnswer, ClientRequest } from '../../../core/replication/state/client-requests.ts';
+import type { ClientReply, ClientRequest } from '../../../core/replication/state/client-requests.ts';
 import { afterLeg, type FailedLeg, MapPace, type Route } from '../../../core/sharding/rerouting.ts';
 import { START_AT } from '../engine/instance.ts';
 import type { World, WorldMap } from '../engine/world.ts';
@@ -11,7 +11,7 @@ import { type CallOptions, GroupLink, type LinkOutcome } from './group-link.ts';
 import { type CacheOptions, IsolateCache } from './isolate-cache.ts';
 
 export type EdgeOutcome =
-  | { readonly type: 'answered'; readonly answer: ClientAnswer }
+  | { readonly type: 'answered'; readonly reply: ClientReply }
   | Extract<LinkOutcome, { type: 'failed' }>;
 
 /** Two waiting clients of an edge are many in a run with six. */
@@ -87,11 +87,11 @@ export class Edge {
   call(request: ClientRequest, options: CallOptions, done: (outcome: EdgeOutcome) => void): void {
     this.callAll(this.world.shardAsked(request, this.map), [request], options, (outcome) => {
       if (outcome.type === 'failed') done(outcome);
-      else done({ type: 'answered', answer: outcome.answers[0] as ClientAnswer });
+      else done({ type: 'answered', reply: outcome.replies[0] as ClientReply });
     });
   }
 
-  /** Several requests to one group in one call: all are answered, or the call has failed. */
+  /** Sends several requests to one group in one call: all get a reply, or the call has failed. */
   callAll(
     shard: number,
     requests: readonly ClientRequest[],

@@ -4,7 +4,7 @@
 import { CALL_LIMITS, CallGate, type Ticket } from '../../../core/overload/call-gate.ts';
 import type {
   BoundNews,
-  ClientAnswer,
+  ClientReply,
   ClientRequest,
 } from '../../../core/replication/state/client-requests.ts';
 import { isRefusal } from '../../../core/replication/state/client-requests.ts';
@@ -18,17 +18,17 @@ import {
   type GroupCall,
   mayHaveRun,
   type PrimaryHint,
-  unanswered,
+  timeoutFailure,
 } from '../../../core/sharding/group-call.ts';
 import { Relays } from '../../../core/sharding/relays.ts';
 import type { Cluster } from '../engine/cluster.ts';
 import type { Try } from '../engine/member.ts';
 
 export type LinkOutcome =
-  /** One answer for each request, in order. */
+  /** One reply for each request, in order. */
   | {
       readonly type: 'answered';
-      readonly answers: readonly ClientAnswer[];
+      readonly replies: readonly ClientReply[];
       /** Another member passed the requests on, one by one. */
       readonly isRelayed: boolean;
     }
@@ -39,7 +39,7 @@ export interface CallOptions {
   /** How long it waits in total, and for one member. */
   readonly deadlineMs: number;
   readonly tryMs: number;
-  /** A backup may answer too. */
+  /** A backup may reply too. */
   readonly anyMember: boolean;
 }
 
@@ -78,7 +78,7 @@ export class GroupLink {
     this.relays.forget(this.cluster.groupId);
   }
 
-  /** Asks the primary, or first a near member, until one answers everything or the deadline has passed. */
+  /** Calls the primary, or first a nearby replica, until one replies to everything or the deadline has passed. */
   call(requests: readonly ClientRequest[], options: CallOptions, done: (outcome: LinkOutcome) => void): void {
     const { chance, members, scheduler } = this.cluster;
     const via = this.relays.via(this.cluster.groupId, scheduler.now);
@@ -120,13 +120,13 @@ export class GroupLink {
     const tick = (): void => {
       const waitMs = patience(scheduler.now);
       if (waitMs > 0) timer = scheduler.after(waitMs, tick);
-      else settle(() => fail(unanswered(ticket)));
+      else settle(() => fail(timeoutFailure(ticket)));
     };
     let timer = scheduler.after(patience(startedAt), tick);
     // If a primary is silent, the next member that is asked is told so, and checks it.
     if (suspects !== null)
       this.cluster.ask(this.nodeId, target, [{ type: 'suspect', view: suspects }], () => {});
-    const answers: ClientAnswer[] = [];
+    const replies: ClientReply[] = [];
     let left = requests.length;
     const hear = (outcome: Try, index: number): void => {
       if (index >= requests.length) return;
@@ -136,24 +136,24 @@ export class GroupLink {
         settle(() => fail({ ...outcome, message: 'the call failed', isPartlyDone }));
         return;
       }
-      answers[index] = outcome.answer;
+      replies[index] = outcome.reply;
       left -= 1;
       if (left > 0) return;
       settle(() => {
-        const refused = answers.find(isRefusal);
+        const refused = replies.find(isRefusal);
         if (refused !== undefined) {
           // The call was refused as a whole. What was done of it is remembered by request id.
-          const isPartlyDone = answers.some((answer) => !isRefusal(answer) || mayHaveRun(answer));
+          const isPartlyDone = replies.some((reply) => !isRefusal(reply) || mayHaveRun(reply));
           fail(isPartlyDone ? { ...refused, isPartlyDone } : refused);
           return;
         }
-        this.gate.answered(scheduler.now - startedAt, scheduler.now);
-        // Only a primary answers requests that need one, directly or through another member.
+        this.gate.recordReply(scheduler.now - startedAt, scheduler.now);
+        // Only a primary replies to requests that need one, directly or through another replica.
         const primary = primaryOf(outcome.view, members.length);
         if (!options.anyMember) this.hint = betterHint(this.hint, { view: outcome.view, primary });
         if (asksRelay(call)) this.relays.served(groupId, target, scheduler.now);
         else if (target === call.hint.primary) this.relays.forget(groupId);
-        done({ type: 'answered', answers, isRelayed: asksRelay(call) });
+        done({ type: 'answered', replies, isRelayed: asksRelay(call) });
       });
     };
     const news = this.news();

@@ -1,6 +1,6 @@
 // A fetch as other requests at the same edge see it. They may wait for it from its lease on. Once its response head
 // has arrived, they may join it before it is stored (core/cache/flights).
-import { LocalFetch, type SharedAnswer } from '../../../core/cache/flights/local-fetch.ts';
+import { LocalFetch, type SharedResponse } from '../../../core/cache/flights/local-fetch.ts';
 import { SharedBody } from '../../../core/cache/flights/shared-body.ts';
 import type { StoredResponse } from '../../../core/cache/stored-response.ts';
 import type { FillToken } from '../../../core/replication/state/commands.ts';
@@ -39,7 +39,7 @@ export class HeldFetch {
 }
 
 /** What the origin said, in a response that several requests share. */
-export function textOf({ stored }: SharedAnswer): string {
+export function textOf({ stored }: SharedResponse): string {
   return stored.fields[0]?.[1] ?? '';
 }
 

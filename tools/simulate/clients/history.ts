@@ -12,8 +12,8 @@ export interface ObservedWrite {
   readonly reqId: string;
   readonly command: Command;
   readonly invokedAt: number;
-  /** null: it was never answered, so it may or may not have happened. */
-  answeredAt: number | null;
+  /** null: there was no reply, so the write may or may not have happened. */
+  repliedAt: number | null;
   result: CommandResult | null;
   bookmark: Viewstamp | null;
   /** Every try was refused before anything could be done. */
@@ -30,18 +30,18 @@ export interface ObservedRead {
   readonly invokedAt: number;
   /** The same instant in true time, epoch ms. */
   readonly invokedMs: number;
-  readonly answeredAt: number;
+  readonly repliedAt: number;
   /** An edge's own copy served the read... */
   readonly isCopy: boolean;
-  /** ...beyond its own bound, since a later answer said that nothing had changed. */
+  /** ...beyond its own bound, since a later reply reported that nothing had changed. */
   readonly isRenewed: boolean;
   /** Only this variant was seen; null = all variants of the key. */
   readonly variant: string | null;
   readonly rows: readonly LiveRow[];
   readonly bookmark: Viewstamp;
-  /** The limit that came with the answer; null for a copy. */
+  /** The staleness bound that came with the reply; null for a copy. */
   readonly boundMs: number | null;
-  /** The group's time in the answer. */
+  /** The group's time in the reply. */
   readonly t: number;
   /** What the session had seen when it asked. */
   readonly sessionOp: number;
@@ -86,7 +86,7 @@ export interface ObservedPurge {
   readonly selection: PurgeSelection;
   readonly invokedAt: number;
   /** null: it was never reported as done. It may have happened in part or as a whole. */
-  answeredAt: number | null;
+  repliedAt: number | null;
   /** By shard: where it was committed, as the client was told. */
   bookmarks: ReadonlyMap<number, Viewstamp>;
 }

@@ -2,7 +2,7 @@
 // may be slow or fail, and fill. Publishers change the origin and purge, hard or soft. Each response names the
 // origin's version of its URL, so an old one can be recognised.
 import { FlightWaiter, type WaitLimits } from '../../../core/cache/flights/flight-waiter.ts';
-import type { ClientAnswer, ReadLevel } from '../../../core/replication/state/client-requests.ts';
+import type { ClientReply, ReadLevel } from '../../../core/replication/state/client-requests.ts';
 import type { FillToken, Value } from '../../../core/replication/state/commands.ts';
 import { fetchIdOf } from '../../../core/replication/state/commands.ts';
 import { copyEndsAt } from '../../../core/replication/state/copies.ts';
@@ -80,14 +80,14 @@ export function invalidationOperations(chance: Chance, origin: Origin): Operate 
       // A request that joins a fetch before it is stored must first learn what a majority knows now.
       const question = isPatient ? wait.confirmationRequest(askedAt) : null;
       const asked = question === null ? level : 'linearizable';
-      session.read(key, { level: asked, lease, copies }, (answer) => {
-        if (question !== null && answer === null) {
+      session.read(key, { level: asked, lease, copies }, (reply) => {
+        if (question !== null && reply === null) {
           wait.resign();
           lookLater();
           return;
         }
-        const granted = answer?.lease ?? null;
-        if (answer !== null && granted?.type === 'taken') {
+        const granted = reply?.lease ?? null;
+        if (reply !== null && granted?.type === 'taken') {
           // A request that does not wait asks the origin itself, and does not store the response.
           if (!wait.shouldWait(true)) {
             wait.leave();
@@ -96,7 +96,7 @@ export function invalidationOperations(chance: Chance, origin: Origin): Operate 
           }
           wait.join(askedAt);
           const { groupId } = granted.token;
-          const { bookmark } = answer;
+          const { bookmark } = reply;
           if (question !== null && wait.confirm(question, fetchIdOf(granted.token), { groupId, bookmark })) {
             look();
           } else lookLater();
@@ -105,7 +105,7 @@ export function invalidationOperations(chance: Chance, origin: Origin): Operate 
         if (granted === null) wait.endFlight();
         else wait.leave();
         if (granted !== null) fetchBeside(session, workload, key, granted.token);
-        else if (answer !== null && isStale(answer)) renewStale(session, workload, key);
+        else if (reply !== null && isStale(reply)) renewStale(session, workload, key);
         done();
       });
     };
@@ -128,9 +128,9 @@ export function invalidationOperations(chance: Chance, origin: Origin): Operate 
   /** One of the requests that find a stale response fetches a new one. */
   const renewStale = (session: Session, workload: Workload, key: string): void =>
     workload.beside(0, (ended) =>
-      session.ask({ type: 'lease', key }, (answer) => {
-        if (answer?.type === 'lease' && answer.lease.type === 'granted') {
-          fetchBeside(session, workload, key, answer.lease.token);
+      session.ask({ type: 'lease', key }, (reply) => {
+        if (reply?.type === 'lease' && reply.lease.type === 'granted') {
+          fetchBeside(session, workload, key, reply.lease.token);
         }
         ended();
       }),
@@ -191,8 +191,8 @@ export function invalidationOperations(chance: Chance, origin: Origin): Operate 
     const selector = { type: 'url', key } as const;
     const soft = chance.hits(0.3);
     const announce = change(session, soft, (one) => one === key);
-    session.write({ type: 'purge', selector, soft }, ({ result, answeredAt }) => {
-      if (result?.type === 'purged' && answeredAt !== null) announce(answeredAt, false);
+    session.write({ type: 'purge', selector, soft }, ({ result, repliedAt }) => {
+      if (result?.type === 'purged' && repliedAt !== null) announce(repliedAt, false);
       done();
     });
   };
@@ -204,28 +204,28 @@ export function invalidationOperations(chance: Chance, origin: Origin): Operate 
   ): void => {
     const announce = change(session, selection.soft, (key) => selects(selection, key, tagsOf(key)));
     const isStrict = chance.hits(0.3);
-    session.purge(selection, isStrict, ({ answeredAt }) => {
+    session.purge(selection, isStrict, ({ repliedAt }) => {
       // After a strict purge, only readers at level `any` may see the old state.
-      if (answeredAt !== null) announce(answeredAt, isStrict);
+      if (repliedAt !== null) announce(repliedAt, isStrict);
       done();
     });
   };
 
   /**
-   * A change through the edge whose answer is the URL's new response: it is stored with the purge, unless it is
+   * A change through the edge whose response is the URL's new response: it is stored with the purge, unless it is
    * overtaken.
    */
   const post = (session: Session, workload: Workload, done: () => void): void => {
     const key = pickKey(chance, URLS, HOT_URLS);
-    session.ask({ type: 'token', key }, (answer) => {
-      if (answer?.type !== 'lease' || answer.lease.type !== 'granted') {
+    session.ask({ type: 'token', key }, (reply) => {
+      if (reply?.type !== 'lease' || reply.lease.type !== 'granted') {
         done();
         return;
       }
-      const { token } = answer.lease;
+      const { token } = reply.lease;
       workload.later(chance.next() * 100, () => {
         const version = origin.change(key);
-        const value: Value = { meta: origin.answerTo(version), body: { type: 'inline', bytes: BYTES } };
+        const value: Value = { meta: origin.responseFor(version), body: { type: 'inline', bytes: BYTES } };
         workload.later(chance.next() * 400, () => {
           const fill = {
             key,
@@ -236,9 +236,9 @@ export function invalidationOperations(chance: Chance, origin: Origin): Operate 
             tags: tagsOf(key),
             purges: true,
           } as const;
-          session.write({ type: 'fill', ...fill }, ({ result, answeredAt }) => {
-            if (result !== null && answeredAt !== null)
-              origin.promise(key, { version, at: answeredAt, soft: false, strict: false, edge: NO_EDGE });
+          session.write({ type: 'fill', ...fill }, ({ result, repliedAt }) => {
+            if (result !== null && repliedAt !== null)
+              origin.promise(key, { version, at: repliedAt, soft: false, strict: false, edge: NO_EDGE });
             done();
           });
         });
@@ -267,6 +267,6 @@ export function invalidationOperations(chance: Chance, origin: Origin): Operate 
 }
 
 /** All of it, by the group's time. */
-function isStale({ rows, t }: Extract<ClientAnswer, { type: 'rows' }>): boolean {
+function isStale({ rows, t }: Extract<ClientReply, { type: 'rows' }>): boolean {
   return rows.length > 0 && rows.every((row) => copyEndsAt(row, { freshMsOf }) <= t);
 }

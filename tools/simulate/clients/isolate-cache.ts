@@ -1,17 +1,18 @@
-// An edge's own copies of what it has read and filled, by the rules of the product's memory tier. Each serves bounded
-// reads until its limit, counted from when the edge asked (core/cache/held-answers). After that it lasts while any
-// answer of its group says that no change concerns it (core/replication/client/copy-renewals). Edges may also share
-// what they have read, as through the cache of a data center.
-import { freshUntil, type HeldAnswer, HeldAnswers } from '../../../core/cache/memory/held-answers.ts';
+// An edge's in-memory copies of what it has read and filled, by the rules of the product's memory tier. Each serves
+// bounded reads until its staleness bound, counted from when the edge sent its request (core/cache/held-answers). After
+// that it stays usable while any reply of its group shows that no change concerns it
+// (core/replication/client/copy-renewals). Edges may also share what they have read, as through the cache of a data
+// center.
+import { type CachedReply, freshUntil, ReplyCache } from '../../../core/cache/memory/reply-cache.ts';
 import { CopyRenewals, type SharedSource } from '../../../core/replication/client/copy-renewals.ts';
 import { marksOfCopy } from '../../../core/replication/state/change-marks.ts';
-import type { ClientAnswer, LiveRow } from '../../../core/replication/state/client-requests.ts';
+import type { ClientReply, LiveRow } from '../../../core/replication/state/client-requests.ts';
 import { copyEndsAt } from '../../../core/replication/state/copies.ts';
 import type { Viewstamp } from '../../../core/replication/state/viewstamp.ts';
 import { isKvEntryKey } from '../../../core/sharding/entry-key.ts';
 import { freshMsOf } from './origin.ts';
 
-export interface Copy extends HeldAnswer {
+export interface Copy extends CachedReply {
   readonly groupId: string;
   readonly rows: readonly LiveRow[];
   /** The variant that it shows; null = all. */
@@ -20,8 +21,8 @@ export interface Copy extends HeldAnswer {
   readonly t: number;
 }
 
-type Rows = Extract<ClientAnswer, { type: 'rows' }>;
-type Result = Extract<ClientAnswer, { type: 'result' }>;
+type Rows = Extract<ClientReply, { type: 'rows' }>;
+type Result = Extract<ClientReply, { type: 'result' }>;
 
 /** Enough for every key of a run. */
 const BYTES_MAX = 10_000;
@@ -35,7 +36,7 @@ export interface CacheOptions {
 }
 
 export class IsolateCache {
-  private readonly held = new HeldAnswers<Copy>(BYTES_MAX, { isSame: () => true, bytesOf: () => 1 });
+  private readonly held = new ReplyCache<Copy>(BYTES_MAX, { isSame: () => true, bytesOf: () => 1 });
   private readonly renewals: CopyRenewals;
   private readonly shared: SharedCopies | undefined;
 
@@ -49,14 +50,14 @@ export class IsolateCache {
   }
 
   /**
-   * `askedAt`: when the edge asked, by its own clock. Without an age nothing is known about how old the answer may
-   * be. Without `mayCopy` the answer only tells about the group.
+   * `sentAt` is when the edge sent the request, by its own clock. A reply without an age is ignored, since its
+   * staleness is unknown. Without `mayCopy` the reply only updates what is known about the group.
    */
-  hear(groupId: string, key: string, answer: Rows, askedAt: number, now: number, mayCopy: boolean): void {
-    const { rows, bookmark, t, ageMs, latestT, appliedT, boundMs } = answer;
+  hear(groupId: string, key: string, reply: Rows, askedAt: number, now: number, mayCopy: boolean): void {
+    const { rows, bookmark, t, ageMs, latestT, appliedT, boundMs } = reply;
     if (ageMs === null) return;
     const usableUntil = askedAt - ageMs + boundMs;
-    this.renewals.heard(groupId, answer, bookmark, usableUntil);
+    this.renewals.heard(groupId, reply, bookmark, usableUntil);
     if (rows.length === 0 || !mayCopy) return;
     const isFresh = latestT !== null && rows.every(({ staleFrom }) => staleFrom === null);
     const endsT = Math.min(...rows.map((row) => copyEndsAt(row, { freshMsOf })));
@@ -120,7 +121,7 @@ export class IsolateCache {
     this.held.forgetMarked(marks, now);
   }
 
-  /** It has no time of its own: only this edge's answers make it usable. */
+  /** A shared copy has no validity of its own: only replies to this edge make it usable. */
   private takeShared(
     key: string,
     now: number,

@@ -64,7 +64,7 @@ export class Origin {
   }
 
   /** The response for a version that it shows from now on. */
-  answerTo(version: number): string {
+  responseFor(version: number): string {
     this.fetches += 1;
     return this.textOf(version);
   }

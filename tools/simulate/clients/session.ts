@@ -1,15 +1,15 @@
-// One client. It asks one thing at a time, and records what it asked and what it got. It sends an unanswered write
-// again with the same request id, until it gives up and leaves the outcome open.
+// One simulated client. It makes one request at a time, and records each request and its result. It retries a write
+// without a reply under the same request id, until it gives up and leaves the outcome unknown.
 
 import type { Confirmation } from '../../../core/cache/flights/flights.ts';
-import type { SharedAnswer } from '../../../core/cache/flights/local-fetch.ts';
+import type { SharedResponse } from '../../../core/cache/flights/local-fetch.ts';
 import { marksOfScopes } from '../../../core/purging/plan-purge.ts';
 import type { PurgeSelection } from '../../../core/purging/purge-selection.ts';
 import { isOlder, wishUnder } from '../../../core/replication/client/bookmark-epoch.ts';
 import { allowsCopies, atLeast, needOf, promiseOf } from '../../../core/replication/client/read-level.ts';
 import { marksOfPurge } from '../../../core/replication/state/change-marks.ts';
 import type {
-  ClientAnswer,
+  ClientReply,
   ClientRequest,
   LeaseWish,
   ReadLevel,
@@ -45,10 +45,10 @@ export interface ReadOptions {
 /** When a request arrived: its tick, and true time. */
 export type Come = Pick<ObservedJoin, 'invokedAt' | 'invokedMs'>;
 
-type Rows = Extract<ClientAnswer, { type: 'rows' }>;
+type Rows = Extract<ClientReply, { type: 'rows' }>;
 type Asked = Omit<
   ObservedRead,
-  'rows' | 'bookmark' | 'boundMs' | 't' | 'answeredAt' | 'isCopy' | 'isRenewed' | 'variant'
+  'rows' | 'bookmark' | 'boundMs' | 't' | 'repliedAt' | 'isCopy' | 'isRenewed' | 'variant'
 >;
 
 export class Session {
@@ -83,7 +83,7 @@ export class Session {
       bookmark,
       boundMs: null,
       t,
-      answeredAt: this.history.next(),
+      repliedAt: this.history.next(),
       isCopy: true,
       isRenewed: now >= usableUntil,
       variant,
@@ -91,18 +91,18 @@ export class Session {
     return true;
   }
 
-  /** `done` gets null if no member answered. */
+  /** `done` gets null if no replica replied. */
   read(
     key: string,
     options: ReadOptions,
-    done: (answer: Rows | null) => void,
+    done: (reply: Rows | null) => void,
     route = beginRoute(this.edge.now + LOOKUP.deadlineMs),
   ): void {
     const { level, lease, copies } = options;
     const { edge } = this;
     const { map } = edge;
-    // As in the product, the time before the first try counts, whichever try is answered. The question is made from
-    // what is known now.
+    // As in the product, the time before the first try counts, whichever try gets the reply. The request is built from
+    // what is known at this moment.
     const askedAt = edge.now;
     const asked = this.asking(key, level);
     const need = atLeast(
@@ -117,16 +117,16 @@ export class Session {
     edge.call(request, { ...patience, anyMember: need.level !== 'linearizable' }, (outcome) => {
       const again = (next: Route) => this.read(key, options, done, next);
       if (outcome.type === 'failed' && edge.reroute(route, outcome, map, again)) return;
-      const answer = outcome.type === 'answered' && outcome.answer.type === 'rows' ? outcome.answer : null;
-      if (outcome.type === 'answered' && answer !== null) {
-        const { rows, bookmark, boundMs, t } = answer;
+      const reply = outcome.type === 'answered' && outcome.reply.type === 'rows' ? outcome.reply : null;
+      if (outcome.type === 'answered' && reply !== null) {
+        const { rows, bookmark, boundMs, t } = reply;
         const groupId = this.groupOf(asked.shard);
-        edge.copies.hear(groupId, key, answer, askedAt, edge.now, copies && allowsCopies(level));
-        const answeredAt = this.history.next();
+        edge.copies.hear(groupId, key, reply, askedAt, edge.now, copies && allowsCopies(level));
+        const repliedAt = this.history.next();
         const how = { isCopy: false, isRenewed: false, variant: null };
-        this.note({ ...asked, rows, bookmark, boundMs, t, answeredAt, ...how });
+        this.note({ ...asked, rows, bookmark, boundMs, t, repliedAt, ...how });
       }
-      done(answer);
+      done(reply);
     });
   }
 
@@ -136,14 +136,14 @@ export class Session {
     const asked = keys.map((key) => this.asking(key, 'linearizable'));
     const requests = keys.map((key) => ({ type: 'read', key, lease: 'none' }) as const);
     edge.callAll(asked[0]?.shard ?? 0, requests, COMMAND, (outcome) => {
-      const answers = outcome.type === 'answered' ? outcome.answers : [];
-      const answeredAt = history.next();
-      const seen = answers.flatMap((answer, index) => {
-        if (answer.type !== 'rows') return [];
-        const { rows, bookmark, boundMs, t } = answer;
+      const replies = outcome.type === 'answered' ? outcome.replies : [];
+      const repliedAt = history.next();
+      const seen = replies.flatMap((reply, index) => {
+        if (reply.type !== 'rows') return [];
+        const { rows, bookmark, boundMs, t } = reply;
         const how = { isCopy: false, isRenewed: false, variant: null };
-        this.note({ ...(asked[index] as Asked), rows, bookmark, boundMs, t, answeredAt, ...how });
-        return [answer];
+        this.note({ ...(asked[index] as Asked), rows, bookmark, boundMs, t, repliedAt, ...how });
+        return [reply];
       });
       if (outcome.type === 'answered' && !outcome.isRelayed && seen.length === keys.length) {
         const metas = seen.map(({ rows }) => rows[0]?.value.meta ?? null);
@@ -157,12 +157,12 @@ export class Session {
   /** Joins another request's fetch. `since`: when its own request arrived. */
   join(
     { key, level, since }: { readonly key: string; readonly level: ReadLevel; readonly since: Come },
-    answer: SharedAnswer & Confirmation,
+    reply: SharedResponse & Confirmation,
   ): void {
-    const text = textOf(answer);
+    const text = textOf(reply);
     this.history.joins.push({ session: this.id, edge: this.edge.id, key, level, ...since, text });
     this.tell(() => `joins a fetch of ${key} (${level}): ${text}`);
-    this.see(this.edge.world.clusterOf(answer.groupId).shard, answer.bookmark);
+    this.see(this.edge.world.clusterOf(reply.groupId).shard, reply.bookmark);
   }
 
   /** A request arrives. */
@@ -228,7 +228,7 @@ export class Session {
         reqId,
         command,
         invokedAt,
-        answeredAt: null,
+        repliedAt: null,
         result: null,
         bookmark: null,
         isRefused: true,
@@ -241,9 +241,9 @@ export class Session {
   }
 
   /** Requests that are not part of the history: staging chunks, renewing a lease, giving it back. */
-  ask(request: ClientRequest, done: (answer: ClientAnswer | null) => void): void {
+  ask(request: ClientRequest, done: (reply: ClientReply | null) => void): void {
     const patience = request.type === 'stage' ? COMMAND : ASIDE;
-    this.edge.call(request, patience, (outcome) => done(outcome.type === 'answered' ? outcome.answer : null));
+    this.edge.call(request, patience, (outcome) => done(outcome.type === 'answered' ? outcome.reply : null));
   }
 
   private tryWrite(
@@ -259,16 +259,16 @@ export class Session {
     const requests = batch.map(({ reqId, command }) => ({ type: 'command', reqId, command }) as const);
     edge.callAll(shard, requests, COMMAND, (outcome) => {
       if (outcome.type === 'answered') {
-        const answeredAt = history.next();
+        const repliedAt = history.next();
         for (const [i, observed] of batch.entries()) {
-          const answer = outcome.answers[i];
-          if (answer?.type !== 'result') throw new Error(`A command was answered with "${answer?.type}"`);
-          const { result, bookmark } = answer;
-          Object.assign(observed, { isRefused: false, answeredAt, result, bookmark });
+          const reply = outcome.replies[i];
+          if (reply?.type !== 'result') throw new Error(`A command was answered with "${reply?.type}"`);
+          const { result, bookmark } = reply;
+          Object.assign(observed, { isRefused: false, repliedAt, result, bookmark });
           this.tell(() => `hears of ${observed.reqId}: ${brief(result)} at op ${bookmark.op}`);
           this.see(shard, bookmark);
           this.forgetPurged(observed.command, bookmark, shard);
-          this.keepFilled(observed.command, answer, askedAt, shard);
+          this.keepFilled(observed.command, reply, askedAt, shard);
         }
         done(batch);
         return;
@@ -299,16 +299,16 @@ export class Session {
 
   private keepFilled(
     command: Command,
-    answer: Extract<ClientAnswer, { type: 'result' }>,
+    reply: Extract<ClientReply, { type: 'result' }>,
     askedAt: number,
     shard: number,
   ): void {
     if (command.type !== 'fill') return;
     const { key, variant, value, tags, token, ttlMs } = command;
-    const { bookmark } = answer;
+    const { bookmark } = reply;
     const written = { viewstamp: bookmark, item: 0, born: token, writtenAt: 0, expireAt: ttlMs };
     const row = { key, variant, value, tags, ...written, bytes: 0, staleFrom: null };
-    this.edge.copies.filled(this.groupOf(shard), row, answer, askedAt, this.edge.now);
+    this.edge.copies.filled(this.groupOf(shard), row, reply, askedAt, this.edge.now);
   }
 
   /** After a purge through an edge, its client reads through the same edge. */
@@ -328,7 +328,7 @@ export class Session {
       purgeId: `p${this.id}-${this.writes}`,
       selection,
       invokedAt: this.history.next(),
-      answeredAt: null,
+      repliedAt: null,
       bookmarks: new Map(),
     };
     this.history.purges.push(observed);
@@ -344,26 +344,23 @@ export class Session {
   ): void {
     const { edge, history } = this;
     const { purgeId, selection } = observed;
-    this.coordinator.purge(edge.id, { purgeId, isStrict, selection }, (answer) => {
-      this.tell(() => `hears of purge ${purgeId}: ${answer === null ? 'nothing' : brief(answer)}`);
-      if (answer !== null) {
+    this.coordinator.purge(edge.id, { purgeId, isStrict, selection }, (reply) => {
+      this.tell(() => `hears of purge ${purgeId}: ${reply === null ? 'nothing' : brief(reply)}`);
+      if (reply !== null) {
         const marks = marksOfScopes(selection);
         if (marks.length > 0) edge.copies.forgetMarked(marks, edge.now);
         for (const key of selection.keys) edge.copies.forget(key, edge.now);
-        edge.purgedUnder = Math.max(edge.purgedUnder, answer.ownersSince ?? 0);
-        for (const [id, viewstamp] of Object.entries(answer.bookmarks)) {
+        edge.purgedUnder = Math.max(edge.purgedUnder, reply.ownersSince ?? 0);
+        for (const [id, viewstamp] of Object.entries(reply.bookmarks)) {
           const { groupId, shard } = edge.world.clusterOf(id);
           edge.purges.saw(groupId, viewstamp);
           this.see(shard, viewstamp);
         }
       }
-      if (answer?.type === 'done') {
-        observed.answeredAt = history.next();
+      if (reply?.type === 'done') {
+        observed.repliedAt = history.next();
         observed.bookmarks = new Map(
-          Object.entries(answer.bookmarks).map(([id, bookmark]) => [
-            edge.world.clusterOf(id).shard,
-            bookmark,
-          ]),
+          Object.entries(reply.bookmarks).map(([id, bookmark]) => [edge.world.clusterOf(id).shard, bookmark]),
         );
         done(observed);
       } else if (calls > 1) {
@@ -375,7 +372,7 @@ export class Session {
   }
 }
 
-/** The trace lines before this one name the member that answered. */
+/** The trace lines before this one name the replica that replied. */
 function describeRead({ key, level, rows, bookmark, isCopy, isRenewed, invokedMs }: ObservedRead): string {
   const seen = rows.map(({ value, staleFrom }) => `${value.meta}${staleFrom === null ? '' : ' (stale)'}`);
   const asked = (invokedMs - START_AT).toFixed(1);

@@ -9,16 +9,16 @@ import { NAMESPACE } from './keys.ts';
 
 const ANY_MEMBER: CallOptions = { deadlineMs: 5_000, tryMs: 1_500, anyMember: true };
 
-/** Gives up if no member answers. */
+/** Gives up if no replica replies. */
 export function walkPairs(edge: Edge, history: History, chance: Chance, done: () => void): void {
   const step = (after: string | null): void => {
     const wish = { namespace: NAMESPACE, prefix: '', after, limit: 1 + chance.below(5) };
     edge.call({ type: 'walk', ...wish, eagerBytes: 0, bytesMax: null }, ANY_MEMBER, (outcome) => {
-      if (outcome.type === 'failed' || outcome.answer.type !== 'pairs') {
+      if (outcome.type === 'failed' || outcome.reply.type !== 'pairs') {
         done();
         return;
       }
-      const { rows, upTo, t, bookmark } = outcome.answer;
+      const { rows, upTo, t, bookmark } = outcome.reply;
       const pairs = rows.map(({ key, viewstamp, item }) => `${key} ${viewstamp.op}.${item}`);
       history.spans.push({ after, upTo, pairs, op: bookmark.op, t });
       edge.world.print(() => `   walks from ${after} to ${upTo}: ${brief(pairs)} at op ${bookmark.op}`);

@@ -1,5 +1,6 @@
-// A client that watches key-value pairs by way of an edge, as worker/kv/store/pair-watch.ts does it: connected to all
-// members, it takes the first answer, and asks each again when it can take more. It records what it was told.
+// A client that watches key-value entries through an edge, as worker/kv/store/pair-watch.ts does: connected to all
+// replicas, it takes the first reply, and requests more from each when it is ready. It records the changes that it
+// received.
 import type { Changes, WatchedPair } from '../../../core/replication/watches/changes.ts';
 import { WatchProgress } from '../../../core/replication/watches/watch-progress.ts';
 import type { Chance } from '../engine/chance.ts';

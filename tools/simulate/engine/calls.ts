@@ -2,20 +2,20 @@
 // on its way there, or on its way back after it was carried out, with an error or in silence.
 
 import { relayTarget } from '../../../core/replication/backup/relay.ts';
-import type { ClientAnswer, ClientRequest } from '../../../core/replication/state/client-requests.ts';
+import type { ClientReply, ClientRequest } from '../../../core/replication/state/client-requests.ts';
 import type { Message, MessageBody, ReplicaEvent } from '../../../core/replication/state/messages.ts';
 import type { Instance } from './instance.ts';
 import type { ClusterView, Member, Try } from './member.ts';
 import type { NodeId } from './network.ts';
 import { forsake } from './storage-loss.ts';
 
-/** How long a primary may take to answer a relayed request. */
+/** How long a primary may take to reply to a relayed request. */
 const RELAY_MS = 700;
 
 /**
- * A client's call through an edge. `hear` is called at most once for each request, and never if an answer was lost in
- * silence. Several requests are one call, and get their answers one by one. With `wantsRelay` the member passes what
- * it refuses on to the primary.
+ * A client's call through an edge. `onReply` is called at most once for each request, and never if a reply was lost in
+ * silence. Several requests are one call, and get their replies one by one. With `wantsRelay` the replica relays what
+ * it refuses to the primary.
  */
 export function askMember(
   cluster: ClusterView,
@@ -59,17 +59,17 @@ export function askMember(
     const clients = requests.flatMap((request, index) => {
       if (request.type === 'bound' && request.since <= known) return [];
       const call = instance.nextCall++;
-      instance.callers.set(call, (answer) => {
+      instance.callers.set(call, (reply) => {
         instance.callers.delete(call);
-        const primary = wantsRelay && answer !== null ? relayOf(cluster, instance, answer) : null;
+        const primary = wantsRelay && reply !== null ? relayOf(cluster, instance, reply) : null;
         if (primary !== null) {
           handOn(cluster, id, primary, request, (outcome) => back(outcome, index));
           return;
         }
         back(
-          answer === null
+          reply === null
             ? { type: 'threw', overloaded: false }
-            : { type: 'answered', answer, view: instance.state.view },
+            : { type: 'answered', reply, view: instance.state.view },
           index,
         );
       });
@@ -85,7 +85,7 @@ export function askMember(
 const LEAVING: ReadonlySet<MessageBody['type']> = new Set(['exitView', 'joinView']);
 
 /** The member to which a refused request is passed on; null if there is none. */
-function relayOf(cluster: ClusterView, instance: Instance, { type }: ClientAnswer): Member | null {
+function relayOf(cluster: ClusterView, instance: Instance, { type }: ClientReply): Member | null {
   if ((type !== 'not-primary' && type !== 'not-ready') || instance.isGone) return null;
   const target = relayTarget(instance.state, instance.clock(cluster.scheduler.now));
   return target === null ? null : cluster.member(target);
@@ -108,7 +108,7 @@ function handOn(
   askMember(cluster, from, primary, [request], settle);
 }
 
-/** A message to another member. Its answer, or the failure of the call, is an event for the object that called. */
+/** A message to another replica. Its reply, or the failure of the call, is an event for the object that called. */
 export function callMember(cluster: ClusterView, instance: Instance, message: Message): void {
   cluster.messagesSent += 1;
   const { type } = message.body;
@@ -131,14 +131,14 @@ export function callMember(cluster: ClusterView, instance: Instance, message: Me
       fail();
       return;
     }
-    const answer = (back: Message | null): void => {
+    const sendReply = (back: Message | null): void => {
       if (cluster.network.loses(to.id, id, back?.body.type)) fail();
       else if (cluster.chance.hits(cluster.faults.errorAfterExecution)) {
         cluster.happened('error-after-execution', to);
         fail();
       } else if (back !== null) hear({ type: 'message', message: back });
     };
-    cluster.run(reached, { type: 'message', message }, { from: id, answer, fail });
+    cluster.run(reached, { type: 'message', message }, { from: id, reply: sendReply, fail });
   };
   if (cluster.network.loses(id, to.id, type)) fail();
   else if (LEAVING.has(type) && cluster.chance.hits(cluster.faults.lateLeaving)) {
@@ -154,8 +154,8 @@ export function callMember(cluster: ClusterView, instance: Instance, message: Me
 }
 
 /**
- * The others notice a storage that was set back before it votes. So this message and its answer do not get lost, and
- * nothing else reaches the member before.
+ * The peers must notice a rolled-back storage before it votes. So this message and its reply are never lost, and
+ * nothing else reaches the replica before.
  */
 function greetForSure(cluster: ClusterView, instance: Instance, message: Message): void {
   const member = cluster.member(instance.memberId);
@@ -165,15 +165,15 @@ function greetForSure(cluster: ClusterView, instance: Instance, message: Message
   const announce = (): void => {
     if (member.isSetBack && !member.isTold) forsake(cluster, member);
   };
-  const hear = (answer: Message | null): void => {
+  const hear = (reply: Message | null): void => {
     cluster.scheduler.after(cluster.chance.next() * 20, () => {
-      if (instance.isGone || answer === null) {
+      if (instance.isGone || reply === null) {
         announce();
         return;
       }
       // The next life of the member must hear of it itself.
       if (member.instance === instance) member.unheard.delete(to.id);
-      cluster.run(instance, { type: 'message', message: answer }, null);
+      cluster.run(instance, { type: 'message', message: reply }, null);
     });
   };
   cluster.scheduler.after(cluster.chance.next() * 20, () => {
@@ -182,7 +182,7 @@ function greetForSure(cluster: ClusterView, instance: Instance, message: Message
       cluster.run(
         asked,
         { type: 'message', message },
-        { from: member.id, answer: hear, fail: () => hear(null) },
+        { from: member.id, reply: hear, fail: () => hear(null) },
       );
   });
 }

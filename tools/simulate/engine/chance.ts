@@ -12,7 +12,7 @@ export class Chance implements Random {
     return this.random.next();
   }
 
-  /** True with this probability. Draws nothing if the answer is certain. */
+  /** True with this probability. Draws nothing if the result is certain. */
   hits(probability: number): boolean {
     return probability > 0 && this.random.next() < probability;
   }

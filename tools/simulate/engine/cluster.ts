@@ -8,7 +8,7 @@ import type { ClientRequest } from '../../../core/replication/state/client-reque
 import type { Effect } from '../../../core/replication/state/effects.ts';
 import type { ReplicaLimits } from '../../../core/replication/state/limits.ts';
 import type { ReplicaEvent, TimerName } from '../../../core/replication/state/messages.ts';
-import { ANSWERS } from '../../../core/replication/state/messages.ts';
+import { REPLY_TYPES } from '../../../core/replication/state/messages.ts';
 import { Alarm } from './alarm.ts';
 import { askMember, callMember } from './calls.ts';
 import type { Chance } from './chance.ts';
@@ -271,9 +271,9 @@ export class Cluster {
       this.happened(fate, member);
       this.crash(member, this.outageMs());
     } else if (call !== null) {
-      // There was nothing to answer, or the answer is held back.
+      // There was nothing to reply, or the reply is held back.
       const close = (): void => {
-        if (instance.openCalls.delete(call)) call.answer(null);
+        if (instance.openCalls.delete(call)) call.reply(null);
       };
       if (disk.isSettled) close();
       else disk.behindGate(close);
@@ -323,15 +323,15 @@ export class Cluster {
     switch (effect.type) {
       case 'send': {
         const { message } = effect;
-        if (call !== null && message.to === call.from && ANSWERS.has(message.body.type)) {
-          if (instance.openCalls.delete(call)) call.answer(message);
+        if (call !== null && message.to === call.from && REPLY_TYPES.has(message.body.type)) {
+          if (instance.openCalls.delete(call)) call.reply(message);
         } else {
           callMember(this, instance, message);
         }
         break;
       }
       case 'reply':
-        instance.callers.get(effect.id)?.(effect.answer);
+        instance.callers.get(effect.id)?.(effect.reply);
         break;
       case 'setTimer':
         this.setTimer(instance, effect.name, effect.afterMs);

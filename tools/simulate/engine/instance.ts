@@ -2,7 +2,7 @@
 // new one. The old one may continue for a while without knowing that it was replaced.
 
 import type { ReplicaState } from '../../../core/replication/replica.ts';
-import type { ClientAnswer } from '../../../core/replication/state/client-requests.ts';
+import type { ClientReply } from '../../../core/replication/state/client-requests.ts';
 import type { Message, TimerName } from '../../../core/replication/state/messages.ts';
 import { ChangeLook, tellsAfterMs } from '../../../core/replication/watches/changes.ts';
 import type { MemoryStore } from './memory-store.ts';
@@ -11,14 +11,14 @@ import type { Scheduled, Scheduler } from './scheduler.ts';
 /** A call that this object carries out for another member, and how it ends. */
 export interface Call {
   readonly from: number;
-  /** null: it was carried out, and there is no answer. */
-  answer(message: Message | null): void;
+  /** null: the call was executed, and there is no reply. */
+  reply(message: Message | null): void;
   fail(): void;
 }
 
 /** A watcher's connection to this object. */
 export interface Connection {
-  /** Answers its open question, if there is news. */
+  /** Replies to the watcher's pending request, if there are changes. */
   look(instance: Instance, look: ChangeLook): void;
   /** The object loses its memory and keeps the connection. */
   sleep(): void;
@@ -39,8 +39,8 @@ export class Instance {
   /** Callers by id. Ids are unique in this life. */
   nextCall = 1;
   readonly timers = new Map<TimerName, Scheduled>();
-  readonly callers = new Map<number, (answer: ClientAnswer | null) => void>();
-  /** Calls whose answers are held back. */
+  readonly callers = new Map<number, (reply: ClientReply | null) => void>();
+  /** Calls whose replies are held back. */
   readonly openCalls = new Set<Call>();
   readonly watchers = new Set<Connection>();
   /** A timer will tell them what is new. With it, no object sleeps. */

@@ -1,7 +1,7 @@
 // A member of the group, whichever object runs it now; the result of a client's call; and the interfaces to observer
 // and cluster.
 
-import type { ClientAnswer } from '../../../core/replication/state/client-requests.ts';
+import type { ClientReply } from '../../../core/replication/state/client-requests.ts';
 import type { Effect } from '../../../core/replication/state/effects.ts';
 import type { ReplicaLimits } from '../../../core/replication/state/limits.ts';
 import type { ReplicaEvent } from '../../../core/replication/state/messages.ts';
@@ -44,8 +44,8 @@ export interface Member {
 
 /** The result of a client's call to a member. */
 export type Try =
-  /** `view`: the member's own, which comes with every answer. */
-  | { readonly type: 'answered'; readonly answer: ClientAnswer; readonly view: number }
+  /** `view` is the replica's own, which comes with every reply. */
+  | { readonly type: 'answered'; readonly reply: ClientReply; readonly view: number }
   | { readonly type: 'threw'; readonly overloaded: boolean };
 
 /** Watches the run, and throws if something is wrong. */

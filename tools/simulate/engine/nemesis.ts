@@ -7,7 +7,7 @@ import type { Member } from './member.ts';
 import { EDGES_FROM } from './network.ts';
 import { checkpointOf, loseStorage, mayLose, setBack } from './storage-loss.ts';
 
-/** An object may answer from memory for this long after its successor has started. */
+/** An object may reply from memory for this long after its successor has started. */
 const ZOMBIE_MAX_MS = 30_000;
 /** The number of such episodes is limited, so that the group makes progress. */
 const APART_MAX_MS = 8_000;
@@ -107,8 +107,8 @@ export class Nemesis {
   }
 
   /**
-   * A batch of the log counts only while its source still promises the view. So the puller is cut off until the
-   * source has done something else; then only its questions and their answers get through.
+   * A batch of the log counts only while its source still promises the view. So the puller is cut off until the source
+   * has moved on; then only its pull requests and their replies get through.
    */
   private lookAtPull(member: Member, { state }: Instance): void {
     const waiting = this.hunts.get(member);

@@ -84,7 +84,7 @@ function replaceDisk(
 }
 
 /**
- * Whether every other member can answer at once, one of them remembers more, and the member has nothing to vote for
+ * Whether every other replica can reply at once, one of them remembers more, and the replica has nothing to vote for
  * yet.
  */
 function isFoundOut(cluster: ClusterView, member: Member, { store, at }: Checkpoint): boolean {

@@ -47,7 +47,7 @@ function describeEffect(effect: Effect): string {
     case 'send':
       return `-> m${effect.message.to} ${brief(effect.message.body)}`;
     case 'reply':
-      return `reply ${effect.id}: ${brief(effect.answer)}`;
+      return `reply ${effect.id}: ${brief(effect.reply)}`;
     default:
       return brief(effect);
   }

@@ -66,7 +66,7 @@ export class WatchSocket {
   /** After each step of the object that has this connection. */
   look(instance: Instance, look: ChangeLook): void {
     if (this.open === null || this.isBroken) return;
-    const changes = look.answer(this.open);
+    const changes = look.resolve(this.open);
     if (this.open.scan !== undefined) instance.tellWatchersSoon(this.cluster.scheduler);
     if (changes === null) return;
     this.open = null;

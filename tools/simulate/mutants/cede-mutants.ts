@@ -17,11 +17,11 @@ export const CEDE_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: 'core/resharding/cache/move-cache.ts',
-        find: '  const answers = yield* all(',
+        find: '  const replies = yield* all(',
         replace:
           '  const early = sources.map(({ groupId }) => ({ groupId, place: { view: 0, op: 0, t: null }, limitMs: 0 }));\n' +
           "  yield* askDirectory({ type: 'cache-step', jobId, step, ceded: early });\n" +
-          '  const answers = yield* all(',
+          '  const replies = yield* all(',
       },
     ],
   },

@@ -42,7 +42,7 @@ export const COPY_MUTANTS: readonly Mutant[] = [
     name: 'copies outlive the freshness of what they show',
     edits: [
       {
-        file: 'core/cache/memory/held-answers.ts',
+        file: 'core/cache/memory/reply-cache.ts',
         find: 'if (nowMs >= lasting.endsAt) return nowMs < (lasting.staleUntil ?? 0);',
         replace: '',
       },
@@ -52,7 +52,7 @@ export const COPY_MUTANTS: readonly Mutant[] = [
     name: 'a stale copy lasts beyond the bound',
     edits: [
       {
-        file: 'core/cache/memory/held-answers.ts',
+        file: 'core/cache/memory/reply-cache.ts',
         find: 'lasting.staleUntil = until;',
         replace: 'lasting.staleUntil = until + 5_000;',
       },
@@ -162,7 +162,7 @@ export const COPY_MUTANTS: readonly Mutant[] = [
     name: 'a purge through an edge spares its copies',
     edits: [
       {
-        file: 'core/cache/memory/held-answers.ts',
+        file: 'core/cache/memory/reply-cache.ts',
         find: 'purged.has(mark)) ?? true',
         replace: 'false) ?? true',
       },
@@ -172,7 +172,7 @@ export const COPY_MUTANTS: readonly Mutant[] = [
     name: 'a purge through an edge spares copies without marks',
     edits: [
       {
-        file: 'core/cache/memory/held-answers.ts',
+        file: 'core/cache/memory/reply-cache.ts',
         find: 'purged.has(mark)) ?? true',
         replace: 'purged.has(mark)) ?? false',
       },

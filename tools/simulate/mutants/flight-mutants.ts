@@ -64,8 +64,8 @@ export const FLIGHT_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: 'core/cache/flights/flights.ts',
-        find: 'if (answer === null || this.#confirmation === null || ticket > this.#confirmedUpTo) return null;',
-        replace: 'if (answer === null || this.#confirmation === null || ticket < 0) return null;',
+        find: 'if (response === null || this.#confirmation === null || ticket > this.#confirmedUpTo) return null;',
+        replace: 'if (response === null || this.#confirmation === null || ticket < 0) return null;',
       },
       {
         file: 'core/cache/flights/flights.ts',

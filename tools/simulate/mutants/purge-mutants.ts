@@ -77,7 +77,7 @@ export const PURGE_MUTANTS: readonly Mutant[] = [
     name: 'copies of before a purge are kept after it',
     edits: [
       {
-        file: 'core/cache/memory/held-answers.ts',
+        file: 'core/cache/memory/reply-cache.ts',
         find: 'if (held.askedAt <= this.#forgottenAt || !mayBeUsed(held, nowMs)) return;',
         replace: 'if (!mayBeUsed(held, nowMs)) return;',
       },

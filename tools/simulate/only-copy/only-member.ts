@@ -1,7 +1,7 @@
 // The one member of a group of cached responses. Like the product, it checks its storage before it takes a request
 // (core/purging/only-copy). Its object may end at any time, and its storage may be lost or set back.
 import { type LoggedPurge, OnlyCopy } from '../../../core/purging/only-copy.ts';
-import type { ClientAnswer, ClientRequest } from '../../../core/replication/state/client-requests.ts';
+import type { ClientReply, ClientRequest } from '../../../core/replication/state/client-requests.ts';
 import type { Chance } from '../engine/chance.ts';
 import { Cluster } from '../engine/cluster.ts';
 import type { Instance } from '../engine/instance.ts';
@@ -38,7 +38,7 @@ export class OnlyMember {
   ask(
     request: ClientRequest,
     newestPurge: LoggedPurge | undefined,
-    hear: (answer: ClientAnswer | null, loggedAt: (op: number) => number | null) => void,
+    hear: (reply: ClientReply | null, loggedAt: (op: number) => number | null) => void,
   ): void {
     const { chance, scheduler } = this.parts;
     const later = (run: () => void): void => {
@@ -53,10 +53,10 @@ export class OnlyMember {
         return;
       }
       const call = instance.nextCall++;
-      instance.callers.set(call, (answer) => {
+      instance.callers.set(call, (reply) => {
         instance.callers.delete(call);
-        const isAnswer = answer !== null && answer.type !== 'not-ready';
-        later(() => hear(isAnswer ? answer : null, (op) => copy.timeOf({ view: 0, op })));
+        const isServed = reply !== null && reply.type !== 'not-ready';
+        later(() => hear(isServed ? reply : null, (op) => copy.timeOf({ view: 0, op })));
       });
       this.cluster.run(instance, { type: 'client', id: call, request }, null);
     });

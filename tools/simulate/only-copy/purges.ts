@@ -48,12 +48,12 @@ export class OnlyPurges {
       const [named] = open?.commands ?? [];
       if (open === undefined || named === undefined) return;
       const { group } = open;
-      group.members[0].ask({ type: 'command', ...named }, group.newestPurge, (answer, loggedAt) => {
-        if (answer?.type !== 'result') {
+      group.members[0].ask({ type: 'command', ...named }, group.newestPurge, (reply, loggedAt) => {
+        if (reply?.type !== 'result') {
           end();
           return;
         }
-        const { bookmark, limitMs } = answer;
+        const { bookmark, limitMs } = reply;
         this.keep(group, { ...bookmark, t: loggedAt(bookmark.op) }, (isKept) => {
           if (isKept && !isOver) round.committed(group.shard, { bookmark, limitMs });
           end();

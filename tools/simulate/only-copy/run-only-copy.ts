@@ -97,13 +97,13 @@ class OnlyCopyRun {
     const group = this.directory.knownAt(edge);
     const asker = `${edge}-${this.operations}-${askedAt}`;
     const request = { type: 'read', key, lease: 'when-absent', level: 'bounded', asker } as const;
-    group.members[0].ask(request, group.newestPurge, (answer) => {
-      if (answer?.type === 'rows') {
+    group.members[0].ask(request, group.newestPurge, (reply) => {
+      if (reply?.type === 'rows') {
         this.reads += 1;
-        for (const { value } of answer.rows) this.judge(key, Number(value.meta), askedAt);
-        if (answer.lease?.type === 'granted') this.fetch(group, key, answer.lease.token);
+        for (const { value } of reply.rows) this.judge(key, Number(value.meta), askedAt);
+        if (reply.lease?.type === 'granted') this.fetch(group, key, reply.lease.token);
       }
-      done(answer?.type === 'rows');
+      done(reply?.type === 'rows');
     });
   }
 
@@ -113,8 +113,8 @@ class OnlyCopyRun {
     this.fillsBegun += 1;
     const reqId = `fill-${this.fillsBegun}`;
     this.scheduler.after(this.chance.heavyTailed(5, 3_000), () =>
-      group.members[0].ask({ type: 'command', reqId, command: fill }, group.newestPurge, (answer) => {
-        if (answer?.type === 'result') this.fills += 1;
+      group.members[0].ask({ type: 'command', reqId, command: fill }, group.newestPurge, (reply) => {
+        if (reply?.type === 'result') this.fills += 1;
       }),
     );
   }

@@ -11,7 +11,7 @@ import {
   beginCall,
   type FailedTry,
   type GroupCall,
-  unanswered,
+  timeoutFailure,
 } from '../../../core/sharding/group-call.ts';
 import type { Chance } from '../engine/chance.ts';
 import type { Scheduler } from '../engine/scheduler.ts';
@@ -92,15 +92,17 @@ export class GatedEdge {
         else this.after(move.afterMs, () => attempt(move.call, restMs - move.afterMs));
       };
       const served = (): void => {
-        gate.answered(scheduler.now - startedAt, scheduler.now);
+        gate.recordReply(scheduler.now - startedAt, scheduler.now);
         end('hit');
       };
       this.calls += 1;
-      // After a stall, timers run before answers are read.
+      // After a stall, timers run before replies are read.
       this.shard.call((failure) =>
         this.after(0, () => this.after(1, () => (failure ? fail(failure) : served()))),
       );
-      this.wait(gate.patience(ticket, limitMs, leftMs <= tryMs), isWaiting, () => fail(unanswered(ticket)));
+      this.wait(gate.patience(ticket, limitMs, leftMs <= tryMs), isWaiting, () =>
+        fail(timeoutFailure(ticket)),
+      );
     };
     attempt(beginCall({ view: 0, primary: 0 }), deadlineMs);
   }

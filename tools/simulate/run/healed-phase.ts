@@ -1,5 +1,5 @@
-// Checks the time after all faults. Within ten simulated seconds every edge gets a write and a read answered; then
-// the members become equal, and after a while none sends anything more.
+// Checks liveness and failover after all faults have healed. Within ten simulated seconds every edge completes a write
+// and a read; then the replicas converge, and after a while none sends anything more.
 
 import type { Command, Value } from '../../../core/replication/state/commands.ts';
 import { kvEntryKey } from '../../../core/sharding/entry-key.ts';
@@ -194,8 +194,8 @@ function newestPrimary({ members }: Cluster): Member {
 function untilPurged(workload: Workload, done: () => void): void {
   const session = workload.sessions[0] as Session;
   const all = { keys: [], tags: [], prefixes: [], all: true, namespaces: [], soft: false };
-  session.purge(all, false, ({ answeredAt }) => {
-    if (answeredAt === null) workload.later(100, () => untilPurged(workload, done));
+  session.purge(all, false, ({ repliedAt }) => {
+    if (repliedAt === null) workload.later(100, () => untilPurged(workload, done));
     else done();
   });
 }
@@ -207,7 +207,7 @@ function healingWrite({ id }: Session, key: string, profile: ProfileName, which:
   return { type: 'put', key, value, condition: null, ttlMs: id === 0 ? EXPIRES_AT_REST_MS : null, tags: [] };
 }
 
-/** One write and then one read, each repeated until it is answered. */
+/** One write and then one read, each repeated until it succeeds. */
 function untilServed(
   workload: Workload,
   session: Session,
@@ -216,8 +216,8 @@ function untilServed(
   served: () => void,
 ): void {
   const read = (): void =>
-    session.read(key, { level: 'linearizable', lease: 'none', copies: false }, (answer) => {
-      if (answer === null) workload.later(100, read);
+    session.read(key, { level: 'linearizable', lease: 'none', copies: false }, (reply) => {
+      if (reply === null) workload.later(100, read);
       else served();
     });
   let tries = 0;

@@ -59,7 +59,7 @@ export function drawLimits(profile: ProfileName, chance: Chance, faults: Faults)
     hashEveryOps: 10,
     // A member that was away needs a snapshot. No step commits this many entries at once.
     ...(chance.hits(0.4) ? { logOps: 14, logBytes: 0, logOpsMax: 18, overlayOpsMax: 3 } : {}),
-    // Short enough for bounds to matter in a run, and long enough for backups to answer within them.
+    // Short enough for bounds to matter in a run, and long enough for backups to reply within them.
     ...(chance.hits(0.7) ? { boundMs: Math.round(chance.between(300, 3_000)) } : {}),
     // Members forget changes before every edge has seen them.
     ...(chance.hits(0.3) ? { changesMax: 1 + chance.below(3) } : {}),

@@ -1,7 +1,7 @@
 // The call that returns an export part by part. A part takes a few calls to each shard, however much data there is.
 
 import * as z from 'zod';
-import type { ExportCall, LinesAnswer } from '../../../core/backup/export-calls.ts';
+import type { ExportCall, LinesReply } from '../../../core/backup/export-calls.ts';
 import type { DraftPart, ExportFailure } from '../../../core/backup/export-parts.ts';
 import { firstPart, nextPart } from '../../../core/backup/make-export.ts';
 import { inExportOrder } from '../../../core/backup/restore-marker.ts';
@@ -32,7 +32,7 @@ export const EXPORT_CALL: Operation = operation({
   summary:
     'One part of an export of all key-value data and the configuration. The parts in order are the file.',
   query,
-  answers: {
+  responses: {
     200: {
       description:
         'JSON lines. `Roundel-Export-Cursor` requests the next part; the last ' +
@@ -76,13 +76,13 @@ async function draftOf(call: Call<z.infer<typeof query>, unknown>): Promise<Draf
   throw failureProblem({ type: 'unavailable', detail: part.detail });
 }
 
-async function perform(edge: Edge, call: ExportCall<ShardGroup>): Promise<LinesAnswer | undefined> {
+async function perform(edge: Edge, call: ExportCall<ShardGroup>): Promise<LinesReply | undefined> {
   if (call.type === 'sleep') return void (await sleep(call.ms));
-  const answers = await Promise.all(
+  const replies = await Promise.all(
     call.wishes.map(async ({ group, level, from, pauseMs }) => {
       const lines = await edge.shards.kv.exportLines(group, level, from, pauseMs);
       return lines.type === 'lines' ? lines : ({ type: 'failed', detail: lines.detail } as const);
     }),
   );
-  return { answers, nowMs: edge.now() };
+  return { replies, nowMs: edge.now() };
 }

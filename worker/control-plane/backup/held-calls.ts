@@ -24,7 +24,7 @@ export const HELD_BACKUP_CALLS: readonly Operation[] = [
     path: '/v1/backups/held',
     allowed: ['read'],
     summary: 'The backups that are exempt from retention, because a shard reset has lost their data.',
-    answers: { 200: STILL_HELD },
+    responses: { 200: STILL_HELD },
     async handle(call) {
       return respond(await send(call, 'read the held backups', { type: 'read' }));
     },
@@ -34,7 +34,7 @@ export const HELD_BACKUP_CALLS: readonly Operation[] = [
     path: '/v1/backups/held/{file}',
     allowed: [],
     summary: 'Releases a held backup without restoring it. Retention can then delete it.',
-    answers: { 200: STILL_HELD, 404: { description: 'This file is not held.' } },
+    responses: { 200: STILL_HELD, 404: { description: 'This file is not held.' } },
     async handle(call) {
       const { file = '' } = call.path;
       const view = await send(call, 'release the backup', { type: 'release', file });
@@ -48,7 +48,7 @@ export const HELD_BACKUP_CALLS: readonly Operation[] = [
     allowed: [],
     summary: 'Reports that a whole export was restored. This ends the holds of the shard resets after it.',
     body: { type: 'json', schema: restoredSchema },
-    answers: { 200: STILL_HELD },
+    responses: { 200: STILL_HELD },
     async handle(call) {
       return respond(await send(call, 'record the restore', { type: 'restored', ...call.body }));
     },

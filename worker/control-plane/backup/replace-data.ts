@@ -17,7 +17,7 @@ export const isReplacingId = (id: string): boolean => /^m[0-9a-z]+-[0-9a-z]+$/.t
 const askJob = (call: AnyCall, request: JobRequest): Promise<JobView> =>
   askDirectory(call, 'record the restore', (directory) => directory.job(request));
 
-/** A restore that still waits for its file gives way: its client may be gone, or may have lost this call's answer. */
+/** Cancels a restore that still waits for its file: its client may be gone, or may have lost this call's response. */
 export async function beginReplacing(call: AnyCall, leastGeneration: number): Promise<RestoreBegun> {
   const { job: before } = await askJob(call, { type: 'read' });
   if (before?.kind === 'restore' && before.pairs?.attempt === 0 && !before.pairs.isLoaded) {

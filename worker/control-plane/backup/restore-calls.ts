@@ -47,7 +47,7 @@ export const RESTORE_CALLS: readonly Operation[] = [
     allowed: [],
     summary: 'Begins or resumes the restore of an export. The id is the last checksum of the file.',
     body: { type: 'json', schema: beginSchema },
-    answers: {
+    responses: {
       200: { description: 'The keys can be sent.', schema: restoreBegunSchema },
       409: {
         description: 'The deployment has keys and `replacesData` is not set, or a resharding job is running.',
@@ -87,7 +87,7 @@ export const RESTORE_CALLS: readonly Operation[] = [
       'Writes entries of a restore. The body is one line with a JSON list of up to 1,000 entries ' +
       'as in an export, each with `bytes` instead of its value, and then the values.',
     body: { type: 'bytes' },
-    answers: {
+    responses: {
       204: { description: 'All are written.' },
       409: NOT_UNDER_WAY,
       507: { description: 'A shard is full, or with `replacesData` the disk nearly is.' },
@@ -108,7 +108,7 @@ export const RESTORE_CALLS: readonly Operation[] = [
     path: '/v1/restores/{id}/finish',
     allowed: [],
     summary: 'Ends a restore. It cannot be resumed afterwards.',
-    answers: {
+    responses: {
       202: { description: 'With `replacesData`: the old data is still in use. Repeat the request.' },
       204: { description: 'The restore has ended.' },
       409: NOT_UNDER_WAY,

@@ -18,7 +18,7 @@ export const RESTORE_NAMESPACE_CALL: Operation = operation({
     existing: z.enum(['keep', 'overwrite']).default('keep').describe('What happens to a key that exists.'),
   }),
   body: { type: 'bytes' },
-  answers: {
+  responses: {
     200: { description: 'All are written or skipped.', schema: namespaceRestoredSchema },
     507: { description: 'A shard is full. Some may be written.' },
   },

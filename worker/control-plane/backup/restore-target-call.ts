@@ -14,7 +14,7 @@ export const RESTORE_TARGET_CALL: Operation = operation({
   path: '/v1/restores',
   allowed: [],
   summary: 'The capacity and usage of the key-value shards, to check whether an export fits.',
-  answers: { 200: { description: 'The shards that a restore would fill.', schema: restoreTargetSchema } },
+  responses: { 200: { description: 'The shards that a restore would fill.', schema: restoreTargetSchema } },
   async handle(call) {
     const { map, job } = await askDirectory(call, 'read the shards', (directory) =>
       directory.job({ type: 'read' }),

@@ -1,15 +1,15 @@
 // Changes the configuration for all calls that do so: an edit, the versions that the caller accepts as current, and
-// `dryRun`. Turns the Directory's answer into a response.
+// `dryRun`. Turns the Directory's reply into a response.
 
 import * as z from 'zod';
 import { type ConfigChanged, changedSchema, type DryRun, dryRunSchema } from '../../../core/api/config.ts';
 import type { ConfigEdit } from '../../../core/config/edit.ts';
 import { redactionErrors } from '../../../core/config/secrets.ts';
 import { sentence } from '../../../core/text/sentences.ts';
-import type { ChangeAnswer } from '../../../durable-objects/interfaces/directory.ts';
+import type { ChangeReply } from '../../../durable-objects/interfaces/directory.ts';
 import { askDirectory } from '../../api/call-object.ts';
 import { tagCondition } from '../../api/entity-tags.ts';
-import { type AnswerDefinition, type Call, json } from '../../api/operation.ts';
+import { type Call, json, type ResponseDefinition } from '../../api/operation.ts';
 import { invalid, Problem } from '../../api/problem.ts';
 import { flag } from '../../api/validate.ts';
 import { versionTag } from './version-tags.ts';
@@ -23,7 +23,7 @@ export const changeHeaders = z.object({
   'If-Match': z.string().optional().describe('Versions accepted as current: `"v12"`, a list, or `*`.'),
 });
 
-export const versionAnswers: Readonly<Record<number, AnswerDefinition>> = {
+export const versionResponses: Readonly<Record<number, ResponseDefinition>> = {
   200: {
     description: 'The current version; with dryRun, what would change.',
     schema: z.union([changedSchema, dryRunSchema]),
@@ -52,18 +52,18 @@ export async function changeConfig(
   }
   const errors = redactionErrors(documentSentWith(edit));
   if (errors.length > 0) return respond({ type: 'invalid', errors }, dryRun);
-  const answer = await askDirectory(call, 'change the configuration', (directory) =>
+  const result = await askDirectory(call, 'change the configuration', (directory) =>
     fileDigest !== null && edit.type === 'replace'
       ? directory.adoptFile(edit.document, fileDigest)
       : directory.change({ edit, by: call.role ?? 'admin', ifMatch, dryRun }),
   );
-  if (answer.type === 'version-conflict' && goesByDocument) {
+  if (result.type === 'version-conflict' && goesByDocument) {
     throw versionConflict(
-      answer.current,
+      result.current,
       `, and the document was read from version ${readFrom}: read it again, or send "If-Match: *" to replace what others changed`,
     );
   }
-  return respond(answer, dryRun);
+  return respond(result, dryRun);
 }
 
 /** Returns what the caller sent, nested at its path in a full configuration document. */
@@ -90,13 +90,13 @@ function acceptedVersions(headers: Headers): number[] | null {
   );
 }
 
-function respond(answer: ChangeAnswer, dryRun: boolean): Response {
-  switch (answer.type) {
+function respond(result: ChangeReply, dryRun: boolean): Response {
+  switch (result.type) {
     case 'changed':
     case 'unchanged': {
-      const { version, createdAt, createdBy } = answer.version;
+      const { version, createdAt, createdBy } = result.version;
       return json<ConfigChanged>(
-        { version, createdAt, createdBy, warnings: answer.warnings, job: answer.job },
+        { version, createdAt, createdBy, warnings: result.warnings, job: result.job },
         versionTag(version),
       );
     }
@@ -104,22 +104,22 @@ function respond(answer: ChangeAnswer, dryRun: boolean): Response {
       return json<DryRun>({
         valid: true,
         errors: [],
-        warnings: answer.warnings,
-        diff: answer.diff,
-        preview: answer.preview,
+        warnings: result.warnings,
+        diff: result.diff,
+        preview: result.preview,
       });
     case 'invalid':
       if (dryRun)
-        return json<DryRun>({ valid: false, errors: answer.errors, diff: [], preview: { pools: {} } });
-      if (answer.isJobRunning)
-        throw new Problem('job-running', invalid(answer.errors).message, { errors: answer.errors });
-      throw invalid(answer.errors);
+        return json<DryRun>({ valid: false, errors: result.errors, diff: [], preview: { pools: {} } });
+      if (result.isJobRunning)
+        throw new Problem('job-running', invalid(result.errors).message, { errors: result.errors });
+      throw invalid(result.errors);
     case 'version-conflict':
-      throw versionConflict(answer.current);
+      throw versionConflict(result.current);
     case 'not-found':
-      throw new Problem('not-found', `${sentence(answer.what)} not found`);
+      throw new Problem('not-found', `${sentence(result.what)} not found`);
     default:
-      answer satisfies never;
-      throw new Error(`Cannot answer a change: unknown outcome ${JSON.stringify(answer)}`);
+      result satisfies never;
+      throw new Error(`Cannot answer a change: unknown outcome ${JSON.stringify(result)}`);
   }
 }

@@ -9,15 +9,15 @@ import { asTime } from '../../api/instants.ts';
 import { json, type Operation, operation } from '../../api/operation.ts';
 import { Problem } from '../../api/problem.ts';
 import { visibleVersion } from '../../api/redaction.ts';
-import { changeConfig, changeHeaders, changeQuery, versionAnswers } from './change-config.ts';
+import { changeConfig, changeHeaders, changeQuery, versionResponses } from './change-config.ts';
 import { notModified, versionTag } from './version-tags.ts';
 
-const documentAnswers = {
-  ...versionAnswers,
+const documentResponses = {
+  ...versionResponses,
   409: { description: 'It would change the shards while a job runs.' },
 };
 
-/** The configuration in a body. The body may also be the answer of a GET, which names its version. */
+/** The configuration in a body. The body may also be the response to a GET, which names its version. */
 function contentOf(body: unknown): { readonly content: unknown; readonly version?: number } {
   const saved = asSavedVersion(body);
   return saved ? { content: saved.config, version: saved.version } : { content: body };
@@ -29,7 +29,7 @@ export const CONFIG_CALLS: readonly Operation[] = [
     path: '/v1/config',
     allowed: ['read'],
     summary: 'The current configuration as it was written. Secrets are redacted for the role read.',
-    answers: { 200: { description: 'The current version.', schema: configVersionSchema } },
+    responses: { 200: { description: 'The current version.', schema: configVersionSchema } },
     async handle(call) {
       const current = await askDirectory(call, 'read the configuration', (directory) => directory.current());
       return (
@@ -49,7 +49,7 @@ export const CONFIG_CALLS: readonly Operation[] = [
     query: changeQuery,
     headers: changeHeaders,
     body: { type: 'document', describedBy: 'Config', mergePatch: false },
-    answers: documentAnswers,
+    responses: documentResponses,
     handle(call) {
       const { content, version } = contentOf(call.body);
       return changeConfig(call, { type: 'replace', document: content }, version);
@@ -64,7 +64,7 @@ export const CONFIG_CALLS: readonly Operation[] = [
     query: changeQuery,
     headers: changeHeaders,
     body: { type: 'document', describedBy: 'Config', mergePatch: true },
-    answers: documentAnswers,
+    responses: documentResponses,
     handle(call) {
       const { content, version } = contentOf(call.body);
       return changeConfig(call, { type: 'merge', patch: content }, version);
@@ -76,7 +76,7 @@ export const CONFIG_CALLS: readonly Operation[] = [
     path: '/v1/config/versions',
     allowed: ['read'],
     summary: 'The history, newest first.',
-    answers: {
+    responses: {
       200: {
         description: 'The versions that are kept.',
         schema: historySchema,
@@ -95,7 +95,7 @@ export const CONFIG_CALLS: readonly Operation[] = [
     path: '/v1/config/versions/{version}',
     allowed: ['read'],
     summary: 'One version.',
-    answers: { 200: { description: 'That version.', schema: configVersionSchema } },
+    responses: { 200: { description: 'That version.', schema: configVersionSchema } },
     async handle(call) {
       const text = call.path.version ?? '';
       const number = /^[1-9]\d{0,14}$/.test(text) ? Number(text) : null;
@@ -119,7 +119,7 @@ export const CONFIG_CALLS: readonly Operation[] = [
     query: changeQuery,
     headers: changeHeaders,
     body: { type: 'json', schema: z.strictObject({ version: z.int().min(1) }).meta({ id: 'Rollback' }) },
-    answers: versionAnswers,
+    responses: versionResponses,
     handle: (call) => changeConfig(call, { type: 'rollback', version: call.body.version }),
   }),
 ];

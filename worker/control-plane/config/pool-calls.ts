@@ -8,7 +8,7 @@ import { askDirectory } from '../../api/call-object.ts';
 import { type Call, json, type Operation, operation } from '../../api/operation.ts';
 import { Problem } from '../../api/problem.ts';
 import { visibleVersion } from '../../api/redaction.ts';
-import { changeConfig, changeHeaders, changeQuery, versionAnswers } from './change-config.ts';
+import { changeConfig, changeHeaders, changeQuery, versionResponses } from './change-config.ts';
 import { notModified, versionTag } from './version-tags.ts';
 
 const POOL = '/v1/pools/{pool}';
@@ -44,7 +44,7 @@ export const POOL_CALLS: readonly Operation[] = [
     path: '/v1/pools',
     allowed: ['read'],
     summary: 'All pools as they were written.',
-    answers: {
+    responses: {
       200: {
         description: 'Pools by name.',
         schema: z.object({ version: z.int(), pools: z.record(z.string(), z.unknown()) }),
@@ -64,7 +64,7 @@ export const POOL_CALLS: readonly Operation[] = [
     path: POOL,
     allowed: ['read'],
     summary: 'One pool as it was written.',
-    answers: { 200: { description: 'The pool.', schema: z.unknown() } },
+    responses: { 200: { description: 'The pool.', schema: z.unknown() } },
     async handle(call) {
       const current = await readCurrent(call);
       const pool = poolIn(current, poolOf(call));
@@ -79,7 +79,7 @@ export const POOL_CALLS: readonly Operation[] = [
     query: changeQuery,
     headers: changeHeaders,
     body: { type: 'document', describedBy: 'Pool', mergePatch: false },
-    answers: versionAnswers,
+    responses: versionResponses,
     handle: (call) => changeConfig(call, { type: 'putPool', pool: poolOf(call), value: call.body }),
   }),
   operation({
@@ -90,7 +90,7 @@ export const POOL_CALLS: readonly Operation[] = [
     query: changeQuery,
     headers: changeHeaders,
     body: { type: 'document', describedBy: 'Pool', mergePatch: true },
-    answers: versionAnswers,
+    responses: versionResponses,
     handle: (call) => changeConfig(call, { type: 'mergePool', pool: poolOf(call), patch: call.body }),
   }),
   operation({
@@ -100,7 +100,7 @@ export const POOL_CALLS: readonly Operation[] = [
     summary: 'Removes a pool. No route and no other pool may refer to it.',
     query: changeQuery,
     headers: changeHeaders,
-    answers: versionAnswers,
+    responses: versionResponses,
     handle: (call) => changeConfig(call, { type: 'deletePool', pool: poolOf(call) }),
   }),
 
@@ -109,7 +109,7 @@ export const POOL_CALLS: readonly Operation[] = [
     path: BACKEND,
     allowed: ['read'],
     summary: 'One backend as it was written.',
-    answers: { 200: { description: 'The backend.', schema: z.unknown() } },
+    responses: { 200: { description: 'The backend.', schema: z.unknown() } },
     async handle(call) {
       const current = await readCurrent(call);
       const { pool, backend: id } = backendOf(call);
@@ -126,7 +126,7 @@ export const POOL_CALLS: readonly Operation[] = [
     query: changeQuery,
     headers: changeHeaders,
     body: { type: 'document', describedBy: 'Backend', mergePatch: false },
-    answers: versionAnswers,
+    responses: versionResponses,
     handle: (call) => changeConfig(call, { type: 'putBackend', ...backendOf(call), value: call.body }),
   }),
   operation({
@@ -137,7 +137,7 @@ export const POOL_CALLS: readonly Operation[] = [
     query: changeQuery,
     headers: changeHeaders,
     body: { type: 'document', describedBy: 'Backend', mergePatch: true },
-    answers: versionAnswers,
+    responses: versionResponses,
     handle: (call) => changeConfig(call, { type: 'mergeBackend', ...backendOf(call), patch: call.body }),
   }),
   operation({
@@ -147,7 +147,7 @@ export const POOL_CALLS: readonly Operation[] = [
     summary: 'Removes a backend.',
     query: changeQuery,
     headers: changeHeaders,
-    answers: versionAnswers,
+    responses: versionResponses,
     handle: (call) => changeConfig(call, { type: 'deleteBackend', ...backendOf(call) }),
   }),
 
@@ -159,7 +159,7 @@ export const POOL_CALLS: readonly Operation[] = [
       summary: `Sets the backend's state to "${state}".`,
       query: changeQuery,
       headers: changeHeaders,
-      answers: versionAnswers,
+      responses: versionResponses,
       handle: (call) => changeConfig(call, { type: 'setBackendState', ...backendOf(call), state }),
     }),
   ),

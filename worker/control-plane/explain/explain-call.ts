@@ -38,7 +38,7 @@ export const EXPLAIN_CALL: Operation = operation({
   allowed: ['read'],
   summary: 'What the edge would do with a request, and why. Sends nothing to any origin.',
   body: { type: 'json', schema: explainSchema },
-  answers: { 200: { description: 'The decisions, in order.', schema: explainedSchema } },
+  responses: { 200: { description: 'The decisions, in order.', schema: explainedSchema } },
   async handle(call) {
     const snapshot = await snapshotOf(call);
     const input = { ...call.body, request: call.request };

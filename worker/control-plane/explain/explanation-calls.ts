@@ -44,7 +44,7 @@ export const EXPLANATION_CALLS: readonly Operation[] = [
       'Creates an explain token. Requests that carry it in Roundel-Explain ' +
       'are explained; their responses have a Roundel-Explain-Id.',
     query: tokenQuery,
-    answers: {
+    responses: {
       200: { description: 'The token allows nothing else.', schema: tokenSchema },
     },
     async handle(call) {
@@ -62,7 +62,7 @@ export const EXPLANATION_CALLS: readonly Operation[] = [
     allowed: ['read'],
     summary: 'Explanations of live requests, newest first: of requests with a token, and of samples.',
     query: listQuery,
-    answers: {
+    responses: {
       200: {
         description: 'The last 500 of each kind are kept.',
         schema: z.object({ explanations: z.array(explanationSchema) }),
@@ -84,7 +84,7 @@ export const EXPLANATION_CALLS: readonly Operation[] = [
     allowed: ['read'],
     summary:
       'What the edge did with a live request, and why. Available about a second after the response began.',
-    answers: { 200: { description: 'The decisions as they were made.', schema: explanationSchema } },
+    responses: { 200: { description: 'The decisions as they were made.', schema: explanationSchema } },
     async handle(call) {
       const id = call.path.id ?? '';
       const text = await askTelemetry(call, 'read the explanation', (telemetry) => telemetry.explanation(id));

@@ -36,7 +36,7 @@ export const HOST_EVENTS_CALL: Operation = operation({
         .describe('Only show them for 30 s: another process stores them and sends alerts.'),
     }),
   },
-  answers: { 204: { description: 'Stored.' }, 503: { description: 'Not stored yet: repeat the request.' } },
+  responses: { 204: { description: 'Stored.' }, 503: { description: 'Not stored yet: repeat the request.' } },
   async handle(call) {
     const { edge, context, body } = call;
     const events = body.events.toSorted((a, b) => a.at - b.at);

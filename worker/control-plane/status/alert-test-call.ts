@@ -23,7 +23,7 @@ export const ALERT_TEST_CALL: Operation = operation({
       .optional()
       .meta({ description: 'Index in `alerts`. Default: all.' }),
   }),
-  answers: {
+  responses: {
     200: { description: 'The responses, including failures.', schema: alertTestSchema },
     404: { description: 'There is no such receiver.' },
   },

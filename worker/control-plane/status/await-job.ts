@@ -1,4 +1,4 @@
-// For calls that start a job, and answer with its end if that comes soon.
+// For endpoints that start a resharding job: waits briefly, so that the response can report the job's end.
 
 import type { Job } from '../../../core/resharding/job/job.ts';
 import { JOB_NAMES } from '../../../core/status/job-sentences.ts';

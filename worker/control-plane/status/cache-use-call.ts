@@ -29,7 +29,7 @@ export const CACHE_USE_CALL: Operation = operation({
   allowed: ['read'],
   summary: 'The most requested URLs and cache tags of the last 30 to 60 minutes.',
   query: cacheUseQuery,
-  answers: { 200: { description: 'Up to ten seconds behind.', schema: cacheUseSchema } },
+  responses: { 200: { description: 'Up to ten seconds behind.', schema: cacheUseSchema } },
   async handle(call) {
     const { since, urls, tags } = await askTelemetry(call, 'read the top URLs', async (telemetry) => {
       await call.edge.telemetry.handOver();

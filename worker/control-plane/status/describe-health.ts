@@ -1,5 +1,5 @@
-// A pool's health as `GET health` shows it: the Directory's verdicts, which the edges use, and what each vantage saw
-// last. If a monitor does not answer, the verdicts still hold.
+// A pool's health as `GET health` shows it: the Directory's health statuses, which the edges use, and each vantage's
+// latest probe. The statuses still hold if a monitor does not respond.
 import type { Health } from '../../../core/api/status.ts';
 import type { Config, Pool } from '../../../core/config/schema/schema.ts';
 import { type PassiveHealth, whyDown } from '../../../core/metrics/passive-health.ts';

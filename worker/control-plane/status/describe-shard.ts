@@ -1,15 +1,15 @@
-// A shard as `GET shards` shows it, from its members' answers.
+// Describes a shard for `GET shards`, from the statuses of its replicas.
 
 import type { Shard } from '../../../core/api/status.ts';
 import type { MemberStatus } from '../../../durable-objects/interfaces/shard-replica.ts';
 import type { ShardStatus } from '../../shards/shard-admin.ts';
 
-/** Values are null, not zero, if the members that know them did not answer. */
+/** Values are null, not zero, if the replicas that know them did not respond. */
 export function describeShard({ shard, groupId, holds, members }: ShardStatus): Shard {
-  const answered = members.flatMap(({ name, status }) => (status ? [{ name, status }] : []));
-  const newestFirst = [...answered].sort((a, b) => b.status.view - a.status.view);
+  const responding = members.flatMap(({ name, status }) => (status ? [{ name, status }] : []));
+  const newestFirst = [...responding].sort((a, b) => b.status.view - a.status.view);
   const primary = newestFirst.find(({ status }) => status.role === 'primary');
-  const commits = answered.map(({ status }) => status.commit);
+  const commits = responding.map(({ status }) => status.commit);
   const commit = commits.length > 0 ? Math.max(...commits) : null;
   return {
     id: shard,

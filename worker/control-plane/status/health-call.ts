@@ -19,7 +19,7 @@ export const HEALTH_CALL: Operation = operation({
   path: '/v1/health',
   allowed: ['read'],
   summary: 'Health status of all backends, with the latest health check results.',
-  answers: { 200: { description: 'By pool and backend.', schema: healthSchema } },
+  responses: { 200: { description: 'By pool and backend.', schema: healthSchema } },
   async handle(call) {
     const { epoch, pools } = await healthOf(call);
     return json<Health>({ epoch, pools });
@@ -28,10 +28,10 @@ export const HEALTH_CALL: Operation = operation({
 
 /** With the configuration that the health belongs to. */
 export async function healthOf(call: Call<unknown, unknown>): Promise<Health & { readonly config: Config }> {
-  const answer = await askDirectory(call, 'read the health status', (directory) =>
+  const reply = await askDirectory(call, 'read the health status', (directory) =>
     directory.snapshot({ version: 0, healthEpoch: -1, mapEpoch: -1 }),
   );
-  const { config, health } = answer;
+  const { config, health } = reply;
   if (!config || !health)
     throw new Error("Cannot read the health status: the Directory's response is incomplete");
   const asked = passiveHealthOf(call, config);
@@ -47,7 +47,7 @@ export async function healthOf(call: Call<unknown, unknown>): Promise<Health & {
       return [name, poolHealth(pool, verdicts, probes, ejectionsOf(call, name), passiveOf)] as const;
     }),
   );
-  return { config, epoch: answer.healthEpoch, pools: visibleDiagnostics(call, Object.fromEntries(pools)) };
+  return { config, epoch: reply.healthEpoch, pools: visibleDiagnostics(call, Object.fromEntries(pools)) };
 }
 
 /** The evidence of `roundel_backend_up` for pools without `health`. Empty if Telemetry does not respond. Never rejects. */

@@ -12,8 +12,8 @@ import { hostStateOf } from '../host/host-state.ts';
 import { shardJobOf, shardsOf } from './shards-call.ts';
 
 const SHARDS_EVERY_MS = 60_000;
-const BACKUP_ANSWER_MS = 4_000;
-const JOB_ANSWER_MS = 4_000;
+const BACKUP_TIMEOUT_MS = 4_000;
+const JOB_TIMEOUT_MS = 4_000;
 const HEADERS = { 'content-type': 'text/plain; version=0.0.4; charset=utf-8' };
 
 type Shards = Pick<MetricsSeen, 'shards' | 'job'>;
@@ -26,7 +26,7 @@ export const METRICS_CALL: Operation = operation({
   path: '/metrics',
   allowed: ['read'],
   summary: 'All metrics, in the Prometheus text format.',
-  answers: { 200: { description: 'Text format 0.0.4. Shard metrics are up to a minute old.' } },
+  responses: { 200: { description: 'Text format 0.0.4. Shard metrics are up to a minute old.' } },
   async handle(call) {
     const { edge } = call;
     const { held } = hostStateOf(edge);
@@ -42,7 +42,7 @@ export const METRICS_CALL: Operation = operation({
       }).catch(nothing(null)),
       recentShards(call).catch(nothing({ shards: [] })),
       settings &&
-        callObject('internal', 'read the backup status', BACKUP_ANSWER_MS, () =>
+        callObject('internal', 'read the backup status', BACKUP_TIMEOUT_MS, () =>
           edge.backupDriver().backupStatus(settings.everyHours, snapshot.version),
         ).catch(nothing(null)),
     ]);
@@ -62,7 +62,7 @@ export const METRICS_CALL: Operation = operation({
   },
 });
 
-/** What does not answer leaves its metrics out: the others are needed most when something is wrong. */
+/** Omits the metrics of an object that does not respond: the others are needed most when something is wrong. */
 function nothing<T>(instead: T): (error: unknown) => T {
   return (error) => {
     if (error instanceof Problem) return instead;
@@ -75,7 +75,7 @@ async function recentShards(call: Call<unknown, unknown>): Promise<Shards> {
   const known = shardsSeen.get(edge.identity);
   const nowMs = edge.now();
   if (known && nowMs - known.at < SHARDS_EVERY_MS) return known.shards;
-  const [all, state] = await Promise.all([shardsOf(call), shardJobOf(call, JOB_ANSWER_MS)]);
+  const [all, state] = await Promise.all([shardsOf(call), shardJobOf(call, JOB_TIMEOUT_MS)]);
   const shards = { shards: all, job: state?.job };
   shardsSeen.set(edge.identity, { at: nowMs, shards });
   return shards;

@@ -16,7 +16,7 @@ export const PROBE_CALL: Operation = operation({
   allowed: [],
   summary:
     'Runs the health check once on every backend of a pool, including disabled ones. Does not change their health status.',
-  answers: { 200: { description: 'The results by vantage point.', schema: probedSchema } },
+  responses: { 200: { description: 'The results by vantage point.', schema: probedSchema } },
   async handle(call) {
     const pool = call.path.pool ?? '';
     const { version, config } = await askDirectory(call, 'read the configuration', (directory) =>

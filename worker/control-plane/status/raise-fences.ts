@@ -7,7 +7,7 @@ import type { Call } from '../../api/operation.ts';
 import { Problem } from '../../api/problem.ts';
 import { forgetAll } from './repair-calls.ts';
 
-/** An edge's map is less than two seconds old while the Directory answers. */
+/** An edge's map is less than two seconds old while the Directory responds. */
 const MAP_WAIT_MS = 10_000;
 const MAP_POLL_MS = 100;
 

@@ -70,7 +70,7 @@ export const REPAIR_CALLS: readonly Operation[] = [
     allowed: [],
     summary: 'Declares the storage of one replica lost. It is emptied, and the other replicas readmit it.',
     body: { type: 'json', schema: declareSchema, mayBeEmpty: true },
-    answers: {
+    responses: {
       200: { description: 'Recorded, and the storage is empty.', schema: declaredSchema },
       404: { description: 'Shard or replica not found.' },
       409: { description: 'The other replicas are not a healthy majority; `force` overrides this.' },
@@ -108,7 +108,7 @@ export const REPAIR_CALLS: readonly Operation[] = [
       'Shard reset, for disaster recovery: gives a shard that has lost its majority new replicas. ' +
       "With `keep` they get a surviving replica's keys; otherwise they start empty.",
     body: { type: 'json', schema: rebirthSchema },
-    answers: {
+    responses: {
       200: { description: 'The shard accepts writes.', schema: rebornSchema },
       202: {
         description: 'With `keep`: a job is copying the keys (`GET shards/job`).',
@@ -126,11 +126,11 @@ export const REPAIR_CALLS: readonly Operation[] = [
       }
       const kept = call.body.keep ? await keepSurvivor(call, before, members) : null;
       if (kept !== null) return json(kept, {}, kept.isDone ? 200 : 202);
-      const answer = await askDirectory(call, 'record the shard reset', (directory) =>
+      const reply = await askDirectory(call, 'record the shard reset', (directory) =>
         directory.rebirth(before.shard, before.groupId, call.role ?? 'admin'),
       );
-      if (answer.type !== 'reborn') throw new Problem('not-beyond-repair', 'The shard has just been reset');
-      const { after, epoch } = answer;
+      if (reply.type !== 'reborn') throw new Problem('not-beyond-repair', 'The shard has just been reset');
+      const { after, epoch } = reply;
       const unreached = await forgetAll(call, before);
       return json({
         shard: before.shard,
@@ -170,7 +170,7 @@ async function statusOf(call: AnyCall, group: ShardGroup): Promise<ShardStatus> 
   return status;
 }
 
-/** Names of the members that did not answer. */
+/** Erases all replicas of the group. Returns the names of those that did not respond. */
 export async function forgetAll(call: AnyCall, group: ShardGroup): Promise<string[]> {
   const told = await Promise.allSettled(
     group.members.map((_, index) => eraseReplica(call.edge.shards.caller, group, index)),

@@ -28,7 +28,7 @@ export const SHARDS_CALLS: readonly Operation[] = [
     path: '/v1/shards',
     allowed: ['read'],
     summary: 'The shards, their replicas, and the resharding job.',
-    answers: {
+    responses: {
       200: {
         description: 'All shards. `job` is null if none runs, and absent if the Directory did not respond.',
         schema: z.object({
@@ -55,7 +55,7 @@ export const SHARDS_CALLS: readonly Operation[] = [
     path: '/v1/shards/job',
     allowed: ['read'],
     summary: 'The resharding job, without querying the replicas. Use this endpoint for polling.',
-    answers: { 200: { description: '`job` is null if none runs.', schema: shardJobStateSchema } },
+    responses: { 200: { description: '`job` is null if none runs.', schema: shardJobStateSchema } },
     async handle(call) {
       const { job, layout, layoutText, disk } = await askDirectory(call, 'read the job', (directory) =>
         directory.shardJob(true),
@@ -69,7 +69,7 @@ export const SHARDS_CALLS: readonly Operation[] = [
     allowed: [],
     summary:
       'Cancels the resharding job. The shards stay as they are, and `shards` in the configuration is reverted.',
-    answers: {
+    responses: {
       200: {
         description: 'Cancelled. `job` is null unless it is still cleaning up.',
         schema: z.object({ job }),
@@ -103,7 +103,7 @@ async function afterCleaningUp(call: AnyCall): Promise<ShardJobStatus | null> {
   }
 }
 
-/** Null if the Directory does not answer, or is of an earlier release. */
+/** Null if the Directory does not respond, or is of an earlier release. */
 export function shardJobOf({ edge }: AnyCall, timeoutMs: number) {
   return callObject('directory-unavailable', 'read the job', timeoutMs, () =>
     edge.directory().shardJob(),

@@ -1,11 +1,11 @@
-// The call that tells whether all is well, and what to do if not. It asks every object once; core/status turns the
-// answers into sentences.
+// The status endpoint, which reports each problem and its remedy. It queries every object once; core/status turns the
+// replies into sentences.
 
 import { type Status, statusSchema } from '../../../core/api/status.ts';
 import { awaitingRestore } from '../../../core/backup/retention.ts';
 import { backupSchema } from '../../../core/config/schema/backup-schema.ts';
 import { judge } from '../../../core/status/judge.ts';
-import type { Answer, Known } from '../../../core/status/known.ts';
+import type { Known, StatusReply } from '../../../core/status/known.ts';
 import { callObject } from '../../api/call-object.ts';
 import { asTime } from '../../api/instants.ts';
 import { type Call, json, type Operation, operation } from '../../api/operation.ts';
@@ -17,8 +17,8 @@ import { describeShard } from './describe-shard.ts';
 import { healthOf } from './health-call.ts';
 import { shardJobOf, shardStatusesOf } from './shards-call.ts';
 
-/** A person waits for the answer. An object that takes longer is itself a problem. */
-const ANSWER_MS = 4_000;
+/** A person waits for the response. An object that takes longer is itself a problem. */
+const QUERY_TIMEOUT_MS = 4_000;
 const EVENTS = 500;
 const PURGES = 5;
 
@@ -27,7 +27,7 @@ export const STATUS_CALL: Operation = operation({
   path: '/v1/status',
   allowed: ['read'],
   summary: 'Overall status: each problem with its cause and remedy.',
-  answers: {
+  responses: {
     200: {
       description: 'Always. A Durable Object that does not respond is reported as a problem.',
       schema: statusSchema,
@@ -56,12 +56,12 @@ async function gather(call: Call<unknown, unknown>): Promise<Known> {
     held,
   ] = await Promise.all([
     configAndBackup(call),
-    answer('read the health status', () => healthOf(call)),
+    tryQuery('read the health status', () => healthOf(call)),
     shardsAndRestore(call),
-    answer('read the pending purges', () => edge.purgeCoordinator().waiting(PURGES)),
+    tryQuery('read the pending purges', () => edge.purgeCoordinator().waiting(PURGES)),
     telemetryOf(call),
-    shardJobOf(call, ANSWER_MS),
-    answer('read the held backups', () => edge.directory().retention({ type: 'read' })),
+    shardJobOf(call, QUERY_TIMEOUT_MS),
+    tryQuery('read the held backups', () => edge.directory().retention({ type: 'read' })),
   ]);
   return {
     nowMs: edge.now(),
@@ -82,7 +82,7 @@ async function gather(call: Call<unknown, unknown>): Promise<Known> {
 }
 
 async function shardsAndRestore(call: Call<unknown, unknown>): Promise<Pick<Known, 'shards' | 'restore'>> {
-  const asked = await answer('reach the shards', () => shardStatusesOf(call));
+  const asked = await tryQuery('reach the shards', () => shardStatusesOf(call));
   if (asked.type === 'silent') return { shards: asked };
   const members = asked.value.flatMap((shard) => shard.members);
   return {
@@ -98,7 +98,7 @@ async function shardsAndRestore(call: Call<unknown, unknown>): Promise<Pick<Know
 }
 
 async function configAndBackup({ edge }: Call<unknown, unknown>): Promise<Pick<Known, 'version' | 'backup'>> {
-  const current = await answer('read the configuration', () => edge.directory().current());
+  const current = await tryQuery('read the configuration', () => edge.directory().current());
   if (current.type === 'silent') return { version: current };
   const { version, createdAt, createdBy, config } = current.value;
   const settings = config.backup && backupSchema.parse(config.backup);
@@ -106,7 +106,7 @@ async function configAndBackup({ edge }: Call<unknown, unknown>): Promise<Pick<K
     version: { type: 'known', value: { version, createdAt, createdBy } },
     backup:
       settings &&
-      (await answer('read the backup status', () =>
+      (await tryQuery('read the backup status', () =>
         edge.backupDriver().backupStatus(settings.everyHours, version),
       )),
   };
@@ -117,10 +117,10 @@ async function telemetryOf(
 ): Promise<[Known['stats'], Known['events'], Known['incidents']]> {
   const { edge } = call;
   // Includes what this edge has counted just now.
-  await answer('flush the counters', () => edge.telemetry.handOver());
+  await tryQuery('flush the counters', () => edge.telemetry.handOver());
   return Promise.all([
-    answer('read the counters', () => edge.telemetryObject().stats(edge.now())),
-    answer('read the events', async () =>
+    tryQuery('read the counters', () => edge.telemetryObject().stats(edge.now())),
+    tryQuery('read the events', async () =>
       visibleEvents(call, (await edge.telemetryObject().events(null, EVENTS)).events),
     ),
     incidentsOf(call),
@@ -129,7 +129,7 @@ async function telemetryOf(
 
 async function incidentsOf(call: Call<unknown, unknown>): Promise<Known['incidents']> {
   const { edge } = call;
-  const stored = await answer('read the incidents', () => edge.telemetryObject().incidents());
+  const stored = await tryQuery('read the incidents', () => edge.telemetryObject().incidents());
   const { active } = hostStateOf(edge).held.mergeWith(
     stored.type === 'known' ? stored.value : null,
     edge.now(),
@@ -139,9 +139,9 @@ async function incidentsOf(call: Call<unknown, unknown>): Promise<Known['inciden
   );
 }
 
-async function answer<T>(action: string, ask: () => Promise<T>): Promise<Answer<T>> {
+async function tryQuery<T>(action: string, ask: () => Promise<T>): Promise<StatusReply<T>> {
   try {
-    return { type: 'known', value: await callObject('internal', action, ANSWER_MS, ask) };
+    return { type: 'known', value: await callObject('internal', action, QUERY_TIMEOUT_MS, ask) };
   } catch (error) {
     if (error instanceof Problem) return { type: 'silent', why: error.message };
     throw error;

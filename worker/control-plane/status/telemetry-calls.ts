@@ -80,7 +80,7 @@ export const TELEMETRY_CALLS: readonly Operation[] = [
     allowed: ['read'],
     summary: 'Events, newest first, in pages.',
     query: eventsQuery,
-    answers: {
+    responses: {
       200: {
         description: 'One page. Its cursor is null on the last.',
         schema: eventsPageSchema,
@@ -118,7 +118,7 @@ export const TELEMETRY_CALLS: readonly Operation[] = [
     summary:
       'Counters, latency percentiles, and one data point per second for five minutes. Up to 4 s behind.',
     query: statsQuery,
-    answers: { 200: { description: 'Counted since the deployment was created.', schema: statsSchema } },
+    responses: { 200: { description: 'Counted since the deployment was created.', schema: statsSchema } },
     async handle(call) {
       return json<Stats>(
         await askTelemetry(call, 'read the counters', async (telemetry) => {

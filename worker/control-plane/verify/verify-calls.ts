@@ -27,7 +27,7 @@ export const VERIFY_CALLS: readonly Operation[] = [
     path: '/v1/verify/{run}',
     allowed: [],
     summary: 'What `roundel verify` has to check. `run` is a random id of the caller; nothing is stored.',
-    answers: { 200: { description: 'Missing bindings, shards and backends.', schema: verifyPlanSchema } },
+    responses: { 200: { description: 'Missing bindings, shards and backends.', schema: verifyPlanSchema } },
     async handle({ edge, context, path }) {
       const { run } = validated(runPath, path);
       return json<VerifyPlan>(planVerification(edge.env, await edge.snapshots.current(context), run));
@@ -42,7 +42,7 @@ export const VERIFY_CALLS: readonly Operation[] = [
       consistency: z.enum(CONSISTENCY_LEVELS).optional().meta({ description: 'Default: `bounded`.' }),
       public: flag.optional().meta({ description: '1: allow caches in front of the edge to store it.' }),
     }),
-    answers: { 200: { description: 'The page.' }, 206: { description: 'The requested range.' } },
+    responses: { 200: { description: 'The page.' }, 206: { description: 'The requested range.' } },
     async handle(call) {
       const response = await serveTestPage(
         call,
@@ -62,7 +62,7 @@ export const VERIFY_CALLS: readonly Operation[] = [
     path: '/v1/verify/{run}/pools/{pool}/backends/{backend}',
     allowed: [],
     summary: 'Sends up to four GET requests from the edge to a backend. Does not change its health status.',
-    answers: { 200: { description: 'The results, including failures.', schema: backendTestSchema } },
+    responses: { 200: { description: 'The results, including failures.', schema: backendTestSchema } },
     async handle(call) {
       const { request, edge, path } = call;
       const { run } = validated(runPath, path);

@@ -7,7 +7,7 @@ import {
   type AttemptResult,
   type Decision,
   decideRetry,
-  isPlainAnswer,
+  isFinalStatus,
   NEVER_REFUSED,
   type Retry,
   type RetryFacts,
@@ -24,14 +24,14 @@ import type { RequestContext } from '../request/request-context.ts';
 import { bodyTooLarge } from '../rules/check-body-size.ts';
 import { hedgeDelayMs, makeHedgedAttempt } from './hedge.ts';
 import { lookAgain } from './look-at-backend.ts';
-import { type Answered, type Attempt, makeAttempt, noteAttempt, type Sending } from './make-attempt.ts';
+import { type Attempt, makeAttempt, noteAttempt, type OriginResult, type Sending } from './make-attempt.ts';
 import { acquirePermit, acquireRetryPermit, type Permit, takeOther } from './permit.ts';
 import { tellFallBack } from './pool-events.ts';
 import { isFull, mustWait, noPermitError, waitForPermit } from './pool-queue.ts';
 import { unlessLooping } from './redirect-loop.ts';
 import { bodyToSend, notRepeatable } from './repetition.ts';
 
-export type OriginOutcome = Answered | { readonly type: 'failed'; readonly error: EdgeError };
+export type OriginOutcome = OriginResult | { readonly type: 'failed'; readonly error: EdgeError };
 
 /** Never rejects. */
 export async function fetchOrigin(
@@ -80,7 +80,7 @@ export async function fetchOrigin(
     // A body that is streamed from the client is gone, so the client gets the refusal.
     const isRefused = end.type === 'answered' && end.isRefused === true && !(body instanceof ReadableStream);
     const isPlain =
-      !isRefused && end.type === 'answered' && isPlainAnswer(pool.config.retry, end.response.status);
+      !isRefused && end.type === 'answered' && isFinalStatus(pool.config.retry, end.response.status);
     if (isPlain && ctx.attempts === null && ctx.state.record === null) return unlessLooping(ctx, end);
 
     const plan = attempts.planAfter(attempt, isRefused);
@@ -231,7 +231,7 @@ function refusedByAll(ctx: RequestContext, pool: RuntimePool, { end }: Attempt):
 
 function resultOf({ end }: Attempt, nowMs: number): AttemptResult {
   if (end.type === 'failed') {
-    // Cloudflare reports some failures with a 403 or 404, which would count as good answers.
+    // Cloudflare reports some failures with a 403 or 404, which would otherwise count as successful responses.
     const saysSo = end.status !== undefined && end.status >= 500;
     return saysSo ? { type: 'answered', status: end.status, retryAfterMs: null } : end;
   }

@@ -1,7 +1,7 @@
-// Makes an attempt, and hedges beside it if it is late. The first good answer wins, and the other attempts are
-// cancelled. Hedges use the retry budget and count in `attemptsMax`. A cancelled attempt counts as load on its
-// backend, not as a failure.
-import { isPlainAnswer } from '../../../core/load-balancing/attempts/retry-decision.ts';
+// Hedged requests: makes an attempt, and starts further ones in parallel if it is slow. The first good response wins,
+// and the other attempts are cancelled. Hedges use the retry budget and count toward `attemptsMax`. A cancelled attempt
+// counts as load on its backend, not as a failure.
+import { isFinalStatus } from '../../../core/load-balancing/attempts/retry-decision.ts';
 import { within } from '../../../runtime/waiting.ts';
 import type { RuntimePool } from '../../isolate/runtime-pool.ts';
 import { cancelBody } from '../origin/first-bytes.ts';
@@ -60,7 +60,7 @@ export async function makeHedgedAttempt(
     const isGood =
       attempt.end.type === 'answered' &&
       !attempt.end.isRefused &&
-      isPlainAnswer(retry, attempt.end.response.status);
+      isFinalStatus(retry, attempt.end.response.status);
     const best: Attempt = isGood || spare === null || spare.end.type === 'failed' ? attempt : spare;
     const worse: Attempt | null = best === attempt ? spare : attempt;
     if (worse !== null) giveAway(ctx, worse);
@@ -88,7 +88,7 @@ function takeHedge(
   return takeAlternative(ctx, pool, tried, nowMs, () => pool.state.retryBudget.take(nowMs));
 }
 
-/** Lets go of an attempt that ended, but is not the answer. */
+/** Discards a finished attempt whose response is not used. */
 function giveAway(ctx: RequestContext, attempt: Attempt): void {
   noteAttempt(ctx, attempt, { type: 'last', because: 'other-better' });
   if (attempt.end.type === 'failed') return;

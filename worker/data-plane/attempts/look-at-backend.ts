@@ -1,6 +1,6 @@
-// Looks whether backends take connections (core/origins/look.ts): after a failure that the runtime does not explain,
-// while a request waits long for its answer, and at backends that are passed over as unreachable. The URL of a backend
-// with a binding is not its address, so nobody looks there.
+// Connect probes, which check whether a backend accepts connections (core/origins/look.ts). They run after a failure
+// that the runtime does not explain, while a request waits long for its response, and for backends that are skipped as
+// unreachable. A backend with a binding is never probed, because its URL is not its address.
 import { connect } from 'cloudflare:sockets';
 import { type Found, findCause } from '../../../core/origins/failure-cause.ts';
 import { type Looker, lookAt } from '../../../core/origins/look.ts';
@@ -22,10 +22,7 @@ const looker: Looker = {
 /** Hundreds of requests may fail at once: one looks, and the others wait this long for what it finds. */
 const SHARED_LOOK_MS = 50;
 
-/**
- * Why a request failed to connect or got no answer. `said`: the runtime's error; `limitMs`: the attempt's time limit.
- * Never rejects.
- */
+/** Finds out why a request failed to connect or got no response. `limitMs` is the attempt's timeout. Never rejects. */
 export async function findCauseAt(
   backend: RuntimeBackend,
   said: string,
@@ -45,8 +42,8 @@ export async function findCauseAt(
 }
 
 /**
- * True if nothing answers at the backend's address while a request has waited since `startedAt`. One request looks
- * for all that wait: on a machine that is late with everything, many looks would be late, too. Never rejects.
+ * True if the backend's address has been unresponsive while a request has waited since `startedAt`. One request probes
+ * for all that are waiting: on an overloaded machine, many probes would be slow too. Never rejects.
  */
 export async function isSilent(
   { origin, state }: RuntimeBackend,
@@ -61,8 +58,8 @@ export async function isSilent(
     const look = await lookAt(looker, origin, limitMs);
     state.found = { look, cause: '', at: now(), said: null };
   }
-  const { found, answeredAt } = state;
-  return found !== null && found.look === 'silent' && found.at > Math.max(startedAt, answeredAt);
+  const { found, lastResponseAt } = state;
+  return found !== null && found.look === 'silent' && found.at > Math.max(startedAt, lastResponseAt);
 }
 
 /**
@@ -91,7 +88,7 @@ export function lookAgain(ctx: RequestContext, pool: RuntimePool, nowMs: number)
   }
 }
 
-/** Most answers have come by then. */
+/** Most responses have arrived by then. */
 const LOOK_AFTER_MS = 1_000;
 
 export function lookAfter(limitMs: number): number {
@@ -126,11 +123,11 @@ export class LateLook {
     this.#limitMs = limitMs;
   }
 
-  /** Aborts the attempt if nothing answers at the address. */
+  /** Aborts the attempt if the address is unresponsive. */
   async look(attempt: AbortController): Promise<void> {
     if (this.#backend.binding !== null) return;
-    // Another request has had an answer since, or this is Cloudflare, where sockets do not tell.
-    if (this.#backend.state.answeredAt > this.#startedAt || isOnCloudflare(this.#ctx.request)) return;
+    // No probe is needed if another request has had a response since. On Cloudflare, sockets reveal nothing.
+    if (this.#backend.state.lastResponseAt > this.#startedAt || isOnCloudflare(this.#ctx.request)) return;
     const { now } = this.#ctx.edge;
     const isOff = await isSilent(this.#backend, this.#startedAt, this.#limitMs, now);
     if (!isOff || this.#hasEnded) return;
@@ -138,7 +135,7 @@ export class LateLook {
     attempt.abort();
   }
 
-  /** Call when the attempt has ended. Gives the failure if nothing answered at the address. */
+  /** Call when the attempt has ended. Returns the failure if the address was unresponsive. */
   end(): AttemptFailure | null {
     this.#hasEnded = true;
     return this.#isSilent ? SILENT : null;

@@ -24,7 +24,7 @@ import { tellFailure, tellPanic, tellPlatformCache, watchRefusals } from './pool
 import { type BodyFault, type HeadEnd, watchBody, watchHead } from './watch-outcome.ts';
 import { watchUpload } from './watch-upload.ts';
 
-export interface Answered {
+export interface OriginResult {
   readonly type: 'answered';
   readonly response: OriginResponse;
   /** The fields sent to the origin, if they differ from the client's. */
@@ -50,7 +50,7 @@ export interface Attempt {
   /** Epoch ms. */
   readonly startedAt: number;
   readonly endedAt: number;
-  readonly end: Answered | AttemptFailure;
+  readonly end: OriginResult | AttemptFailure;
 }
 
 /** What all attempts of a request have in common. */
@@ -154,7 +154,7 @@ export async function makeAttempt(
     return countAttempt(ctx, pool, { backend, kind, startedAt, endedAt, end: CUT_UPLOAD });
   }
   const isRefused = end.type === 'answered' && isRefusalOf(pool, end.response);
-  // A refusal says nothing against the backend, and its quick answer says nothing about the time of a request.
+  // A refusal is not a failure of the backend, and its short latency is not representative.
   const seen = isRefused
     ? 'edge-error'
     : watchHead(ctx, pool, backend, end, { at: upload?.takenAt() ?? startedAt, body }, endedAt);
@@ -172,7 +172,7 @@ export async function makeAttempt(
     tellFailure(ctx, pool, backend, explained);
     return countAttempt(ctx, pool, { backend, kind, startedAt, endedAt, end: explained });
   }
-  if (seen !== 'edge-error' || isRefused) backend.state.answeredAt = endedAt;
+  if (seen !== 'edge-error' || isRefused) backend.state.lastResponseAt = endedAt;
   watchRefusals(ctx, pool, backend, isRefused, endedAt);
   if (seen === 'edge-error') tellPlatformCache(ctx, pool, backend, end.response);
   if (leash !== null && seen === 'success') {
@@ -210,8 +210,17 @@ export async function makeAttempt(
   }
   if (!isWhole(response, first)) stay();
   const times = { requestedAt: startedAt, receivedAt: endedAt };
-  const answered: Answered = { type: 'answered', response, pool, backend, ...times, first, isRefused, done };
-  return countAttempt(ctx, pool, { backend, kind, startedAt, endedAt, end: answered });
+  const result: OriginResult = {
+    type: 'answered',
+    response,
+    pool,
+    backend,
+    ...times,
+    first,
+    isRefused,
+    done,
+  };
+  return countAttempt(ctx, pool, { backend, kind, startedAt, endedAt, end: result });
 }
 
 const CUT_UPLOAD: AttemptFailure = {

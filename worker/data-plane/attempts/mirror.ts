@@ -1,7 +1,7 @@
-// Sends a copy of a request to the route's mirror pool. The client does not wait for it, and the answer is thrown
-// away. The attempt counts for the mirror pool's backends (ejections, suspicions, requests in flight), but not in the
-// counters of requests. The number of copies at once is limited, so that a pool that hangs cannot fill the isolate's
-// memory.
+// Traffic mirroring: sends a copy of a request to the route's mirror pool. The client does not wait for it, and the
+// response is discarded. The attempt counts for the mirror pool's backends (ejections, suspicions, requests in flight),
+// but not in the request counters. The number of concurrent copies is limited, so that a pool that hangs cannot fill
+// the isolate's memory.
 import { openMsOf } from '../../../core/origins/way.ts';
 import { within } from '../../../runtime/waiting.ts';
 import type { MirrorCopy } from '../../isolate/pool-state.ts';
@@ -24,7 +24,7 @@ const SAFE = new Set(['GET', 'HEAD', 'OPTIONS', 'TRACE']);
 const BODY_BYTES_MAX = 65_536;
 /** For one pool in one isolate. */
 const COPIES_MAX = 100;
-/** A short answer is read to its end, so that the connection can be used again. Longer ones are cut. */
+/** A short response is read to its end, so that the connection can be reused. Longer ones are cancelled. */
 const DRAINED_BYTES_MAX = 65_536;
 
 /** Call before the request's body is read. Returns at once; later failures are ignored. */

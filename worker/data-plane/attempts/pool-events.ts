@@ -63,7 +63,10 @@ export function tellPanic(
   edge.telemetry.event({ at, type: 'panic', subject: name, detail }, context);
 }
 
-/** Call for each answer of a backend. In pools whose backends refuse, one may take everything by mistake. */
+/**
+ * Call for each response of a backend. In a pool whose backends shed load, one that never does may attract all traffic
+ * by mistake.
+ */
 export function watchRefusals(
   { edge, context }: RequestContext,
   { name, config, state }: RuntimePool,

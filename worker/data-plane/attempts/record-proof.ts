@@ -13,7 +13,7 @@ interface ProbedPool {
   readonly config: { readonly health?: { readonly skipWhenTrafficProves: boolean } | undefined };
 }
 
-/** `status`: null if no answer came. A status from 400 on proves nothing: the client may have caused it. */
+/** `status`: null if no response arrived. A status from 400 on proves nothing: the client may have caused it. */
 export function recordProof(
   { edge, snapshot }: Seen,
   { name, config }: ProbedPool,

@@ -3,25 +3,25 @@ import { fieldValue } from '../../../core/http/fields.ts';
 import { filterQuery } from '../../../core/http/forwarding/request-filters.ts';
 import { resolveReference } from '../../../core/http/url/resolve-reference.ts';
 import { parseTarget } from '../../../core/http/url/target.ts';
-import { REDIRECTS } from '../../../core/site-rules/fixed-answer.ts';
+import { REDIRECTS } from '../../../core/site-rules/fixed-response.ts';
 import { cancelBody } from '../origin/first-bytes.ts';
 import type { EdgeError } from '../request/edge-error.ts';
 import type { RequestContext } from '../request/request-context.ts';
-import type { Answered } from './make-attempt.ts';
+import type { OriginResult } from './make-attempt.ts';
 
 /** Lets go of a redirect that would make the origin get this same request again. */
 export function unlessLooping(
   ctx: RequestContext,
-  answered: Answered,
-): Answered | { readonly type: 'failed'; readonly error: EdgeError } {
-  if (ctx.forwarded === ctx.target || !isLoop(ctx, answered)) return answered;
-  answered.done();
-  cancelBody(answered.response, answered.first);
+  result: OriginResult,
+): OriginResult | { readonly type: 'failed'; readonly error: EdgeError } {
+  if (ctx.forwarded === ctx.target || !isLoop(ctx, result)) return result;
+  result.done();
+  cancelBody(result.response, result.first);
   const detail = 'The origin redirects to this URL with a parameter that `request.removeQuery` removes';
   return { type: 'failed', error: { code: 'loop', detail } };
 }
 
-function isLoop({ method, target, forwarded, route }: RequestContext, { response }: Answered): boolean {
+function isLoop({ method, target, forwarded, route }: RequestContext, { response }: OriginResult): boolean {
   const { status, fields } = response;
   if ((method !== 'GET' && method !== 'HEAD') || !REDIRECTS.includes(status)) return false;
   const location = fieldValue(fields, 'location');

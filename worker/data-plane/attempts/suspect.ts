@@ -1,13 +1,13 @@
 // Asks the health monitor to probe a backend that has failed here. The request does not wait for it. If the monitor
 // confirms the failure, all edges soon get its verdict, and this one fetches it at once.
 import { vantagesOf } from '../../../core/config/schema/health-checks.ts';
-import type { SuspicionAnswer } from '../../../core/load-balancing/health/suspicion-pacer.ts';
+import type { SuspicionReply } from '../../../core/load-balancing/health/suspicion-pacer.ts';
 import { within } from '../../../runtime/waiting.ts';
 import type { RuntimePool } from '../../isolate/runtime-pool.ts';
 import type { RequestContext } from '../request/request-context.ts';
 
 /** Longer than a probe should take. */
-const ANSWER_WAIT_MS = 10_000;
+const REPLY_TIMEOUT_MS = 10_000;
 
 /** `sign`: the failure in words; `isOutlier`: there was more than a single failure. */
 export function suspect(
@@ -20,31 +20,30 @@ export function suspect(
   if (!config.health || !suspicions.mayAsk(backend, isOutlier, edge.now())) return;
   const vantages = vantagesOf(config.health);
   const ask = async (): Promise<void> => {
-    const answer = await firstAnswer(vantages, (vantage) =>
+    const reply = await firstReply(vantages, (vantage) =>
       edge.healthMonitor(name, vantage).suspect(name, backend, sign),
     );
-    suspicions.heard(backend, answer);
+    suspicions.heard(backend, reply);
     // "pending" tells nothing. The doubt ends by a look, or by itself.
-    if (answer === 'confirmed') reachability.confirmed(backend, edge.now());
-    else if (answer !== 'pending') reachability.reached(backend, edge.now());
+    if (reply === 'confirmed') reachability.confirmed(backend, edge.now());
+    else if (reply !== 'pending') reachability.reached(backend, edge.now());
     const snapshot = edge.snapshots.peek();
-    if (answer === 'confirmed' && snapshot)
-      edge.snapshots.heardOf(snapshot.version, snapshot.healthEpoch + 1);
+    if (reply === 'confirmed' && snapshot) edge.snapshots.heardOf(snapshot.version, snapshot.healthEpoch + 1);
   };
   context.waitUntil(ask());
 }
 
 /**
- * The first monitor that answers has the pool's others asked. All edges begin with the same one, so a single round of
- * probes answers them all.
+ * The first monitor that replies notifies the pool's other monitors. All edges start with the same one, so a single
+ * round of probes serves them all.
  */
-async function firstAnswer(
+async function firstReply(
   vantages: readonly string[],
-  ask: (vantage: string) => Promise<SuspicionAnswer>,
-): Promise<SuspicionAnswer> {
+  ask: (vantage: string) => Promise<SuspicionReply>,
+): Promise<SuspicionReply> {
   for (const vantage of vantages) {
     try {
-      return (await within(ask(vantage), ANSWER_WAIT_MS)) ?? 'pending';
+      return (await within(ask(vantage), REPLY_TIMEOUT_MS)) ?? 'pending';
     } catch (error) {
       console.warn(`Cannot report a failed request to vantage point "${vantage}": ${String(error)}`);
     }

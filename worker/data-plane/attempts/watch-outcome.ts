@@ -76,7 +76,7 @@ export function watchLook(ctx: RequestContext, pool: RuntimePool, backend: Runti
   const nowMs = ctx.edge.now();
   const { reachability, suspicions } = pool.state;
   if (look === 'open') {
-    // The backend may take connections and still answer nothing. If a probe is under way, its result counts.
+    // The backend may accept connections and still never respond. If a health probe is in progress, its result decides.
     if (!suspicions.isAwaited(backend.id, nowMs)) reachability.reached(backend.id, nowMs);
     return;
   }
@@ -151,7 +151,7 @@ function mayBeUnreachable(end: HeadEnd): boolean {
 }
 
 /**
- * True if no answer came and the body was streamed from the client. A client that stops, disconnects or sends an
+ * True if no response arrived and the body was streamed from the client. A client that stops, disconnects or sends an
  * invalid body causes the same failure at any backend. If it counted, clients could have healthy backends ejected.
  */
 function mayBeOfClient(end: HeadEnd, { body }: SentToOrigin): boolean {
@@ -159,7 +159,7 @@ function mayBeOfClient(end: HeadEnd, { body }: SentToOrigin): boolean {
   return end.status === undefined ? end.code !== 'origin-protocol' : hadConnection(end.status);
 }
 
-/** An answer from Cloudflare's own cache may be old, and the backend dead. */
+/** A response from Cloudflare's own cache may be old, and the backend dead. */
 function isFromCache({ fields }: OriginHead): boolean {
   return isFromPlatformCache(fieldValue(fields, 'cf-cache-status'));
 }

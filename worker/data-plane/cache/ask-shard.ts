@@ -13,7 +13,7 @@ import {
   WAIT_LIMITS,
 } from '../../../core/cache/flights/flight-waiter.ts';
 import type { Confirmation } from '../../../core/cache/flights/flights.ts';
-import { answerOnFailure } from '../../../core/cache/serving/origin-failure.ts';
+import { decideOnOriginFailure } from '../../../core/cache/serving/origin-failure.ts';
 import { asksForPart, withoutRange } from '../../../core/cache/storing/whole-of-part.ts';
 import { type Fields, fieldValue } from '../../../core/http/fields.ts';
 import { type Bookmark, decodeBookmark, mergeBookmarks } from '../../../core/replication/client/bookmark.ts';
@@ -26,15 +26,15 @@ import { keyInPool, keyOfDiverted } from '../../isolate/uncacheable-keys.ts';
 import type { Lookup, LookupWish } from '../../shards/cache-client.ts';
 import { groupOfKey } from '../../shards/group-of-key.ts';
 import type { ShardFailure } from '../../shards/shard-call.ts';
-import { type EarlyAnswer, questionOf } from '../request/early-lookup.ts';
+import { type EarlyResult, questionOf } from '../request/early-lookup.ts';
 import type { RequestContext } from '../request/request-context.ts';
 import {
-  type CacheAnswer,
   type CacheForward,
   type CacheHit,
+  type CacheResult,
   discardBodies,
   type KeyedLookup,
-} from './cache-answer.ts';
+} from './cache-result.ts';
 import { joinFlight, partOfFlight, WAIT } from './join-flight.ts';
 import { withBodyInMemory } from './large-copies.ts';
 import { giveBackLease } from './lease.ts';
@@ -46,7 +46,7 @@ import { RemoteFetch } from './remote-fetch.ts';
 import { staleWhileOtherAsks } from './stale-turns.ts';
 import { withoutShard } from './without-shard.ts';
 
-export async function askShard(ctx: RequestContext, keyed: KeyedLookup): Promise<CacheAnswer> {
+export async function askShard(ctx: RequestContext, keyed: KeyedLookup): Promise<CacheResult> {
   const { edge, method, fields, route } = ctx;
   repeatInvalidations(ctx);
   if (edge.invalidations.has(keyed.key)) return withoutShard(ctx, keyed);
@@ -60,20 +60,20 @@ export async function askShard(ctx: RequestContext, keyed: KeyedLookup): Promise
   if (copied !== null) return copied;
   const isForPart = asksForPart({ method, fields });
   const near = isForPart ? await partOfFlight(ctx, keyed) : null;
-  if (near === null) return new ShardInquiry(ctx, keyed, isForPart).answer();
+  if (near === null) return new ShardInquiry(ctx, keyed, isForPart).run();
   see(ctx, near.confirmation);
   return near.hit;
 }
 
-/** After the shard's answer, the request has its result, waits, or may join a fetch at once. */
-type Step = { readonly type: 'answer'; readonly answer: CacheAnswer } | { readonly type: 'wait' | 'join' };
+/** After the shard's reply, the request has its result, waits, or may join a fetch at once. */
+type Step = { readonly type: 'answer'; readonly result: CacheResult } | { readonly type: 'wait' | 'join' };
 
 class ShardInquiry {
   readonly #ctx: RequestContext;
   readonly #keyed: KeyedLookup;
   /** The fields for the shard. */
   readonly #fields: Fields;
-  /** True if another request's response could answer this one. */
+  /** True if another request's response could satisfy this one. */
   readonly #mayWait: boolean;
   readonly #mayWaitUnasked: boolean;
   readonly #wait: FlightWaiter;
@@ -97,7 +97,7 @@ class ShardInquiry {
     this.#remote = new RemoteFetch(ctx, keyed, this.#wait, () => this.#waiting());
   }
 
-  async answer(): Promise<CacheAnswer> {
+  async run(): Promise<CacheResult> {
     const { edge, route } = this.#ctx;
     const wait = this.#wait;
     const beganAt = edge.now();
@@ -112,7 +112,7 @@ class ShardInquiry {
       const cannotShare = !this.#mayWait || joined.type === 'alone' || this.#waitsInVain(beganAt);
       const askedAt = edge.now();
       const step = wait.poll(askedAt, cannotShare) === 'lookup' ? await this.#waitOrAsk(askedAt) : null;
-      if (step?.type === 'answer') return step.answer;
+      if (step?.type === 'answer') return step.result;
       if (step?.type === 'join') continue;
       await sleep(wait.backOff());
       const mayRecall = allowsCopies(route.cache.consistency);
@@ -137,7 +137,10 @@ class ShardInquiry {
     return { routeId: this.#ctx.route.id, fields: this.#fields, keyParts, isAlias, fallback };
   }
 
-  /** Null if the answer depends on this request's own directives, or does not tell by which fields responses vary. */
+  /**
+   * Returns null if the result depends on this request's own directives, or does not reveal by which fields responses
+   * vary.
+   */
   #variantOf({ forward, stale }: CacheForward): AwaitedVariant | null {
     const isTold = forward === 'uri-miss' || (forward === 'stale' && stale !== null);
     if (!isTold || !this.#mayWaitUnasked) return null;
@@ -158,7 +161,7 @@ class ShardInquiry {
     if (waited.type === 'looked-up') return this.#take(waited.lookup, waited.askedAt, null);
     if (waited.type === 'nothing') return { type: 'wait' };
     this.#wait.endFlight();
-    return { type: 'answer', answer: { ...waited.hit, collapsed: true } };
+    return { type: 'answer', result: { ...waited.hit, collapsed: true } };
   }
 
   #wish(level: Consistency): LookupWish {
@@ -186,9 +189,9 @@ class ShardInquiry {
     if (lookup.type !== 'decision') {
       if (question === null) {
         if (this.#mayWait) wait.endFlight();
-        return { type: 'answer', answer: await this.#afterFailure(lookup) };
+        return { type: 'answer', result: await this.#afterFailure(lookup) };
       }
-      // The shard does not answer, but this isolate may still be fetching the response.
+      // The shard is unavailable, but this isolate may still be fetching the response.
       wait.resign();
       return { type: 'wait' };
     }
@@ -199,38 +202,38 @@ class ShardInquiry {
     const { edge, route } = this.#ctx;
     const { consistency } = route.cache;
     const wait = this.#wait;
-    const answer = interpret(lookup, this.#keyed.key);
+    const result = interpret(lookup, this.#keyed.key);
     see(this.#ctx, lookup);
     noteContact(edge, lookup, askedAt);
-    if (answer.type === 'forward' && this.#takesStale(answer, lookup)) {
+    if (result.type === 'forward' && this.#takesStale(result, lookup)) {
       wait.endFlight();
-      giveBackLease(this.#ctx, answer);
-      return { type: 'answer', answer: { ...answer, lease: null, skipsOrigin: true } };
+      giveBackLease(this.#ctx, result);
+      return { type: 'answer', result: { ...result, lease: null, skipsOrigin: true } };
     }
     const { isFirst = false, takenBy } = lookup;
-    if (answer.type !== 'forward' || answer.lease !== null || !this.#mayWait || isFirst) {
+    if (result.type !== 'forward' || result.lease !== null || !this.#mayWait || isFirst) {
       // This request fetches by itself. The others go on waiting for it, unless it got another variant, or its response
       // will not be stored.
-      const fetchesForAll = answer.type === 'forward' && answer.forward !== 'vary-miss' && !isFirst;
+      const fetchesForAll = result.type === 'forward' && result.forward !== 'vary-miss' && !isFirst;
       if (this.#mayWait && fetchesForAll) wait.leave();
       else if (this.#mayWait) wait.endFlight();
-      if (answer.type !== 'hit') return { type: 'answer', answer };
-      const hit = wait.hasJoined ? { ...answer, collapsed: true } : answer;
+      if (result.type !== 'hit') return { type: 'answer', result };
+      const hit = wait.hasJoined ? { ...result, collapsed: true } : result;
       if (allowsCopies(consistency))
-        return { type: 'answer', answer: await this.#keep(lookup, hit, askedAt) };
-      return { type: 'answer', answer: { ...hit, isBodyUnshared: lookup.isBodyUnshared } };
+        return { type: 'answer', result: await this.#keep(lookup, hit, askedAt) };
+      return { type: 'answer', result: { ...hit, isBodyUnshared: lookup.isBodyUnshared } };
     }
     // Another request is fetching it. Wait for its response, if it can be shared and comes soon.
     const fetchId = takenBy ? fetchIdOf(takenBy) : null;
-    const isUsable = mayServe(answer, wait.hasWaitedForAnother(fetchId));
+    const isUsable = mayServe(result, wait.hasWaitedForAnother(fetchId));
     wait.recordFetch(fetchId);
     if (!wait.shouldWait(isUsable)) {
       wait.leave();
-      return { type: 'answer', answer: { ...answer, reason: 'fetch-under-way' } };
+      return { type: 'answer', result: { ...result, reason: 'fetch-under-way' } };
     }
     wait.join(edge.now());
-    discardBodies(answer);
-    const variant = this.#variantOf(answer);
+    discardBodies(result);
+    const variant = this.#variantOf(result);
     wait.announceVariant(variant);
     this.#remote.heard(lookup, variant);
     const mayJoin = question !== null && fetchId !== null && wait.confirm(question, fetchId, lookup);
@@ -249,11 +252,12 @@ class ShardInquiry {
     const hangs = lease === null && this.#wait.hasTimedOut(edge.now());
     if (!hasFailed && !hangs) return false;
     return (
-      answerOnFailure(stale.stored, ctx, { type: 'unreachable' }, edge.now(), route.cache) === 'serve-stale'
+      decideOnOriginFailure(stale.stored, ctx, { type: 'unreachable' }, edge.now(), route.cache) ===
+      'serve-stale'
     );
   }
 
-  async #keep(lookup: Lookup, hit: CacheHit, askedAt: number): Promise<CacheAnswer> {
+  async #keep(lookup: Lookup, hit: CacheHit, askedAt: number): Promise<CacheResult> {
     const { key } = this.#keyed;
     const whole = await withBodyInMemory(this.#ctx, key, lookup, hit);
     if (whole === null)
@@ -262,7 +266,7 @@ class ShardInquiry {
     return whole;
   }
 
-  async #afterFailure(failure: ShardFailure): Promise<CacheAnswer> {
+  async #afterFailure(failure: ShardFailure): Promise<CacheResult> {
     if (failure.type === 'unavailable' && failure.isShed) return { type: 'shed' };
     const { edge, snapshot, context } = this.#ctx;
     edge.snapshots.doubt();
@@ -271,12 +275,12 @@ class ShardInquiry {
   }
 }
 
-/** Asks the shard, unless the request's early lookup has the answer. */
+/** Queries the shard, unless the request's speculative lookup already has the result. */
 async function lookUpOnce(
   { edge, snapshot, state }: RequestContext,
   askedAt: number,
   wish: LookupWish,
-): Promise<EarlyAnswer> {
+): Promise<EarlyResult> {
   const early = state.early && (await state.early.take(questionOf(snapshot.shardMap, wish)));
   return early ?? { lookup: await edge.shards.cache.lookup(snapshot.shardMap, wish), askedAt };
 }
@@ -294,8 +298,8 @@ function mayWaitUnasked(fields: Fields): boolean {
 }
 
 /**
- * False if another request's response could not answer this one: each request must confirm it by itself, or the last
- * one was another variant.
+ * False if another request's response could not satisfy this one: each request must revalidate it by itself, or the
+ * last one was another variant.
  */
 function mayServe({ reason, forward, stale }: CacheForward, hasWaited: boolean): boolean {
   if (OF_THIS_REQUEST.has(reason) || (hasWaited && forward === 'vary-miss')) return false;

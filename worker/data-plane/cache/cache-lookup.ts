@@ -1,4 +1,4 @@
-// Looks a request up in the cache, and tells what follows: answer, ask the origin, or go around the cache.
+// Looks a request up in the cache, and decides what follows: serve a hit, forward to the origin, or bypass the cache.
 
 import { bypassReason } from '../../../core/cache/bypass.ts';
 import { isPattern } from '../../../core/glob.ts';
@@ -10,16 +10,16 @@ import { within } from '../../../runtime/waiting.ts';
 import { keyOfPosts } from '../../isolate/uncacheable-keys.ts';
 import type { RequestContext } from '../request/request-context.ts';
 import { askShard } from './ask-shard.ts';
-import type { CacheAnswer, KeyedLookup } from './cache-answer.ts';
+import type { CacheResult, KeyedLookup } from './cache-result.ts';
 import { heldBytesMax } from './large-copies.ts';
 import { recall } from './memory-copies.ts';
 import { openChunks } from './open-chunks.ts';
 import { reusePolicyOf } from './reuse-policy.ts';
 
-const OFF: CacheAnswer = { type: 'off' };
+const OFF: CacheResult = { type: 'off' };
 
-/** Returns at once if the route does not cache, or the isolate's memory has the answer. */
-export function lookUp(ctx: RequestContext): CacheAnswer | Promise<CacheAnswer> {
+/** Returns synchronously if the route does not cache, or on a hit in the isolate's memory. */
+export function lookUp(ctx: RequestContext): CacheResult | Promise<CacheResult> {
   const { state, route } = ctx;
   if (!route.cache.enabled) return OFF;
   const refused = refusalOf(ctx);
@@ -32,7 +32,7 @@ export function lookUp(ctx: RequestContext): CacheAnswer | Promise<CacheAnswer> 
   return recalled;
 }
 
-export function refusalOf(ctx: RequestContext): CacheAnswer | null {
+export function refusalOf(ctx: RequestContext): CacheResult | null {
   const { method, target, ownFields, isUpgrade } = ctx;
   return cannotAsk(method, target, ownFields, { hasBody: hasBody(ctx), isUpgrade });
 }
@@ -56,11 +56,11 @@ export function keyedLookupOf(ctx: RequestContext): KeyedLookup {
 async function withBody(
   ctx: RequestContext,
   keyed: KeyedLookup,
-  asked: CacheAnswer | Promise<CacheAnswer>,
-): Promise<CacheAnswer> {
-  const answer = await asked;
-  if (answer.type !== 'hit' || answer.chunks === undefined) return answer;
-  const opened = await openChunks(ctx, keyed, answer, answer.chunks);
+  asked: CacheResult | Promise<CacheResult>,
+): Promise<CacheResult> {
+  const result = await asked;
+  if (result.type !== 'hit' || result.chunks === undefined) return result;
+  const opened = await openChunks(ctx, keyed, result, result.chunks);
   return opened ?? askShard(ctx, { ...keyed, chunksAbove: undefined });
 }
 
@@ -70,13 +70,13 @@ function dependsOnClient(name: string): boolean {
 
 async function askCache(
   ctx: RequestContext,
-  asked: CacheAnswer | Promise<CacheAnswer>,
-): Promise<CacheAnswer> {
+  asked: CacheResult | Promise<CacheResult>,
+): Promise<CacheResult> {
   const { state, method, isUpgrade } = ctx;
-  const answer = await asked;
-  if (answer.type === 'bypass' && method === 'POST' && !isUpgrade) return withToken(ctx, answer);
-  state.cache = answer.type === 'bypass' || answer.type === 'forward' ? answer.forward : answer.type;
-  return answer;
+  const result = await asked;
+  if (result.type === 'bypass' && method === 'POST' && !isUpgrade) return withToken(ctx, result);
+  state.cache = result.type === 'bypass' || result.type === 'forward' ? result.forward : result.type;
+  return result;
 }
 
 /** A POST waits no longer for its token. Without one, its response is not stored. */
@@ -88,13 +88,13 @@ const TOKEN_WAIT_MS = 250;
  */
 async function withToken(
   ctx: RequestContext,
-  answer: Extract<CacheAnswer, { type: 'bypass' }>,
-): Promise<CacheAnswer> {
+  result: Extract<CacheResult, { type: 'bypass' }>,
+): Promise<CacheResult> {
   const { edge, snapshot, fields, route } = ctx;
-  ctx.state.cache = answer.forward;
+  ctx.state.cache = result.forward;
   const { key } = ctx.keyedUrl;
   const isReadHere = ctx.routeFor('GET')?.id === route.id;
-  if (answer.forward !== 'method' || !isReadHere || edge.uncacheable.has(keyOfPosts(key))) return answer;
+  if (result.forward !== 'method' || !isReadHere || edge.uncacheable.has(keyOfPosts(key))) return result;
   const asked = edge.shards.cache.lookup(snapshot.shardMap, {
     key,
     method: 'POST',
@@ -106,16 +106,16 @@ async function withToken(
   });
   const lookup = await within(asked, TOKEN_WAIT_MS);
   const token = lookup?.type === 'decision' ? lookup.lease : null;
-  return token === null ? answer : { ...answer, change: { key, token } };
+  return token === null ? result : { ...result, change: { key, token } };
 }
 
-/** The answer for requests that the cache does not handle; null for all others. */
+/** Returns the result for requests that the cache does not handle; null for all others. */
 export function cannotAsk(
   method: string,
   { mayBeMisread }: Pick<Target, 'mayBeMisread'>,
   fields: Fields,
   { hasBody, isUpgrade }: { readonly hasBody: boolean; readonly isUpgrade: boolean },
-): CacheAnswer | null {
+): CacheResult | null {
   if (mayBeMisread) return { type: 'bypass', forward: 'bypass', reason: 'ambiguous-path' };
   const reason = isUpgrade ? 'upgrade' : bypassReason({ method, fields, hasBody });
   if (reason === null) return null;

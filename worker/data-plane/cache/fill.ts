@@ -9,7 +9,7 @@ import { bytesNamed } from '../../../core/cache/parts.ts';
 import { storedTagsOf } from '../../../core/cache/purging/purge-marks.ts';
 import { encodeStored, type StoredResponse } from '../../../core/cache/stored-response.ts';
 import { type JoinedParts, joinParts } from '../../../core/cache/storing/join-parts.ts';
-import { decidePostStorable } from '../../../core/cache/storing/post-answer.ts';
+import { decidePostStorable } from '../../../core/cache/storing/post-response.ts';
 import { decideStorable, type NotStoredReason } from '../../../core/cache/storing/storable.ts';
 import type { Superseding } from '../../../core/cache/storing/supersede.ts';
 import { isEventStream } from '../../../core/http/event-stream.ts';
@@ -19,11 +19,11 @@ import { fetchIdOf } from '../../../core/replication/state/commands.ts';
 import { discard } from '../../../runtime/discard.ts';
 import { keyInPool, keyOfDiverted, keyOfPosts } from '../../isolate/uncacheable-keys.ts';
 import { INLINE_BODY_BYTES } from '../../shards/staging.ts';
-import type { Answered } from '../attempts/make-attempt.ts';
+import type { OriginResult } from '../attempts/make-attempt.ts';
 import type { BodyEnd, Keeping } from '../bodies/body-source.ts';
 import { bufferStored } from '../bodies/buffer-stored.ts';
 import type { RequestContext } from '../request/request-context.ts';
-import type { CacheAnswer, CacheForward, PartEntry } from './cache-answer.ts';
+import type { CacheForward, CacheResult, PartEntry } from './cache-result.ts';
 import { holdLeaseAside, holdsLease, release, reportProgress } from './lease.ts';
 import { keepFilled } from './memory-copies.ts';
 import { type PurgingFill, purgeKeys } from './purge-keys.ts';
@@ -63,8 +63,8 @@ interface Join extends Pick<JoinedParts, 'bytesBefore' | 'restFrom'> {
 /** Decides whether the response will be stored. A lease that is not needed is given back. */
 export function planFill(
   ctx: RequestContext,
-  cached: CacheAnswer,
-  origin: Answered,
+  cached: CacheResult,
+  origin: OriginResult,
 ): { plan: FillPlan; keep: Keeping | null } {
   if (cached.type !== 'forward') return { plan: { type: 'none', reason: null }, keep: null };
   const plan = planToFill(ctx, cached, origin);
@@ -91,7 +91,7 @@ interface Sharing extends Pick<Keeping, 'share' | 'onProgress'> {
 /** A body is shared even without room: it may find some, or else pass through to the requests that have joined it. */
 export function keepBody(
   { edge, route, method, context }: RequestContext,
-  { response }: Answered,
+  { response }: OriginResult,
   sharing: Sharing,
 ): Keeping {
   const memory = edge.budget.open();
@@ -115,7 +115,7 @@ export function keepBody(
   };
 }
 
-function planToFill(ctx: RequestContext, cached: CacheForward, origin: Answered): FillPlan {
+function planToFill(ctx: RequestContext, cached: CacheForward, origin: OriginResult): FillPlan {
   const { request, route, fields, credentials, edge } = ctx;
   const { response, requestedAt, receivedAt, asked = fields } = origin;
   const joined = joinedWith(ctx, cached.part, origin);
@@ -157,7 +157,7 @@ function rememberUncacheable(ctx: RequestContext, key: string, fallback: string 
   if (holdsLease(ctx)) ctx.edge.uncacheable.remember(keyInPool(key, fallback));
 }
 
-/** A fallback pool that only a retry has reached answers none of the requests that wait. */
+/** A response from a fallback pool that only a retry has reached satisfies none of the waiting requests. */
 function isDiverted(ctx: RequestContext, fallback: string | null): boolean {
   if (fallback === null || !holdsLease(ctx) || fallback === ctx.fallbackNow()) return false;
   return ctx.attempts?.some(({ kind }) => kind === 'retry') ?? false;
@@ -167,7 +167,11 @@ function isDiverted(ctx: RequestContext, fallback: string | null): boolean {
  * The response to a POST that a later GET may get, as one command that purges the URL and stores it. null if there is
  * none. The whole body must have come already, since the purge must not wait for it.
  */
-export function planPostFill(ctx: RequestContext, cached: CacheAnswer, origin: Answered): PurgingFill | null {
+export function planPostFill(
+  ctx: RequestContext,
+  cached: CacheResult,
+  origin: OriginResult,
+): PurgingFill | null {
   const change = cached.type === 'bypass' ? cached.change : undefined;
   if (change === undefined) return null;
   const { request, route, fields, edge, forwarded: target } = ctx;
@@ -204,7 +208,7 @@ export function planPostFill(ctx: RequestContext, cached: CacheAnswer, origin: A
 }
 
 /** null if the response is complete by itself, or was joined already. */
-function joinedWith(ctx: RequestContext, part: PartEntry | null, origin: Answered): JoinedParts | null {
+function joinedWith(ctx: RequestContext, part: PartEntry | null, origin: OriginResult): JoinedParts | null {
   if (part === null || part.rest) return null;
   const { stored, bodyBytes } = part;
   if (fallbackOf(stored) !== ctx.asFallback(origin.pool)) return null;

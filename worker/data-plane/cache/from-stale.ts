@@ -1,12 +1,12 @@
-// A stored response that could not answer at first, and can after the origin was asked.
+// A stale stored response that becomes usable after the origin was contacted.
 
 import type { StoredResponse } from '../../../core/cache/stored-response.ts';
-import type { Answered } from '../attempts/make-attempt.ts';
+import type { OriginResult } from '../attempts/make-attempt.ts';
 import type { StoredBody } from '../bodies/body-source.ts';
 import { type Buffered, bufferStored } from '../bodies/buffer-stored.ts';
 import { ReadAlong } from '../bodies/send-shared.ts';
 import type { RequestContext } from '../request/request-context.ts';
-import type { CacheForward, StaleEntry } from './cache-answer.ts';
+import type { CacheForward, StaleEntry } from './cache-result.ts';
 
 /** The origin confirmed it, or failed and it may be served stale. */
 export interface FromStale {
@@ -18,8 +18,8 @@ export interface FromStale {
   /** The copy to store again, if any. */
   readonly buffered: Buffered | null;
   readonly bodyBytes: number;
-  /** The answer to the question; null if no origin answered. */
-  readonly origin: Answered | null;
+  /** The response to the conditional request; null if no origin responded. */
+  readonly origin: OriginResult | null;
   /** How long the renewed response is kept; 0 = it is not stored again. */
   readonly keepMs: number;
   /** The 304 forbids storing the response, so the stored copy must go. Default false. */

@@ -1,4 +1,4 @@
-// Uses the answer to a HEAD for the stored response to a GET: renews it, or makes it stale (RFC 9111 §4.3.5). The
+// Applies the response to a HEAD to the stored response to a GET: freshens it, or marks it stale (RFC 9111 §4.3.5). The
 // client does not wait for this.
 
 import { fallbackOf } from '../../../core/cache/fallback.ts';
@@ -7,17 +7,17 @@ import { decodeStored, encodeStored, type StoredResponse } from '../../../core/c
 import { judgeHead } from '../../../core/cache/storing/head-update.ts';
 import { discard } from '../../../runtime/discard.ts';
 import { forgetCopies } from '../../processes/other-edges.ts';
-import type { Answered } from '../attempts/make-attempt.ts';
+import type { OriginResult } from '../attempts/make-attempt.ts';
 import { bufferStored } from '../bodies/buffer-stored.ts';
 import { type RequestContext, withoutConditions } from '../request/request-context.ts';
-import type { CacheAnswer } from './cache-answer.ts';
+import type { CacheResult } from './cache-result.ts';
 import { reusePolicyOf } from './reuse-policy.ts';
 
 /** undefined if there is nothing to update. Never rejects. */
 export function updateByHead(
   ctx: RequestContext,
-  cached: CacheAnswer,
-  origin: Answered,
+  cached: CacheResult,
+  origin: OriginResult,
 ): Promise<void> | undefined {
   if (ctx.request.method !== 'HEAD' || cached.type !== 'forward' || cached.stale === null) return undefined;
   const { stored, bodyBytes } = cached.stale;

@@ -4,9 +4,9 @@ import { urlsToInvalidate } from '../../../core/cache/purging/invalidation.ts';
 import { groupTagsToInvalidate } from '../../../core/cache/purging/response-tags.ts';
 import { routeTableOf } from '../../../core/config/routing/route-table.ts';
 import { parseTarget } from '../../../core/http/url/target.ts';
-import type { Answered } from '../attempts/make-attempt.ts';
+import type { OriginResult } from '../attempts/make-attempt.ts';
 import type { RequestContext } from '../request/request-context.ts';
-import type { CacheAnswer } from './cache-answer.ts';
+import type { CacheResult } from './cache-result.ts';
 import { planPostFill } from './fill.ts';
 import { keysOfUrl } from './keys-of-url.ts';
 import { type Invalidation, purgeKeys } from './purge-keys.ts';
@@ -14,8 +14,8 @@ import { type Invalidation, purgeKeys } from './purge-keys.ts';
 /** Returns at once if there is nothing to invalidate. */
 export function invalidate(
   ctx: RequestContext,
-  cached: CacheAnswer,
-  origin: Answered,
+  cached: CacheResult,
+  origin: OriginResult,
 ): Invalidation | Promise<Invalidation> {
   const { request, target, forwarded, route, snapshot } = ctx;
   const { response } = origin;

@@ -1,9 +1,9 @@
-// Lets a waiting request use a response that another request of this isolate is still fetching. The shard must have
-// confirmed that no purge came between, and the response must answer this request, too.
+// Request coalescing within an isolate: lets a waiting request use a response that another request is still fetching.
+// The shard must have confirmed that no purge came between, and the response must satisfy this request too.
 
 import { type FlightWaiter, waitsForLength } from '../../../core/cache/flights/flight-waiter.ts';
 import type { Confirmation } from '../../../core/cache/flights/flights.ts';
-import type { SharedAnswer } from '../../../core/cache/flights/local-fetch.ts';
+import type { SharedResponse } from '../../../core/cache/flights/local-fetch.ts';
 import { decideReuse } from '../../../core/cache/serving/reuse.ts';
 import { withoutRange } from '../../../core/cache/storing/whole-of-part.ts';
 import { requestedRanges } from '../../../core/http/caching/ranges.ts';
@@ -12,13 +12,13 @@ import { fetchIdOf } from '../../../core/replication/state/commands.ts';
 import { discard } from '../../../runtime/discard.ts';
 import { ReadAlong } from '../bodies/send-shared.ts';
 import type { RequestContext } from '../request/request-context.ts';
-import type { CacheHit, KeyedLookup } from './cache-answer.ts';
+import type { CacheHit, KeyedLookup } from './cache-result.ts';
 
 export type Joined =
   | { readonly type: 'joined'; readonly hit: CacheHit; readonly confirmation: Confirmation }
   /** Nothing has come yet, or only another variant. */
   | { readonly type: 'wait' }
-  /** The response may not answer this request, which must ask the origin. */
+  /** The response cannot be used for this request, which must go to the origin itself. */
   | { readonly type: 'alone' };
 
 export const WAIT = { type: 'wait' } as const;
@@ -35,7 +35,7 @@ export function joinFlight(ctx: RequestContext, wait: FlightWaiter, keyed: Keyed
 /** The caller has made sure that no purge forbids the response. */
 export function hitOfShared(
   ctx: RequestContext,
-  { stored, body }: SharedAnswer,
+  { stored, body }: SharedResponse,
   { keyParts, isAlias }: KeyedLookup,
 ): CacheHit | typeof WAIT | typeof ALONE {
   const { edge, request, fields, route } = ctx;
@@ -59,8 +59,8 @@ export function hitOfShared(
 const NEAR_BYTES = 1_048_576;
 
 /**
- * A range of a response that this isolate is fetching whole. null if there is none, the range is too far ahead, or
- * the response would not answer. Then the origin is asked for the range.
+ * Serves a range from a full response that this isolate is fetching. Returns null if there is none, the range is too
+ * far ahead, or the response is unsuitable. The range is then requested from the origin.
  */
 export async function partOfFlight(
   ctx: RequestContext,
@@ -68,7 +68,7 @@ export async function partOfFlight(
 ): Promise<{ readonly hit: CacheHit; readonly confirmation: Confirmation } | null> {
   const { edge, snapshot, fields, method, route, context } = ctx;
   const localFetch = edge.flights.heldHere(key, edge.now());
-  if (localFetch === null || localFetch.answer === null || !isNear(ctx, localFetch.answer)) return null;
+  if (localFetch === null || localFetch.response === null || !isNear(ctx, localFetch.response)) return null;
   // As for all that join a fetch, a majority must confirm that no purge came between.
   const lookup = await edge.shards.cache.lookup(snapshot.shardMap, {
     key,
@@ -86,10 +86,10 @@ export async function partOfFlight(
   if (lookup.lease !== null)
     context.waitUntil(edge.shards.cache.release(snapshot.shardMap, key, lookup.lease));
   const nowMs = edge.now();
-  const { answer } = localFetch;
+  const { response } = localFetch;
   const isConfirmed = lookup.takenBy && fetchIdOf(lookup.takenBy) === localFetch.fetchId;
-  if (!isConfirmed || answer === null || !localFetch.isAlive(nowMs)) return null;
-  const { stored, body } = answer;
+  if (!isConfirmed || response === null || !localFetch.isAlive(nowMs)) return null;
+  const { stored, body } = response;
   const asked = { method, fields, keyParts, isAlias, fallback: ctx.fallbackNow() };
   const { decision } = decideReuse(asked, [stored], nowMs, route.cache);
   if (decision.type !== 'hit' || decision.refresh) return null;
@@ -105,7 +105,7 @@ export async function partOfFlight(
 }
 
 /** True for one range whose beginning has come or will come soon. */
-function isNear({ fields }: RequestContext, { body }: SharedAnswer): boolean {
+function isNear({ fields }: RequestContext, { body }: SharedResponse): boolean {
   if (body instanceof Uint8Array) return true;
   if (body.lengthBytes === null) return false;
   const asked = requestedRanges(fieldValue(fields, 'range') ?? '', body.lengthBytes);

@@ -5,7 +5,7 @@ import type { Lookup } from '../../shards/cache-client.ts';
 import { INLINE_BODY_BYTES } from '../../shards/staging.ts';
 import { BodySource } from '../bodies/body-source.ts';
 import type { RequestContext } from '../request/request-context.ts';
-import type { CacheHit, KeyedLookup } from './cache-answer.ts';
+import type { CacheHit, KeyedLookup } from './cache-result.ts';
 
 const BODY_BYTES_MAX = 2 * 1024 * 1024;
 /** The memory tier has room for at least this many bodies. */
@@ -17,7 +17,7 @@ export function heldBytesMax({ bytesMax }: { readonly bytesMax: number }): numbe
   return Math.max(INLINE_BODY_BYTES, Math.min(BODY_BYTES_MAX, bytesMax / BODIES_MIN));
 }
 
-/** Whether this request can be answered with a copy's body. If not, the shard sends it. */
+/** Whether this request can be served with a cached copy's body. If not, the shard sends it. */
 export function maySend(
   { edge }: RequestContext,
   { chunksAbove }: KeyedLookup,

@@ -11,7 +11,7 @@ import type { RuntimePool } from '../../isolate/runtime-pool.ts';
 import { fetchOrigin, type OriginOutcome } from '../attempts/fetch-origin.ts';
 import { fallbackInUse } from '../pools/choose-pool.ts';
 import type { RequestContext } from '../request/request-context.ts';
-import { type CacheForward, discardBodies, type Miss } from './cache-answer.ts';
+import { type CacheForward, discardBodies, type Miss } from './cache-result.ts';
 
 /** Well below the life of a lease (core/replication/state/limits). */
 const RENEW_EVERY_MS = 1_500;
@@ -38,13 +38,13 @@ export function holdLease(ctx: RequestContext, cached: Miss): () => void {
   const letGo = keepLease(ctx, key, lease, () => {
     localFetch.heartbeat(edge.now());
     if (fallback === null || fallback === latestFallback(ctx)) return;
-    // The outage is over, so this fetch can answer no other request. The next one gets the lease.
+    // The outage is over, so this fetch can serve no other request. The next one gets the lease.
     localFetch.end();
     giveBackLease(ctx, cached);
   });
   return () => {
     // If the response was shared, `finishFill` ends this after storing it.
-    if (localFetch.answer === null) localFetch.end();
+    if (localFetch.response === null) localFetch.end();
     letGo();
   };
 }
@@ -66,7 +66,7 @@ function holdBypassFetch(ctx: RequestContext, running: BypassFetch): () => void 
   const { edge } = ctx;
   const letGo = keepAlive(ctx, () => running.heartbeat(edge.now()));
   return () => {
-    if (running.answer === null) edge.bypassFetches.end(running, null);
+    if (running.response === null) edge.bypassFetches.end(running, null);
     letGo();
   };
 }

@@ -1,10 +1,11 @@
-// Keeps copies in this isolate's memory beyond the staleness bound: as long as recent answers of their group say that
-// no change since the copy was read concerns it (core/replication/client/copy-renewals.ts), and the response is fresh.
+// Lookups and stores in the isolate's memory cache (L1). A copy stays usable beyond the staleness bound as long as the
+// response is fresh and recent replies from its shard show that no later change affects it
+// (core/replication/client/copy-renewals.ts).
 
 import { lengthOf, type Segments } from '../../../core/cache/flights/segments.ts';
-import { freshUntil, type Lasting } from '../../../core/cache/memory/held-answers.ts';
 import type { AskingRequest } from '../../../core/cache/memory/memory-tier.ts';
 import { isWorthARenewal } from '../../../core/cache/memory/renewal-pace.ts';
+import { freshUntil, type Lasting } from '../../../core/cache/memory/reply-cache.ts';
 import { isScopePart } from '../../../core/cache/route-scope.ts';
 import type { StoredResponse } from '../../../core/cache/stored-response.ts';
 import { concat } from '../../../core/concat.ts';
@@ -18,7 +19,7 @@ import type { WriteOutcome } from '../../shards/send-command.ts';
 import type { ShardFailure } from '../../shards/shard-call.ts';
 import { INLINE_BODY_BYTES } from '../../shards/staging.ts';
 import type { RequestContext } from '../request/request-context.ts';
-import type { CacheHit, KeyedLookup } from './cache-answer.ts';
+import type { CacheHit, KeyedLookup } from './cache-result.ts';
 import { hitOfCopy, maySend } from './large-copies.ts';
 import { leaveCopy } from './platform-copies.ts';
 
@@ -33,7 +34,7 @@ function lastingBy({ renewals }: Edge, source: CopySource, endsAt: number): Last
   };
 }
 
-/** Remembers what any answer tells about its group. */
+/** Records what any lookup reply reveals about its group. */
 export function noteContact(edge: Edge, lookup: Lookup, askedAt: number): void {
   const { groupId, copy, bookmark, ageMs, boundMs } = lookup;
   if (copy === undefined || ageMs === null) return;
@@ -55,8 +56,8 @@ function renewIfDue(
 }
 
 /**
- * Any lookup of the group will do. This one brings no body and takes no lease. A group at rest, or with one member, has
- * no heartbeat and answers bounded reads from an ever older state, so its primary must confirm.
+ * Any lookup in the group will do. This one transfers no body and takes no lease. A group that is quiesced, or has one
+ * replica, sends no heartbeats and serves bounded reads from an ever older state, so its primary must confirm.
  */
 async function renew(
   { edge, snapshot }: RequestContext,
@@ -86,7 +87,7 @@ async function renew(
 }
 
 /**
- * Keeps a response that this isolate has stored, if it answers every request for its URL. So the next request needs
+ * Keeps a response that this isolate has stored, if it satisfies every request for its URL. So the next request needs
  * no lookup. A large body must first prove popular (large-copies.ts).
  */
 export function keepFilled(

@@ -2,13 +2,13 @@
 // time, which counts in the memory budget.
 
 import type { ChunkedBody } from '../../../core/cache/memory/chunked-body.ts';
-import { answerFromStored } from '../../../core/cache/serving/respond.ts';
+import { respondFromStored } from '../../../core/cache/serving/respond.ts';
 import { rangeBytes } from '../../../core/http/caching/ranges.ts';
 import { CHUNK_BYTES } from '../../../core/replication/state/sizes.ts';
 import { holdMemory } from '../../../runtime/hold-memory.ts';
 import { WRITE_BYTES_MAX } from '../bodies/download.ts';
 import type { RequestContext } from '../request/request-context.ts';
-import type { CacheHit, KeyedLookup } from './cache-answer.ts';
+import type { CacheHit, KeyedLookup } from './cache-result.ts';
 import { type ChunkSources, type ChunksEnd, readChunks } from './read-chunks.ts';
 
 /** When a chunk of a held body could not be had. The response has probably changed, which its copy shows only later. */
@@ -22,7 +22,7 @@ export async function openChunks(
   chunks: ChunkedBody,
 ): Promise<CacheHit | null> {
   const { edge, snapshot, context, method, ownFields: fields } = ctx;
-  const needed = answerFromStored(hit.stored, { method, fields }, chunks.bytes, edge.now()).body;
+  const needed = respondFromStored(hit.stored, { method, fields }, chunks.bytes, edge.now()).body;
   if (needed.type === 'none') return hit;
   if (edge.now() - (failedAt.get(chunks) ?? 0) < snapshot.config.staleness.boundMs) return null;
   const memory = edge.loans.reserveForChunks(CHUNK_BYTES);

@@ -2,7 +2,7 @@
 // this isolate's own contacts with the shard show that it is new enough. If anything about it is unclear, the shard
 // is asked.
 
-import type { Lasting } from '../../../core/cache/memory/held-answers.ts';
+import type { Lasting } from '../../../core/cache/memory/reply-cache.ts';
 import { decideReuse } from '../../../core/cache/serving/reuse.ts';
 import type { SharedSource } from '../../../core/replication/client/copy-renewals.ts';
 import type { Edge } from '../../isolate/edge.ts';
@@ -10,7 +10,7 @@ import type { PlatformCopy } from '../../isolate/platform-cache.ts';
 import type { Lookup } from '../../shards/cache-client.ts';
 import { groupOfKey } from '../../shards/group-of-key.ts';
 import type { RequestContext } from '../request/request-context.ts';
-import type { CacheHit, KeyedLookup } from './cache-answer.ts';
+import type { CacheHit, KeyedLookup } from './cache-result.ts';
 import { heldBytesMax, hitOfCopy, maySend } from './large-copies.ts';
 
 /** For bounded reads. null: the shard must be asked. */

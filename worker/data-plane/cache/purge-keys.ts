@@ -78,7 +78,7 @@ async function sendPending(edge: Edge): Promise<void> {
     const batch = invalidations.next(edge.newRequestId(), edge.now());
     if (batch === null) break;
     const isDone = await within(purgeBatch(edge, batch), SENDER_LOST_MS - 2 * REPEAT_PAUSE_MS);
-    if (isDone !== null) invalidations.answered(batch, isDone);
+    if (isDone !== null) invalidations.recordReply(batch, isDone);
     if (!isDone) await sleep(REPEAT_PAUSE_MS);
   }
   invalidations.senderEnds();

@@ -62,7 +62,7 @@ export async function* readChunks(
       // Reading to the end spares the shard a cancelled stream.
       if (index > runLast) await source?.next();
       source?.cancel();
-      // A stream that broke off after a chunk is asked for again: another member may answer.
+      // A stream that was truncated after at least one chunk is requested again, since another replica may serve it.
       if (index === first) return 'gone';
     }
     return 'end';

@@ -1,11 +1,11 @@
-// Reads what a shard answered to a lookup.
+// Converts a shard's reply to a lookup into a cache result.
 import { discard } from '../../../runtime/discard.ts';
 import type { Lookup } from '../../shards/cache-client.ts';
 import type { ShardFailure } from '../../shards/shard-call.ts';
-import type { CacheAnswer } from './cache-answer.ts';
+import type { CacheResult } from './cache-result.ts';
 import { readStored } from './read-stored.ts';
 
-export function interpret(lookup: Lookup | ShardFailure, key: string): CacheAnswer {
+export function interpret(lookup: Lookup | ShardFailure, key: string): CacheResult {
   if (lookup.type !== 'decision') {
     return { type: 'bypass', forward: 'bypass', reason: 'shard-unavailable' };
   }

@@ -19,7 +19,7 @@ import { sleep, within } from '../../../runtime/waiting.ts';
 import type { HeldLookup, Lookup, LookupWish } from '../../shards/cache-client.ts';
 import { groupOfKey } from '../../shards/group-of-key.ts';
 import type { RequestContext } from '../request/request-context.ts';
-import type { CacheHit, KeyedLookup } from './cache-answer.ts';
+import type { CacheHit, KeyedLookup } from './cache-result.ts';
 import { takeCopy } from './platform-copies.ts';
 
 /** A leader shows the other requests of its isolate this often that it is alive. */
@@ -61,7 +61,10 @@ export class RemoteFetch {
     return this.#token !== null || this.#notice === 'same-variant';
   }
 
-  /** Takes an answer of the shard that says to wait. `variant` is null if others must ask for themselves. */
+  /**
+   * Records a shard's reply that another request is fetching. `variant` is null if other requests must query the shard
+   * themselves.
+   */
   heard({ takenBy = null, holdsLookups = false }: Lookup, variant: AwaitedVariant | null): void {
     this.#token = holdsLookups && this.#mayHold ? takenBy : null;
     this.#variant = variant;

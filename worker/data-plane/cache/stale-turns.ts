@@ -2,7 +2,7 @@
 // them would call the primary in the second in which a popular response goes stale.
 
 import type { RequestContext } from '../request/request-context.ts';
-import type { CacheHit, KeyedLookup } from './cache-answer.ts';
+import type { CacheHit, KeyedLookup } from './cache-result.ts';
 import { recall } from './memory-copies.ts';
 
 const TURN_SECONDS = 1;

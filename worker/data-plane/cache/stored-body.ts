@@ -3,7 +3,7 @@
 
 import { free } from '../../../core/cache/flights/segments.ts';
 import type { BodyLoans } from '../../../core/cache/memory/body-loans.ts';
-import type { AnswerBody, RangeOfBody } from '../../../core/cache/serving/respond.ts';
+import type { RangeOfBody, ServedBody } from '../../../core/cache/serving/respond.ts';
 import { concat } from '../../../core/concat.ts';
 import { type ByteRange, rangeBytes } from '../../../core/http/caching/ranges.ts';
 import type { Reservation } from '../../../core/memory-budget.ts';
@@ -14,7 +14,7 @@ import { BodySource, type StoredBody } from '../bodies/body-source.ts';
 import { Download, stallMsOf } from '../bodies/download.ts';
 import type { Recipient } from '../bodies/recipient.ts';
 import { ReadAlong } from '../bodies/send-shared.ts';
-import type { CacheHit } from './cache-answer.ts';
+import type { CacheHit } from './cache-result.ts';
 
 interface Held {
   readonly body: StoredBody | ReadAlong;
@@ -35,16 +35,16 @@ export function freeCopiedBody({ body, isBodyUnshared, refresh }: CacheHit): voi
 }
 
 export function storedBody(
-  answer: Exclude<AnswerBody, { type: 'ranges' }>,
+  needed: Exclude<ServedBody, { type: 'ranges' }>,
   { body, bodyBytes, span }: Held,
   client: Recipient,
   loans: BodyLoans,
 ): BodyInit | null {
-  if (answer.type === 'none' || body === null) {
+  if (needed.type === 'none' || body === null) {
     discard(body);
     return null;
   }
-  const range = answer.type === 'range' ? answer.range : null;
+  const range = needed.type === 'range' ? needed.range : null;
   if (body instanceof ReadAlong) return body.open(client, range);
   const start = range === null ? 0 : range.first - (span?.first ?? 0);
   const bytes = range === null ? bodyBytes : rangeBytes(range);
@@ -80,7 +80,7 @@ export function storedBody(
 
 /** Puts the boundary into `headers`. Ranges come in any order, so a long body is buffered in `memory`. */
 export function multipartBody(
-  { ranges, contentType }: Extract<AnswerBody, { type: 'ranges' }>,
+  { ranges, contentType }: Extract<ServedBody, { type: 'ranges' }>,
   body: Held['body'],
   headers: Headers,
   client: Recipient,

@@ -7,7 +7,7 @@ import {
   withdrawsSibling,
 } from '../../../core/cache/storing/supersede.ts';
 import type { RequestContext } from '../request/request-context.ts';
-import type { CacheForward } from './cache-answer.ts';
+import type { CacheForward } from './cache-result.ts';
 import { giveBackLease } from './lease.ts';
 import { purgeKeys } from './purge-keys.ts';
 

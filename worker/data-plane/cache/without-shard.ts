@@ -9,7 +9,7 @@ import type { BypassFetch, Waiter } from '../../../core/cache/flights/bypass-fet
 import { WAIT_LIMITS } from '../../../core/cache/flights/flight-waiter.ts';
 import { lengthOf } from '../../../core/cache/flights/segments.ts';
 import { JOIN_MS, WINDOW_BYTES } from '../../../core/cache/flights/shared-body.ts';
-import { canAnswer } from '../../../core/cache/serving/respond.ts';
+import { canServe } from '../../../core/cache/serving/respond.ts';
 import { decideStorable } from '../../../core/cache/storing/storable.ts';
 import { asksForPart, withoutRange } from '../../../core/cache/storing/whole-of-part.ts';
 import { concat } from '../../../core/concat.ts';
@@ -18,10 +18,10 @@ import { type Fields, fieldValue } from '../../../core/http/fields.ts';
 import { allowsCopies } from '../../../core/replication/client/read-level.ts';
 import { BOUND_MS } from '../../../core/replication/state/limits.ts';
 import { sleep } from '../../../runtime/waiting.ts';
-import type { Answered } from '../attempts/make-attempt.ts';
+import type { OriginResult } from '../attempts/make-attempt.ts';
 import type { BodyEnd, Keeping } from '../bodies/body-source.ts';
 import type { RequestContext } from '../request/request-context.ts';
-import type { CacheAnswer, KeyedLookup, Miss } from './cache-answer.ts';
+import type { CacheResult, KeyedLookup, Miss } from './cache-result.ts';
 import { keepBody } from './fill.ts';
 import { hitOfShared } from './join-flight.ts';
 import { recall } from './memory-copies.ts';
@@ -31,7 +31,7 @@ const BYPASS = { type: 'bypass', forward: 'bypass', reason: 'shard-unavailable' 
 /** Requests with these headers, or with credentials, fetch apart from plain ones: their responses often cannot be shared. */
 const SPECIAL = new Set(['cookie', 'cache-control', 'range']);
 
-export async function withoutShard(ctx: RequestContext, keyed: KeyedLookup): Promise<CacheAnswer> {
+export async function withoutShard(ctx: RequestContext, keyed: KeyedLookup): Promise<CacheResult> {
   const { edge, route, method, fields } = ctx;
   const { bypassFetches, uncacheable } = edge;
   const isForPart = asksForPart(ctx);
@@ -43,7 +43,7 @@ export async function withoutShard(ctx: RequestContext, keyed: KeyedLookup): Pro
   let running = null as BypassFetch | null;
   for (let pauseMs = WAIT_LIMITS.pauseMinMs; ; pauseMs = Math.min(2 * pauseMs, WAIT_LIMITS.pauseMaxMs)) {
     const nowMs = edge.now();
-    const shared = running?.answerFor(ofKind, nowMs);
+    const shared = running?.responseFor(ofKind, nowMs);
     // A range needs the length.
     if (shared && !(isForPart && 'lengthBytes' in shared.body && shared.body.lengthBytes === null)) {
       const hit = hitOfShared(ctx, shared, running?.leader.id === ofWhole.id ? keyed : ownKeyed);
@@ -118,11 +118,11 @@ export interface SharedBypass {
   finish(end: BodyEnd): Promise<void> | undefined;
 }
 
-/** Null if the leader's response can answer no other request. */
+/** Returns null if the leader's response can serve no other request. */
 export function shareBypass(
   ctx: RequestContext,
   running: BypassFetch,
-  origin: Answered,
+  origin: OriginResult,
   bringsWhole: boolean,
 ): SharedBypass | null {
   const { edge, snapshot, route, method, fields, credentials } = ctx;
@@ -137,9 +137,9 @@ export function shareBypass(
   const releaseWaiters = () => edge.uncacheable.remember(running.leader.id);
   const isFresh = stored !== null && !stored.alwaysValidate && stored.freshUntilAt > receivedAt;
   const fits = isHead || (response.bodyBytes ?? 0) <= route.cache.maxObjectBytes;
-  const answers =
-    isFresh && (stored.part === null || (response.bodyBytes !== null && canAnswer(stored, ctx, receivedAt)));
-  if (!answers || !fits) {
+  const isReusable =
+    isFresh && (stored.part === null || (response.bodyBytes !== null && canServe(stored, ctx, receivedAt)));
+  if (!isReusable || !fits) {
     releaseWaiters();
     return null;
   }

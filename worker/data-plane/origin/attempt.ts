@@ -1,6 +1,6 @@
 // Sends a request to one backend, and aborts it if the response headers do not come in time: a retry must not run
 // beside it.
-import { AnswerCutShort, Http1ProtocolError } from '../../../core/http/wire/response-head.ts';
+import { Http1ProtocolError, TruncatedResponseError } from '../../../core/http/wire/response-head.ts';
 import { FailedByPlatform } from '../../../core/origins/platform-failure.ts';
 import { SocketNotOpened } from '../../../core/origins/way.ts';
 import { discard } from '../../../runtime/discard.ts';
@@ -22,9 +22,9 @@ export interface AttemptFailure {
   readonly isUploadStalled?: boolean;
   /** The edge cut the upload at `request.bodyBytesMax`. That says nothing about the backend. */
   readonly isUploadTooLarge?: boolean;
-  /** Set if it is known already that nothing answers at the backend's address. */
+  /** Set if the backend's address is already known to be unresponsive. */
   readonly look?: 'silent';
-  /** What Cloudflare answered instead of the backend; missing if nothing answered. */
+  /** The status with which Cloudflare responded instead of the backend; absent if there was no response. */
   readonly status?: number;
 }
 
@@ -69,7 +69,7 @@ export function failureOf(error: unknown): AttemptFailure {
     return { type: 'failed', code: 'origin-unreachable', detail, reach: 'unsent', ...found };
   }
   const detail = error instanceof Error ? error.message : String(error);
-  const isAtFault = error instanceof Http1ProtocolError && !(error instanceof AnswerCutShort);
+  const isAtFault = error instanceof Http1ProtocolError && !(error instanceof TruncatedResponseError);
   const code = isAtFault ? 'origin-protocol' : 'origin-unreachable';
   return { type: 'failed', code, detail };
 }

@@ -3,11 +3,11 @@
 // through pooled-fetch.ts. (workerd's own pools do not serve: that of `fetch` takes Host from the URL, and an `external`
 // service has an address that is fixed at the start.)
 import { isIdleTimeout } from '../../../core/http/wire/keep-alive.ts';
-import { AnswerCutShort, Http1ProtocolError } from '../../../core/http/wire/response-head.ts';
+import { Http1ProtocolError, TruncatedResponseError } from '../../../core/http/wire/response-head.ts';
 import { SocketNotOpened } from '../../../core/origins/way.ts';
 import { discard } from '../../../runtime/discard.ts';
 import { Connection } from './connection.ts';
-import { MESSAGE_HEADER, type PoolAnswer, type PoolFailure, type PoolRequest } from './pool-messages.ts';
+import { MESSAGE_HEADER, type PoolFailure, type PoolReply, type PoolRequest } from './pool-messages.ts';
 import { exchange, type Release, type SocketRequest, type SocketResponse } from './socket-fetch.ts';
 
 /** Less than the 5 s after which Node and Apache close an idle connection. */
@@ -40,10 +40,10 @@ export class ConnectionPool {
         switched: _,
         ...head
       } = await this.#send({ ...asked, body: null, bodyBytes: null, signal });
-      return answerOf({ head, hasBody: body !== null }, body);
+      return replyOf({ head, hasBody: body !== null }, body);
     } catch (error) {
       // The runtime would log a thrown error, and lose its class.
-      return answerOf({ failure: failureOf(error) }, null);
+      return replyOf({ failure: failureOf(error) }, null);
     }
   }
 
@@ -61,7 +61,7 @@ export class ConnectionPool {
         discard(response.body);
       } catch (error) {
         if (request.signal.aborted) throw error;
-        if (error instanceof Http1ProtocolError && !(error instanceof AnswerCutShort))
+        if (error instanceof Http1ProtocolError && !(error instanceof TruncatedResponseError))
           this.#distrust(backend);
       }
     }
@@ -112,13 +112,13 @@ export class ConnectionPool {
   }
 }
 
-function answerOf(answer: PoolAnswer, body: BodyInit | null): Response {
-  return new Response(body, { headers: { [MESSAGE_HEADER]: JSON.stringify(answer) } });
+function replyOf(reply: PoolReply, body: BodyInit | null): Response {
+  return new Response(body, { headers: { [MESSAGE_HEADER]: JSON.stringify(reply) } });
 }
 
 function failureOf(error: unknown): PoolFailure {
   const message = error instanceof Error ? error.message : String(error);
   if (error instanceof SocketNotOpened) return { kind: error.isSilent ? 'silent' : 'not-opened', message };
-  if (error instanceof AnswerCutShort) return { kind: 'cut-short', message };
+  if (error instanceof TruncatedResponseError) return { kind: 'cut-short', message };
   return { kind: error instanceof Http1ProtocolError ? 'protocol' : 'other', message };
 }

@@ -12,6 +12,6 @@ export interface PoolFailure {
   readonly message: string;
 }
 
-export type PoolAnswer =
+export type PoolReply =
   | { readonly head: ResponseHead; readonly hasBody: boolean }
   | { readonly failure: PoolFailure };

@@ -1,8 +1,8 @@
 // `socketFetch` over a connection that is kept open, on plain workerd (connection-pool.ts).
 import { env } from 'cloudflare:workers';
-import { AnswerCutShort, Http1ProtocolError } from '../../../core/http/wire/response-head.ts';
+import { Http1ProtocolError, TruncatedResponseError } from '../../../core/http/wire/response-head.ts';
 import { SocketNotOpened } from '../../../core/origins/way.ts';
-import { MESSAGE_HEADER, type PoolAnswer, type PoolFailure, type PoolRequest } from './pool-messages.ts';
+import { MESSAGE_HEADER, type PoolFailure, type PoolReply, type PoolRequest } from './pool-messages.ts';
 import type { SocketResponse } from './socket-fetch.ts';
 
 const { ROUNDEL_CONNECTIONS: pools } = env as { readonly ROUNDEL_CONNECTIONS?: { get(id: string): Fetcher } };
@@ -13,13 +13,13 @@ export async function pooledFetch(request: PoolRequest, signal: AbortSignal): Pr
   const { headers, body } = await pools
     .get('pool')
     .fetch('http://pool/', { headers: { [MESSAGE_HEADER]: JSON.stringify(request) }, signal });
-  const answer: PoolAnswer = JSON.parse(headers.get(MESSAGE_HEADER) ?? '');
-  if ('failure' in answer) throw errorOf(answer.failure);
-  return { ...answer.head, body: answer.hasBody ? body : null, switched: null };
+  const reply: PoolReply = JSON.parse(headers.get(MESSAGE_HEADER) ?? '');
+  if ('failure' in reply) throw errorOf(reply.failure);
+  return { ...reply.head, body: reply.hasBody ? body : null, switched: null };
 }
 
 function errorOf({ kind, message }: PoolFailure): Error {
   if (kind === 'not-opened' || kind === 'silent') return new SocketNotOpened(message, kind === 'silent');
-  if (kind === 'cut-short') return new AnswerCutShort(message);
+  if (kind === 'cut-short') return new TruncatedResponseError(message);
   return kind === 'protocol' ? new Http1ProtocolError(message) : new Error(message);
 }

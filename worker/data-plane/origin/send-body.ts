@@ -76,7 +76,7 @@ async function pass(
       await writer.write(piece.value);
       buffer = piece.value.buffer as ArrayBuffer;
     } catch {
-      // The origin takes no more: it has answered, or failed.
+      // The origin accepts no more: it has responded, or failed.
       return;
     }
   }

@@ -1,5 +1,5 @@
-// Sends a request to a backend by the runtime's fetch. Cloudflare's own cache is told not to store anything. If
-// Cloudflare answers instead of the backend, the attempt fails.
+// Sends a request to a backend with the runtime's fetch, with Cloudflare's own cache disabled. If Cloudflare responds
+// instead of the backend, the attempt fails.
 import { fieldValue } from '../../../core/http/fields.ts';
 import { errorBytesToRead } from '../../../core/origins/error-code.ts';
 import { isFromPlatformCache, UNCACHED } from '../../../core/origins/platform-cache.ts';

@@ -34,7 +34,7 @@ export async function sendBySocket(origin: OriginRequest): Promise<OriginRespons
   const asked = { ...address, method, target, fields: sent, isWireText: sent === exact, openMs };
   const pooled = mayShareConnection(method, fields, body !== null) ? await pooledFetch(asked, signal) : null;
   const {
-    body: answerBody,
+    body: responseBody,
     switched,
     ...head
   } = pooled ??
@@ -51,9 +51,9 @@ export async function sendBySocket(origin: OriginRequest): Promise<OriginRespons
     reason: head.reason,
     fields: platform === null ? head.fields : fieldsOf(platform.headers),
     platform,
-    body: answerBody,
+    body: responseBody,
     pipeable: pooled?.body ?? null,
-    bodyBytes: answerBody === null ? null : bodyBytesOf(head.fields),
+    bodyBytes: responseBody === null ? null : bodyBytesOf(head.fields),
     webSocket: switched?.webSocket ?? null,
   };
 }

@@ -33,13 +33,13 @@ export function sendToOrigin(origin: OriginRequest): Promise<OriginResponse> {
   const way = wayTo(destination, backend.ways, sentAt);
   if (way === 'socket') return trySocket(origin);
   if (way === 'renamed') return sendRenamed(origin);
-  const { hasAnswered } = backend.ways;
-  if (!hasAnswered && needsSocketOnCloudflare(backend.origin) && isOnCloudflare(origin.request))
+  const { hasAnswered: hasResponded } = backend.ways;
+  if (!hasResponded && needsSocketOnCloudflare(backend.origin) && isOnCloudflare(origin.request))
     return sendBySocket(origin);
   if (origin.isOnce && isUncertain(origin)) return trySocket(origin).catch(asOfFetch);
   // fetch would give the connection to other clients afterwards.
   if (authenticatesConnection(origin.fields) && !isOnCloudflare(origin.request)) return sendBySocket(origin);
-  return hasAnswered ? sendByFetch(origin) : tryFetch(origin);
+  return hasResponded ? sendByFetch(origin) : tryFetch(origin);
 }
 
 /** fetch keeps an unused connection this long, and then opens a new one (seen on workerd 1.20261023). */
@@ -51,7 +51,7 @@ const KEPT_MS = 5_000;
  * tells it by itself.
  */
 function isUncertain({ request, backend, body, sentAt }: OriginRequest): boolean {
-  if (sentAt - backend.state.answeredAt < KEPT_MS || isBodyOfGet(request, body)) return false;
+  if (sentAt - backend.state.lastResponseAt < KEPT_MS || isBodyOfGet(request, body)) return false;
   return !isOnCloudflare(request);
 }
 
@@ -61,8 +61,8 @@ function asOfFetch(error: unknown): never {
 }
 
 /**
- * Cloudflare refuses to fetch IP addresses, and a request does not always show that it is on Cloudflare: one that another
- * Worker has made has no `cf`. So until a backend has answered to fetch, a refusal is expected.
+ * Cloudflare refuses to fetch IP addresses, and a request does not always show that it is on Cloudflare: one that
+ * another Worker has made has no `cf`. So until a backend has responded to a fetch, a refusal is expected.
  */
 async function tryFetch(origin: OriginRequest): Promise<OriginResponse> {
   const { request, backend, body, sentAt } = origin;

@@ -55,8 +55,8 @@ export async function exchange(
     const { value: first } = await parts.next();
     if (first?.type !== 'head') throw new Http1ProtocolError('The response has no headers');
     if (handshake !== null && first.head.status === 101) {
-      const answer = await switched(first.head, handshake, parts, writer, close);
-      return { ...first.head, body: null, switched: answer };
+      const upgraded = await switched(first.head, handshake, parts, writer, close);
+      return { ...first.head, body: null, switched: upgraded };
     }
     const end = (isWhole: boolean): void => {
       // From here on, the connection may serve another request.

@@ -1,6 +1,6 @@
-// A lookup that leaves while its request still waits for the check of the configuration, so that a hit takes one round
-// trip and not two. It takes no lease and leaves no copy. Its answer counts only if the request, once it is routed by the
-// checked configuration and has passed its rules, would ask the same group the same question.
+// A speculative lookup, sent while its request still waits for the configuration check, so that a hit takes one round
+// trip instead of two. It takes no lease and stores no copy. Its result is used only if the request, once it is routed
+// by the checked configuration and has passed its rules, would send the same lookup to the same group.
 import { jsonEquals } from '../../../core/config/schema/json.ts';
 import type { ShardMap } from '../../../durable-objects/interfaces/directory.ts';
 import { discard } from '../../../runtime/discard.ts';
@@ -8,12 +8,12 @@ import type { Lookup, LookupWish } from '../../shards/cache-client.ts';
 import { groupOfKey } from '../../shards/group-of-key.ts';
 import type { ShardFailure } from '../../shards/shard-call.ts';
 
-export interface EarlyAnswer {
+export interface EarlyResult {
   readonly lookup: Lookup | ShardFailure;
   readonly askedAt: number;
 }
 
-export interface EarlyAsked extends EarlyAnswer {
+export interface EarlyAsked extends EarlyResult {
   readonly question: object;
   readonly wish: LookupWish;
 }
@@ -46,8 +46,8 @@ export class EarlyLookup {
     this.#asked = asked.catch(() => null);
   }
 
-  /** Null if the shard must be asked: the question differs, or the answer is no hit. */
-  async take(question: object): Promise<EarlyAnswer | null> {
+  /** Returns null if the shard must be queried: the lookup differs, or the result is not a hit. */
+  async take(question: object): Promise<EarlyResult | null> {
     if (this.#isSpent) return null;
     this.#isSpent = true;
     const asked = await this.#asked;
@@ -75,6 +75,6 @@ function isStaleHit(lookup: Lookup | ShardFailure): boolean {
   return lookup.type === 'decision' && lookup.decision.type === 'hit' && lookup.decision.refresh;
 }
 
-function discardBody(asked: EarlyAnswer | null): void {
+function discardBody(asked: EarlyResult | null): void {
   if (asked?.lookup.type === 'decision') discard(asked.lookup.body);
 }

@@ -79,7 +79,7 @@ export class RequestContext {
   readonly isUpgrade: boolean;
   /** Set when the pool is chosen; null if it has no affinity. */
   affinity: ClientAffinity | null = null;
-  /** On a route with `session` consistency: what the client's session has seen. Set when a shard has answered. */
+  /** On a route with `session` consistency: what the client's session has seen. Set when a shard has replied. */
   session: Bookmark | null = null;
   /** All attempts, in the order in which they ended. null if there was none, or only one that succeeded. */
   attempts: AttemptRecord[] | null = null;
@@ -262,7 +262,7 @@ export interface RequestState {
   early: EarlyLookup | null;
   /** null until the request has a route. */
   ctx: RequestContext | null;
-  /** The stored response that answers the request, or that is stored because of it; null if there is none. */
+  /** The stored response that is served, or that is stored because of it; null if there is none. */
   stored: StoredResponse | null;
   /** null on a route without rules of its own. */
   ruled: Finish | null;
@@ -281,7 +281,7 @@ export interface RequestState {
 /** What the rules of a route do to its response at the end. */
 export interface Finish {
   rateFields: Fields;
-  /** The route itself has answered: its answer is no error. */
+  /** The response is the route's own fixed response, so it is not an error. */
   isFixed: boolean;
   /** `isOwnError`: the edge made the response because something went wrong. */
   finish(response: Response, isOwnError: boolean): Response;

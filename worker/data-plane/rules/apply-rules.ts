@@ -8,15 +8,15 @@ import type { Fields } from '../../../core/http/fields.ts';
 import { formatHttpDate } from '../../../core/http/http-date.ts';
 import type { Target } from '../../../core/http/url/target.ts';
 import { addressRefusal } from '../../../core/site-rules/addresses.ts';
-import { defaultStatus, fixedAnswer } from '../../../core/site-rules/fixed-answer.ts';
+import { defaultStatus, fixedResponse } from '../../../core/site-rules/fixed-response.ts';
 import type { Filling } from '../../../core/site-rules/placeholders.ts';
 import type { RuleLine } from '../decisions/explanation.ts';
 import type { EdgeError } from '../request/edge-error.ts';
 import { reportIgnoredAddress } from '../request/report-address.ts';
 import { type RequestContext, visitorOn } from '../request/request-context.ts';
-import { answerPreflight, corsReason } from './answer-preflight.ts';
 import { checkBasicAuth } from './check-basic-auth.ts';
 import { checkRateLimit } from './check-rate-limit.ts';
+import { corsReason, handlePreflight } from './cors-preflight.ts';
 import { routeContentType } from './route-headers.ts';
 
 /** Null: the request passes. `received`: its headers as the client sent them. */
@@ -32,14 +32,14 @@ export async function applyRules(
     // Each route has its own trusted proxies.
     const { clientIp } = isGuard ? visitorOn(route, ctx.target, ctx.asker) : ctx;
     for (const rule of rulesOf(route, isGuard, cors?.isPreflight === true)) {
-      const answer = await RULES[rule](ctx, route, clientIp, received);
+      const result = await RULES[rule](ctx, route, clientIp, received);
       const line = {
         rule,
-        passes: answer === null,
-        reason: rule === 'cors' ? corsReason(cors) : reasonOf(answer),
+        passes: result === null,
+        reason: rule === 'cors' ? corsReason(cors) : reasonOf(result),
       };
       ctx.state.record?.ruled(isGuard ? lineOfGuard(line, route) : line);
-      if (answer !== null) return answer;
+      if (result !== null) return result;
     }
   }
   return null;
@@ -50,9 +50,9 @@ export function lineOfGuard(line: RuleLine, { id, isSkipped }: Guard): RuleLine 
   return { ...line, reason: `${line.reason} (by route "${id}", ${which})` };
 }
 
-function reasonOf(answer: Response | EdgeError | null): string {
-  if (answer === null) return 'passed';
-  return answer instanceof Response ? `the edge answers ${answer.status}` : answer.detail;
+function reasonOf(result: Response | EdgeError | null): string {
+  if (result === null) return 'passed';
+  return result instanceof Response ? `the edge answers ${result.status}` : result.detail;
 }
 
 /** A password that the edge checks is for the edge: neither the cache nor the origin sees it. */
@@ -79,7 +79,7 @@ const RULES: Record<SiteRule, Apply> = {
       detail: `Access denied for IP address ${clientIp || '(unknown)'}`,
     },
 
-  cors: answerPreflight,
+  cors: handlePreflight,
 
   'rate-limit': checkRateLimit,
 
@@ -92,7 +92,7 @@ const RULES: Record<SiteRule, Apply> = {
     if (state.ruled) state.ruled.isFixed = true;
     const { status = defaultStatus(respond.headers) } = respond;
     const filling = fillingOf(route, [target, asked], requestId, status);
-    const { fields, body } = fixedAnswer(respond, filling, routeContentType(ctx.route));
+    const { fields, body } = fixedResponse(respond, filling, routeContentType(ctx.route));
     const headers = new Headers(fields.map(([name, value]): [string, string] => [name, value]));
     if (!headers.has('date')) headers.set('date', formatHttpDate(edge.now()));
     const isBodiless = request.method === 'HEAD' || [204, 205, 304].includes(status);

@@ -6,13 +6,13 @@ import { type Fields, fieldValue } from '../../../core/http/fields.ts';
 import type { Target } from '../../../core/http/url/target.ts';
 import { addressRefusal } from '../../../core/site-rules/addresses.ts';
 import type { CorsVerdict } from '../../../core/site-rules/cors.ts';
-import { defaultStatus, locationOf } from '../../../core/site-rules/fixed-answer.ts';
+import { defaultStatus, locationOf } from '../../../core/site-rules/fixed-response.ts';
 import { fillLocation } from '../../../core/site-rules/placeholders.ts';
 import type { Passwords } from '../../isolate/passwords.ts';
 import type { RuleLine } from '../decisions/explanation.ts';
-import { corsReason } from './answer-preflight.ts';
 import { fillingOf } from './apply-rules.ts';
 import { hashesOf } from './check-basic-auth.ts';
+import { corsReason } from './cors-preflight.ts';
 
 interface Asked {
   readonly route: Route;
@@ -36,7 +36,10 @@ export async function explainRules(asked: Asked): Promise<RuleLine[]> {
   return lines;
 }
 
-/** Where the route's fixed answer leads. A Location in `response.setHeaders` is shown as it is written. */
+/**
+ * Returns the redirect target of the route's fixed response. A Location in `response.setHeaders` is shown as it is
+ * written.
+ */
 export function explainLocation(route: Route, targets: readonly [Target, Target]): { location?: string } {
   const [, set] = Object.entries(route.response.setHeaders).find(([name]) => /^location$/i.test(name)) ?? [];
   if (set !== undefined) return { location: typeof set === 'string' ? set : set.template };

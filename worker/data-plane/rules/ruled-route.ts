@@ -2,7 +2,7 @@
 
 import type { Fields } from '../../../core/http/fields.ts';
 import { errorPageFor } from '../../../core/site-rules/error-pages.ts';
-import { fixedAnswer } from '../../../core/site-rules/fixed-answer.ts';
+import { fixedResponse } from '../../../core/site-rules/fixed-response.ts';
 import { isRateHeader, mergedRateFields } from '../../../core/site-rules/rate-fields.ts';
 import { hasNoContent } from '../origin/origin-message.ts';
 import type { Finish, RequestContext } from '../request/request-context.ts';
@@ -49,7 +49,7 @@ export class RuledRoute implements Finish {
     const status = page.status ?? response.status;
     // The error itself is what a placeholder tells, whatever status clients get.
     const filling = fillingOf(route, [target, asked], this.#ctx.requestId, response.status);
-    const { fields, body } = fixedAnswer(page, filling);
+    const { fields, body } = fixedResponse(page, filling);
     const headers = new Headers();
     for (const name of KEPT) {
       for (const value of name === 'set-cookie'

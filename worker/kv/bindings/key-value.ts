@@ -1,5 +1,5 @@
-// Key-value data for Workers that use this one as a library, without HTTP and tokens. Methods and answers are those
-// of a Workers KV namespace, so that code written for one keeps working. Conditions, tags and sums are additions.
+// Key-value data for Workers that use this one as a library, without HTTP and tokens. Methods and results are those of
+// a Workers KV namespace, so that code written for one keeps working. Conditions, tags and sums are additions.
 import { waitUntil } from 'cloudflare:workers';
 import { BYTES, keyBytesProblem, TEXT } from '../../../core/pair-rules.ts';
 import type { Condition } from '../../../core/replication/state/commands.ts';

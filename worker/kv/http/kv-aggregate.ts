@@ -52,7 +52,7 @@ export const KV_AGGREGATE_CALL: Operation = operation({
   query: kvReadQuery,
   headers: listHeaders,
   body: { type: 'json', schema: aggregateSchema, mayBeEmpty: true },
-  answers: {
+  responses: {
     200: { description: 'The groups in the order of their names.', schema: totalsSchema },
     409: { description: 'A sum is beyond ±(2^53 − 1).' },
     503: { description: 'A shard is not responding. Partial aggregates are not returned.' },

@@ -89,7 +89,7 @@ export const KV_BATCH_CALL: Operation = operation({
   query: kvReadQuery,
   headers: batchHeaders,
   body: { type: 'json', schema: batchSchema },
-  answers: { 200: { description: 'The result of each operation, in order.', schema: resultsSchema } },
+  responses: { 200: { description: 'The result of each operation, in order.', schema: resultsSchema } },
   handle: (call) =>
     withStore(call, async (store) => {
       const ops = call.body.ops.map(operationOf);

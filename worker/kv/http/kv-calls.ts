@@ -47,7 +47,7 @@ export const KV_CALLS: readonly Operation[] = [
     summary: 'The value of a key, with its Content-Type, ETag and Age.',
     query: kvReadQuery,
     headers: kvReadHeaders,
-    answers: {
+    responses: {
       200: { description: 'The value.' },
       304: { description: 'If-None-Match matches the current ETag.' },
       404: { description: 'Key not found.' },
@@ -63,7 +63,7 @@ export const KV_CALLS: readonly Operation[] = [
     query: kvWriteQuery,
     headers: kvWriteHeaders,
     body: { type: 'bytes' },
-    answers: {
+    responses: {
       201: { description: 'Created.' },
       204: { description: 'Replaced.' },
       412: { description: 'Precondition failed. The response has the current ETag.' },
@@ -89,7 +89,7 @@ export const KV_CALLS: readonly Operation[] = [
     summary: 'Removes a key.',
     query: kvGroupQuery,
     headers: kvWriteHeaders,
-    answers: {
+    responses: {
       204: { description: 'Removed.' },
       404: { description: 'Key not found.' },
       412: { description: 'If-Match does not match the current ETag.' },
@@ -106,7 +106,7 @@ export const KV_CALLS: readonly Operation[] = [
     query: kvGroupQuery,
     headers: incrementHeaders,
     body: { type: 'json', schema: incrementSchema, mayBeEmpty: true },
-    answers: {
+    responses: {
       200: {
         description: 'The new value.',
         schema: z.object({ value: z.int() }).meta({ id: 'Incremented' }),
@@ -137,7 +137,7 @@ export const KV_CALLS: readonly Operation[] = [
     query: kvGroupQuery,
     headers: incrementHeaders,
     body: { type: 'json', schema: touchSchema },
-    answers: {
+    responses: {
       204: { description: 'The TTL was reset.' },
       404: { description: 'Key not found.' },
       412: { description: 'If-Match does not match the current ETag.' },
@@ -165,7 +165,7 @@ async function get(store: KvStore, key: string, { headers, method }: Request): P
   }
   if (found.type === 'absent') throw refusalOf(found, store, key);
 
-  const answer = {
+  const responseHeaders = {
     etag: `"${found.etag}"`,
     age: String(Math.max(0, Math.floor((found.t - found.writtenAt) / 1000))),
     ...(found.expireAt === null
@@ -174,11 +174,15 @@ async function get(store: KvStore, key: string, { headers, method }: Request): P
   };
   if (ifNoneMatch && matchesTag(ifNoneMatch, etag)) {
     discard(found.body);
-    return new Response(null, { status: 304, headers: answer });
+    return new Response(null, { status: 304, headers: responseHeaders });
   }
   const body = found.body instanceof ReadableStream ? download(found.body, found.bodyBytes) : found.body;
   return new Response(method === 'HEAD' ? null : body, {
-    headers: { ...answer, 'content-type': found.meta.contentType, 'content-length': String(found.bodyBytes) },
+    headers: {
+      ...responseHeaders,
+      'content-type': found.meta.contentType,
+      'content-length': String(found.bodyBytes),
+    },
   });
 }
 

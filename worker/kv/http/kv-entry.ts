@@ -48,7 +48,7 @@ export const KV_ENTRY_CALLS: readonly Operation[] = [
     summary: 'A key with its type, TTL, tags and metadata.',
     query: kvGroupQuery,
     headers: listHeaders,
-    answers: {
+    responses: {
       200: { description: 'The entry.', schema: entrySchema },
       404: { description: 'Key not found.' },
     },
@@ -62,7 +62,7 @@ export const KV_ENTRY_CALLS: readonly Operation[] = [
     query: kvGroupQuery,
     headers: listHeaders.extend({ 'If-Match': z.string().describe('The ETag that was read.') }),
     body: { type: 'json', schema: patchSchema },
-    answers: {
+    responses: {
       204: { description: 'Changed. The ETag stays if only the TTL changed.' },
       412: { description: 'The key has changed or is gone. Nothing was written.' },
       504: { description: 'The outcome is unknown. Read the key again.' },

@@ -14,7 +14,7 @@ export const KV_IMPORT_CALL: Operation = operation({
     '`namespace`, `key`, `meta`, `bytes` and `expiresAt`, and then the values.',
   query: z.strictObject({}),
   body: { type: 'bytes' },
-  answers: {
+  responses: {
     204: { description: 'All are stored.' },
     507: { description: 'A shard is full. Some may be stored.' },
   },

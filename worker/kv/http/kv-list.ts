@@ -52,7 +52,7 @@ export const KV_LIST_CALL: Operation = operation({
   headers: listHeaders.extend({
     'Last-Event-ID': z.string().optional().describe('With watch: the id after which to continue.'),
   }),
-  answers: {
+  responses: {
     200: {
       description: 'One page. The last one has no cursor. With watch: text/event-stream.',
       schema: listSchema,

@@ -21,7 +21,7 @@ export const KV_NAMES_CALLS: readonly Operation[] = [
     allowed: ['kv'],
     summary: 'Lists the namespaces that have keys, in order, paginated.',
     query,
-    answers: { 200: { description: PAGE, schema: namespaceListSchema } },
+    responses: { 200: { description: PAGE, schema: namespaceListSchema } },
     async handle(call) {
       const { names, cursor } = await pageOfNames(call, null);
       return json<NamespaceList>({ namespaces: names, cursor });
@@ -33,7 +33,7 @@ export const KV_NAMES_CALLS: readonly Operation[] = [
     allowed: ['kv'],
     summary: 'Lists the groups of a namespace that have keys, in order, paginated.',
     query,
-    answers: { 200: { description: PAGE, schema: groupListSchema } },
+    responses: { 200: { description: PAGE, schema: groupListSchema } },
     async handle(call) {
       const { names, cursor } = await pageOfNames(call, kvNamespace(call.path.namespace));
       return json<GroupList>({ groups: names, cursor });

@@ -10,7 +10,7 @@ import { keyOf } from './redis-errors.ts';
 import type { JobWithInputs } from './run-jobs.ts';
 
 /** Time for a failover, and for the batch before. */
-const ANSWER_MS = 25_000;
+const TIMEOUT_MS = 25_000;
 
 export interface CombinerRequest {
   readonly namespace: string;
@@ -20,7 +20,7 @@ export interface CombinerRequest {
   readonly jobs: readonly (Job & { readonly seed?: number })[];
 }
 
-export interface CombinerAnswer {
+export interface CombinerReply {
   readonly results: readonly (JobResult | { readonly code: ProblemCode; readonly message: string })[];
   /** Other isolates send jobs of this key too. */
   readonly isShared: boolean;
@@ -43,7 +43,7 @@ export async function callCombiner(
   const objects = env.PURGE_COORDINATOR;
   const options = { locationHint: region, ...NO_RUNTIME_RETRIES } as object;
   const combiner = objects.get(objects.idFromName(`combiner-${shard}-${region}`), options) as unknown as {
-    combine(request: CombinerRequest): Promise<CombinerAnswer>;
+    combine(request: CombinerRequest): Promise<CombinerReply>;
   };
   const jobs = given.map(({ requests, isTransaction, inputs }) => ({
     requests,
@@ -51,15 +51,15 @@ export async function callCombiner(
     seed: inputs.seed,
   }));
   try {
-    const answer = await within(
+    const reply = await within(
       combiner.combine({ namespace: kv.namespace, key, isolateId, jobs }),
-      ANSWER_MS,
+      TIMEOUT_MS,
     );
-    if (answer === null) throw new Error(`no response within ${ANSWER_MS} ms`);
-    const outcomes = answer.results.map((result) =>
+    if (reply === null) throw new Error(`no response within ${TIMEOUT_MS} ms`);
+    const outcomes = reply.results.map((result) =>
       'code' in result ? { thrown: new Problem(result.code, result.message) } : result,
     );
-    return { outcomes, isShared: answer.isShared };
+    return { outcomes, isShared: reply.isShared };
   } catch (error) {
     const why = error instanceof Error ? error.message : String(error);
     // The object still runs an earlier release.

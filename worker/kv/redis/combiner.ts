@@ -8,7 +8,7 @@ import { RecentTexts } from '../../../runtime/recent-texts.ts';
 import { Problem } from '../../api/problem.ts';
 import type { Caller } from '../store/kv-store.ts';
 import { withValueMemory } from '../store/value-memory.ts';
-import type { CombinerAnswer, CombinerRequest } from './call-combiner.ts';
+import type { CombinerReply, CombinerRequest } from './call-combiner.ts';
 import { Database } from './database.ts';
 import { type Outcome, queuesOf } from './key-queues.ts';
 
@@ -21,7 +21,7 @@ const callers = new RecentTexts<{ readonly isolateId: string; readonly changedAt
 export async function combine(
   caller: Caller,
   { namespace, key, isolateId, jobs }: CombinerRequest,
-): Promise<CombinerAnswer> {
+): Promise<CombinerReply> {
   const { edge } = caller;
   const id = `${namespace} ${key}`;
   const last = callers.get(id) ?? { isolateId, changedAt: 0 };
@@ -40,7 +40,7 @@ export async function combine(
   return { results: outcomes.map(resultOf), isShared };
 }
 
-function resultOf(outcome: Outcome): CombinerAnswer['results'][number] {
+function resultOf(outcome: Outcome): CombinerReply['results'][number] {
   if ('replies' in outcome) return { replies: outcome.replies ?? [] };
   if ('error' in outcome) return outcome;
   const { thrown } = outcome;

@@ -18,9 +18,9 @@ import { roleFor, rolesOf } from '../../api/auth.ts';
 import { Problem } from '../../api/problem.ts';
 import type { Caller } from '../store/kv-store.ts';
 import type { ValueMemory } from '../store/value-memory.ts';
-import { forTransaction } from './answer-command.ts';
 import { binaryOfText } from './binary-text.ts';
-import { answerInTurn } from './in-turn.ts';
+import { forTransaction } from './execute-command.ts';
+import { executePipeline } from './in-turn.ts';
 import { COMMAND_STEPS, pacerOf } from './pacer.ts';
 import { RedisStore } from './redis-store.ts';
 import { type AnyReply, type Piece, respPieces } from './reply-chunks.ts';
@@ -114,8 +114,8 @@ export class RedisConnection {
     this.#watched.take();
   }
 
-  /** Answers in order, until the client says good-bye. */
-  async *answer(requests: readonly RedisRequest[]): AsyncGenerator<Iterable<Piece>> {
+  /** Executes the requests and yields their replies in order, until the client sends QUIT. */
+  async *execute(requests: readonly RedisRequest[]): AsyncGenerator<Iterable<Piece>> {
     for (let at = 0; at < requests.length && !this.isOver; ) {
       // Commands on keys that came together go to the store together.
       let end = at;
@@ -135,19 +135,19 @@ export class RedisConnection {
 
   /** `store`: for commands on keys outside of a transaction. */
   async *#replies(requests: readonly RedisRequest[], store: RedisStore | null): AsyncGenerator<AnyReply> {
-    let answered = 0;
+    let repliedCount = 0;
     try {
       if (store === null) yield await this.#replyTo(requests[0] ?? []);
       else {
-        for await (const reply of answerInTurn(store, requests)) {
-          answered++;
+        for await (const reply of executePipeline(store, requests)) {
+          repliedCount++;
           yield reply;
         }
       }
     } catch (error) {
       if (this.#queued !== null) [this.#queued, this.#queuedBytes, this.#isSpoilt] = [[], 0, true];
       const reply = { error: errorText(error) };
-      for (; answered < requests.length; answered++) yield reply;
+      for (; repliedCount < requests.length; repliedCount++) yield reply;
     }
   }
 

@@ -1,13 +1,13 @@
-// Commands that came together, answered in their order. Neighbours that only read are read in one call, of one moment, and
-// the most usual writes are written in one. Other neighbours share one read and one write, because each call to a shard may
-// cross a continent.
+// Executes a Redis pipeline and replies in order. Adjacent reads share one call and one snapshot, and the most common
+// writes share one call. Other adjacent commands share one read and one write, because each call to a shard may cross a
+// continent.
 import { isRead } from '../../../core/redis/command-table.ts';
 import { isScript } from '../../../core/redis/commands/eval.ts';
 import { RedisError, type Reply } from '../../../core/redis/commands/reply.ts';
 import { requestBytes } from '../../../core/redis/limits.ts';
 import { keysOf, type Request } from '../../../core/redis/run.ts';
 import { Problem } from '../../api/problem.ts';
-import { answerCommand } from './answer-command.ts';
+import { executeCommand } from './execute-command.ts';
 import { COMMAND_STEPS, pacerOf, SHARD_CALL_STEPS } from './pacer.ts';
 import { quickWrite } from './quick-writes.ts';
 import type { RedisStore } from './redis-store.ts';
@@ -20,18 +20,18 @@ const BATCH_MIN = 4;
 type Together = (store: RedisStore, requests: readonly Request[]) => Promise<readonly Reply[] | null>;
 
 /** One that fails leaves the others as they are. Replies come as they are known: all at once they may be too large. */
-export async function* answerInTurn(
+export async function* executePipeline(
   store: RedisStore,
   requests: readonly Request[],
 ): AsyncGenerator<AnyReply> {
   const pacer = pacerOf(store.caller.edge);
   for (let at = 0; at < requests.length; ) {
     const { together, alike } = nextGroup(requests.slice(at, at + TOGETHER_MAX));
-    const answered = together !== null && alike.length > 1 ? await tried(() => together(store, alike)) : null;
+    const replies = together !== null && alike.length > 1 ? await tried(() => together(store, alike)) : null;
     for (const [i, request] of alike.entries()) {
-      const reply = answered === null ? await answerOne(store, request) : (answered[i] ?? null);
+      const reply = replies === null ? await executeOne(store, request) : (replies[i] ?? null);
       yield reply;
-      const callSteps = answered === null || i === 0 ? SHARD_CALL_STEPS : 0;
+      const callSteps = replies === null || i === 0 ? SHARD_CALL_STEPS : 0;
       if (++at === requests.length) return;
       await pacer.spend(callSteps + COMMAND_STEPS + requestBytes(request) + sizeOf(reply));
     }
@@ -81,9 +81,9 @@ async function tried(run: () => Promise<readonly Reply[] | null>): Promise<reado
   }
 }
 
-async function answerOne(store: RedisStore, request: Request): Promise<AnyReply> {
+async function executeOne(store: RedisStore, request: Request): Promise<AnyReply> {
   try {
-    return await answerCommand(store, request);
+    return await executeCommand(store, request);
   } catch (error) {
     if (error instanceof RedisError) return { error: error.message };
     // Earlier commands have run, so the client must not repeat the whole pipeline.

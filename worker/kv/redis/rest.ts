@@ -11,9 +11,9 @@ import { Problem, problemResponse, statusOf } from '../../api/problem.ts';
 import { readBytes } from '../../api/read-body.ts';
 import type { Edge } from '../../isolate/edge.ts';
 import { ValueMemory } from '../store/value-memory.ts';
-import { answerCommand, forTransaction } from './answer-command.ts';
 import { binaryOf, binaryOfText, bytesOf } from './binary-text.ts';
-import { answerInTurn } from './in-turn.ts';
+import { executeCommand, forTransaction } from './execute-command.ts';
+import { executePipeline } from './in-turn.ts';
 import { type Pacer, pacerOf } from './pacer.ts';
 import { RedisStore } from './redis-store.ts';
 import {
@@ -37,14 +37,14 @@ const BUFFERED_BYTES_MAX = 1024 * 1024;
 const METHODS = ['GET', 'HEAD', 'POST', 'PUT'];
 
 /** `rest`: the path behind "/redis/", raw. Never throws. */
-export async function answerRedis(
+export async function serveRedisRest(
   request: Request,
   rest: string,
   edge: Edge,
   context: ExecutionContext,
 ): Promise<Response> {
   const memory = new ValueMemory(edge);
-  const response = await answer(request, rest, edge, context, memory).catch((error) => {
+  const response = await handle(request, rest, edge, context, memory).catch((error) => {
     memory.release();
     return failure(error, edge);
   });
@@ -54,7 +54,7 @@ export async function answerRedis(
   return response;
 }
 
-async function answer(
+async function handle(
   request: Request,
   rest: string,
   edge: Edge,
@@ -85,7 +85,7 @@ async function answer(
   if (path[0] === 'pipeline')
     return respond(await repliesTo(store, commandsIn(body), memory), 'list', format, memory, pacer);
   const command = path.length === 0 ? commandIn(parsed(body)) : inPath(path, request, binaryOf(body));
-  const reply = await answerCommand(store, command);
+  const reply = await executeCommand(store, command);
   if (reply !== null && typeof reply === 'object' && 'error' in reply) throw new RedisError(reply.error);
   return respond([reply], 'single', format, memory, pacer);
 }
@@ -99,7 +99,7 @@ async function repliesTo(
   // The allowance is for framing, so that values can add up to the limit itself.
   let bytesLeft = REPLY_BYTES_MAX + commands.length * sizeOf(OK);
   let heldBytes = 0;
-  for await (const reply of answerInTurn(store, commands)) {
+  for await (const reply of executePipeline(store, commands)) {
     const bytes = sizeOf(reply);
     bytesLeft -= bytes;
     if (bytesLeft >= 0 && !(reply instanceof StreamedReply)) {

@@ -35,7 +35,7 @@ export async function withScriptText(store: RedisStore, request: Request): Promi
 }
 
 /** `list`: the keys that match a pattern. */
-export async function answerScript(
+export async function executeScript(
   store: RedisStore,
   asked: Request,
   list: (pattern: string) => Promise<string[]>,

@@ -107,7 +107,7 @@ export async function serveRedis(socket: Socket, edge: Edge, context: ExecutionC
       const requests = parser.read(bytes, connection.isAuthenticated);
       if (requests.length === 0) return;
       isReplying = true;
-      for await (const chunk of coalesce(connection.answer(requests), bytesOf, pacerOf(edge)))
+      for await (const chunk of coalesce(connection.execute(requests), bytesOf, pacerOf(edge)))
         await send(chunk);
       isReplying = false;
       memory.release('request');

@@ -115,7 +115,9 @@ export class KvStore {
     throw failureProblem({ type: 'unavailable', detail: 'the shard did not send the whole value' });
   }
 
-  /** One call for each shard. Null for the largest values, if all are too large for one answer. */
+  /**
+   * Makes one call for each shard. Returns null for the largest values if together they are too large for one reply.
+   */
   async readMany(keys: readonly string[]): Promise<(Reading | null)[]> {
     return (await this.batch(keys.map((key) => ({ op: 'get', key })))).map((outcome) => {
       if (outcome.type !== 'failed') return outcome as Reading;
@@ -217,7 +219,7 @@ export class KvStore {
 
   /**
    * Names after `after` in the order of their UTF-8 bytes, merged from all shards, each at its own moment. In a session
-   * that moment is the answer's bookmark, from which a watch tells all that the page lacks.
+   * that moment is the response's bookmark, from which a watch reports all that the page lacks.
    */
   async page(prefix: string, after: string | null, limit: number): Promise<Page> {
     const map = await this.#map();

@@ -34,7 +34,7 @@ const DEPTH_MAX = 64;
 const SEPARATOR_LENGTH_MAX = 16;
 const OF_MAX = 32;
 
-/** Of whole numbers: the answer then tells how many values are none. */
+/** Aggregates of integers. With them, the result also counts the values that are not integers. */
 const OF_INTEGERS: ReadonlySet<string> = new Set(['sum', 'min', 'max']);
 
 /** @param room the namespace, or what `kvRoom` makes of it and a group */
@@ -69,7 +69,7 @@ export async function totalsOf(
   };
 }
 
-/** Without groups there is one answer, even about no pairs. */
+/** An ungrouped query has one result, even if no entry matches. */
 const NOTHING: GroupTotals = {
   name: '',
   count: 0,

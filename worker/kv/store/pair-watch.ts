@@ -1,12 +1,13 @@
-// One client's watch, for as long as it listens. It is connected to all members of the shards, since any of them may be
-// the one that is alive, and asks each again when the client has taken what the last answer told. A connection that breaks
-// is opened again. When its groups have been replaced, the client gets one reset, and the watch goes on with the new ones.
-// When the request has made as many calls as the platform allows, the watch ends, and the client continues from its bookmark.
+// Streams key changes to one client as server-sent events. The watch connects to all replicas of the shards, since any
+// of them may be the one that is alive, and queries each again once the client has consumed its last reply. A broken
+// connection is reopened. When its groups have been replaced, the client gets one reset, and the watch continues with
+// the new ones. When the request has made as many calls as the platform allows, the watch ends, and the client
+// continues from its bookmark.
 import { type Bookmark, encodeBookmark } from '../../../core/replication/client/bookmark.ts';
 import { withEpoch } from '../../../core/replication/client/bookmark-epoch.ts';
 import { WatchProgress } from '../../../core/replication/watches/watch-progress.ts';
 import type { ShardGroup, ShardMap } from '../../../durable-objects/interfaces/directory.ts';
-import type { ToldPair, WatchAnswer, WatchQuestion } from '../../../durable-objects/interfaces/watch.ts';
+import type { ToldPair, WatchQuestion, WatchReply } from '../../../durable-objects/interfaces/watch.ts';
 import { onDrain } from '../../../runtime/drain.ts';
 import { sleep, within } from '../../../runtime/waiting.ts';
 import { holdersOf } from '../../shards/kv-client.ts';
@@ -46,10 +47,13 @@ export interface PairWatchParts {
 interface Told {
   readonly group: ShardGroup;
   readonly socket: WebSocket;
-  readonly answer: WatchAnswer;
+  readonly reply: WatchReply;
 }
 
-/** Where the logs of a room's groups end, and the map that has these groups. Throws if one does not answer. */
+/**
+ * Returns where the logs of a key scope's groups end, and the map that has these groups. Throws if one does not
+ * respond.
+ */
 export async function endOfLogs(
   parts: Pick<PairWatchParts, 'room' | 'latestPositions' | 'map'>,
   map: ShardMap,
@@ -79,7 +83,7 @@ export class PairWatch {
   readonly #verifying = new Set<ShardGroup>();
   /** Progress that turned out to be beyond the end of a log, or in groups that are gone. */
   #refuted: WatchProgress | null = null;
-  /** A socket is asked again only after its answer was passed on, or after a reset. */
+  /** A socket is queried again only after its reply was passed on, or after a reset. */
   readonly #told: Told[] = [];
   #wake = () => {};
   readonly #unsubscribe = onDrain(() => this.end());
@@ -129,12 +133,12 @@ export class PairWatch {
           void this.#isReplaced().catch(() => {});
           continue;
         }
-        const { group, socket, answer } = told;
+        const { group, socket, reply } = told;
         if (!this.#groups.includes(group)) continue;
-        const news = this.#progress.take(group.groupId, answer);
+        const news = this.#progress.take(group.groupId, reply);
         if (news !== null && isAuthorized && !(await isAuthorized())) break;
-        if (news !== null) await write(answer.isReset ? await this.#reset() : this.#events(news));
-        if (news === null || !answer.isReset) this.#ask(group, socket);
+        if (news !== null) await write(reply.isReset ? await this.#reset() : this.#events(news));
+        if (news === null || !reply.isReset) this.#ask(group, socket);
       }
       await writer.close();
     } catch {
@@ -189,7 +193,7 @@ export class PairWatch {
     }
     this.#sockets.set(socket, group);
     socket.addEventListener('message', ({ data }) => {
-      this.#told.push({ group, socket, answer: JSON.parse(String(data)) });
+      this.#told.push({ group, socket, reply: JSON.parse(String(data)) });
       this.#wake();
     });
     const lose = () => {
@@ -257,7 +261,7 @@ export class PairWatch {
   }
 
   /** Only the last event has an id, since the bookmark holds once all are known. */
-  #events(news: WatchAnswer['pairs']): string {
+  #events(news: WatchReply['pairs']): string {
     const events = news.map(({ pair }) => event('etag' in pair ? 'put' : 'gone', pair));
     return `${events.join('\n')}${this.#idLine()}\n`;
   }

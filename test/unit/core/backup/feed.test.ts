@@ -160,7 +160,7 @@ describe('a member that collects lines', () => {
   it.each([
     [1, 5],
     [300, 3],
-  ])('with %i ms between its turns answers after %i of them', (pauseMs, turns) => {
+  ])('with %i ms between its turns replies after %i of them', (pauseMs, turns) => {
     const solo = new Solo();
     for (const name of 'abcdefgh') solo.command(put(kvEntryKey('app', name), '{}'));
     const collector = new ShardLinesCollector(null, 'linearizable', room);

@@ -1,6 +1,6 @@
 // Exports of several shards beside writers and transactions. The file must equal the state of all shards at one instant.
 import { describe, expect, it } from 'vitest';
-import type { ExportCall, LinesAnswer } from '../../../../core/backup/export-calls.ts';
+import type { ExportCall, LinesReply } from '../../../../core/backup/export-calls.ts';
 import { firstPart, nextPart } from '../../../../core/backup/make-export.ts';
 import { ShardLinesCollector } from '../../../../core/backup/shard-lines.ts';
 import type { Body, Command, PairWrite } from '../../../../core/replication/state/commands.ts';
@@ -32,8 +32,8 @@ async function exportBesideWriters(seed: number, isPauseKept: boolean, busyRatio
     return put(key, '', { value: { meta, body }, tags: version % 3 === 0 ? ['third'] : [] }) as PairWrite;
   };
   const resultOf = (key: string, command: Command) => {
-    const answer = world.write(key, command, '');
-    return answer.type === 'result' ? answer.result : null;
+    const reply = world.write(key, command, '');
+    return reply.type === 'result' ? reply.result : null;
   };
   let unfinished: (() => void) | null = null;
   const client = () => {
@@ -84,12 +84,12 @@ async function exportBesideWriters(seed: number, isPauseKept: boolean, busyRatio
     }
     instants.add(textOf(model));
   };
-  const perform = (call: ExportCall<ShardGroup>): LinesAnswer | undefined => {
+  const perform = (call: ExportCall<ShardGroup>): LinesReply | undefined => {
     if (call.type === 'sleep') {
       world.now += call.ms;
       return undefined;
     }
-    const answers = call.wishes.map(({ group, level, from, pauseMs }) => {
+    const replies = call.wishes.map(({ group, level, from, pauseMs }) => {
       if (pauseMs !== undefined && isPauseKept) world.ask(group, { type: 'pause', ms: pauseMs });
       const collector = new ShardLinesCollector(from, level, ROOM);
       for (;;) {
@@ -100,7 +100,7 @@ async function exportBesideWriters(seed: number, isPauseKept: boolean, busyRatio
       }
     });
     world.now += 50;
-    return { answers, nowMs: world.now };
+    return { replies, nowMs: world.now };
   };
   for (const group of groups) world.ask(group, { type: 'stage', hash: 'c', bytes: CHUNK });
   for (let n = 0; n < 30; n++) client();

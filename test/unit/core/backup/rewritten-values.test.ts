@@ -1,6 +1,6 @@
 // Exports beside large values that are rewritten between any two parts, each of which holds only a fraction of one value.
 import { describe, expect, it } from 'vitest';
-import type { ExportCall, LinesAnswer } from '../../../../core/backup/export-calls.ts';
+import type { ExportCall, LinesReply } from '../../../../core/backup/export-calls.ts';
 import { readCursor } from '../../../../core/backup/export-parts.ts';
 import { firstPart, nextPart } from '../../../../core/backup/make-export.ts';
 import { ShardLinesCollector } from '../../../../core/backup/shard-lines.ts';
@@ -55,10 +55,10 @@ function exportBesideRewrites({
   };
   const parts: Uint8Array[] = [];
   const cursors: string[] = [];
-  const perform = (call: ExportCall<ShardGroup>): LinesAnswer | undefined => {
+  const perform = (call: ExportCall<ShardGroup>): LinesReply | undefined => {
     world.now += call.type === 'sleep' ? call.ms : 50;
     if (call.type === 'sleep') return undefined;
-    const answers = call.wishes.map(({ group, level, from, pauseMs }) => {
+    const replies = call.wishes.map(({ group, level, from, pauseMs }) => {
       if (pauseMs !== undefined) world.ask(group, { type: 'pause', ms: pauseMs });
       const { state, store, now } = world.solo(group);
       if (from !== null && parts.length >= rollbackAt) {
@@ -76,7 +76,7 @@ function exportBesideRewrites({
         }
       }
     });
-    return { answers, nowMs: world.now };
+    return { replies, nowMs: world.now };
   };
   let part = sealed(firstPart(groups, {}, 'linearizable', 0));
   for (parts.push(part.bytes); part.cursor !== null; parts.push(part.bytes)) {

@@ -29,7 +29,7 @@ it.each([0, 20])('serves nothing older than a bound of %i ms, with one fetch at 
     waiting.add({ waiter, arrivedAt: now, joined: null });
     for (const one of waiting) {
       if (random.next() < 0.5) continue;
-      if (one.joined?.answerFor(one.waiter, now)) staleness.push(one.arrivedAt - one.joined.beganAt);
+      if (one.joined?.responseFor(one.waiter, now)) staleness.push(one.arrivedAt - one.joined.beganAt);
       else {
         one.joined = fetches.join(one.waiter, now);
         if (one.joined?.leader !== one.waiter) continue;

@@ -17,7 +17,7 @@ const hold = (flights: Flights, fetchId: string, nowMs: number): LocalFetch => {
   return localFetch;
 };
 const confirmation = { groupId: 'g', bookmark: { view: 0, op: 9 } };
-const answer = { stored: {} as StoredResponse, body: new Uint8Array(1) };
+const response = { stored: {} as StoredResponse, body: new Uint8Array(1) };
 
 function tryToLead(flight: Flight, isLeader: boolean, nowMs: number): boolean {
   const mayLead = flight.mayLead(isLeader, nowMs);
@@ -82,34 +82,34 @@ describe('a fetch of this isolate', () => {
     expect(tryToLead(flight, false, 1)).toBe(true);
     const upTo = flight.arrivals;
     const second = flight.enter();
-    localFetch.share(answer, 2);
-    expect(flight.answerFor(first, 2)).toBeNull();
+    localFetch.share(response, 2);
+    expect(flight.responseFor(first, 2)).toBeNull();
     expect(flight.confirm(localFetch, '1', upTo, confirmation)).toBe(true);
-    expect(flight.answerFor(first, 2)).toEqual({ ...answer, ...confirmation });
-    expect(flight.answerFor(second, 2)).toBeNull();
+    expect(flight.responseFor(first, 2)).toEqual({ ...response, ...confirmation });
+    expect(flight.responseFor(second, 2)).toBeNull();
     // Somebody is not covered yet: the shard is asked again, and then no more.
     expect(tryToLead(flight, true, 3)).toBe(true);
     flight.confirm(localFetch, '1', flight.arrivals, confirmation);
     expect(tryToLead(flight, true, 4)).toBe(false);
-    expect(flight.answerFor(second, 4)).not.toBeNull();
+    expect(flight.responseFor(second, 4)).not.toBeNull();
   });
 
   it('is not joined after another fetch was confirmed, and is given up for it', () => {
     const flights = new Flights();
     const lost = hold(flights, '1', 0);
-    lost.share(answer, 0);
+    lost.share(response, 0);
     const flight = flights.join('k', 0);
     const number = flight.enter();
     expect(flight.confirm(new LocalFetch('1', 0), '1', 1, confirmation)).toBe(false);
     expect(flight.heldHere(0)).toBe(lost);
     expect(flight.confirm(lost, '2', 1, confirmation)).toBe(false);
-    expect([flight.heldHere(0), flight.answerFor(number, 0)]).toEqual([null, null]);
+    expect([flight.heldHere(0), flight.responseFor(number, 0)]).toEqual([null, null]);
     // A new fetch has to be confirmed for itself.
     const third = hold(flights, '3', 1);
-    third.share(answer, 1);
+    third.share(response, 1);
     flight.confirm(third, '3', 1, confirmation);
-    hold(flights, '4', 2).share(answer, 2);
-    expect(flight.answerFor(number, 2)).toBeNull();
+    hold(flights, '4', 2).share(response, 2);
+    expect(flight.responseFor(number, 2)).toBeNull();
   });
 
   it('is no longer waited for if it is silent or over', () => {
@@ -129,13 +129,13 @@ describe('a fetch of this isolate', () => {
   it('keeps no body in memory after it is over, even if it ended silently', () => {
     const flights = new Flights();
     const stored = hold(flights, '1', 0);
-    stored.share(answer, 0);
+    stored.share(response, 0);
     stored.end();
-    expect(stored.answer).toBeNull();
+    expect(stored.response).toBeNull();
     for (let i = 0; i < 20; i++) {
       const lost = new LocalFetch(String(i), 0);
       flights.hold(`lost ${i}`, lost, 0);
-      lost.share(answer, 0);
+      lost.share(response, 0);
     }
     expect(flights.size).toBe(21);
     flights.join('another', 30_000);
@@ -148,7 +148,7 @@ describe('a fetch of this isolate', () => {
     const shared = () => {
       const flights = new Flights();
       const body = new SharedBody(null, 10, 0);
-      hold(flights, '1', 0).share({ ...answer, body }, 0);
+      hold(flights, '1', 0).share({ ...response, body }, 0);
       return { body, isJoined: (nowMs: number) => flights.known('k', nowMs) !== null };
     };
     const silent = shared();
@@ -172,7 +172,7 @@ describe('a fetch of this isolate', () => {
     let looks = 0;
     let served = 0;
     for (let nowMs = 0; nowMs <= 3_000 && (served < 10_000 || nowMs < 1_000); nowMs++) {
-      if (nowMs === 500) localFetch.share(answer, nowMs);
+      if (nowMs === 500) localFetch.share(response, nowMs);
       const flight = flights.known('k', nowMs);
       if (flight === null) throw new Error('unreachable');
       // Half of them at once, the others within the first second.
@@ -182,7 +182,7 @@ describe('a fetch of this isolate', () => {
       for (const [number, one] of waiting) {
         if (one.at > nowMs) continue;
         looks++;
-        if (flight.answerFor(number, nowMs) !== null) {
+        if (flight.responseFor(number, nowMs) !== null) {
           waiting.delete(number);
           served++;
           if (one.isLeader) flight.vacateLeader();
@@ -191,7 +191,7 @@ describe('a fetch of this isolate', () => {
         one.isLeader = tryToLead(flight, one.isLeader, nowMs);
         if (one.isLeader) {
           asked++;
-          // The answer takes no time here; those who come meanwhile are not covered.
+          // The reply takes no time here. Requests that arrive meanwhile are not covered.
           flight.confirm(localFetch, '1', flight.arrivals, confirmation);
         }
         one.pause = Math.min(64, one.pause * 2);
@@ -263,7 +263,7 @@ describe('a waiting request', () => {
   it('confirms a fetch of this isolate for all requests that have arrived', () => {
     const flights = new Flights();
     const localFetch = hold(flights, 'f', 0);
-    localFetch.share(answer, 0);
+    localFetch.share(response, 0);
     const [leader, follower] = [waiter(flights, 0, true), waiter(flights, 0, true)];
     expect([leader.hasJoined, ...pollAll(0, leader, follower)]).toEqual([true, 'lookup', 'sleep']);
     const request = leader.confirmationRequest(0);
@@ -272,7 +272,7 @@ describe('a waiting request', () => {
     expect(follower.confirmationRequest(0)).toBeNull();
     const late = waiter(flights, 0, true);
     expect(leader.confirm(request, 'f', confirmation)).toBe(true);
-    const shared = { ...answer, ...confirmation };
+    const shared = { ...response, ...confirmation };
     expect([leader, follower, late].map((wait) => wait.sharedResponse(1))).toEqual([shared, shared, null]);
     leader.resign();
     expect(pollAll(1, follower, late)).toEqual(['lookup', 'sleep']);

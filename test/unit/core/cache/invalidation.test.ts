@@ -61,7 +61,7 @@ describe('urlsToInvalidate', () => {
     ['PUT', 400, 0],
     ['GET', 200, 0],
     ['QUERY', 200, 0],
-  ])('%s answered %d: %d', (method, status, count) => {
+  ])('%s with status %d: %d', (method, status, count) => {
     expect(invalidated([], { method, status })).toHaveLength(count);
   });
 });

@@ -1,9 +1,9 @@
-// What an isolate remembers of its shards' answers: only inside the bound, only what is fresh, and never what it has
-// itself had changed.
+// An isolate's memory cache of shard replies: it serves only within the staleness bound, only fresh responses, and
+// never what the isolate itself has invalidated.
 
 import { describe, expect, it } from 'vitest';
-import { freshUntil } from '../../../../core/cache/memory/held-answers.ts';
 import { type HeldResponse, MemoryTier } from '../../../../core/cache/memory/memory-tier.ts';
+import { freshUntil } from '../../../../core/cache/memory/reply-cache.ts';
 import { encodeStored } from '../../../../core/cache/stored-response.ts';
 import { decideStorable } from '../../../../core/cache/storing/storable.ts';
 import type { Fields } from '../../../../core/http/fields.ts';
@@ -43,7 +43,7 @@ const find = (tier: MemoryTier, nowMs: number, request = get(), key = 'k') =>
   tier.find(key, request, nowMs, DEFAULT_CACHE_POLICY);
 
 describe('the memory of an isolate', () => {
-  it('answers up to the bound and not beyond, even if the response is fresh', () => {
+  it('serves up to the bound and not beyond, even if the response is fresh', () => {
     const tier = new MemoryTier(100_000);
     tier.keep('k', held([HOUR]), NOW);
     expect(find(tier, NOW + BOUND_MS - 1)).toMatchObject({ ttlSeconds: 3595 });
@@ -51,7 +51,7 @@ describe('the memory of an isolate', () => {
     expect(tier.bytes).toBe(0);
   });
 
-  it('answers beyond the bound while its group reports no change and the response is fresh', () => {
+  it('serves beyond the bound while its group reports no change and the response is fresh', () => {
     const tier = new MemoryTier(100_000);
     let renewedUntil = 0;
     const endsAt = freshUntil(NOW, 60_000);
@@ -67,13 +67,13 @@ describe('the memory of an isolate', () => {
     expect(tier.bytes).toBe(0);
   });
 
-  it('counts the bound from the question, so an answer that took as long is useless', () => {
+  it('counts the bound from when the lookup was sent, so a reply that took as long is useless', () => {
     const tier = new MemoryTier(100_000);
     tier.keep('k', held([HOUR]), NOW + BOUND_MS);
     expect(tier.bytes).toBe(0);
   });
 
-  it('leaves all answers except fresh ones to the shard', () => {
+  it('leaves all responses except fresh ones to the shard', () => {
     const tier = new MemoryTier(100_000);
     tier.keep('k', held([['cache-control', 'max-age=2, stale-while-revalidate=60']]), NOW);
     expect(find(tier, NOW + 1_999)).not.toBeNull();
@@ -150,7 +150,7 @@ describe('the memory of an isolate', () => {
     expect(find(tier, NOW, get(['x', '99']))).not.toBeNull();
   });
 
-  it('forgets entries that were changed here, and ignores answers to earlier questions', () => {
+  it('forgets entries that were changed here, and ignores replies to earlier lookups', () => {
     const tier = new MemoryTier(100_000);
     tier.keep('k', held([HOUR]), NOW);
     tier.keep('other', held([HOUR]), NOW);
@@ -199,7 +199,7 @@ describe('a copy within stale-while-revalidate', () => {
     return { tier, serves };
   }
 
-  it('answers all but one request a second, and the first after a refresh', () => {
+  it('serves all but one request a second, and the first after a refresh', () => {
     const { tier, serves } = tierWith(() => STALE_AT + 4_000);
     expect([0, 0, 999, 1_000, 1_001].map((ms) => serves(ms))).toEqual([false, true, true, false, true]);
     tier.refreshEnded('k');
@@ -217,7 +217,7 @@ describe('a copy within stale-while-revalidate', () => {
     ]);
   });
 
-  it('is renewed by no answer that comes after it went stale', () => {
+  it('is not renewed by a reply that arrives after it went stale', () => {
     let until = STALE_AT + 500;
     const { serves } = tierWith(() => until);
     until += 60_000;

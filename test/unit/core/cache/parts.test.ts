@@ -1,13 +1,13 @@
-// Parts, wholes and conditions in any order, against an origin that keeps the rules of ranges and changes now and then:
-// whatever is answered is what that origin has said of one of its versions, never a mixture.
+// Range, full and conditional requests in any order, against an origin that follows the range rules and changes
+// occasionally: every response matches one of the origin's versions, never a mixture.
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { contentRange, parseContentRange, requestedRanges } from '../../../../core/http/caching/ranges.ts';
 import { type Fields, fieldValue } from '../../../../core/http/fields.ts';
 import {
-  type Answer,
   ModelEdge,
   type ModelRequest,
+  type ModelResponse,
   type OriginResponse,
 } from '../../../conformance/model-edge.ts';
 
@@ -26,7 +26,7 @@ class HonestOrigin {
     this.tags = tags;
   }
 
-  answer({ fields }: ModelRequest): OriginResponse {
+  respond({ fields }: ModelRequest): OriginResponse {
     const body = contentOf(this.version);
     const own = { strong: `"${this.version}"`, weak: `W/"${this.version}"`, none: '' }[this.tags];
     const head: Fields = [['cache-control', 'max-age=60'], ...(own === '' ? [] : [['etag', own] as const])];
@@ -60,19 +60,22 @@ const ACTION = fc.oneof(
   { weight: 1, arbitrary: fc.record({ do: fc.constant('if-range'), from: fc.nat(10), to: fc.nat(12) }) },
 );
 
-/** Whether one version of the origin's could have been answered so. */
-function isOfOneVersion(answer: Answer, newest: number): boolean {
+/** Whether a single version at the origin could have produced this response. */
+function isOfOneVersion(response: ModelResponse, newest: number): boolean {
   for (let version = 1; version <= newest; version++) {
     const body = contentOf(version);
-    const tag = fieldValue(answer.fields, 'etag')?.replace(/W\/|"/g, '') ?? String(version);
+    const tag = fieldValue(response.fields, 'etag')?.replace(/W\/|"/g, '') ?? String(version);
     if (tag !== String(version)) continue;
-    if (answer.status === 200 && answer.body === body) return true;
-    if (answer.status === 416 && fieldValue(answer.fields, 'content-range') === `bytes */${body.length}`) {
+    if (response.status === 200 && response.body === body) return true;
+    if (
+      response.status === 416 &&
+      fieldValue(response.fields, 'content-range') === `bytes */${body.length}`
+    ) {
       return true;
     }
-    const part = parseContentRange(fieldValue(answer.fields, 'content-range') ?? '');
-    if (answer.status !== 206 || part === null || part.completeBytes !== body.length) continue;
-    if (answer.body === body.slice(part.first, part.last + 1)) return true;
+    const part = parseContentRange(fieldValue(response.fields, 'content-range') ?? '');
+    if (response.status !== 206 || part === null || part.completeBytes !== body.length) continue;
+    if (response.body === body.slice(part.first, part.last + 1)) return true;
   }
   return false;
 }
@@ -96,11 +99,11 @@ describe('parts and wholes', () => {
             if (action.do === 'if-range') {
               fields.push(['range', `bytes=${first}-`], ['if-range', `"${origin.version}"`]);
             }
-            const answer = edge.request({ method: 'GET', url: URL_OF_ALL, fields }, (request) =>
-              origin.answer(request),
+            const response = edge.request({ method: 'GET', url: URL_OF_ALL, fields }, (request) =>
+              origin.respond(request),
             );
-            if (answer.from === 'cache') fromCache += 1;
-            expect(isOfOneVersion(answer, origin.version), JSON.stringify([action, answer])).toBe(true);
+            if (response.from === 'cache') fromCache += 1;
+            expect(isOfOneVersion(response, origin.version), JSON.stringify([action, response])).toBe(true);
           }
         }
       }),

@@ -53,7 +53,7 @@ describe('renewals in the background', () => {
     expect([hits > 20, renewals]).toEqual([true, 0]);
   });
 
-  it('are made at most three times within a bound if the shard does not answer', () => {
+  it('are made at most three times within a bound if the shard does not reply', () => {
     const pace = new RenewalPace();
     pace.heard('g', { askedAt: -3_000, until: 2_000, boundMs: BOUND_MS }, 0);
     const due = Array.from({ length: BOUND_MS + 2 }, (_, nowMs) => pace.isDueAtHit('g', nowMs));

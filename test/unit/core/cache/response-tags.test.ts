@@ -1,4 +1,5 @@
-// Tags of responses: the fields that hold them, cache groups (RFC 9875), and what an unsafe request's answer makes invalid.
+// Tags of responses: the fields that hold them, cache groups (RFC 9875), and what the response to an unsafe request
+// invalidates.
 import { describe, expect, it } from 'vitest';
 import { groupTagsToInvalidate, tagsOf } from '../../../../core/cache/purging/response-tags.ts';
 import type { Fields } from '../../../../core/http/fields.ts';
@@ -113,7 +114,7 @@ describe('RFC 9875 §3: Cache-Group-Invalidation', () => {
   const invalidated = (method: string, status: number, own = fields) =>
     groupTagsToInvalidate({ target: TARGET, method, status, fields: own });
 
-  it('on the answer to an unsafe request names groups of its own origin', () => {
+  it('on the response to an unsafe request names groups of its own origin', () => {
     expect(invalidated('POST', 200)).toEqual(['http://h.test g', 'http://h.test h']);
     expect(invalidated('DELETE', 303)).toEqual(['http://h.test g', 'http://h.test h']);
   });

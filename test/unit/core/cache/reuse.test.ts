@@ -2,8 +2,8 @@
 // to in the end is the matter of the conformance cases.
 
 import { describe, expect, it } from 'vitest';
-import { answerOnFailure } from '../../../../core/cache/serving/origin-failure.ts';
-import { answerFromStored } from '../../../../core/cache/serving/respond.ts';
+import { decideOnOriginFailure } from '../../../../core/cache/serving/origin-failure.ts';
+import { respondFromStored } from '../../../../core/cache/serving/respond.ts';
 import { decideReuse } from '../../../../core/cache/serving/reuse.ts';
 import { byOtherClock, type StoredResponse } from '../../../../core/cache/stored-response.ts';
 import {
@@ -274,7 +274,7 @@ describe('freshen (RFC 9111 §4.3.4)', () => {
     expect(fieldLines(freshened.stored.fields, 'x-b')).toEqual([]);
   });
 
-  it('answers once and keeps nothing if the 304 forbids storing', () => {
+  it('serves the response once and stores nothing if the 304 forbids storing', () => {
     const freshened = with304(stored([MINUTE, TAG]), ['cache-control', 'private']);
     expect(freshened).toMatchObject({ type: 'freshened', keepMs: 0, notStoredReason: 'private' });
     const publicEntry = stored([['cache-control', 'public, max-age=60'], TAG]);
@@ -293,7 +293,7 @@ describe('freshen (RFC 9111 §4.3.4)', () => {
   });
 });
 
-describe('answerOnFailure (RFC 5861 §4)', () => {
+describe('decideOnOriginFailure (RFC 5861 §4)', () => {
   const forSeconds = (staleIfErrorSeconds: number) => ({ staleIfErrorSeconds, requestDirectives: true });
   const unreachable = { type: 'unreachable' } as const;
   const entry = stored([MINUTE, TAG]);
@@ -301,41 +301,45 @@ describe('answerOnFailure (RFC 5861 §4)', () => {
 
   it('is limited by the response, otherwise by the route, and 0 means never', () => {
     const named = stored([['cache-control', 'max-age=60, stale-if-error=10'], TAG]);
-    expect(answerOnFailure(named, get(), unreachable, at(69), forSeconds(3600))).toBe('serve-stale');
-    expect(answerOnFailure(named, get(), unreachable, at(70), forSeconds(3600))).toBe('forward');
-    expect(answerOnFailure(entry, get(), unreachable, at(3659), forSeconds(3600))).toBe('serve-stale');
-    expect(answerOnFailure(entry, get(), unreachable, at(3660), forSeconds(3600))).toBe('forward');
-    expect(answerOnFailure(entry, get(), unreachable, at(60), forSeconds(0))).toBe('forward');
+    expect(decideOnOriginFailure(named, get(), unreachable, at(69), forSeconds(3600))).toBe('serve-stale');
+    expect(decideOnOriginFailure(named, get(), unreachable, at(70), forSeconds(3600))).toBe('forward');
+    expect(decideOnOriginFailure(entry, get(), unreachable, at(3659), forSeconds(3600))).toBe('serve-stale');
+    expect(decideOnOriginFailure(entry, get(), unreachable, at(3660), forSeconds(3600))).toBe('forward');
+    expect(decideOnOriginFailure(entry, get(), unreachable, at(60), forSeconds(0))).toBe('forward');
   });
 
   it('is limited by the client too', () => {
     const strict = get(['cache-control', 'stale-if-error=5']);
-    expect(answerOnFailure(entry, strict, unreachable, at(64), forSeconds(3600))).toBe('serve-stale');
-    expect(answerOnFailure(entry, strict, unreachable, at(65), forSeconds(3600))).toBe('forward');
+    expect(decideOnOriginFailure(entry, strict, unreachable, at(64), forSeconds(3600))).toBe('serve-stale');
+    expect(decideOnOriginFailure(entry, strict, unreachable, at(65), forSeconds(3600))).toBe('forward');
   });
 });
 
-describe('answerFromStored', () => {
+describe('respondFromStored', () => {
   it('returns all fields with Age, and no body for HEAD', () => {
     const entry = stored([MINUTE, TAG, ['content-length', '5']]);
-    const answer = answerFromStored(entry, { method: 'HEAD', fields: [] }, 5, NOW + 7900);
-    expect(answer).toEqual({ status: 200, fields: [...entry.fields, ['age', '7']], body: { type: 'none' } });
-    expect(answerFromStored(entry, get(), 5, NOW).body).toEqual({ type: 'whole' });
+    const response = respondFromStored(entry, { method: 'HEAD', fields: [] }, 5, NOW + 7900);
+    expect(response).toEqual({
+      status: 200,
+      fields: [...entry.fields, ['age', '7']],
+      body: { type: 'none' },
+    });
+    expect(respondFromStored(entry, get(), 5, NOW).body).toEqual({ type: 'whole' });
   });
 
   it('never returns a negative age, however the clocks differ', () => {
-    expect(answerFromStored(stored([MINUTE]), get(), 5, NOW - 9000).fields).toContainEqual(['age', '0']);
+    expect(respondFromStored(stored([MINUTE]), get(), 5, NOW - 9000).fields).toContainEqual(['age', '0']);
   });
 
   it('sends Last-Modified in a 304 only if there is no tag', () => {
     const date = 'Wed, 01 Jan 2020 00:00:00 GMT';
-    const answer = answerFromStored(
+    const response = respondFromStored(
       stored([MINUTE, ['last-modified', date], ['content-type', 'text/plain']]),
       get(['if-modified-since', date]),
       5,
       NOW,
     );
-    expect(answer.status).toBe(304);
-    expect(answer.fields.map(([name]) => name)).toEqual(['cache-control', 'last-modified', 'date', 'age']);
+    expect(response.status).toBe(304);
+    expect(response.fields.map(([name]) => name)).toEqual(['cache-control', 'last-modified', 'date', 'age']);
   });
 });

@@ -1,7 +1,7 @@
 // How long a response is fresh: the bounds of a route, and the short TTL of errors.
 import { describe, expect, it } from 'vitest';
 import type { CachePolicy } from '../../../../core/cache/policy.ts';
-import { answerOnFailure } from '../../../../core/cache/serving/origin-failure.ts';
+import { decideOnOriginFailure } from '../../../../core/cache/serving/origin-failure.ts';
 import { decideReuse } from '../../../../core/cache/serving/reuse.ts';
 import type { StoredResponse } from '../../../../core/cache/stored-response.ts';
 import { judgeHead } from '../../../../core/cache/storing/head-update.ts';
@@ -134,14 +134,14 @@ describe('minTtlSeconds', () => {
   it('applies after a 304 or a HEAD, unless the origin may have confirmed it for one user', () => {
     const before = stored({}, 's-maxage=0 | etag: "1"');
     const ttlsAfter = (request: string) => {
-      const answer = {
+      const response = {
         fields: fieldsOf('etag: "1"'),
         request: { fields: fieldsOf(request) },
         ...TIMES,
       };
       const renewals = [
-        freshen(before, answer, policyOf(MIN)),
-        judgeHead(before, 0, { ...answer, status: 200 }, policyOf(MIN)),
+        freshen(before, response, policyOf(MIN)),
+        judgeHead(before, 0, { ...response, status: 200 }, policyOf(MIN)),
       ];
       return renewals.map((renewal) =>
         'stored' in renewal ? useAfter(0, renewal.stored, MIN) : renewal.type,
@@ -182,7 +182,7 @@ describe('maxTtlSeconds', () => {
     const response = stored(then, 'max-age=900, stale-while-revalidate=10, stale-if-error=20');
     expect([59, 69, 70].map((seconds) => useAfter(seconds, response, MAX))).toEqual([1, -9, 'stale']);
     const onFailure = (seconds: number) =>
-      answerOnFailure(response, GET, { type: 'unreachable' }, NOW + seconds * 1000, policyOf(MAX));
+      decideOnOriginFailure(response, GET, { type: 'unreachable' }, NOW + seconds * 1000, policyOf(MAX));
     expect([79, 80].map(onFailure)).toEqual(['serve-stale', 'forward']);
   });
 });

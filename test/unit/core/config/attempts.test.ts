@@ -15,7 +15,7 @@ function errorsOf(pool: object) {
   return parsed.ok ? {} : Object.fromEntries(parsed.errors.map(({ path, message }) => [path, message]));
 }
 
-it('refuses to pass the client’s Host to what answers to its own name only', () => {
+it('refuses to pass the client’s Host to a backend that accepts only its own name', () => {
   const errors = (url: string) => Object.keys(errorsOf({ passHost: true, backends: [{ id: 'a', url }] }));
   expect(errors('https://shop.workers.dev/x')).toEqual(['pools.web.backends[0].url']);
   expect(errors('https://shop.example.com')).toEqual([]);

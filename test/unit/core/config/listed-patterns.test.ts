@@ -9,7 +9,7 @@ import { ownFieldsToOrigin } from '../../../../core/http/forwarding/forward-fiel
 import { parseTarget } from '../../../../core/http/url/target.ts';
 import { strategyKey } from '../../../../core/load-balancing/strategies/strategy-key.ts';
 import { applyLiterals, compileHeaderRules } from '../../../../core/site-rules/response-headers.ts';
-import { problemOfAnswer } from '../../../../durable-objects/health-monitor/judge-answer.ts';
+import { responseProblem } from '../../../../durable-objects/health-monitor/check-response.ts';
 
 const names = (fields: Fields) => fields.map(([name]) => name);
 const target = parseTarget('http://h.test/?x=1&uid_b=2&uid_a=3');
@@ -78,7 +78,7 @@ describe('a pattern in a list of names', () => {
       ['x-app', 'ready'],
     ]);
     const problemOf = (header: Record<string, string>) =>
-      problemOfAnswer({ status: 200, fields, body: '' }, { status: ['200'], header });
+      responseProblem({ status: 200, fields, body: '' }, { status: ['200'], header });
     expect(problemOf({ 'X-Db-*': 'up' })).toBeNull();
     expect(problemOf({ 'X-Db-*': 'ready' })).toBe('header X-Db-* is "down", expected "ready"');
     expect(problemOf({ 'X-Queue-*': 'up' })).toBe('missing header X-Queue-*');

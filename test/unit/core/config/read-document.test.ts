@@ -124,7 +124,7 @@ describe('an invalid document', () => {
   });
 });
 
-describe('the answer of GET config', () => {
+describe('the response of GET config', () => {
   const config = { pools: {}, routes: [] };
 
   it('is recognized by its form', () => {

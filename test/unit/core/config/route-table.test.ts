@@ -35,7 +35,7 @@ describe('compileRoutes', () => {
     expect(matched(table, 'other.example', '/i/cat.png')).toBe('rest');
   });
 
-  it('answers null when nothing matches', () => {
+  it('returns null when nothing matches', () => {
     expect(matched({ api: { paths: ['/api/*'] } }, 'a.example', '/apiary')).toBeNull();
     expect(matched({}, 'a.example', '/')).toBeNull();
   });
@@ -150,7 +150,7 @@ describe('compileGlob', () => {
     );
   });
 
-  it('answers hostile patterns without backtracking', () => {
+  it('matches hostile patterns without backtracking', () => {
     const glob = compileGlob(`${'*a'.repeat(200)}*b*`);
     // A backtracking matcher would try every way to place 200 pieces: that this returns at all is the test.
     expect(glob('a'.repeat(5_000))).toBe(false);

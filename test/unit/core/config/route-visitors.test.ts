@@ -133,7 +133,7 @@ describe('a redirect to the same URL', () => {
     expect(routed([route, {}], '/a')).toBe('r0');
   });
 
-  it('leaves its access rules in force, before a fixed answer and for other spellings too', () => {
+  it('leaves its access rules in force, before a fixed response and for other spellings too', () => {
     const closed = { match: { paths: ['/staff/*'] }, ...toHttps, allow: office };
     expect(routed([closed, {}], '/staff/x')).toBe('(r0) r1');
     expect(routed([closed, { respond: { body: 'secret' } }], '/staff/x')).toBe('(r0) r1');

@@ -85,7 +85,7 @@ describe('the rules of a route', () => {
     });
   });
 
-  it('need no pool where the edge answers by itself', () => {
+  it('need no pool where the edge responds by itself', () => {
     expect(errorsOf({ respond: { body: 'User-agent: *\nDisallow: /\n' } })).toEqual({});
     expect(errorsOf({})).toEqual({ 'routes[0].pool': 'required' });
   });

@@ -6,7 +6,7 @@ import { wireBytes, wireText } from '../../../../core/http/wire/message-bytes.ts
 import { chunkBytes, LAST_CHUNK, requestHeadBytes } from '../../../../core/http/wire/request-head.ts';
 import { Http1ProtocolError, type ResponseHead } from '../../../../core/http/wire/response-head.ts';
 import { ResponseReader } from '../../../../core/http/wire/response-reader.ts';
-import { anyAnswer } from '../../../support/any-answer.ts';
+import { anyResponse } from '../../../support/any-response.ts';
 
 interface Read {
   head: ResponseHead | null;
@@ -39,12 +39,16 @@ const SIZED = 'Content-Length: 2\r\n\r\nhi';
 describe('an HTTP/1.1 response', () => {
   it('gives the same result in whatever pieces it arrives', { tags: 'slow' }, () => {
     fc.assert(
-      fc.property(anyAnswer, fc.array(fc.nat({ max: 400 }), { maxLength: 8 }), (answer, cuts) => {
-        const at = [0, ...cuts.map((cut) => cut % (answer.length + 1)).sort((a, b) => a - b), answer.length];
-        const pieces = at.slice(1).map((end, i) => answer.slice(at[i], end));
-        const whole = read([answer]);
+      fc.property(anyResponse, fc.array(fc.nat({ max: 400 }), { maxLength: 8 }), (response, cuts) => {
+        const at = [
+          0,
+          ...cuts.map((cut) => cut % (response.length + 1)).sort((a, b) => a - b),
+          response.length,
+        ];
+        const pieces = at.slice(1).map((end, i) => response.slice(at[i], end));
+        const whole = read([response]);
         expect(read(pieces)).toEqual(whole);
-        expect(read(answer)).toEqual(whole);
+        expect(read(response)).toEqual(whole);
       }),
       { seed: 16, numRuns: 1_000 },
     );
@@ -70,8 +74,8 @@ describe('an HTTP/1.1 response', () => {
     ['its transfer coding is "identity"', 'HTTP/1.1 200 OK\r\nTransfer-Encoding: identity\r\n\r\nhi', 'hi'],
     ['more follows', `HTTP/1.1 200 OK\r\n${SIZED} and more`, 'hi'],
     ['it has no body, whatever it says', 'HTTP/1.1 304 X\r\nContent-Length: 2\r\n\r\n', ''],
-  ])('is accepted if %s', (_, answer, body) => {
-    expect(read([answer])).toMatchObject({ body, end: 'whole' });
+  ])('is accepted if %s', (_, response, body) => {
+    expect(read([response])).toMatchObject({ body, end: 'whole' });
   });
 
   it.each([
@@ -91,8 +95,8 @@ describe('an HTTP/1.1 response', () => {
     `HTTP/1.1 200 OK\r\nA: ${'x'.repeat(600_000)}\r\n${SIZED}`,
     'HTTP/1.1 200 OK\r\nA: b\r\n',
     '',
-  ])('is refused if its head is malformed, incomplete or too large (%#)', (answer) => {
-    expect(read([answer])).toEqual({ head: null, body: '', end: 'refused' });
+  ])('is refused if its head is malformed, incomplete or too large (%#)', (response) => {
+    expect(read([response])).toEqual({ head: null, body: '', end: 'refused' });
   });
 
   it.each([

@@ -15,7 +15,7 @@ const attempt = (ten: number, outcome: string, count = 1) => ({
   count,
 });
 const failed = (ten: number, count = 1) => attempt(ten, 'origin-unreachable', count);
-const answered = (ten: number) => attempt(ten, 'answered');
+const responded = (ten: number) => attempt(ten, 'answered');
 const ejected = (at: number) => ({
   at,
   type: 'backend-ejected',
@@ -47,23 +47,23 @@ it.each<[string, Item[][], boolean]>([
   ['five, from several isolates', [[failed(1, 2)], [failed(1, 2)], [failed(2)]], true],
   ['five timeouts', [[attempt(1, 'origin-timeout', 5)]], true],
   ['five invalid responses', [[attempt(1, 'origin-protocol', 5)]], true],
-  ['five with a success between', [[failed(1, 4)], [answered(1)], [failed(2)]], false],
-  ['five beside a success', [[failed(1, 5), answered(1)]], false],
-  ['five after a success', [[answered(1), failed(2, 5)]], true],
+  ['five with a success between', [[failed(1, 4)], [responded(1)], [failed(2)]], false],
+  ['five beside a success', [[failed(1, 5), responded(1)]], false],
+  ['five after a success', [[responded(1), failed(2, 5)]], true],
   ['five with a long pause between', [[failed(1, 4)], [failed(40)]], false],
   [
     'errors of the application, and clients that left',
     [[attempt(1, 'server-error', 9), attempt(1, 'given-up', 9)]],
     false,
   ],
-  ['an ejection', [[answered(1), failed(1), ejected(15_000)]], true],
+  ['an ejection', [[responded(1), failed(1), ejected(15_000)]], true],
   [
     'an ejection, and a late report of earlier successes',
-    [[ejected(15_000)], [answered(0), answered(1)]],
+    [[ejected(15_000)], [responded(0), responded(1)]],
     true,
   ],
-  ['an ejection, and a later success', [[ejected(15_000)], [answered(2)]], false],
-  ['the same in one report', [[ejected(15_000), answered(2)]], false],
+  ['an ejection, and a later success', [[ejected(15_000)], [responded(2)]], false],
+  ['the same in one report', [[ejected(15_000), responded(2)]], false],
 ])('%s', (_, reports, isExpectedDown) => {
   const { record } = after(reports);
   expect(record !== undefined && isDown(record)).toBe(isExpectedDown);
@@ -72,7 +72,7 @@ it.each<[string, Item[][], boolean]>([
 it('a healthy backend costs no write, and a dead one a write a minute until it gets no more requests', () => {
   const tenMinutes = (item: (ten: number) => Item) =>
     after(Array.from({ length: 60 }, (_, ten) => [item(ten)]));
-  expect(tenMinutes(answered).writes).toBe(0);
+  expect(tenMinutes(responded).writes).toBe(0);
   const { record = expect.unreachable(), writes } = tenMinutes((ten) => failed(ten, 100));
   expect([writes, isExpired(record, 600_000), isExpired(record, 900_000)]).toEqual([10, false, true]);
 });

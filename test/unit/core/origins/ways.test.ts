@@ -186,7 +186,7 @@ describe('the way to a backend', () => {
     expect(wayTo(plain, noAddress, NOW + 60_000)).toBe('fetch');
   });
 
-  it('passes by a cache that has answered unasked, for a minute', () => {
+  it('bypasses a cache that responded unexpectedly, for a minute', () => {
     const met = { ...newWaysMet(), cacheMetAt: NOW };
     expect([NOW, NOW + 59_999, NOW + 60_000].map((at) => mustPassCache(met, at))).toEqual([
       true,

@@ -13,14 +13,14 @@ it('repeats a batch until the coordinator has it, and keeps a key until its last
   const first = next('1');
   pending.add(['a'], []);
   expect([first, next('2')]).toEqual([{ purgeId: '1', keys: ['a', 'b'], tags: ['tag'] }, first]);
-  pending.answered(first, false);
+  pending.recordReply(first, false);
   const second = next('3');
-  pending.answered(second, false);
+  pending.recordReply(second, false);
   expect([second.keys, pending.isVolatile, next('4')]).toEqual([['a'], false, first]);
-  pending.answered(first, true);
-  pending.answered(first, true);
+  pending.recordReply(first, true);
+  pending.recordReply(first, true);
   expect([pending.has('a'), pending.has('b')]).toEqual([true, false]);
-  pending.answered(next('5'), true);
+  pending.recordReply(next('5'), true);
   expect([pending.has('a'), next('6'), pending.needsSender(SENDER_LOST_MS)]).toEqual([false, null, false]);
 });
 

@@ -124,7 +124,7 @@ describe('a purge through the coordinator', () => {
     expect(restarted.untilStrictMs('p', 60_100)).toBe(strictAfterMs(5_000) - 100);
   });
 
-  it('if a purge takes longer to be strict than a call may, the answer says how much time is left', () => {
+  it('if a purge takes longer to be strict than a call may, the reply states how much time is left', () => {
     const book = new PurgeBook(new MemoryIntents());
     book.take(P, ALL, 0);
     const round = roundOf(book);
@@ -139,13 +139,13 @@ describe('a purge through the coordinator', () => {
     };
     expect(ask(1_000)).toMatchObject({
       waitMs: 12_000,
-      answer: { type: 'pending', missing: [], strictInMs: strictMs - 12_000 },
+      reply: { type: 'pending', missing: [], strictInMs: strictMs - 12_000 },
     });
     expect(ask(1_000 + strictMs - 12_000)).toMatchObject({
       waitMs: 12_000,
-      answer: { type: 'done', tookMs: 1_000 + strictMs },
+      reply: { type: 'done', tookMs: 1_000 + strictMs },
     });
-    expect(ask(1_000 + strictMs)).toMatchObject({ waitMs: 0, answer: { type: 'done' } });
+    expect(ask(1_000 + strictMs)).toMatchObject({ waitMs: 0, reply: { type: 'done' } });
   });
 
   it('a purge is tried again after those that waited longer, and given up after a day', () => {

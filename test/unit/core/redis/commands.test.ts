@@ -48,7 +48,7 @@ describe('commands', () => {
     ['EVALSHA abc 0', 'NOSCRIPT No matching script. Please use EVAL.'],
     ['CONFIG SET x', "ERR unknown command 'CONFIG', with args beginning with: 'SET' 'x' "],
     ['SRANDMEMBER z -2000000', 'ERR value is out of range'],
-  ])('answer %s with the words that clients look for', (line, words) => {
+  ])('reply to %s with the text that clients expect', (line, words) => {
     expect(() => run(space({ s: text('x') }), line)).toThrow(words);
   });
 

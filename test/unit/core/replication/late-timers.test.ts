@@ -4,25 +4,25 @@ import { Solo } from '../../../support/solo.ts';
 
 const EXIT = expect.objectContaining({ type: 'exitView' });
 
-/** Member 0, primary of three, awake and answered by all. */
+/** Replica 0, the primary of three, awake and confirmed by all. */
 function primary(): Solo {
   const solo = new Solo({ members: 3 });
   solo.ask({ type: 'read', key: 'k', lease: 'none' });
   solo.mayBeLate = true;
-  answerRounds(solo);
+  confirmRounds(solo);
   return solo;
 }
 
-/** The second member answers each confirm round that the last step began. */
-function answerRounds(solo: Solo): number {
-  let answered = 0;
+/** The second replica replies to each confirm round that the last step began. */
+function confirmRounds(solo: Solo): number {
+  let confirmed = 0;
   for (const body of solo.sent(1)) {
     if (body.type !== 'confirm') continue;
-    answered += 1;
+    confirmed += 1;
     const clock = { s: solo.now, nonce: 'other' };
     solo.hear(1, { type: 'confirmOk', id: body.id, clock, mark: null });
   }
-  return answered;
+  return confirmed;
 }
 
 describe('a primary', () => {
@@ -33,7 +33,7 @@ describe('a primary', () => {
       solo.now += 100;
       solo.hear(2, { type: 'fetchChunk', hash: 'none' });
       expect(solo.sent(1)).not.toContainEqual(EXIT);
-      rounds += answerRounds(solo);
+      rounds += confirmRounds(solo);
     }
     expect(rounds).toBeGreaterThanOrEqual(5);
     expect(rounds).toBeLessThanOrEqual(9);
@@ -45,10 +45,10 @@ describe('a primary', () => {
     solo.hear(1, { type: 'probe' });
     expect(solo.sent(1)).toContainEqual({ type: 'probeOk', state: 'normal' });
     expect(solo.sent(1)).not.toContainEqual(EXIT);
-    expect(answerRounds(solo)).toBe(1);
+    expect(confirmRounds(solo)).toBe(1);
   });
 
-  it('a primary without answers finds out, even if its timers are late', () => {
+  it('a primary without replies detects the lost quorum, even if its timers are late', () => {
     const solo = primary();
     let exits = 0;
     for (let i = 0; i < 50 && exits === 0; i++) {

@@ -120,7 +120,7 @@ describe('what is applied but not persisted', () => {
     primary.ask({ type: 'command', reqId: 'r2', command: put(KEY, 'b', { condition }) });
     const id = primary.lastId;
     primary.hear(1, { type: 'prepareOk', op: 2, commit: 0 });
-    expect(primary.answerTo(id)).toMatchObject({ result: { type: 'condition-failed', etag: etagAt(1) } });
+    expect(primary.replyTo(id)).toMatchObject({ result: { type: 'condition-failed', etag: etagAt(1) } });
   });
 
   it('changes in memory are derived again from the log after a crash', () => {

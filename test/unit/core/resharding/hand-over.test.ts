@@ -1,6 +1,6 @@
 // The handover of key-value groups, with real replicas and the Directory's real transitions.
 import { describe, expect, it } from 'vitest';
-import type { ClientAnswer } from '../../../../core/replication/state/client-requests.ts';
+import type { ClientReply } from '../../../../core/replication/state/client-requests.ts';
 import type { Command, Value } from '../../../../core/replication/state/commands.ts';
 import { fenceOf, generationOf, heirGroupId } from '../../../../core/replication/state/fence.ts';
 import type { ShardGroup } from '../../../../core/resharding/job/shard-map.ts';
@@ -22,10 +22,10 @@ const touch = (key: string, ttlMs: number | null): Command => ({
   ttlMs,
 });
 
-function tokenOf(world: World, key: string, answer: ClientAnswer): [string, number] {
-  const result = answer.type === 'result' ? answer.result : null;
+function tokenOf(world: World, key: string, reply: ClientReply): [string, number] {
+  const result = reply.type === 'result' ? reply.result : null;
   if (result?.type !== 'stored' && result?.type !== 'touched')
-    throw new Error(`No token: ${JSON.stringify(answer)}`);
+    throw new Error(`No token: ${JSON.stringify(reply)}`);
   const etag = result.etag ?? '';
   return [etag, fenceOf(etag, world.ownerOf(key).groupId, result.generation) ?? Number.NaN];
 }
@@ -74,9 +74,9 @@ describe('a handover beside clients, with drivers that end or overlap anywhere',
       if (kind === 'put') {
         const [meta, tags, reqId] = [`v${n++}`, pick([[], ['x'], ['x', 'y']]), `w${n++}`];
         const command = put(key, meta, { tags });
-        const answer = world.write(key, command, reqId);
-        if (answer.type !== 'result') return reached.add('refusal');
-        const token = tokenOf(world, key, answer);
+        const reply = world.write(key, command, reqId);
+        if (reply.type !== 'result') return reached.add('refusal');
+        const token = tokenOf(world, key, reply);
         expect(token[1]).toBeGreaterThan(fences.get(key) ?? 0);
         fences.set(key, token[1]);
         model.set(key, { meta, tags, etag: token[0], isLasting: true });
@@ -88,9 +88,9 @@ describe('a handover beside clients, with drivers that end or overlap anywhere',
         if (world.write(key, touch(key, 24 * HOUR_MS)).type === 'result' && pair) pair.isLasting = false;
       } else if (kind === 'repeat' && done.length > 0) {
         const first = pick(done.slice(-40));
-        const answer = world.write(first.key, first.command, first.reqId);
-        if (answer.type === 'result')
-          expect(tokenOf(world, first.key, answer), `seed ${seed}`).toEqual(first.token);
+        const reply = world.write(first.key, first.command, first.reqId);
+        if (reply.type === 'result')
+          expect(tokenOf(world, first.key, reply), `seed ${seed}`).toEqual(first.token);
       } else if (kind === 'purge' && (purge !== null || chance(0.3))) purgeOn();
       return check(key);
     };
@@ -284,7 +284,7 @@ describe('a sealed group', () => {
       request: { type: 'command', reqId: 'r'.repeat(n), command } as const,
     }));
     solo.run({ type: 'clients', clients });
-    expect(solo.answerTo(101)).toEqual(MOVED);
+    expect(solo.replyTo(101)).toEqual(MOVED);
     solo.boot();
     expect(reads.map((read) => solo.ask(read))).toEqual(reads.map(() => MOVED));
     solo.command({ type: 'unseal', attempt: 1 }, '');
@@ -297,7 +297,7 @@ describe('a sealed group', () => {
     ['seal 2, unseal 1', 'not-ready'],
     ['seal 2, seal 1, unseal 1', 'not-ready'],
     ['seal 1, unseal 2, seal 2', 'rows'],
-  ])('after %s answers %s', (commands, type) => {
+  ])('after %s replies %s', (commands, type) => {
     const solo = new Solo();
     for (const [name, attempt] of commands.split(', ').map((one) => one.split(' '))) {
       solo.command({ type: name as 'seal', attempt: Number(attempt) }, '');
@@ -335,8 +335,8 @@ describe('a source that its feed cannot keep up with', () => {
     let cursor: string | null = null;
     let pages = 0;
     for (; pages < 50 && write() && write() && write(); pages++) {
-      const answer = solo.ask({ type: 'feed', cursor, paceMs: 0 });
-      cursor = answer?.type === 'feed' ? answer.page.cursor : null;
+      const reply = solo.ask({ type: 'feed', cursor, paceMs: 0 });
+      cursor = reply?.type === 'feed' ? reply.page.cursor : null;
     }
     expect(pages).toBe(10);
     solo.now += 2_000;

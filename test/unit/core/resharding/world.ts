@@ -3,7 +3,7 @@
 import type { DiskSpace } from '../../../../core/api/shard-job.ts';
 import { seededRandom } from '../../../../core/random.ts';
 import {
-  type ClientAnswer,
+  type ClientReply,
   type ClientRequest,
   isRefusal,
 } from '../../../../core/replication/state/client-requests.ts';
@@ -36,7 +36,7 @@ export class World {
   isPurging = false;
   /** Undefined as on Cloudflare. */
   disk: () => DiskSpace | undefined = () => undefined;
-  /** Runs before each call of a driver. What it returns is the answer, and the call is not performed. */
+  /** Runs before each call of a driver. What it returns is the reply, and the call is not performed. */
   before: (call: Call) => unknown = () => undefined;
   readonly random;
   readonly #solos = new Map<string, Solo>();
@@ -71,32 +71,32 @@ export class World {
     return this.state.map.groups[shardOfKey(this.state.map, key)] as ShardGroup;
   }
 
-  ask(group: ShardGroup, request: ClientRequest): ClientAnswer {
+  ask(group: ShardGroup, request: ClientRequest): ClientReply {
     this.now += 1;
     const solo = this.solo(group);
-    let answer = solo.ask(request);
+    let reply = solo.ask(request);
     const id = solo.lastId;
-    for (let waited = 0; answer === undefined && waited < 100; waited++) {
+    for (let waited = 0; reply === undefined && waited < 100; waited++) {
       this.now += 10;
       this.solo(group).run({ type: 'timer', name: 'batch' });
-      answer = solo.answerTo(id);
+      reply = solo.replyTo(id);
     }
-    if (answer === undefined) throw new Error(`No answer to ${request.type}`);
-    return answer;
+    if (reply === undefined) throw new Error(`No answer to ${request.type}`);
+    return reply;
   }
 
-  write(key: string, command: Command, reqId = `r${this.#ids++}`): ClientAnswer {
+  write(key: string, command: Command, reqId = `r${this.#ids++}`): ClientReply {
     return this.ask(this.ownerOf(key), { type: 'command', reqId, command });
   }
 
   /** What a client sees of the pair: null if there is none, or the reason of a refusal. */
   read(key: string, group = this.ownerOf(key)) {
-    const answer = this.ask(group, { type: 'read', key, lease: 'none', level: 'any' });
-    if (answer.type !== 'rows') return answer.type === 'not-ready' ? answer.reason : answer.type;
-    const [row] = answer.rows;
+    const reply = this.ask(group, { type: 'read', key, lease: 'none', level: 'any' });
+    if (reply.type !== 'rows') return reply.type === 'not-ready' ? reply.reason : reply.type;
+    const [row] = reply.rows;
     if (row === undefined) return null;
     const { value, tags, isHeld = false, expireAt } = row;
-    const leftMs = expireAt === null ? null : expireAt - answer.t;
+    const leftMs = expireAt === null ? null : expireAt - reply.t;
     return { value, tags, isHeld, leftMs, etag: etagOf(row, this.solo(group).state) };
   }
 
@@ -133,9 +133,9 @@ export class World {
       if (call.type === 'now') turn = steps.next(this.now);
       else if (call.type === 'all') turn = steps.next(yield* this.#interleave(call.branches));
       else {
-        const answer = this.before(call) ?? this.#perform(call);
+        const reply = this.before(call) ?? this.#perform(call);
         yield;
-        turn = steps.next(answer);
+        turn = steps.next(reply);
       }
     }
   }
@@ -166,13 +166,13 @@ export class World {
       case 'hold-purges':
         return !this.isPurging;
       case 'ask': {
-        const answer = this.ask(call.group, call.request);
-        return isRefusal(answer) ? { type: 'failed', detail: answer.type } : answer;
+        const reply = this.ask(call.group, call.request);
+        return isRefusal(reply) ? { type: 'failed', detail: reply.type } : reply;
       }
       case 'submit': {
-        const answers = call.requests.map((request) => this.ask(call.group, { type: 'command', ...request }));
-        const done = answers.filter((answer) => answer.type === 'result');
-        return done.length < answers.length
+        const replies = call.requests.map((request) => this.ask(call.group, { type: 'command', ...request }));
+        const done = replies.filter((reply) => reply.type === 'result');
+        return done.length < replies.length
           ? { type: 'failed', detail: 'refused' }
           : { ...done.at(-1), type: 'results', results: done.map(({ result }) => result) };
       }

@@ -111,7 +111,7 @@ describe('a hash ring', () => {
     expect(ring.shares.reduce((sum, share) => sum + share, 0)).toBeCloseTo(1, 12);
   });
 
-  it('answers at both ends of the circle', () => {
+  it('finds an owner at both ends of the circle', () => {
     for (const weights of [[1], [1, 1], [1, 5]]) {
       const ring = buildHashRing(
         weights.map((weight, i) => ({ id: `m${i}`, weight })),

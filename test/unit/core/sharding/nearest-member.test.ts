@@ -2,10 +2,10 @@
 import { describe, expect, it } from 'vitest';
 import { NearestMember } from '../../../../core/sharding/nearest-member.ts';
 
-function chosen(answers: Record<number, number>, primary = 0): number {
+function chosen(latencies: Record<number, number>, primary = 0): number {
   const nearest = new NearestMember();
-  for (const [member, ms] of Object.entries(answers)) {
-    for (let i = 0; i < 20; i++) nearest.answered('g', Number(member), ms);
+  for (const [member, ms] of Object.entries(latencies)) {
+    for (let i = 0; i < 20; i++) nearest.recordReply('g', Number(member), ms);
   }
   return nearest.choose('g', primary, 3);
 }
@@ -31,11 +31,11 @@ describe('NearestMember', () => {
   it('follows recent times', () => {
     const nearest = new NearestMember();
     for (let i = 0; i < 20; i++) {
-      nearest.answered('g', 0, 90);
-      nearest.answered('g', 1, 10);
+      nearest.recordReply('g', 0, 90);
+      nearest.recordReply('g', 1, 10);
     }
     expect(nearest.choose('g', 0, 3)).toBe(1);
-    for (let i = 0; i < 40; i++) nearest.answered('g', 1, 200);
+    for (let i = 0; i < 40; i++) nearest.recordReply('g', 1, 200);
     expect(nearest.choose('g', 0, 3)).toBe(0);
   });
 });
@@ -58,9 +58,9 @@ describe('NearestMember with distances', () => {
 
   it('stays with a near member after one detour, and leaves it if they go on', () => {
     const nearest = located(6_000, 9_000, 0);
-    nearest.answered('g', 2, 160);
+    nearest.recordReply('g', 2, 160);
     expect(nearest.choose('g', 0, 3)).toBe(2);
-    for (let i = 0; i < 5; i++) nearest.answered('g', 2, 160);
+    for (let i = 0; i < 5; i++) nearest.recordReply('g', 2, 160);
     nearest.locate('g', () => [6_000, 9_000, 0]);
     expect(nearest.choose('g', 0, 3)).toBe(0);
   });

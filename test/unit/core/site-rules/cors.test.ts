@@ -1,4 +1,4 @@
-// Which origins a route's `cors` allows, which route answers a preflight, and which settings are refused.
+// Which origins a route's `cors` allows, which route handles a preflight, and which settings are refused.
 import { describe, expect, it } from 'vitest';
 import { routePreflight } from '../../../../core/config/routing/cors-routing.ts';
 import { compileRoutes } from '../../../../core/config/routing/route-table.ts';
@@ -30,12 +30,12 @@ function routed(routes: readonly object[], origin = APP, names = '') {
   return routePreflight(compileRoutes(parsed.config.routes), target, 'OPTIONS', asker)?.routed;
 }
 
-/** The id of the route that answers. */
+/** The id of the route that handles the preflight. */
 const routeOf = (...request: Parameters<typeof routed>): string | null =>
   routed(...request)?.route.id ?? null;
 
 describe('origins', () => {
-  // A route with a condition on cookies answers only the preflights that it allows.
+  // A route with a condition on cookies handles only the preflights that it allows.
   const allows = (pattern: string, origin: string) =>
     routeOf([{ match: { cookies: { a: '1' } }, cors: { origins: [pattern] } }], origin) !== null;
 

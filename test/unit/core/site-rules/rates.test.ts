@@ -96,7 +96,10 @@ describe('WriteAheadStore', () => {
   });
 });
 
-/** Edges with requests at random moments over one counting object; answers how many passed and how many calls it took. */
+/**
+ * Simulates edges with requests at random times and one counting object. Returns how many passed and how many calls
+ * that took.
+ */
 function overEdges(
   weights: readonly number[],
   perSecond: number,

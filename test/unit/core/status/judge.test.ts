@@ -7,11 +7,11 @@ import { parseConfig } from '../../../../core/config/validate/parse-config.ts';
 import type { StoredEvent } from '../../../../core/events/event.ts';
 import { evictionEvent } from '../../../../core/events/evictions.ts';
 import { judge } from '../../../../core/status/judge.ts';
-import type { Answer, BackendSeen, Known, ShardSeen } from '../../../../core/status/known.ts';
+import type { BackendSeen, Known, ShardSeen, StatusReply } from '../../../../core/status/known.ts';
 
 const NOW = 1_800_000_000_000;
 const CONTROL = 'http://127.0.0.1:8787/_roundel';
-const known = <T>(value: T): Answer<T> => ({ type: 'known', value });
+const known = <T>(value: T): StatusReply<T> => ({ type: 'known', value });
 const silent = { type: 'silent', why: 'Cannot read it: no response within 4000 ms' } as const;
 
 const backends = ['a', 'b', 'c'].map((id, i) => ({ id, url: `http://10.0.0.${i + 1}:8080` }));
@@ -226,7 +226,7 @@ describe('a newcomer reads what is wrong and what to do when', () => {
     expect(lost('responses').problems[0]?.todo).toMatch(/^Reset the shard to empty; its cached responses/);
   });
 
-  it('a majority of a shard does not answer, which is no reason to give up its data', () => {
+  it('a majority of a shard does not respond, which is no reason to give up its data', () => {
     const { problems } = status({ shards: known([shard(['normal', 'unreachable', 'unreachable'])]) });
     expect(problems).toMatchObject([
       {
@@ -374,7 +374,7 @@ describe('shards in use, at rest or never used', () => {
   });
 });
 
-it('makes a problem of each object that does not answer, and null of what it would have told', () => {
+it('reports each unresponsive object as a problem, and its data as null', () => {
   const all = {
     version: silent,
     pools: silent,

@@ -79,21 +79,21 @@ describe('news', () => {
 });
 
 describe('the terminal', () => {
-  const teller = (answers: Record<string, unknown>) => {
+  const teller = (responses: Record<string, unknown>) => {
     const lines: string[] = [];
     const control: Control = async (path) => {
-      const answer = answers[path.replace(/\?.*/, '')];
-      if (answer === undefined) throw new Error('nobody answers');
-      return { status: 200, body: JSON.stringify(answer) };
+      const response = responses[path.replace(/\?.*/, '')];
+      if (response === undefined) throw new Error('nobody answers');
+      return { status: 200, body: JSON.stringify(response) };
     };
     return { lines, teller: new NewsTeller({ control, log: (line) => lines.push(line), hint: 'ask' }) };
   };
 
   it('shows a line each, with a clock time, and once where to ask what to do', async () => {
-    const answers = { '/v1/events': { events: [] as StoredEvent[] } };
-    const { lines, teller: one } = teller(answers);
+    const responses = { '/v1/events': { events: [] as StoredEvent[] } };
+    const { lines, teller: one } = teller(responses);
     await one.look();
-    answers['/v1/events'].events = [
+    responses['/v1/events'].events = [
       event(1, 'config-changed', 'v3', { version: 3, by: 'admin' }),
       down(2),
       down(3, 'a'),
@@ -123,8 +123,8 @@ describe('the terminal', () => {
   });
 
   it('gets no control characters, whoever chose them', async () => {
-    const answers = { '/v1/events': { events: [] as StoredEvent[] }, '/v1/status': {} };
-    const { lines, teller: one } = teller(answers);
+    const responses = { '/v1/events': { events: [] as StoredEvent[] }, '/v1/status': {} };
+    const { lines, teller: one } = teller(responses);
     await one.look();
     const evil = '\u001b]0;x\u0007\r\n\u202e\u009b2J';
     const types = [
@@ -134,17 +134,17 @@ describe('the terminal', () => {
       'purge-given-up',
       'panic',
     ];
-    answers['/v1/events'].events = types.map((type, i) =>
+    responses['/v1/events'].events = types.map((type, i) =>
       event(i + 1, type, evil, { reason: evil, detail: evil, by: evil }),
     );
-    answers['/v1/status'] = { problems: [{ what: evil, event: null }] };
+    responses['/v1/status'] = { problems: [{ what: evil, event: null }] };
     await one.look();
     await one.lookBack(AT);
     expect(lines).toHaveLength(types.length + 2);
     for (const line of lines) expect(line).not.toMatch(/[\p{Cc}\p{Cf}]/u);
   });
 
-  it('waits quietly while nobody answers', async () => {
+  it('waits quietly while the edge does not respond', async () => {
     const { lines, teller: one } = teller({});
     await one.look();
     await one.lookBack(AT);

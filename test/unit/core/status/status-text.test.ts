@@ -4,11 +4,11 @@ import { describe, expect, it } from 'vitest';
 import type { ConfigDocument } from '../../../../core/config/schema/schema.ts';
 import { parseConfig } from '../../../../core/config/validate/parse-config.ts';
 import { judge } from '../../../../core/status/judge.ts';
-import type { Answer, BackendSeen, Known, ShardSeen } from '../../../../core/status/known.ts';
+import type { BackendSeen, Known, ShardSeen, StatusReply } from '../../../../core/status/known.ts';
 import { statusText } from '../../../../core/status/status-text.ts';
 
 const NOW = 1_800_000_000_000;
-const known = <T>(value: T): Answer<T> => ({ type: 'known', value });
+const known = <T>(value: T): StatusReply<T> => ({ type: 'known', value });
 
 const document: ConfigDocument = {
   pools: {

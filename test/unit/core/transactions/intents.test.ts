@@ -126,7 +126,7 @@ describe('a read of a locked key', () => {
     expect(told.map(({ value }) => value?.type)).toEqual(['rows', 'rows', 'rows']);
   });
 
-  it('is sent to the primary by a backup that could answer others', () => {
+  it('is sent to the primary by a backup that could serve other keys', () => {
     const backup = new Solo({ members: 3, member: 1 });
     const entries = [
       { op: 1, view: 0, t: backup.now, items: [{ reqId: '', digest: '', command: prepareOf([add('b1')]) }] },
@@ -158,7 +158,7 @@ it('watches and the feed that have passed the prepare hear of the finish', () =>
   const cursor = page(null)?.cursor ?? null;
   finish();
   const question = { room: 'ns', prefix: '', since, atLeast: 0 };
-  expect(new ChangeLook(b.state, b.store).answer({ question, lookedUpTo: since })?.pairs).toMatchObject([
+  expect(new ChangeLook(b.state, b.store).resolve({ question, lookedUpTo: since })?.pairs).toMatchObject([
     { name: 'b1', bytes: 1 },
     { name: 'b2', etag: null },
   ]);
@@ -233,7 +233,7 @@ describe('a locked row', () => {
     const shown = () => {
       const page = b.ask({ type: 'page', ...all });
       const walk = b.ask({ type: 'walk', ...all, eagerBytes: 0, bytesMax: null });
-      const changes = new ChangeLook(b.state, b.store).answer({ question, lookedUpTo: since });
+      const changes = new ChangeLook(b.state, b.store).resolve({ question, lookedUpTo: since });
       const feed = feedPage(b.state, b.store, null, { rows: 9, bytes: 9_999 }, b.now);
       return [
         page?.type === 'page' && page.entries.length,

@@ -34,7 +34,7 @@ describe('a read of one moment', () => {
     expect(calls).toBe(expected);
   });
 
-  it('gets values that do not fit the first answers, in calls of at most 4 MiB', () => {
+  it('gets values that do not fit the first replies, in calls of at most 4 MiB', () => {
     const shards = new SoloShards();
     const names = Array.from({ length: 30 }, (_, i) => `a${i}`);
     for (const name of names) shards.command(name, set(name, name.padEnd(250_000)));

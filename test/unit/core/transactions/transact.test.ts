@@ -27,7 +27,7 @@ const withoutEtags = (result: CommandResult) =>
   );
 
 describe('a transaction across groups', () => {
-  it('is answered after two rounds, and leaves nothing behind', () => {
+  it('completes after two rounds, and leaves nothing behind', () => {
     const { shards, told, call } = stoppedAt('finish');
     expect([shards.delivered, told.value?.type]).toEqual([['prepare', 'commit'], 'transacted']);
     shards.deliver(call);
@@ -160,10 +160,10 @@ describe('if the edge dies', () => {
     shards.pass(3_000);
     shards.run();
     expect(shards.records()).toEqual(['a outcome']);
-    shards.deliver({ ...call, answer: () => {} });
+    shards.deliver({ ...call, respond: () => {} });
     shards.heal();
     expect(shards.records()).toEqual([]);
-    shards.deliver({ ...call, answer: () => {} });
+    shards.deliver({ ...call, respond: () => {} });
     expect(shards.values('a1', 'b1')).toEqual([null, null]);
   });
 
@@ -173,7 +173,7 @@ describe('if the edge dies', () => {
       shards.pass(3_600_000);
       for (let call = shards.sent.shift(); call !== undefined; call = shards.sent.shift()) {
         if ('command' in call && call.command.type === 'forget') shards.deliver(call);
-        else call.answer(LOST);
+        else call.respond(LOST);
       }
     }
     expect(shards.records()).toEqual(['a outcome', 'b intent']);
@@ -206,7 +206,7 @@ describe('a call that arrives late', () => {
     'commit: the edge asks the home instead of aborting (it arrives first: %s)',
     (isFirst) => {
       const { shards, told, call } = stoppedAt('commit');
-      call.answer(LOST);
+      call.respond(LOST);
       if (!isFirst) shards.run();
       shards.deliver(call);
       shards.run();

@@ -1,4 +1,4 @@
-// The arithmetic of the distribution lab, on sets small enough to know the answer, and the lab's command line.
+// The arithmetic of the distribution lab, on sets small enough to know the result, and the lab's command line.
 import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';

@@ -28,8 +28,8 @@ afterEach(() => {
   for (const stop of stops.splice(0)) stop();
 });
 
-async function serve(answer: (request: IncomingMessage, response: ServerResponse) => void): Promise<string> {
-  const server = createServer(answer);
+async function serve(handler: (request: IncomingMessage, response: ServerResponse) => void): Promise<string> {
+  const server = createServer(handler);
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   stops.push(() => {
     server.close();
@@ -126,18 +126,18 @@ describe('the open loop, which sends at a fixed rate', () => {
   const STALL_MS = 400;
 
   it('counts the time that requests wait because the server has stalled, even before they are sent', async () => {
-    let answered = 0;
+    let served = 0;
     let stalledAt = 0;
     const url = await serve((_request, response) => {
-      answered++;
-      if (answered === 20) stalledAt = performance.now();
+      served++;
+      if (served === 20) stalledAt = performance.now();
       const leftMs = stalledAt === 0 ? 0 : stalledAt + STALL_MS - performance.now();
       if (leftMs > 0) setTimeout(() => response.end('late'), leftMs);
       else response.end('soon');
     });
     // 200 requests a second over two connections: the stall holds two requests, and delays the sending of eighty.
     const loop = startLoop({ url, perSecond: 200, connectionsMax: 2 });
-    await waitUntil(() => answered > 140);
+    await waitUntil(() => served > 140);
     const { requests } = await loop.stop();
     const late = requests.filter(({ tookMs }) => tookMs > STALL_MS / 4);
     expect(late.length).toBeGreaterThan(40);
@@ -200,7 +200,7 @@ describe('the open loop, which sends at a fixed rate', () => {
     expect([tookMs.length, lateMs.length, failures]).toEqual([after, after, 1]);
   });
 
-  it('gives up on requests that get no answer', async () => {
+  it('gives up on requests that get no response', async () => {
     let asked = 0;
     const url = await serve((request, response) => {
       asked++;
@@ -214,8 +214,8 @@ describe('the open loop, which sends at a fixed rate', () => {
   });
 });
 
-describe('the closed loop, which sends the next request after each answer', () => {
-  it('counts good answers, failures and bytes, over the requested number of connections', async () => {
+describe('the closed loop, which sends the next request after each response', () => {
+  it('counts good responses, failures and bytes, over the requested number of connections', async () => {
     const seen = { sockets: new Set<unknown>(), paths: new Set<string>(), bytes: 0 };
     const url = await serve((request, response) => {
       seen.sockets.add(request.socket);
@@ -300,7 +300,7 @@ describe('the figures of the live lab', () => {
     expect(throughputOf([closedTurn(1)], []).busiestOrigin).toBeNull();
   });
 
-  it('count requests without an answer as slower than all others', () => {
+  it('count requests without a response as slower than all others', () => {
     const took = Array.from({ length: 98 }, (_, i) => i + 1);
     expect(waitedQuantile(took, 0, 0.5)).toBe(49);
     expect(waitedQuantile(took, 2, 0.5)).toBe(50);

@@ -52,7 +52,7 @@ describe('backends that refuse requests while they hold three', () => {
     expect(inTurn.failureRatio).toBe(0);
   });
 
-  it('leave some users without an answer if all of them stay busy', () => {
+  it('leave some users without a response if all of them stay busy', () => {
     const { failureRatio, refusals, busiest } = run('round-robin', 10, 1, { load: 0.99, requests: 20_000 });
     // A backend that keeps no queue is idle between two requests, so together they cannot do all the work.
     expect(failureRatio).toBeGreaterThan(0.01);

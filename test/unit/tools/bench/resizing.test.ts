@@ -51,16 +51,16 @@ it('notices a lost and a doubled increment, also if they cancel out', () => {
 });
 
 it('notices two holders of a lock', () => {
-  const overlaps = (...grants: [lock: string, answeredAt: number, heldUntil: number][]) => {
+  const overlaps = (...grants: [lock: string, repliedAt: number, heldUntil: number][]) => {
     const record = new LockRecord();
-    for (const [lock, answeredAt, heldUntil] of grants) {
-      record.granted({ lock, fence: answeredAt, askedAt: 0, answeredAt, heldUntil });
+    for (const [lock, repliedAt, heldUntil] of grants) {
+      record.granted({ lock, fence: repliedAt, askedAt: 0, grantedAt: repliedAt, heldUntil });
     }
     return record.overlaps();
   };
   expect(overlaps(['a', 3, 4], ['a', 1, 2], ['b', 1, 4])).toBe(0);
   expect(overlaps(['a', 2, 3], ['a', 4, 5], ['a', 1, 9])).toBe(2);
-  // Its answer came after its TTL.
+  // Its reply came after its TTL.
   expect(overlaps(['a', 1, 9], ['a', 5, 1])).toBe(0);
 });
 

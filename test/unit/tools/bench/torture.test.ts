@@ -30,10 +30,16 @@ it('the checker accepts a recorded history without errors, and finds the lost wr
 });
 
 it('locks are judged by their fences, in the order of real time', () => {
-  const misplaced = (...grants: [fence: number, askedAt: number, answeredAt: number][]) => {
+  const misplaced = (...grants: [fence: number, askedAt: number, repliedAt: number][]) => {
     const record = new LockRecord();
-    for (const [fence, askedAt, answeredAt] of grants) {
-      record.granted({ lock: 'a', fence, askedAt, answeredAt, heldUntil: answeredAt } satisfies Grant);
+    for (const [fence, askedAt, repliedAt] of grants) {
+      record.granted({
+        lock: 'a',
+        fence,
+        askedAt,
+        grantedAt: repliedAt,
+        heldUntil: repliedAt,
+      } satisfies Grant);
     }
     return record.misplaced();
   };

@@ -88,7 +88,7 @@ describe('the search for an order', () => {
     expect(memo.add('other', [1, 1])).toBe(true);
   });
 
-  it('gives up when its memory is used up, and answers "unknown"', () => {
+  it('gives up when its memory is used up, and returns "unknown"', () => {
     // Twenty overlapping writes, and compare-and-sets that no order of the writes allows.
     const writes = Array.from({ length: 20 }, (_, i) => ({
       action: { type: 'write' as const, value: i },
@@ -325,7 +325,7 @@ describe('a small history', () => {
 });
 
 describe('the reported violation', () => {
-  it('is the end of the operation that contradicts an earlier answer', () => {
+  it('is the end of the operation that contradicts an earlier result', () => {
     const text = log(
       '0 invoke write 1',
       '0 ok write 1',

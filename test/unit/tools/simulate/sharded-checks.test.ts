@@ -8,9 +8,15 @@ import { checkSerializable } from '../../../../tools/simulate/sharded/checks/ser
 
 type Put = Extract<Write, { type: 'put' }>;
 
-const unanswered = (key: string, value: string): Put => ({ type: 'put', key, value, ttlMs: null, tags: [] });
+const unacknowledged = (key: string, value: string): Put => ({
+  type: 'put',
+  key,
+  value,
+  ttlMs: null,
+  tags: [],
+});
 const put = (key: string, value: string, more: Partial<Put> = {}): Put => ({
-  ...unanswered(key, value),
+  ...unacknowledged(key, value),
   told: { etag: `e${value}` },
   ...more,
 });
@@ -52,7 +58,7 @@ describe('the order of one key', () => {
     expect(judged(...writes, at(4, 5, get('a', '2', 'other')))).toBe('I5');
   });
 
-  it('lets a write without an answer happen late, or never, but not twice', () => {
+  it('lets a write without a reply happen late, or never, but not twice', () => {
     const open = at(0, null, { type: 'increment', key: 'n', by: 5 });
     expect(judged(open, at(4, 5, get('n', null)))).toBeNull();
     expect(judged(open, at(4, 5, get('n', null)), at(6, 7, get('n', '5')))).toBeNull();
@@ -97,11 +103,11 @@ describe('the order of one key', () => {
 describe('the order of transactions', () => {
   const first = at(0, 1, put('a', '1'), put('b', '1'));
 
-  it('finds half a transaction, with or without an answer', () => {
-    const answered = at(2, 10, put('a', '2'), put('b', '2'));
-    expect(judged(first, answered, at(3, 4, get('a', '2'), get('b', '2')))).toBeNull();
-    expect(judged(first, answered, at(3, 4, get('a', '2'), get('b', '1')))).toBe('I19');
-    const open = at(2, null, unanswered('a', '2'), unanswered('b', '2'));
+  it('finds half a transaction, with or without a reply', () => {
+    const acknowledged = at(2, 10, put('a', '2'), put('b', '2'));
+    expect(judged(first, acknowledged, at(3, 4, get('a', '2'), get('b', '2')))).toBeNull();
+    expect(judged(first, acknowledged, at(3, 4, get('a', '2'), get('b', '1')))).toBe('I19');
+    const open = at(2, null, unacknowledged('a', '2'), unacknowledged('b', '2'));
     expect(judged(first, open, at(3, 4, get('b', '1')), at(5, 6, get('a', '2')))).toBeNull();
     expect(judged(first, open, at(3, 4, get('a', '2')), at(5, 6, get('b', '1')))).toBe('I19');
   });

@@ -1,7 +1,7 @@
 // One client's watch against scripted members: what it writes, when it asks again, and what it leaves behind.
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import type { ShardGroup, ShardMap } from '../../../../durable-objects/interfaces/directory.ts';
-import type { ToldPair, WatchAnswer, WatchQuestion } from '../../../../durable-objects/interfaces/watch.ts';
+import type { ToldPair, WatchQuestion, WatchReply } from '../../../../durable-objects/interfaces/watch.ts';
 import { PairWatch } from '../../../../worker/kv/store/pair-watch.ts';
 
 class Member extends EventTarget {
@@ -16,11 +16,11 @@ class Member extends EventTarget {
     this.isClosed = true;
   }
 
-  tell(op: number, told: readonly ToldPair[] = [{ key: `k${op}` }], more: Partial<WatchAnswer> = {}): void {
+  tell(op: number, told: readonly ToldPair[] = [{ key: `k${op}` }], more: Partial<WatchReply> = {}): void {
     const since = this.questions.at(-1)?.since ?? null;
     const pairs = told.map((pair) => ({ changedAt: op, pair }));
-    const answer: WatchAnswer = { since, at: { view: 0, op }, shows: op, isReset: false, pairs, ...more };
-    this.dispatchEvent(new MessageEvent('message', { data: JSON.stringify(answer) }));
+    const reply: WatchReply = { since, at: { view: 0, op }, shows: op, isReset: false, pairs, ...more };
+    this.dispatchEvent(new MessageEvent('message', { data: JSON.stringify(reply) }));
   }
 
   break(): void {
@@ -76,7 +76,7 @@ afterEach(() => {
 });
 
 describe('a watch', () => {
-  it('asks all members, tells what the first one answers, and asks that one on', async () => {
+  it('queries all replicas, streams the first reply, and queries that replica again', async () => {
     const { watch, member, tell, read } = start();
     await watch.connect();
     tell();

@@ -1,4 +1,5 @@
-// Early lookups: how many an isolate makes, which answers count, and that the bodies of the others are let go.
+// Speculative lookups: how many an isolate makes, which replies are used, and that the bodies of the others are
+// released.
 import { expect, it } from 'vitest';
 import { EarlyKeys } from '../../../../core/cache/early-keys.ts';
 import { EarlyLookup } from '../../../../worker/data-plane/request/early-lookup.ts';

@@ -13,7 +13,7 @@ describe('edgeError', () => {
   const request = (headers: Record<string, string> = {}, method = 'GET') =>
     new Request('http://edge.example/x', { headers, method });
 
-  it.each(Object.entries(EDGE_ERRORS))('answers %s with problem+json', async (code, { status, title }) => {
+  it.each(Object.entries(EDGE_ERRORS))('renders %s as problem+json', async (code, { status, title }) => {
     const response = edgeError(request(), 'id-1', { code: code as EdgeErrorCode, detail: 'Cannot do it' });
     expect(response.status).toBe(status);
     expect(response.headers.get('content-type')).toBe('application/problem+json');
@@ -63,7 +63,7 @@ describe('edgeError', () => {
     expect(page).toContain('&#60;script&#62;&#34;&#38;');
   });
 
-  it('has no body in answer to HEAD', async () => {
+  it('has no body in response to HEAD', async () => {
     expect(await edgeError(request({}, 'HEAD'), 'id', { code: 'no-route', detail: '' }).text()).toBe('');
   });
 });

@@ -8,7 +8,7 @@ import { httpEntryKey } from '../../../../core/sharding/entry-key.ts';
 import { type CacheOfRuntime, PlatformCache } from '../../../../worker/isolate/platform-cache.ts';
 
 describe('GroupFreshness', () => {
-  it('lets a copy be used as long as an answer counts that was read no later', () => {
+  it('lets a copy be used while a reply that was read no later is valid', () => {
     const contacts = new GroupFreshness();
     expect(contacts.usableUntil('g', 9)).toBe(Number.NEGATIVE_INFINITY);
     contacts.heard('g', 5, 1_000);

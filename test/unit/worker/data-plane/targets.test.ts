@@ -48,13 +48,13 @@ describe('isControlPlane', () => {
     expect(isControlPlane(`http://edge.example${target}`, {})).toBe(false);
   });
 
-  it('answers only on the admin host if there is one', () => {
+  it('matches only on the admin host if there is one', () => {
     const env = { ROUNDEL_ADMIN_HOST: 'Admin.example' };
     expect(isControlPlane('http://admin.example.:8787/_roundel/v1', env)).toBe(true);
     expect(isControlPlane('http://www.example/_roundel/v1', env)).toBe(false);
   });
 
-  it('answers below the prefix that is set', () => {
+  it('matches below the prefix that is set', () => {
     const env = { ROUNDEL_PREFIX: '/edge-admin' };
     expect(isControlPlane('http://a/edge-admin/v1', env)).toBe(true);
     expect(isControlPlane('http://a/_roundel/v1', env)).toBe(false);

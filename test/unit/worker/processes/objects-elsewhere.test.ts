@@ -1,7 +1,7 @@
 // Objects of another process, seen through their namespace: which calls travel together, and that each has its own end.
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { parseConfig } from '../../../../core/config/validate/parse-config.ts';
-import type { CallAnswers, ObjectCall } from '../../../../worker/processes/door-protocol.ts';
+import type { CallReplies, ObjectCall } from '../../../../worker/processes/door-protocol.ts';
 import { far, near } from '../../../../worker/processes/objects-elsewhere.ts';
 import { RunningCalls } from '../../../../worker/processes/running-calls.ts';
 
@@ -12,9 +12,9 @@ const noFetch = () => Promise.reject(new Error('Not asked for here'));
 /** A door whose objects do what the test says. */
 function objects(run: (call: ObjectCall) => Promise<unknown>) {
   const journeys: string[][] = [];
-  const call = (calls: readonly ObjectCall[]): Promise<CallAnswers> => {
+  const call = (calls: readonly ObjectCall[]): Promise<CallReplies> => {
     journeys.push(calls.map(({ name, method }) => `${name}.${method}`));
-    return new RunningCalls(calls.map(run)).answers();
+    return new RunningCalls(calls.map(run)).nextReplies();
   };
   const namespace = far({ door: { call, fetch: noFetch }, binding: 'SHARD_REPLICA' });
   return { journeys, stub: (name: string) => namespace.get(namespace.idFromName(name)) as Stub };
@@ -29,8 +29,8 @@ afterEach(() => {
 
 it('are called together by what one turn calls', async () => {
   const { journeys, stub } = objects(async ({ name, method, given }) => [name, method, ...given]);
-  const answers = await Promise.all([stub('a').read?.(1), stub('b').write?.(2, 3)]);
-  expect(answers).toEqual([
+  const results = await Promise.all([stub('a').read?.(1), stub('b').write?.(2, 3)]);
+  expect(results).toEqual([
     ['a', 'read', 1],
     ['b', 'write', 2, 3],
   ]);
@@ -38,7 +38,7 @@ it('are called together by what one turn calls', async () => {
   expect(journeys).toEqual([['a.read', 'b.write'], ['c.read']]);
 });
 
-it('answer and fail by themselves', async () => {
+it('reply and fail independently', async () => {
   const { journeys, stub } = objects(({ name }) => {
     if (name === 'fast') return Promise.resolve('fast');
     if (name === 'broken') return Promise.reject(Object.assign(new Error('full'), { overloaded: true }));
@@ -51,7 +51,7 @@ it('answer and fail by themselves', async () => {
     stub(name)
       .read?.()
       .then(
-        (answer) => ended.push(answer),
+        (reply) => ended.push(reply),
         ({ message, overloaded }) => ended.push([message, overloaded]),
       ),
   );
@@ -65,9 +65,9 @@ it('answer and fail by themselves', async () => {
   expect(journeys).toHaveLength(1);
 });
 
-it('leave no call open once the last answer has come', async () => {
+it('leave no call open once the last reply has come', async () => {
   const dispose = vi.fn();
-  const last: CallAnswers = { answered: [[0, { value: 'late' }]] };
+  const last: CallReplies = { answered: [[0, { value: 'late' }]] };
   const more = Object.assign(async () => last, { [Symbol.dispose]: dispose });
   const namespace = far({
     door: { call: async () => ({ answered: [], more }), fetch: noFetch },
@@ -95,8 +95,8 @@ it('are reached by their own fetch, which says which object is meant', async () 
   };
   const namespace = far({ door: { call: noFetch, fetch }, binding: 'SHARD_REPLICA' });
   const stub = namespace.get(namespace.idFromName('über x')) as Stub;
-  const answer = (await stub.fetch?.('http://member/?a=1', { headers: { 'x-own': '1' } })) as Response;
-  expect(await answer.text()).toBe('hello');
+  const response = (await stub.fetch?.('http://member/?a=1', { headers: { 'x-own': '1' } })) as Response;
+  expect(await response.text()).toBe('hello');
   expect(asked[0]?.url).toBe('http://member/?a=1');
   expect(Object.fromEntries(asked[0]?.headers ?? [])).toEqual({
     'x-own': '1',
@@ -113,15 +113,15 @@ it('can be awaited as any stub', async () => {
 it('give an edge the part of the configuration that is for its process', async () => {
   const parsed = parseConfig({ l1: { bytesMax: 1_000 } });
   const config = parsed.ok ? parsed.config : null;
-  const answer = { version: 3, config };
+  const reply = { version: 3, config };
   const part = { index: 1, of: 4 };
-  const directory = { snapshot: async () => answer, current: async () => answer };
+  const directory = { snapshot: async () => reply, current: async () => reply };
   const own = near({ namespace: { idFromName: () => ({}), get: () => directory }, part });
-  const call = (calls: readonly ObjectCall[]) => new RunningCalls(calls.map(async () => answer)).answers();
+  const call = (calls: readonly ObjectCall[]) => new RunningCalls(calls.map(async () => reply)).nextReplies();
   const others = far({ door: { call, fetch: noFetch }, binding: 'DIRECTORY', part });
   for (const namespace of [own, others]) {
     const stub = namespace.get(namespace.idFromName('directory')) as Stub;
     expect(await stub.snapshot?.()).toMatchObject({ version: 3, config: { l1: { bytesMax: 250 } } });
-    expect(await stub.current?.()).toEqual(answer);
+    expect(await stub.current?.()).toEqual(reply);
   }
 });

@@ -131,8 +131,8 @@ describe('operations that arrive while a call is under way', () => {
   it('wait for no other destination, and do not fail with it', async () => {
     const { ask, gatherer, nextTurn } = world();
     const first = ask(read('first'));
-    const to = (destination: string, answer: Promise<string[]>) =>
-      gatherer.ask({ kind: 'any', batchKey: destination }, read('a'), () => answer, patience());
+    const to = (destination: string, reply: Promise<string[]>) =>
+      gatherer.ask({ kind: 'any', batchKey: destination }, read('a'), () => reply, patience());
     const slow = to('slow', new Promise(() => {}));
     const broken = to('broken', Promise.reject(new Error('gone')));
     const good = to('good', Promise.resolve(['good']));
@@ -191,7 +191,7 @@ describe('operations that arrive while a call is under way', () => {
     for (const one of await heard) expect(one).toMatchObject({ reason: { message: 'gone' } });
   });
 
-  it('fail if the member answers fewer operations than there are', async () => {
+  it('fail if the replica replies to fewer operations than were sent', async () => {
     const { gatherer, nextTurn } = world();
     const asked = ['first', 'a', 'b'].map((key) =>
       gatherer.ask(HERE, read(key), async () => ['one'], patience()),
@@ -228,7 +228,7 @@ describe('a leader whose request is gone', () => {
 describe('a call to a member', () => {
   const group = { shard: 0, groupId: 'g', members: [{ name: 'm0', region: '' }] } as unknown as ShardGroup;
   const header = { protocol: 2, mapEpoch: 1, configVersion: 1, healthEpoch: 1 };
-  const answered = { header, groupId: 'g', view: 3 };
+  const replyBase = { header, groupId: 'g', view: 3 };
 
   it('is made once to each shard for what arrives during another call', async () => {
     const groups = Array.from({ length: 4 }, (_, shard) => ({
@@ -238,7 +238,7 @@ describe('a call to a member', () => {
     })) as unknown as ShardGroup[];
     const { caller, counts } = callerOf({
       gathered: async ({ ops }) => ({
-        ...answered,
+        ...replyBase,
         type: 'gathered',
         outcomes: ops.map(() => ({ type: 'absent', bookmark: { view: 3, op: 9 } })),
       }),
@@ -275,7 +275,7 @@ describe('a call to a member', () => {
     const bookmark = { view: 3, op: 9 };
     const { caller, counts } = callerOf({
       gathered: async ({ ops }) => ({
-        ...answered,
+        ...replyBase,
         type: 'gathered',
         outcomes: ops.map((op) =>
           keyOf(op) === 'bad' ? { type: 'too-large', bytes: 9, bytesMax: 8 } : { type: 'absent', bookmark },
@@ -285,7 +285,7 @@ describe('a call to a member', () => {
     const [, good, bad] = await Promise.all(
       ['first', 'good', 'bad'].map((key) => caller.ask(group, LIMIT_MS, read(key))),
     );
-    expect(good).toMatchObject({ type: 'answered', answer: { type: 'absent', groupId: 'g', view: 3 } });
+    expect(good).toMatchObject({ type: 'answered', reply: { type: 'absent', groupId: 'g', view: 3 } });
     expect(bad).toMatchObject({ type: 'failed', detail: expect.stringMatching(/9 bytes/) });
     expect(counts).toEqual({ operations: 3, calls: 2 });
   });
@@ -320,9 +320,9 @@ describe('a call to a member', () => {
     const body = new ReadableStream<Uint8Array>();
     const outcomeOf = (key: string): LookupOutcome => (key === 'large' ? { type: 'too-much' } : hit(key));
     const { caller, counts } = callerOf({
-      lookup: async ({ key }) => ({ ...answered, ...hit(key, body) }),
+      lookup: async ({ key }) => ({ ...replyBase, ...hit(key, body) }),
       lookups: async ({ queries }) => ({
-        ...answered,
+        ...replyBase,
         type: 'looked-up',
         outcomes: queries.map(({ key }) => outcomeOf(key)),
       }),
@@ -330,18 +330,18 @@ describe('a call to a member', () => {
     const [alone, small, large] = await Promise.all(
       ['alone', 'small', 'large'].map((key) => caller.ask(group, LIMIT_MS, lookup(key))),
     );
-    expect(alone).toMatchObject({ type: 'answered', answer: { meta: 'alone', body, view: 3 } });
-    expect(small).toMatchObject({ type: 'answered', answer: { meta: 'small', groupId: 'g' } });
-    expect(large).toMatchObject({ type: 'answered', answer: { type: 'too-much' } });
+    expect(alone).toMatchObject({ type: 'answered', reply: { meta: 'alone', body, view: 3 } });
+    expect(small).toMatchObject({ type: 'answered', reply: { meta: 'small', groupId: 'g' } });
+    expect(large).toMatchObject({ type: 'answered', reply: { type: 'too-much' } });
     expect(counts).toEqual({ operations: 3, calls: 2 });
   });
 
-  it('is not given up for time in which the isolate was too busy to read answers', async () => {
+  it('is not given up for time in which the isolate was too busy to read replies', async () => {
     const names: string[] = [];
     const { caller } = callerOf({
       lookup: ({ to }) => {
         names.push(to.name);
-        if (names.length > 1) return Promise.resolve({ ...answered, ...hit('a') });
+        if (names.length > 1) return Promise.resolve({ ...replyBase, ...hit('a') });
         // Far beyond the deadline, all at once.
         vi.setSystemTime(Date.now() + 10_000);
         return new Promise(() => {});
@@ -350,7 +350,7 @@ describe('a call to a member', () => {
     const two = { ...group, members: [...group.members, { name: 'm1', region: '' }] } as ShardGroup;
     const asking = caller.ask(two, LIMIT_MS, lookup('a'), { tryMs: 400 });
     await vi.advanceTimersByTimeAsync(500);
-    expect(await asking).toMatchObject({ type: 'answered', answer: { meta: 'a' } });
+    expect(await asking).toMatchObject({ type: 'answered', reply: { meta: 'a' } });
     expect(names).toEqual(['m0', 'm1']);
   });
 
@@ -360,20 +360,20 @@ describe('a call to a member', () => {
       members: ['m0', 'm1', 'm2'].map((name) => ({ name, region: '' })),
     } as unknown as ShardGroup;
 
-    /** Each member answers with its name after its time; a negative time means that it refuses then. */
+    /** Each replica replies with its name after its delay; a negative delay means that it refuses then. */
     async function askAll(timesMs: readonly number[]) {
       const discarded: unknown[] = [];
       const { caller } = callerOf({
         lookup: ({ to }) => {
           const ms = timesMs[to.member] ?? 0;
-          const answer = ms < 0 ? ({ type: 'overloaded' } as const) : hit(to.name);
+          const reply = ms < 0 ? ({ type: 'overloaded' } as const) : hit(to.name);
           return new Promise((resolve) =>
-            setTimeout(() => resolve({ ...answered, ...answer }), Math.abs(ms)),
+            setTimeout(() => resolve({ ...replyBase, ...reply }), Math.abs(ms)),
           );
         },
       });
       const discard = (unused: object) => 'meta' in unused && discarded.push(unused.meta);
-      const options = { tryMs: 400, takesLateAnswers: true, discard };
+      const options = { tryMs: 400, acceptsLateReplies: true, discard };
       const asking =
         way === 'shared'
           ? caller.ask(three, LIMIT_MS, lookup('a'), options)
@@ -392,7 +392,7 @@ describe('a call to a member', () => {
       ['is discarded if the next member answers at the same time', [505, 110], 'm1', 510, ['m0']],
       ['does not end the wait for the next member by a refusal', [-500, 300], 'm1', 700, []],
     ])('%s', async (_, timesMs, meta, tookMs, discarded) => {
-      expect(await askAll(timesMs)).toMatchObject({ outcome: { answer: { meta } }, tookMs, discarded });
+      expect(await askAll(timesMs)).toMatchObject({ outcome: { reply: { meta } }, tookMs, discarded });
     });
 
     it('is not waited for beyond the deadline', async () => {
@@ -406,18 +406,18 @@ describe('a call to a member', () => {
 
   it('discards a stream that comes too late', async () => {
     const late: unknown[] = [];
-    let answer = (_: LookedUp): void => {};
+    let reply = (_: LookedUp): void => {};
     const { caller } = callerOf({
       lookup: () =>
         new Promise((resolve) => {
-          answer = (looked) => resolve({ ...answered, ...looked });
+          reply = (looked) => resolve({ ...replyBase, ...looked });
         }),
     });
     const asking = caller.ask(group, 100, lookup('a'), { discard: (outcome) => late.push(outcome) });
     await vi.advanceTimersByTimeAsync(200);
     expect(await asking).toMatchObject({ type: 'failed' });
     expect(late).toEqual([]);
-    answer(hit('a', new ReadableStream()));
+    reply(hit('a', new ReadableStream()));
     await vi.advanceTimersByTimeAsync(0);
     expect(late).toMatchObject([{ meta: 'a', body: expect.any(ReadableStream) }]);
   });

@@ -41,7 +41,7 @@ function setUp(serve: (member: number) => Promise<unknown>) {
       lane: 'lookup bounded',
       probe: attempt,
       tryMs: 400,
-      takesLateAnswers: true,
+      acceptsLateReplies: true,
       ...own,
     } as const;
     const ended = { hit: [] as number[], shed: [] as number[], bypass: [] as number[] };

@@ -1,4 +1,4 @@
-// An edge whose groups answer `moved`: where its operations go next, what they carry, and what it asks of the Directory.
+// An edge whose groups reply `moved`: where its operations go next, what they carry, and how it queries the Directory.
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { seededRandom } from '../../../../core/random.ts';
 import { withEpoch } from '../../../../core/replication/client/bookmark-epoch.ts';
@@ -60,14 +60,14 @@ interface Call extends Asked {
   readonly member: number;
 }
 
-function answerTo({ method, ops = [], group, after }: Call): object {
+function replyTo({ method, ops = [], group, after }: Call): object {
   const outcomes = ops.map(({ type }) => ({
     type: type === 'read' ? 'absent' : 'result',
     bookmark: POSITION,
   }));
   const one = new PairFold(FOLD, []);
   one.add({ key: 'k', value: '', bytes: 0, integer: null });
-  const answers: Record<string, object> = {
+  const replies: Record<string, object> = {
     gathered: { type: 'gathered', outcomes },
     kvBatch: { type: 'outcomes', outcomes },
     stage: { type: 'staged' },
@@ -76,7 +76,7 @@ function answerTo({ method, ops = [], group, after }: Call): object {
     kvNames: { type: 'names', names: [group], upTo: null, resumeAt: null },
     kvFold: { type: 'folded', folded: one.result(), upTo: after === null ? 'k' : null },
   };
-  return answers[method] ?? {};
+  return replies[method] ?? {};
 }
 
 /** `refusal` returns what a replica sends instead of its normal reply. */
@@ -89,7 +89,7 @@ function edge(
     const { name, member } = 'to' in asked ? asked.to : asked;
     const call = { ...asked, method, member, group: name.split('/')[0] ?? '' };
     world.calls.push(call);
-    return { groupId: call.group, view: 0, bookmark: POSITION, ...(refusal(call) || answerTo(call)) };
+    return { groupId: call.group, view: 0, bookmark: POSITION, ...(refusal(call) || replyTo(call)) };
   };
   const client = createShardClients({
     namespace: {
@@ -166,8 +166,8 @@ describe('a write', () => {
     'that began with %o and is refused by the new group is %s, alone and in a batch',
     async (first, type) => {
       for (const isAlone of [true, false]) {
-        const answers = [first, MOVED];
-        const { client, world } = edge(() => answers.shift() ?? { type: 'overloaded' });
+        const replies = [first, MOVED];
+        const { client, world } = edge(() => replies.shift() ?? { type: 'overloaded' });
         world.published = NEW;
         const batch = () =>
           client.kv.batch(OLD, [{ type: 'write', reqId: 'r', command: put(IN_A) }], LINEARIZABLE);

@@ -20,7 +20,7 @@ const map: ShardMap = {
 };
 
 /** Each shard has five pairs with the value 1, and tells of two in a call. */
-function shards(answers: (group: ShardGroup, after: string | null) => boolean): Pick<ShardCaller, 'call'> {
+function shards(responds: (group: ShardGroup, after: string | null) => boolean): Pick<ShardCaller, 'call'> {
   return {
     async call(group, _, attempt): Promise<CallOutcome<never>> {
       let after: string | null = null;
@@ -29,20 +29,20 @@ function shards(answers: (group: ShardGroup, after: string | null) => boolean): 
         {} as never,
         {} as never,
       );
-      if (!answers(group, after))
+      if (!responds(group, after))
         return { type: 'failed', maybeDone: false, detail: `shard ${group.shard}: lost` };
       const from = after === null ? 0 : Number(after);
       const upTo = Math.min(PAIRS, from + 2);
       const totals = new PairFold(FOLD, []);
       for (let n = from; n < upTo; n++) totals.add({ key: `${n}`, value: '1', bytes: 1, integer: 1 });
-      const answer = {
+      const reply = {
         type: 'folded',
         folded: totals.result(),
         upTo: upTo === PAIRS ? null : `${upTo}`,
         groupId: group.groupId,
         bookmark: { view: 0, op: from },
       };
-      return { type: 'answered', maybeDone: false, answer: answer as never };
+      return { type: 'answered', maybeDone: false, reply: reply as never };
     },
   };
 }
@@ -61,7 +61,7 @@ describe('totals of several shards', () => {
     expect(found).toMatchObject({ type: 'totals', folded: { groups: [{ count: 15, sum: 15n }] } });
   });
 
-  it.each([null, '2', '4'])('are none if one shard does not answer after %s', async (lost) => {
+  it.each([null, '2', '4'])('are none if one shard does not reply after %s', async (lost) => {
     const found = await ask(shards((group, after) => group.shard !== 1 || after !== lost));
     expect(found).toEqual({ type: 'unavailable', detail: 'shard 1: lost' });
   });

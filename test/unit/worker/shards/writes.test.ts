@@ -68,15 +68,15 @@ const CASES: [string, object[], string][] = [
 
 for (const [way, write] of Object.entries(WAYS)) {
   it.each(CASES)(`a large write ${way} after %s`, async (_, script, type) => {
-    const answers = [...script];
+    const replies = [...script];
     const requestIds = new Set<string>();
-    const next = async () => answers.shift();
+    const next = async () => replies.shift();
     const gathered = ({ ops }: GatheredRequest) => {
       for (const op of ops) if (op.type === 'command') requestIds.add(op.reqId);
       return next();
     };
     expect(await write(clientOf({ stage: next, kvBatch: next, gathered }), LARGE)).toMatchObject({ type });
-    expect([answers, requestIds.size]).toEqual([[], way === 'alone' ? 1 : 0]);
+    expect([replies, requestIds.size]).toEqual([[], way === 'alone' ? 1 : 0]);
   });
 }
 

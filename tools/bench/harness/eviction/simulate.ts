@@ -6,7 +6,7 @@ import type { PolicyMaker } from './policies.ts';
 import type { Trace } from './trace.ts';
 
 export interface Misses {
-  /** The share of requests that were not answered from the cache, from 0 to 1. */
+  /** The share of requests that were not served from the cache, from 0 to 1. */
   readonly objectMissRatio: number;
   /** The same share by bytes: each request counts as much as its size. */
   readonly byteMissRatio: number;

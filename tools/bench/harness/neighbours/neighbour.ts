@@ -26,7 +26,7 @@ export interface Skipped {
 export interface Origins {
   /** The origins behind its proxy, used in turn. Without a slash at the end. */
   readonly proxied: readonly string[];
-  /** The origin behind its cache, whose answers may be stored. */
+  /** The origin behind its cache, whose responses may be stored. */
   readonly cached: string;
 }
 
@@ -75,14 +75,14 @@ export async function startNeighbour(recipe: Recipe, origins: Origins): Promise<
     said = `${said}${data}`.slice(-2_000);
   });
   const isGone = () => child.exitCode !== null || child.signalCode !== null;
-  const answers = async (url: string) => (await fetch(`${url}/0`).catch(() => null))?.ok === true;
+  const responds = async (url: string) => (await fetch(`${url}/0`).catch(() => null))?.ok === true;
   const stop = async () => {
     await ended(child, 'SIGTERM');
     removeFolder(folder);
   };
   try {
     for (const url of urls.values()) {
-      await until(async () => isGone() || (await answers(url)), `${name} to answer`, START_TIMEOUT_MS);
+      await until(async () => isGone() || (await responds(url)), `${name} to answer`, START_TIMEOUT_MS);
     }
   } catch {
     said ||= `it did not answer within ${START_TIMEOUT_MS} ms`;

@@ -14,7 +14,7 @@ export class Owners {
     this.#eras.push({ from, ownerOf });
   }
 
-  /** The group has just answered a write or a linearizable read that reached it at `askedAt`. */
+  /** Call it when the group has replied to a write or a linearizable read that reached it at `receivedAt`. */
   served(groupId: string, key: string, askedAt: number): void {
     const first = this.#eras.findLastIndex(({ from }) => from < askedAt);
     must(

@@ -96,7 +96,7 @@ export class Calls {
         const again = (): void => this.#echo(name, callee, caller, method, args);
         for (const echo of this.#echoes.after(kinds[0] ?? method, again))
           this.#arriveIn(this.#delayMs(), echo);
-        const answer = (told: unknown, settle: () => void): void => {
+        const sendReply = (told: unknown, settle: () => void): void => {
           if (life.isGone) return;
           life.behindGate(() => {
             life.open.delete(fail);
@@ -111,19 +111,19 @@ export class Calls {
               this.#silentUntil.set(name, until);
               if (fate === 'isolates-callee') this.#isolatedUntil.set(life, until);
             }
-            const losesAnswer =
+            const losesReply =
               fate === 'answer-lost' || fallsSilent || (fate === 'ends-callee' && chance.hits(0.5));
-            if (losesAnswer || this.#isLost(callee, caller, false)) lose();
+            if (losesReply || this.#isLost(callee, caller, false)) lose();
             else tell(fate === 'answer-late' ? this.#lateMs() : this.#delayMs(), settle);
           });
         };
         life.open.add(fail);
         platform.enter(life);
         (async () => callee.invoke(life, method, args))().then(
-          (value) => answer(value, () => resolve(value)),
+          (value) => sendReply(value, () => resolve(value)),
           (error) => {
             platform.failIfBug(error);
-            answer(error, () => reject(error));
+            sendReply(error, () => reject(error));
           },
         );
       };
@@ -147,7 +147,7 @@ export class Calls {
     this.#platform.scheduler.after(delayMs, arrive);
   }
 
-  /** Nobody waits for the answer. */
+  /** Delivers a duplicate of a call. Nobody waits for its reply. */
   #echo(name: string, callee: Callee, caller: Actor, method: string, args: readonly unknown[]): void {
     const platform = this.#platform;
     const life = callee.reach(caller);

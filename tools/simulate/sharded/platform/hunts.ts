@@ -9,7 +9,7 @@ const FATES = [
   'answer-lost',
   'ends-caller',
   'ends-callee',
-  /** Its answer is lost, and no call reaches that object for some seconds. */
+  /** Its reply is lost, and no call reaches that object for some seconds. */
   'silences-callee',
   /** The same, and its own calls fail too. */
   'isolates-callee',

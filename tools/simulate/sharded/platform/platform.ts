@@ -11,7 +11,7 @@ export class Actor {
   readonly name: string;
   /** Its end of the groups' networks. */
   readonly nodeId: number;
-  /** Each fails a call that it has not answered yet. */
+  /** For each call that it has not replied to yet, a function that fails the call. */
   readonly open = new Set<() => void>();
   isGone = false;
   clock: (now: number) => number = Math.floor;

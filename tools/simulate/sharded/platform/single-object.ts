@@ -1,5 +1,6 @@
-// A Durable Object of the product's own class, with its storage and its alarm. It may crash between any two turns, or be
-// superseded: then its old life goes on from memory, and answers some calls, until it touches the storage.
+// A singleton Durable Object of the product's own class, with its storage and its alarm. It may crash between any two
+// turns, or be superseded: then its old instance keeps running from memory, and handles some calls, until it touches
+// the storage.
 import type { Scheduled } from '../../engine/scheduler.ts';
 import type { Callee } from './calls.ts';
 import { Actor, type Platform } from './platform.ts';

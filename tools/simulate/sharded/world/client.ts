@@ -37,13 +37,13 @@ type Failure = 'not-done' | 'unknown';
 interface Repeatable {
   readonly writes: readonly Write[];
   readonly id: string;
-  readonly answer: string;
+  readonly reply: string;
   readonly from: number;
 }
 
 export class Client {
   readonly name: string;
-  /** Writes that were answered, and that a repeat must answer in the same way. */
+  /** Writes that got a reply. A retry must get the same reply. */
   readonly repeatable: Repeatable[] = [];
   /** The newest etag that it knows of each key. */
   readonly etags = new Map<string, string>();
@@ -62,7 +62,7 @@ export class Client {
     return `${this.name}-${++this.#ids}`;
   }
 
-  /** Several writes are one transaction. Returns whether there was an answer. */
+  /** Several writes are one transaction. Returns whether there was a reply. */
   async write(writes: readonly Write[]): Promise<boolean> {
     const { platform, history } = this.#scene;
     const { chance } = platform;
@@ -70,16 +70,16 @@ export class Client {
     const id = chance.hits(0.25) && mayLeaveOpen() ? undefined : this.newId();
     let from = platform.now;
     for (let maybeDone = false, triedAt = from; ; ) {
-      const answer = await this.#send(writes, id);
+      const reply = await this.#send(writes, id);
       this.#mayRunAgain(writes, triedAt, from);
       triedAt = platform.now;
-      if (typeof answer !== 'string') {
-        this.#record(toldSteps(writes, answer), from);
-        if (id !== undefined) this.repeatable.push({ writes, id, answer: JSON.stringify(answer), from });
+      if (typeof reply !== 'string') {
+        this.#record(toldSteps(writes, reply), from);
+        if (id !== undefined) this.repeatable.push({ writes, id, reply: JSON.stringify(reply), from });
         if (maybeDone) platform.count('write answered by a repeat');
         return true;
       }
-      maybeDone ||= answer === 'unknown';
+      maybeDone ||= reply === 'unknown';
       if (id === undefined || (chance.hits(0.2) && (!maybeDone || mayLeaveOpen()))) {
         if (maybeDone) this.#note({ kind: 'strict', by: this.name, steps: writes, from, until: null });
         return false;
@@ -90,18 +90,18 @@ export class Client {
   }
 
   /** I6. That a repeat has no effect is judged by the history, which does not have it. */
-  async repeat({ writes, id, answer, from }: Repeatable): Promise<void> {
+  async repeat({ writes, id, reply, from }: Repeatable): Promise<void> {
     if (this.#scene.restoredAt.some((at) => at >= from)) return;
     const again = await this.#send(writes, id);
     if (this.#mayRunAgain(writes, from) || typeof again === 'string') return;
     must(
-      JSON.stringify(again) === answer,
+      JSON.stringify(again) === reply,
       'I6',
-      () => `${id} got ${answer}, and its repeat ${JSON.stringify(again)}`,
+      () => `${id} got ${reply}, and its repeat ${JSON.stringify(again)}`,
     );
   }
 
-  /** Several keys are read at one instant. Null without an answer. */
+  /** Several keys are read at one instant. Null without a reply. */
   async read(keys: readonly string[], level: Level = 'linearizable'): Promise<(Seen | null)[] | null> {
     const from = this.#scene.platform.now;
     const found = await this.ask<Reading[]>({ consistency: level }, async (store) =>
@@ -119,7 +119,7 @@ export class Client {
     return seen;
   }
 
-  /** Each shard is listed at its own instant. Returns the etags by key; null without an answer. */
+  /** Each shard is listed at its own instant. Returns the etags by key; null without a reply. */
   async list(level: Level = 'linearizable'): Promise<Map<string, string> | null> {
     const { platform, keys } = this.#scene;
     const from = platform.now;
@@ -141,10 +141,10 @@ export class Client {
     const body = { purgeId: this.newId(), ...(tag === null ? { namespaces: [NAMESPACE] } : { tags: [tag] }) };
     for (;;) {
       const headers = this.#bookmark === null ? {} : { [BOOKMARK]: this.#bookmark };
-      const answer = await edges.admin(platform.chance.below(EDGES), 'POST', 'purge', { body, headers });
-      if (answer !== null && answer.status < 500) {
-        if (answer.status !== 200) throw new Error(`A purge is refused: ${answer.text}`);
-        this.#bookmark = answer.headers.get(BOOKMARK);
+      const reply = await edges.admin(platform.chance.below(EDGES), 'POST', 'purge', { body, headers });
+      if (reply !== null && reply.status < 500) {
+        if (reply.status !== 200) throw new Error(`A purge is refused: ${reply.text}`);
+        this.#bookmark = reply.headers.get(BOOKMARK);
         for (const key of keys) this.#record([{ type: 'purge', key, tag }], from);
         return;
       }
@@ -228,11 +228,11 @@ export function failureOf(error: unknown): Failure {
 }
 
 /** A failed condition is a read of its key. */
-function toldSteps(writes: readonly Write[], answer: Written): Step[] {
-  if (Array.isArray(answer))
-    return writes.map((write, index) => ({ ...write, told: toldOf(write, answer[index]) }));
-  const { key, condition } = writes[answer.failedOp] as Write;
-  const { outcome } = answer;
+function toldSteps(writes: readonly Write[], reply: Written): Step[] {
+  if (Array.isArray(reply))
+    return writes.map((write, index) => ({ ...write, told: toldOf(write, reply[index]) }));
+  const { key, condition } = writes[reply.failedOp] as Write;
+  const { outcome } = reply;
   if (outcome.type !== 'condition-failed')
     throw new Error(`A write of ${key} fails: ${JSON.stringify(outcome)}`);
   const holds =

@@ -16,10 +16,10 @@ export interface Caller {
   readonly context: ExecutionContext;
 }
 
-/** The edge has ended without an answer. */
+/** The edge has ended without a response. */
 export class EdgeGone extends Error {}
 
-export interface Answer {
+export interface AdminResponse {
   readonly status: number;
   readonly headers: Headers;
   readonly text: string;
@@ -79,8 +79,8 @@ export class Edges {
     method: string,
     target: string,
     { body, headers }: Sent = {},
-  ): Promise<Answer | null> {
-    const answer = await this.serve(index, async ({ edge }) => {
+  ): Promise<AdminResponse | null> {
+    const adminResponse = await this.serve(index, async ({ edge }) => {
       const request = new Request(`https://edge.test/_roundel/v1/${target}`, {
         method,
         headers: { authorization: `Bearer ${ADMIN_TOKEN}`, 'content-type': 'application/json', ...headers },
@@ -97,9 +97,11 @@ export class Edges {
       if (error instanceof EdgeGone) return null;
       throw error;
     });
-    this.#platform.print(() => `>  ${method} ${target}: ${answer?.status} ${answer?.text.slice(0, 600)}`);
-    if (answer?.status === 500) throw new Error(`${method} ${target} fails: ${answer.text}`);
-    return answer;
+    this.#platform.print(
+      () => `>  ${method} ${target}: ${adminResponse?.status} ${adminResponse?.text.slice(0, 600)}`,
+    );
+    if (adminResponse?.status === 500) throw new Error(`${method} ${target} fails: ${adminResponse.text}`);
+    return adminResponse;
   }
 
   end(index: number): void {

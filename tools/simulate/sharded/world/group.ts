@@ -221,9 +221,9 @@ export class Group {
       }
       for (const effect of effects) {
         if (effect.type !== 'reply') continue;
-        const { answer } = effect;
+        const { reply } = effect;
         const { keys = [], at = 0 } = asked.get(effect.id) ?? {};
-        if (answer.type !== 'rows' && (answer.type !== 'result' || answer.isRepeat)) continue;
+        if (reply.type !== 'rows' && (reply.type !== 'result' || reply.isRepeat)) continue;
         for (const key of keys) owners.served(this.described.groupId, key, at);
       }
     };
@@ -291,7 +291,7 @@ export class Group {
   }
 }
 
-/** The keys that a group must own to answer this request. */
+/** The keys that a group must own to serve this request. */
 function keysServedBy(request: ClientRequest): string[] {
   if (request.type === 'read') {
     return request.key !== '' && (request.level ?? 'linearizable') === 'linearizable' ? [request.key] : [];

@@ -51,7 +51,7 @@ export class MemberLife extends Actor {
     if (instance === null) return;
     this.clock = (now) => instance.clock(now);
     this.behindGate = (leave) => (instance.isSuperseded ? leave() : member.disk.behindGate(leave));
-    instance.openCalls.add({ from: NODE_ID, answer() {}, fail: () => this.end() });
+    instance.openCalls.add({ from: NODE_ID, reply() {}, fail: () => this.end() });
   }
 
   /** The engine has taken a step. Returns whether it began there. */

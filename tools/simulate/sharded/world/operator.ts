@@ -4,7 +4,7 @@ import { EXPORT_HEADERS } from '../../../../worker/api/client.ts';
 import type { Write } from '../checks/history.ts';
 import { NAMESPACE, type Scene } from './client.ts';
 import type { Deployment } from './deployment.ts';
-import { type Answer, EDGES, type Sent } from './edges.ts';
+import { type AdminResponse, EDGES, type Sent } from './edges.ts';
 import { readsIn } from './export-file.ts';
 
 const REGIONS = ['enam', 'wnam', 'weur'];
@@ -24,8 +24,8 @@ export class Operator {
     this.#replicatedShare = scene.platform.chance.pick([0, 0, 0, 0.7, 1]);
   }
 
-  /** Chooses the first layout, or starts a change. The answer may be lost. */
-  configure(count: number, cacheCount = 1): Promise<Answer | null> {
+  /** Chooses the first layout, or starts a change. The response may be lost. */
+  configure(count: number, cacheCount = 1): Promise<AdminResponse | null> {
     const replicas = this.#scene.platform.chance.hits(this.#replicatedShare) ? 3 : 1;
     const cache = { count: cacheCount, replicas: 1, region: 'enam' };
     const shards = { count, replicas, regions: REGIONS.slice(0, replicas), cache };
@@ -49,10 +49,13 @@ export class Operator {
     const from = platform.now;
     let file = '';
     for (let cursor: string | null = ''; cursor !== null; ) {
-      const answer: Answer = await this.#insist('GET', cursor === '' ? 'export' : `export?cursor=${cursor}`);
-      if (answer.status !== 200) return;
-      file += answer.text;
-      cursor = answer.headers.get(EXPORT_HEADERS.cursor);
+      const response: AdminResponse = await this.#insist(
+        'GET',
+        cursor === '' ? 'export' : `export?cursor=${cursor}`,
+      );
+      if (response.status !== 200) return;
+      file += response.text;
+      cursor = response.headers.get(EXPORT_HEADERS.cursor);
     }
     platform.count('export complete');
     history.push({ kind: 'export', by: 'operator', steps: readsIn(file, keys), from, until: platform.now });
@@ -72,8 +75,8 @@ export class Operator {
     const { platform } = this.#scene;
     const { chance } = platform;
     const others = [1, 1, 2, 2, 3, 4].filter((count) => count !== this.#deployment.serving.length);
-    const answer = await this.configure(chance.pick(others), chance.hits(0.03) ? 2 : 1);
-    const job = answer?.status === 200 ? JSON.parse(answer.text).job : undefined;
+    const response = await this.configure(chance.pick(others), chance.hits(0.03) ? 2 : 1);
+    const job = response?.status === 200 ? JSON.parse(response.text).job : undefined;
     if (job !== undefined) this.#deployment.confirmedJobs.add(job.id);
     if (!chance.hits(0.25)) return;
     if (chance.hits(0.3)) await platform.sleep(chance.between(0, 1_000));
@@ -121,26 +124,26 @@ export class Operator {
     const body = { losesData: true, keep: true, force: true };
     while (this.#deployment.serving.includes(group)) {
       const isUnderWay = this.#deployment.job?.kind === 'rebirth';
-      const answer = isUnderWay
+      const response = isUnderWay
         ? null
         : await this.#call('POST', `shards/${group.described.shard}/rebirth`, { body });
-      if (answer?.text.includes('job-running')) await this.#call('DELETE', 'shards/job');
+      if (response?.text.includes('job-running')) await this.#call('DELETE', 'shards/job');
       await platform.sleep(500);
     }
   }
 
-  async #insist(method: string, target: string, sent?: Sent): Promise<Answer> {
+  async #insist(method: string, target: string, sent?: Sent): Promise<AdminResponse> {
     for (;;) {
-      const answer = await this.#call(method, target, sent);
-      if (answer !== null && answer.status < 500 && answer.status !== 202) return answer;
+      const response = await this.#call(method, target, sent);
+      if (response !== null && response.status < 500 && response.status !== 202) return response;
       await this.#scene.platform.sleep(500);
     }
   }
 
-  async #call(method: string, target: string, sent?: Sent): Promise<Answer | null> {
+  async #call(method: string, target: string, sent?: Sent): Promise<AdminResponse | null> {
     const { platform, edges } = this.#scene;
-    const answer = await edges.admin(platform.chance.below(EDGES), method, target, sent);
-    if (answer?.status === 422) throw new Error(`${method} ${target} is refused: ${answer.text}`);
-    return answer;
+    const response = await edges.admin(platform.chance.below(EDGES), method, target, sent);
+    if (response?.status === 422) throw new Error(`${method} ${target} is refused: ${response.text}`);
+    return response;
   }
 }

@@ -13,7 +13,7 @@ import { seededRandom } from '../../../../../core/random.ts';
 
 const has = (...names: string[]) => names.map((name) => [name, '1'] as const);
 
-describe('an answer is a refusal', () => {
+describe('a response is a refusal', () => {
   it.each([
     ['by a status that the pool names', { statuses: [503, 529], field: null }, 529, has(), true],
     ['but not by another one', { statuses: [529], field: null }, 503, has(), false],
@@ -27,7 +27,7 @@ describe('an answer is a refusal', () => {
 });
 
 describe('a backend that takes everything is found', () => {
-  /** Backends answer in turn; `a` never refuses, `b` each n-th time. Returns who was found. */
+  /** Backends respond in turn; `a` never refuses, `b` every nth time. Returns the detected backends. */
   const play = (rounds: number, everyNth: number) => {
     const shares = new RefusalShares();
     const found = new Set<string>();

@@ -10,7 +10,7 @@ import {
   type AttemptResult,
   backoff,
   decideRetry,
-  isPlainAnswer,
+  isFinalStatus,
   NEVER_REFUSED,
   type RetryFacts,
   type RetryPolicy,
@@ -48,7 +48,7 @@ function decide(result: AttemptResult, policy: Partial<RetryPolicy> = {}, facts:
   return decideRetry({ ...FACTS, policy: { ...POLICY, ...policy }, ...facts }, result, random);
 }
 
-const answered = (status: number, retryAfter: number | null = null): AttemptResult => ({
+const responded = (status: number, retryAfter: number | null = null): AttemptResult => ({
   type: 'answered',
   status,
   retryAfterMs: retryAfter,
@@ -72,12 +72,12 @@ describe('after an attempt', () => {
     const ends: [AttemptResult, string][] = [
       [failed('origin-unreachable'), 'connect-failure'],
       [failed('origin-protocol'), 'connect-failure'],
-      [answered(521), 'connect-failure'],
-      [answered(530), 'connect-failure'],
+      [responded(521), 'connect-failure'],
+      [responded(530), 'connect-failure'],
       [failed('origin-timeout'), 'timeout'],
-      [answered(502), 'gateway-error'],
-      [answered(503), 'gateway-error'],
-      [answered(504), 'gateway-error'],
+      [responded(502), 'gateway-error'],
+      [responded(503), 'gateway-error'],
+      [responded(504), 'gateway-error'],
     ];
     const all = ['connect-failure', 'gateway-error', 'timeout'] as const;
     for (const [end, condition] of ends) {
@@ -87,42 +87,44 @@ describe('after an attempt', () => {
       }
     }
     for (const status of [200, 304, 404, 429, 500, 501]) {
-      expect(decide(answered(status), { on: all })).toEqual(last('good'));
+      expect(decide(responded(status), { on: all })).toEqual(last('good'));
     }
   });
 
   it('a timeout on Cloudflare does not count as a failed connection if the request was sent', () => {
     const on = (status: number, ...conditions: ('connect-failure' | 'timeout')[]) =>
-      decide(answered(status), { on: conditions });
+      decide(responded(status), { on: conditions });
     expect(on(524, 'connect-failure')).toEqual(last('not-configured'));
     expect(on(524, 'timeout')).toEqual(retry('timeout'));
     expect(on(522, 'timeout')).toEqual(retry('timeout'));
     expect(on(522, 'connect-failure', 'timeout')).toEqual(retry('connect-failure'));
   });
 
-  it('an answer of the backend does not count as one of Cloudflare', () => {
+  it('a response of the backend does not count as one of Cloudflare', () => {
     const on = ['connect-failure', 'gateway-error', 'timeout'] as const;
     for (const status of [521, 522, 524, 529, 530]) {
-      expect(decide({ ...answered(status), isOwn: true } as AttemptResult, { on })).toEqual(last('good'));
+      expect(decide({ ...responded(status), isOwn: true } as AttemptResult, { on })).toEqual(last('good'));
     }
   });
 
   it('a listed status causes another, whatever the conditions', () => {
-    expect(decide(answered(429), { statuses: [429] })).toEqual(retry('status'));
-    expect(decide(answered(500), { statuses: [500], on: [] })).toEqual(retry('status'));
-    expect(decide(answered(503), { statuses: [503], on: ['gateway-error'] })).toEqual(retry('gateway-error'));
+    expect(decide(responded(429), { statuses: [429] })).toEqual(retry('status'));
+    expect(decide(responded(500), { statuses: [500], on: [] })).toEqual(retry('status'));
+    expect(decide(responded(503), { statuses: [503], on: ['gateway-error'] })).toEqual(
+      retry('gateway-error'),
+    );
   });
 
   it('the edge waits for Retry-After up to its limit and the deadline, and sends nothing if it is longer', () => {
     const on = ['gateway-error'] as const;
-    expect(decide(answered(503, 2_000), { on })).toEqual(retry('gateway-error', 2_000));
-    expect(decide(answered(503, 10_000), { on })).toEqual(retry('gateway-error', 10_000));
-    expect(decide(answered(503, 10_001), { on })).toEqual(last('retry-after-too-long'));
-    expect(decide(answered(503, 2_000), { on }, { leftMs: 2_000 })).toEqual(last('deadline'));
-    expect(decide(answered(503, 2_000), { on }, { leftMs: 2_001 })).toEqual(retry('gateway-error', 2_000));
+    expect(decide(responded(503, 2_000), { on })).toEqual(retry('gateway-error', 2_000));
+    expect(decide(responded(503, 10_000), { on })).toEqual(retry('gateway-error', 10_000));
+    expect(decide(responded(503, 10_001), { on })).toEqual(last('retry-after-too-long'));
+    expect(decide(responded(503, 2_000), { on }, { leftMs: 2_000 })).toEqual(last('deadline'));
+    expect(decide(responded(503, 2_000), { on }, { leftMs: 2_001 })).toEqual(retry('gateway-error', 2_000));
   });
 
-  it('a good answer never causes another', () => {
+  it('a good response never causes another', () => {
     fc.assert(
       fc.property(
         fc.integer({ min: 100, max: 599 }),
@@ -130,8 +132,8 @@ describe('after an attempt', () => {
         fc.subarray(['connect-failure', 'gateway-error', 'timeout'] as const),
         (status, statuses, on) => {
           const policy = { ...POLICY, statuses, on };
-          const next = decide(answered(status), policy);
-          return !isPlainAnswer(policy, status) || next.type === 'last';
+          const next = decide(responded(status), policy);
+          return !isFinalStatus(policy, status) || next.type === 'last';
         },
       ),
     );

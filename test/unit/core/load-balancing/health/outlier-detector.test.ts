@@ -166,7 +166,8 @@ describe('errors in a row', () => {
     ['lllll', ['4:a:consecutive-local-errors']],
     ['gggg.gggg.gggg', []],
     ['llll5llll', []],
-    // Neither kind hides the other: an answer shows that the connection works, but a failed one shows no good answer.
+    // Neither kind resets the other's count: a response shows that the connection works, but a failed connection says
+    // nothing about responses.
     ['glglglglg', ['8:a:consecutive-gateway-errors']],
     ['gggg5g', []],
     ['llllel', ['5:a:consecutive-local-errors']],

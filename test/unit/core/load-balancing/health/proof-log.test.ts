@@ -13,7 +13,7 @@ import { skipProvenProbes } from '../../../../../durable-objects/health-monitor/
 import { recordProof } from '../../../../../worker/data-plane/attempts/record-proof.ts';
 
 describe('what an edge records', () => {
-  it('is when each backend last answered well, reported once', () => {
+  it('is when each backend last responded successfully, reported once', () => {
     const log = new ProofLog();
     log.note(3, 'web', 'a', true, 100);
     log.note(3, 'web', 'a', true, 400);

@@ -1,20 +1,20 @@
 // How often an edge asks for a suspicion to be verified, and how few of many askers cost a probe.
 import { describe, expect, it } from 'vitest';
 import {
-  type SuspicionAnswer,
   SuspicionPacer,
+  type SuspicionReply,
 } from '../../../../../core/load-balancing/health/suspicion-pacer.ts';
 import { SuspicionGate } from '../../../../../durable-objects/health-monitor/suspicion-gate.ts';
 
 describe('the pace of an edge’s suspicions', () => {
-  /** When it asks, of failures every 100 ms, each answered at once. */
-  const askedAt = (answer: SuspicionAnswer, untilMs: number, isOutlier = false): number[] => {
+  /** The times at which the edge requests a probe, given a failure every 100 ms and immediate replies. */
+  const askedAt = (reply: SuspicionReply, untilMs: number, isOutlier = false): number[] => {
     const pacer = new SuspicionPacer();
     const asked: number[] = [];
     for (let nowMs = 0; nowMs <= untilMs; nowMs += 100) {
       if (!pacer.mayAsk('a', isOutlier, nowMs)) continue;
       asked.push(nowMs);
-      pacer.heard('a', answer);
+      pacer.heard('a', reply);
     }
     return asked;
   };
@@ -23,7 +23,7 @@ describe('the pace of an edge’s suspicions', () => {
     expect(askedAt('refuted', 130_000)).toEqual([0, 1_000, 3_000, 7_000, 15_000, 31_000, 63_000, 123_000]);
   });
 
-  it('asks twice a second while there is no answer, or after several failed requests', () => {
+  it('requests a probe twice a second while there is no reply, or after several failed requests', () => {
     expect(askedAt('pending', 2_000)).toEqual([0, 500, 1_000, 1_500, 2_000]);
     expect(askedAt('refuted', 2_000, true)).toEqual([0, 500, 1_000, 1_500, 2_000]);
   });
@@ -45,18 +45,18 @@ describe('the pace of an edge’s suspicions', () => {
 describe('the gate before a monitor’s probes', () => {
   const gateWithProbes = () => {
     const gate = new SuspicionGate();
-    const ends: ((answer: SuspicionAnswer) => void)[] = [];
+    const ends: ((reply: SuspicionReply) => void)[] = [];
     const suspect = (backend: string, nowMs: number) =>
       gate.verify(backend, nowMs, () => new Promise((resolve) => ends.push(resolve)));
     return { suspect, ends };
   };
 
-  it('answers all requests that arrive during a probe with that probe', async () => {
+  it('serves all requests that arrive during a probe with that probe', async () => {
     const { suspect, ends } = gateWithProbes();
-    const answers = Promise.all(Array.from({ length: 1_000 }, (_, index) => suspect('a', index)));
+    const replies = Promise.all(Array.from({ length: 1_000 }, (_, index) => suspect('a', index)));
     expect(ends).toHaveLength(1);
     ends[0]?.('confirmed');
-    expect(new Set(await answers)).toEqual(new Set(['confirmed']));
+    expect(new Set(await replies)).toEqual(new Set(['confirmed']));
   });
 
   it('probes one backend at most four times a second, and at most six backends at once', async () => {

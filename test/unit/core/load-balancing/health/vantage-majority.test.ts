@@ -1,13 +1,14 @@
-// How several vantages come to one verdict, and several answers to one suspicion to one answer.
+// How the results of several vantages are combined into one health status, and their replies to a suspicion into one
+// reply.
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { HealthState } from '../../../../../core/load-balancing/health/health.ts';
-import type { SuspicionAnswer } from '../../../../../core/load-balancing/health/suspicion-pacer.ts';
+import type { SuspicionReply } from '../../../../../core/load-balancing/health/suspicion-pacer.ts';
 import type { Witness } from '../../../../../core/load-balancing/health/vantage-majority.ts';
 import {
   aliveEveryMs,
   downFrom,
-  majorityAnswer,
+  majorityReply,
   majorityVerdict,
   silenceMs,
 } from '../../../../../core/load-balancing/health/vantage-majority.ts';
@@ -91,15 +92,15 @@ describe('the verdict of several vantages', () => {
   });
 });
 
-describe('the answer of several vantages to a suspicion', () => {
-  const WORDS: Readonly<Record<string, SuspicionAnswer>> = {
+describe('the reply of several vantages to a suspicion', () => {
+  const WORDS: Readonly<Record<string, SuspicionReply>> = {
     c: 'confirmed',
     r: 'refuted',
     p: 'pending',
     n: 'not-probed',
   };
-  const answer = (letters: string, of: number) =>
-    majorityAnswer(
+  const jointReply = (letters: string, of: number) =>
+    majorityReply(
       [...letters].map((letter) => WORDS[letter] ?? 'pending'),
       of,
     );
@@ -120,18 +121,18 @@ describe('the answer of several vantages to a suspicion', () => {
     ['npn', 3, 'pending'],
     ['nn', 2, 'not-probed'],
   ] as const)('%s of %i is %s', (letters, of, joint) => {
-    expect(answer(letters, of)).toBe(joint);
+    expect(jointReply(letters, of)).toBe(joint);
   });
 
-  it('is not changed by later answers', () => {
+  it('is not changed by later replies', () => {
     fc.assert(
       fc.property(
         fc.array(fc.constantFrom('c', 'r', 'p', 'n'), { minLength: 1, maxLength: 8 }),
         (letters) => {
-          const whole = answer(letters.join(''), letters.length);
+          const whole = jointReply(letters.join(''), letters.length);
           expect(whole).not.toBeNull();
           for (let given = 0; given < letters.length; given++) {
-            const early = answer(letters.slice(0, given).join(''), letters.length);
+            const early = jointReply(letters.slice(0, given).join(''), letters.length);
             if (early !== null) expect(early).toBe(whole);
           }
         },
@@ -144,13 +145,13 @@ describe('the answer of several vantages to a suspicion', () => {
 describe('asking several vantages', () => {
   const forEver = new Promise<never>(() => {});
 
-  it('does not wait for answers that cannot change the result', async () => {
-    const given = (answer: SuspicionAnswer) => Promise.resolve(answer);
+  it('does not wait for replies that cannot change the result', async () => {
+    const given = (reply: SuspicionReply) => Promise.resolve(reply);
     expect(await askVantages([forEver, given('confirmed'), given('confirmed')])).toBe('confirmed');
     expect(await askVantages([given('refuted'), forEver, given('refuted')])).toBe('refuted');
   });
 
-  it('counts a vantage that fails as one without an answer', async () => {
+  it('counts a vantage that fails as one without a reply', async () => {
     const broken = Promise.reject(new Error('planted'));
     expect(await askVantages([broken, Promise.resolve('confirmed')])).toBe('pending');
   });

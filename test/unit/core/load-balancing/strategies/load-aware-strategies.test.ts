@@ -7,8 +7,8 @@ import { createBalancer } from '../../../../../core/load-balancing/strategies/cr
 import { seededRandom } from '../../../../../core/random.ts';
 
 interface Origin {
-  /** Until it answers, ms: exponential with this mean, or exactly that where it fails. */
-  readonly answersInMs: number;
+  /** The response time in ms: exponentially distributed with this mean, or exactly this value for a failing backend. */
+  readonly latencyMs: number;
   readonly isFailing?: boolean;
 }
 
@@ -18,7 +18,7 @@ interface Run {
   readonly requestsPerSecond: number;
   readonly fromMs: number;
   readonly untilMs: number;
-  /** Whether failures are measured as what they are; otherwise as quick answers. */
+  /** Whether failures are recorded as failures; otherwise they count as fast responses. */
   readonly isPenalised?: boolean;
 }
 
@@ -47,12 +47,12 @@ function simulate({ type, origins, requestsPerSecond, fromMs, untilMs, isPenalis
       meters[index]?.record(endsAt - startedAt, isFailure, endsAt);
     }
     const index = balancer.first?.('', viewAt(nowMs)) ?? -1;
-    const { answersInMs = 0, isFailing = false } = origins[index] ?? {};
+    const { latencyMs = 0, isFailing = false } = origins[index] ?? {};
     inFlight[index] = (inFlight[index] ?? 0) + 1;
     running.push({
       index,
       startedAt: nowMs,
-      endsAt: nowMs + (isFailing ? answersInMs : exponentialMs(answersInMs)),
+      endsAt: nowMs + (isFailing ? latencyMs : exponentialMs(latencyMs)),
     });
     if (nowMs >= fromMs) counts[index] = (counts[index] ?? 0) + 1;
   }
@@ -68,10 +68,10 @@ describe.each(['least-requests', 'peak-ewma'])('%s', (type) => {
   // Measured without the penalty: 1.2 to 2.0 times the fair share under least-requests, 2.0 under peak-ewma, which is all
   // that two choices can give to one of four. With it: 0.02 to 0.6.
   it.each([5, 20, 50, 200, 1_000])(
-    'keeps a backend that fails at once from drawing traffic to it, beside three that answer in %d ms',
-    (answersInMs) => {
-      const others = [1, 2, 3].map(() => ({ answersInMs }));
-      const origins = [{ answersInMs: 1, isFailing: true }, ...others];
+    'keeps a backend that fails at once from attracting traffic, beside three that respond in %d ms',
+    (latencyMs) => {
+      const others = [1, 2, 3].map(() => ({ latencyMs }));
+      const origins = [{ latencyMs: 1, isFailing: true }, ...others];
       const run = { type, origins, requestsPerSecond: 200, fromMs: 1_000, untilMs: 11_000 };
       expect(shareOfFirst(simulate(run))).toBeLessThan(0.7);
       // The simulation would show it: who is not told of failures sends more there, at 5 ms by a fifth at least.
@@ -80,7 +80,7 @@ describe.each(['least-requests', 'peak-ewma'])('%s', (type) => {
   );
 
   it('shares evenly among those that are alike', () => {
-    const origins = [1, 2, 3, 4].map(() => ({ answersInMs: 50 }));
+    const origins = [1, 2, 3, 4].map(() => ({ latencyMs: 50 }));
     const counts = simulate({ type, origins, requestsPerSecond: 200, fromMs: 1_000, untilMs: 61_000 });
     // 3,000 each; the peaks of 10 s that a backend carries are about six draws in this time: a fifth is far out.
     for (const count of counts) expect(Math.abs(count - 3_000)).toBeLessThan(600);
@@ -89,7 +89,7 @@ describe.each(['least-requests', 'peak-ewma'])('%s', (type) => {
 
 describe('peak-ewma', () => {
   it('sends a slow backend less than its in-flight requests alone would', () => {
-    const origins = [{ answersInMs: 200 }, ...[1, 2, 3].map(() => ({ answersInMs: 20 }))];
+    const origins = [{ latencyMs: 200 }, ...[1, 2, 3].map(() => ({ latencyMs: 20 }))];
     const run = { origins, requestsPerSecond: 100, fromMs: 1_000, untilMs: 31_000 };
     const byLatency = shareOfFirst(simulate({ ...run, type: 'peak-ewma' }));
     expect(byLatency).toBeLessThan(0.15);
@@ -144,7 +144,7 @@ describe('LoadMeter', () => {
     expect(meter.latencyMs(7_000)).toBeCloseTo(20 + 80 * Math.exp(-0.5), 9);
   });
 
-  it('falls by time, not by the number of answers', () => {
+  it('decays with time, not with the number of responses', () => {
     const [few, many] = [new LoadMeter(), new LoadMeter()];
     for (const meter of [few, many]) meter.record(100, false, 0);
     few.record(20, false, 5_000);

@@ -39,7 +39,7 @@ describe('put and delete', () => {
     const request = (reqId: string) => ({ type: 'command', reqId, command: put(KEY, reqId) }) as const;
     const clients = ['x', 'y'].map((reqId, id) => ({ id: 100 + id, request: request(reqId) }));
     group.run({ type: 'clients', clients });
-    const results = [100, 101].map((id) => group.answerTo(id));
+    const results = [100, 101].map((id) => group.replyTo(id));
     expect(group.state.log.last.op).toBe(1);
     expect(results).toMatchObject([
       { result: { created: true, etag: etagAt(1) } },
@@ -125,16 +125,16 @@ describe('request ids', () => {
     expect(group.metas(KEY)).toEqual(['b']);
   });
 
-  it('an answer says whether it repeats an earlier one, also to a client that asks meanwhile', () => {
+  it('a reply states whether it is a replay, also to a client that retries meanwhile', () => {
     const group = new Solo();
     const ask = (id: number) => ({
       id,
       request: { type: 'command', reqId: 'id', command: put(KEY, 'a') } as const,
     });
     group.run({ type: 'clients', clients: [ask(1), ask(2)] });
-    const repeats = [1, 2].map((id) => group.answerTo(id));
+    const repeats = [1, 2].map((id) => group.replyTo(id));
     repeats.push(group.ask(ask(3).request));
-    expect(repeats.map((answer) => answer?.type === 'result' && answer.isRepeat)).toEqual([
+    expect(repeats.map((reply) => reply?.type === 'result' && reply.isRepeat)).toEqual([
       undefined,
       true,
       true,

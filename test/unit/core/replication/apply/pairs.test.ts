@@ -54,7 +54,7 @@ describe('an increment', () => {
       request: { type: 'command', reqId: `q${i}`, command: increment(by) } as const,
     }));
     group.run({ type: 'clients', clients });
-    expect([100, 101, 102].map((id) => group.answerTo(id))).toMatchObject([
+    expect([100, 101, 102].map((id) => group.replyTo(id))).toMatchObject([
       { result: { value: 1 } },
       { result: { value: 3 } },
       { result: { value: 6 } },
@@ -162,9 +162,9 @@ describe('a full shard', () => {
 describe('a page', () => {
   function page(group: Solo, wish: { prefix?: string; after?: string | null; limit?: number } = {}) {
     const { prefix = '', after = null, limit = 100 } = wish;
-    const answer = group.ask({ type: 'page', namespace: 'ns', prefix, after, limit });
-    if (answer?.type !== 'page') throw new Error(`No page, but ${answer?.type}`);
-    return { names: answer.entries.map(({ name }) => name), upTo: answer.upTo };
+    const reply = group.ask({ type: 'page', namespace: 'ns', prefix, after, limit });
+    if (reply?.type !== 'page') throw new Error(`No page, but ${reply?.type}`);
+    return { names: reply.entries.map(({ name }) => name), upTo: reply.upTo };
   }
 
   it('the names are in the order of their UTF-8 bytes, on disk and in memory alike', () => {
@@ -199,7 +199,7 @@ describe('a page', () => {
     });
   });
 
-  it('a backup answers too, from what it has applied, unless its rows are a mixture', () => {
+  it('a backup serves pages too, from what it has applied, unless its rows are a mix of two states', () => {
     const backup = new Solo({ members: 3, member: 1 });
     const items = ['a', 'b'].map((name) => ({
       reqId: name,

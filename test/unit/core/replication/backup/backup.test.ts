@@ -74,7 +74,7 @@ describe('a prepare that fits', () => {
     expect(sent).toEqual([{ type: 'prepareOk', op: 1, commit: 1 }]);
   });
 
-  it('the answer tells how far the logs agree, not where the log ends', () => {
+  it('the reply reports how far the logs agree, not where the log ends', () => {
     const member = backup();
     member.hear(0, prepare(START, [entry(1, 0, 'a'), entry(2, 0, 'b')]));
     expect(member.hear(0, prepare(START, []))).toEqual([{ type: 'prepareOk', op: 0, commit: 0 }]);
@@ -213,7 +213,7 @@ describe('messages that are wrong', () => {
     expect(member.store.head().lastLogged.op).toBe(0);
   });
 
-  it('an answer is never answered, whatever is wrong with it', () => {
+  it('a reply never gets a reply, whatever is wrong with it', () => {
     const member = backup();
     expect(member.hear(0, { type: 'prepareOk', op: 9, commit: 9 }, { protocol: 99 })).toEqual([]);
     expect(member.hear(0, { type: 'refuse', reason: 'lost' }, { groupId: 'g2' })).toEqual([]);

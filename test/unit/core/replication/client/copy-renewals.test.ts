@@ -1,4 +1,4 @@
-// Which copies outlast which changes: an edge's renewals, fed by the answers of a real member.
+// Which cached copies survive which changes: an edge's renewals, fed by the replies of a real replica.
 import { describe, expect, it } from 'vitest';
 import { CopyRenewals, type SharedSource } from '../../../../../core/replication/client/copy-renewals.ts';
 import { marksOfCopy, marksOfPurge } from '../../../../../core/replication/state/change-marks.ts';
@@ -18,16 +18,16 @@ function setUp({ tags = ['red'], marksMax = 1_024 } = {}) {
   const renewals = new CopyRenewals(marksMax);
   let until = 0;
   const read = (key: string, seenT: number | undefined) => {
-    const answer = solo.ask({ type: 'read', key, lease: 'none', level: 'any', seenT });
-    if (answer?.type !== 'rows') throw new Error(`No rows, but ${answer?.type}`);
-    return answer;
+    const reply = solo.ask({ type: 'read', key, lease: 'none', level: 'any', seenT });
+    if (reply?.type !== 'rows') throw new Error(`No rows, but ${reply?.type}`);
+    return reply;
   };
-  /** Each answer counts for longer than those before. An older release ignores `seenT`. */
+  /** Each reply is valid for longer than the earlier ones. An older release ignores `seenT`. */
   const hear = (isOlderRelease = false) => {
-    const answer = read(OTHER, isOlderRelease ? undefined : renewals.seenIn('g'));
+    const reply = read(OTHER, isOlderRelease ? undefined : renewals.seenIn('g'));
     until += 1_000;
-    renewals.heard('g', answer, answer.bookmark, until);
-    return answer;
+    renewals.heard('g', reply, reply.bookmark, until);
+    return reply;
   };
   const store = (key: string) => solo.command(fill(key, 'a', solo.takeToken(key), { tags }));
   store(KEY);
@@ -51,7 +51,7 @@ function setUp({ tags = ['red'], marksMax = 1_024 } = {}) {
     hear,
     store,
     purge: (selector: PurgeSelector, soft = false) => solo.command({ type: 'purge', selector, soft }),
-    /** Whether the last answer has renewed it: as the edge's own copy, and as a shared one. */
+    /** Whether the last reply has renewed it: as the edge's own copy, and as a shared one. */
     lasts: (one = copy) => [renewals.usableUntil(one) === until, renewals.sharedUntil(one, null) === until],
   };
 }
@@ -166,7 +166,7 @@ describe('a shared copy', () => {
   it.each([
     [OTHER, true],
     [KEY, false],
-  ])('after a purge of %s through this edge waits for an answer, and is then used: %s', (key, isUsed) => {
+  ])('after a purge of %s through this edge waits for a reply, and is then used: %s', (key, isUsed) => {
     const { solo, purge, hear, renewals, copy } = setUp();
     purge(url(key));
     const { bookmark } = solo.read(key);

@@ -13,7 +13,7 @@ describe('a fill after many that were never read', () => {
   let group: Solo;
   let opsBefore: number;
 
-  /** Whether the command is answered in the same step. */
+  /** Whether the command gets its reply in the same step. */
   const fills = (key: string, token = group.takeLease(key)): boolean =>
     group.ask({ type: 'command', reqId: `fill ${key}`, command: fill(key, key, token) }) !== undefined;
   const itemsOfLast = () => group.store.logEntries(group.state.log.last.op, 1)[0]?.items.length;

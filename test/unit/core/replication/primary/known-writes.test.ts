@@ -31,9 +31,9 @@ const idOf = (key: string, index?: number) => `once ${key}${index === undefined 
 /** The member's own side of a batch, with a group of one. */
 async function outcomesOf(group: Solo, ops: readonly BatchOp[]): Promise<readonly BatchOutcome[]> {
   const askThen: RunningReplica['askThen'] = (request, callback) => {
-    const answer = group.ask(request);
-    if (answer === undefined) throw new Error(`A ${request.type} was not answered at once`);
-    callback({ type: 'answered', answer });
+    const reply = group.ask(request);
+    if (reply === undefined) throw new Error(`A ${request.type} was not answered at once`);
+    callback({ type: 'answered', reply });
   };
   const askEach: RunningReplica['askEach'] = (asks) => {
     for (const { request, callback } of asks) askThen(request, callback);

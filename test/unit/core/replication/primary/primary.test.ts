@@ -1,4 +1,4 @@
-// A primary, step by step: batches, majorities, answers, leases, silence, and backups that are slow, gone or far
+// A primary, step by step: batches, majorities, replies, leases, silence, and backups that are slow, gone or far
 // behind.
 import { describe, expect, it } from 'vitest';
 import { FAILURE_MEMORY_MS } from '../../../../../core/replication/reads/leases.ts';
@@ -19,7 +19,7 @@ function ok(op: number, commit = 0): MessageBody {
   return { type: 'prepareOk', op, commit };
 }
 
-/** Sends a request that is not answered yet. Returns the caller's id. */
+/** Sends a request that gets no reply yet. Returns the caller's id. */
 function submit(primary: Solo, meta: string, reqId = meta, key = KEY): number {
   primary.ask({ type: 'command', reqId, command: put(key, meta) });
   return primary.lastId;
@@ -49,18 +49,18 @@ function preparedOps(primary: Solo, to: number): number[][] {
 }
 
 describe('a write', () => {
-  it('a write is appended before it is sent, and answered once a majority holds it', () => {
+  it('a write is appended before it is sent, and acknowledged once a majority holds it', () => {
     const primary = warmedUp();
     const id = submit(primary, 'a');
     expect(primary.effects.map(({ type }) => type)).toEqual(['persist', 'send', 'send', 'setTimer']);
-    expect(primary.answerTo(id)).toBeUndefined();
+    expect(primary.replyTo(id)).toBeUndefined();
     expect(primary.read(KEY).rows.map(({ value }) => value.meta)).toEqual(['first']);
     primary.hear(2, ok(2));
-    expect(primary.answerTo(id)).toMatchObject({ type: 'result', bookmark: { view: 0, op: 2 } });
+    expect(primary.replyTo(id)).toMatchObject({ type: 'result', bookmark: { view: 0, op: 2 } });
     expect(primary.read(KEY).rows.map(({ value }) => value.meta)).toEqual(['a']);
   });
 
-  it('a write is answered without a second transaction: its rows are written with the next batch', () => {
+  it('a write is acknowledged without a second transaction: its rows are written with the next batch', () => {
     const primary = warmedUp();
     submit(primary, 'a');
     primary.hear(1, ok(2));
@@ -71,28 +71,28 @@ describe('a write', () => {
     expect(primary.store.rows(KEY)[0]?.value.meta).toBe('a');
   });
 
-  it('two answers from one backup do not make a majority', () => {
+  it('two replies from one backup do not make a majority', () => {
     const primary = new Solo({ members: 5 });
     const id = submit(primary, 'a');
     primary.hear(1, ok(1));
     primary.hear(1, ok(1));
-    expect(primary.answerTo(id)).toBeUndefined();
+    expect(primary.replyTo(id)).toBeUndefined();
     primary.hear(3, ok(1));
-    expect(primary.answerTo(id)).toMatchObject({ type: 'result' });
+    expect(primary.replyTo(id)).toMatchObject({ type: 'result' });
   });
 
-  it('a write is not answered while both backups are unreachable, however long that takes', () => {
+  it('a write is not acknowledged while both backups are unreachable, however long that takes', () => {
     const primary = warmedUp();
     const id = submit(primary, 'a');
     for (let i = 0; i < 50; i++) {
       for (const effect of primary.effects) {
         if (effect.type !== 'send') continue;
         primary.run({ type: 'sendFailed', message: effect.message });
-        expect(primary.answerTo(id)).toBeUndefined();
+        expect(primary.replyTo(id)).toBeUndefined();
       }
       primary.now += 5_000;
       primary.run({ type: 'timer', name: 'resend' });
-      expect(primary.answerTo(id)).toBeUndefined();
+      expect(primary.replyTo(id)).toBeUndefined();
     }
     expect(primary.state.head.commit).toBe(1);
   });
@@ -102,7 +102,7 @@ describe('a write', () => {
     for (let i = 0; i < 20; i++) {
       const id = submit(primary, `w${i}`);
       primary.hear(1, ok(i + 2));
-      expect(primary.answerTo(id)).toMatchObject({ type: 'result' });
+      expect(primary.replyTo(id)).toMatchObject({ type: 'result' });
     }
   });
 });
@@ -173,13 +173,13 @@ describe('group commit', () => {
       } as const,
     }));
     primary.run({ type: 'clients', clients });
-    expect(clients.map(({ id }) => primary.answerTo(id)?.type)).toEqual([
+    expect(clients.map(({ id }) => primary.replyTo(id)?.type)).toEqual([
       undefined,
       'overloaded',
       'overloaded',
     ]);
     primary.hear(1, ok(2));
-    expect(primary.answerTo(100)).toMatchObject({ type: 'result' });
+    expect(primary.replyTo(100)).toMatchObject({ type: 'result' });
   });
 
   it('a full queue and a command that is too large are refused at once', () => {
@@ -187,7 +187,7 @@ describe('group commit', () => {
     for (let i = 0; i < 6; i++) submit(primary, `w${i}`);
     const refused = primary.ask({ type: 'command', reqId: 'more', command: put(KEY, 'more') });
     expect(refused).toEqual({ type: 'overloaded' });
-    // No backup answers, so the queue will never empty, and the others may have another primary.
+    // No backup replies, so the queue will never empty, and the others may have another primary.
     primary.now += 2_000;
     const sentOn = primary.ask({ type: 'command', reqId: 'more', command: put(KEY, 'more') });
     expect(sentOn).toEqual({ type: 'not-ready', reason: 'recovering' });
@@ -198,14 +198,14 @@ describe('group commit', () => {
 });
 
 describe('the same request again', () => {
-  it('a request that is on its way is logged once, and both callers are answered', () => {
+  it('a request that is in flight is logged once, and both callers get a reply', () => {
     const primary = warmedUp();
     const first = submit(primary, 'a', 'id');
     const second = submit(primary, 'a', 'id');
     expect(primary.state.log.last.op).toBe(2);
     primary.hear(1, ok(2));
-    expect(primary.answerTo(first)).toMatchObject({ result: { type: 'stored' } });
-    expect({ ...primary.answerTo(first), isRepeat: true }).toEqual(primary.answerTo(second));
+    expect(primary.replyTo(first)).toMatchObject({ result: { type: 'stored' } });
+    expect({ ...primary.replyTo(first), isRepeat: true }).toEqual(primary.replyTo(second));
   });
 
   it('if another command comes under the same id while the first is on its way, it is a mismatch', () => {
@@ -213,10 +213,10 @@ describe('the same request again', () => {
     submit(primary, 'a', 'id');
     const second = submit(primary, 'b', 'id');
     primary.hear(1, ok(3));
-    expect(primary.answerTo(second)).toMatchObject({ result: { type: 'request-mismatch' } });
+    expect(primary.replyTo(second)).toMatchObject({ result: { type: 'request-mismatch' } });
   });
 
-  it('a request that is applied is answered at once, even without a majority', () => {
+  it('a request that is applied gets its reply at once, even without a majority', () => {
     const primary = warmedUp();
     const again = primary.ask({ type: 'command', reqId: 'first', command: put(KEY, 'first') });
     expect(again).toMatchObject({ type: 'result', result: { type: 'stored' }, bookmark: { op: 1 } });
@@ -224,7 +224,7 @@ describe('the same request again', () => {
 });
 
 describe('a primary that boots', () => {
-  it("a booted primary answers nothing until its log's end is committed again", () => {
+  it("a booted primary serves nothing until its log's end is committed again", () => {
     const primary = warmedUp();
     submit(primary, 'a');
     primary.hear(1, ok(2));
@@ -237,15 +237,15 @@ describe('a primary that boots', () => {
     expect(primary.state.log.last.op).toBe(2);
     primary.hear(2, ok(1));
     primary.confirmFrom(1);
-    expect(primary.answerTo(read)).toBeUndefined();
+    expect(primary.replyTo(read)).toBeUndefined();
     primary.hear(1, ok(2));
     primary.run({ type: 'timer', name: 'batch' });
-    expect(primary.answerTo(read)).toBeUndefined();
+    expect(primary.replyTo(read)).toBeUndefined();
     primary.confirmFrom(1);
-    expect(primary.answerTo(read)).toMatchObject({ rows: [{ value: { meta: 'a' } }], bookmark: { op: 2 } });
+    expect(primary.replyTo(read)).toMatchObject({ rows: [{ value: { meta: 'a' } }], bookmark: { op: 2 } });
     expect(replicaStatus(primary.state).state).toBe('normal');
     primary.hear(1, ok(3));
-    expect(primary.answerTo(write)).toMatchObject({ type: 'result', bookmark: { op: 3 } });
+    expect(primary.replyTo(write)).toMatchObject({ type: 'result', bookmark: { op: 3 } });
   });
 
   it('a booted primary is normal at once if all of its log was durably committed, and sleeps until a request comes', () => {
@@ -268,7 +268,7 @@ describe('a primary that boots', () => {
     const id = primary.lastId;
     primary.now += 2_000;
     primary.run({ type: 'timer', name: 'resend' });
-    expect(primary.answerTo(id)).toEqual({ type: 'not-ready', reason: 'recovering' });
+    expect(primary.replyTo(id)).toEqual({ type: 'not-ready', reason: 'recovering' });
     expect(primary.ask({ type: 'lease', key: KEY })).toEqual({ type: 'not-ready', reason: 'recovering' });
   });
 
@@ -392,7 +392,7 @@ describe('backups', () => {
     primary.store.write([{ type: 'sweepChunks', stagedBefore: Number.POSITIVE_INFINITY }]);
     primary.hear(1, ok(1 + WINDOW));
     primary.run({ type: 'timer', name: 'batch' });
-    expect(primary.answerTo(id)).toEqual({ type: 'not-ready', reason: 'chunks-missing' });
+    expect(primary.replyTo(id)).toEqual({ type: 'not-ready', reason: 'chunks-missing' });
     expect(primary.state.log.last.op).toBe(1 + WINDOW);
   });
 
@@ -544,11 +544,11 @@ describe('leases', () => {
     expect(lease()).toEqual({ type: 'granted', token: expect.anything() });
   });
 
-  it('the same asker gets its lease again after a lost answer, and no other request does', () => {
+  it('the same requester gets its lease again after a lost reply, and no other request does', () => {
     const primary = warmedUp();
     const ask = (asker?: string) => {
-      const answer = primary.ask({ type: 'lease', key: URL_KEY, asker });
-      return answer?.type === 'lease' ? answer.lease : null;
+      const reply = primary.ask({ type: 'lease', key: URL_KEY, asker });
+      return reply?.type === 'lease' ? reply.lease : null;
     };
     const first = ask('one');
     expect(first?.type).toBe('granted');

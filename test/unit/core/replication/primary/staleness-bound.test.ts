@@ -1,5 +1,5 @@
-// The staleness bound in the log: the newest configuration decides, and older answers may be used for as long as they
-// said.
+// The staleness bound in the log: the newest configuration decides, and older replies may be used for as long as they
+// stated.
 import { describe, expect, it } from 'vitest';
 import type { Command } from '../../../../../core/replication/state/commands.ts';
 import { DEFAULT_LIMITS } from '../../../../../core/replication/state/limits.ts';
@@ -13,11 +13,11 @@ const LOWER = { boundMs: 1_000, since: 3 };
 const tell = (solo: Solo, boundMs: number, since: number) => solo.ask({ type: 'bound', boundMs, since });
 const boundOf = (solo: Solo) => solo.read('k').boundMs;
 
-/** The limit in the answer to a command, by which a strict purge waits. */
+/** The limit in the reply to a command, by which a strict purge waits. */
 function limitOf(solo: Solo): number {
-  const answer = solo.ask({ type: 'command', reqId: `${solo.now}-${solo.lastId}`, command: put('k', 'v') });
-  if (answer?.type !== 'result') throw new Error(`No result, but ${answer?.type}`);
-  return answer.limitMs;
+  const reply = solo.ask({ type: 'command', reqId: `${solo.now}-${solo.lastId}`, command: put('k', 'v') });
+  if (reply?.type !== 'result') throw new Error(`No result, but ${reply?.type}`);
+  return reply.limitMs;
 }
 
 describe('the staleness bound', () => {

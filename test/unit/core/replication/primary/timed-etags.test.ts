@@ -34,10 +34,10 @@ function commit(primary: Solo, command: Command, code: object): { fence: number 
   const { op } = primary.state.log.last;
   const entries = primary.store.logEntries(op, Infinity);
   primary.hear(1, { type: 'prepareOk', op, commit: op - 1 }, code);
-  const answer = primary.answerTo(primary.lastId);
-  if (answer?.type !== 'result' || !('etag' in answer.result)) throw new Error('not written');
+  const reply = primary.replyTo(primary.lastId);
+  if (reply?.type !== 'result' || !('etag' in reply.result)) throw new Error('not written');
   return {
-    fence: fenceOf(answer.result.etag ?? '', 'g1'),
+    fence: fenceOf(reply.result.etag ?? '', 'g1'),
     protocol: protocolOf({ type: 'pulled', prev: null, entries }),
   };
 }
@@ -100,9 +100,9 @@ describe('logged time', () => {
     const group = new Solo({ limits: { leadMsMax } });
     group.command(put('lock', 'mine', { ttlMs: 300, hold: true }));
     const endsAt = group.now + 300;
-    let answered = 0;
+    let acknowledged = 0;
     const count = () => {
-      answered += group.effects.filter(({ type }) => type === 'reply').length;
+      acknowledged += group.effects.filter(({ type }) => type === 'reply').length;
     };
     let asked = 0;
     while (group.now < endsAt - leadMsMax - 1) {
@@ -115,7 +115,7 @@ describe('logged time', () => {
       count();
     }
     expect(group.metas('lock')).toEqual(['mine']);
-    expect(answered).toBe(asked);
+    expect(acknowledged).toBe(asked);
     group.now = endsAt;
     expect(group.metas('lock')).toEqual([]);
   });

@@ -1,7 +1,7 @@
 // Housekeeping in groups whose members hibernate: what is freed when, on every member, and what that costs.
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../../../core/random.ts';
-import type { ClientAnswer, ClientRequest } from '../../../../../core/replication/state/client-requests.ts';
+import type { ClientReply, ClientRequest } from '../../../../../core/replication/state/client-requests.ts';
 import type { Command } from '../../../../../core/replication/state/commands.ts';
 import type { ReplicaLimits } from '../../../../../core/replication/state/limits.ts';
 import { httpEntryKey, kvEntryKey } from '../../../../../core/sharding/entry-key.ts';
@@ -29,17 +29,17 @@ class Group {
     hibernate(this.cluster);
   }
 
-  /** Sends the requests to the primary in one call, and waits for the answers. */
-  ask(...requests: ClientRequest[]): ClientAnswer[] {
+  /** Sends the requests to the primary in one call, and waits for the replies. */
+  ask(...requests: ClientRequest[]): ClientReply[] {
     const { cluster } = this;
-    const answers: ClientAnswer[] = [];
+    const replies: ClientReply[] = [];
     let open = requests.length;
     cluster.ask(0, 0, requests, (outcome, index) => {
-      if (outcome.type === 'answered') answers[index] = outcome.answer;
+      if (outcome.type === 'answered') replies[index] = outcome.reply;
       open -= 1;
     });
     cluster.scheduler.run(() => open === 0);
-    return answers;
+    return replies;
   }
 
   /** The types of their results. */
@@ -47,15 +47,13 @@ class Group {
     const requests = commands.map(
       (command) => ({ type: 'command', reqId: `r${this.#asked++}`, command }) as const,
     );
-    return this.ask(...requests).map((answer) =>
-      answer.type === 'result' ? answer.result.type : answer.type,
-    );
+    return this.ask(...requests).map((reply) => (reply.type === 'result' ? reply.result.type : reply.type));
   }
 
-  read(key: string): Extract<ClientAnswer, { type: 'rows' }> {
-    const [answer] = this.ask({ type: 'read', key, lease: 'always', level: 'linearizable' });
-    if (answer?.type !== 'rows') throw new Error(`No rows, but ${answer?.type}`);
-    return answer;
+  read(key: string): Extract<ClientReply, { type: 'rows' }> {
+    const [reply] = this.ask({ type: 'read', key, lease: 'always', level: 'linearizable' });
+    if (reply?.type !== 'rows') throw new Error(`No rows, but ${reply?.type}`);
+    return reply;
   }
 
   fill(path: string, tags: string[] = []): string {
@@ -297,7 +295,7 @@ describe('a large value that is replaced fast', () => {
     const others = 2_000;
     const primary = new Solo({ members: 3, limits: { sweepEveryBytes: others * 8 } });
     const stage = (hash: string) => primary.ask({ type: 'stage', hash, bytes: new Uint8Array(8) });
-    // No backup answers, so these fill the window.
+    // No backup replies, so these fill the window.
     for (const i of range(WINDOW + 1)) primary.ask({ type: 'command', reqId: `r${i}`, command: pair(i) });
     for (const hash of ['queued', 'abandoned']) stage(hash);
     primary.ask({ type: 'command', reqId: 'large', command: large('queued') });

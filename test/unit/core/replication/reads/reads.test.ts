@@ -1,6 +1,7 @@
-// Reads and rest: which answers a primary needs before it answers, and when a group falls silent.
+// Reads and quiescence: which confirmations a primary needs before it serves a read, and when an idle group stops its
+// heartbeats.
 import { describe, expect, it } from 'vitest';
-import type { ClientAnswer, ReadLevel } from '../../../../../core/replication/state/client-requests.ts';
+import type { ClientReply, ReadLevel } from '../../../../../core/replication/state/client-requests.ts';
 import type { Echo, MessageBody } from '../../../../../core/replication/state/messages.ts';
 import type { Viewstamp } from '../../../../../core/replication/state/viewstamp.ts';
 import { kvEntryKey } from '../../../../../core/sharding/entry-key.ts';
@@ -27,9 +28,9 @@ function primary(): Solo {
   return solo;
 }
 
-function read(solo: Solo, level?: ReadLevel): { id: number; answer: ClientAnswer | undefined } {
-  const answer = solo.ask({ type: 'read', key: KEY, lease: 'none', ...(level && { level }) });
-  return { id: solo.lastId, answer };
+function read(solo: Solo, level?: ReadLevel): { id: number; reply: ClientReply | undefined } {
+  const reply = solo.ask({ type: 'read', key: KEY, lease: 'none', ...(level && { level }) });
+  return { id: solo.lastId, reply };
 }
 
 const roundOf = (solo: Solo): string =>
@@ -38,30 +39,30 @@ const roundOf = (solo: Solo): string =>
 describe('a linearizable read', () => {
   it('a linearizable read waits until a majority says that this is still the primary', () => {
     const solo = primary();
-    const { id, answer } = read(solo);
-    expect(answer).toBeUndefined();
+    const { id, reply } = read(solo);
+    expect(reply).toBeUndefined();
     expect(solo.effects[0]).toEqual({ type: 'persist', writes: [{ type: 'touch' }] });
     expect(typesOf(solo.sent())).toEqual(['confirm', 'confirm']);
     solo.hear(2, { type: 'confirmOk', id: roundOf(solo), clock: CLOCK });
-    expect(solo.answerTo(id)).toMatchObject({ type: 'rows', rows: [{ value: { meta: 'a' } }] });
+    expect(solo.replyTo(id)).toMatchObject({ type: 'rows', rows: [{ value: { meta: 'a' } }] });
   });
 
-  it('a round that began before the read arrived does not answer it', () => {
+  it('a round that began before the read arrived does not confirm it', () => {
     const solo = primary();
     const first = read(solo).id;
     const firstRound = roundOf(solo);
     const second = read(solo).id;
     expect(solo.sent()).toEqual([]);
     solo.hear(1, { type: 'confirmOk', id: firstRound, clock: CLOCK });
-    expect(solo.answerTo(first)).toMatchObject({ type: 'rows' });
-    expect(solo.answerTo(second)).toBeUndefined();
+    expect(solo.replyTo(first)).toMatchObject({ type: 'rows' });
+    expect(solo.replyTo(second)).toBeUndefined();
     solo.run({ type: 'timer', name: 'batch' });
     const secondRound = roundOf(solo);
     expect(secondRound).not.toBe(firstRound);
     solo.hear(2, { type: 'confirmOk', id: firstRound, clock: CLOCK });
-    expect(solo.answerTo(second)).toBeUndefined();
+    expect(solo.replyTo(second)).toBeUndefined();
     solo.hear(2, { type: 'confirmOk', id: secondRound, clock: CLOCK });
-    expect(solo.answerTo(second)).toMatchObject({ type: 'rows' });
+    expect(solo.replyTo(second)).toMatchObject({ type: 'rows' });
   });
 
   it('a read finds nothing expired that an uncommitted entry will find alive', () => {
@@ -75,66 +76,66 @@ describe('a linearizable read', () => {
     const metas = () => {
       const { id } = read(solo);
       solo.hear(2, { type: 'confirmOk', id: roundOf(solo), clock: CLOCK });
-      const answer = solo.answerTo(id);
-      return answer?.type === 'rows' ? answer.rows.map(({ value }) => value.meta) : answer;
+      const reply = solo.replyTo(id);
+      return reply?.type === 'rows' ? reply.rows.map(({ value }) => value.meta) : reply;
     };
     expect(metas()).toEqual(['b']);
     solo.hear(1, { type: 'prepareOk', op: 3, commit: 2 });
     expect(metas()).toEqual([]);
   });
 
-  it('neither a round of an earlier life nor two answers of one member answer the read', () => {
+  it('neither a round of an earlier instance nor two replies of one replica confirm the read', () => {
     const solo = primary();
     const old = `${solo.state.nonce}.1`;
     solo.boot();
     const { id } = read(solo);
     solo.hear(1, { type: 'confirmOk', id: old, clock: CLOCK });
-    expect(solo.answerTo(id)).toBeUndefined();
+    expect(solo.replyTo(id)).toBeUndefined();
 
     const five = new Solo({ members: 5 });
     const asked = read(five).id;
     const round = roundOf(five);
     for (let i = 0; i < 3; i++) five.hear(1, { type: 'confirmOk', id: round, clock: CLOCK });
-    expect(five.answerTo(asked)).toBeUndefined();
+    expect(five.replyTo(asked)).toBeUndefined();
     five.hear(3, { type: 'confirmOk', id: round, clock: CLOCK });
-    expect(five.answerTo(asked)).toMatchObject({ type: 'rows' });
+    expect(five.replyTo(asked)).toMatchObject({ type: 'rows' });
   });
 
-  it('a read without answers from a majority is given up after two seconds', () => {
+  it('a read without replies from a majority is given up after two seconds', () => {
     const solo = primary();
     const { id } = read(solo);
     solo.now += 2_000;
     solo.run({ type: 'timer', name: 'resend' });
-    expect(solo.answerTo(id)).toEqual({ type: 'not-ready', reason: 'recovering' });
+    expect(solo.replyTo(id)).toEqual({ type: 'not-ready', reason: 'recovering' });
   });
 
-  it('in a group of one, a read is answered after a write of its step, which a replaced instance cannot make', () => {
+  it('in a group of one, a read is served after a write of its step, which a replaced instance cannot make', () => {
     const solo = new Solo();
-    const { answer } = read(solo);
-    expect(answer).toMatchObject({ type: 'rows' });
+    const { reply } = read(solo);
+    expect(reply).toMatchObject({ type: 'rows' });
     expect(solo.written()).toEqual(['touch']);
   });
 });
 
 describe('a bounded read at the primary', () => {
-  it('a bounded read is answered at once if a majority has answered within the bound, and waits otherwise', () => {
+  it('a bounded read is served at once if a majority has replied within the bound, and waits otherwise', () => {
     const solo = primary();
     solo.now += 4_900;
-    expect(read(solo, 'bounded').answer).toMatchObject({ type: 'rows' });
+    expect(read(solo, 'bounded').reply).toMatchObject({ type: 'rows' });
     solo.now += 200;
-    const { id, answer } = read(solo, 'bounded');
-    expect(answer).toBeUndefined();
+    const { id, reply } = read(solo, 'bounded');
+    expect(reply).toBeUndefined();
     solo.confirmFrom(1);
-    expect(solo.answerTo(id)).toMatchObject({ type: 'rows' });
+    expect(solo.replyTo(id)).toMatchObject({ type: 'rows' });
   });
 
   it('a bounded read waits if this life has confirmed nothing yet, or if the clock went back', () => {
     const booted = primary();
     booted.boot();
-    expect(read(booted, 'bounded').answer).toBeUndefined();
+    expect(read(booted, 'bounded').reply).toBeUndefined();
     const solo = primary();
     solo.now -= 1_000_000;
-    expect(read(solo, 'bounded').answer).toBeUndefined();
+    expect(read(solo, 'bounded').reply).toBeUndefined();
   });
 });
 
@@ -167,7 +168,7 @@ describe('a read at a backup', () => {
     member.ask({ type: 'read', key: 'k', lease: 'none', level, bookmark });
   const toPrimary = { type: 'not-primary', view: 0, primary: 0 };
 
-  it('a read at level "any" is answered, with an unknown age', () => {
+  it('a read at level "any" is served, with an unknown age', () => {
     expect(ask(backup(), 'any')).toMatchObject({
       type: 'rows',
       rows: [{ value: { meta: 'a' } }],
@@ -205,7 +206,7 @@ describe('a read at a backup', () => {
     expect(ask(member, 'bounded')).toMatchObject({ type: 'rows' });
   });
 
-  it('any member that has applied as much answers a session read, within the bound', () => {
+  it('any replica that has applied as much serves a session read, within the bound', () => {
     const member = backup();
     expect(ask(member, 'session', { view: 0, op: 1 })).toEqual(toPrimary);
     member.hear(0, confirmed(1, { s: member.now, nonce: 'life-1', commit: 1 }));
@@ -229,11 +230,11 @@ describe('a read at a backup', () => {
       const [two, three] = [member.lastId - 1, member.lastId];
       member.now += 60;
       member.hear(0, { type: 'prepare', prev: { view: 0, op: 2 }, entries: [], commit: 2, isHeard: true });
-      expect(member.answerTo(two)).toMatchObject({ type: 'rows', bookmark: { op: 2 } });
-      expect(member.answerTo(three)).toBeUndefined();
+      expect(member.replyTo(two)).toMatchObject({ type: 'rows', bookmark: { op: 2 } });
+      expect(member.replyTo(three)).toBeUndefined();
       member.now += 40;
       member.run({ type: 'timer', name: 'watch' });
-      expect(member.answerTo(three)).toEqual(toPrimary);
+      expect(member.replyTo(three)).toEqual(toPrimary);
       member.hear(0, {
         type: 'prepare',
         prev: { view: 0, op: 2 },
@@ -241,7 +242,7 @@ describe('a read at a backup', () => {
         commit: 3,
         isHeard: true,
       });
-      expect(member.answerTo(three)).toBeUndefined();
+      expect(member.replyTo(three)).toBeUndefined();
     });
 
     it('the read has a timer of its own', () => {
@@ -259,7 +260,7 @@ describe('a read at a backup', () => {
       const leaving = following();
       ask(leaving, 'session', { view: 0, op: 2 });
       leaving.hear(2, { type: 'exitView', isFit: true }, { view: 1 });
-      expect(leaving.answerTo(leaving.lastId)).toEqual({ type: 'not-ready', reason: 'recovering' });
+      expect(leaving.replyTo(leaving.lastId)).toEqual({ type: 'not-ready', reason: 'recovering' });
     });
   });
 
@@ -282,7 +283,7 @@ describe("a backup's own time", () => {
     return roundOf(solo);
   }
 
-  it('the backup gets its time back once a majority has answered a round that began after it arrived', () => {
+  it('the backup gets its time back once a majority has confirmed a round that began after it arrived', () => {
     const solo = primary();
     const first = beat(solo);
     solo.hear(1, { type: 'confirmOk', id: first, clock: { s: 7, nonce: 'b1' } });
@@ -342,7 +343,7 @@ describe('a group without requests', () => {
     expect(typesOf(solo.sent(2))).toEqual(['confirm']);
     expect(timersSet(solo)).toEqual(expect.arrayContaining(['watch', 'heartbeat']));
     solo.confirmFrom(1);
-    expect(solo.answerTo(id)).toMatchObject({ type: 'rows' });
+    expect(solo.replyTo(id)).toMatchObject({ type: 'rows' });
   });
 
   it('a request that comes in between stops the group from resting', () => {

@@ -59,7 +59,7 @@ it('nor one whose write is part of an atomic batch', () => {
   expect(primary.metas(OTHER)).toEqual([]);
 });
 
-it('an empty member answers neither reads nor the read before a listing', () => {
+it('an empty replica serves neither reads nor the read before a listing', () => {
   const group = crashed();
   expect([KEY, ''].map((key) => group.read('C', 'any', key)())).toEqual(['not-ready', 'not-ready']);
 });

@@ -12,9 +12,9 @@ interface Wish {
 }
 
 function walk(group: Solo, { prefix = '', after = null, limit = 100, bytesMax = null }: Wish = {}) {
-  const answer = group.ask({ type: 'walk', namespace: 'ns', prefix, after, limit, eagerBytes: 0, bytesMax });
-  if (answer?.type !== 'pairs') throw new Error(`No pairs, but ${answer?.type}`);
-  return { names: answer.rows.map(({ key }) => nameOf(key)).sort(compareTexts), upTo: answer.upTo };
+  const reply = group.ask({ type: 'walk', namespace: 'ns', prefix, after, limit, eagerBytes: 0, bytesMax });
+  if (reply?.type !== 'pairs') throw new Error(`No pairs, but ${reply?.type}`);
+  return { names: reply.rows.map(({ key }) => nameOf(key)).sort(compareTexts), upTo: reply.upTo };
 }
 
 const write = (group: Solo, name: string, namespace = 'ns') =>

@@ -109,7 +109,7 @@ describe('a member on a new storage', () => {
   it('a member that is alone in its group can only be reborn', () => {
     const member = new Solo({ members: 1, incarnation: 2 });
     expect(submit(member, 'a')).toEqual({ type: 'not-ready', reason: 'majority-lost' });
-    expect(member.effects).toEqual([{ type: 'reply', id: member.lastId, answer: expect.anything() }]);
+    expect(member.effects).toEqual([{ type: 'reply', id: member.lastId, reply: expect.anything() }]);
   });
 });
 
@@ -314,14 +314,14 @@ describe('a storage that was set back', () => {
     expect(asks).toEqual([ASK, ASK]);
   });
 
-  it('the member gives no vote in the step in which it is told, even if the answer is of a later view', () => {
+  it('the replica gives no vote in the step in which it is notified, even if the reply is of a later view', () => {
     const member = booted();
     member.hear(2, { type: 'helloOk', seen: { ...SEEN, view: 3, op: 0 } }, { view: 3 });
     expect(member.effects.map(({ type }) => type)).toEqual(['persist', 'event', 'lost']);
     expect(member.written()).toEqual(['forsaken']);
   });
 
-  it('the member is answered in whichever view it believes to be', () => {
+  it('the replica gets a reply whichever view it believes to be in', () => {
     const other = new Solo({ members: 3, member: 2 });
     other.hear(0, prepare(START, [entry(1, 3, 'a')], 1), { view: 3 });
     expect(other.hear(1, { type: 'hello' }, { view: 0 })).toEqual([{ type: 'helloOk', seen: null }]);
@@ -343,7 +343,7 @@ describe('a storage that was set back', () => {
     ]);
   });
 
-  it('the others remember what the member vouched for, and answer without waking', () => {
+  it('the others remember what the replica vouched for, and reply without waking', () => {
     const primary = new Solo({ members: 3 });
     submit(primary, 'a');
     primary.hear(1, ok(1));

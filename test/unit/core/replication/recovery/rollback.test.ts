@@ -23,7 +23,7 @@ function setBack(lost: number) {
 }
 
 describe.each([1, 3])('a primary that was set back by %i entries', (lost) => {
-  it('answers no read', () => {
+  it('serves no read', () => {
     const group = setBack(lost);
     const read = group.read('A');
     group.run(ALL);

@@ -39,13 +39,13 @@ function behind(source = 1): Solo {
 
 const askOf = (solo: Solo, to = 1) => solo.sent(to).find(({ type }) => type === 'snapshotAsk');
 
-/** Sends one question of the receiver and returns the body of its answer. */
+/** Sends one request of the receiver and returns the body of the reply. */
 function exchange(receiver: Solo, source: Solo): MessageBody | undefined {
   const ask = askOf(receiver);
   if (ask === undefined) return undefined;
-  const [answer] = source.hear(2, ask).filter(({ type }) => type.startsWith('snapshot'));
-  if (answer !== undefined) receiver.hear(1, answer);
-  return answer;
+  const [reply] = source.hear(2, ask).filter(({ type }) => type.startsWith('snapshot'));
+  if (reply !== undefined) receiver.hear(1, reply);
+  return reply;
 }
 
 const metas = (solo: Solo) =>
@@ -77,9 +77,9 @@ describe('a backup that needs more than the log holds', () => {
     const [receiver, source] = [behind(), upToDate()];
     while (exchange(receiver, source) !== undefined);
     receiver.hear(0, { type: 'prepare', prev: { view: 0, op: 40 }, entries: [rowEntry(41)], commit: 41 });
-    const answer = receiver.ask({ type: 'read', key: 'k1', lease: 'none', level: 'any', seenT: 0 });
+    const reply = receiver.ask({ type: 'read', key: 'k1', lease: 'none', level: 'any', seenT: 0 });
     const changes = { afterT: rowEntry(40).t, list: [[rowEntry(41).t, expect.any(Number)]] };
-    expect(answer).toMatchObject({ changes });
+    expect(reply).toMatchObject({ changes });
   });
 
   it('all parts show the state at one op, whatever the source logs and commits meanwhile', () => {
@@ -290,12 +290,12 @@ describe('a backup that needs more than the log holds', () => {
       if (ask === undefined) break;
       asked.push(ask);
       if (ask.type === 'pull' && ask.after > 0) {
-        // A late answer to the first question says nothing about this one.
+        // A late reply to the first request does not apply to this one.
         member.hear(2, { type: 'pulled', prev: null, entries: [], after: 0 }, { view: 1 });
         expect(member.state.isInstalling).toBe(false);
       }
-      const [answer] = carry(ask).filter(({ type }) => type === 'pulled' || type === 'snapshotPart');
-      if (answer !== undefined) member.hear(2, answer, { view: 1 });
+      const [reply] = carry(ask).filter(({ type }) => type === 'pulled' || type === 'snapshotPart');
+      if (reply !== undefined) member.hear(2, reply, { view: 1 });
       member.now += 1_000;
       if (toSource().length === 0) member.run({ type: 'timer', name: 'watch' });
     }
@@ -393,7 +393,7 @@ describe('a primary that is read out', () => {
     solo.ask({ type: 'command', reqId: 'more', command: put('k1', 'more') });
     const id = solo.lastId;
     solo.hear(1, { type: 'prepareOk', op: 41, commit: 40 });
-    expect(solo.answerTo(id)).toMatchObject({ type: 'result' });
+    expect(solo.replyTo(id)).toMatchObject({ type: 'result' });
     expect(solo.hear(2, { type: 'snapshotAsk', id: part.id, after: part.to, atLeast: 0 })).toContainEqual({
       type: 'snapshotNone',
       id: part.id,

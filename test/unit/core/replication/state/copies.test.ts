@@ -1,8 +1,8 @@
-// What answers say about copies: when something may have made them wrong, how long a response stays fresh, and
-// whether a fill may be kept as a copy.
+// What replies report about cached copies: when a change may have invalidated them, how long a response stays fresh,
+// and whether a fill may be kept as a copy.
 import { describe, expect, it } from 'vitest';
 import { GroupFreshness } from '../../../../../core/replication/client/group-freshness.ts';
-import type { ClientAnswer } from '../../../../../core/replication/state/client-requests.ts';
+import type { ClientReply } from '../../../../../core/replication/state/client-requests.ts';
 import type { Command } from '../../../../../core/replication/state/commands.ts';
 import { copyEndsAt } from '../../../../../core/replication/state/copies.ts';
 import { httpEntryKey, kvEntryKey } from '../../../../../core/sharding/entry-key.ts';
@@ -104,15 +104,15 @@ describe('copies may be wrong', () => {
   });
 });
 
-describe('the answer to a fill', () => {
-  const copyOf = (answer: ClientAnswer | undefined) => (answer?.type === 'result' ? answer.copy : null);
+describe('the reply to a fill', () => {
+  const copyOf = (reply: ClientReply | undefined) => (reply?.type === 'result' ? reply.copy : null);
   const ask = (solo: Solo, command: Command, reqId = 'f') => solo.ask({ type: 'command', reqId, command });
 
   it('the filled response may be kept as if it had been read', () => {
     const solo = group();
-    const answer = ask(solo, fill(URL_KEY, 'a 1000', solo.takeToken(URL_KEY)));
+    const reply = ask(solo, fill(URL_KEY, 'a 1000', solo.takeToken(URL_KEY)));
     const { appliedT, changedT, boundMs } = solo.read(URL_KEY);
-    expect(copyOf(answer)).toEqual({ appliedT, changedT, boundMs });
+    expect(copyOf(reply)).toEqual({ appliedT, changedT, boundMs });
   });
 
   it('a repeated fill may not be kept, since it may have been purged meanwhile', () => {
@@ -135,8 +135,8 @@ describe('the answer to a fill', () => {
         request: { type: 'command', reqId: `r${i}`, command: one },
       })),
     });
-    expect(solo.answerTo(900)).toMatchObject({ result: { type: 'filled' } });
-    expect(copyOf(solo.answerTo(900))).toBeUndefined();
+    expect(solo.replyTo(900)).toMatchObject({ result: { type: 'filled' } });
+    expect(copyOf(solo.replyTo(900))).toBeUndefined();
   });
 });
 
@@ -172,7 +172,7 @@ describe('how long a response stays fresh', () => {
 });
 
 describe('the freshness of a group', () => {
-  it('if the bound was lowered between the copy and the answer, the lower one counts', () => {
+  it('if the bound was lowered between the copy and the reply, the lower one counts', () => {
     const contacts = new GroupFreshness();
     contacts.heard('g', 5, 10_000, 5_000);
     expect([5_000, 1_000, 9_000].map((boundMs) => contacts.usableUntil('g', 7, boundMs))).toEqual([

@@ -95,11 +95,11 @@ describe('a fencing token', () => {
         request: { type: 'command', reqId: meta, command: put('k', meta) } as const,
       }));
       group.run({ type: 'clients', clients });
-      const results = clients.map(({ id }) => group.answerTo(id));
+      const results = clients.map(({ id }) => group.replyTo(id));
       results.push(group.ask({ type: 'command', reqId: 'c', command: put('k', 'c') }));
-      for (const answer of results) {
-        if (answer?.type !== 'result' || answer.result.type !== 'stored') throw new Error('not stored');
-        fences.push(fenceOf(answer.result.etag, groupId));
+      for (const reply of results) {
+        if (reply?.type !== 'result' || reply.result.type !== 'stored') throw new Error('not stored');
+        fences.push(fenceOf(reply.result.etag, groupId));
       }
       groupId = newGroupId('0f', groupId);
     }

@@ -59,7 +59,7 @@ describe('a silent primary', () => {
     expect(member.state.view).toBe(0);
   });
 
-  it('a primary that answers the probe well is at work', () => {
+  it('a primary that passes the probe counts as alive', () => {
     const member = backup();
     look(member, 1_500);
     member.hear(0, { type: 'probeOk', state: 'normal' });
@@ -79,7 +79,7 @@ describe('a silent primary', () => {
     expect(typesOf(unfit.sent())).toContain('exitView');
   });
 
-  it('messages from a primary that gets no answers are no evidence', () => {
+  it('messages from a primary that gets no replies are no evidence that it works', () => {
     const member = backup();
     for (let i = 0; i < 4; i++) {
       member.now += 500;
@@ -94,7 +94,7 @@ describe('a silent primary', () => {
     }
   });
 
-  it('if an edge could not reach the primary, it is probed at once, and left only if it does not answer', () => {
+  it('if an edge could not reach the primary, it is probed at once, and left only if it does not reply', () => {
     const member = backup();
     expect(member.ask({ type: 'suspect', view: 0 })).toEqual({ type: 'suspected', view: 0, primary: 0 });
     expect(member.sent(0)).toEqual([{ type: 'probe' }]);
@@ -109,11 +109,11 @@ describe('a silent primary', () => {
       member.now += 500;
       member.hear(0, confirm(i));
     }
-    // The primary's messages arrive, but it does not answer, so clients cannot write either.
+    // The primary's messages arrive, but it does not reply, so clients cannot write either.
     expect(typesOf(member.sent())).toContain('exitView');
   });
 
-  it('a primary that sends but does not answer is probed again and again, at most twice a second', () => {
+  it('a primary that sends but does not reply is probed again and again, at most twice a second', () => {
     const member = backup();
     member.ask({ type: 'suspect', view: 0 });
     let probes = 0;
@@ -198,7 +198,7 @@ describe('leaving a view', () => {
     expect(member.state.view).toBe(0);
   });
 
-  it('the next view is the lowest higher one whose primary answered and can lead', () => {
+  it('the next view is the lowest higher one whose primary replied and can lead', () => {
     const member = new Solo({ members: 5, member: 4 });
     member.hear(0, prepare(START, [entry(1, 0, 'a')], 1));
     look(member, 2_000);
@@ -227,7 +227,7 @@ describe('leaving a view', () => {
     expect(member.sent(1)).toContainEqual({ type: 'joinView', last: { view: 0, op: 1 } });
   });
 
-  it('the promise is told again until it is answered', () => {
+  it('the promise is resent until it is acknowledged', () => {
     const member = backup(2);
     look(member, 2_000);
     member.hear(1, EXIT);
@@ -411,8 +411,8 @@ describe('a primary that is left behind', () => {
     const logged = solo.lastId - 4;
     const queued = solo.lastId;
     solo.hear(1, { type: 'refuse', reason: 'old-view' }, { view: 1 });
-    expect(solo.answerTo(logged)).toEqual({ type: 'deposed', view: 1, primary: 1 });
-    expect(solo.answerTo(queued)).toEqual({ type: 'not-primary', view: 1, primary: 1 });
+    expect(solo.replyTo(logged)).toEqual({ type: 'deposed', view: 1, primary: 1 });
+    expect(solo.replyTo(queued)).toEqual({ type: 'not-primary', view: 1, primary: 1 });
   });
 
   it('the old primary can neither commit nor confirm anything', () => {
@@ -440,7 +440,7 @@ describe('a primary that is left behind', () => {
     expect(solo.sent(1)).toMatchObject([{ isHeard: true }]);
   });
 
-  it('a primary answers a probe well only while it may answer clients', () => {
+  it('a primary passes a probe only while it may serve clients', () => {
     const solo = primary();
     expect(solo.hear(1, { type: 'probe' })).toContainEqual({ type: 'probeOk', state: 'normal' });
     solo.now += 2_000;

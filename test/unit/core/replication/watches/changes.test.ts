@@ -20,7 +20,7 @@ const questionOf = (since: Viewstamp | null, more: Partial<WatchQuestion> = {}):
   question: { room: 'ns', prefix: '', since, atLeast: 0, ...more },
   lookedUpTo: since,
 });
-const answer = ({ state, store }: Solo, open: OpenQuestion) => new ChangeLook(state, store).answer(open);
+const replyTo = ({ state, store }: Solo, open: OpenQuestion) => new ChangeLook(state, store).resolve(open);
 const namesOf = (changes: Changes | null) =>
   changes?.pairs.map((pair) => (pair.etag === null ? `-${pair.name}` : pair.name));
 
@@ -36,7 +36,7 @@ describe('what a member tells a watcher', () => {
     const { solo, since } = written();
     for (const name of ['b', 'c', 'b']) solo.command(put(key(name), name));
     solo.command({ type: 'delete', key: key('c'), condition: null });
-    const changes = answer(solo, questionOf(since));
+    const changes = replyTo(solo, questionOf(since));
     expect(changes).toMatchObject({ since, at: positionOf(solo), isReset: false });
     expect(changes?.pairs).toEqual([
       { name: 'b', etag: expect.any(String), bytes: 4, value: new Uint8Array(4), changedAt: since.op + 3 },
@@ -57,11 +57,11 @@ describe('what a member tells a watcher', () => {
     solo.command(put(key('pa'), 'a', { ttlMs: 60_000, tags: ['t'] }));
     const open = questionOf(positionOf(solo), { prefix: 'p' });
     solo.command(command);
-    expect(answer(solo, open)).toBeNull();
+    expect(replyTo(solo, open)).toBeNull();
     // And it does not look at that again.
     expect(open.lookedUpTo).toEqual(positionOf(solo));
     solo.command(put(key('pb'), 'b'));
-    expect(namesOf(answer(solo, open))).toEqual(['pb']);
+    expect(namesOf(replyTo(solo, open))).toEqual(['pb']);
   });
 
   it('that a pair is gone when it has expired and was removed', () => {
@@ -70,7 +70,7 @@ describe('what a member tells a watcher', () => {
     const since = positionOf(solo);
     solo.now += 3_000;
     solo.run({ type: 'alarm' });
-    expect(namesOf(answer(solo, questionOf(since)))).toEqual(['-lock']);
+    expect(namesOf(replyTo(solo, questionOf(since)))).toEqual(['-lock']);
   });
 
   it.each<[string, Command]>([
@@ -85,7 +85,7 @@ describe('what a member tells a watcher', () => {
     const since = positionOf(solo);
     solo.command(purge);
     solo.command(put(key('d'), 'd', { tags: ['t'] }));
-    expect(namesOf(answer(solo, questionOf(since)))?.toSorted()).toEqual(['-a', '-b', '-c', 'd']);
+    expect(namesOf(replyTo(solo, questionOf(since)))?.toSorted()).toEqual(['-a', '-b', '-c', 'd']);
   });
 
   it('where the log is after a thousand ops that do not concern it', () => {
@@ -93,20 +93,20 @@ describe('what a member tells a watcher', () => {
     const open = questionOf(since, { prefix: 'p' });
     for (let i = 0; i < 999; i++) {
       solo.command(put(key('a'), 'x'));
-      if (i % 100 === 0) expect(answer(solo, open)).toBeNull();
+      if (i % 100 === 0) expect(replyTo(solo, open)).toBeNull();
     }
-    expect(answer(solo, open)).toBeNull();
+    expect(replyTo(solo, open)).toBeNull();
     solo.command(put(key('a'), 'x'));
-    expect(answer(solo, open)).toMatchObject({ since, at: positionOf(solo), pairs: [] });
+    expect(replyTo(solo, open)).toMatchObject({ since, at: positionOf(solo), pairs: [] });
   });
 
   it('to begin anew if the log was cut, or is not the one that the watcher knows', () => {
     const { solo, since } = written({ logOps: 5, logBytes: 0, logOpsMax: 10 });
     for (let i = 0; i < 40; i++) solo.command(put(key('b'), 'b'));
     const reset = { isReset: true, at: positionOf(solo), pairs: [] };
-    expect(answer(solo, questionOf(since))).toMatchObject(reset);
-    expect(answer(solo, questionOf(null))).toMatchObject(reset);
-    expect(answer(solo, questionOf({ ...positionOf(solo), view: 7 }))).toMatchObject(reset);
+    expect(replyTo(solo, questionOf(since))).toMatchObject(reset);
+    expect(replyTo(solo, questionOf(null))).toMatchObject(reset);
+    expect(replyTo(solo, questionOf({ ...positionOf(solo), view: 7 }))).toMatchObject(reset);
   });
 
   it('to begin anew if its storage was put back and has reached the same op again', () => {
@@ -114,10 +114,10 @@ describe('what a member tells a watcher', () => {
     const restored = new Solo();
     restored.now += 5_000;
     for (const name of ['x', 'y']) restored.command(put(key(name), name));
-    expect(answer(restored, questionOf(lost.since))).toMatchObject({ isReset: true });
+    expect(replyTo(restored, questionOf(lost.since))).toMatchObject({ isReset: true });
     // So does a bookmark without a mark, unless its op is older than the code that makes them.
-    expect(answer(restored, questionOf({ view: 0, op: 1 }))).toMatchObject({ isReset: true });
-    expect(namesOf(answer(restored, questionOf({ view: 0, op: 0 })))).toEqual(['x', 'y']);
+    expect(replyTo(restored, questionOf({ view: 0, op: 1 }))).toMatchObject({ isReset: true });
+    expect(namesOf(replyTo(restored, questionOf({ view: 0, op: 0 })))).toEqual(['x', 'y']);
   });
 
   it('exactly what a purge removed of more pairs than it looks at in one turn', () => {
@@ -126,7 +126,7 @@ describe('what a member tells a watcher', () => {
     const open = questionOf(positionOf(solo));
     const purgeAndLook = (tag: string) => {
       solo.command({ type: 'purge', selector: { type: 'tag', tag } });
-      return [1, 2, 3].map(() => [namesOf(answer(solo, open)), open.scan !== undefined]);
+      return [1, 2, 3].map(() => [namesOf(replyTo(solo, open)), open.scan !== undefined]);
     };
     const scanning = [undefined, true];
     expect(purgeAndLook('other')).toEqual([scanning, scanning, [undefined, false]]);
@@ -143,15 +143,15 @@ describe('what a member tells a watcher', () => {
     solo.command({ type: 'purge', selector: { type: 'tag', tag: 't' } });
     const look = new ChangeLook(solo.state, solo.store);
     const watched = [{ prefix: 'a' }, { prefix: 'b' }, { room: group, prefix: 'a' }];
-    const told = watched.map((more) => namesOf(look.answer(questionOf(since, more))));
+    const told = watched.map((more) => namesOf(look.resolve(questionOf(since, more))));
     expect(told).toEqual([['-a1'], ['-b1'], ['-a2']]);
   });
 
   it('nothing older than what the watcher has seen of any member', () => {
     const { solo, since } = written();
     solo.command(put(key('b'), 'b'));
-    expect(answer(solo, questionOf(since, { atLeast: positionOf(solo).op + 1 }))).toBeNull();
-    expect(namesOf(answer(solo, questionOf(since, { atLeast: positionOf(solo).op })))).toEqual(['b']);
+    expect(replyTo(solo, questionOf(since, { atLeast: positionOf(solo).op + 1 }))).toBeNull();
+    expect(namesOf(replyTo(solo, questionOf(since, { atLeast: positionOf(solo).op })))).toEqual(['b']);
   });
 
   it('much at a time, but not everything', () => {
@@ -159,14 +159,14 @@ describe('what a member tells a watcher', () => {
     for (let i = 0; i < 2_500; i++) solo.command(put(key(`n${i}`), 'x'));
     const progress = new WatchProgress(['g1'], { g1: since });
     const names = new Set<string>();
-    let answers = 0;
-    while (answers === 0 || progress.bookmark() === null) {
-      const changes = answer(solo, questionOf(progress.question('g1').since));
+    let replyCount = 0;
+    while (replyCount === 0 || progress.bookmark() === null) {
+      const changes = replyTo(solo, questionOf(progress.question('g1').since));
       if (changes === null || progress.take('g1', changes) === null) throw new Error('It stops half way');
       for (const { name } of changes.pairs) names.add(name);
-      answers += 1;
+      replyCount += 1;
     }
-    expect([names.size, answers]).toEqual([2_500, 3]);
+    expect([names.size, replyCount]).toEqual([2_500, 3]);
     expect(progress.bookmark()).toEqual({ g1: positionOf(solo) });
   });
 });
@@ -182,7 +182,7 @@ describe('how far a watcher is', () => {
   });
   const news = (...ops: number[]) => ops.map((changedAt) => ({ changedAt }));
 
-  it('the first member to answer counts, and slower ones bring no news', () => {
+  it('the first replica to reply counts, and slower ones add nothing', () => {
     const progress = new WatchProgress(['g'], { g: at(5) });
     expect(progress.take('g', changes(5, 8))).toEqual(news(8));
     expect(progress.take('g', changes(5, 7))).toBeNull();

@@ -11,7 +11,7 @@ import {
 import { FailedByPlatform, platformFailure } from '../../core/origins/platform-failure.ts';
 import { hostnameOf } from '../../core/origins/way.ts';
 import { BodyPrefix } from './body-prefix.ts';
-import type { ProbeAnswer } from './judge-answer.ts';
+import type { ProbeResponse } from './check-response.ts';
 
 export interface FetchedCheck {
   /** Scheme and authority. */
@@ -25,12 +25,12 @@ export interface FetchedCheck {
 }
 
 /** The response came from a cache, so it says nothing about the backend. */
-export class AnswerOfCache extends Error {
+export class ServedByCache extends Error {
   override readonly name = 'AnswerOfCache';
 }
 
 /** Rejects if there is no response, if it is not from the backend, and if the signal aborts. */
-export async function fetchAnswer(check: FetchedCheck): Promise<ProbeAnswer> {
+export async function fetchCheck(check: FetchedCheck): Promise<ProbeResponse> {
   const { base, target, method, headers, resolveOverride, signal } = check;
   const cf = resolveOverride === undefined ? UNCACHED : { ...UNCACHED, resolveOverride };
   // `no-store` also bypasses what others have put into the cache. It adds two headers to the request, so requests of
@@ -44,15 +44,15 @@ export async function fetchAnswer(check: FetchedCheck): Promise<ProbeAnswer> {
   const failure = platformFailure(head, body, hostnameOf(base));
   if (failure !== null) throw new FailedByPlatform(failure);
   const cacheStatus = fields.get('cf-cache-status');
-  if (isFromPlatformCache(cacheStatus)) throw new AnswerOfCache(cacheAdvice(cacheStatus, hostnameOf(base)));
+  if (isFromPlatformCache(cacheStatus)) throw new ServedByCache(cacheAdvice(cacheStatus, hostnameOf(base)));
   return { status, fields, body };
 }
 
-/** Rejects like `fetchAnswer`. `host`: the Host header, if it differs from that of `base`. */
-export async function boundAnswer(
+/** Rejects like `fetchCheck`. `host`: the Host header, if it differs from that of `base`. */
+export async function fetchThroughBinding(
   { base, host, target, method, headers, signal }: FetchedCheck & { readonly host: string | undefined },
   binding: Binding<Fetcher>,
-): Promise<ProbeAnswer> {
+): Promise<ProbeResponse> {
   if (binding.type === 'unusable') throw new Error(binding.problem);
   const url = new URL(boundOrigin(base, host) + target);
   const withHost = [...headers, ['host', url.host]];
@@ -64,7 +64,7 @@ export async function boundAnswer(
   const fields = new Map(response.headers);
   const body = await prefixOf(response.body);
   const cacheStatus = boundCacheStatus([...fields]);
-  if (cacheStatus !== null) throw new AnswerOfCache(boundCacheAdvice(cacheStatus, binding.name));
+  if (cacheStatus !== null) throw new ServedByCache(boundCacheAdvice(cacheStatus, binding.name));
   return { status: response.status, fields, body };
 }
 

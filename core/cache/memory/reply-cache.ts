@@ -1,29 +1,29 @@
-// Answers that an isolate keeps for a limited time. The time counts by this isolate's own clock, from before it
-// asked, so no two clocks are compared, and a purge takes effect here as soon as the guarantee says. An answer may be
-// used for longer if later ones show that nothing has changed meanwhile.
+// An isolate's in-memory cache of shard replies. Each is usable for a limited time, measured on the isolate's own clock
+// from before the call was sent, so no two clocks are compared and a purge takes effect here within the staleness
+// bound. A reply stays usable for longer if later replies show that nothing has changed.
 import { RoundelPolicy } from '../eviction/roundel-policy.ts';
 import { SizedCache } from '../eviction/sized-cache.ts';
 
-export interface HeldAnswer {
-  /** Epoch ms by this isolate's clock: when the shard was asked, and until when the answer may be used. */
+export interface CachedReply {
+  /** Epoch ms on this isolate's clock: when the shard was called, and until when the reply may be used. */
   readonly askedAt: number;
   readonly usableUntil: number;
-  /** If absent, the answer cannot be used for longer. */
+  /** If absent, the reply cannot be renewed. */
   readonly lasting?: Lasting | undefined;
 }
 
-/** Allows an answer to be used beyond `usableUntil`. */
+/** Allows a reply to be used beyond `usableUntil`. */
 export interface Lasting {
   /** Until when it may be used, as far as is known now about the shard it came from. */
   readonly renewedUntil: () => number;
   /** From then on the response is stale, by this isolate's clock. */
   readonly endsAt: number;
   /**
-   * Only for what may be served stale; it begins at 0. A fill that replaces a stale response is no change, so later
-   * answers renew nothing. This keeps what `renewedUntil` last said before `endsAt`.
+   * Set only for a response that may be served stale; it starts at 0. A fill that replaces a stale response does not
+   * count as a change, so later replies cannot renew it. This keeps the last result of `renewedUntil` before `endsAt`.
    */
   staleUntil?: number | undefined;
-  /** The group whose answers renew it. */
+  /** The replica group whose replies renew this one. */
   readonly groupId?: string | undefined;
   /** What it depends on (`marksOfCopy`). Without them any purge of a scope concerns it. */
   readonly marks?: readonly number[] | undefined;
@@ -39,21 +39,21 @@ export function freshUntil(askedAt: number, freshMs: number): number {
   return askedAt + freshMs / RATES;
 }
 
-/** How answers of one kind are compared and measured. */
-export interface HeldKind<H extends HeldAnswer> {
+/** How replies of one kind are compared and measured. */
+export interface HeldKind<H extends CachedReply> {
   /** True if the new one replaces the other. */
   isSame(one: H, other: H): boolean;
   bytesOf(held: H): number;
 }
 
-/** Answers for one key. The oldest are dropped. */
+/** The most replies per key. The oldest are dropped. */
 const VARIANTS_MAX = 16;
 
-export class HeldAnswers<H extends HeldAnswer> {
+export class ReplyCache<H extends CachedReply> {
   readonly bytesMax: number;
   readonly #kind: HeldKind<H>;
   readonly #entries: SizedCache<readonly H[]>;
-  /** Answers to questions from before this time are no longer accepted. */
+  /** Replies to calls that were sent before this time are rejected. */
   #forgottenAt = Number.NEGATIVE_INFINITY;
   #limitBytes = Number.POSITIVE_INFINITY;
 
@@ -73,18 +73,18 @@ export class HeldAnswers<H extends HeldAnswer> {
     return this.#forgottenAt;
   }
 
-  /** The answers for the key that may still be used. O(variants). */
+  /** The replies for the key that may still be used. O(variants). */
   usable(key: string, nowMs: number): readonly H[] {
     const known = this.#entries.get(key);
     if (known === undefined) return [];
     const isUsable = (held: H) => mayBeUsed(held, nowMs);
     if (known.every(isUsable)) return known;
-    // Keep them: the next answer from their group may renew them.
+    // Keep them: the next reply from their group may renew them.
     if (!known.some((held) => mayLast(held, nowMs))) this.#entries.delete(key);
     return known.filter(isUsable);
   }
 
-  /** Ignores answers that were asked for before the last `forget`. */
+  /** Ignores replies that were requested before the last `forget`. */
   keep(key: string, held: H, nowMs: number): void {
     if (held.askedAt <= this.#forgottenAt || !mayBeUsed(held, nowMs)) return;
     const others = (this.#entries.get(key) ?? []).filter(
@@ -108,16 +108,16 @@ export class HeldAnswers<H extends HeldAnswer> {
     this.#entries.delete(key);
   }
 
-  /** Forgets what may lie in the scopes that this isolate itself has just had purged. O(marks of all answers). */
+  /** Invalidates the replies that may lie in the scopes that this isolate has just purged. O(marks of all replies). */
   forgetMarked(marks: readonly number[], nowMs: number): void {
     this.#forgottenAt = nowMs;
     const purged = new Set(marks);
     const isCovered = ({ lasting }: H) => lasting?.marks?.some((mark) => purged.has(mark)) ?? true;
-    this.#entries.deleteIf((answers) => answers.some(isCovered));
+    this.#entries.deleteIf((replies) => replies.some(isCovered));
   }
 }
 
-function mayBeUsed({ usableUntil, lasting }: HeldAnswer, nowMs: number): boolean {
+function mayBeUsed({ usableUntil, lasting }: CachedReply, nowMs: number): boolean {
   if (nowMs < usableUntil) return true;
   if (lasting === undefined) return false;
   if (nowMs >= lasting.endsAt) return nowMs < (lasting.staleUntil ?? 0);
@@ -126,8 +126,8 @@ function mayBeUsed({ usableUntil, lasting }: HeldAnswer, nowMs: number): boolean
   return nowMs < until;
 }
 
-/** True if the answer is useful now or may become so. */
-function mayLast({ usableUntil, lasting }: HeldAnswer, nowMs: number): boolean {
+/** True if the reply is usable or may still be renewed. */
+function mayLast({ usableUntil, lasting }: CachedReply, nowMs: number): boolean {
   return (
     nowMs < usableUntil ||
     (lasting !== undefined && nowMs < Math.max(lasting.endsAt, lasting.staleUntil ?? 0))

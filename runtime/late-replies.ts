@@ -2,11 +2,11 @@
 // little longer than one try, because it is busy or far away, would never be heard.
 import { type Background, within } from './waiting.ts';
 
-/** Another request may bring the answer, so the waiting one looks for it by a timer of its own. */
+/** The reply may be delivered by another request, so the waiting request polls for it with its own timer. */
 const LOOK_EVERY_MS = 20;
 
-/** For the tries of one operation. Each answer is either taken or discarded. */
-export class LateAnswers<A> {
+/** Holds the first late reply to the attempts of one operation. Each reply is either taken or discarded. */
+export class LateReplies<A> {
   readonly #background: Background;
   readonly #discard: (unused: A) => void;
   #first: A | null = null;
@@ -17,9 +17,9 @@ export class LateAnswers<A> {
     this.#discard = discard;
   }
 
-  add(answer: A): void {
-    if (this.#isClosed || this.#first !== null) this.#discard(answer);
-    else this.#first = answer;
+  add(reply: A): void {
+    if (this.#isClosed || this.#first !== null) this.#discard(reply);
+    else this.#first = reply;
   }
 
   /** null if none has come. */
@@ -29,7 +29,7 @@ export class LateAnswers<A> {
     return first;
   }
 
-  /** What the current try brings, or a late answer that comes before that. */
+  /** Resolves with the result of the current attempt, or with a late reply that arrives first. */
   async orElse(current: Promise<A>): Promise<A> {
     for (;;) {
       const late = this.take();
@@ -37,8 +37,8 @@ export class LateAnswers<A> {
         this.#background.waitUntil(current.then(this.#discard));
         return late;
       }
-      const answer = await within(current, LOOK_EVERY_MS);
-      if (answer !== null) return answer;
+      const reply = await within(current, LOOK_EVERY_MS);
+      if (reply !== null) return reply;
     }
   }
 

@@ -1,17 +1,17 @@
-// Stores the answer to a POST if it shows what its URL now contains (RFC 9110 §9.3.3): "only cacheable when they
+// Stores the response to a POST if it shows the new content of its URL (RFC 9110 §9.3.3): "only cacheable when they
 // include explicit freshness information … and a Content-Location header field that has the same value as the POST's
 // target URI". Then it "can be reused to satisfy a later GET or HEAD request", never a POST.
 //
-// The fill token is from before the POST, since two POSTs may be answered in another order than they took effect. One
-// command purges the URL and stores the answer, so only an answer whose body arrived together with its headers can be
-// stored: a purge must not wait for a body.
+// The fill token is from before the POST, since the responses to two POSTs may arrive in another order than they took
+// effect. One command purges the URL and stores the response, so it can be stored only if its body arrived together
+// with its headers: a purge must not wait for a body.
 import { fieldLines } from '../../http/fields.ts';
 import { resolveReference } from '../../http/url/resolve-reference.ts';
 import { parseTarget, type Target } from '../../http/url/target.ts';
 import type { CachePolicy } from '../policy.ts';
 import { decideStorable, type Exchange, type Storable } from './storable.ts';
 
-/** These describe the POST's own body, not the answer to a GET. */
+/** These describe the POST's own body, not the response to a GET. */
 const OF_THE_POST = new Set(['content-length', 'content-type', 'content-encoding', 'range']);
 
 /** Stored under the key of the target. `request.fields` as the origin got them. O(fields). */
@@ -21,7 +21,7 @@ export function decidePostStorable(exchange: Exchange, target: Target, policy: C
   if (request.method !== 'POST' || !isSuccess || !isContentOf(target, exchange)) {
     return { type: 'not-stored', reason: 'method' };
   }
-  // Judged like the answer to a GET, but only by what the response states itself.
+  // It is evaluated like the response to a GET, but only by its own headers.
   const fields = request.fields.filter(([name]) => !OF_THE_POST.has(name));
   const explicit = { ...policy, heuristics: false, defaultTtlSeconds: 0, statusTtlSeconds: {} };
   const verdict = decideStorable({ ...exchange, request: { ...request, method: 'GET', fields } }, explicit);

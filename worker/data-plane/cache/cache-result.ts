@@ -1,4 +1,4 @@
-// What the cache can answer to a request: a hit, or what is stored and how an origin may help.
+// The result of a cache lookup: a hit, or what is stored and what to request from an origin.
 
 import { fallbackOf } from '../../../core/cache/fallback.ts';
 import type { BypassFetch } from '../../../core/cache/flights/bypass-fetches.ts';
@@ -49,7 +49,7 @@ export interface CacheForward {
   readonly skipsOrigin?: boolean;
   /** A stored part, to be joined with what the origin sends. */
   readonly part: PartEntry | null;
-  /** Tags of stored variants, none of which answers the request by itself. */
+  /** Entity tags of stored variants, none of which satisfies the request by itself. */
   readonly offered: readonly string[];
 }
 
@@ -69,13 +69,13 @@ export interface StaleEntry {
   readonly mayBeConfirmed: boolean;
 }
 
-/** The cache cannot answer, and an origin is asked. */
-export type Miss = Exclude<CacheAnswer, { type: 'hit' | 'not-cached' | 'shed' }>;
+/** The cache cannot serve the request, so it goes to an origin. */
+export type Miss = Exclude<CacheResult, { type: 'hit' | 'not-cached' | 'shed' }>;
 
-export type CacheAnswer =
+export type CacheResult =
   /** The route does not cache. */
   | { readonly type: 'off' }
-  /** The cache is not asked, or cannot answer. */
+  /** The cache is bypassed, or is unavailable. */
   | {
       readonly type: 'bypass';
       readonly forward: ForwardReason;
@@ -101,33 +101,33 @@ export interface KeyedLookup {
   readonly chunksAbove?: number | undefined;
 }
 
-export function cacheDecisionOf(method: string, answer: CacheAnswer): CacheDecision {
-  switch (answer.type) {
+export function cacheDecisionOf(method: string, result: CacheResult): CacheDecision {
+  switch (result.type) {
     case 'off':
       return { decision: 'off', reason: 'caching is off for this route' };
     case 'hit': {
-      const { ttlSeconds } = answer;
+      const { ttlSeconds } = result;
       const reason = ttlSeconds >= 0 ? `fresh for ${ttlSeconds} s` : `stale for ${-ttlSeconds} s`;
-      const fallback = fallbackOf(answer.stored);
+      const fallback = fallbackOf(result.stored);
       return {
         decision: 'hit',
         reason: fallback === null ? reason : `${reason}, from fallback pool "${fallback}"`,
       };
     }
     case 'forward':
-      return { decision: answer.forward, reason: answer.reason };
+      return { decision: result.forward, reason: result.reason };
     case 'bypass':
       return {
-        decision: answer.forward,
-        reason: answer.reason ?? `${method} is not served from the cache`,
+        decision: result.forward,
+        reason: result.reason ?? `${method} is not served from the cache`,
       };
     case 'not-cached':
-      return { decision: 'not-cached', reason: answer.detail };
+      return { decision: 'not-cached', reason: result.detail };
     case 'shed':
       return { decision: 'shed', reason: 'the shard is overloaded' };
     default:
-      answer satisfies never;
-      throw new Error(`Cannot explain what the cache answered: ${JSON.stringify(answer)}`);
+      result satisfies never;
+      throw new Error(`Cannot explain what the cache answered: ${JSON.stringify(result)}`);
   }
 }
 

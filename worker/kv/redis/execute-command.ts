@@ -14,7 +14,7 @@ import { binaryOfText, textOf } from './binary-text.ts';
 import { pacerOf } from './pacer.ts';
 import type { RedisStore } from './redis-store.ts';
 import type { AnyReply } from './reply-chunks.ts';
-import { answerScript, isAboutScript, scriptCommand, withScriptText } from './scripts.ts';
+import { executeScript, isAboutScript, scriptCommand, withScriptText } from './scripts.ts';
 import { kindOf } from './stored-value.ts';
 
 const PAGE_MAX = 1_000;
@@ -49,10 +49,10 @@ const OF_NAMESPACE: Readonly<Record<string, OfNamespace>> = {
 };
 
 /** Throws a RedisError. */
-export async function answerCommand(store: RedisStore, request: Request): Promise<AnyReply> {
+export async function executeCommand(store: RedisStore, request: Request): Promise<AnyReply> {
   const [name = '', ...args] = request;
   if (args.length === 1 && name.toUpperCase() === 'GET') return store.get(args[0] ?? '');
-  if (isAboutScript(request)) return answerScript(store, request, (pattern) => keys(store, [pattern]));
+  if (isAboutScript(request)) return executeScript(store, request, (pattern) => keys(store, [pattern]));
   const command = ofNamespace(name);
   if (command === null) return store.run(request);
   if (args.length < command.argumentsMin || args.length > command.argumentsMax) throw wrongArguments(name);

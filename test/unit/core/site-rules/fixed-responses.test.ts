@@ -1,18 +1,18 @@
-// Fixed answers, error pages and address lists.
+// Fixed responses, error pages and address lists.
 import { describe, expect, it } from 'vitest';
 import { starsOf } from '../../../../core/glob.ts';
 import { parseTarget, type Target } from '../../../../core/http/url/target.ts';
 import { addressRefusal } from '../../../../core/site-rules/addresses.ts';
 import { errorPageFor } from '../../../../core/site-rules/error-pages.ts';
-import { defaultStatus, fixedAnswer } from '../../../../core/site-rules/fixed-answer.ts';
+import { defaultStatus, fixedResponse } from '../../../../core/site-rules/fixed-response.ts';
 
 const target = parseTarget('https://a.example/x?y=1') as Target;
 const filling = { target, requestId: 'r-1', status: 301, hostParts: [], pathParts: [] };
 
-describe('fixedAnswer', () => {
+describe('fixedResponse', () => {
   it('fills headers and body, each in its own way', () => {
     const headers = { Location: 'https://b.example{path}?{query}', 'X-From': '{url}' };
-    expect(fixedAnswer({ headers, body: '<p>{query}</p>' }, filling)).toEqual({
+    expect(fixedResponse({ headers, body: '<p>{query}</p>' }, filling)).toEqual({
       status: 301,
       fields: [
         ['location', 'https://b.example/x?y=1'],
@@ -24,10 +24,10 @@ describe('fixedAnswer', () => {
   });
 
   it('is plain text where it does not begin with a tag, and has no type without a body', () => {
-    expect(fixedAnswer({ headers: {}, body: 'User-agent: *' }, filling).fields).toEqual([
+    expect(fixedResponse({ headers: {}, body: 'User-agent: *' }, filling).fields).toEqual([
       ['content-type', 'text/plain; charset=utf-8'],
     ]);
-    expect(fixedAnswer({ headers: {}, body: '' }, filling).fields).toEqual([]);
+    expect(fixedResponse({ headers: {}, body: '' }, filling).fields).toEqual([]);
   });
 
   it('redirects where there is somewhere to go', () => {

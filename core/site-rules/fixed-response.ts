@@ -1,15 +1,15 @@
-// Answers that the configuration holds: redirects, maintenance pages, robots.txt, error pages.
+// Builds the fixed responses that the configuration defines: redirects, maintenance pages, robots.txt, error pages.
 import type { Fields } from '../http/fields.ts';
 import { type Filling, fillBody, fillHeader, fillLocation, fillsBodyOf } from './placeholders.ts';
 
 export const REDIRECTS: readonly number[] = [301, 302, 303, 307, 308];
 
-export interface AnswerTemplate {
+export interface ResponseTemplate {
   readonly headers: Readonly<Record<string, string>>;
   readonly body: string;
 }
 
-export interface FixedAnswer {
+export interface FixedResponse {
   readonly status: number;
   readonly fields: Fields;
   readonly body: string;
@@ -19,7 +19,11 @@ export interface FixedAnswer {
  * Without a Content-Type, a body that begins with "<" is HTML, any other is plain text. `sentType` replaces the
  * Content-Type later, so placeholders are encoded for it.
  */
-export function fixedAnswer({ headers, body }: AnswerTemplate, filling: Filling, sentType = ''): FixedAnswer {
+export function fixedResponse(
+  { headers, body }: ResponseTemplate,
+  filling: Filling,
+  sentType = '',
+): FixedResponse {
   const named = Object.entries(headers).map(([name, value]) => [name.toLowerCase(), value] as const);
   const givenType = named.find(([name]) => name === 'content-type')?.[1];
   const type =

@@ -1,5 +1,5 @@
-// Generated answers of an origin, byte for byte as wire text: mostly good ones, with all that origins do in practice and
-// some that they must not. Each ends its connection.
+// Generates raw HTTP responses of an origin for property tests. Most are valid; the rest have the quirks and protocol
+// violations of real origins. Each closes its connection.
 import fc from 'fast-check';
 
 const often = <T>(usual: T, ...odd: T[]) =>
@@ -62,7 +62,7 @@ const body = fc.oneof(
     .map(([coding, text]) => ({ lines: [`Transfer-Encoding: ${coding}`], text })),
 );
 
-export const anyAnswer: fc.Arbitrary<string> = fc
+export const anyResponse: fc.Arbitrary<string> = fc
   .tuple(
     often(
       '',

@@ -4,9 +4,9 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import { buffer } from 'node:stream/consumers';
 import { lifetimeSeconds } from './cache-rules.ts';
 import type { FieldLine } from './field-lines.ts';
-import { answerFrom, type Cache, freshIn } from './stored-response.ts';
+import { type Cache, freshIn, serveStored } from './stored-response.ts';
 
-export async function answerCaches(
+export async function serveCacheApi(
   cache: Cache,
   request: IncomingMessage,
   response: ServerResponse,
@@ -16,7 +16,7 @@ export async function answerCaches(
   const stored = freshIn(cache, key);
   if (method === 'PURGE') response.writeHead(cache.delete(key) ? 200 : 404).end();
   else if (method === 'PUT') response.writeHead(put(cache, key, await buffer(request))).end();
-  else if (stored) answerFrom(stored, request, response, 'HIT');
+  else if (stored) serveStored(stored, request, response, 'HIT');
   else response.writeHead(504, ['CF-Cache-Status', 'MISS']).end();
 }
 

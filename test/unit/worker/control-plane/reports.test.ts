@@ -1,4 +1,4 @@
-// How the control plane shows the objects' answers: an unknown value is never zero, and silence is never health.
+// How the control plane shows the objects' replies: an unknown value is never zero, and silence is never health.
 import { describe, expect, it } from 'vitest';
 import { parseConfig } from '../../../../core/config/validate/parse-config.ts';
 import type { MemberStatus } from '../../../../durable-objects/interfaces/shard-replica.ts';
@@ -101,10 +101,10 @@ describe('shards', () => {
     bytes: 400,
     ...change,
   });
-  const member = (name: string, answered: MemberStatus | null) => ({
+  const member = (name: string, reported: MemberStatus | null) => ({
     name,
     region: 'weur',
-    status: answered,
+    status: reported,
   });
 
   it('show the primary, and how far the other members are behind', () => {
@@ -161,7 +161,7 @@ describe('shards', () => {
     expect(shown('normal', null, null)).toBeNull();
   });
 
-  it('show null, not zero, if no member answered', () => {
+  it('show null, not zero, if no replica replied', () => {
     const shown = describeShard({
       shard: 0,
       groupId: 'g',

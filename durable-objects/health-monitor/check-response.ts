@@ -3,7 +3,7 @@ import { parseStatusRange } from '../../core/config/schema/field-rules.ts';
 import type { ProbeCheck } from '../../core/config/schema/health-checks.ts';
 import { compileGlob } from '../../core/glob.ts';
 
-export interface ProbeAnswer {
+export interface ProbeResponse {
   readonly status: number;
   /** By name in lower case, with repeated lines joined by ", ". */
   readonly fields: ReadonlyMap<string, string>;
@@ -12,18 +12,18 @@ export interface ProbeAnswer {
 }
 
 /** What is wrong with the response, or null. O(length of the body). */
-export function problemOfAnswer(answer: ProbeAnswer, expect: ProbeCheck['expect']): string | null {
-  if (!isExpected(answer.status, expect.status)) {
-    return `status ${answer.status}, expected ${expect.status.join(', ')}`;
+export function responseProblem(response: ProbeResponse, expect: ProbeCheck['expect']): string | null {
+  if (!isExpected(response.status, expect.status)) {
+    return `status ${response.status}, expected ${expect.status.join(', ')}`;
   }
   for (const [name, wanted] of Object.entries(expect.header ?? {})) {
     const matches = compileGlob(name.toLowerCase());
-    const values = [...answer.fields].flatMap(([header, text]) => (matches(header) ? [text.trim()] : []));
+    const values = [...response.fields].flatMap(([header, text]) => (matches(header) ? [text.trim()] : []));
     const [value] = values;
     if (value === undefined) return `missing header ${name}`;
     if (!values.includes(wanted)) return `header ${name} is "${shown(value)}", expected "${shown(wanted)}"`;
   }
-  if (expect.body !== undefined && !answer.body.includes(expect.body)) {
+  if (expect.body !== undefined && !response.body.includes(expect.body)) {
     return `the body does not contain "${shown(expect.body)}"`;
   }
   return null;

@@ -80,8 +80,8 @@ it('after an error from Cloudflare, another backend is tried, and a stored respo
   origin(1).reset();
   origin(1).script({ answer: ofPlatform(530, 'error code: 1016') });
   const stale = await waitUntil(async () => {
-    const answer = await ask('two', { path: '/page' });
-    return answer.status === 200 ? answer : null;
+    const response = await ask('two', { path: '/page' });
+    return response.status === 200 ? response : null;
   });
   expect([stale.body.toString(), stale.headers['cache-status']]).toEqual([
     'kept',
@@ -112,13 +112,13 @@ it.each([
   [404, 'Server: cloudflare\nContent-Type: text/plain', 'x'.repeat(100_000)],
 ])("an origin's own %i (%s) is passed on unchanged, without a retry", async (status, field, text) => {
   origin(0).script({ answer: `${status}\n${field}\n\n${text}` });
-  const answer = await ask('own', { path: '/own' });
-  expect([answer.status, answer.body.toString()]).toEqual([status, text]);
+  const response = await ask('own', { path: '/own' });
+  expect([response.status, response.body.toString()]).toEqual([status, text]);
   expect(origin(0).ledger.entries({ on: '* /own' })).toHaveLength(1);
   expect(origin(1).ledger.entries()).toEqual([]);
 });
 
-it("if Cloudflare's cache answers without being asked, the edge bypasses it and stores the origin's response", async () => {
+it("if Cloudflare's cache responds unexpectedly, the edge bypasses it and stores the origin's response", async () => {
   const [kept, fresh] = ['200\nCF-Cache-Status: HIT\n\nold', '200\nCache-Control: max-age=600\n\nnew'];
   origin(0).script({ times: 1, answer: kept }, { answer: fresh });
   for (let i = 0; i < 2; i++) expect((await ask('cached', { path: '/file.js' })).body.toString()).toBe('new');

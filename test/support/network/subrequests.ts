@@ -17,7 +17,7 @@ import {
   workerInZone,
 } from './platform-error.ts';
 import { CF_FIELD, SCHEME_FIELD, withoutSideFields } from './side-fields.ts';
-import { answerFrom, type Cache, freshIn, type StoredResponse } from './stored-response.ts';
+import { type Cache, freshIn, type StoredResponse, serveStored } from './stored-response.ts';
 
 /** The Worker's own. */
 export const ZONE = 'example.com';
@@ -48,7 +48,7 @@ interface Wishes extends CacheWishes {
   readonly resolveOverride?: string;
 }
 
-export async function answerFetch(
+export async function serveSubrequest(
   around: Surroundings,
   request: IncomingMessage,
   response: ServerResponse,
@@ -68,19 +68,19 @@ export async function answerFetch(
     const stored = cacheable ? freshIn(cache, key) : null;
     if (stored) {
       tell('HIT');
-      answerFrom(stored, request, response, 'HIT');
+      serveStored(stored, request, response, 'HIT');
       return;
     }
     const fields = subrequestFields(request, host);
-    const answer = await deliver(request, response, {
+    const originResponse = await deliver(request, response, {
       port: host.port,
       target,
       fields: cacheable ? without(fields, CONDITIONS) : fields,
       headWithinMs: around.behaviour.headWithinMs,
     });
-    const { statusCode: status = 0, statusMessage: reason = '' } = answer;
+    const { statusCode: status = 0, statusMessage: reason = '' } = originResponse;
     // A Worker never sees Cache-Tag (fundamentals/reference/http-headers).
-    const received = without(linesOf(answer), ['cache-tag']);
+    const received = without(linesOf(originResponse), ['cache-tag']);
     const judged = { status, fields: received, hasAuthorization: headers.authorization !== undefined };
     const seconds = cacheable ? lifetimeSeconds({ ...judged, now: Date.now() }, heeded) : 0;
     const cacheStatus = cacheable
@@ -91,11 +91,11 @@ export async function answerFetch(
         : 'BYPASS'
       : 'DYNAMIC';
     tell(`${status} ${cacheStatus}`);
-    answer.on('error', () => response.destroy());
+    originResponse.on('error', () => response.destroy());
     if (seconds > 0) {
-      const storing = store({ cache, key, seconds }, { status, reason, fields: received }, answer);
+      const storing = store({ cache, key, seconds }, { status, reason, fields: received }, originResponse);
       if (CONDITIONS.some((name) => headers[name] !== undefined)) {
-        answerFrom(await storing, request, response, cacheStatus);
+        serveStored(await storing, request, response, cacheStatus);
         return;
       }
       storing.catch(() => {});
@@ -103,7 +103,7 @@ export async function answerFetch(
     response.writeHead(status, reason, edited(received, { 'CF-Cache-Status': cacheStatus }).flat());
     // Not by flushHeaders, which writes them in UTF-8.
     response.write('', 'latin1');
-    answer.pipe(response);
+    originResponse.pipe(response);
   } catch (error) {
     const platformError = platformErrorOf(error);
     tell(platformError.message);
@@ -116,13 +116,13 @@ export async function answerFetch(
 export function store(
   { cache, key, seconds }: { cache: Cache; key: string; seconds: number },
   head: Pick<StoredResponse, 'status' | 'reason' | 'fields'>,
-  answer: IncomingMessage,
+  originResponse: IncomingMessage,
 ): Promise<StoredResponse> {
   const pieces: Buffer[] = [];
-  answer.on('data', (piece: Buffer) => pieces.push(piece));
+  originResponse.on('data', (piece: Buffer) => pieces.push(piece));
   return new Promise((resolve, reject) => {
-    answer.on('error', reject);
-    answer.on('end', () => {
+    originResponse.on('error', reject);
+    originResponse.on('end', () => {
       const storedAt = Date.now();
       const whole = {
         ...head,
@@ -180,7 +180,7 @@ const wishesOf = ({ headers }: IncomingMessage): Wishes =>
 
 const isInZone = (authority: string) => `.${authority.replace(/:\d+$/, '')}`.endsWith(`.${ZONE}`);
 
-/** The host that a URL names. Throws a PlatformError where there is none, or none answers. */
+/** Returns the host that the URL names. Throws a PlatformError if it is unknown or unreachable. */
 async function reached({ names, behaviour }: Surroundings, request: IncomingMessage): Promise<Host> {
   const authority = request.headers.host ?? '';
   const { resolveOverride } = wishesOf(request);

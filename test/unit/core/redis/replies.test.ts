@@ -1,4 +1,4 @@
-// Answers of a Redis server 8.8, written down by test/e2e/redis-server.test.ts: ours are the same.
+// Compares our replies with those of a Redis 8.8 server, recorded by test/e2e/redis-server.test.ts.
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { CommandsInMemory } from '../../../support/commands-in-memory.ts';
@@ -8,7 +8,7 @@ const [startedAt = '', ...lines] = readFileSync(new URL('answers.txt', import.me
   .trim()
   .split('\n');
 
-it('answers a thousand commands as Redis does', () => {
+it('replies to a thousand commands as Redis does', () => {
   let ours = new CommandsInMemory(3);
   for (const [i, line] of lines.entries()) {
     if (line === '') {
